@@ -4,9 +4,11 @@ import { once } from 'node:events';
 import { resolve } from 'node:path';
 import { PATIENCE_MS } from './eventually.ts';
 
+/** POLLUX_UNDER_TEST names the command of another build, to see that a test fails on a release with the fault. */
 export const polluxEntry = resolve(
   import.meta.dirname,
-  import.meta.dirname.includes('/dist/') ? '../../src/main/pollux.js' : '../../dist/src/main/pollux.js',
+  process.env['POLLUX_UNDER_TEST'] ??
+    (import.meta.dirname.includes('/dist/') ? '../../src/main/pollux.js' : '../../dist/src/main/pollux.js'),
 );
 const running = new Set<ChildProcess>();
 
