@@ -6,6 +6,7 @@ import { join } from 'node:path';
 import { after, afterEach, describe, test } from 'node:test';
 import { nodeName } from '../../src/core/primitives/identifiers.ts';
 import { accepted, refused } from '../../src/core/primitives/refusal.ts';
+import { FEATURE_LEVEL } from '../../src/core/state/state-parts.ts';
 import { MARK_LOOK_INTERVAL_MS, TierMark, tieToTier } from '../../src/main/tier-ties.ts';
 import { FakeNode, fakeNode, TOKEN } from '../http/fake-node.ts';
 import { recordingLogger } from '../platform/recording-logger.ts';
@@ -64,7 +65,7 @@ describe('tier ties', () => {
   });
 
   test('the founder raises the level once all members are connected and know it, and nobody else does', async () => {
-    const current = { connected: true, release: '1.2.3', featureLevel: 1 };
+    const current = { connected: true, release: '1.2.3', featureLevel: FEATURE_LEVEL };
     const [other, witness] = [nodeName('node-b'), nodeName('node-w')];
     const face = fakeNode();
     face.peers = new Map([[other, current]]);
@@ -73,7 +74,7 @@ describe('tier ties', () => {
     await new Promise((done) => setTimeout(done, 2 * MARK_LOOK_INTERVAL_MS));
     assert.equal(face.store.featureLevel, 0, 'one is missing');
     face.peers = new Map([other, witness].map((name) => [name, current]));
-    await eventually('the level is raised', () => face.store.featureLevel === 1);
+    await eventually('the level is raised', () => face.store.featureLevel === FEATURE_LEVEL);
 
     untie();
     const joined = fakeNode();

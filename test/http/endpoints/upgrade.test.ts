@@ -2,11 +2,12 @@ import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import { ENDPOINTS } from '../../../src/contract/endpoints.ts';
 import { nodeName } from '../../../src/core/primitives/identifiers.ts';
+import { FEATURE_LEVEL } from '../../../src/core/state/state-parts.ts';
 import { fakeNode } from '../fake-node.ts';
 import { openListener } from '../listener-fixture.ts';
 
 const [other, witness] = [nodeName('node-b'), nodeName('node-w')];
-const current = { connected: true, release: '1.2.3', featureLevel: 1 };
+const current = { connected: true, release: '1.2.3', featureLevel: FEATURE_LEVEL };
 const post = { method: 'POST' } as const;
 
 describe('/v1/upgrade', () => {
@@ -35,11 +36,11 @@ describe('/v1/upgrade', () => {
     assert.match((await ask(ENDPOINTS.upgrade, '/v1/upgrade')).nextStep, /Run `pollux upgrade finish`/);
     await refusal('unauthorized', '/v1/upgrade/finish', { ...post, token: false });
     await ask(ENDPOINTS.upgradeFinish, '/v1/upgrade/finish', post);
-    assert.equal(node.store.featureLevel, 1);
+    assert.equal(node.store.featureLevel, FEATURE_LEVEL);
     node.peers = new Map();
     await ask(ENDPOINTS.upgradeFinish, '/v1/upgrade/finish', post);
     const { featureLevel, finished, nextStep } = await ask(ENDPOINTS.upgrade, '/v1/upgrade');
-    assert.deepEqual([featureLevel, finished], [1, true]);
+    assert.deepEqual([featureLevel, finished], [FEATURE_LEVEL, true]);
     assert.match(nextStep, /^Nothing/);
   });
 });
