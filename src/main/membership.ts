@@ -3,12 +3,11 @@
  * they are. Before that, the file decides, because there is nothing else. This file is pure: `taking-part.ts` starts the
  * loop with what comes out of it.
  */
-import { z } from 'zod';
 import type { NodeName, SiteName } from '../core/primitives/identifiers.ts';
+import { finish } from '../core/primitives/steps.ts';
 import type { RestoredLog } from '../core/raft/types.ts';
 import { decodeCommand } from '../core/state/command-codec.ts';
-import { STATE_FIELDS } from '../core/state/state.ts';
-import { unframeJson } from '../core/state/tagged-json.ts';
+import { readSnapshot } from '../core/state/snapshot.ts';
 
 /** A node of a tier, and the site where it stands. */
 export type Voter = { readonly node: NodeName; readonly site: SiteName };
@@ -78,18 +77,11 @@ function differencesOf(members: readonly Voter[], nodes: readonly Voter[]): Memb
   return [...ofMembers, ...strangers.map(({ node }) => ({ kind: 'noMember', node }) as const)];
 }
 
-/** Only these fields are read here: the loop restores the whole snapshot, and checks it. */
-const foundedSchema = z.object({
-  tierId: STATE_FIELDS.tierId.schema,
-  members: STATE_FIELDS.members.schema,
-});
-
 /** Null where the directory holds no founding. The first one in the log is the one that counts. */
 function membersHeldBy({ snapshot, entries }: RestoredLog): readonly Voter[] | null {
   if (snapshot !== null) {
-    const { tierId, members } = foundedSchema.parse(
-      unframeJson(snapshot.data[0] ?? 0, snapshot.data, 'the snapshot'),
-    );
+    // The loop restores the whole snapshot, and checks it.
+    const { tierId, members } = finish(readSnapshot(snapshot.data, ['tierId', 'members']));
     if (tierId !== null) return [...members.values()].map(({ name, site }) => ({ node: name, site }));
   }
   for (const { kind, data, index } of entries) {

@@ -16,6 +16,7 @@ import { HttpBrokers } from '../http/brokers/http-brokers.ts';
 import { startStallWatch, systemClock, systemTimers } from '../platform/clock.ts';
 import { openDiskLog } from '../platform/disk-log/disk-log.ts';
 import { openTailArchive } from '../platform/disk-log/tail-archive.ts';
+import { keepLargeHeapTight } from '../platform/garbage-collection.ts';
 import { createLogger, type Logger } from '../platform/logger.ts';
 import { type TcpTransport, type TcpTransportOptions, tcpTransport } from '../platform/peers/transport.ts';
 import { createRedisDriver } from '../redis/redis-driver.ts';
@@ -105,6 +106,7 @@ async function openNode(
   const log = await openDiskLog({ directory: dataDirectory, node: self });
   opened.push(log);
   const restored = await log.load();
+  keepLargeHeapTight();
   const configured = configuredNodes(configuration);
   const membership = membershipAtStart(restored, configured, dataDirectory);
   const ownTierId = randomUUID();
@@ -226,6 +228,7 @@ function measured(log: LogPort, onPersisted: (entries: number, tookMs: number) =
   return {
     load: () => log.load(),
     close: () => log.close(),
+    stageSnapshot: (index, data) => log.stageSnapshot(index, data),
     persist: async (batch) => {
       const startedMs = performance.now();
       await log.persist(batch);

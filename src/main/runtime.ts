@@ -18,6 +18,7 @@ import type {
 } from '../core/node/ports.ts';
 import { unreachable } from '../core/primitives/assert.ts';
 import { type Result, refused } from '../core/primitives/refusal.ts';
+import type { ShareBytes } from '../core/state/budget.ts';
 import type { BrokerKind, MetadataState } from '../core/state/state.ts';
 
 /** How often time is told to the loop. */
@@ -55,6 +56,7 @@ type Stage = 'still' | 'follows' | 'runs' | 'stopped';
 /** What a node takes that only follows. Without the time nobody stands for election, nor when a leader asks for it. */
 function isForFollower(input: NodeInput): boolean {
   if (input.kind === 'persisted' || input.kind === 'settle') return true;
+  if (input.kind === 'snapshotSlice' || input.kind === 'snapshotStaged') return true;
   return (
     input.kind === 'peer' && input.message.kind === 'raft' && input.message.message.type !== 'timeoutNow'
   );
@@ -146,6 +148,10 @@ export class Runtime {
     tell(members);
   }
 
+  stateBytes(): ShareBytes {
+    return this.#loop.stateBytes();
+  }
+
   face(): NodeFace {
     const now = () => this.#ports.clock.now();
     return {
@@ -185,14 +191,21 @@ export class Runtime {
   }
 
   #perform(effect: NodeEffect): void {
-    const { drivers, transport } = this.#ports;
+    const { drivers, log, transport } = this.#ports;
     switch (effect.kind) {
       case 'persist':
-        this.#persist(effect);
+        this.#afterWrite(log.persist(effect.batch), { kind: 'persisted', persistId: effect.persistId });
+        return;
+      case 'stageSnapshot':
+        this.#afterWrite(log.stageSnapshot(effect.index, effect.data), {
+          kind: 'snapshotStaged',
+          index: effect.index,
+        });
         return;
       case 'settle':
+      case 'snapshotSlice':
         // Behind everything that the system has for this process by now.
-        setImmediate(() => this.input({ kind: 'settle' }));
+        setImmediate(() => this.input(effect));
         return;
       case 'send':
         transport.send(effect.to, effect.message);
@@ -230,12 +243,12 @@ export class Runtime {
     }
   }
 
-  #persist({ batch, persistId }: Extract<NodeEffect, { kind: 'persist' }>): void {
+  #afterWrite(write: Promise<void>, done: NodeInput): void {
     const loop = this.#loop;
-    this.#ports.log.persist(batch).then(
+    write.then(
       () => {
         // A later loop has read the batch from the disk, and did not ask for it.
-        if (loop === this.#loop) this.input({ kind: 'persisted', persistId });
+        if (loop === this.#loop) this.input(done);
       },
       (error: unknown) => this.#fail(error),
     );

@@ -6,7 +6,7 @@
  *  - It belongs to a tier whose nodes it does not know yet. It follows until it has applied the founding. With the voters of
  *    its file it could lead beside the others.
  *
- * Once the founding is applied, a node that follows, or that started with other voters, pauses, reads its disk, and starts
+ * Once the founding is applied, a node whose file names other voters pauses, reads its disk, and starts
  * with the replicated ones. For consensus this is a restart of the process.
  */
 import type { RestoredLog } from '../core/raft/types.ts';
@@ -42,6 +42,9 @@ export type TakingPart = {
 const sameNames = (voters: readonly Voter[], members: MetadataState['members']): boolean =>
   voters.length === members.size && voters.every(({ node }) => members.has(node));
 
+const sameSites = (voters: readonly Voter[], members: MetadataState['members']): boolean =>
+  voters.every(({ node, site }) => members.get(node)?.site === site);
+
 /** `restored` and `membership` are those of the loop that the runtime has. */
 export function takePart(restored: RestoredLog, membership: Membership, ports: TakingPartPorts): TakingPart {
   const { runtime, configured, dataDirectory, onFatal } = ports;
@@ -64,7 +67,10 @@ export function takePart(restored: RestoredLog, membership: Membership, ports: T
 
   runtime.onFounded((members) => {
     if (!follows && sameNames(membership.voters, members)) return;
-    anew = startAnew().catch(failed);
+    // Its loop has the right voters already, and a second one would hold a large state twice.
+    if (follows && sameNames(membership.voters, members) && sameSites(membership.voters, members))
+      runtime.start();
+    else anew = startAnew().catch(failed);
   });
   const begin = (admission: Admission): void => {
     switch (admission.kind) {

@@ -1,18 +1,41 @@
 /**
- * Garbage-collection tuning for nodes that read much and keep little of it. What sockets read lies outside of the engine's
- * heap, but counts towards the heap's limit. With a heap of 30 MB, every ten megabytes of repeated registrations had the
- * whole heap marked again, which cost a node more than the registrations themselves. The limit is twice the live heap
- * instead. Nodes that read little keep the engine's default, and use less memory.
+ * Garbage-collection tuning: by how much the heap may outgrow its live part before all of it is marked again. The engine reads
+ * the flag after each collection. Nodes that read little and hold little keep the engine's default.
  */
-import { setFlagsFromString } from 'node:v8';
+import { getHeapStatistics, setFlagsFromString } from 'node:v8';
 
-/** By how much the heap may outgrow its live part before all of it is marked again. */
-const GROWING_PERCENT = 100;
-let isSet = false;
+const GROWING_PERCENT = { readsMuch: 100, holdsMuch: 20 } as const;
+/** Of heap and buffers together. */
+const HOLDS_MUCH_BYTES = 192 * 1024 * 1024;
+const LOOK_INTERVAL_MS = 500;
+/** The flag's value for the engine's own choice. */
+const ENGINE_DEFAULT = 0;
 
-/** The engine reads the flag after each collection. Calling this again changes nothing. */
+let readsMuch = false;
+let growingPercent: number = ENGINE_DEFAULT;
+
+function tune(): void {
+  const { used_heap_size, external_memory } = getHeapStatistics();
+  const ofSmallHeap = readsMuch ? GROWING_PERCENT.readsMuch : ENGINE_DEFAULT;
+  const wanted =
+    used_heap_size + external_memory > HOLDS_MUCH_BYTES ? GROWING_PERCENT.holdsMuch : ofSmallHeap;
+  if (wanted !== growingPercent) setFlagsFromString(`--heap-growing-percent=${wanted}`);
+  growingPercent = wanted;
+}
+
+/**
+ * For nodes that read much and keep little of it. What sockets read lies outside of the heap, but counts towards its limit.
+ * With a heap of 30 MB, every ten megabytes of repeated registrations had the whole heap marked again, which cost a node more
+ * than the registrations themselves. Calling this again changes nothing.
+ */
 export function collectLessOften(): void {
-  if (isSet) return;
-  isSet = true;
-  setFlagsFromString(`--heap-growing-percent=${GROWING_PERCENT}`);
+  if (readsMuch) return;
+  readsMuch = true;
+  tune();
+}
+
+/** The engine lets a heap grow to four times its live part. With a large state that would be a gigabyte of garbage. */
+export function keepLargeHeapTight(): void {
+  tune();
+  setInterval(tune, LOOK_INTERVAL_MS).unref();
 }

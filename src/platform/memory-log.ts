@@ -44,6 +44,9 @@ export function memoryLog(): MemoryLog {
       assert(loaded, 'a log is loaded before it is written');
       write(batch);
     },
+    stageSnapshot: async () => {
+      assert(loaded, 'a log is loaded before it is written');
+    },
     close: async () => {
       loaded = false;
     },

@@ -15,6 +15,7 @@ import { rocketmq } from './rocketmq.ts';
 import { rocketmqFailover } from './rocketmq-failover.ts';
 import { routes } from './routes.ts';
 import { sentinel } from './sentinel.ts';
+import { state } from './state.ts';
 
 export const BENCHMARKS: Readonly<Record<string, Benchmark>> = {
   routes,
@@ -29,6 +30,7 @@ export const BENCHMARKS: Readonly<Record<string, Benchmark>> = {
   memory,
   heap,
   restart,
+  state,
   sentinel,
   rocketmq,
   'rocketmq-failover': rocketmqFailover,

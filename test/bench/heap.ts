@@ -127,7 +127,11 @@ class Tier {
           this.give(node, { kind: 'persisted', persistId: effect.persistId });
           break;
         case 'settle':
-          this.give(node, { kind: 'settle' });
+        case 'snapshotSlice':
+          this.give(node, effect);
+          break;
+        case 'stageSnapshot':
+          this.give(node, { kind: 'snapshotStaged', index: effect.index });
           break;
         case 'send':
           this.give(effect.to, { kind: 'peer', from: node, message: effect.message });

@@ -14,6 +14,7 @@ import { LIMITS } from '../../src/core/primitives/limits.ts';
 import type { HardState, RaftEntry, RaftSnapshot, RestoredLog } from '../../src/core/raft/types.ts';
 import type { Command } from '../../src/core/state/command.ts';
 import { encodeCommand } from '../../src/core/state/command-codec.ts';
+import { encodeSnapshot } from '../../src/core/state/snapshot.ts';
 import { type DiskLog, openDiskLog } from '../../src/platform/disk-log/disk-log.ts';
 import { eventually } from '../support/eventually.ts';
 import { startTier, type Tier, type TierNode } from '../support/tier.ts';
@@ -73,7 +74,7 @@ function historyAfter(restored: RestoredLog, size: Size): History {
     behind.push(entry);
   }
   const tail = Array.from({ length: tailEntries }, (_, nth) => entryAt(snapshotIndex + 1 + nth));
-  const snapshot = { index: snapshotIndex, term, data: state.encoded() };
+  const snapshot = { index: snapshotIndex, term, data: encodeSnapshot(state.state()) };
   return { begun: restored.entries, behind, snapshot, tail };
 }
 

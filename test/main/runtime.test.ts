@@ -53,6 +53,7 @@ function scenery(
       return effects;
     },
     state: () => createMetadata(),
+    stateBytes: () => assert.fail('nobody asks'),
     routesRevision: () => 0,
     isCurrent: () => true,
     evidence: () => [],
@@ -77,7 +78,12 @@ function scenery(
   });
   const runtime = new Runtime(loop, {
     clock: { now: () => ({ monotonicMs: 0, wallMs: 0 }) },
-    log: { load: async () => assert.fail('loaded'), persist, close: async () => undefined },
+    log: {
+      stageSnapshot: async () => undefined,
+      load: async () => assert.fail('loaded'),
+      persist,
+      close: async () => undefined,
+    },
     transport: {
       send: () => undefined,
       onMessage: (handler) => {

@@ -31,7 +31,6 @@ import type { BrokerGroup, MetadataState, OperatorToken, Site, TierMember } from
 import { createAlertBoard } from './alerts.ts';
 import type { Asker, CoordinatorEffect, LogLevel } from './effects.ts';
 import { type GroupRun, newGroupRun, type PlannedMove } from './group-run.ts';
-import { KeyValueTotal } from './key-value-total.ts';
 import { createSteeringDispatcher, type SteeringDispatcher } from './steering-dispatcher.ts';
 
 export type CoordinatorOptions = {
@@ -87,7 +86,6 @@ export class Context {
   readonly alerts = createAlertBoard();
   readonly claims = createPreflightClaims();
   readonly resyncs = new Resyncs();
-  readonly keyValues: KeyValueTotal;
   readonly runs = new Map<GroupKey, GroupRun>();
   /** Who waits for a move's FENCING to be committed, by history record. */
   readonly moveAskers = new Map<string, Asker>();
@@ -110,7 +108,6 @@ export class Context {
   constructor(options: CoordinatorOptions, state: () => MetadataState, leadership: Leadership) {
     this.options = options;
     this.state = state;
-    this.keyValues = new KeyValueTotal(state);
     this.dispatcher = createSteeringDispatcher({
       takeId: () => this.takeId(),
       isWatchOnly: (group) => findGroup(state(), group)?.watchOnly === true,

@@ -35,7 +35,6 @@ export function proposeForClient(context: Context, asker: Asker, command: Comman
       command.type === 'group.set' && command.detectionMs !== null
         ? checkDetection(context, command.detectionMs)
         : accepted(null),
-    () => context.keyValues.check(command),
   ];
   for (const check of checks) {
     const checked = check();
@@ -43,7 +42,6 @@ export function proposeForClient(context: Context, asker: Asker, command: Comman
     context.emit({ kind: 'reply', asker, reply: checked });
     return false;
   }
-  context.keyValues.begin(command);
   context.emit({ kind: 'propose', command, asker });
   return true;
 }

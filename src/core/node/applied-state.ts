@@ -3,25 +3,40 @@
  * replaced as a whole by a snapshot, so readers ask for it anew each time.
  */
 
+import { finish, type Steps } from '../primitives/steps.ts';
 import type { RaftEntry, RaftSnapshot } from '../raft/types.ts';
-import { type AppliedCommand, applyCommand, createMetadata, markApplied } from '../state/apply.ts';
+import { type AppliedCommand, createMetadata, markApplied } from '../state/apply.ts';
+import { StateBudget } from '../state/budget.ts';
 import { announcedBy } from '../state/command.ts';
 import { decodeCommand } from '../state/command-codec.ts';
 import { findGroup } from '../state/queries.ts';
-import { encodeSnapshot, restoreSnapshot } from '../state/snapshot.ts';
-import type { MetadataState } from '../state/state.ts';
-import { pairBytesAt, pairPlaceOf } from '../state/tier/key-value-bytes.ts';
+import { readSnapshot } from '../state/snapshot.ts';
+import type { MetadataState, MutableMetadata } from '../state/state.ts';
+
+export type LoadedState = { readonly store: MutableMetadata; readonly budget: StateBudget };
+
+/** Reads and measures a snapshot; without one, the state before the first command. */
+export function* loadState(snapshot: RaftSnapshot | null): Steps<LoadedState> {
+  const store = snapshot === null ? createMetadata() : yield* readSnapshot(snapshot.data);
+  return { store, budget: yield* StateBudget.measure(store) };
+}
 
 export class AppliedState {
-  #store = createMetadata();
-  #routesRevision = 0;
+  #loaded: LoadedState;
+  #routesRevision: number;
 
+  /** Reads the snapshot at once: nobody waits for a loop that is being made. */
   constructor(snapshot: RaftSnapshot | null) {
-    if (snapshot !== null) this.restore(snapshot);
+    this.#loaded = finish(loadState(snapshot));
+    this.#routesRevision = this.#loaded.store.appliedIndex;
   }
 
   state(): MetadataState {
-    return this.#store;
+    return this.#loaded.store;
+  }
+
+  budget(): Omit<StateBudget, 'apply'> {
+    return this.#loaded.budget;
   }
 
   /** Log index of the newest change that any route depends on. */
@@ -29,29 +44,20 @@ export class AppliedState {
     return this.#routesRevision;
   }
 
-  restore(snapshot: RaftSnapshot): void {
-    this.#store = restoreSnapshot(snapshot.data);
-    this.#routesRevision = this.#store.appliedIndex;
+  restore(loaded: LoadedState): void {
+    this.#loaded = loaded;
+    this.#routesRevision = loaded.store.appliedIndex;
   }
 
   /** Null for an entry without a command. A command that cannot be read is a broken invariant and throws. */
   apply(entry: RaftEntry): AppliedCommand | null {
-    const at = { index: entry.index, term: entry.term };
-    if (entry.kind === 'empty') {
-      markApplied(this.#store, at);
-      return null;
-    }
-    const command = decodeCommand(entry.data, entry.index);
-    const named = command.type === 'group.remove' ? findGroup(this.#store, command.key) : null;
-    const pair = pairPlaceOf(command);
-    const bytesBefore = pair === null ? 0 : pairBytesAt(this.#store, pair);
-    const result = applyCommand(this.#store, command, at);
-    const keyValueGrowth = pair === null ? 0 : pairBytesAt(this.#store, pair) - bytesBefore;
+    const { store, budget } = this.#loaded;
+    const command = entry.kind === 'empty' ? null : decodeCommand(entry.data, entry.index);
+    markApplied(store, entry);
+    if (command === null) return null;
+    const named = command.type === 'group.remove' ? findGroup(store, command.key) : null;
+    const result = budget.apply(command);
     if (result.ok && announcedBy(command.type) !== 'nothing') this.#routesRevision = entry.index;
-    return { command, result, removed: result.ok ? named : null, keyValueGrowth };
-  }
-
-  encoded(): Uint8Array {
-    return encodeSnapshot(this.#store);
+    return { command, result, removed: result.ok ? named : null };
   }
 }

@@ -168,7 +168,6 @@ export class Coordinator {
     context.alerts.clear();
     context.claims.clear();
     context.resyncs.clear();
-    context.keyValues.clear();
     const reply = refused('notLeader', 'Leadership moved; look at pollux history.');
     for (const asker of context.moveAskers.values()) context.emit({ kind: 'reply', asker, reply });
     context.moveAskers.clear();
@@ -186,13 +185,8 @@ export class Coordinator {
     return context.takeEffects();
   }
 
-  applied(
-    { command, result, removed, keyValueGrowth }: AppliedCommand,
-    index: number,
-    now: Instant,
-  ): CoordinatorEffect[] {
+  applied({ command, result, removed }: AppliedCommand, index: number, now: Instant): CoordinatorEffect[] {
     const context = this.#context;
-    context.keyValues.applied(command, keyValueGrowth);
     this.#answerMove(command, result);
     const key = groupOf(command);
     if (key !== null) {
@@ -211,7 +205,6 @@ export class Coordinator {
   /** The whole state was replaced by a snapshot. */
   restored(now: Instant): CoordinatorEffect[] {
     this.#context.runs.clear();
-    this.#context.keyValues.restored();
     this.#watchAll(now);
     return this.#context.takeEffects();
   }
@@ -221,7 +214,6 @@ export class Coordinator {
     for (const run of this.#context.runs.values()) run.proposedAtMs = null;
     this.#brokerSets.proposalsRefused();
     for (const { command } of proposals) {
-      this.#context.keyValues.refused(command);
       const why = 'Leadership moved before the command was taken; nothing was changed.';
       this.#answerMove(command, refused('notLeader', why));
     }

@@ -12,6 +12,7 @@
 
 import type { Asker, CoordinatorEffect } from '../context/effects.ts';
 import type { BrokerRef } from '../context/messages.ts';
+import type { ClientRequest } from '../context/requests.ts';
 import { assert, unreachable } from '../primitives/assert.ts';
 import { term as asTerm, type NodeName } from '../primitives/identifiers.ts';
 import type { Instant } from '../primitives/instant.ts';
@@ -20,6 +21,7 @@ import { accepted, refused } from '../primitives/refusal.ts';
 import type { SeededRandom } from '../primitives/seeded-random.ts';
 import { createRaftCore, type RaftCore } from '../raft/raft-core.ts';
 import type { Ahead, RaftEntry, RestoredLog } from '../raft/types.ts';
+import type { ShareBytes } from '../state/budget.ts';
 import { type Command, checkLevel } from '../state/command.ts';
 import type { MetadataState } from '../state/state.ts';
 import { AppliedState } from './applied-state.ts';
@@ -29,6 +31,7 @@ import { Currency, LeaderWatch, mayDecide } from './leader-watch.ts';
 import { createPendingRequests, Outgoing, type PendingRequests, Proposals } from './pending-requests.ts';
 import type { NodeEffect, NodeInput, NodeOptions, PeerMessage } from './ports.ts';
 import { RequestRouter } from './request-router.ts';
+import { Snapshots } from './snapshots.ts';
 
 /**
  * Whether this input has to wait while a batch is on its way to the disk. Only consensus has such inputs; evidence, steering
@@ -106,8 +109,7 @@ export class NodeLoop {
   readonly #clients: RequestRouter;
   #persistOut: { readonly id: number; readonly sinceMs: number } | null = null;
   #isSettleAsked = false;
-  /** Of what was applied: it lies in the log, in memory and on disk, until a snapshot takes its place. */
-  #bytesSinceSnapshot = 0;
+  readonly #snapshots: Snapshots;
   /** Heartbeats held by the driver here, by id, for whoever asked. */
   readonly #heartbeats = new Map<number, Asker>();
   #nextId: number;
@@ -125,6 +127,7 @@ export class NodeLoop {
     this.#currency = new Currency(options.raft.electionTimeoutMs);
     this.#pending = createPendingRequests(options.requestTimeoutMs);
     this.#applied = new AppliedState(restored.snapshot);
+    this.#snapshots = new Snapshots(options, this.#raft, this.#applied, this.#out);
     this.#coordinator = new Coordinator(options.coordinator, () => this.#applied.state());
     this.#clients = new RequestRouter({
       raft: this.#raft,
@@ -134,7 +137,7 @@ export class NodeLoop {
       takeId: () => this.#takeId(),
       checkLevel: this.#checkLevel,
       unappended: () => this.#proposals.count,
-      decide: (asker, request, at) => this.#perform(this.#coordinator.request(asker, request, at)),
+      decide: (asker, request, at) => this.#decide(asker, request, at),
     });
   }
 
@@ -159,6 +162,8 @@ export class NodeLoop {
    */
   #waits(input: NodeInput, now: Instant): boolean {
     if (this.#persistOut === null || input.kind === 'persisted') return false;
+    // The batch that is out may be waiting for the slices of its snapshot.
+    if (input.kind === 'snapshotSlice' || input.kind === 'snapshotStaged') return false;
     const waitedMs = now.monotonicMs - this.#persistOut.sinceMs;
     return waitedMs >= this.#options.raft.electionTimeoutMs || waitsForDisk(input, this.#raft);
   }
@@ -185,6 +190,10 @@ export class NodeLoop {
 
   state(): MetadataState {
     return this.#applied.state();
+  }
+
+  stateBytes(): ShareBytes {
+    return this.#applied.budget().used();
   }
 
   routesRevision(): number {
@@ -216,13 +225,7 @@ export class NodeLoop {
   #handle(input: NodeInput, now: Instant): void {
     switch (input.kind) {
       case 'tick':
-        this.#raft.tick(now.monotonicMs);
-        for (const { asker, reply } of this.#pending.expire(now.monotonicMs)) this.#out.answer(asker, reply);
-        this.#noticeLeadership(now);
-        this.#giveWay(now);
-        this.#askHowCurrent(now);
-        this.#letInAgain(now);
-        this.#perform(this.#coordinator.tick(now));
+        this.#tick(now);
         return;
       case 'peer':
         this.#fromPeer(input.from, input.message, now);
@@ -234,6 +237,13 @@ export class NodeLoop {
         );
         this.#persistOut = null;
         this.#finishBatch(now);
+        return;
+      case 'snapshotSlice':
+        this.#snapshots.slice();
+        return;
+      case 'snapshotStaged':
+        this.#snapshots.staged(input.index);
+        if (this.#persistOut === null) this.#snapshots.compactIfStaged();
         return;
       case 'request':
         this.#clients.request({ kind: 'local', requestId: input.requestId }, input.request, now);
@@ -275,6 +285,27 @@ export class NodeLoop {
       default:
         unreachable(input);
     }
+  }
+
+  #tick(now: Instant): void {
+    this.#raft.tick(now.monotonicMs);
+    for (const { asker, reply } of this.#pending.expire(now.monotonicMs)) this.#out.answer(asker, reply);
+    this.#noticeLeadership(now);
+    this.#giveWay(now);
+    this.#askHowCurrent(now);
+    this.#letInAgain(now);
+    this.#perform(this.#coordinator.tick(now));
+  }
+
+  /** A client's request, at the leader. */
+  #decide(asker: Asker, request: ClientRequest, now: Instant): void {
+    const index = this.#raft.status().lastIndex + this.#proposals.count + 1;
+    const fits =
+      request.type === 'propose'
+        ? this.#applied.budget().checkProposal(request.command, index)
+        : accepted(null);
+    if (fits.ok) this.#perform(this.#coordinator.request(asker, request, now));
+    else this.#out.answer(asker, fits);
   }
 
   #fromPeer(from: NodeName, message: PeerMessage, now: Instant): void {
@@ -351,7 +382,7 @@ export class NodeLoop {
     if (ready.persist === null) this.#finishBatch(now);
     else {
       this.#persistOut = { id: this.#takeId(), sinceMs: now.monotonicMs };
-      this.#out.push({ kind: 'persist', persistId: this.#persistOut.id, batch: ready.persist });
+      this.#snapshots.persist({ kind: 'persist', persistId: this.#persistOut.id, batch: ready.persist });
     }
   }
 
@@ -377,13 +408,13 @@ export class NodeLoop {
     const done = this.#raft.acknowledge();
     this.#out.raft(done.messages);
     if (done.snapshotToRestore !== null) {
-      this.#applied.restore(done.snapshotToRestore);
-      this.#bytesSinceSnapshot = 0;
+      this.#snapshots.restore();
       this.#perform(this.#coordinator.restored(now));
     }
     this.#noticeLeadership(now);
     this.#applyAll(done, now);
-    if (done.committed.length > 0) this.#compactWhenLong();
+    if (done.committed.length > 0) this.#snapshots.beginIfDue();
+    this.#snapshots.compactIfStaged();
     for (const readId of done.refusedReads) this.#clients.readRefused(readId);
   }
 
@@ -397,22 +428,12 @@ export class NodeLoop {
   #apply(entry: RaftEntry, now: Instant): void {
     const at = { index: entry.index, term: entry.term };
     const applied = this.#applied.apply(entry);
-    this.#bytesSinceSnapshot += entry.data.byteLength;
+    this.#snapshots.entryApplied(entry.data.byteLength);
     this.#clients.committed(at, applied?.result ?? accepted(null));
     if (applied !== null) {
       if (applied.command.type === 'member.join') this.#raft.forget(applied.command.node);
       this.#perform(this.#coordinator.applied(applied, entry.index, now));
     }
-  }
-
-  #compactWhenLong(): void {
-    const { snapshotIndex } = this.#raft.status();
-    const { appliedIndex } = this.#applied.state();
-    const { entriesBeforeSnapshot, bytesBeforeSnapshot = LIMITS.bytesBeforeSnapshot } = this.#options;
-    const isLong = appliedIndex - snapshotIndex >= entriesBeforeSnapshot;
-    if (!isLong && this.#bytesSinceSnapshot < bytesBeforeSnapshot) return;
-    this.#raft.compact(appliedIndex, this.#applied.encoded());
-    this.#bytesSinceSnapshot = 0;
   }
 
   /** A leader without broker access transfers leadership to a node that has it. */

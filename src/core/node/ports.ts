@@ -45,6 +45,11 @@ export type LogPort = {
   /** Reads everything back; refuses (throws DamagedLogError) what it cannot trust. */
   load(): Promise<RestoredLog>;
   persist(batch: PersistBatch): Promise<void>;
+  /**
+   * Writes the bytes of a snapshot between the batches, so that the batch which brings this very `data` is short. Until that
+   * batch, the log reads back as if this had not been called. Another snapshot, staged or persisted, takes its place.
+   */
+  stageSnapshot(index: number, data: Uint8Array): Promise<void>;
   close(): Promise<void>;
 };
 
@@ -89,6 +94,9 @@ export type NodeInput =
   | { readonly kind: 'tick' }
   | { readonly kind: 'peer'; readonly from: NodeName; readonly message: PeerMessage }
   | { readonly kind: 'persisted'; readonly persistId: number }
+  /** The turn that the effect of this name asked for. */
+  | { readonly kind: 'snapshotSlice' }
+  | { readonly kind: 'snapshotStaged'; readonly index: number }
   | { readonly kind: 'request'; readonly requestId: number; readonly request: ClientRequest }
   | { readonly kind: 'observed'; readonly observation: Observation }
   | { readonly kind: 'freshlyProbed'; readonly probeId: number; readonly observation: Observation }
@@ -118,6 +126,9 @@ type PassedOn = Extract<
 export type NodeEffect =
   | PassedOn
   | { readonly kind: 'persist'; readonly persistId: number; readonly batch: PersistBatch }
+  /** Asks for a `snapshotSlice` input behind all inputs that are there by now. */
+  | { readonly kind: 'snapshotSlice' }
+  | { readonly kind: 'stageSnapshot'; readonly index: number; readonly data: Uint8Array }
   | { readonly kind: 'send'; readonly to: NodeName; readonly message: PeerMessage }
   /** Asks for a `settle` input behind all inputs that are there by now. A leader batches what arrives until then. */
   | { readonly kind: 'settle' }
@@ -140,4 +151,6 @@ export type NodeOptions = {
   readonly bytesBeforeSnapshot?: number;
   /** The same for the inputs that wait for a disk. */
   readonly inboxInputs?: number;
+  /** The same for a slice of a snapshot. */
+  readonly snapshotSliceBytes?: number;
 };

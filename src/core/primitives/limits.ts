@@ -25,7 +25,29 @@ export const LIMITS = {
   entriesPerApply: 8_192,
   /** Rounds of a leader whose send time is remembered; an answer to an older one renews no lease. */
   roundsRemembered: 4_096,
-  /** Largest snapshot of the replicated state. */
+  /** The replicated state in encoded bytes, as `state/budget.ts` counts them: the sum of the shares below. */
+  stateBytes: 208 * 1024 * 1024,
+  /** Broker groups, with drills and where masters belong. */
+  groupBytes: 44 * 1024 * 1024,
+  /** Declared topics and consumer groups. */
+  topicBytes: 32 * 1024 * 1024,
+  /** RocketMQ's broker sets and registrations, the topics that brokers register, and the queue mappings of static ones. */
+  rocketmqBrokerBytes: 16 * 1024 * 1024,
+  rocketmqTopicBytes: 36 * 1024 * 1024,
+  staticTopicBytes: 4 * 1024 * 1024,
+  /** Key-values, RocketMQ's included. */
+  keyValueBytes: 64 * 1024 * 1024,
+  /** Records of failovers, elections and operators' changes. */
+  historyBytes: 8 * 1024 * 1024,
+  /** Stops of automatic action, tokens, sites and nodes. */
+  tierBytes: 4 * 1024 * 1024,
+  /** What a group, a broker set and a registration count at least: room for their reigns, epochs and versions to come. */
+  groupReservedBytes: 4_096,
+  brokerSetReservedBytes: 1_024,
+  registrationReservedBytes: 512,
+  /** Bytes of a snapshot that are written or read before other inputs have their turn. */
+  snapshotSliceBytes: 16 * 1024,
+  /** Largest snapshot. It is far above the budget, for tiers that were filled by a release without one. */
   snapshotBytes: 1024 * 1024 * 1024,
   /** Bytes of one snapshot chunk on the wire. */
   snapshotChunkBytes: 512 * 1024,
@@ -132,11 +154,6 @@ export const LIMITS = {
   registrationBytes: 192 * 1024,
   labelsPerObject: 32,
   keyValues: 10_000,
-  /**
-   * Bytes of all key-values together, RocketMQ's included, as `state/tier/key-value-bytes.ts` counts them; the leader takes
-   * no more. Anybody may put them, and a snapshot is one text of fewer than 2^29 characters.
-   */
-  keyValueBytes: 64 * 1024 * 1024,
   operatorTokens: 256,
   /** Changes by operators that the history keeps. */
   historyChanges: 500,
@@ -281,6 +298,19 @@ export const LIMITS = {
   rulesInForce: 8,
 } as const;
 
+/** The limits that `stateBytes` is divided into. */
+export const STATE_SHARES = [
+  'groupBytes',
+  'topicBytes',
+  'rocketmqBrokerBytes',
+  'rocketmqTopicBytes',
+  'staticTopicBytes',
+  'keyValueBytes',
+  'historyBytes',
+  'tierBytes',
+] as const;
+export type StateShare = (typeof STATE_SHARES)[number];
+
 /** Settings of a broker group that is declared without them. */
 export const GROUP_DEFAULTS = {
   policy: 'cross-idc',
@@ -330,6 +360,14 @@ export function assertLimits(): void {
     'a group may be left alone for longer than it takes to suspect its master',
   );
   assertRocketmqLimits();
+  assertStateLimits();
+}
+
+function assertStateLimits(): void {
+  const sharesBytes = STATE_SHARES.reduce((sum, share) => sum + LIMITS[share], 0);
+  assert(sharesBytes === LIMITS.stateBytes, 'the shares make up the budget');
+  assert(LIMITS.stateBytes * 2 < LIMITS.snapshotBytes, 'a full state must fit into a snapshot');
+  assert(LIMITS.groups * LIMITS.groupReservedBytes < LIMITS.groupBytes, 'all groups fit into their share');
 }
 
 function assertRocketmqLimits(): void {

@@ -10,6 +10,7 @@ import { Election } from './election.ts';
 import { Follower, isWellFormed } from './follower.ts';
 import { Leadership } from './leadership.ts';
 import { NodeState } from './node-state.ts';
+import { RELEASED_BYTES } from './replication.ts';
 import type {
   Acknowledged,
   Ahead,
@@ -61,6 +62,11 @@ export type RaftCore = {
   regressed(): ReadonlySet<NodeName>;
   /** The state up to `index`, which was handed out, is in `data`; older entries may go. Written with the next batch. */
   compact(index: number, data: Uint8Array): void;
+  /**
+   * Frees the bytes of the snapshot while a newer one is being made, so that a node does not hold two. A follower that needs a
+   * snapshot waits for the next {@link RaftCore.compact}; a transfer under way goes on.
+   */
+  releaseSnapshot(): void;
   hasReady(): boolean;
   /** With `sendsLater` a leader's messages stay for {@link RaftCore.takeAhead}, which has to be called soon. */
   takeReady(sendsLater?: boolean): Ready;
@@ -219,6 +225,11 @@ class Consensus implements RaftCore {
     const entries = state.limits.entriesKeptBehindSnapshot;
     const bytes = state.limits.bytesKeptBehindSnapshot;
     state.log.dropThrough(state.log.lastToSpare(index, { entries, bytes }));
+  }
+
+  releaseSnapshot(): void {
+    const { snapshot } = this.#state;
+    if (snapshot !== null) this.#state.snapshot = { ...snapshot, data: RELEASED_BYTES };
   }
 
   hasReady(): boolean {

@@ -11,7 +11,7 @@ export class RaftLog {
   #entries: RaftEntry[] = [];
 
   constructor(base: SnapshotMeta) {
-    this.#base = base;
+    this.#base = { index: base.index, term: base.term };
   }
 
   get baseIndex(): number {

@@ -14,6 +14,8 @@ type SnapshotReply = Extract<RaftMessage, { type: 'snapshotReply' }>;
 type Rejection = Extract<AppendReply['outcome'], { accepted: false }>;
 
 const NO_ENTRIES: readonly RaftEntry[] = [];
+/** Stands for the bytes of a snapshot that were freed. */
+export const RELEASED_BYTES = new Uint8Array(0);
 
 export class Replication {
   readonly #state: NodeState;
@@ -240,7 +242,8 @@ export class Replication {
   #beginSnapshot(peer: NodeName, progress: Progress, isBroadcast: boolean): void {
     const { snapshot } = this.#state;
     // What is behind the log is in the snapshot; it is not sent towards a node that does not answer.
-    if (snapshot !== null && this.isHeard(progress)) progress.sendSnapshot(snapshot);
+    if (snapshot !== null && snapshot.data !== RELEASED_BYTES && this.isHeard(progress))
+      progress.sendSnapshot(snapshot);
     this.#sendChunk(peer, progress, isBroadcast);
   }
 

@@ -9,7 +9,8 @@ type Partial = {
   readonly leaderTerm: number;
   readonly meta: SnapshotMeta;
   readonly totalBytes: number;
-  readonly chunks: Uint8Array[];
+  /** Filled chunk by chunk: joining all of them at the end would hold the loop, and take twice the memory. */
+  readonly data: Uint8Array;
   receivedBytes: number;
 };
 
@@ -33,13 +34,13 @@ export class SnapshotAssembly {
     if (chunk.offset + chunk.data.byteLength > chunk.totalBytes) return null;
     const partial = this.#partialFor(from, chunk);
     if (chunk.offset === partial.receivedBytes) {
-      partial.chunks.push(chunk.data);
+      partial.data.set(chunk.data, partial.receivedBytes);
       partial.receivedBytes += chunk.data.byteLength;
     }
     const { receivedBytes, totalBytes, meta } = partial;
     if (receivedBytes < totalBytes) return { receivedBytes, snapshot: null };
     this.#partial = null;
-    return { receivedBytes, snapshot: { index: meta.index, term: meta.term, data: joined(partial) } };
+    return { receivedBytes, snapshot: { index: meta.index, term: meta.term, data: partial.data } };
   }
 
   drop(): void {
@@ -63,20 +64,10 @@ export class SnapshotAssembly {
       leaderTerm: chunk.term,
       meta: chunk.snapshot,
       totalBytes: chunk.totalBytes,
-      chunks: [],
+      data: new Uint8Array(chunk.totalBytes),
       receivedBytes: 0,
     };
     this.#partial = fresh;
     return fresh;
   }
-}
-
-function joined({ chunks, totalBytes }: Partial): Uint8Array {
-  const data = new Uint8Array(totalBytes);
-  let offset = 0;
-  for (const chunk of chunks) {
-    data.set(chunk, offset);
-    offset += chunk.byteLength;
-  }
-  return data;
 }

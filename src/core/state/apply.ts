@@ -15,7 +15,7 @@ type LogPlace = { readonly index: number; readonly term: number };
 /**
  * Applies one committed command to the store in place, because a store of 100,000 topics cannot be copied for each command.
  * A refusal changes nothing but the place up to which the log is applied. Values inside the maps are replaced, never
- * mutated, so a reader may keep one.
+ * mutated, so a reader may keep one. This judges no bytes: a node applies its commands through `budget.ts`.
  */
 type ApplyCommand = (store: MutableMetadata, command: Command, at: LogPlace) => Result<null>;
 
@@ -36,15 +36,11 @@ export function markApplied(store: MutableMetadata, at: LogPlace): void {
   store.appliedTerm = term(at.term);
 }
 
-/**
- * What a command came to. `removed`: the group that it took out, as it was. `keyValueGrowth`: by how many bytes of a
- * snapshot it made the key-values grow.
- */
+/** What a command came to. `removed`: the group that it took out, as it was. */
 export type AppliedCommand = {
   readonly command: Command;
   readonly result: Result<null>;
   readonly removed: BrokerGroup | null;
-  readonly keyValueGrowth: number;
 };
 
 export const applyCommand: ApplyCommand = (store, command, at) => {

@@ -1,5 +1,4 @@
 /** Pure look-ups in the replicated state that several folders need. They answer null where there is nothing. */
-import { unreachable } from '../primitives/assert.ts';
 import {
   type ClusterName,
   type ConsumerGroupName,
@@ -7,6 +6,7 @@ import {
   epoch,
   type GroupKey,
   type ReplicaId,
+  type SiteName,
   type TopicName,
 } from '../primitives/identifiers.ts';
 import type {
@@ -69,6 +69,34 @@ export function isCaughtUp(group: BrokerGroup, { id, incarnation }: Replica): bo
 export const highestEpoch = (group: BrokerGroup): Epoch =>
   group.phase.kind === 'active' ? group.epoch : epoch(Math.max(group.epoch, group.phase.epoch));
 
+type StopIndex = { readonly wide: AutomaticStop[]; readonly ofGroups: Map<GroupKey, AutomaticStop> };
+
+/** Every look at a group asks for its stop, and there may be as many stops as groups. The list is replaced with each change. */
+const STOP_INDEXES = new WeakMap<MetadataState['stops'], StopIndex>();
+
+function indexOf(stops: MetadataState['stops']): StopIndex {
+  const known = STOP_INDEXES.get(stops);
+  if (known !== undefined) return known;
+  const index: StopIndex = { wide: [], ofGroups: new Map() };
+  for (const stop of stops) {
+    if (stop.scope.kind === 'group') index.ofGroups.set(stop.scope.group, stop);
+    else if (stop.scope.kind === 'all') index.wide.unshift(stop);
+    else index.wide.push(stop);
+  }
+  STOP_INDEXES.set(stops, index);
+  return index;
+}
+
+/** The stop of the whole tier, else of an IDC that the group or broker set stands in, else its own. */
+export function widestStop(
+  { stops }: Pick<MetadataState, 'stops'>,
+  key: GroupKey,
+  standsIn: (site: SiteName) => boolean,
+): AutomaticStop | null {
+  const { wide, ofGroups } = indexOf(stops);
+  return wide.find(({ scope }) => scope.kind !== 'idc' || standsIn(scope.site)) ?? ofGroups.get(key) ?? null;
+}
+
 /**
  * The stop that keeps automatic action from this group, the widest first; null where it may go on.
  *
@@ -79,22 +107,5 @@ export const highestEpoch = (group: BrokerGroup): Epoch =>
 export function isAutomaticStopped(state: MetadataState, group: BrokerGroup): AutomaticStop | null {
   const master = masterOf(group);
   const standsIn = master === null ? group.replicas : [master];
-  const applies = (stop: AutomaticStop): boolean => {
-    const { scope } = stop;
-    switch (scope.kind) {
-      case 'all':
-        return true;
-      case 'idc':
-        return standsIn.some((replica) => replica.site === scope.site);
-      case 'group':
-        return scope.group === group.key;
-      default:
-        return unreachable(scope);
-    }
-  };
-  for (const kind of ['all', 'idc', 'group'] as const) {
-    const stop = state.stops.find((candidate) => candidate.scope.kind === kind && applies(candidate));
-    if (stop !== undefined) return stop;
-  }
-  return null;
+  return widestStop(state, group.key, (site) => standsIn.some((replica) => replica.site === site));
 }

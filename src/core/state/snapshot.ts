@@ -1,13 +1,24 @@
 /**
- * The whole replicated state as bytes. Equal states give equal bytes on every node, whatever order they were built in. This
- * file checks the shape only; whoever stores or sends the bytes ensures that they stay as they are. A snapshot of another shape
- * ends the process, because a node must not go on from half a state.
+ * The whole replicated state as bytes: a format byte and one JSON object. Equal states give equal bytes on every node, whatever
+ * order they were built in. A snapshot is written and read in steps, and never exists as one string.
+ *
+ * This file checks the shape only; whoever stores or sends the bytes ensures that they stay as they are. A snapshot of another
+ * shape ends the process, because a node must not go on from half a state.
  */
 import { z } from 'zod';
 import { InvariantError } from '../primitives/assert.ts';
-import { type MutableMetadata, STATE_FIELDS } from './state.ts';
-import type { StateField } from './state-field.ts';
-import { canonicalJson, frameJson, unframeJson } from './tagged-json.ts';
+import { LIMITS } from '../primitives/limits.ts';
+import { finish, type Steps, VALUE_WORK_BYTES } from '../primitives/steps.ts';
+import { createMetadata } from './apply.ts';
+import { JsonCursor } from './json-cursor.ts';
+import {
+  FIELD_NAMES,
+  type FieldName,
+  fieldNamed,
+  type MetadataState,
+  type MutableMetadata,
+} from './state.ts';
+import type { Pieces } from './state-field.ts';
 
 /**
  * First byte of a snapshot. A tier whose level was raised has another one, so that 793f217 speaks of a format that it does
@@ -15,40 +26,125 @@ import { canonicalJson, frameJson, unframeJson } from './tagged-json.ts';
  */
 const FORMATS = { original: 1, withLevel: 2 } as const;
 
-type FieldName = keyof MutableMetadata;
-const fields: { readonly [Name in FieldName]: StateField<MutableMetadata[Name]> } = STATE_FIELDS;
-const names = Object.keys(fields) as FieldName[];
-
-/** A snapshot of a lower level lacks the later fields. */
-function schemaOf({ schema, level, empty }: StateField<unknown>): z.ZodType {
-  return level === undefined
-    ? schema
-    : schema.optional().transform((held) => (held === undefined ? empty() : held));
-}
-
-const snapshotSchema = z.strictObject(
-  Object.fromEntries(names.map((name) => [name, schemaOf(fields[name])])),
-) as z.ZodType<unknown> as z.ZodType<MutableMetadata>;
-
-const written = <Name extends FieldName>(store: MutableMetadata, name: Name): unknown =>
-  fields[name].written(store[name]);
+const encoder = new TextEncoder();
+const fieldNameSchema = z.string();
 
 /** Until an upgrade is finished, every node can go back to a release that knows no later fields. */
-export function encodeSnapshot(store: MutableMetadata): Uint8Array {
-  const known = names.filter((name) => (fields[name].level ?? 0) <= store.featureLevel);
-  const state = Object.fromEntries(known.map((name) => [name, written(store, name)]));
-  return frameJson(store.featureLevel === 0 ? FORMATS.original : FORMATS.withLevel, canonicalJson(state));
+function* piecesOf(state: MetadataState): Pieces {
+  const known = FIELD_NAMES.filter((name) => (fieldNamed(name).level ?? 0) <= state.featureLevel);
+  // All fields are captured before the first pause.
+  const captured = known.map((name) => ({ name, pieces: fieldNamed(name).write(state[name]) }));
+  let opening = `${String.fromCharCode(state.featureLevel === 0 ? FORMATS.original : FORMATS.withLevel)}{`;
+  for (const { name, pieces } of captured) {
+    yield `${opening}"${name}":`;
+    yield* pieces;
+    opening = ',';
+  }
+  yield '}';
 }
 
-/** Throws InvariantError for bytes that `encodeSnapshot` of this format did not write. */
-export function restoreSnapshot(encoded: Uint8Array): MutableMetadata {
-  const format = encoded[0] === FORMATS.withLevel ? FORMATS.withLevel : FORMATS.original;
-  const parsed = snapshotSchema.safeParse(unframeJson(format, encoded, 'the snapshot'));
-  if (parsed.success) return parsed.data;
-  const { issues } = parsed.error;
-  const ofLevel = issues.find(({ path }) => path[0] === 'featureLevel');
-  if (ofLevel !== undefined)
-    throw new InvariantError(`the snapshot is not one of this release: ${ofLevel.message}`);
-  const [issue] = issues;
-  throw new InvariantError(`the snapshot is damaged at ${issue?.path.join('.')}: ${issue?.message}`);
+/**
+ * The snapshot of the state as it is when the first slice is taken; the state may change between slices. Each slice takes
+ * about `workBytes` of work, and is empty where all of that went into sorting.
+ */
+export function* snapshotSlices(
+  state: MetadataState,
+  workBytes: number = LIMITS.snapshotSliceBytes,
+): Generator<Uint8Array, void, void> {
+  let text = '';
+  let doneBytes = 0;
+  for (const piece of piecesOf(state)) {
+    if (typeof piece === 'string') text += piece;
+    doneBytes += typeof piece === 'string' ? piece.length + VALUE_WORK_BYTES : piece;
+    if (doneBytes < workBytes) continue;
+    yield encoder.encode(text);
+    text = '';
+    doneBytes = 0;
+  }
+  yield encoder.encode(text);
 }
+
+/**
+ * The same in one array, with a pause between slices. Where `expectedBytes` is enough, no byte is copied twice. The system
+ * gives memory only for the part that is written.
+ */
+export function* writeSnapshot(
+  state: MetadataState,
+  expectedBytes: number,
+  workBytes: number = LIMITS.snapshotSliceBytes,
+): Steps<Uint8Array> {
+  let data = new Uint8Array(0);
+  let length = 0;
+  for (const slice of snapshotSlices(state, workBytes)) {
+    if (length > 0) yield workBytes;
+    if (length + slice.length > data.length) {
+      const neededBytes = length + slice.length;
+      const larger = new Uint8Array(neededBytes <= expectedBytes ? expectedBytes : 2 * neededBytes);
+      larger.set(data);
+      data = larger;
+    }
+    data.set(slice, length);
+    length += slice.length;
+  }
+  return data.subarray(0, length);
+}
+
+export const encodeSnapshot = (state: MetadataState): Uint8Array => finish(writeSnapshot(state, 0));
+
+/** What is wrong with a snapshot, and in which field. */
+type Damage = { readonly field: string; readonly why: string };
+
+/** Reads the `wanted` fields into `store`, or all of them. A snapshot of a lower level lacks the later fields. */
+function* readFields(
+  encoded: Uint8Array,
+  store: Record<FieldName, unknown>,
+  wanted: readonly FieldName[] | null,
+): Steps<Damage | null> {
+  const cursor = new JsonCursor(encoded, 1);
+  const unread = new Set(wanted ?? FIELD_NAMES);
+  let field = 'its start';
+  try {
+    cursor.expect('{');
+    do {
+      field = cursor.value(fieldNameSchema);
+      cursor.expect(':');
+      const name = field as FieldName;
+      if (unread.delete(name)) store[name] = yield* fieldNamed(name).read(cursor);
+      else if (wanted === null) return { field, why: 'the field is unknown, or stands twice' };
+      else cursor.skip();
+    } while (cursor.takes(','));
+    cursor.expect('}');
+  } catch (error) {
+    return { field, why: `${error instanceof Error ? error.message : error} (byte ${cursor.offset})` };
+  }
+  if (cursor.offset !== encoded.length) return { field: 'its end', why: 'further bytes follow' };
+  const missing = [...unread].find((name) => fieldNamed(name).level === undefined);
+  return missing === undefined ? null : { field: missing, why: 'the field is missing' };
+}
+
+/**
+ * Throws InvariantError for bytes that are no snapshot of this release or an older one. With `wanted`, all other fields are
+ * skipped without a pause, and stay empty.
+ */
+export function* readSnapshot(
+  encoded: Uint8Array,
+  wanted: readonly FieldName[] | null = null,
+): Steps<MutableMetadata> {
+  const [format] = encoded;
+  if (format !== FORMATS.original && format !== FORMATS.withLevel) {
+    const known = Object.values(FORMATS).join(' and ');
+    throw new InvariantError(
+      `the snapshot is of format ${format ?? 'none'}; this release reads formats ${known}`,
+    );
+  }
+  const store = createMetadata();
+  const damage = yield* readFields(encoded, store, wanted);
+  if (damage === null) return store;
+  // What a later release added looks like damage, and may stand before its level.
+  const ofLevel = yield* readFields(encoded, store, ['featureLevel']);
+  if (ofLevel?.field === 'featureLevel')
+    throw new InvariantError(`the snapshot is not one of this release: ${ofLevel.why}`);
+  throw new InvariantError(`the snapshot is damaged at ${damage.field}: ${damage.why}`);
+}
+
+export const restoreSnapshot = (encoded: Uint8Array): MutableMetadata => finish(readSnapshot(encoded));

@@ -1,18 +1,43 @@
 /**
- * One field of the replicated state: its value, and the form of that in a snapshot. Equal values have equal forms, whatever
- * order they were built in. The schema parses the form back into the value.
+ * One field of the replicated state: how a snapshot holds it, and what it counts in the budget. Equal values are written
+ * alike, whatever order they were built in. Maps and lists go member by member, so that no step takes long.
  */
-import { z } from 'zod';
+import type { z } from 'zod';
+import { type Steps, sortedPositions, VALUE_WORK_BYTES } from '../primitives/steps.ts';
+import type { JsonCursor } from './json-cursor.ts';
 import type { Replicated } from './state-parts.ts';
+import { canonicalJson, jsonBytes } from './tagged-json.ts';
 
-export type StateField<Held> = {
-  /** Of the value as a snapshot has it; its output is the value that is held. */
-  readonly schema: z.ZodType<Held>;
-  written(held: Held): unknown;
+/** JSON text in pieces. A number among them is a pause in work that writes nothing, as in {@link Steps}. */
+export type Pieces = Iterable<string | number>;
+
+/** How many members refer to each value that a snapshot holds only once. */
+export type References = Map<string, number>;
+
+type Encoding<Held> = {
+  /** Writes the value as it is at this call, however it changes while the pieces are taken. */
+  write(held: Held): Pieces;
+  read(cursor: JsonCursor): Steps<Held>;
+  /**
+   * Numbers whose sum is the bytes of `after` less those of `before`; undefined counts nothing. The bytes of a value are at
+   * least those that it takes in a snapshot. They depend on its content only, so that all nodes count alike.
+   */
+  growth(before: Held | undefined, after: Held | undefined, references: References): Iterable<number>;
+};
+
+export type StateField<Held> = Encoding<Held> & {
   empty(): Held;
   /** The feature level of the tier from which snapshots have the field; left out for those that always do. */
   readonly level?: number;
 };
+
+/**
+ * What a member counts beside its text, where nothing else bounds the number of members well. Six million empty key-values
+ * would fit into 64 MB of a snapshot, and take gigabytes of memory.
+ */
+export const SMALL_MEMBER_BYTES = 128;
+/** Brackets and commas of a pair, and the brackets of a list in it. */
+const PAIR_PUNCTUATION_BYTES = 6;
 
 /** A field that older releases do not know: they could not read a snapshot with it. */
 export const fromLevel = <Held>(level: number, field: StateField<Held>): StateField<Held> => ({
@@ -20,20 +45,107 @@ export const fromLevel = <Held>(level: number, field: StateField<Held>): StateFi
   level,
 });
 
-const byName = <Member>([one]: readonly [string, Member], [other]: readonly [string, Member]): number =>
-  one < other ? -1 : 1;
-
-/** Members of a map in the order of its keys. */
-export const inNameOrder = <Name extends string, Member>(map: ReadonlyMap<Name, Member>): [Name, Member][] =>
-  [...map].sort(byName);
-
 export const inNumberOrder = <Member>(map: ReadonlyMap<number, Member>): [number, Member][] =>
   [...map].sort(([one], [other]) => one - other);
 
+/** Reads the value that comes next, as one step. */
+export function* readValue<Value>(cursor: JsonCursor, schema: z.ZodType<Value>): Steps<Value> {
+  const from = cursor.offset;
+  const value = cursor.value(schema);
+  yield cursor.offset - from + VALUE_WORK_BYTES;
+  return value;
+}
+
+/** Writes an array with one member for each key, in the order of the keys. */
+export function* writeByKey(keys: readonly string[], memberAt: (position: number) => Pieces): Pieces {
+  let opening = '[';
+  for (const position of yield* sortedPositions(keys)) {
+    yield opening;
+    yield* memberAt(position);
+    opening = ',';
+  }
+  yield keys.length === 0 ? '[]' : ']';
+}
+
+/** The members of a map are replaced and never changed, so a copy of the references keeps the map as it is now. */
+function writeMap<Key extends string, Value>(
+  map: ReadonlyMap<Key, Value>,
+  member: (key: Key, value: Value) => Pieces,
+): Pieces {
+  const keys = [...map.keys()];
+  const values = [...map.values()];
+  return writeByKey(keys, (position) => member(keys[position] as Key, values[position] as Value));
+}
+
+/** The keys under which two maps differ, with what each of them holds there. */
+function* changedKeys<Key, Value>(
+  before: ReadonlyMap<Key, Value> | undefined,
+  after: ReadonlyMap<Key, Value> | undefined,
+): Iterable<readonly [key: Key, before: Value | undefined, after: Value | undefined]> {
+  let kept = 0;
+  for (const [key, value] of after ?? []) {
+    const former = before?.get(key);
+    if (former !== undefined) kept += 1;
+    if (former !== value) yield [key, former, value];
+  }
+  if (before === undefined || kept === before.size) return;
+  for (const [key, value] of before) if (after?.has(key) !== true) yield [key, value, undefined];
+}
+
+/**
+ * The members to take away (-1) and to add (1) so that one list becomes the other. They are few where members were removed or
+ * appended, or where single ones were inserted or replaced.
+ */
+export function* changedMembers<Member>(
+  before: readonly Member[] = [],
+  after: readonly Member[] = [],
+): Iterable<readonly [Member, 1 | -1]> {
+  let next = 0;
+  for (let position = 0; position < before.length; position += 1) {
+    const member = before[position] as Member;
+    const following = after[next + 1];
+    const isNextNew = following !== undefined && (following === member || following === before[position + 1]);
+    if (member !== after[next] && isNextNew) {
+      yield [after[next] as Member, 1];
+      next += 1;
+    }
+    if (member === after[next]) next += 1;
+    else yield [member, -1];
+  }
+  for (const member of after.slice(next)) yield [member, 1];
+}
+
+type WholeOptions<Value> = {
+  /** How the value is written where it holds maps. */
+  readonly written?: (value: Value) => unknown;
+  /** It counts at least this much from the start, so that its ordinary changes need no further room. */
+  readonly reservedBytes?: number;
+};
+
+/** A value that is small enough for one step. */
+export function whole<Value>(schema: z.ZodType<Value>, options: WholeOptions<Value> = {}): Encoding<Value> {
+  const { written = (value) => value, reservedBytes = 0 } = options;
+  const bytesOf = (value: Value | undefined): number =>
+    value === undefined ? 0 : Math.max(reservedBytes, jsonBytes(written(value)));
+  return {
+    *write(value) {
+      yield canonicalJson(written(value));
+    },
+    read: (cursor) => readValue(cursor, schema),
+    growth: (before, after) => [bytesOf(after), -bytesOf(before)],
+  };
+}
+
+const replicated = <Schema extends z.ZodType>(schema: Schema): z.ZodType<Replicated<Schema>> =>
+  schema as z.ZodType<Replicated<Schema>>;
+
+/** 1 for a member that came, -1 for one that went, 0 for one that was replaced. */
+const arrivals = (before: unknown, after: unknown): number =>
+  Number(after !== undefined) - Number(before !== undefined);
+
 /** A value that is written as it is. */
 export const single = <Value>(schema: z.ZodType<Value>, empty: Value): StateField<Value> => ({
-  schema,
-  written: (value) => value,
+  ...whole(schema),
   empty: () => empty,
 });
 
@@ -41,21 +153,86 @@ export const single = <Value>(schema: z.ZodType<Value>, empty: Value): StateFiel
 export const list = <Schema extends z.ZodType>(
   schema: Schema,
 ): StateField<readonly Replicated<Schema>[]> => ({
-  schema: z.array(schema) as z.ZodType<readonly Replicated<Schema>[]>,
-  written: (values) => values,
+  *write(values) {
+    yield '[';
+    for (const [position, value] of values.entries())
+      yield (position === 0 ? '' : ',') + canonicalJson(value);
+    yield ']';
+  },
+  *read(cursor) {
+    const values: Replicated<Schema>[] = [];
+    for (const _ of cursor.members()) values.push(yield* readValue(cursor, replicated(schema)));
+    return values;
+  },
+  *growth(before, after) {
+    for (const [member, sign] of changedMembers(before, after)) yield sign * (jsonBytes(member) + ','.length);
+  },
   empty: () => [],
 });
 
-/** Values by a key that each of them holds. `written` tells how one is written where it holds maps itself. */
-export const valuesBy = <Schema extends z.ZodType, Key extends string>(
+/** Values by a key that each of them holds. */
+export function valuesBy<Schema extends z.ZodType, Key extends string>(
   schema: Schema,
   keyOf: (value: Replicated<Schema>) => Key,
-  written: (value: Replicated<Schema>) => unknown = (value) => value,
-): StateField<Map<Key, Replicated<Schema>>> => ({
-  schema: (z.array(schema) as z.ZodType<Replicated<Schema>[]>).transform(
-    (values) => new Map(values.map((value) => [keyOf(value), value])),
-  ),
-  written: (map) => inNameOrder(map).map(([, value]) => written(value)),
+  options: WholeOptions<Replicated<Schema>> = {},
+): StateField<Map<Key, Replicated<Schema>>> {
+  const member = whole(replicated(schema), options);
+  return {
+    write: (map) => writeMap(map, (_, value) => member.write(value)),
+    *read(cursor) {
+      const map = new Map<Key, Replicated<Schema>>();
+      for (const _ of cursor.members()) {
+        const value = yield* member.read(cursor);
+        map.set(keyOf(value), value);
+      }
+      return map;
+    },
+    *growth(before, after, references) {
+      for (const [, former, value] of changedKeys(before, after)) {
+        yield arrivals(former, value) * ','.length;
+        yield* member.growth(former, value, references);
+      }
+    },
+    empty: () => new Map(),
+  };
+}
+
+/** {@link Encoding.growth} of pairs. Each counts `pairBytes` beside its key and its value. */
+export const growthOfPairs = <Key extends string, Value>(
+  growthOfValue: Encoding<Value>['growth'],
+  pairBytes = PAIR_PUNCTUATION_BYTES,
+): Encoding<Map<Key, Value>>['growth'] =>
+  function* (before, after, references) {
+    for (const [key, former, value] of changedKeys(before, after)) {
+      yield arrivals(former, value) * (pairBytes + jsonBytes(key));
+      yield* growthOfValue(former, value, references);
+    }
+  };
+
+/** Pairs of a key and a value that may be a map or a list itself. */
+export const nestedPairs = <Key extends string, Value>(
+  keySchema: z.ZodType<Key>,
+  member: Encoding<Value>,
+  pairBytes?: number,
+): StateField<Map<Key, Value>> => ({
+  write: (map) =>
+    writeMap(map, function* (key, value) {
+      yield `[${JSON.stringify(key)},`;
+      yield* member.write(value);
+      yield ']';
+    }),
+  *read(cursor) {
+    const map = new Map<Key, Value>();
+    for (const _ of cursor.members()) {
+      cursor.expect('[');
+      const key = yield* readValue(cursor, keySchema);
+      cursor.expect(',');
+      map.set(key, yield* member.read(cursor));
+      cursor.expect(']');
+    }
+    return map;
+  },
+  growth: growthOfPairs(member.growth, pairBytes),
   empty: () => new Map(),
 });
 
@@ -63,10 +240,5 @@ export const valuesBy = <Schema extends z.ZodType, Key extends string>(
 export const pairs = <Key extends string, Schema extends z.ZodType>(
   keySchema: z.ZodType<Key>,
   schema: Schema,
-): StateField<Map<Key, Replicated<Schema>>> => ({
-  schema: (z.array(z.tuple([keySchema, schema])) as z.ZodType<[Key, Replicated<Schema>][]>).transform(
-    (members) => new Map(members),
-  ),
-  written: inNameOrder,
-  empty: () => new Map(),
-});
+  pairBytes?: number,
+): StateField<Map<Key, Replicated<Schema>>> => nestedPairs(keySchema, whole(replicated(schema)), pairBytes);

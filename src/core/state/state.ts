@@ -10,7 +10,16 @@ import { LIMITS } from '../primitives/limits.ts';
 import { type GroupSettings, groupSettingsShape } from './groups/settings.ts';
 import { BROKER_SET_FIELDS } from './rocketmq/broker-set-snapshot.ts';
 import { closedIdcSchema, drillMoveSchema, drillSchema, returnRuleSchema } from './site-moves/drill-state.ts';
-import { fromLevel, list, pairs, type StateField, single, valuesBy } from './state-field.ts';
+import {
+  fromLevel,
+  list,
+  pairs,
+  SMALL_MEMBER_BYTES,
+  type StateField,
+  single,
+  valuesBy,
+  whole,
+} from './state-field.ts';
 import {
   addressSchema,
   clusterNameSchema,
@@ -417,7 +426,7 @@ export const STATE_FIELDS = {
   members: valuesBy(tierMemberSchema, ({ name }) => name),
   /** Id of the data directory with which each node takes part; nothing for one that never did. */
   joined: pairs(nodeNameSchema, recordIdSchema),
-  groups: valuesBy(brokerGroupSchema, ({ key }) => key),
+  groups: valuesBy(brokerGroupSchema, ({ key }) => key, { reservedBytes: LIMITS.groupReservedBytes }),
   /** Key: `cluster/topic`. */
   topics: valuesBy(topicSchema, clusterKey),
   /** Key: `cluster/consumerGroup`. */
@@ -438,7 +447,7 @@ export const STATE_FIELDS = {
   /** Oldest first; bounded by LIMITS.historyChanges. */
   changes: list(historyChangeSchema),
   tokens: valuesBy(operatorTokenSchema, ({ id }) => id),
-  keyValues: pairs(z.string(), z.string()),
+  keyValues: pairs(z.string(), z.string(), SMALL_MEMBER_BYTES),
   ...BROKER_SET_FIELDS,
   /** What all members know, as `tier.raiseLevel` said last. Rules ask it, so that old logs replay alike. */
   featureLevel: fromLevel(1, single(featureLevelSchema, 0)),
@@ -450,12 +459,20 @@ export const STATE_FIELDS = {
 };
 
 function behaviourFlags(): StateField<Set<number>> {
+  const schema = z.array(countSchema).transform((flags) => new Set(flags));
   return {
-    schema: z.array(countSchema).transform((flags) => new Set(flags)),
-    written: (flags) => [...flags].sort((one, other) => one - other),
+    ...whole(schema, { written: (flags) => [...flags].sort((one, other) => one - other) }),
     empty: () => new Set(),
   };
 }
+
+export type FieldName = keyof typeof STATE_FIELDS;
+
+/** In the order in which a snapshot has them. */
+export const FIELD_NAMES: readonly FieldName[] = (Object.keys(STATE_FIELDS) as FieldName[]).sort();
+
+/** A row as it is looked up: it is given only values of its own field. */
+export const fieldNamed = (name: FieldName): StateField<unknown> => STATE_FIELDS[name];
 
 /**
  * The writable side. Only `apply.ts`, the rules of commands and the restoring of a snapshot hold it; everyone else sees

@@ -48,6 +48,9 @@ export const parseTaggedJson = (text: string): unknown =>
   // Most texts carry no bigint, and a reviver would visit every value of them.
   text.includes(TAG_TEXT) ? JSON.parse(text, untagBigint) : JSON.parse(text);
 
+/** The same from UTF-8; throws TypeError for other bytes. */
+export const parseTaggedBytes = (bytes: Uint8Array): unknown => parseTaggedJson(decoder.decode(bytes));
+
 /** `version` is below 128, so that it is one byte as a character, too, and the text need not be copied behind it. */
 export const frameJson = (version: number, text: string): Uint8Array =>
   encoder.encode(String.fromCharCode(version) + text);
@@ -60,8 +63,47 @@ export function unframeJson(version: number, framed: Uint8Array, what: string): 
     );
   }
   try {
-    return parseTaggedJson(decoder.decode(framed.subarray(1)));
+    return parseTaggedBytes(framed.subarray(1));
   } catch (error) {
     throw new InvariantError(`${what} cannot be read: ${String(error)}`);
   }
+}
+
+/** Bytes of the value's JSON text in UTF-8, without making that text. */
+export function jsonBytes(value: unknown): number {
+  if (typeof value === 'string') return textBytes(value);
+  if (typeof value === 'bigint') return jsonBytes(tagBigint('', value));
+  if (typeof value !== 'object' || value === null) return String(value).length;
+  // The opening bracket; each member brings a comma or the closing one.
+  let bytes = 1;
+  if (Array.isArray(value)) for (const member of value) bytes += jsonBytes(member) + ','.length;
+  else {
+    for (const [key, member] of Object.entries(value))
+      if (member !== undefined) bytes += textBytes(key) + jsonBytes(member) + ':,'.length;
+  }
+  return Math.max(bytes, '[]'.length);
+}
+
+/** Anything but printable ASCII without the quote and the backslash. */
+const NOT_ONE_BYTE = /[^ !#-[\]-~]/;
+
+function textBytes(text: string): number {
+  if (!NOT_ONE_BYTE.test(text)) return text.length + 2;
+  let bytes = 2;
+  for (let at = 0; at < text.length; at += 1) {
+    const code = text.codePointAt(at) ?? 0;
+    bytes += characterBytes(code);
+    if (code > 0xffff) at += 1;
+  }
+  return bytes;
+}
+
+function characterBytes(code: number): number {
+  // \b \t \n \f \r have short names, \v has none.
+  if (code < 0x20) return code >= 0x08 && code <= 0x0d && code !== 0x0b ? 2 : 6;
+  if (code < 0x80) return code === 0x22 || code === 0x5c ? 2 : 1;
+  if (code < 0x800) return 2;
+  if (code > 0xffff) return 4;
+  // Half of a pair of surrogates is no character, and is escaped.
+  return code >= 0xd800 && code < 0xe000 ? 6 : 3;
 }

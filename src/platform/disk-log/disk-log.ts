@@ -26,25 +26,24 @@ import type { LogPort } from '../../core/node/ports.ts';
 import { assert, must } from '../../core/primitives/assert.ts';
 import type { NodeName } from '../../core/primitives/identifiers.ts';
 import { LIMITS } from '../../core/primitives/limits.ts';
-import type { RaftEntry, RaftSnapshot } from '../../core/raft/types.ts';
+import type { PersistBatch, RaftEntry, RestoredLog } from '../../core/raft/types.ts';
 import { nameKeeper, syncDirectory } from './durable-names.ts';
 import { advanceExtent, emptyExtent, type LogExtent, lastTerm } from './log-extent.ts';
 import { DamagedLogError, LogInUseError, readBack, UnusableDiskError } from './reader.ts';
 import {
   blockKey,
-  chunkKey,
   decodeIdentity,
   type EntryBlock,
   encodeBlock,
-  encodeChunk,
   encodeHead,
   encodeIdentity,
-  encodeSnapshotRecord,
   FORMAT_VERSION,
   IDENTITY_KEY,
   isIntact,
+  type KeyValue,
   type LogIdentity,
 } from './records.ts';
+import { SnapshotChunks } from './snapshot-chunks.ts';
 import { liveTables, tableFault } from './table-checksums.ts';
 
 const MARKER_BYTES = 16;
@@ -234,7 +233,7 @@ export async function openDiskLog(options: DiskLogOptions): Promise<DiskLog> {
   const database = await openDatabase(directory, databasePath(directory), false);
   try {
     const identity = await readIdentity(database, options);
-    return createLog(database, directory, identity);
+    return new LevelLog(database, directory, identity);
   } catch (error) {
     await database.close();
     throw error;
@@ -401,25 +400,6 @@ const headOf = (extent: LogExtent, sequence: number, isBound: boolean) => ({
 
 type Records = ReturnType<LogDatabase['batch']>;
 
-async function writeSynced(records: Records, keepNames: () => Promise<void>): Promise<void> {
-  await records.write({ sync: true });
-  await keepNames();
-}
-
-/** Returns the number of chunks. */
-function putSnapshot(records: Records, snapshot: RaftSnapshot): number {
-  const { index, term, data } = snapshot;
-  const chunks = Math.ceil(data.length / LIMITS.snapshotRecordBytes);
-  for (let chunk = 0; chunk < chunks; chunk += 1) {
-    const from = chunk * LIMITS.snapshotRecordBytes;
-    const { key, value } = encodeChunk(index, chunk, data.subarray(from, from + LIMITS.snapshotRecordBytes));
-    records.put(key, value);
-  }
-  const { key, value } = encodeSnapshotRecord({ index, term, bytes: data.length, chunks });
-  records.put(key, value);
-  return chunks;
-}
-
 /** Returns where it begins. */
 function putBlock(records: Records, block: EntryBlock): number {
   const { key, value } = encodeBlock(block);
@@ -427,83 +407,121 @@ function putBlock(records: Records, block: EntryBlock): number {
   return must(block.entries[0], 'a block holds an entry').index;
 }
 
-function createLog(database: LogDatabase, directory: string, opened: LogIdentity): DiskLog {
-  let identity = opened;
-  let extent: LogExtent | null = null;
-  let marker: AcknowledgedMarker | null = null;
-  let sequence = 0;
-  let snapshotChunks = 0;
-  let blocks = new LogBlocks([]);
-  let closed = false;
-  const writes = new WriteQueue();
-  const keepNames = nameKeeper(databasePath(directory));
-  /** Adds the head, and resolves when all of it is on disk, in files that will be found there. */
-  const commit = (records: Records, current: LogExtent): Promise<void> => {
-    sequence += 1;
-    const reached = sequence;
-    const head = encodeHead(headOf(current, reached, identity.tierId !== null));
-    records.put(head.key, head.value);
-    return writes.add(async () => {
-      await writeSynced(records, keepNames).catch((error: unknown) => {
-        throw new UnusableDiskError(directory, 'written', error);
-      });
-      must(marker, 'a loaded log has its marker').advance(reached);
-    });
-  };
+class LevelLog implements DiskLog {
+  readonly #database: LogDatabase;
+  readonly #directory: string;
+  readonly #writes = new WriteQueue();
+  readonly #keepNames: () => Promise<void>;
+  #identity: LogIdentity;
+  #extent: LogExtent | null = null;
+  #marker: AcknowledgedMarker | null = null;
+  #sequence = 0;
+  #chunks = new SnapshotChunks(0, 0);
+  #blocks = new LogBlocks([]);
+  #isClosed = false;
 
-  return {
-    identity: () => identity,
-    load: async () => {
-      await writes.settled();
-      const acknowledged = readMarker(markerPath(directory));
-      const found = await readBack(database, directory, acknowledged, identity.tierId !== null);
-      extent = found.extent;
-      sequence = found.sequence;
-      snapshotChunks = found.snapshotChunks;
-      blocks = new LogBlocks(found.blocks);
-      marker ??= openMarker(markerPath(directory), sequence);
-      return found.restored;
-    },
-    persist: async (batch) => {
-      assert(!closed, 'the log is closed');
-      const current = must(extent, 'a log is loaded before it is written');
-      const { snapshot: replaced } = current;
-      const { cutFrom, previousTerm, appended } = advanceExtent(current, batch);
-      const records = database.batch();
-      const gone = cutFrom === null ? [] : blocks.cutFrom(cutFrom);
-      for (const first of [...gone, ...blocks.dropBelow(current.oldestStored)]) records.del(blockKey(first));
-      if (batch.snapshot !== null) {
-        for (let chunk = 0; chunk < snapshotChunks; chunk += 1) records.del(chunkKey(replaced.index, chunk));
-        snapshotChunks = putSnapshot(records, batch.snapshot);
-      }
-      for (const block of blocksOf(appended, previousTerm)) {
-        blocks.add(putBlock(records, block));
-      }
-      await commit(records, current);
-    },
-    bindTier: async (tierId) => {
-      assert(!closed, 'the log is closed');
-      if (identity.tierId === tierId) return;
-      if (identity.tierId !== null) {
-        throw new DamagedLogError({
-          directory,
-          record: 'the identity record',
-          expected: `tier ${tierId}`,
-          found: `tier ${identity.tierId}`,
-          advice: 'Nothing was changed. Give each tier directories of its own.',
-        });
-      }
-      identity = { ...identity, tierId };
-      const { key, value } = encodeIdentity(identity);
-      await commit(database.batch().put(key, value), must(extent, 'a log is loaded before it is bound'));
-    },
-    close: async () => {
-      if (closed) return;
-      closed = true;
-      // A failed write was reported to whoever asked for it.
-      await writes.settled().catch(() => undefined);
-      await database.close();
-      marker?.close();
-    },
-  };
+  constructor(database: LogDatabase, directory: string, identity: LogIdentity) {
+    this.#database = database;
+    this.#directory = directory;
+    this.#identity = identity;
+    this.#keepNames = nameKeeper(databasePath(directory));
+  }
+
+  identity(): LogIdentity {
+    return this.#identity;
+  }
+
+  async load(): Promise<RestoredLog> {
+    this.#chunks.stopStaging();
+    await this.#writes.settled();
+    const acknowledged = readMarker(markerPath(this.#directory));
+    const found = await readBack(
+      this.#database,
+      this.#directory,
+      acknowledged,
+      this.#identity.tierId !== null,
+    );
+    this.#extent = found.extent;
+    this.#sequence = found.sequence;
+    this.#chunks = new SnapshotChunks(found.extent.snapshot.index, found.snapshotChunks);
+    this.#blocks = new LogBlocks(found.blocks);
+    this.#marker ??= openMarker(markerPath(this.#directory), found.sequence);
+    return found.restored;
+  }
+
+  async persist(batch: PersistBatch): Promise<void> {
+    const extent = this.#writableExtent();
+    const blocks = this.#blocks;
+    const { cutFrom, previousTerm, appended } = advanceExtent(extent, batch);
+    const records = this.#database.batch();
+    const gone = cutFrom === null ? [] : blocks.cutFrom(cutFrom);
+    for (const first of [...gone, ...blocks.dropBelow(extent.oldestStored)]) records.del(blockKey(first));
+    const ahead = batch.snapshot === null ? [] : this.#chunks.replace(records, batch.snapshot);
+    for (const block of blocksOf(appended, previousTerm)) blocks.add(putBlock(records, block));
+    await this.#commit(records, ahead);
+  }
+
+  async stageSnapshot(index: number, data: Uint8Array): Promise<void> {
+    this.#writableExtent();
+    await this.#chunks.stage(index, data, (record) => this.#writes.add(() => this.#put(record)));
+  }
+
+  async bindTier(tierId: string): Promise<void> {
+    assert(!this.#isClosed, 'the log is closed');
+    if (this.#identity.tierId === tierId) return;
+    if (this.#identity.tierId !== null) {
+      throw new DamagedLogError({
+        directory: this.#directory,
+        record: 'the identity record',
+        expected: `tier ${tierId}`,
+        found: `tier ${this.#identity.tierId}`,
+        advice: 'Nothing was changed. Give each tier directories of its own.',
+      });
+    }
+    this.#identity = { ...this.#identity, tierId };
+    const { key, value } = encodeIdentity(this.#identity);
+    await this.#commit(this.#database.batch().put(key, value), []);
+  }
+
+  async close(): Promise<void> {
+    if (this.#isClosed) return;
+    this.#isClosed = true;
+    this.#chunks.stopStaging();
+    // A failed write was reported to whoever asked for it.
+    await this.#writes.settled().catch(() => undefined);
+    await this.#database.close();
+    this.#marker?.close();
+  }
+
+  #writableExtent(): LogExtent {
+    assert(!this.#isClosed, 'the log is closed');
+    return must(this.#extent, 'a log is loaded before it is written');
+  }
+
+  /** Adds the head, and writes the batch after the records that go `ahead` of it. */
+  #commit(records: Records, ahead: Iterable<KeyValue>): Promise<void> {
+    this.#sequence += 1;
+    const reached = this.#sequence;
+    const head = encodeHead(headOf(this.#writableExtent(), reached, this.#identity.tierId !== null));
+    records.put(head.key, head.value);
+    return this.#writes.add(async () => {
+      for (const record of ahead) await this.#put(record);
+      await this.#durable(records.write({ sync: true }));
+      must(this.#marker, 'a loaded log has its marker').advance(reached);
+    });
+  }
+
+  #put({ key, value }: KeyValue): Promise<void> {
+    return this.#durable(this.#database.put(key, value, { sync: true }));
+  }
+
+  /** Resolves when the write is on disk, in files that will be found there. */
+  async #durable(write: Promise<void>): Promise<void> {
+    try {
+      await write;
+      await this.#keepNames();
+    } catch (error) {
+      throw new UnusableDiskError(this.#directory, 'written', error);
+    }
+  }
 }

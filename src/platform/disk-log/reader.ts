@@ -126,6 +126,8 @@ export async function readBack(
     checkHardState(head, damage);
     // What is behind the snapshot serves nobody after a restart. Lost again in a power cut, it is deleted next time.
     await database.clear({ gte: blockKey(0), lt: blockKey(blocks[0] ?? head.lastIndex + 1) });
+    // So does a snapshot that was staged, and whose batch never came.
+    await database.clear({ gte: chunkKey(head.snapshot.index, chunks), lt: blockKey(0) });
     const restored = { hardState: head.hardState, snapshot, entries };
     return { restored, extent, sequence: head.sequence, snapshotChunks: chunks, blocks };
   } catch (error) {
@@ -180,17 +182,19 @@ async function readSnapshot(
   if (found.index !== index || found.term !== term) {
     throw damage(record, expected, `a snapshot at ${found.index} of term ${found.term}`);
   }
-  const parts: Buffer[] = [];
+  const data = Buffer.alloc(found.bytes);
+  let bytes = 0;
   for (let chunk = 0; chunk < found.chunks; chunk += 1) {
     const key = chunkKey(index, chunk);
-    const part = await database.get(key);
+    const part = await database.get(key, { fillCache: false });
     const name = `chunk ${chunk} of the snapshot at ${index}`;
     if (part === undefined) throw damage(name, 'a part of the snapshot', 'none');
     if (!isIntact(key, part)) throw damage(name, 'a part of the snapshot', BAD_CHECKSUM);
-    parts.push(decodeChunk(part));
+    const content = decodeChunk(part);
+    content.copy(data, bytes);
+    bytes += content.length;
   }
-  const data = Buffer.concat(parts);
-  if (data.length !== found.bytes) throw damage(record, `${found.bytes} bytes`, `${data.length} bytes`);
+  if (bytes !== found.bytes) throw damage(record, `${found.bytes} bytes`, `${bytes} bytes`);
   return { snapshot: { index, term, data }, chunks: found.chunks };
 }
 

@@ -13,6 +13,7 @@ import { refused } from '../../../src/core/primitives/refusal.ts';
 import { seededRandom } from '../../../src/core/primitives/seeded-random.ts';
 import type { Command } from '../../../src/core/state/command.ts';
 import { encodeCommand } from '../../../src/core/state/command-codec.ts';
+import { FEATURE_LEVEL } from '../../../src/core/state/state-parts.ts';
 import { Runtime } from '../../../src/main/runtime.ts';
 import { systemClock } from '../../../src/platform/clock.ts';
 import { openDiskLog } from '../../../src/platform/disk-log/disk-log.ts';
@@ -33,6 +34,7 @@ type Node = { readonly face: NodeFace; readonly batches: Batch[] };
 const noting = (log: LogPort, batches: Batch[]): LogPort => ({
   load: () => log.load(),
   close: () => log.close(),
+  stageSnapshot: (index, data) => log.stageSnapshot(index, data),
   persist: (batch) => {
     const bytes = batch.entries.reduce((total, { data }) => total + data.length, 0);
     batches.push({ entries: batch.entries.length, bytes });
@@ -122,6 +124,9 @@ function commandMaker(bytes: number): (position: number) => Command {
 
 /** As many lanes as commands are to be under way; each proposes its next one when the last is committed. */
 async function commit(face: NodeFace, { commands, inFlight, commandBytes }: CommitLoad) {
+  // As the founder of a whole tier does.
+  if (face.state().featureLevel < FEATURE_LEVEL)
+    await face.submit({ type: 'propose', command: { type: 'tier.raiseLevel', level: FEATURE_LEVEL } });
   const make = commandMaker(commandBytes);
   const latenciesMs: number[] = [];
   let next = 0;

@@ -8,10 +8,9 @@ import { LIMITS } from '../../../src/core/primitives/limits.ts';
 import type { Command } from '../../../src/core/state/command.ts';
 import { encodeSnapshot } from '../../../src/core/state/snapshot.ts';
 import type { BrokerGroup } from '../../../src/core/state/state.ts';
-import { keyValueBytes, pairBytesAfter } from '../../../src/core/state/tier/key-value-bytes.ts';
 import { foundedTier, PLACES } from '../node/loop-harness.ts';
 import { group } from '../promotion/group-fixture.ts';
-import { FILLED, filledKey, filledWith } from '../state/filled-key-values.ts';
+import { FILLED, filledKey, filledWith, pairBytes } from '../state/filled-key-values.ts';
 
 describe('client commands', () => {
   const propose = (command: Command): ClientRequest => ({ type: 'propose', command });
@@ -43,7 +42,7 @@ describe('client commands', () => {
   });
 
   test('of many that come at once only those are taken that fit, and the next leader goes on from there', () => {
-    const bytes = pairBytesAfter({ type: 'keyValue.set', key: '0', value: 'x' });
+    const bytes = pairBytes('0', 'x');
     const { tier, leader } = tierWith(LIMITS.keyValueBytes - 10 * bytes);
     const tickets = Array.from({ length: 15 }, (_, nth) => tier.hand(leader, put(nth.toString(16), 'x')));
     assert.ok(tier.runUntil(() => tickets.every((ticket) => tier.reply(ticket) !== null)));
@@ -52,7 +51,7 @@ describe('client commands', () => {
     tier.crash(leader);
     assert.ok(tier.runUntil(() => tier.leader() !== null));
     const next = tier.leader() ?? assert.fail();
-    assert.equal(keyValueBytes(tier.loop(next).state()), LIMITS.keyValueBytes);
+    assert.equal(tier.loop(next).stateBytes().keyValueBytes, LIMITS.keyValueBytes);
     assert.ok(tier.runUntil(() => codeOf(tier.ask(next, put('f', 'x'))) === 'limitReached'));
     assert.equal(codeOf(tier.ask(next, remove('0'))), 'ok');
     assert.equal(codeOf(tier.ask(next, put('f', 'x'))), 'ok');

@@ -236,22 +236,32 @@ export class LoopHarness {
     for (let next = this.#queue.shift(); next !== undefined; next = this.#queue.shift()) next();
   }
 
+  #onDisk(node: NodeName, write: () => void): void {
+    const loop = this.#loops.get(node);
+    const done = (): void => {
+      if (this.#loops.get(node) === loop) write();
+    };
+    if (this.stalledDisks.has(node)) this.#held.push({ node, done });
+    else this.#queue.push(done);
+  }
+
   #perform(node: NodeName, effect: NodeEffect): void {
     this.onEffect(node, effect);
     switch (effect.kind) {
-      case 'persist': {
+      case 'persist':
         this.batches.push({ node, entries: effect.batch.entries.length });
-        const loop = this.#loops.get(node);
-        const done = (): void => {
-          if (this.#loops.get(node) !== loop) return;
+        this.#onDisk(node, () => {
           const disk = this.#disks.get(node);
           if (disk !== undefined) disk.restored = written(disk.restored, effect.batch);
           this.input(node, { kind: 'persisted', persistId: effect.persistId });
-        };
-        if (this.stalledDisks.has(node)) this.#held.push({ node, done });
-        else this.#queue.push(done);
+        });
         return;
-      }
+      case 'stageSnapshot':
+        this.#onDisk(node, () => this.input(node, { kind: 'snapshotStaged', index: effect.index }));
+        return;
+      case 'snapshotSlice':
+        this.#queue.push(() => this.input(node, effect));
+        return;
       case 'settle':
         (this.holdsSettle ? this.#heldSettles : this.#queue).push(() => this.input(node, { kind: 'settle' }));
         return;

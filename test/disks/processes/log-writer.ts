@@ -29,6 +29,9 @@ let log = await open();
 let begun = 0;
 for (const step of steps) {
   if (step.kind === 'persist') {
+    // Half of the snapshots are staged first, as a node's own large ones are.
+    const snapshot = step.batches[0]?.snapshot ?? null;
+    if (snapshot !== null && begun % 2 === 0) await log.stageSnapshot(snapshot.index, snapshot.data);
     const written = step.batches.map((batch) => {
       begun += 1;
       const number = begun;

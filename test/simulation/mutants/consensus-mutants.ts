@@ -265,8 +265,32 @@ const SNAPSHOTS_AND_ANSWERS: readonly Omit<Mutant, 'profile'>[] = [
   {
     name: 'forget-to-restore-a-snapshot',
     file: 'src/core/node/node-loop.ts',
-    find: '      this.#applied.restore(done.snapshotToRestore);\n',
+    find: '      this.#snapshots.restore();\n',
     replace: '',
+  },
+  {
+    name: 'write-each-field-as-it-is-when-its-slice-comes',
+    file: 'src/core/state/snapshot.ts',
+    find: 'yield* pieces;',
+    replace: 'yield* fieldNamed(name).write(state[name]);',
+  },
+  {
+    name: 'name-a-snapshot-by-the-index-at-its-end',
+    file: 'src/core/node/snapshots.ts',
+    find: 'this.#raft.compact(index, data);',
+    replace: 'this.#raft.compact(this.#applied.state().appliedIndex, data);',
+  },
+  {
+    name: 'send-a-snapshot-whose-bytes-were-freed',
+    file: 'src/core/raft/replication.ts',
+    find: 'snapshot.data !== RELEASED_BYTES',
+    replace: 'true',
+  },
+  {
+    name: 'forget-a-snapshot-that-was-staged-during-a-batch',
+    file: 'src/core/node/node-loop.ts',
+    find: 'this.#snapshots.beginIfDue();\n    this.#snapshots.compactIfStaged();',
+    replace: 'this.#snapshots.beginIfDue();',
   },
   {
     name: 'answer-a-barrier-before-it-is-applied',

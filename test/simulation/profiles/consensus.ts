@@ -74,6 +74,7 @@ export const consensus: Profile = {
     remove: 4,
     snapshots: 4,
     restores: 0.2,
+    snapshotsStaged: 1,
     crashes: 0.8,
     crashesInBatch: 0.3,
     fatalDisks: 0.1,

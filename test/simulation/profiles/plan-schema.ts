@@ -119,6 +119,7 @@ export const timingSchema = z.strictObject({
   entriesBeforeSnapshot: count,
   limits: limitsSchema,
   inboxInputs: count.optional(),
+  snapshotSliceBytes: count.optional(),
 }) satisfies z.ZodType<TierTiming>;
 
 const clientsSchema = z.strictObject({

@@ -172,6 +172,13 @@ function drawFaults(dice: Dice, standings: readonly Standing[]): PlannedFault[] 
   return [...drifts, ...faults, ...drawStorm(dice), ...drawStranded(dice)];
 }
 
+/** Slices so small that a snapshot takes several, as a large one does. */
+const drawLargeSnapshots = (dice: Dice): Pattern => ({
+  faults: [],
+  isQuiet: false,
+  timing: dice.chance(0.5) ? { snapshotSliceBytes: dice.random.integer(300, 2_000) } : {},
+});
+
 /** Each has a stream of its own: what it draws changes nothing else. */
 const PATTERNS: Readonly<Record<string, (dice: Dice, standings: readonly Standing[]) => Pattern>> = {
   'late news': drawLateNews,
@@ -180,6 +187,7 @@ const PATTERNS: Readonly<Record<string, (dice: Dice, standings: readonly Standin
   suspensions: drawSuspensions,
   floods: drawFloods,
   'other configurations': drawOtherConfigurations,
+  'large snapshots': drawLargeSnapshots,
 };
 
 export function drawPlan(seed: number): Plan {

@@ -13,6 +13,8 @@ export type TierTiming = {
   readonly limits: Partial<RaftLimits>;
   /** Inputs that may wait for a disk; the limit that ships where it is left out. */
   readonly inboxInputs?: number | undefined;
+  /** The same for a slice of a snapshot. With the one that ships, a simulated snapshot takes a single slice. */
+  readonly snapshotSliceBytes?: number | undefined;
 };
 
 export function nodeOptions(
@@ -52,6 +54,7 @@ export function nodeOptions(
     },
     requestTimeoutMs: timing.requestTimeoutMs,
     entriesBeforeSnapshot: timing.entriesBeforeSnapshot,
+    ...(timing.snapshotSliceBytes === undefined ? {} : { snapshotSliceBytes: timing.snapshotSliceBytes }),
     ...(timing.inboxInputs === undefined ? {} : { inboxInputs: timing.inboxInputs }),
   };
 }

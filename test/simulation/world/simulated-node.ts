@@ -46,6 +46,9 @@ const RESTART_MS = { shortest: 20, longest: 400 } as const;
 
 /** Longest that the rest of a turn of the event loop takes. */
 const LONGEST_TURN_MS = 0.5;
+/** So long that commands, elections and a leader's snapshot fall into the making of a snapshot. */
+const LONGEST_SLICE_MS = 10;
+const LONGEST_STAGING_MS = 50;
 
 export class SimulatedNode {
   readonly name: NodeName;
@@ -88,7 +91,9 @@ export class SimulatedNode {
 
   /** Whether the loop waits for a batch to be on disk, so that other inputs may have to wait for their turn. */
   get awaitsDisk(): boolean {
-    return this.#life?.awaitsDisk === true;
+    if (this.#life === null) return false;
+    // A batch with a leader's snapshot goes to the disk only when that snapshot has been read.
+    return this.#life.awaitsDisk || this.status().snapshotIndex > this.loop().state().appliedIndex;
   }
 
   /** Its disk was never lost, or it is a full member again, as it finds itself. */
@@ -365,9 +370,14 @@ export class SimulatedNode {
         this.#steer(life, effect);
         return;
       case 'settle':
-        this.#world.at(this.#random.next() * LONGEST_TURN_MS, () =>
-          life.process.arrive('turn', () => this.#step(life, { kind: 'settle' })),
-        );
+        this.#stepWithin(life, LONGEST_TURN_MS, effect);
+        return;
+      case 'snapshotSlice':
+        this.#stepWithin(life, LONGEST_SLICE_MS, effect);
+        return;
+      case 'stageSnapshot':
+        this.#world.count('snapshotsStaged');
+        this.#stepWithin(life, LONGEST_STAGING_MS, { kind: 'snapshotStaged', index: effect.index });
         return;
       case 'heartbeat':
       case 'askBroker':
@@ -375,6 +385,12 @@ export class SimulatedNode {
       default:
         unreachable(effect);
     }
+  }
+
+  #stepWithin(life: Life, longestMs: number, input: NodeInput): void {
+    this.#world.at(this.#random.next() * longestMs, () =>
+      life.process.arrive('turn', () => this.#step(life, input)),
+    );
   }
 
   #probe(life: Life, { broker, probeId, target, timeoutMs }: Extract<NodeEffect, { kind: 'probe' }>): void {

@@ -1,6 +1,7 @@
 /** Pure look-ups in what is replicated of RocketMQ. Every one answers null where there is nothing. */
-import { unreachable } from '../../primitives/assert.ts';
+
 import { type GroupKey, type GroupName, groupKey } from '../../primitives/identifiers.ts';
+import { widestStop } from '../queries.ts';
 import type { AutomaticStop, MetadataState } from '../state.ts';
 import type { Broker, BrokerSet, NamedSet } from './broker-set-state.ts';
 
@@ -94,26 +95,11 @@ export function findNamedSetByKey(state: MetadataState, key: GroupKey): NamedSet
  * The stop that keeps automatic action from this set, the widest first; null where it may go on. A stop of an IDC
  * applies where the master stands there. Without a master it applies where every broker that could become one stands there.
  */
-export function stopOfBrokerSet(
-  { stops }: Pick<MetadataState, 'stops'>,
-  set: BrokerSet,
-): AutomaticStop | null {
+export function stopOfBrokerSet(state: Pick<MetadataState, 'stops'>, set: BrokerSet): AutomaticStop | null {
   const ids = set.master !== null ? [set.master] : set.unproven ? [...set.brokers.keys()] : set.syncStateSet;
-  const applies = ({ scope }: AutomaticStop): boolean => {
-    switch (scope.kind) {
-      case 'all':
-        return true;
-      case 'idc':
-        return ids.length > 0 && ids.every((id) => set.brokers.get(id)?.site === scope.site);
-      case 'group':
-        return scope.group === set.key;
-      default:
-        return unreachable(scope);
-    }
-  };
-  for (const kind of ['all', 'idc', 'group'] as const) {
-    const stop = stops.find((candidate) => candidate.scope.kind === kind && applies(candidate));
-    if (stop !== undefined) return stop;
-  }
-  return null;
+  return widestStop(
+    state,
+    set.key,
+    (site) => ids.length > 0 && ids.every((id) => set.brokers.get(id)?.site === site),
+  );
 }

@@ -4,19 +4,31 @@
  */
 import { z } from 'zod';
 import { must } from '../../primitives/assert.ts';
+import { LIMITS } from '../../primitives/limits.ts';
+import { type Steps, VALUE_WORK_BYTES } from '../../primitives/steps.ts';
+import type { JsonCursor } from '../json-cursor.ts';
 import {
-  inNameOrder,
+  changedMembers,
+  growthOfPairs,
   inNumberOrder,
   list,
+  nestedPairs,
+  type Pieces,
   pairs,
+  type References,
+  readValue,
+  SMALL_MEMBER_BYTES,
   type StateField,
   single,
   valuesBy,
+  writeByKey,
 } from '../state-field.ts';
 import { countSchema } from '../state-parts.ts';
+import { canonicalJson, jsonBytes } from '../tagged-json.ts';
 import {
   brokerSetRecordSchema,
   brokerSetSchema,
+  kindKey,
   namedSetSchema,
   registrationSchema,
   type SetQueues,
@@ -25,75 +37,114 @@ import {
   topicNearSchema,
 } from './broker-set-state.ts';
 
-type TopicQueues = Map<string, readonly SetQueues[]>;
+type Places = readonly SetQueues[];
 
-const keptQueuesSchema = z.strictObject({
-  kinds: z.array(setQueuesSchema),
-  places: z.array(z.tuple([z.string(), z.array(countSchema)])),
-});
+/** The number of a kind, and a comma. */
+const PLACE_BYTES = String(LIMITS.topicPlaces).length;
 
-const kindKey = (queues: SetQueues): string =>
-  `${queues.name}/${queues.readQueues}/${queues.writeQueues}/${queues.permission}/${queues.sysFlag}`;
+const kindList = list(setQueuesSchema);
+const placesSchema = z.tuple([z.string(), z.array(countSchema)]);
+const partNames = { kinds: z.literal('kinds'), places: z.literal('places') };
 
-/** Kinds in an order of their own, so that equal states are equal bytes; most equal ones are one object. */
-function writtenQueues(topicQueues: TopicQueues) {
-  const keys = new Map<SetQueues, string>();
-  for (const places of topicQueues.values()) {
-    for (const queues of places) if (!keys.has(queues)) keys.set(queues, kindKey(queues));
-  }
-  const ordered = inNameOrder(new Map([...keys].map(([queues, key]) => [key, queues] as const)));
-  const numbers = new Map(ordered.map(([key], number) => [key, number] as const));
-  const numberOf = new Map([...keys].map(([queues, key]) => [queues, numbers.get(key) ?? 0] as const));
-  return {
-    kinds: ordered.map(([, queues]) => queues),
-    places: inNameOrder(topicQueues).map(([topic, places]) => [
-      topic,
-      places.map((queues) => numberOf.get(queues) ?? 0),
-    ]),
-  };
+/** Most equal kinds are one object, so few keys are made. */
+const KIND_KEYS = new WeakMap<SetQueues, string>();
+
+function keyOf(kind: SetQueues): string {
+  const known = KIND_KEYS.get(kind);
+  if (known !== undefined) return known;
+  const key = kindKey(kind);
+  KIND_KEYS.set(kind, key);
+  return key;
 }
 
-const topicQueues: StateField<TopicQueues> = {
-  schema: keptQueuesSchema.transform(({ kinds, places }) => {
-    const kindOf = (number: number): SetQueues =>
-      must(kinds[number], `the snapshot lacks queue kind ${number}`);
-    return new Map(places.map(([topic, numbers]) => [topic, numbers.map(kindOf)]));
-  }),
-  written: writtenQueues,
+/** Kinds are numbered in the order of their keys, so that equal states are equal bytes. */
+function* writeQueues(topics: readonly string[], placesOfTopics: readonly Places[]): Pieces {
+  const kinds = new Map<string, SetQueues>();
+  for (const places of placesOfTopics) {
+    for (const kind of places) kinds.set(keyOf(kind), kind);
+    yield places.length * VALUE_WORK_BYTES;
+  }
+  const keys = [...kinds.keys()];
+  const numbers = new Map<string, number>();
+  yield '{"kinds":';
+  yield* writeByKey(keys, (position) => {
+    const key = must(keys[position], 'a position lies within');
+    numbers.set(key, numbers.size);
+    return [canonicalJson(kinds.get(key))];
+  });
+  yield ',"places":';
+  yield* writeByKey(topics, (position) => [
+    JSON.stringify([topics[position], placesOfTopics[position]?.map((kind) => numbers.get(keyOf(kind)))]),
+  ]);
+  yield '}';
+}
+
+function* readQueues(cursor: JsonCursor): Steps<Map<string, Places>> {
+  cursor.expect('{');
+  cursor.value(partNames.kinds);
+  cursor.expect(':');
+  const kinds = yield* kindList.read(cursor);
+  const kindOf = (number: number): SetQueues => must(kinds[number], `it lacks queue kind ${number}`);
+  cursor.expect(',');
+  cursor.value(partNames.places);
+  cursor.expect(':');
+  const topics = new Map<string, Places>();
+  for (const _ of cursor.members()) {
+    const [topic, numbers] = yield* readValue(cursor, placesSchema);
+    topics.set(topic, numbers.map(kindOf));
+  }
+  cursor.expect('}');
+  return topics;
+}
+
+/** A kind counts from its first place until its last one is gone. */
+function* growthOfPlaces(
+  before: Places | undefined,
+  after: Places | undefined,
+  references: References,
+): Iterable<number> {
+  for (const [kind, sign] of changedMembers(before, after)) {
+    const key = keyOf(kind);
+    const former = references.get(key) ?? 0;
+    const isLast = former + sign === 0;
+    if (isLast) references.delete(key);
+    else references.set(key, former + sign);
+    yield sign * (PLACE_BYTES + (former === 0 || isLast ? SMALL_MEMBER_BYTES + jsonBytes(kind) : 0));
+  }
+}
+
+const topicQueues: StateField<Map<string, Places>> = {
+  write: (topics) => writeQueues([...topics.keys()], [...topics.values()]),
+  read: readQueues,
+  growth: growthOfPairs(growthOfPlaces),
   empty: () => new Map(),
 };
 
-const namespaces: StateField<Map<string, ReadonlyMap<string, string>>> = {
-  schema: z
-    .array(z.tuple([z.string(), z.array(z.tuple([z.string(), z.string()]))]))
-    .transform((all) => new Map(all.map(([name, members]) => [name, new Map(members)]))),
-  written: (all) => inNameOrder(all).map(([name, members]) => [name, inNameOrder(members)]),
-  empty: () => new Map(),
-};
+const namespace: StateField<ReadonlyMap<string, string>> = pairs(z.string(), z.string(), SMALL_MEMBER_BYTES);
 
 export const BROKER_SET_FIELDS = {
   /** RocketMQ as a Controller. */
-  brokerSets: valuesBy(
-    brokerSetSchema,
-    ({ name }) => name,
-    (set) => ({ ...set, brokers: inNumberOrder(set.brokers).map(([, broker]) => broker) }),
-  ),
+  brokerSets: valuesBy(brokerSetSchema, ({ name }) => name, {
+    written: (set) => ({ ...set, brokers: inNumberOrder(set.brokers).map(([, broker]) => broker) }),
+    reservedBytes: LIMITS.brokerSetReservedBytes,
+  }),
   /** Oldest first; bounded by LIMITS.brokerSetRecords. */
   brokerSetHistory: list(brokerSetRecordSchema),
   /** RocketMQ as a NameServer, by address. */
-  registrations: valuesBy(registrationSchema, ({ address }) => address),
-  namedSets: valuesBy(
-    namedSetSchema,
-    ({ name }) => name,
-    (set) => ({ ...set, addresses: inNumberOrder(set.addresses) }),
-  ),
+  registrations: valuesBy(registrationSchema, ({ address }) => address, {
+    reservedBytes: LIMITS.registrationReservedBytes,
+  }),
+  namedSets: valuesBy(namedSetSchema, ({ name }) => name, {
+    written: (set) => ({ ...set, addresses: inNumberOrder(set.addresses) }),
+    reservedBytes: LIMITS.registrationReservedBytes,
+  }),
   /** By topic, in order of the sets' names. */
   topicQueues,
-  staticTopics: pairs(z.string(), z.array(staticQueuesSchema)),
+  staticTopics: nestedPairs(z.string(), list(staticQueuesSchema)),
   /** By topic, or EVERY_TOPIC. */
   topicNears: pairs(z.string(), topicNearSchema),
   /** RocketMQ's key-value configuration, by namespace. */
-  namespaces,
+  namespaces: nestedPairs(z.string(), namespace),
   /** Log index of the newest change of what the routes of many topics depend on: all of the above but `topicQueues`. */
   brokersRevision: single(countSchema, 0),
 };

@@ -207,6 +207,10 @@ const queueNumbers = {
 export const setQueuesSchema = z.strictObject({ name: groupNameSchema, ...queueNumbers });
 export type SetQueues = Replicated<typeof setQueuesSchema>;
 
+/** The same text for equal ones. */
+export const kindKey = ({ name, readQueues, writeQueues, permission, sysFlag }: SetQueues): string =>
+  `${name}/${readQueues}/${writeQueues}/${permission}/${sysFlag}`;
+
 /** Topics that are alike on one broker set, as commands carry them. */
 export const alikeTopicsSchema = z.strictObject({
   ...queueNumbers,

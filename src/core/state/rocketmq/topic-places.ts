@@ -7,7 +7,13 @@ import type { GroupName } from '../../primitives/identifiers.ts';
 import { LIMITS } from '../../primitives/limits.ts';
 import { accepted, type Result, refused } from '../../primitives/refusal.ts';
 import type { MetadataState, MutableMetadata } from '../state.ts';
-import type { AlikeTopics, SetQueues, StaticQueues, StaticTopic } from './broker-set-state.ts';
+import {
+  type AlikeTopics,
+  kindKey,
+  type SetQueues,
+  type StaticQueues,
+  type StaticTopic,
+} from './broker-set-state.ts';
 
 /** Position of the set's place, or where it would go. */
 function positionOf(places: readonly { readonly name: GroupName }[], name: GroupName): number {
@@ -58,8 +64,7 @@ const KINDS = new WeakMap<MutableMetadata['topicQueues'], Map<string, SetQueues>
 function sharedKind(store: MutableMetadata, kind: SetQueues): SetQueues {
   const known = KINDS.get(store.topicQueues) ?? new Map<string, SetQueues>();
   KINDS.set(store.topicQueues, known);
-  const { name, readQueues, writeQueues, permission, sysFlag } = kind;
-  const key = `${name}/${readQueues}/${writeQueues}/${permission}/${sysFlag}`;
+  const key = kindKey(kind);
   const found = known.get(key);
   if (found !== undefined) return found;
   if (known.size >= LIMITS.queueKinds) known.clear();

@@ -1,0 +1,232 @@
+/**
+ * The budget of the replicated state in encoded bytes. Each kind of data has a share, so that none can starve another. A command
+ * that adds data is applied, measured, and taken back if it grew a share beyond its limit. Every node does that at the same
+ * place of the log, and comes to the same answer.
+ */
+import { LIMITS, STATE_SHARES, type StateShare } from '../primitives/limits.ts';
+import { accepted, type Result, refused } from '../primitives/refusal.ts';
+import { type Steps, VALUE_WORK_BYTES } from '../primitives/steps.ts';
+import { applyRule, type Command, type CommandType } from './command.ts';
+import { checkCommand } from './command-codec.ts';
+import { type Change, recordingStore } from './journal.ts';
+import { FIELD_NAMES, type FieldName, fieldNamed, type MutableMetadata } from './state.ts';
+import type { References } from './state-field.ts';
+
+/** Nodes of lower levels accept what the budget refuses. Another way to count, or another limit, needs another level too. */
+const BUDGET_LEVEL = 2;
+/** More than the names of all fields and the fields without a share take in a snapshot. */
+const FRAME_BYTES = 8 * 1024;
+
+/** Null for single values of a few bytes. */
+const SHARE_OF: Readonly<Record<FieldName, StateShare | null>> = {
+  groups: 'groupBytes',
+  drills: 'groupBytes',
+  drillMoves: 'groupBytes',
+  evacuatedFrom: 'groupBytes',
+  returnRules: 'groupBytes',
+  topics: 'topicBytes',
+  consumerGroups: 'topicBytes',
+  brokerSets: 'rocketmqBrokerBytes',
+  registrations: 'rocketmqBrokerBytes',
+  namedSets: 'rocketmqBrokerBytes',
+  topicQueues: 'rocketmqTopicBytes',
+  topicNears: 'rocketmqTopicBytes',
+  staticTopics: 'staticTopicBytes',
+  keyValues: 'keyValueBytes',
+  namespaces: 'keyValueBytes',
+  history: 'historyBytes',
+  brokerSetHistory: 'historyBytes',
+  changes: 'historyBytes',
+  sites: 'tierBytes',
+  members: 'tierBytes',
+  joined: 'tierBytes',
+  tokens: 'tierBytes',
+  stops: 'tierBytes',
+  idcStates: 'tierBytes',
+  tierId: null,
+  brokersRevision: null,
+  featureLevel: null,
+  behaviourFlags: null,
+  appliedIndex: null,
+  appliedTerm: null,
+};
+
+const HISTORIES = ['history', 'brokerSetHistory', 'changes'] as const;
+
+/**
+ * The commands that add data. No other is refused for its bytes: a full tier still fails over, runs drills, lets nodes in and
+ * replaces a token. What those commands add is bounded by counts.
+ */
+const ADDING: ReadonlySet<CommandType> = new Set([
+  'group.add',
+  'topic.add',
+  'consumerGroup.add',
+  'automatic.stop',
+  'keyValue.set',
+  'naming.putKeyValue',
+  'naming.putTopic',
+  'naming.setTopicNear',
+  'registration.set',
+  'registration.putTopics',
+  'brokerSet.applyId',
+  'brokerSet.registerBroker',
+]);
+
+/** The history is not here: it drops its oldest records instead. */
+const REFUSALS: Readonly<Record<Exclude<StateShare, 'historyBytes'>, { what: string; remedy: string }>> = {
+  groupBytes: { what: 'broker groups', remedy: 'Remove groups that are not used' },
+  topicBytes: { what: 'topics and consumer groups', remedy: 'Remove topics that are not used' },
+  rocketmqBrokerBytes: {
+    what: 'RocketMQ brokers',
+    remedy: 'Remove brokers that are gone with `mqadmin cleanBrokerMetadata`',
+  },
+  rocketmqTopicBytes: { what: 'RocketMQ topics', remedy: 'Delete some with `mqadmin deleteTopic`' },
+  staticTopicBytes: { what: 'static topics', remedy: 'Delete some with `mqadmin deleteTopic`' },
+  keyValueBytes: { what: 'key-values', remedy: 'Delete some, or replace them by shorter ones' },
+  tierBytes: { what: 'stops, tokens and nodes', remedy: 'Lift stops that are not needed' },
+};
+
+export type ShareBytes = Readonly<Record<StateShare, number>>;
+
+type Growth = { readonly share: keyof typeof REFUSALS; readonly bytes: number };
+
+export class StateBudget {
+  readonly #store: MutableMetadata;
+  readonly #recording: MutableMetadata;
+  readonly #limits: ShareBytes;
+  readonly #used = Object.fromEntries(STATE_SHARES.map((share) => [share, 0])) as Record<StateShare, number>;
+  readonly #fieldBytes = new Map<FieldName, number>();
+  readonly #references: References = new Map();
+  /** Of the command under way, if it may have to be taken back. */
+  #changes: Change[] | null = null;
+  /** For proposals under way, which `requestsInFlight` bounds. */
+  #reserved: (Growth & { readonly index: number })[] = [];
+
+  private constructor(store: MutableMetadata, limits: ShareBytes) {
+    this.#store = store;
+    this.#limits = limits;
+    this.#recording = recordingStore(store, (change) => {
+      this.#changes?.push(change);
+      this.#count(change.field, change.before, change.after);
+    });
+  }
+
+  /** Measures what the store holds. From then on, only {@link StateBudget.apply} may change what has a share. */
+  static *measure(store: MutableMetadata, limits: ShareBytes = LIMITS): Steps<StateBudget> {
+    const budget = new StateBudget(store, limits);
+    for (const field of FIELD_NAMES) {
+      for (const bytes of fieldNamed(field).growth(undefined, store[field], budget.#references)) {
+        budget.#add(field, bytes);
+        yield bytes + VALUE_WORK_BYTES;
+      }
+    }
+    return budget;
+  }
+
+  /** A live view. */
+  used(): ShareBytes {
+    return this.#used;
+  }
+
+  /** A snapshot of the store takes no more than this. */
+  snapshotBytes(): number {
+    return STATE_SHARES.reduce((sum, share) => sum + this.#used[share], FRAME_BYTES);
+  }
+
+  /** Gives a committed command to its rule. */
+  apply(command: Command): Result<null> {
+    if (this.#store.featureLevel < BUDGET_LEVEL) return applyRule(this.#recording, command);
+    const result = ADDING.has(command.type)
+      ? this.#applyIfItFits(command)
+      : applyRule(this.#recording, command);
+    if (result.ok) this.#trimHistory();
+    return result;
+  }
+
+  /**
+   * Until an upgrade is finished, the leader tries a client's command before it proposes it at `index`. What the command
+   * needs stays reserved until that index is applied.
+   */
+  checkProposal(command: Command, index: number): Result<null> {
+    if (this.#store.featureLevel >= BUDGET_LEVEL || !ADDING.has(command.type)) return accepted(null);
+    // A rule relies on the shape of its command.
+    const shape = checkCommand(command);
+    if (!shape.ok) return shape;
+    const { growth, changes } = this.#try(command);
+    this.#undo(changes);
+    this.#reserved = this.#reserved.filter(
+      (one) => one.index > this.#store.appliedIndex && one.index < index,
+    );
+    for (const { share, bytes } of growth) {
+      const taken = this.#reserved.reduce(
+        (sum, one) => sum + (one.share === share ? one.bytes : 0),
+        this.#used[share],
+      );
+      if (taken + bytes > this.#limits[share]) return this.#refusal({ share, bytes }, taken);
+    }
+    this.#reserved.push(...growth.map((one) => ({ ...one, index })));
+    return accepted(null);
+  }
+
+  #applyIfItFits(command: Command): Result<null> {
+    const { result, growth, changes } = this.#try(command);
+    const excess = growth.find(({ share }) => this.#used[share] > this.#limits[share]);
+    if (excess === undefined) return result;
+    this.#undo(changes);
+    return this.#refusal(excess, this.#used[excess.share]);
+  }
+
+  /** Names only the shares that grew. All else fits always, or nobody could get back below a limit. */
+  #try(command: Command): { result: Result<null>; growth: readonly Growth[]; changes: readonly Change[] } {
+    const before = { ...this.#used };
+    const changes: Change[] = [];
+    this.#changes = changes;
+    const result = applyRule(this.#recording, command);
+    this.#changes = null;
+    const growth: Growth[] = [];
+    for (const share of STATE_SHARES) {
+      const bytes = this.#used[share] - before[share];
+      if (bytes > 0 && share !== 'historyBytes') growth.push({ share, bytes });
+    }
+    return { result, growth, changes };
+  }
+
+  #refusal({ share, bytes }: Growth, takenBytes: number): Result<null> {
+    const { what, remedy } = REFUSALS[share];
+    return refused(
+      'limitReached',
+      `All ${what} of the tier together may take ${this.#limits[share]} bytes (${share}) and take ` +
+        `${takenBytes}; this change needs ${bytes} more. ${remedy}, and try again.`,
+      { expected: `${what} of at most ${this.#limits[share]} bytes together` },
+    );
+  }
+
+  #undo(changes: readonly Change[]): void {
+    for (const { field, before, after, undo } of changes.toReversed()) {
+      undo();
+      this.#count(field, after, before);
+    }
+  }
+
+  /** The largest list gives way, so that elections of a stranger's brokers cannot push out the failovers of groups. */
+  #trimHistory(): void {
+    const bytesOf = (field: FieldName): number => this.#fieldBytes.get(field) ?? 0;
+    while (this.#used.historyBytes > this.#limits.historyBytes) {
+      const largest = HISTORIES.reduce((one, other) => (bytesOf(other) > bytesOf(one) ? other : one));
+      Reflect.set(this.#recording, largest, this.#store[largest].slice(1));
+    }
+  }
+
+  #count(field: FieldName, before: unknown, after: unknown): void {
+    let growth = 0;
+    for (const bytes of fieldNamed(field).growth(before, after, this.#references)) growth += bytes;
+    this.#add(field, growth);
+  }
+
+  #add(field: FieldName, bytes: number): void {
+    const share = SHARE_OF[field];
+    if (share === null) return;
+    this.#used[share] += bytes;
+    this.#fieldBytes.set(field, (this.#fieldBytes.get(field) ?? 0) + bytes);
+  }
+}

@@ -1,0 +1,77 @@
+/**
+ * Records what a rule changes in the store, so that the change can be measured and taken back. Rules need not know of it: they
+ * get a store that passes everything on. Values are replaced and never changed, so the former value is all there is to keep.
+ */
+import type { FieldName, MutableMetadata } from './state.ts';
+
+type AnyMap = Map<unknown, unknown>;
+
+/** A field was assigned, or one member of its map was set or deleted. For a member, both sides are maps of that key alone. */
+export type Change = {
+  readonly field: FieldName;
+  readonly before: unknown;
+  readonly after: unknown;
+  undo(): void;
+};
+
+function put(map: AnyMap, key: unknown, value: unknown): void {
+  if (value === undefined) map.delete(key);
+  else map.set(key, value);
+}
+
+const alone = (key: unknown, value: unknown): AnyMap | undefined =>
+  value === undefined ? undefined : new Map().set(key, value);
+
+function recordingMap(map: AnyMap, field: FieldName, record: (change: Change) => void): AnyMap {
+  const change = (key: unknown, value: unknown): boolean => {
+    const former = map.get(key);
+    put(map, key, value);
+    record({
+      field,
+      before: alone(key, former),
+      after: alone(key, value),
+      undo: () => put(map, key, former),
+    });
+    return former !== undefined;
+  };
+  return {
+    set(key, value) {
+      change(key, value);
+      return this;
+    },
+    delete: (key) => change(key, undefined),
+    clear() {
+      for (const key of map.keys()) change(key, undefined);
+    },
+    get size() {
+      return map.size;
+    },
+    get: (key) => map.get(key),
+    has: (key) => map.has(key),
+    keys: () => map.keys(),
+    values: () => map.values(),
+    entries: () => map.entries(),
+    forEach: map.forEach.bind(map),
+    [Symbol.iterator]: () => map.entries(),
+    [Symbol.toStringTag]: 'Map',
+  };
+}
+
+/** The same store. `record` is called right after each change. */
+export function recordingStore(store: MutableMetadata, record: (change: Change) => void): MutableMetadata {
+  const maps = new WeakMap<AnyMap, AnyMap>();
+  return new Proxy(store, {
+    get(_, field: FieldName) {
+      const held = store[field];
+      if (!(held instanceof Map)) return held;
+      if (!maps.has(held)) maps.set(held, recordingMap(held, field, record));
+      return maps.get(held);
+    },
+    set(_, field: FieldName, after: unknown) {
+      const before = store[field];
+      Reflect.set(store, field, after);
+      record({ field, before, after, undo: () => Reflect.set(store, field, before) });
+      return true;
+    },
+  });
+}
