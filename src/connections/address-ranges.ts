@@ -1,0 +1,15 @@
+/** Lists of allowed addresses. Ranges are written, and refused, as those that place clients in IDCs. */
+import { siteName } from '../core/primitives/identifiers.ts';
+import { accepted, type Result } from '../core/primitives/refusal.ts';
+import { buildAddressTable, idcOfAddress } from '../core/routing/idc-of-address.ts';
+
+/** Takes an IP address. A host name is in no range. */
+export type AddressFilter = (address: string) => boolean;
+
+const LISTED = siteName('this setting');
+
+/** Refusals: those of `buildAddressTable`. */
+export function addressFilterOf(ranges: readonly string[]): Result<AddressFilter> {
+  const table = buildAddressTable([...new Set(ranges)].map((range) => ({ range, site: LISTED })));
+  return table.ok ? accepted((address) => idcOfAddress(table.value, address) !== null) : table;
+}

@@ -1,0 +1,260 @@
+/**
+ * What the connections of one listener may cost together: places, bytes and time. At a limit the connections that cost
+ * most are cut off, not the one that happened to come last.
+ *
+ * Times are counted in checks and not read from a clock, so a stall of this process is held against nobody.
+ */
+import type { Socket } from 'node:net';
+import { CONNECTION_LIMITS } from './limits.ts';
+
+export const CUT_MEANINGS = {
+  tooManyConnections: 'the listener has as many connections as it may',
+  outOfMemory: 'all connections together held too many bytes, and this one was among the most costly',
+  slowRequest: 'its request was not complete in time',
+  slowReader: 'it did not read its answers',
+} as const;
+
+export type CutReason = keyof typeof CUT_MEANINGS;
+
+/** What only the protocol knows of a connection. The budget itself sees the bytes that wait to be written. */
+export type Meter = {
+  heldBytes(): number;
+  /** A request has begun, and the listener waits for its rest. */
+  awaitsRest(): boolean;
+};
+
+/** One connection in the budget. It leaves when its socket closes. */
+export type Account = {
+  /** To be called after reading or writing. It may cut off connections, this one too. */
+  measure(): void;
+  /** A request has arrived. */
+  requested(): void;
+  cut(reason: CutReason): void;
+};
+
+export type BudgetOptions = {
+  /** Asked anew each time: listeners share the file descriptors of the process. */
+  readonly mostConnections: () => number;
+  readonly mostBytes: number;
+  readonly onCut: (host: string, reason: CutReason, socket: Socket) => void;
+};
+
+/** What a listener gets of the process to protect itself. */
+export type ListenerGuard = {
+  readonly budget: ConnectionBudget;
+  /** `why` is half a sentence. It never repeats what the client sent, which may be a mistyped secret. */
+  readonly onRefusedLogin: (host: string, why: string) => void;
+};
+
+/** The connections of one IP address, oldest first. `unused`: those without a request so far. */
+type Host = {
+  readonly address: string;
+  readonly all: Set<Entry>;
+  readonly unused: Set<Entry>;
+  bytes: number;
+};
+
+type Entry = {
+  readonly socket: Socket;
+  readonly meter: Meter;
+  readonly host: Host;
+  readonly admittedAtCheck: number;
+  isOpen: boolean;
+  isUsed: boolean;
+  bytes: number;
+  /** Checks in a row that found the same request unfinished, and that found nothing more read. */
+  unfinishedChecks: number;
+  unreadChecks: number;
+  sentBytes: number;
+};
+
+/** Cutting goes down to this share of the budget, so that the next byte does not sort all connections again. */
+const SHARE_AFTER_CUTTING = 7 / 8;
+/** Cutting frees nothing of requests that are being served, so they may not take the whole budget. */
+const RESERVABLE_SHARE = 3 / 4;
+
+export class ConnectionBudget {
+  readonly #options: BudgetOptions;
+  readonly #entries = new Set<Entry>();
+  readonly #unused = new Set<Entry>();
+  readonly #hosts = new Map<string, Host>();
+  #bytes = 0;
+  #reservedBytes = 0;
+  #checks = 0;
+  #timer: NodeJS.Timeout | undefined;
+
+  constructor(options: BudgetOptions) {
+    this.#options = options;
+  }
+
+  get connections(): number {
+    return this.#entries.size;
+  }
+
+  get bytes(): number {
+    return this.#bytes + this.#reservedBytes;
+  }
+
+  /** Null if there is no place for the socket; it is closed then. */
+  admit(socket: Socket, meter: Meter): Account | null {
+    const address = socket.remoteAddress ?? '';
+    if (this.#entries.size >= this.#options.mostConnections()) {
+      const dispensable = this.#dispensable((this.#hosts.get(address)?.all.size ?? 0) + 1);
+      if (dispensable === undefined) {
+        this.#options.onCut(address, 'tooManyConnections', socket);
+        socket.destroy();
+        return null;
+      }
+      this.#cut(dispensable, 'tooManyConnections');
+    }
+    const entry = this.#add(address, socket, meter);
+    return {
+      measure: () => {
+        if (this.#measure(entry) > 0) this.#keepBudget();
+      },
+      requested: () => {
+        entry.unfinishedChecks = 0;
+        if (entry.isUsed) return;
+        entry.isUsed = true;
+        this.#unused.delete(entry);
+        entry.host.unused.delete(entry);
+      },
+      cut: (reason) => this.#cut(entry, reason),
+    };
+  }
+
+  /**
+   * Counts a request that is being served until the returned function is called, even if its connection ends before.
+   * Null if there is no room.
+   */
+  reserve(bytes: number): (() => void) | null {
+    if (this.#reservedBytes + bytes > this.#options.mostBytes * RESERVABLE_SHARE) return null;
+    this.#reservedBytes += bytes;
+    return () => {
+      this.#reservedBytes -= bytes;
+    };
+  }
+
+  #add(address: string, socket: Socket, meter: Meter): Entry {
+    const host = this.#hosts.get(address) ?? { address, all: new Set(), unused: new Set(), bytes: 0 };
+    const entry: Entry = {
+      socket,
+      meter,
+      host,
+      admittedAtCheck: this.#checks,
+      isOpen: true,
+      isUsed: false,
+      bytes: 0,
+      unfinishedChecks: 0,
+      unreadChecks: 0,
+      sentBytes: 0,
+    };
+    this.#hosts.set(address, host);
+    for (const set of [this.#entries, this.#unused, host.all, host.unused]) set.add(entry);
+    socket.once('close', () => this.#remove(entry));
+    this.#timer ??= setInterval(() => this.#check(), CONNECTION_LIMITS.checkIntervalMs).unref();
+    return entry;
+  }
+
+  #remove(entry: Entry): void {
+    if (!entry.isOpen) return;
+    const { host } = entry;
+    entry.isOpen = false;
+    this.#measure(entry);
+    for (const set of [this.#entries, this.#unused, host.all, host.unused]) set.delete(entry);
+    if (host.all.size === 0) this.#hosts.delete(host.address);
+    if (this.#entries.size > 0) return;
+    clearInterval(this.#timer);
+    this.#timer = undefined;
+  }
+
+  #cut(entry: Entry, reason: CutReason): void {
+    if (!entry.isOpen) return;
+    const { socket, host } = entry;
+    this.#remove(entry);
+    this.#options.onCut(host.address, reason, socket);
+    // After an orderly close the system would keep megabytes for a reader that does not read.
+    if (socket.writableLength > 0 && !socket.destroyed) socket.resetAndDestroy();
+    else socket.destroy();
+  }
+
+  /** Returns by how many bytes the connection has grown. */
+  #measure(entry: Entry): number {
+    const bytes = entry.isOpen ? entry.meter.heldBytes() + entry.socket.writableLength : 0;
+    const grownBytes = bytes - entry.bytes;
+    entry.bytes = bytes;
+    entry.host.bytes += grownBytes;
+    this.#bytes += grownBytes;
+    return grownBytes;
+  }
+
+  /** Who gives way to an address that would then have `rivalConnections`; undefined if nobody has to. */
+  #dispensable(rivalConnections: number): Entry | undefined {
+    const [idle] = this.#unused;
+    if (idle !== undefined && this.#checks - idle.admittedAtCheck > 1) return idle;
+    let largest: Host | undefined;
+    for (const host of this.#hosts.values()) if (host.all.size > (largest?.all.size ?? 0)) largest = host;
+    if (largest === undefined) return undefined;
+    const [unused] = largest.unused;
+    return unused ?? (largest.all.size > rivalConnections ? [...largest.all].at(-1) : undefined);
+  }
+
+  #keepBudget(): void {
+    const { mostBytes } = this.#options;
+    if (this.bytes <= mostBytes) return;
+    // Readers may have taken their answers since they were measured.
+    const holders = [...this.#entries].filter(({ bytes }) => bytes > 0);
+    for (const entry of holders) this.#measure(entry);
+    const ranked = holders.filter(({ bytes }) => bytes > 0).sort((one, other) => costOf(other) - costOf(one));
+    // The last one stays, so that a single answer larger than the budget can still be read.
+    for (const entry of ranked.slice(0, -1)) {
+      if (this.bytes <= mostBytes * SHARE_AFTER_CUTTING) return;
+      this.#cut(entry, 'outOfMemory');
+    }
+  }
+
+  #check(): void {
+    const { checkIntervalMs, requestMs, readerMs, shedAtOnce } = CONNECTION_LIMITS;
+    this.#checks += 1;
+    for (const entry of this.#entries) {
+      this.#measure(entry);
+      entry.unfinishedChecks = entry.meter.awaitsRest() ? entry.unfinishedChecks + 1 : 0;
+      noteReading(entry);
+      if (entry.unfinishedChecks * checkIntervalMs > requestMs) this.#cut(entry, 'slowRequest');
+      else if (entry.unreadChecks * checkIntervalMs >= readerMs) this.#cut(entry, 'slowReader');
+    }
+    this.#keepBudget();
+    const excess = Math.min(shedAtOnce, this.#entries.size - this.#options.mostConnections());
+    for (let shed = 0; shed < excess; shed += 1) {
+      const dispensable = this.#dispensable(0);
+      if (dispensable !== undefined) this.#cut(dispensable, 'tooManyConnections');
+    }
+  }
+}
+
+/** Size alone would cut off a broker's large registration before a thousand smaller requests that never end. */
+const costOf = ({ bytes, host, unfinishedChecks, unreadChecks }: Entry): number =>
+  bytes * host.bytes * (1 + unfinishedChecks + unreadChecks) ** 2;
+
+function noteReading(entry: Entry): void {
+  if (entry.socket.writableLength === 0) {
+    entry.unreadChecks = 0;
+    return;
+  }
+  const sentBytes = sentBytesOf(entry.socket);
+  entry.unreadChecks = sentBytes === entry.sentBytes ? entry.unreadChecks + 1 : 0;
+  entry.sentBytes = sentBytes;
+}
+
+type Handle = { readonly bytesWritten?: number; readonly writeQueueSize?: number };
+
+/**
+ * Bytes that the system has taken. A socket's public counters move only when a whole write is done, so a slow reader of
+ * one large answer would seem to stand still. Node's own time-outs ask the handle for the same reason.
+ */
+function sentBytesOf(socket: Socket): number {
+  const { bytesWritten, writeQueueSize }: Handle = Reflect.get(socket, '_handle') ?? {};
+  return bytesWritten === undefined || writeQueueSize === undefined
+    ? socket.bytesWritten - socket.writableLength
+    : bytesWritten - writeQueueSize;
+}

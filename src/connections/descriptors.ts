@@ -1,0 +1,43 @@
+/**
+ * Divides the file descriptors of the process. A write of the disk log that finds none ends the node, so clients get only
+ * what is left beside the log, the peers and the brokers.
+ */
+import { readFileSync } from 'node:fs';
+import { LIMITS } from '../core/primitives/limits.ts';
+
+/** For Node itself, the disk log, tails and the peer port; half of a limit that is too low for that. */
+const OWN_DESCRIPTORS = 512;
+/** One connection probes a Redis server, and one steers it. */
+const DESCRIPTORS_PER_SERVER = 2;
+/** Shares of what is left: the most for requests to RocketMQ brokers, and the least for clients. */
+const BROKER_REQUESTS_SHARE = 1 / 8;
+const CLIENTS_SHARE = 1 / 8;
+/** Of the clients' descriptors, this share is kept for each listener, whatever the others hold. */
+const LISTENER_SHARE = 1 / 8;
+
+/** Node has raised the soft limit to the hard one by now. Infinite where the system does not tell. */
+export function readDescriptorLimit(): number {
+  try {
+    const limit = /^Max open files +(\d+)/m.exec(readFileSync('/proc/self/limits', 'utf8'))?.[1];
+    return limit === undefined ? Number.POSITIVE_INFINITY : Number(limit);
+  } catch {
+    return Number.POSITIVE_INFINITY;
+  }
+}
+
+export type DescriptorShares = { readonly brokerRequests: number; readonly clients: number };
+
+export function divideDescriptors(limit: number, redisServers: number): DescriptorShares {
+  const left = limit - Math.min(OWN_DESCRIPTORS, Math.ceil(limit / 2));
+  const brokerRequests = Math.min(LIMITS.brokerAsksOut, Math.floor(left * BROKER_REQUESTS_SHARE));
+  const spare = left - brokerRequests - redisServers * DESCRIPTORS_PER_SERVER;
+  return { brokerRequests, clients: Math.max(spare, Math.floor(left * CLIENTS_SHARE)) };
+}
+
+/** How many connections a listener may have while the other listeners have so many each. */
+export function placesBeside(otherConnections: readonly number[], clients: number): number {
+  if (!Number.isFinite(clients)) return clients;
+  const kept = Math.floor(clients * LISTENER_SHARE);
+  const taken = otherConnections.reduce((sum, connections) => sum + Math.max(connections, kept), 0);
+  return Math.max(kept, clients - taken);
+}
