@@ -10,6 +10,8 @@ const core = (...folders) => folders.map((folder) => `^src/core/${folder}/`);
 /** The pure code that listeners and platform may lean on. Consensus and its rules are reached by the node's ports. */
 const edge = core('primitives', 'state', 'detection', 'routing', 'promotion', 'context', 'node');
 
+const connections = '^src/connections/';
+
 const mayImport = {
   'src/core/primitives': [],
   'src/core/raft': core('primitives'),
@@ -32,18 +34,20 @@ const mayImport = {
   ),
   'src/core/adoption': core('primitives', 'state', 'context', 'groups', 'node'),
   'src/contract': [...core('primitives'), ...npm('zod')],
+  'src/connections': [...core('primitives', 'routing'), node],
   'src/http': [
+    connections,
     ...edge,
     ...core('adoption', 'rocketmq-sets'),
     '^src/contract/',
     ...npm('fastify', 'zod'),
     node,
   ],
-  'src/sentinel': [...edge, ...core('adoption'), ...npm('zod'), node],
+  'src/sentinel': [connections, ...edge, ...core('adoption'), ...npm('zod'), node],
   'src/redis': [...edge, ...core('adoption'), ...npm('ioredis', 'zod'), node],
   'src/rocketmq/wire': [...core('primitives'), ...npm('zod'), node],
-  'src/rocketmq/listener': [...edge, ...core('rocketmq-sets'), '^src/rocketmq/wire/', node],
-  'src/rocketmq/client': [...edge, '^src/rocketmq/wire/', node],
+  'src/rocketmq/listener': [connections, ...edge, ...core('rocketmq-sets'), '^src/rocketmq/wire/', node],
+  'src/rocketmq/client': [connections, ...edge, '^src/rocketmq/wire/', node],
   'src/platform': [
     ...edge,
     '^src/core/raft/types',

@@ -76,6 +76,13 @@ sentinel:
     # - { name: shop, password: { file: /etc/pollux/shop }, groups: ["orders-*"], idc: idc-a }
     - { name: default, groups: ["*"] }
 
+# Without these the RocketMQ listener is as open as a stock name server; see listeners.md. The same on all nodes.
+rocketmq:
+  # Hosts whose mqadmin may delete topics, move masters and the like.
+  operatorRanges: [10.1.0.0/24, 10.2.0.0/24]
+  # Where brokers stand. The node connects to no registered address outside, and cannot fail such a broker over.
+  brokerRanges: [10.1.0.0/16, 10.2.0.0/16]
+
 # Clients that do not say their IDC are placed by their address; the longest range wins.
 addressRanges:
   - { range: 10.1.0.0/16, idc: idc-a }

@@ -4,8 +4,10 @@
  */
 
 import type { z } from 'zod';
+import type { ListenerGuard } from '../connections/budget.ts';
 import type { Endpoint } from '../contract/endpoints.ts';
 import type { Committed } from '../contract/scalars.ts';
+import type { RocketmqAccessAnswer } from '../contract/status.ts';
 import type { SentinelPort } from '../core/adoption/sentinel-port.ts';
 import type { ClientRequest, ReplyValue } from '../core/context/requests.ts';
 import type { NodeFace } from '../core/node/face.ts';
@@ -36,6 +38,9 @@ export type HttpListenerPorts = {
   readonly httpUrls: ReadonlyMap<NodeName, string>;
   readonly clock: ClockPort;
   readonly timers: TimerPort;
+  readonly guard: ListenerGuard;
+  /** Shown in `/v1/status`; null on a node without a RocketMQ listener. */
+  readonly rocketmqAccess: RocketmqAccessAnswer | null;
   /** Asks real Sentinels, whose groups can be adopted. */
   readonly sentinels: SentinelPort;
   /** IDC of a client's IP address by the node's table of ranges; null where none fits. */

@@ -6,6 +6,7 @@ import { readFileSync } from 'node:fs';
 import { dirname, resolve } from 'node:path';
 import { parseDocument } from 'yaml';
 import { z } from 'zod';
+import { addressFilterOf } from '../connections/address-ranges.ts';
 import { splitAddress } from '../core/primitives/address.ts';
 import { LIMITS } from '../core/primitives/limits.ts';
 
@@ -27,6 +28,13 @@ const secret = z.union([
   z.strictObject({ file: z.string().min(1) }),
   z.strictObject({ environment: z.string().min(1) }),
 ]);
+
+const ranges = z
+  .array(z.string().trim(), 'a list of address ranges, such as [10.1.0.0/16, 10.2.0.7]')
+  .superRefine((listed, context) => {
+    const filter = addressFilterOf(listed);
+    if (!filter.ok) context.addIssue({ code: 'custom', message: filter.refusal.message });
+  });
 
 const site = z.strictObject({ name, kind: z.enum(['idc', 'witness']) });
 
@@ -110,6 +118,14 @@ export const configurationSchema = z
     sentinel: z
       .strictObject({ users: z.array(sentinelUser).max(LIMITS.sentinelUsers).default([]) })
       .optional(),
+    rocketmq: z
+      .strictObject({
+        /** Who may send operators' requests to the RocketMQ listener; left out, everybody. */
+        operatorRanges: ranges.optional(),
+        /** Where this node connects to registered brokers; left out, everywhere. */
+        brokerRanges: ranges.min(1, 'needs a range, or no broker could be failed over').optional(),
+      })
+      .nullish(),
     /** Clients that do not say their IDC are placed by address, the longest range wins. */
     addressRanges: z
       .array(z.strictObject({ range: z.string(), idc: name }))

@@ -231,9 +231,10 @@ type MetricSources = {
   readonly face: NodeFace;
   readonly peers: () => ReadonlyMap<string, PeerFigures>;
   readonly clock: ClockPort;
+  readonly guards?: { show(measures: Measures): void };
 };
 
-export function nodeMetrics({ face, peers, clock }: MetricSources): NodeMetrics {
+export function nodeMetrics({ face, peers, clock, guards }: MetricSources): NodeMetrics {
   const measures = createMetrics();
   const brokers = brokerMeasures(measures, () => face.status().node);
   const moves = moveMeasures(measures, face, clock.now().wallMs);
@@ -254,6 +255,7 @@ export function nodeMetrics({ face, peers, clock }: MetricSources): NodeMetrics 
       setBrokerEvidence(measures, face);
       setEvidence(measures, face);
       setPeers(measures, peers());
+      guards?.show(measures);
       return { contentType: measures.contentType, text: await measures.text() };
     },
     persisted: (entries, tookMs) => {

@@ -1,4 +1,5 @@
 /** Wires one node: disk, peers, drivers and listeners around the pure loop. Nothing here decides anything. */
+
 import { randomBytes, randomInt, randomUUID } from 'node:crypto';
 import { mkdirSync } from 'node:fs';
 import { resolve } from 'node:path';
@@ -22,6 +23,7 @@ import { createRedisDriver } from '../redis/redis-driver.ts';
 import { BrokerClient } from '../rocketmq/client/broker-client.ts';
 import { measuredDrivers } from './broker-measures.ts';
 import { type Configuration, ConfigurationError, hostAndPort } from './config.ts';
+import { Guards } from './guards.ts';
 import { listening, openListeners } from './listeners.ts';
 import {
   type ConfiguredNodes,
@@ -99,7 +101,9 @@ async function openNode(
   const peerSecret = secret(configuration.peerSecret, 'peerSecret');
   const dataDirectory = dataDirectoryOf(configuration);
   const tails = openTailArchive({ dataDirectory, node: self }, () => clock.now().wallMs);
-  const { drivers, heartbeats, rocketmq } = openBrokers(configuration, secret, { clock, logger, tails });
+  const guards = new Guards(configuration, { clock, logger, state: () => runtime.face().state() });
+  const shared = { clock, logger, tails, guards };
+  const { drivers, heartbeats, rocketmq } = openBrokers(configuration, secret, shared);
   opened.push(...drivers.values(), rocketmq);
   const asking = measuredRocketmq(rocketmq, (address, answer) => metrics.brokerAnswered(address, answer));
   const log = await openDiskLog({ directory: dataDirectory, node: self });
@@ -112,7 +116,7 @@ async function openNode(
   // Before the log is applied, the directory knows better than the state.
   const tierId = (): string | null => runtime.face().state().tierId ?? log.identity().tierId;
   const tierLevel = (): number => runtime.face().state().featureLevel;
-  const transport = transportOf(configuration, peerSecret, { tierId, tierLevel }, logger);
+  const transport = transportOf(configuration, peerSecret, { tierId, tierLevel }, shared);
   opened.push(transport);
   const fatal = (message: string, error?: unknown): void => {
     logger.error({ err: error }, `this node has to end: ${message}`);
@@ -128,10 +132,9 @@ async function openNode(
     writeLog: logged(logger, (event, fields) => metrics.logged(event, fields)),
     onFatal: (error) => fatal(messageOf(error), error),
   });
-  const metrics = nodeMetrics({ face: runtime.face(), peers: () => transport.peers(), clock });
+  const metrics = nodeMetrics({ face: runtime.face(), peers: () => transport.peers(), clock, guards });
   runtime.face().subscribe((event) => metrics.published(event));
-  const { voters } = membership;
-  const parts = { runtime, clock, logger, metrics, transport, secret, tails, voters: voters.length };
+  const parts = { ...shared, runtime, metrics, transport, secret, voters: membership.voters.length };
   const listeners = openListeners(configuration, parts);
   opened.push({ close: async () => runtime.stop() }, ...listeners.all);
   const identity = { node: self, directoryId: log.identity().directoryId, dataDirectory, logger };
@@ -143,6 +146,7 @@ async function openNode(
     load: () => log.load(),
   });
   print(`${self} at ${siteOf(configuration)} listens on ${httpUrl}`);
+  guards.announce(print);
   const measuring = measureAlong(runtime, metrics, asking);
   const bindTier = (tierId: string): Promise<void> => taking.settled().then(() => log.bindTier(tierId));
   const founding = { ownTierId, peers: () => transport.peers() };
@@ -165,7 +169,7 @@ async function openNode(
 function openBrokers(
   configuration: Configuration,
   secret: SecretReader,
-  parts: Omit<Parameters<typeof createRedisDriver>[1], 'timers'>,
+  parts: Omit<Parameters<typeof createRedisDriver>[1], 'timers'> & { readonly guards: Guards },
 ): {
   readonly drivers: ReadonlyMap<BrokerKind, DriverPort>;
   readonly heartbeats: HttpBrokers;
@@ -176,7 +180,7 @@ function openBrokers(
   const drivers = new Map<BrokerKind, DriverPort>([['http', heartbeats]]);
   const redis = redisSettingsOf(configuration, secret);
   if (redis !== null) drivers.set('redis', createRedisDriver(redis, ports));
-  return { drivers, heartbeats, rocketmq: new BrokerClient(ports) };
+  return { drivers, heartbeats, rocketmq: new BrokerClient({ ...ports, dialGuard: parts.guards.ofDials() }) };
 }
 
 /** How long this process stands still, and how fast brokers of RocketMQ answer it. */
@@ -200,7 +204,7 @@ function transportOf(
   configuration: Configuration,
   secret: string,
   tier: Pick<TcpTransportOptions, 'tierId' | 'tierLevel'>,
-  logger: Logger,
+  { logger, guards }: { readonly logger: Logger; readonly guards: Guards },
 ): TcpTransport {
   return tcpTransport({
     node: nodeName(configuration.node),
@@ -209,6 +213,7 @@ function transportOf(
     secret,
     ...tier,
     release: polluxVersion(),
+    guard: guards.ofPeers(),
     logger,
   });
 }

@@ -2,6 +2,7 @@
  * The map of the code, src/README.md, names functions by file. Each has to be there, and those of a failover have to be
  * reached when a simulated master dies, or the map leads a reader astray.
  */
+
 import assert from 'node:assert/strict';
 import { readFile } from 'node:fs/promises';
 import { Session } from 'node:inspector/promises';
@@ -13,6 +14,7 @@ import type { NodeFace } from '../../src/core/node/face.ts';
 import { LIMITS } from '../../src/core/primitives/limits.ts';
 import { RouteAnswers, RouteNews } from '../../src/http/routes.ts';
 import { systemTimers } from '../../src/platform/clock.ts';
+import { roomyGuard } from '../connections/roomy-guard.ts';
 import { FakeSentinels } from '../core/adoption/fake-sentinels.ts';
 import { parseScenario } from '../simulation/command/scenario.ts';
 import type { Oracle } from '../simulation/oracles/oracle.ts';
@@ -105,6 +107,8 @@ async function failOver(): Promise<unknown> {
       face,
       clock: { now: () => ({ monotonicMs: 0, wallMs: 0 }) },
       timers: systemTimers,
+      guard: roomyGuard(),
+      rocketmqAccess: null,
       httpUrls: new Map(),
       sentinels: new FakeSentinels(),
       idcOfAddress: () => null,

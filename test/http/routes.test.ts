@@ -14,6 +14,7 @@ import type { MetadataState } from '../../src/core/state/state.ts';
 import type { HttpListenerPorts } from '../../src/http/endpoint.ts';
 import { RouteAnswers, RouteNews } from '../../src/http/routes.ts';
 import { systemTimers } from '../../src/platform/clock.ts';
+import { roomyGuard } from '../connections/roomy-guard.ts';
 import { FakeSentinels } from '../core/adoption/fake-sentinels.ts';
 import { addActiveGroup, FakeNode, fakeNode, keyOf, must } from './fake-node.ts';
 import { openListener } from './listener-fixture.ts';
@@ -109,6 +110,8 @@ describe('route answers', () => {
       face: node,
       clock: { now: () => ({ monotonicMs: 0, wallMs: 0 }) },
       timers: systemTimers,
+      guard: roomyGuard(),
+      rocketmqAccess: null,
       httpUrls: new Map(),
       sentinels: new FakeSentinels(),
       idcOfAddress: () => null,

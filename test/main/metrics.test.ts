@@ -10,6 +10,8 @@ import {
   siteName,
 } from '../../src/core/primitives/identifiers.ts';
 import type { HistoryRecord } from '../../src/core/state/state.ts';
+import { readConfiguration } from '../../src/main/config.ts';
+import { Guards } from '../../src/main/guards.ts';
 import { brokerSetMeasures, nodeMetrics, setBrokerSets } from '../../src/main/metrics.ts';
 import { createMetrics, METRICS } from '../../src/platform/metrics.ts';
 import {
@@ -26,6 +28,8 @@ import {
 } from '../core/state/broker-set-fixture.ts';
 import { bootstrap, Ledger } from '../core/state/ledger.ts';
 import { fakeNode, keyOf, must } from '../http/fake-node.ts';
+import { recordingLogger } from '../platform/recording-logger.ts';
+import { repositoryRoot } from '../support/repository.ts';
 
 describe('node metrics', () => {
   const PEERS = new Map([
@@ -48,7 +52,10 @@ describe('node metrics', () => {
       { group: keyOf('orders-a'), code: 'held', replica: null, message: 'x', sinceWallMs: 1 },
     ];
     const clock = { now: () => ({ monotonicMs: 0, wallMs: 5_000 }) };
-    const metrics = nodeMetrics({ face: node, peers: () => PEERS, clock });
+    const configuration = readConfiguration(`${repositoryRoot}/deploy/site.example.yaml`);
+    const guards = new Guards(configuration, { clock, logger: recordingLogger(), state: () => node.state() });
+    guards.ofListener('http');
+    const metrics = nodeMetrics({ face: node, peers: () => PEERS, clock, guards });
     const page = async (): Promise<readonly string[]> => (await metrics.text()).text.split('\n');
     return { node, metrics, page };
   }

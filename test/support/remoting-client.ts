@@ -46,8 +46,10 @@ const contentOf = (code: number, { fields = {}, body, serializeType = 'json' }: 
 export async function remotingClient(at: {
   readonly host?: string;
   readonly port: number;
+  /** The address that the other side sees. */
+  readonly from?: string;
 }): Promise<RemotingClient> {
-  const socket = connect({ host: at.host ?? '127.0.0.1', port: at.port });
+  const socket = connect({ host: at.host ?? '127.0.0.1', port: at.port, localAddress: at.from });
   await once(socket, 'connect');
   let onEnd: (end: ConnectionEnd) => void = () => undefined;
   const ended = new Promise<ConnectionEnd>((resolve) => {

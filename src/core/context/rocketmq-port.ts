@@ -46,6 +46,10 @@ export type BrokerAnswer =
   | { readonly kind: 'disconnected'; readonly error: string }
   | { readonly kind: 'silent'; readonly waitedMs: number };
 
+/** Something at the address speaks RocketMQ's protocol. */
+export const hasAnswered = ({ kind }: BrokerAnswer): boolean =>
+  kind === 'answered' || kind === 'answeredError' || kind === 'acknowledged';
+
 export type RocketmqPort = {
   ask(address: string, ask: BrokerAsk, timeoutMs: number): Promise<BrokerAnswer>;
   close(): Promise<void>;

@@ -43,7 +43,7 @@ export const LIMITS = {
   deletesPerPersist: 2_048,
   /** Bytes of one peer handed to the system at a time; what waits behind them can still be dropped. */
   peerBytesInSocket: 1024 * 1024,
-  /** Connections of peers that have not proven yet that they know the tier's secret. */
+  /** Connections from addresses of no node that have not proven yet that they know the tier's secret. */
   peerHandshakes: 64,
   /** One frame of a peer that has proven nothing yet. */
   peerHandshakeFrameBytes: 4 * 1024,
@@ -265,7 +265,7 @@ export const LIMITS = {
   rocketmqRequestsServed: 64,
   /** Bytes that wait for one connection of the RocketMQ listener before it is cut off. */
   rocketmqOutgoingBytes: 1024 * 1024,
-  /** Bytes of requests that have not arrived completely or wait for their answer, over all connections; who goes beyond is cut off. */
+  /** Bytes of unfinished and unanswered requests and of unread answers, over all connections of the RocketMQ listener. */
   rocketmqIncomingBytes: 256 * 1024 * 1024,
   /** Bytes of ready-made answers that a node's RocketMQ listener keeps. */
   rocketmqReadyAnswerBytes: 64 * 1024 * 1024,

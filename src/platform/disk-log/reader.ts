@@ -71,9 +71,12 @@ export class UnusableDiskError extends Error {
 
   constructor(directory: string, how: 'written' | 'used', cause: unknown) {
     const why = cause instanceof Error ? cause.message : String(cause);
+    const remedy = /too many open files/i.test(why)
+      ? 'raise the limit of open files (LimitNOFILE, ulimit -n)'
+      : 'see to the disk (space, mount, the system log)';
     super(
       `The log in ${directory} cannot be ${how}: ${why}. Nothing was promised that is not on disk, and the other ` +
-        'nodes go on. What to do: see to the disk (space, mount, the system log), leave the directory as it is, and ' +
+        `nodes go on. What to do: ${remedy}, leave the directory as it is, and ` +
         'start this node again: it takes what it missed from the others.',
       { cause },
     );
