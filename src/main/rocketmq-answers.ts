@@ -2,9 +2,12 @@
  * Measures how fast the brokers of RocketMQ's broker sets answer this node. Their heartbeats are one-way and do not show
  * that, so each broker is probed now and then, over a new connection as in a confirmation. Questions that the tier asks
  * for its own reasons are measured as well. No decision depends on these figures.
+ *
+ * Anybody can register an address and read the metrics. So every failure counts as `silent` until a broker has answered
+ * there: the page does not tell a closed port from one at which another service listens.
  */
 
-import type { BrokerAnswer, RocketmqPort } from '../core/context/rocketmq-port.ts';
+import { type BrokerAnswer, hasAnswered, type RocketmqPort } from '../core/context/rocketmq-port.ts';
 import type { NodeFace } from '../core/node/face.ts';
 import type { TimerPort } from '../core/node/ports.ts';
 import { LIMITS } from '../core/primitives/limits.ts';
@@ -17,6 +20,8 @@ const PORTION_INTERVAL_MS = 1_000;
 const ROUND_MS = 10_000;
 const MOST_AT_ONCE = 32;
 const ANSWER_MS = 1_000;
+/** An address that never answered is asked in its rounds 1, 2, 4 and so on, and from this one on at this distance. */
+const LONGEST_PAUSE_ROUNDS = 16;
 
 const FAILURES = ['refused', 'silent', 'disconnected', 'answeredError'] as const;
 
@@ -48,8 +53,11 @@ export function rocketmqAnswers(
 ): RocketmqAnswers {
   /** By address. */
   const seen = new Map<string, Labels>();
+  /** Those of them at which a broker has answered. */
+  const proven = new Set<string>();
   const forget = (address: string, labels: Labels): void => {
     seen.delete(address);
+    proven.delete(address);
     measures.forget('pollux_broker_answer_seconds', labels);
     for (const outcome of FAILURES)
       measures.forget('pollux_broker_answer_failures_total', { ...labels, outcome });
@@ -70,9 +78,11 @@ export function rocketmqAnswers(
       if (answer.kind === 'acknowledged' || (answer.kind === 'silent' && answer.waitedMs <= 0)) return;
       const labels = labelsOf(address);
       if (labels === null) return;
+      if (hasAnswered(answer)) proven.add(address);
+      const outcome = proven.has(address) ? answer.kind : 'silent';
       if (answer.kind === 'answered')
         measures.observe('pollux_broker_answer_seconds', labels, answer.answerMs / 1_000);
-      else measures.add('pollux_broker_answer_failures_total', { ...labels, outcome: answer.kind }, 1);
+      else measures.add('pollux_broker_answer_failures_total', { ...labels, outcome }, 1);
     },
     keepOnly() {
       const known = knownBrokers(face.state());
@@ -97,23 +107,37 @@ const knownBrokers = ({
     ),
   );
 
+/** `rounds`: since the address was registered. */
+type Turn = { rounds: number; hasAnswered: boolean };
+
+const isDue = (turn: Turn): boolean =>
+  turn.hasAnswered || Number.isInteger(Math.log2(turn.rounds)) || turn.rounds % LONGEST_PAUSE_ROUNDS === 0;
+
 /** Asks the brokers of all sets in turn until it is stopped. */
 export function askBrokersInTurn(
   port: RocketmqPort,
   face: Pick<NodeFace, 'state'>,
   timers: TimerPort,
 ): { stop(): void } {
-  let waiting: string[] = [];
+  let turns = new Map<string, Turn>();
+  let waiting: [string, Turn][] = [];
   let round = 0;
   let cancel: () => void;
   const next = (): void => {
     if (waiting.length === 0 && round <= 0) {
-      waiting = [...knownBrokers(face.state()).keys()];
+      const addresses = [...knownBrokers(face.state()).keys()];
+      turns = new Map(addresses.map((one) => [one, turns.get(one) ?? { rounds: 0, hasAnswered: false }]));
+      for (const turn of turns.values()) turn.rounds += 1;
+      waiting = [...turns].filter(([, turn]) => isDue(turn));
       round = ROUND_MS / PORTION_INTERVAL_MS;
     }
     const most = Math.min(MOST_AT_ONCE, Math.ceil(waiting.length / Math.max(1, round)));
     round -= 1;
-    for (const address of waiting.splice(0, most)) void port.ask(address, { kind: 'probe' }, ANSWER_MS);
+    for (const [address, turn] of waiting.splice(0, most)) {
+      void port.ask(address, { kind: 'probe' }, ANSWER_MS).then((answer) => {
+        turn.hasAnswered ||= hasAnswered(answer);
+      });
+    }
     cancel = timers.after(PORTION_INTERVAL_MS, next);
   };
   cancel = timers.after(PORTION_INTERVAL_MS, next);

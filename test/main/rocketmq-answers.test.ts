@@ -106,3 +106,20 @@ test('every broker is asked once in ten seconds, a few at a time, until it is st
   asking.stop();
   assert.deepEqual(due, []);
 });
+
+test('an address that never answered is asked ever more rarely, until it does', async () => {
+  const { node, measured, asked, answerWith } = scenery(1);
+  const { port, tick } = timers();
+  askBrokersInTurn(measured, node, port);
+  const askedIn = async (rounds: number): Promise<number> => {
+    for (let second = 0; second < 10 * rounds; second += 1) {
+      tick();
+      await new Promise(setImmediate);
+    }
+    return asked.splice(0).length;
+  };
+  answerWith({ kind: 'refused', error: 'x' });
+  assert.deepEqual([await askedIn(16), await askedIn(16)], [5, 1]);
+  answerWith(answered);
+  assert.deepEqual([await askedIn(16), await askedIn(16)], [1, 16]);
+});

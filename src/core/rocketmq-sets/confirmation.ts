@@ -5,7 +5,7 @@
 
 import type { Context } from '../context/context.ts';
 import type { BrokerRef } from '../context/messages.ts';
-import type { BrokerAnswer } from '../context/rocketmq-port.ts';
+import { type BrokerAnswer, hasAnswered } from '../context/rocketmq-port.ts';
 import { type ConfirmationPorts, Confirmations, type Round } from '../detection/confirmation.ts';
 import { CONFIRMATION_PROBE_MS, type Testimony } from '../detection/evidence.ts';
 import { reasonToAbstain } from '../detection/suspicion.ts';
@@ -57,9 +57,6 @@ export const confirmBrokers = ({
     },
     onTestimony,
   });
-
-const hasAnswered = ({ kind }: BrokerAnswer): boolean =>
-  kind === 'answered' || kind === 'answeredError' || kind === 'acknowledged';
 
 /**
  * One node's word on a suspected broker, on a probe made for this question. A connection that ended proves nothing by

@@ -10,6 +10,7 @@
 
 import type { BrokerAnswer, BrokerAsk } from '../context/rocketmq-port.ts';
 import { CONFIRMATION_PROBE_MS } from '../detection/evidence.ts';
+import type { GroupName } from '../primitives/identifiers.ts';
 import type { Instant } from '../primitives/instant.ts';
 import { LIMITS } from '../primitives/limits.ts';
 import { claimsToReign } from '../state/rocketmq/broker-set-queries.ts';
@@ -24,6 +25,9 @@ const ROLE_CHANGE_MS = 10_000;
 const UNHEARD_MS = 2_000;
 /** Pauses once all paths were tried; twice as long each time. */
 const PAUSE_MS = { first: 500, longest: 10_000 } as const;
+
+const pauseAfter = (doublings: number): number =>
+  Math.min(PAUSE_MS.longest, PAUSE_MS.first * 2 ** Math.min(doublings, 10));
 
 const LOOK: BrokerAsk = { kind: 'probe' };
 /** What a broker calls itself that reigns. */
@@ -148,10 +152,7 @@ function heedAnswer(
   // Whatever becomes of it meanwhile: it is not told at once when it is reached the next time.
   telling.looks ||= claimsToReign(sets.context.state(), set, broker);
   const rounds = Math.floor(telling.failures / paths);
-  const pauseMs =
-    telling.failures % paths === 0
-      ? Math.min(PAUSE_MS.longest, PAUSE_MS.first * 2 ** Math.min(rounds - 1, 10))
-      : 0;
+  const pauseMs = telling.failures % paths === 0 ? pauseAfter(rounds - 1) : 0;
   telling.nextMs = now.monotonicMs + pauseMs;
   if (answer.kind === 'answeredError')
     sets.context.log('warn', 'brokerSet.roleRefused', {
@@ -162,15 +163,22 @@ function heedAnswer(
     });
 }
 
+/** A master that was never heard is asked so often without a pause. Anybody may have registered its address. */
+const PROMPT_TRIES = 6;
+
+type Unanswered = { readonly key: string; readonly tries: number; readonly nextMs: number };
+
 /**
  * A node that was just started has heard no broker yet, and a master may die before it calls: what a node never reached it
  * cannot testify of, and with another node gone nobody would ever be sure. So every node asks masters that it has not
- * heard until they have answered it once. Nothing is judged here.
+ * heard until they have answered it once, with growing pauses. Nothing is judged here.
  */
 export class MasterReach {
   readonly #sets: SetContext;
   /** Masters with a question of this kind out. */
   readonly #asking = new Set<string>();
+  /** At most one master for each set of the state. */
+  readonly #unanswered = new Map<GroupName, Unanswered>();
 
   constructor(sets: SetContext) {
     this.#sets = sets;
@@ -178,6 +186,7 @@ export class MasterReach {
 
   look(now: Instant): void {
     const sets = this.#sets;
+    for (const name of this.#unanswered.keys()) if (sets.setOf(name) === null) this.#unanswered.delete(name);
     for (const set of sets.context.state().brokerSets.values()) {
       if (this.#asking.size >= LIMITS.mastersReachedForAtOnce) return;
       const master = set.master === null ? undefined : set.brokers.get(set.master);
@@ -185,6 +194,8 @@ export class MasterReach {
       const ref = sets.refOf(set, master);
       const key = brokerKey(ref);
       if (sets.evidenceStore.of(ref) !== null || this.#asking.has(key)) continue;
+      const before = this.#unanswered.get(set.name);
+      if (before?.key === key && now.monotonicMs < before.nextMs) continue;
       const question = {
         address: ref.address,
         ask: { kind: 'probe' },
@@ -198,11 +209,15 @@ export class MasterReach {
       });
       if (!isOut) return;
       this.#asking.add(key);
+      const tries = before?.key === key ? before.tries + 1 : 1;
+      const pauseMs = tries < PROMPT_TRIES ? 0 : pauseAfter(tries - PROMPT_TRIES + 1);
+      this.#unanswered.set(set.name, { key, tries, nextMs: now.monotonicMs + pauseMs });
     }
   }
 
   /** The term is over, and with it every question that was out. */
   clear(): void {
     this.#asking.clear();
+    this.#unanswered.clear();
   }
 }

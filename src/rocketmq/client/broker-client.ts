@@ -6,8 +6,16 @@
  * that was never sent is answered as a silence of 0 ms, which is no evidence.
  */
 
-import { connect, isIP, type Socket } from 'node:net';
-import type { BrokerAnswer, BrokerAsk, RocketmqPort } from '../../core/context/rocketmq-port.ts';
+import { lookup } from 'node:dns';
+import { connect, isIP, type LookupFunction, type Socket } from 'node:net';
+import type { AddressFilter } from '../../connections/address-ranges.ts';
+import { ConnectionBudget } from '../../connections/budget.ts';
+import {
+  type BrokerAnswer,
+  type BrokerAsk,
+  hasAnswered,
+  type RocketmqPort,
+} from '../../core/context/rocketmq-port.ts';
 import type { ClockPort } from '../../core/node/ports.ts';
 import { splitAddress } from '../../core/primitives/address.ts';
 import { LIMITS } from '../../core/primitives/limits.ts';
@@ -21,13 +29,18 @@ import {
 } from '../wire/connection.ts';
 import { decodeBrokerEpochCache, encodeSyncStateSet } from '../wire/messages/broker.ts';
 import { fieldsOf, type RemotingCommand } from '../wire/remoting-command.ts';
+import { DialBackoff } from './dial-backoff.ts';
 
-/** `LIMITS.brokerAsksOut` bounds the requests to all brokers together. */
+/** `DialGuard.mostRequests` bounds the requests to all brokers together. */
 export const ROCKETMQ_LIMITS = {
   /** Connections at once to one broker: a role change that takes its time must not keep probes out. */
   connectionsPerBroker: 8,
-  /** Largest frame that is read from a broker; the longest answer is its epoch file. */
+  /** Bytes that are read from a broker for one request; the longest answer is its epoch file. */
   answerBytes: 4 * 1024 * 1024,
+  /** The same for all requests together. */
+  allAnswersBytes: 64 * 1024 * 1024,
+  /** Share of all requests that may go to addresses which never answered; the rest is kept for known brokers. */
+  unansweredShare: 1 / 2,
   /** Largest part of a broker's remark, or of an error text, that is passed on. */
   errorCharacters: 300,
 } as const;
@@ -58,7 +71,9 @@ function answerOf(ask: BrokerAsk, answer: RemotingCommand, answerMs: number): Br
   if (ask.kind === 'changeRole') return { kind: 'acknowledged' };
   const read = decodeBrokerEpochCache(answer.body);
   if (read.kind === 'damaged') return { ...NOTHING_SAID, answerMs };
-  const { epochList, maxOffset, brokerId, brokerName } = read.value;
+  const { epochList, maxOffset, brokerId } = read.value;
+  // The name goes to other nodes and into logs. One character too many keeps it apart from every real one.
+  const brokerName = read.value.brokerName.slice(0, LIMITS.nameCharacters + 1);
   // Only the newest epochs decide where logs part.
   const epochs = epochList.slice(-LIMITS.brokerEpochs);
   return { kind: 'answered', answerMs, epochs, maxOffset, brokerId, brokerName };
@@ -73,6 +88,7 @@ type Dialled =
   | { readonly kind: 'refused'; readonly error: string }
   /** No connection by the deadline, or the network has no route to the host. */
   | { readonly kind: 'unreachable' }
+  | { readonly kind: 'outOfRange' }
   /** Nothing was sent: the address is invalid, no socket is free, or this side closed it. */
   | { readonly kind: 'notTried' };
 
@@ -80,7 +96,22 @@ const REFUSED: ReadonlySet<string> = new Set(['ECONNREFUSED', 'ECONNRESET', 'EPI
 const NO_ROUTE: ReadonlySet<string> = new Set(['EHOSTUNREACH', 'ENETUNREACH', 'EHOSTDOWN', 'ETIMEDOUT']);
 const LARGEST_PORT = 65_535;
 
+class OutOfRangeError extends Error {}
+
+/** The socket connects to the very addresses that were judged, so a name cannot point elsewhere in between. */
+const lookupWithin =
+  (mayDial: AddressFilter): LookupFunction =>
+  (host, options, done) =>
+    lookup(host, { ...options, all: true }, (error, found) => {
+      const allowed = error === null ? found.filter(({ address }) => mayDial(address)) : [];
+      const [first] = allowed;
+      if (first === undefined) done(error ?? new OutOfRangeError(), []);
+      else if (options.all === true) done(null, allowed);
+      else done(null, first.address, first.family);
+    });
+
 function failed(error: Error): Dialled {
+  if (error instanceof OutOfRangeError) return { kind: 'outOfRange' };
   const code = 'code' in error ? String(error.code) : '';
   if (REFUSED.has(code)) return { kind: 'refused', error: error.message };
   return NO_ROUTE.has(code) ? { kind: 'unreachable' } : { kind: 'notTried' };
@@ -97,11 +128,13 @@ function endpointOf(address: string): { readonly host: string; readonly port: nu
 function dial(
   endpoint: { readonly host: string; readonly port: number },
   timeoutMs: number,
+  mayDial: AddressFilter,
   onSocket: (socket: Socket) => void,
 ): Promise<Dialled> {
+  let isResolved = isIP(endpoint.host) !== 0;
+  if (isResolved && !mayDial(endpoint.host)) return Promise.resolve({ kind: 'outOfRange' });
   return new Promise((resolve) => {
-    const socket = connect(endpoint);
-    let isResolved = isIP(endpoint.host) !== 0;
+    const socket = connect({ ...endpoint, lookup: lookupWithin(mayDial) });
     const settle = (dialled: Dialled): void => {
       clearTimeout(timer);
       resolve(dialled);
@@ -122,7 +155,20 @@ function dial(
   });
 }
 
-type BrokerClientPorts = { readonly clock: ClockPort };
+export const WITHHELD_REASONS = ['outOfRange', 'neverAnswered', 'tooManyRequests'] as const;
+type WithheldReason = (typeof WITHHELD_REASONS)[number];
+
+export type DialGuard = {
+  readonly mayDial: AddressFilter;
+  /** To all brokers together; each takes a file descriptor. */
+  readonly mostRequests: number;
+  readonly onWithheld: (address: string, reason: WithheldReason) => void;
+};
+
+type BrokerClientPorts = { readonly clock: ClockPort; readonly dialGuard: DialGuard };
+
+/** Says nothing of the bytes: they may be the greeting of another service, and anybody can read the history. */
+const NO_FRAME: BrokerAnswer = { kind: 'disconnected', error: 'what it sent is no frame' };
 
 const NEVER_SENT: BrokerAnswer = { kind: 'silent', waitedMs: 0 };
 
@@ -142,26 +188,47 @@ export class BrokerClient implements RocketmqPort {
   readonly #sockets = new Set<Socket>();
   /** Requests that wait for their answer, by the address of the broker. */
   readonly #out = new Map<string, number>();
+  readonly #guard: DialGuard;
+  readonly #backoff = new DialBackoff();
+  /** Sockets that were cut for what all answers took together. That is no evidence about their brokers. */
+  readonly #cut = new WeakSet<Socket>();
+  readonly #budget = new ConnectionBudget({
+    mostConnections: () => Number.POSITIVE_INFINITY,
+    mostBytes: ROCKETMQ_LIMITS.allAnswersBytes,
+    onCut: (_host, _reason, socket) => this.#cut.add(socket),
+  });
   #outTogether = 0;
   #isClosed = false;
 
-  constructor({ clock }: BrokerClientPorts) {
+  constructor({ clock, dialGuard }: BrokerClientPorts) {
     this.#clock = clock;
+    this.#guard = dialGuard;
   }
 
   async ask(address: string, ask: BrokerAsk, timeoutMs: number): Promise<BrokerAnswer> {
-    const out = this.#out.get(address) ?? 0;
-    const isFull = this.#outTogether >= LIMITS.brokerAsksOut || out >= ROCKETMQ_LIMITS.connectionsPerBroker;
     const endpoint = endpointOf(address);
-    if (this.#isClosed || isFull || endpoint === null) return NEVER_SENT;
+    if (this.#isClosed || endpoint === null) return NEVER_SENT;
+    const out = this.#out.get(address) ?? 0;
+    const share = this.#backoff.hasAnswered(address) ? 1 : ROCKETMQ_LIMITS.unansweredShare;
+    if (this.#outTogether >= this.#guard.mostRequests * share || out >= ROCKETMQ_LIMITS.connectionsPerBroker)
+      return this.#withhold(address, 'tooManyRequests');
+    const end = this.#backoff.begin(address, ask.kind, this.#nowMs());
+    if (end === null) return this.#withhold(address, 'neverAnswered');
     this.#outTogether += 1;
     this.#out.set(address, out + 1);
     const answer = await this.#askOnNewConnection(endpoint, ask, timeoutMs);
+    end();
+    if (hasAnswered(answer)) this.#backoff.answered(address);
     this.#outTogether -= 1;
     const left = (this.#out.get(address) ?? 1) - 1;
     if (left === 0) this.#out.delete(address);
     else this.#out.set(address, left);
     return answer;
+  }
+
+  #withhold(address: string, reason: WithheldReason): BrokerAnswer {
+    this.#guard.onWithheld(address, reason);
+    return NEVER_SENT;
   }
 
   /** Requests that wait for their answer end as never sent. */
@@ -182,7 +249,7 @@ export class BrokerClient implements RocketmqPort {
     timeoutMs: number,
   ): Promise<BrokerAnswer> {
     const startedMs = this.#nowMs();
-    const dialled = await dial(endpoint, timeoutMs, (socket) => this.#keep(socket));
+    const dialled = await dial(endpoint, timeoutMs, this.#guard.mayDial, (socket) => this.#keep(socket));
     switch (dialled.kind) {
       case 'connected':
         if (this.#isClosed) return NEVER_SENT;
@@ -191,13 +258,24 @@ export class BrokerClient implements RocketmqPort {
         return { kind: 'refused', error: shortened(dialled.error) };
       case 'unreachable':
         return this.#silence(startedMs);
+      case 'outOfRange':
+        return this.#withhold(`${endpoint.host}:${endpoint.port}`, 'outOfRange');
       case 'notTried':
         return NEVER_SENT;
     }
   }
 
   async #askOn(socket: Socket, ask: BrokerAsk, startedMs: number, timeoutMs: number): Promise<BrokerAnswer> {
-    const connection = new RemotingConnection(socket, BOUNDS, {
+    // The request's own deadline limits the time.
+    const account = this.#budget.admit(socket, {
+      heldBytes: () => socket.bytesRead,
+      awaitsRest: () => false,
+    });
+    const connection: RemotingConnection = new RemotingConnection(socket, BOUNDS, {
+      onTraffic: () => {
+        if (socket.bytesRead > ROCKETMQ_LIMITS.answerBytes) connection.destroy('it sent more than an answer');
+        else account?.measure();
+      },
       onRequest: ({ code }) => ({
         code: RESPONSE.requestCodeNotSupported,
         remark: ` request type ${code} not supported`,
@@ -210,6 +288,7 @@ export class BrokerClient implements RocketmqPort {
     const outcome = await connection.request(requestOf(ask), leftMs);
     const answerMs = this.#nowMs() - askedMs;
     connection.destroy('its request is answered, or has timed out');
+    if (outcome.kind !== 'answered' && this.#cut.has(socket)) return NEVER_SENT;
     return this.#judge(outcome, ask, { startedMs, answerMs });
   }
 
@@ -224,6 +303,7 @@ export class BrokerClient implements RocketmqPort {
       case 'ended':
         if (this.#isClosed) return NEVER_SENT;
         if (outcome.end.kind === 'idle') return this.#silence(startedMs);
+        if (outcome.end.kind === 'malformed') return NO_FRAME;
         return { kind: 'disconnected', error: shortened(endText(outcome.end)) };
       case 'silent':
         return this.#silence(startedMs);

@@ -41,3 +41,13 @@ test('a master is asked until it has answered once, and then no more', () => {
   world.run(3_000);
   assert.equal(asks(), reached);
 });
+
+test('a master that never answers is asked once in ten seconds', () => {
+  const world = uncalled();
+  const { address, unreachableFrom } = world.broker(1);
+  unreachableFrom.add(B);
+  world.run(20_000);
+  world.asked.length = 0;
+  world.run(20_000);
+  assert.equal(world.asked.filter((line) => line === `${B} ${address} probe`).length, 2);
+});

@@ -1,8 +1,10 @@
 /** The contract on brokers at real sockets, and what only a wire can do to an answer. */
+
 import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
 import type { BrokerAnswer, BrokerAsk } from '../../../src/core/context/rocketmq-port.ts';
-import { BrokerClient, ROCKETMQ_LIMITS } from '../../../src/rocketmq/client/broker-client.ts';
+import { LIMITS } from '../../../src/core/primitives/limits.ts';
+import { BrokerClient, type DialGuard, ROCKETMQ_LIMITS } from '../../../src/rocketmq/client/broker-client.ts';
 import { REQUEST, RESPONSE } from '../../../src/rocketmq/wire/codes.ts';
 import { type BrokerSetup, RUNNING } from '../../core/rocketmq-sets/broker-model.ts';
 import { type BrokerGround, describeRocketmqPort } from '../../core/rocketmq-sets/rocketmq-port-contract.ts';
@@ -30,7 +32,16 @@ const SETUP: BrokerSetup = {
 };
 
 const clock = { now: () => ({ monotonicMs: performance.now(), wallMs: 0 }) };
-const driver = (): BrokerClient => new BrokerClient({ clock });
+const driver = (guard: Partial<DialGuard> = {}): BrokerClient =>
+  new BrokerClient({
+    clock,
+    dialGuard: {
+      mayDial: () => true,
+      mostRequests: LIMITS.brokerAsksOut,
+      onWithheld: () => undefined,
+      ...guard,
+    },
+  });
 
 function groundOnSockets(): BrokerGround {
   const brokers = new Map<string, ScriptedBroker>();
@@ -134,7 +145,7 @@ test('what is no frame, and an answer that breaks off, are a cut', async (t) => 
   const { broker, port } = await brokerFor(t);
   broker.script = (_, socket) => socket.write('HTTP/1.1 400 Bad Request\r\n\r\n');
   const garbage = await port.ask(broker.address, PROBE, LONG_MS);
-  assert.match(garbage.kind === 'disconnected' ? garbage.error : garbage.kind, /no frame/);
+  assert.match(garbage.kind === 'disconnected' ? garbage.error : garbage.kind, /no frame$/);
   broker.script = (request, socket) => {
     const bytes = bytesOf(request, { code: RESPONSE.success, body: Buffer.from(epochCacheText(SETUP)) });
     socket.end(bytes.subarray(0, bytes.length - 1));
@@ -190,19 +201,53 @@ test('one broker is asked so many things at once, and no more; the others are no
   const { broker, port } = await brokerFor(t);
   const other = await ScriptedBroker.start({ ...SETUP, name: 'broker-b' });
   t.after(() => other.kill());
+  await port.ask(broker.address, PROBE, LONG_MS);
   broker.stall();
   const most = ROCKETMQ_LIMITS.connectionsPerBroker;
   const out = Array.from({ length: most }, () => port.ask(broker.address, PROBE, LONG_MS));
   assert.deepEqual(await port.ask(broker.address, PROBE, LONG_MS), { kind: 'silent', waitedMs: 0 });
   assert.equal(kindOf(await port.ask(other.address, PROBE, LONG_MS)), 'answered');
-  await eventually('all are there', () => broker.requests.length === most);
+  await eventually('all are there', () => broker.requests.length === most + 1);
   broker.goOn();
   assert.deepEqual(
     (await Promise.all(out)).map(kindOf),
     out.map(() => 'answered'),
   );
-  assert.equal(broker.taken, most);
+  assert.equal(broker.taken, most + 1);
   assert.equal(kindOf(await port.ask(broker.address, PROBE, LONG_MS)), 'answered');
+});
+
+test('addresses that never answered leave room for brokers that did', async (t) => {
+  const [{ broker: known }, { broker: silent }] = [await brokerFor(t), await brokerFor(t)];
+  const port = driver({ mostRequests: 2 });
+  t.after(() => port.close());
+  await port.ask(known.address, PROBE, LONG_MS);
+  silent.stall();
+  for (const ask of [PROBE, PROBE]) void port.ask(silent.address, ask, LONG_MS);
+  assert.equal(kindOf(await port.ask(known.address, PROBE, LONG_MS)), 'answered');
+});
+
+test('frames that never answer the request are read up to a limit', async (t) => {
+  const { broker, port } = await brokerFor(t);
+  broker.script = (request, socket) => {
+    const parts = { code: RESPONSE.success, body: Buffer.alloc(ROCKETMQ_LIMITS.answerBytes / 2) };
+    for (const later of [1, 2, 3])
+      socket.write(bytesOf({ ...request, opaque: request.opaque + later }, parts));
+  };
+  assert.match(JSON.stringify(await port.ask(broker.address, PROBE, LONG_MS)), /more than an answer/);
+});
+
+test('unfinished answers share a budget, and one that is cut off for it is no evidence', async (t) => {
+  const { port } = await brokerFor(t);
+  const { answerBytes, allAnswersBytes } = ROCKETMQ_LIMITS;
+  const parts = { code: RESPONSE.success, body: Buffer.alloc(answerBytes - 1_000) };
+  const asked: Promise<BrokerAnswer>[] = [];
+  while (asked.length <= allAnswersBytes / answerBytes) {
+    const { broker } = await brokerFor(t);
+    broker.script = (request, socket) => socket.write(bytesOf(request, parts).subarray(0, -1));
+    asked.push(port.ask(broker.address, PROBE, LONG_MS));
+  }
+  assert.deepEqual(await Promise.race(asked), { kind: 'silent', waitedMs: 0 });
 });
 
 test('a host to which there is no way is silent, and a name that is nobody’s was never asked', async (t) => {

@@ -1,0 +1,63 @@
+/**
+ * Slows down connections to addresses at which no broker has ever answered this node. Anybody can register such an
+ * address, and could otherwise make the nodes flood it.
+ *
+ * An address that has answered once is never held back, so the failover of a real broker does not wait. Any other has a
+ * token bucket for each kind of request. That of probes fills faster than routine questions empty it, so a node that
+ * only hears a broker, and cannot reach it, still testifies at once.
+ */
+import type { BrokerAsk } from '../../core/context/rocketmq-port.ts';
+import { LIMITS } from '../../core/primitives/limits.ts';
+
+type Kind = BrokerAsk['kind'];
+
+/** The time for a token doubles with each connection beyond the burst. Brokers ask for their role themselves, too. */
+export const UNANSWERED_LIMITS = {
+  probe: { atOnce: 3, burst: 12, firstTokenMs: 500, longestTokenMs: 2_000 },
+  changeRole: { atOnce: 1, burst: 4, firstTokenMs: 2_000, longestTokenMs: 60_000 },
+} as const;
+
+type Bucket = { tokens: number; filledAtMs: number; dials: number; open: number };
+
+export class DialBackoff {
+  /** In both, what was used longest ago comes first. They are apart, so that silent addresses push out no broker. */
+  readonly #answered = new Set<string>();
+  readonly #buckets = new Map<string, Bucket>();
+
+  hasAnswered(address: string): boolean {
+    return this.#answered.has(address);
+  }
+
+  answered(address: string): void {
+    this.#answered.delete(address);
+    this.#answered.add(address);
+    forgetOldest(this.#answered);
+  }
+
+  /** Null if the address has to be left alone for now. Otherwise the result is called when the connection has ended. */
+  begin(address: string, kind: Kind, nowMs: number): (() => void) | null {
+    if (this.#answered.has(address)) return () => undefined;
+    const { atOnce, burst, firstTokenMs, longestTokenMs } = UNANSWERED_LIMITS[kind];
+    const key = `${kind} ${address}`;
+    const bucket = this.#buckets.get(key) ?? { tokens: burst, filledAtMs: nowMs, dials: 0, open: 0 };
+    this.#buckets.delete(key);
+    this.#buckets.set(key, bucket);
+    forgetOldest(this.#buckets);
+    const tokenMs = Math.min(longestTokenMs, firstTokenMs * 2 ** Math.max(0, bucket.dials - burst));
+    bucket.tokens = Math.min(burst, bucket.tokens + (nowMs - bucket.filledAtMs) / tokenMs);
+    bucket.filledAtMs = nowMs;
+    if (bucket.tokens < 1 || bucket.open >= atOnce) return null;
+    bucket.tokens -= 1;
+    bucket.dials += 1;
+    bucket.open += 1;
+    return () => {
+      bucket.open -= 1;
+    };
+  }
+}
+
+function forgetOldest(kept: Set<string> | Map<string, Bucket>): void {
+  if (kept.size <= LIMITS.brokersTracked) return;
+  const [oldest = ''] = kept.keys();
+  kept.delete(oldest);
+}
