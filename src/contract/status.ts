@@ -58,6 +58,14 @@ const brokerSetCountsSchema = z.object({
   degraded: countSchema,
 });
 
+/** `open`: the configuration of the node names no address ranges for it. */
+const rocketmqAccessSchema = z.object({
+  /** Who may delete topics, move masters and the like at the RocketMQ listener: `rocketmq.operatorRanges`. */
+  operatorRequests: z.enum(['open', 'limited']),
+  /** Which registered addresses the node connects to: `rocketmq.brokerRanges`. */
+  brokerAddresses: z.enum(['open', 'limited']),
+});
+
 export const statusAnswerSchema = z.object({
   /** Null before the tier was founded. */
   tierId: z.string().nullable(),
@@ -75,6 +83,8 @@ export const statusAnswerSchema = z.object({
   recovery: recoverySchema,
   /** Of RocketMQ, as far as the tier is their Controller. */
   brokerSets: brokerSetCountsSchema,
+  /** Of the node that answers; null where it has no RocketMQ listener. Nodes of 0.1.0 may leave it out. */
+  rocketmqAccess: rocketmqAccessSchema.nullable().optional(),
   /** What the leader found; on a follower as the leader last told it, up to half a second ago. */
   alerts: z.array(alertSchema),
   stops: z.array(stopSchema),
@@ -82,4 +92,5 @@ export const statusAnswerSchema = z.object({
 
 export type NodeAnswer = z.infer<typeof nodeSchema>;
 export type RecoveryAnswer = z.infer<typeof recoverySchema>;
+export type RocketmqAccessAnswer = z.infer<typeof rocketmqAccessSchema>;
 export type StatusAnswer = z.infer<typeof statusAnswerSchema>;

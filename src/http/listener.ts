@@ -4,7 +4,7 @@
  */
 
 import { createHash, timingSafeEqual } from 'node:crypto';
-import type { Socket } from 'node:net';
+import type { Server } from 'node:net';
 import type { FastifyInstance, FastifyReply } from 'fastify';
 import fastify from 'fastify';
 import { ENDPOINTS, type Endpoint } from '../contract/endpoints.ts';
@@ -12,6 +12,7 @@ import { openApiDocument } from '../contract/open-api.ts';
 import { LIMITS } from '../core/primitives/limits.ts';
 import { accepted, type Refusal, type Result, refused } from '../core/primitives/refusal.ts';
 import type { MetadataState } from '../core/state/state.ts';
+import { HttpConnections, JSON_TYPE, listenOnRestOfLocalhost } from './connections.ts';
 import { type HttpListenerPorts, parsePart, type ServedEndpoint } from './endpoint.ts';
 import { SERVED_ENDPOINTS } from './endpoint-table.ts';
 import { EventStreams } from './event-streams.ts';
@@ -19,6 +20,9 @@ import { REFUSAL_STATUS, refusalOfError } from './refusals.ts';
 import { parseQueryText, type ReadyRoute, RouteAnswers, RouteNews } from './routes.ts';
 
 declare module 'fastify' {
+  interface FastifyInstance {
+    onRefusedLogin: HttpListenerPorts['guard']['onRefusedLogin'];
+  }
   interface FastifyRequest {
     /** Id of the operator's token; empty before the request is authorized, and where no token is needed. */
     operatorId: string;
@@ -32,11 +36,6 @@ export type HttpListener = {
   close(): Promise<void>;
 };
 
-const JSON_TYPE = 'application/json; charset=utf-8';
-
-/** Enough for the head and body of a request over a slow line. Held answers do not count. */
-const REQUEST_TIMEOUT_MS = 30_000;
-
 export function createHttpListener(ports: HttpListenerPorts): HttpListener {
   const server = createServer(ports);
   const streams = new EventStreams(ports.face);
@@ -45,9 +44,16 @@ export function createHttpListener(ports: HttpListenerPorts): HttpListener {
   registerEvents(server, streams);
   registerEndpoints(server, ports);
   registerOperationalPages(server, ports);
+  let others: readonly Server[] = [];
   return {
-    listen: ({ host, port }) => server.listen({ host, port }),
+    async listen({ host, port }) {
+      const url = await server.listen({ host, port });
+      server.server.on('error', (error) => ports.onBug(error, { method: 'accept', url }));
+      if (host === 'localhost') others = await listenOnRestOfLocalhost(server.server);
+      return url;
+    },
     async close() {
+      for (const other of others) other.close();
       streams.close();
       news.close();
       await server.close();
@@ -56,11 +62,12 @@ export function createHttpListener(ports: HttpListenerPorts): HttpListener {
 }
 
 function createServer(ports: HttpListenerPorts): FastifyInstance {
+  const connections = new HttpConnections(ports.guard.budget);
   const server = fastify({
+    serverFactory: (handler) => connections.createServer(handler),
     bodyLimit: LIMITS.httpBodyBytes,
     exposeHeadRoutes: true,
     forceCloseConnections: true,
-    requestTimeout: REQUEST_TIMEOUT_MS,
     routerOptions: {
       // The schema refuses names that are too long. The router would only say that there is no such path.
       maxParamLength: 4 * LIMITS.nameCharacters,
@@ -69,9 +76,9 @@ function createServer(ports: HttpListenerPorts): FastifyInstance {
     frameworkErrors: (error, _request, reply) => {
       sendRefusal(reply, refusalOfError(error) ?? refused('invalidRequest', error.message).refusal);
     },
-    clientErrorHandler: refuseBrokenRequest,
+    clientErrorHandler: (error, socket) => connections.refuseBrokenRequest(error, socket),
   });
-  server.server.maxConnections = LIMITS.httpConnections;
+  server.decorate('onRefusedLogin', ports.guard.onRefusedLogin);
   server.decorateRequest('operatorId', '');
   acceptJsonBodiesOnly(server);
   server.setNotFoundHandler((request, reply) => {
@@ -94,25 +101,13 @@ function createServer(ports: HttpListenerPorts): FastifyInstance {
 /** Endpoints parse the query themselves, because the router would also parse it for cached routes. */
 const NO_QUERY: Record<string, never> = Object.freeze({});
 
-/** Answers bytes that Node could not parse as a request. */
-function refuseBrokenRequest(error: Error & { code?: string }, socket: Socket): void {
-  if (error.code === 'ECONNRESET' || !socket.writable) {
-    socket.destroy();
-    return;
-  }
-  const isTooLong = error.code === 'HPE_HEADER_OVERFLOW';
-  const head = isTooLong ? '431 Request Header Fields Too Large' : '400 Bad Request';
-  const message = isTooLong
-    ? 'URL and headers are too long; POST takes long lists in its body.'
-    : 'This is not an HTTP request.';
-  const body = JSON.stringify({ error: refused('invalidRequest', message).refusal });
-  socket.end(
-    `HTTP/1.1 ${head}\r\ncontent-type: ${JSON_TYPE}\r\ncontent-length: ${Buffer.byteLength(body)}\r\nconnection: close\r\n\r\n${body}`,
-  );
-}
-
 function sendRefusal(reply: FastifyReply, refusal: Refusal): FastifyReply {
-  if (refusal.code === 'unauthorized') reply.header('www-authenticate', 'Bearer');
+  if (refusal.code === 'unauthorized') {
+    const { socket, headers } = reply.request.raw;
+    const why = headers.authorization === undefined ? 'no operator token' : 'an unknown operator token';
+    reply.server.onRefusedLogin(socket.remoteAddress ?? '', why);
+    reply.header('www-authenticate', 'Bearer');
+  }
   if (refusal.code === 'overloaded') reply.header('retry-after', '1');
   return reply
     .code(REFUSAL_STATUS[refusal.code])

@@ -8,8 +8,8 @@ import { createHttpListener, type HttpListener } from '../http/listener.ts';
 import { systemTimers } from '../platform/clock.ts';
 import type { TailArchive } from '../platform/disk-log/tail-archive.ts';
 import { collectLessOften } from '../platform/garbage-collection.ts';
+import { createLogThrottle } from '../platform/log-throttle.ts';
 import type { Logger } from '../platform/logger.ts';
-import { createLogThrottle } from '../platform/peers/acceptor.ts';
 import type { TcpTransport } from '../platform/peers/transport.ts';
 import { createSentinelClient } from '../redis/sentinel-client.ts';
 import { createRocketmqListener, type RocketmqListener } from '../rocketmq/listener/listener.ts';
@@ -20,6 +20,7 @@ import {
 } from '../rocketmq/listener/ports.ts';
 import { createSentinelListener, type SentinelListener } from '../sentinel/listener.ts';
 import { type Configuration, hostAndPort } from './config.ts';
+import { type Guards, REPEATED_WARNING_MS } from './guards.ts';
 import type { NodeMetrics } from './metrics.ts';
 import type { SecretReader } from './operator-token.ts';
 import type { Runtime } from './runtime.ts';
@@ -62,6 +63,7 @@ type ListenersPorts = {
   readonly clock: ClockPort;
   readonly logger: Logger;
   readonly metrics: NodeMetrics;
+  readonly guards: Guards;
   readonly transport: TcpTransport;
   readonly secret: SecretReader;
   readonly tails: TailArchive;
@@ -110,7 +112,7 @@ function httpListenerOf(
   undeclared: Undeclared,
   httpUrls: HttpListenerPorts['httpUrls'],
 ): HttpListener {
-  const { runtime, clock, logger, metrics, tails, transport } = ports;
+  const { runtime, clock, logger, metrics, tails, transport, guards } = ports;
   const face = runtime.face();
   return createHttpListener({
     version: VERSION,
@@ -119,6 +121,8 @@ function httpListenerOf(
     timers: systemTimers,
     ...undeclared,
     httpUrls,
+    guard: guards.ofListener('http'),
+    rocketmqAccess: guards.rocketmqAccess(),
     peers: () => transport.peers(),
     metrics: () => metrics.text(),
     tails: (file) => tails.read(file),
@@ -128,7 +132,7 @@ function httpListenerOf(
 
 function sentinelListenerOf(
   settings: SentinelSettings,
-  { runtime, clock, logger, transport, voters }: ListenersPorts,
+  { runtime, clock, logger, transport, voters, guards }: ListenersPorts,
   undeclared: Undeclared,
 ): SentinelListener {
   const isConnected = (node: NodeName): boolean => transport.peers().get(node)?.connected ?? false;
@@ -138,6 +142,7 @@ function sentinelListenerOf(
       face: runtime.face(),
       clock,
       ...undeclared,
+      guard: guards.ofListener('sentinel'),
       onBug: (error, command) =>
         logger.error({ err: error, command }, 'a command at the Sentinel listener met a bug'),
       onSubscribersEnded: (subscribers, staleMs) =>
@@ -149,15 +154,12 @@ function sentinelListenerOf(
   );
 }
 
-/** A line for each address that is turned away, but only one in so long: such peers come back every few seconds. */
-const TURNED_AWAY_INTERVAL_MS = 60_000;
-
 function rocketmqListenerOf(
   settings: RocketmqSettings,
-  { runtime, clock, logger }: ListenersPorts,
+  { runtime, clock, logger, guards }: ListenersPorts,
   idcOfAddress: Undeclared['idcOfAddress'],
 ): RocketmqListener {
-  const mayLog = createLogThrottle(TURNED_AWAY_INTERVAL_MS);
+  const mayLog = createLogThrottle(REPEATED_WARNING_MS);
   return createRocketmqListener(
     { ...settings, version: VERSION },
     {
@@ -165,6 +167,8 @@ function rocketmqListenerOf(
       clock,
       timers: systemTimers,
       idcOfAddress,
+      guard: guards.ofListener('rocketmq'),
+      isOperator: guards.filterOf('operatorRanges'),
       onBug: (error, command) =>
         logger.error({ err: error, command }, 'a request at the RocketMQ listener met a bug'),
       onTurnedAway: (address, reason) => {

@@ -2,6 +2,7 @@
  * What a node measures. The list is closed: a metric that is not here cannot be written, and README.md of this folder
  * says the same of each, which a test compares. Beside these a node shows what prom-client knows of any process.
  */
+import { monitorEventLoopDelay } from 'node:perf_hooks';
 import { Counter, collectDefaultMetrics, Gauge, Histogram, Registry } from 'prom-client';
 
 type MetricShape = {
@@ -247,6 +248,36 @@ export const METRICS = {
     help: 'Questions of this node that a RocketMQ broker did not answer, or with an error.',
     labels: ['broker_set', 'broker', 'vantage', 'outcome'],
   },
+  pollux_listener_connections: {
+    kind: 'gauge',
+    help: 'Open connections of a listener.',
+    labels: ['listener'],
+  },
+  pollux_listener_connection_limit: {
+    kind: 'gauge',
+    help: 'Connections that a listener may have now, by the file descriptors that are left for it.',
+    labels: ['listener'],
+  },
+  pollux_listener_held_bytes: {
+    kind: 'gauge',
+    help: 'Bytes of requests and unread answers that count towards the budget of a listener.',
+    labels: ['listener'],
+  },
+  pollux_cut_connections_total: {
+    kind: 'counter',
+    help: 'Connections that were refused or cut off at a limit.',
+    labels: ['listener', 'reason'],
+  },
+  pollux_refused_logins_total: {
+    kind: 'counter',
+    help: 'Refused tokens, passwords and peers, and requests from outside the ranges of operators.',
+    labels: ['listener'],
+  },
+  pollux_broker_requests_withheld_total: {
+    kind: 'counter',
+    help: 'Requests to RocketMQ brokers for which this node opened no connection.',
+    labels: ['reason'],
+  },
   pollux_peer_connected: { kind: 'gauge', help: '1 while a peer is connected.', labels: ['peer'] },
   pollux_peer_queued_bytes: { kind: 'gauge', help: 'Bytes that wait for a peer.', labels: ['peer'] },
   pollux_peer_sent_messages_total: { kind: 'counter', help: 'Messages sent to a peer.', labels: ['peer'] },
@@ -296,9 +327,40 @@ export type NodeMetrics = {
 /** How often the lag of the event loop is looked at: at the library's 10 ms an idle node does little else. */
 const LAG_LOOK_INTERVAL_MS = 100;
 
+/**
+ * Node records the time between two looks, and prom-client shows that as lag, the interval included. These gauges take the
+ * place of its own. Each covers the time since the page was last read.
+ */
+function correctLoopLag(registry: Registry): void {
+  const delays = monitorEventLoopDelay({ resolution: LAG_LOOK_INTERVAL_MS });
+  delays.enable();
+  const figures = Object.entries({
+    min: () => delays.min,
+    max: () => delays.max,
+    mean: () => delays.mean,
+    p50: () => delays.percentile(50),
+    p90: () => delays.percentile(90),
+    p99: () => delays.percentile(99),
+  });
+  for (const [position, [figure, nanoseconds]] of figures.entries()) {
+    const name = `nodejs_eventloop_lag_${figure}_seconds`;
+    registry.removeSingleMetric(name);
+    const gauge: Gauge = new Gauge({
+      name,
+      help: `Lag of the event loop since this page was last read: ${figure}.`,
+      registers: [registry],
+      collect: () => {
+        gauge.set(delays.count === 0 ? 0 : Math.max(0, nanoseconds() / 1e9 - LAG_LOOK_INTERVAL_MS / 1_000));
+        if (position === figures.length - 1) delays.reset();
+      },
+    });
+  }
+}
+
 export function createMetrics(): NodeMetrics {
   const registry = new Registry();
   collectDefaultMetrics({ register: registry, eventLoopMonitoringPrecision: LAG_LOOK_INTERVAL_MS });
+  correctLoopLag(registry);
   const gauges = new Map<string, Gauge>();
   const counters = new Map<string, Counter>();
   const histograms = new Map<string, Histogram>();

@@ -5,8 +5,15 @@
  */
 
 import type { Socket } from 'node:net';
+import type { Account, ConnectionBudget } from '../connections/budget.ts';
 import { LIMITS } from '../core/primitives/limits.ts';
-import { type Call, type Command, type ListenerView, wrongNumber } from './commands/command.ts';
+import {
+  type Call,
+  type Command,
+  type ListenerView,
+  NO_PERMISSION,
+  wrongNumber,
+} from './commands/command.ts';
 import { COMMANDS, SUBCOMMANDS } from './commands/command-table.ts';
 import { error, type Reply } from './reply.ts';
 import { encodeReply, type Subscriber, subscriberKey } from './reply-codec.ts';
@@ -75,9 +82,12 @@ function findSubcommand(request: readonly string[]): Found | Reply {
 
 /** How long a client may take to read the rest when its connection ends. */
 const ENDING_MS = 5_000;
+/** Client libraries need fewer. Further subscriptions count towards the listener's budget, at their longest. */
+const FREE_SUBSCRIPTIONS = 16;
 const BUG = error('ERR this node met a bug of its own; its log says more');
 
 type ConnectionPorts = {
+  readonly budget: ConnectionBudget;
   readonly listener: ListenerView;
   readonly onBug: (error: Error, command: string) => void;
   readonly onEnd: () => void;
@@ -88,6 +98,8 @@ export class Connection {
   readonly #socket: Socket;
   readonly #ports: ConnectionPorts;
   readonly #reader = new RequestReader();
+  /** Null if the listener had no place; the socket is closed then. */
+  readonly #account: Account | null;
   /** A command is under way. */
   #isBusy = false;
   /** The client has not read what was written last. */
@@ -99,7 +111,14 @@ export class Connection {
     this.#socket = socket;
     this.#ports = ports;
     this.#reader.trust(session.user !== null);
+    this.#account = ports.budget.admit(socket, {
+      heldBytes: () =>
+        this.#reader.heldBytes +
+        Math.max(0, subscriptionsOf(session) - FREE_SUBSCRIPTIONS) * LIMITS.sentinelNameCharacters,
+      awaitsRest: () => this.#reader.hasBegun && !this.#isBusy && !this.#isFull,
+    });
     socket.on('data', (piece: Buffer) => {
+      if (session.isEnding) return;
       this.#reader.push(piece);
       this.#serve();
     });
@@ -125,8 +144,10 @@ export class Connection {
 
   /** Sends messages of subscriptions. A client that lets too many wait is cut off. */
   push(bytes: Buffer): void {
-    if (this.#socket.writableLength + bytes.length > LIMITS.sentinelClientBytes) this.#socket.destroy();
+    if (this.#socket.writableLength + bytes.length > LIMITS.sentinelClientBytes)
+      this.#account?.cut('slowReader');
     else this.#socket.write(bytes);
+    this.#account?.measure();
   }
 
   end(): void {
@@ -143,6 +164,7 @@ export class Connection {
         this.session.isEnding = true;
         break;
       }
+      this.#account?.requested();
       const reply = this.#run(outcome.words);
       if (reply instanceof Promise) this.#await(reply);
       else text += this.#encoded(reply);
@@ -153,6 +175,7 @@ export class Connection {
     }
     this.#write(text);
     this.#settle();
+    this.#account?.measure();
   }
 
   #run(words: readonly string[]): Reply | Promise<Reply> {
@@ -181,6 +204,9 @@ export class Connection {
 
   /** A command may have changed who the client is and what it subscribes to. */
   #encoded(reply: Reply): string {
+    // A user without a password accepts any, so a wrong token shows only here.
+    if (reply === NO_PERMISSION)
+      this.#ports.listener.onRefusedLogin(this.session, 'a change without an operator token');
     this.#reader.trust(this.session.user !== null);
     this.#subscriber = null;
     return encodeReply(reply, this.session.protocol);

@@ -31,7 +31,7 @@ export function createSentinelListener(
   options: SentinelListenerOptions,
   ports: SentinelListenerPorts,
 ): SentinelListener {
-  const { face, clock, sentinels, idcOfAddress, onBug } = ports;
+  const { face, clock, sentinels, idcOfAddress, onBug, guard } = ports;
   const connections = new Map<number, Connection>();
   const directory = new GroupDirectory(options.defaultCluster);
   const sightings = new Sightings(face, clock, options.self);
@@ -50,22 +50,21 @@ export function createSentinelListener(
       for (const { session } of connections.values()) yield session;
     },
     end: (session) => connections.get(session.id)?.end(),
+    onRefusedLogin: ({ address }, why) =>
+      guard.onRefusedLogin(address.slice(0, address.lastIndexOf(':')), why),
   };
   let nextId = 1;
   const accept = (socket: Socket): void => {
     const id = nextId;
     nextId += 1;
     const session = sessionOf(id, socket, listener);
-    const onEnd = (): void => {
-      connections.delete(id);
-    };
-    connections.set(id, new Connection(socket, session, { listener, onBug, onEnd }));
+    const onEnd = (): void => void connections.delete(id);
+    connections.set(id, new Connection(socket, session, { listener, budget: guard.budget, onBug, onEnd }));
   };
   const server = createServer(
     { noDelay: true, keepAlive: true, keepAliveInitialDelay: KEEP_ALIVE_MS },
     accept,
   );
-  server.maxConnections = LIMITS.sentinelConnections;
   const publish = (publications: readonly Publication[]): void =>
     publishTo(connections.values(), publications);
   const quorum = quorumOf(options.nodes);

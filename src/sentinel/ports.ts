@@ -1,6 +1,7 @@
 /** What the Sentinel listener needs of the process around it. */
 
 import { createHash } from 'node:crypto';
+import type { ListenerGuard } from '../connections/budget.ts';
 import type { SentinelPort } from '../core/adoption/sentinel-port.ts';
 import type { EvidenceRow } from '../core/context/alerts.ts';
 import type { ServerReport } from '../core/detection/evidence.ts';
@@ -19,6 +20,7 @@ export type SentinelPeer = {
 export type SentinelListenerPorts = {
   readonly face: NodeFace;
   readonly clock: ClockPort;
+  readonly guard: ListenerGuard;
   /** Asks servers of groups that are not declared yet. */
   readonly sentinels: Pick<SentinelPort, 'slavesOf'>;
   /** IDC of an IP address by the node's table of ranges; null if no range fits. */

@@ -92,6 +92,10 @@ type ReadOutcome =
   | { readonly kind: 'broken'; readonly text: string };
 
 const INCOMPLETE: ReadOutcome = { kind: 'incomplete' };
+const EMPTY = Buffer.alloc(0);
+const NO_WORDS: string[] = [];
+/** What the heap takes for a word beside its characters. */
+const WORD_OVERHEAD_BYTES = 32;
 const NEWLINE = 0x0a;
 const CARRIAGE_RETURN = 0x0d;
 const ASTERISK = 0x2a;
@@ -107,7 +111,7 @@ const COUNT = /^[+-]?\d{1,19}$/;
 const brokenBy = (what: string): ReadOutcome => ({ kind: 'broken', text: `ERR Protocol error: ${what}` });
 
 export class RequestReader {
-  #bytes: Buffer = Buffer.alloc(0);
+  #bytes: Buffer = EMPTY;
   #at = 0;
   /** Words that the current request still lacks; null between requests. */
   #missing: number | null = null;
@@ -122,6 +126,17 @@ export class RequestReader {
     this.#isTrusted = isTrusted;
   }
 
+  /** Memory for requests that were not handed out yet. */
+  get heldBytes(): number {
+    if (this.#missing === null) return this.#bytes.length;
+    const wordsBytes = this.#requestBytes - (this.#wordBytes ?? 0) + this.#words.length * WORD_OVERHEAD_BYTES;
+    return this.#bytes.length + wordsBytes;
+  }
+
+  get hasBegun(): boolean {
+    return this.#missing !== null || this.#at < this.#bytes.length;
+  }
+
   push(piece: Buffer): void {
     this.#bytes =
       this.#at === this.#bytes.length ? piece : Buffer.concat([this.#bytes.subarray(this.#at), piece]);
@@ -134,6 +149,8 @@ export class RequestReader {
       const outcome = this.#missing === null ? this.#begin() : this.#readWords(this.#missing);
       if (outcome === null) continue;
       if (outcome.kind === 'request' && outcome.words.length === 0) continue;
+      // An idle connection must not keep its last request in memory.
+      if (this.#at === this.#bytes.length) this.push(EMPTY);
       return outcome;
     }
   }
@@ -168,7 +185,9 @@ export class RequestReader {
     this.#missing = missing - 1;
     if (missing > 1) return null;
     this.#missing = null;
-    return { kind: 'request', words: this.#words };
+    const words = this.#words;
+    this.#words = NO_WORDS;
+    return { kind: 'request', words };
   }
 
   #readWordHead(): ReadOutcome | null {

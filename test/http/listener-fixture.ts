@@ -1,4 +1,5 @@
 /** A listener that is open, before a fake node, and requests to it whose answers are held to the contract. */
+
 import assert from 'node:assert/strict';
 import { afterEach } from 'node:test';
 import type { z } from 'zod';
@@ -8,6 +9,7 @@ import type { NodeName, SiteName } from '../../src/core/primitives/identifiers.t
 import { createHttpListener, type HttpListener } from '../../src/http/listener.ts';
 import { REFUSAL_STATUS } from '../../src/http/refusals.ts';
 import { systemTimers } from '../../src/platform/clock.ts';
+import { roomyGuard } from '../connections/roomy-guard.ts';
 import { FakeSentinels } from '../core/adoption/fake-sentinels.ts';
 import { type FakeNode, fakeNode, TOKEN } from './fake-node.ts';
 
@@ -62,6 +64,8 @@ export async function openListener(
     face: node,
     clock: { now: () => ({ monotonicMs: 5, wallMs: 1_700_000_000_000 }) },
     timers: systemTimers,
+    guard: roomyGuard(),
+    rocketmqAccess: null,
     httpUrls: HTTP_URLS,
     sentinels,
     idcOfAddress,

@@ -1,10 +1,12 @@
 /** Clients that do not read: bounded, cut off where messages pile up, and nobody else waits for them. */
+
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { connect, createServer, type Socket } from 'node:net';
 import { it, type TestContext } from 'node:test';
 import { LIMITS } from '../../src/core/primitives/limits.ts';
 import { Connection } from '../../src/sentinel/connection.ts';
+import { roomyGuard } from '../connections/roomy-guard.ts';
 import { eventually } from '../support/eventually.ts';
 import { viewOf } from './fake-view.ts';
 
@@ -31,7 +33,12 @@ async function pairOf(t: TestContext): Promise<Pair> {
   return {
     client,
     listener,
-    connection: new Connection(listener, session, { listener: view, onBug, onEnd: () => undefined }),
+    connection: new Connection(listener, session, {
+      listener: view,
+      budget: roomyGuard().budget,
+      onBug,
+      onEnd: () => undefined,
+    }),
   };
 }
 

@@ -30,6 +30,7 @@ export function viewOf(node: FakeNode = fakeNode()): {
     isEnding: false,
   };
   const view: ListenerView = {
+    onRefusedLogin: () => undefined,
     options: {
       self,
       peers: [],

@@ -1,4 +1,5 @@
 /** A Sentinel listener on a free port before a node of one, and clients that speak to it in bare bytes. */
+
 import { once } from 'node:events';
 import { connect, type Socket } from 'node:net';
 import type { TestContext } from 'node:test';
@@ -6,6 +7,7 @@ import type { SentinelPort } from '../../src/core/adoption/sentinel-port.ts';
 import { clusterName, nodeName, siteName } from '../../src/core/primitives/identifiers.ts';
 import { createSentinelListener } from '../../src/sentinel/listener.ts';
 import type { SentinelUserSettings } from '../../src/sentinel/ports.ts';
+import { roomyGuard } from '../connections/roomy-guard.ts';
 import { FakeSentinels } from '../core/adoption/fake-sentinels.ts';
 import { type FakeNode, fakeNode } from '../http/fake-node.ts';
 import { systemClock } from '../support/redis-group.ts';
@@ -65,6 +67,7 @@ export async function openListener(
       clock: systemClock,
       sentinels,
       idcOfAddress: idcOf,
+      guard: roomyGuard(),
       onBug: (error) => bugs.push(error),
       onSubscribersEnded: (subscribers) => ended.push(subscribers),
     },

@@ -35,6 +35,7 @@ function statusText(paint: Paint, status: StatusAnswer, node: string): string {
         counted(counts.consumerGroups, 'consumer group'),
       ].join(', '),
     ],
+    ...rocketmqFacts(paint, status.rocketmqAccess),
   ]);
   const nodes = table(
     paint,
@@ -56,6 +57,22 @@ function statusText(paint: Paint, status: StatusAnswer, node: string): string {
     section(paint, 'AUTOMATIC ACTION', status.stops.length === 0 ? '' : stopTable(paint, status.stops)),
     alertSection(paint, status.alerts),
   ].join('');
+}
+
+function rocketmqFacts(paint: Paint, access: StatusAnswer['rocketmqAccess']): (readonly [string, string])[] {
+  if (access === undefined || access === null) return [];
+  const operators =
+    access.operatorRequests === 'open'
+      ? `${paint.warning('open to every address')}; rocketmq.operatorRanges limits it`
+      : 'changes only from rocketmq.operatorRanges';
+  const brokers =
+    access.brokerAddresses === 'open'
+      ? `${paint.warning('any address that registers as a broker')}; rocketmq.brokerRanges limits it`
+      : 'RocketMQ brokers only in rocketmq.brokerRanges';
+  return [
+    ['mqadmin', operators],
+    ['connects to', brokers],
+  ];
 }
 
 function brokerSetsText(

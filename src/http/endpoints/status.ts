@@ -93,6 +93,7 @@ export const status = serve(ENDPOINTS.status, ({ ports }) => {
     },
     recovery: recoveryView(state, face.status().node, face.evidence()),
     brokerSets: brokerSetCounts(state),
+    rocketmqAccess: ports.rocketmqAccess,
     alerts: face.alerts().map(alertAnswer),
     stops: state.stops.map(stopView),
   });

@@ -1,11 +1,16 @@
 /**
  * The side that peers dial. Nothing of a connection is read as a message before its node has proven the secret, and
  * at most one connection per node is kept: a second process of the same name is refused while the first is heard.
+ *
+ * Each address of a configured node has places of its own for handshakes, and all other addresses share some. Where the
+ * places are taken, an older handshake gives way. So strangers cannot keep a node out.
  */
+
 import type { Socket } from 'node:net';
 import { unreachable } from '../../core/primitives/assert.ts';
 import type { NodeName } from '../../core/primitives/identifiers.ts';
 import { LIMITS } from '../../core/primitives/limits.ts';
+import { createLogThrottle } from '../log-throttle.ts';
 import type { Logger } from '../logger.ts';
 import { openPeerConnection, type PeerConnection, type PeerTiming } from './connection.ts';
 import { bareFrame, FRAME, frameOf, jsonFrame } from './frames.ts';
@@ -21,29 +26,29 @@ import {
   toldCode,
 } from './handshake.ts';
 
-const KEYS = 1_024;
-
-/**
- * Thins out log lines that could repeat many times a second, as of a peer that is refused again and again. The function
- * returns true where `key` was not let through within the last `intervalMs`. It remembers a bounded number of keys.
- */
-export function createLogThrottle(intervalMs: number): (key: string, nowMs: number) => boolean {
-  const lastMs = new Map<string, number>();
-  return (key, nowMs) => {
-    const last = lastMs.get(key);
-    if (last !== undefined && nowMs - last < intervalMs) return false;
-    if (lastMs.size >= KEYS) lastMs.clear();
-    lastMs.set(key, nowMs);
-    return true;
-  };
-}
-
 const REPEATED_LINE_MS = 10_000;
+/** Places for the handshakes from one address of a node. All nodes of a tier may stand behind one address. */
+export const HANDSHAKES_PER_NODE_ADDRESS = 16;
+/** The name of the places that all other addresses share. */
+const STRANGERS = 'strangers';
+/** A node's connection ends after so many times of silence without a complete frame. */
+const SILENT_CHECKS = 3;
+
+export type PeerGuard = {
+  readonly onRefusedLogin: () => void;
+  readonly onCut: (reason: 'tooManyConnections' | 'slowRequest') => void;
+};
+
+/** A socket of both families reports an IPv4 address with a prefix. */
+const hostOf = (socket: Socket): string => (socket.remoteAddress ?? '').replace(/^::ffff:/, '');
 
 type PeerAcceptorOptions = {
   readonly secret: string;
   readonly hello: () => Hello;
   readonly isPeer: (node: NodeName) => boolean;
+  /** True for an IP address at which this node dials a peer. */
+  readonly isPeerHost: (host: string) => boolean;
+  readonly guard: PeerGuard | undefined;
   /** One message; a returned string says why it makes no sense. */
   readonly onMessage: (from: NodeName, payload: Buffer) => string | null;
   readonly timing: PeerTiming;
@@ -59,7 +64,12 @@ type Stage =
   | { readonly kind: 'ready'; readonly node: NodeName; readonly accepted: Accepted };
 
 /** A connection and how far it has come. */
-type Guest = { readonly connection: PeerConnection; readonly socket: Socket; stage: Stage };
+type Guest = {
+  readonly connection: PeerConnection;
+  readonly socket: Socket;
+  readonly places: string;
+  stage: Stage;
+};
 
 export class PeerAcceptor {
   readonly #options: PeerAcceptorOptions;
@@ -67,22 +77,18 @@ export class PeerAcceptor {
   /** Connections that have proven themselves, by node. */
   readonly #ready = new Map<NodeName, Accepted>();
   readonly #guests = new Set<Guest>();
+  /** Where each node last proved itself from. Behind address translation that is not where it is dialled. */
+  readonly #provenHosts = new Map<NodeName, string>();
 
   constructor(options: PeerAcceptorOptions) {
     this.#options = options;
   }
 
   accept(socket: Socket): void {
-    const handshakes = this.#guests.size - this.#ready.size;
-    if (handshakes >= LIMITS.peerHandshakes) {
-      this.#warn(
-        'handshakes',
-        {},
-        'a connection was closed: too many have not proven yet that they are nodes',
-      );
-      socket.destroy();
-      return;
-    }
+    const host = hostOf(socket);
+    const isOfNode = this.#options.isPeerHost(host) || [...this.#provenHosts.values()].includes(host);
+    const places = isOfNode ? host : STRANGERS;
+    this.#makeRoom(places);
     const connection = openPeerConnection(socket, {
       onFrame: (payload) => this.#receive(guest, payload),
       onDrain: () => undefined,
@@ -91,9 +97,11 @@ export class PeerAcceptor {
         this.#ended(guest, why);
       },
     });
-    const guest: Guest = { connection, socket, stage: { kind: 'awaitingHello' } };
+    const guest: Guest = { connection, socket, places, stage: { kind: 'awaitingHello' } };
     const patience = (): void => {
-      if (guest.stage.kind !== 'ready') connection.destroy('it did not prove itself in time');
+      if (guest.stage.kind === 'ready') return;
+      this.#options.guard?.onCut('slowRequest');
+      connection.destroy('it did not prove itself in time');
     };
     const timer = setTimeout(patience, this.#options.timing.handshakeMs);
     this.#guests.add(guest);
@@ -103,6 +111,29 @@ export class PeerAcceptor {
     const closing = [...this.#guests].map(({ connection }) => connection);
     for (const connection of closing) connection.destroy('this node closes');
     await Promise.all(closing.map(({ closed }) => closed));
+  }
+
+  #makeRoom(places: string): void {
+    const rivals = [...this.#guests].filter(
+      (guest) => guest.places === places && guest.stage.kind !== 'ready' && !guest.socket.destroyed,
+    );
+    if (rivals.length < (places === STRANGERS ? LIMITS.peerHandshakes : HANDSHAKES_PER_NODE_ADDRESS)) return;
+    // A node says hello at once, so the oldest that has not is the least likely to be one.
+    const oldest = rivals.find(({ stage }) => stage.kind === 'awaitingHello') ?? rivals[0];
+    this.#options.guard?.onCut('tooManyConnections');
+    oldest?.connection.destroy('too many have not proven yet that they are nodes');
+  }
+
+  /** Only complete frames count, so that one which never ends does not keep its memory. */
+  #endWhenSilent(socket: Socket, accepted: Accepted): void {
+    let { heardMs } = accepted;
+    let silentChecks = 0;
+    const timer = setInterval(() => {
+      silentChecks = accepted.heardMs === heardMs ? silentChecks + 1 : 0;
+      heardMs = accepted.heardMs;
+      if (silentChecks >= SILENT_CHECKS) accepted.connection.destroy('it fell silent');
+    }, this.#options.timing.silenceMs);
+    socket.once('close', () => clearInterval(timer));
   }
 
   /** Says what is wrong with a frame; null for one that is in order. */
@@ -163,7 +194,8 @@ export class PeerAcceptor {
     guest.stage = { kind: 'ready', node, accepted };
     connection.allowLargeFrames();
     connection.write([bareFrame(FRAME.welcome)]);
-    socket.setTimeout(timing.silenceMs * 3, () => connection.destroy('it fell silent'));
+    this.#provenHosts.set(node, hostOf(socket));
+    this.#endWhenSilent(socket, accepted);
     logger.info({ peer: node, remote: connection.remote() }, `${node} is connected`);
   }
 
@@ -174,7 +206,7 @@ export class PeerAcceptor {
       code === 'duplicateName'
         ? `two nodes call themselves ${node}; the one at ${remote} was refused, the other stays`
         : `refused a connection from ${remote}, which calls itself ${node}: ${PEER_REFUSALS[code]}`;
-    this.#warn(`${code} ${node}`, { peer: node, remote, code }, meaning);
+    this.#noteRefusal({ peer: node, remote, code }, meaning);
     connection.refuse(code, toldCode(code, theirs));
   }
 
@@ -185,7 +217,7 @@ export class PeerAcceptor {
     const meaning = code === null ? 'no reason that is known here' : PEER_REFUSALS[code];
     const who = code === 'duplicateName' ? `two nodes call themselves ${theirs.node}; ` : '';
     const message = `${who}${theirs.node} at ${remote} refused this node: ${meaning}`;
-    this.#warn(`${code} ${theirs.node}`, { peer: theirs.node, remote, code }, message);
+    this.#noteRefusal({ peer: theirs.node, remote, code }, message);
     return 'refused by the other side';
   }
 
@@ -201,6 +233,17 @@ export class PeerAcceptor {
       const message = `a connection from ${remote} was closed before it proved itself: ${why}`;
       this.#warn(`unproven ${why}`, { remote, why }, message);
     }
+  }
+
+  #noteRefusal(
+    fields: { readonly peer: NodeName; readonly remote: string; readonly code: PeerRefusal | null },
+    message: string,
+  ): void {
+    const { guard, isPeer } = this.#options;
+    guard?.onRefusedLogin();
+    // A stranger may give another name each time.
+    const key = `${fields.code} ${isPeer(fields.peer) ? fields.peer : ''}`;
+    this.#warn(key, { event: 'login.refused', listener: 'peer', ...fields }, message);
   }
 
   #warn(key: string, fields: object, message: string): void {

@@ -52,6 +52,8 @@ export function openPeerConnection(socket: Socket, handlers: PeerConnectionHandl
   };
 
   socket.on('data', (piece) => {
+    // A refused client may go on sending until the connection is closed.
+    if (isEnding) return;
     reader.push(piece);
     while (!socket.destroyed && !isEnding) {
       const payload = reader.next();

@@ -135,6 +135,8 @@ export class PeerLink {
   #problem: string | null = 'not dialled yet';
   /** What the peer said at the last handshake that succeeded. */
   #said: Hello | null = null;
+  /** What the peer's name last resolved to. */
+  #resolvedHosts: readonly string[] = [];
   #sentMessages = 0;
   #droppedMessages = 0;
 
@@ -162,6 +164,11 @@ export class PeerLink {
       this.#flushIsDue = true;
       process.nextTick(() => this.#flush());
     }
+  }
+
+  /** True for an IP address at which the peer is dialled. */
+  isAt(host: string): boolean {
+    return this.#options.address()?.host === host || this.#resolvedHosts.includes(host);
   }
 
   status(): PeerLinkStatus {
@@ -207,7 +214,13 @@ export class PeerLink {
       return;
     }
     const frame = jsonFrame(FRAME.hello, hello());
-    const connection = openPeerConnection(connect(target), {
+    const resolved: string[] = [];
+    const socket = connect(target).on('lookup', (error, host) => {
+      if (error !== null) return;
+      resolved.push(host);
+      this.#resolvedHosts = resolved;
+    });
+    const connection = openPeerConnection(socket, {
       onFrame: (payload) => this.#receive(connection, payload),
       onDrain: () => this.#flush(),
       onEnd: (why) => this.#ended(why),

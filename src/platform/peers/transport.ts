@@ -10,7 +10,7 @@ import type { PeerMessage, TransportPort } from '../../core/node/ports.ts';
 import type { NodeName } from '../../core/primitives/identifiers.ts';
 import { FEATURE_LEVEL } from '../../core/state/state-parts.ts';
 import type { Logger } from '../logger.ts';
-import { PeerAcceptor } from './acceptor.ts';
+import { PeerAcceptor, type PeerGuard } from './acceptor.ts';
 import { decodePeerMessage, encodePeerMessage, PROTOCOL_VERSION } from './codec.ts';
 import { PEER_TIMING, type PeerAddress, type PeerTiming } from './connection.ts';
 import { fitsIntoFrame, frameOf } from './frames.ts';
@@ -38,6 +38,8 @@ export type TcpTransportOptions = {
   /** The feature level that the tier was raised to: nodes that do not know it are refused. */
   readonly tierLevel: () => number;
   readonly logger: Logger;
+  /** Counts who is refused or cut off at the port. */
+  readonly guard?: PeerGuard;
   readonly timing?: Partial<PeerTiming>;
 };
 
@@ -73,6 +75,8 @@ export function tcpTransport(options: TcpTransportOptions): TcpTransport {
     logger,
     hello: () => helloTo(''),
     isPeer: (name) => links.has(name),
+    isPeerHost: (host) => [...links.values()].some((link) => link.isAt(host)),
+    guard: options.guard,
     nowMs: () => performance.now(),
     onMessage: (from, payload) => {
       const decoded = decodePeerMessage(payload);
@@ -113,6 +117,9 @@ export function tcpTransport(options: TcpTransportOptions): TcpTransport {
     start: async () => {
       server.listen({ host: options.listen.host, port: options.listen.port });
       await once(server, 'listening');
+      server.on('error', (error) =>
+        logger.error({ err: error }, 'the peer port could not accept a connection'),
+      );
       for (const link of links.values()) link.start();
     },
     address: () => {

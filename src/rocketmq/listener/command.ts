@@ -119,6 +119,8 @@ export type Run = (call: Call) => Answer | Promise<Answer>;
 export type ListenerCommand = {
   readonly code: RequestCode;
   readonly run: Run;
+  /** Names what the request does if only operators may do it, as in `delete a topic`. Null if anybody may. */
+  readonly operatorAction?: (call: Call) => string | null;
   /** Asked for a long request once the beginning of its body is there. False drops the rest; without it, all is read. */
   readonly needsRest?: (begun: Call) => boolean;
 };

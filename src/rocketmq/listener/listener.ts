@@ -7,10 +7,10 @@
 import { createServer, type Server, type Socket } from 'node:net';
 import { assert } from '../../core/primitives/assert.ts';
 import { LIMITS } from '../../core/primitives/limits.ts';
-import { type ConnectionEnd, IDLE_MS, RemotingConnection } from '../wire/connection.ts';
+import { RESPONSE } from '../wire/codes.ts';
+import { IDLE_MS, RemotingConnection } from '../wire/connection.ts';
 import { REMOTING_LIMITS } from '../wire/limits.ts';
-import { type Answer, notSupported } from './answer.ts';
-import { ByteBudget, heldUntil } from './byte-budget.ts';
+import { type Answer, failure, notSupported } from './answer.ts';
 import {
   type Call,
   type Channel,
@@ -96,6 +96,44 @@ export function dispatch(call: Call): Answer | Promise<Answer> {
   return command === undefined ? notSupported(call.request.code) : command.run(call);
 }
 
+/** For a request from outside the operators' ranges. Null if anybody may send it. */
+function refuseOperatorAction(call: Call, { guard }: RocketmqListenerPorts): Answer | null {
+  const action = COMMANDS.get(call.request.code)?.operatorAction?.(call) ?? null;
+  if (action === null) return null;
+  const { host } = call.channel;
+  guard.onRefusedLogin(host, `a request to ${action} from outside rocketmq.operatorRanges`);
+  return failure(
+    RESPONSE.noPermission,
+    `${host} may not ${action}: it is outside rocketmq.operatorRanges of node ${call.listener.options.self}. Run the command on a host in these ranges.`,
+  );
+}
+
+/** Lookups and heartbeats are smaller. They are bounded in number, and are served however full the budget is. */
+const SMALL_REQUEST_BYTES = 1_024;
+const BUSY = failure(
+  RESPONSE.systemBusy,
+  'too many large requests are under way on this node; try again shortly',
+);
+
+/** A large request counts towards the budget until it is answered. */
+function dispatchWithinBudget(
+  call: Call,
+  bytes: number,
+  { guard }: RocketmqListenerPorts,
+): Answer | Promise<Answer> {
+  if (bytes <= SMALL_REQUEST_BYTES) return dispatch(call);
+  const release = guard.budget.reserve(bytes);
+  if (release === null) return BUSY;
+  let answer: Answer | Promise<Answer> | undefined;
+  try {
+    answer = dispatch(call);
+    return answer;
+  } finally {
+    if (answer instanceof Promise) answer.then(release, release);
+    else release();
+  }
+}
+
 /** Asked for a long request of which only the beginning is there. */
 const needsRest = (begun: Call): boolean => COMMANDS.get(begun.request.code)?.needsRest?.(begun) ?? true;
 
@@ -125,16 +163,12 @@ export function createRocketmqListener(
 ): RocketmqListener {
   assertLargestFrameFits();
   const listener = createListenerView(options, ports);
-  const shared: Shared = { listener, ports, budget: new ByteBudget(), connections: new Map() };
+  const shared: Shared = { listener, ports, connections: new Map() };
   let nextChannel = 1;
   const server = createServer({ noDelay: true }, (socket) => {
     accept(shared, socket, nextChannel);
     nextChannel += 1;
   });
-  server.maxConnections = LIMITS.rocketmqConnections;
-  server.on('drop', (dropped) =>
-    ports.onTurnedAway(dropped?.remoteAddress ?? '', { why: 'tooManyConnections' }),
-  );
   return {
     async listen({ host, port }) {
       const bound = await listening(server, host, port);
@@ -155,45 +189,45 @@ export function createRocketmqListener(
 type Shared = {
   readonly listener: ListenerView;
   readonly ports: RocketmqListenerPorts;
-  readonly budget: ByteBudget;
   readonly connections: Map<number, RemotingConnection>;
 };
 
-function accept({ listener, ports, budget, connections }: Shared, socket: Socket, id: number): void {
+function accept({ listener, ports, connections }: Shared, socket: Socket, id: number): void {
   const host = socket.remoteAddress ?? '';
   const address = joined(host, socket.remotePort);
-  const share = budget.share();
-  let isFirst = true;
+  const account = ports.guard.budget.admit(socket, {
+    heldBytes: () => connection.heldBytes(),
+    awaitsRest: () => connection.awaitsRest(),
+  });
+  if (account === null) return;
+  const isOperator = ports.isOperator(host);
   // This runs before the connection's own handler, which makes frames of the same bytes.
-  socket.on('data', (piece: Buffer) => {
-    const stranger = isFirst ? strangerOf(piece[0] ?? 0) : null;
-    isFirst = false;
-    if (stranger !== null) {
-      ports.onTurnedAway(address, { why: 'stranger', stranger });
-      connection.destroy('it does not speak the remoting protocol');
-    } else if (!share.arrived(piece.length)) {
-      ports.onTurnedAway(address, { why: 'outOfMemory' });
-      connection.destroy('too many bytes wait for complete requests and answers');
-    }
+  socket.once('data', (piece: Buffer) => {
+    const stranger = strangerOf(piece[0] ?? 0);
+    if (stranger === null) return;
+    ports.onTurnedAway(address, { why: 'stranger', stranger });
+    connection.destroy('it does not speak the remoting protocol');
   });
   const connection: RemotingConnection = new RemotingConnection(socket, CONNECTION_BOUNDS, {
-    onRequest: (request) => {
-      const release = share.complete();
-      return heldUntil(release, () => dispatch({ listener, channel, request }));
+    onRequest: (request, keptBytes) => {
+      account.requested();
+      const call = { listener, channel, request };
+      const refusal = isOperator ? null : refuseOperatorAction(call, ports);
+      return refusal ?? dispatchWithinBudget(call, keptBytes, ports);
     },
+    onTraffic: account.measure,
+    onSlowReader: () => account.cut('slowReader'),
     needsRest: (request) => {
       const isNeeded = needsRest({ listener, channel, request });
       if (isNeeded) return true;
-      share.passOver();
       ports.onPassedOver();
       return false;
     },
     onBug: (error, request) => ports.onBug(error, String(request.code)),
     onEnd: (end) => {
-      share.complete()();
       connections.delete(id);
       listener.knownBrokers.closed(id);
-      tell(ports, address, end);
+      if (end.kind === 'malformed') ports.onTurnedAway(address, { why: 'malformed', problem: end.problem });
     },
   });
   const channel: Channel = {
@@ -204,12 +238,6 @@ function accept({ listener, ports, budget, connections }: Shared, socket: Socket
     closeSoon: (why) => void setImmediate(() => connection.close(why)),
   };
   connections.set(id, connection);
-}
-
-function tell({ onTurnedAway }: RocketmqListenerPorts, address: string, end: ConnectionEnd): void {
-  if (end.kind === 'malformed') onTurnedAway(address, { why: 'malformed', problem: end.problem });
-  else if (end.kind === 'slowReader')
-    onTurnedAway(address, { why: 'slowReader', waitingBytes: end.waitingBytes });
 }
 
 function listening(server: Server, host: string, port: number): Promise<number> {

@@ -1,4 +1,6 @@
 /** What the RocketMQ listener needs of the process around it. */
+import type { AddressFilter } from '../../connections/address-ranges.ts';
+import type { ListenerGuard } from '../../connections/budget.ts';
 import type { NodeFace } from '../../core/node/face.ts';
 import type { ClockPort, TimerPort } from '../../core/node/ports.ts';
 import type { NodeName, SiteName } from '../../core/primitives/identifiers.ts';
@@ -44,19 +46,18 @@ export type RocketmqListenerOptions = {
   readonly version: string;
 };
 
-/** Why a connection was refused or cut, for the log. */
+/** Why a connection was ended for what it sent, for the log. */
 export type TurnedAway =
   | { readonly why: 'stranger'; readonly stranger: Stranger }
-  | { readonly why: 'malformed'; readonly problem: string }
-  | { readonly why: 'slowReader'; readonly waitingBytes: number }
-  | { readonly why: 'tooManyConnections' }
-  /** The requests of all connections together take too much memory. */
-  | { readonly why: 'outOfMemory' };
+  | { readonly why: 'malformed'; readonly problem: string };
 
 export type RocketmqListenerPorts = {
   readonly face: NodeFace;
   readonly clock: ClockPort;
   readonly timers: TimerPort;
+  readonly guard: ListenerGuard;
+  /** Who may send operators' requests. */
+  readonly isOperator: AddressFilter;
   /** IDC of an IP address by the node's table of ranges; null where none fits. */
   readonly idcOfAddress: (address: string) => SiteName | null;
   /** Called for a bug in a command. The other side gets an error without the detail. */

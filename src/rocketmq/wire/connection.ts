@@ -78,7 +78,11 @@ export type RequestOutcome =
 
 export type ConnectionHandlers = {
   /** Gives the answer, at once or later. The answer to a one-way is dropped. A throw or a rejection is a bug. */
-  onRequest(request: RemotingCommand): ResponseParts | Promise<ResponseParts>;
+  onRequest(request: RemotingCommand, keptBytes: number): ResponseParts | Promise<ResponseParts>;
+  /** Called after reading and after writing: the connection may hold more bytes than before. */
+  onTraffic?(): void;
+  /** Called just before the connection ends because too many bytes wait for the other side. */
+  onSlowReader?(): void;
   /** Asked once the beginning of a long body is there. False drops the rest as it arrives. */
   needsRest?(begun: RemotingCommand): boolean;
   /** The other side gets an error instead of the answer. */
@@ -139,6 +143,16 @@ export class RemotingConnection {
     return this.#end === null;
   }
 
+  /** Bytes that arrived and were not served yet. */
+  heldBytes(): number {
+    return this.#reader.waitingBytes;
+  }
+
+  /** A frame has begun, and it is not this side that holds its rest up. */
+  awaitsRest(): boolean {
+    return this.#reader.hasBegun && this.#hasRoom();
+  }
+
   /** Resolves with the answer, at the deadline, or with the end of the connection. Never rejects. */
   request(content: RequestContent, timeoutMs: number): Promise<RequestOutcome> {
     if (this.#end !== null) return Promise.resolve({ kind: 'ended', end: this.#end });
@@ -194,13 +208,15 @@ export class RemotingConnection {
     this.#isReading = false;
     if (this.#hasRoom()) this.#socket.resume();
     else this.#socket.pause();
+    this.#handlers.onTraffic?.();
   }
 
   #readNext(): boolean {
+    const bytesBefore = this.#reader.waitingBytes;
     const next = this.#reader.next();
     switch (next.kind) {
       case 'command':
-        this.#receive(next.command);
+        this.#receive(next.command, bytesBefore - this.#reader.waitingBytes);
         return true;
       case 'incomplete':
         return false;
@@ -211,19 +227,20 @@ export class RemotingConnection {
   }
 
   #hasRoom(): boolean {
-    return this.#end === null && this.#served < this.#bounds.served && !this.#socket.writableNeedDrain;
+    const { destroyed, writableNeedDrain } = this.#socket;
+    return this.#end === null && this.#served < this.#bounds.served && !writableNeedDrain && !destroyed;
   }
 
-  #receive(command: RemotingCommand): void {
+  #receive(command: RemotingCommand, keptBytes: number): void {
     // Nobody waits for this answer any more: it came too late.
     if (command.isResponse) this.#settle(command.opaque, { kind: 'answered', answer: command });
-    else this.#serve(command);
+    else this.#serve(command, keptBytes);
   }
 
-  #serve(request: RemotingCommand): void {
+  #serve(request: RemotingCommand, keptBytes: number): void {
     let answer: ResponseParts | Promise<ResponseParts>;
     try {
-      answer = this.#handlers.onRequest(request);
+      answer = this.#handlers.onRequest(request, keptBytes);
     } catch (cause) {
       answer = this.#bug(cause, request);
     }
@@ -279,6 +296,7 @@ export class RemotingConnection {
     if (this.#end !== null) return;
     const waitingBytes = this.#socket.writableLength + this.#gatheredBytes;
     if (waitingBytes > this.#bounds.outgoingBytes) {
+      this.#handlers.onSlowReader?.();
       this.#finish({ kind: 'slowReader', waitingBytes });
       return;
     }
@@ -305,5 +323,6 @@ export class RemotingConnection {
     this.#gathered = [];
     this.#gatheredBytes = 0;
     this.#socket.write(bytes);
+    this.#handlers.onTraffic?.();
   }
 }

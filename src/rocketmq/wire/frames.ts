@@ -155,6 +155,10 @@ export class FrameReader {
     return this.#pieces.bytes;
   }
 
+  get hasBegun(): boolean {
+    return this.#passing !== null || this.waitingBytes > 0;
+  }
+
   push(piece: Buffer): void {
     if (this.#broken !== null) return;
     const isPassing = this.#passing !== null && this.#passing.missingBytes > 0;

@@ -27,6 +27,7 @@ export type ListenerView = {
   readonly sessions: () => Iterable<Session>;
   /** Ends another client's connection. */
   readonly end: (session: Session) => void;
+  readonly onRefusedLogin: (session: Session, why: string) => void;
 };
 
 export type Call = {

@@ -13,7 +13,10 @@ const NO_PASSWORD = error(
 /** Logs the client in; null if that worked. */
 function logIn({ listener, session }: Call, name: string, password: string): Reply | null {
   const user = listener.users.authenticate(name, password, listener.face.state().tokens);
-  if (user === null) return WRONG_PASSWORD;
+  if (user === null) {
+    listener.onRefusedLogin(session, 'a wrong user or password');
+    return WRONG_PASSWORD;
+  }
   session.user = user;
   return null;
 }
@@ -28,7 +31,11 @@ export const auth: Command = {
     const [first = '', second] = words;
     if (second !== undefined) return logIn(call, first, second) ?? OK;
     const user = listener.users.authenticate(DEFAULT_USER, first, listener.face.state().tokens);
-    if (listener.users.stranger !== null && user?.operator === null) return NO_PASSWORD;
+    if (listener.users.stranger !== null && user?.operator === null) {
+      // It may have been a guess at an operator's token.
+      listener.onRefusedLogin(call.session, 'a password that is no operator token');
+      return NO_PASSWORD;
+    }
     return logIn(call, DEFAULT_USER, first) ?? OK;
   },
 };

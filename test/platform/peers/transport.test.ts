@@ -195,7 +195,7 @@ describe('TCP transport: who is let in', () => {
     const sockets = await Promise.all(
       Array.from({ length: LIMITS.peerHandshakes + 1 }, () => network.dial(one.address())),
     );
-    await one.logger.says(/warn: a connection was closed: too many have not proven/);
+    await one.logger.says(/closed before it proved itself: too many have not proven/);
     await Promise.all(sockets.map(ended));
     await one.logger.says(/it did not prove itself in time/);
   });

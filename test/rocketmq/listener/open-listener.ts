@@ -1,4 +1,5 @@
 /** A RocketMQ listener on a free port before a node of one, and scripted clients of it. */
+
 import type { TestContext } from 'node:test';
 import { nodeName, siteName } from '../../../src/core/primitives/identifiers.ts';
 import { accepted } from '../../../src/core/primitives/refusal.ts';
@@ -6,6 +7,7 @@ import { checkCommand } from '../../../src/core/state/command-codec.ts';
 import { systemTimers } from '../../../src/platform/clock.ts';
 import { createRocketmqListener } from '../../../src/rocketmq/listener/listener.ts';
 import type { RocketmqListenerOptions, TurnedAway } from '../../../src/rocketmq/listener/ports.ts';
+import { roomyGuard } from '../../connections/roomy-guard.ts';
 import { type FakeNode, fakeNode } from '../../http/fake-node.ts';
 import { systemClock } from '../../support/redis-group.ts';
 import { type RemotingClient, remotingClient } from '../../support/remoting-client.ts';
@@ -60,6 +62,8 @@ export async function openListener(
       clock: systemClock,
       timers: systemTimers,
       idcOfAddress,
+      guard: roomyGuard(),
+      isOperator: () => true,
       onBug: (error) => bugs.push(error),
       onTurnedAway: (_address, reason) => turnedAway.push(reason),
       onPassedOver: () => {

@@ -27,6 +27,7 @@ async function change({ listener }: Call, command: Command): Promise<Answer> {
 /** 100. */
 export const putKeyValue: ListenerCommand = {
   code: REQUEST.putKvConfig,
+  operatorAction: () => 'set a key-value',
   run: (call) => {
     const { fields } = call.request;
     const [namespace, key, value = ''] = [fields.get('namespace'), fields.get('key'), fields.get('value')];
@@ -38,6 +39,7 @@ export const putKeyValue: ListenerCommand = {
 /** 102. */
 export const deleteKeyValue: ListenerCommand = {
   code: REQUEST.deleteKvConfig,
+  operatorAction: () => 'delete a key-value',
   run: (call) => {
     const { fields } = call.request;
     const [namespace, key] = [fields.get('namespace'), fields.get('key')];

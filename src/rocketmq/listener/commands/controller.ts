@@ -53,9 +53,13 @@ const memberGroup = ({ brokers, cluster, name }: BrokerSet) => ({
   cluster,
 });
 
+const isDesignated = (fields: Call['request']['fields']): boolean =>
+  flagIn(fields, 'designateElect') ?? false;
+
 /** 1002: a broker that found no master asks to become master, or an operator's tool names one. */
 export const electMaster: ListenerCommand = {
   code: REQUEST.controllerElectMaster,
+  operatorAction: ({ request }) => (isDesignated(request.fields) ? 'designate a master' : null),
   run: async ({ listener, channel, request: { fields } }: Call): Promise<Answer> => {
     const brokerName = textIn(fields, 'brokerName');
     // Tools may leave the cluster out; the name alone is unique.
@@ -64,7 +68,7 @@ export const electMaster: ListenerCommand = {
     if (!names.ok) return refusalAnswer(names.refusal);
     const asked = wholeIn(fields, 'brokerId') ?? NOT_DESIGNATED;
     const brokerId = asked > 0 ? asked : null;
-    const designated = flagIn(fields, 'designateElect') ?? false;
+    const designated = isDesignated(fields);
     const done = await askLeader(listener, {
       kind: 'electMaster',
       ...names.value,
@@ -241,6 +245,7 @@ const REFUSED = RESPONSE.controllerInvalidCleanBrokerMetadata;
  */
 export const cleanBrokerData: ListenerCommand = {
   code: REQUEST.cleanBrokerData,
+  operatorAction: () => 'remove brokers',
   run: whileCurrent(async ({ listener, channel, request: { fields } }: Call): Promise<Answer> => {
     const name = brokerNameIn(textIn(fields, 'brokerName'));
     if (!name.ok) return refusalAnswer(name.refusal, {}, REFUSED);

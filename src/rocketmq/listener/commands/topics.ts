@@ -2,6 +2,7 @@
  * Changes of topics and write permissions in the routes. Brokers keep their own topics and permissions. Either comes back
  * when the topics of a broker change.
  */
+import { splitAddress } from '../../../core/primitives/address.ts';
 import { clusterName, groupName } from '../../../core/primitives/identifiers.ts';
 import { REQUEST, RESPONSE, type RequestCode } from '../../wire/codes.ts';
 import { decodeTopicQueues } from '../../wire/messages/topics.ts';
@@ -13,6 +14,7 @@ import { brokerNameIn, textIn, topicIn } from '../names.ts';
 /** 216: removes a topic from the routes of one cluster, or of all. */
 export const deleteTopic: ListenerCommand = {
   code: REQUEST.deleteTopicInNamesrv,
+  operatorAction: () => 'delete a topic',
   run: async ({ listener, request: { fields } }: Call): Promise<Answer> => {
     const topic = topicIn(textIn(fields, 'topic'));
     if (!topic.ok) return refusalAnswer(topic.refusal);
@@ -26,9 +28,19 @@ export const deleteTopic: ListenerCommand = {
   },
 };
 
+/** A broker that has just reconnected has not said yet who it is, so its host counts as well. */
+function isFromBroker({ listener, channel }: Call): boolean {
+  if (listener.knownBrokers.isOfBroker(channel.id)) return true;
+  const host = channel.host.replace(/^::ffff:/, '');
+  return [...listener.face.state().registrations.keys()].some(
+    (address) => splitAddress(address).host === host,
+  );
+}
+
 /** 217: a broker registers one topic alone. */
 export const registerTopic: ListenerCommand = {
   code: REQUEST.registerTopicInNamesrv,
+  operatorAction: (call) => (isFromBroker(call) ? null : 'register a topic'),
   run: async ({ listener, request: { fields, body } }: Call): Promise<Answer> => {
     const topic = topicIn(textIn(fields, 'topic'));
     if (!topic.ok) return refusalAnswer(topic.refusal);
@@ -54,6 +66,7 @@ const setWritePermission = (
   countField: string,
 ): ListenerCommand => ({
   code,
+  operatorAction: () => 'change a write permission',
   run: async ({ listener, request }) => {
     const name = brokerNameIn(textIn(request.fields, 'brokerName'));
     if (!name.ok) return refusalAnswer(name.refusal);

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
-import { createLogThrottle } from '../../../src/platform/peers/acceptor.ts';
+import { createLogThrottle, LINES_PER_INTERVAL } from '../../src/platform/log-throttle.ts';
 
 describe('log throttle', () => {
   it('lets a line through once in its interval, each key for itself', () => {
@@ -11,10 +11,10 @@ describe('log throttle', () => {
     );
   });
 
-  it('lets more through rather than remember keys without end', () => {
-    const mayLog = createLogThrottle(1_000_000);
-    assert.ok(mayLog('first', 0));
-    for (let key = 0; key < 1_100; key += 1) assert.ok(mayLog(`key ${key}`, 1));
-    assert.ok(mayLog('first', 2));
+  it('bounds the lines of all keys together, and has room again after the interval', () => {
+    const mayLog = createLogThrottle(100);
+    const logged = Array.from({ length: 2_000 }, (_, key) => mayLog(`key ${key}`, 1));
+    assert.equal(logged.filter(Boolean).length, LINES_PER_INTERVAL);
+    assert.ok(mayLog('another', 101));
   });
 });

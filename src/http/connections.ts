@@ -1,0 +1,172 @@
+/**
+ * The HTTP server below the framework: what a connection may cost before a request reaches its handler, and after the
+ * handler has answered. Nothing here listens for data, which would take Node's parser off its fast path.
+ */
+import { lookup } from 'node:dns/promises';
+import { once } from 'node:events';
+import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http';
+import { createServer as createTcpServer, type Socket, type Server as TcpServer } from 'node:net';
+import type { Account, ConnectionBudget } from '../connections/budget.ts';
+import { CONNECTION_LIMITS } from '../connections/limits.ts';
+import { LIMITS } from '../core/primitives/limits.ts';
+import { refused } from '../core/primitives/refusal.ts';
+
+export const JSON_TYPE = 'application/json; charset=utf-8';
+
+/** Longer than the minute for which load balancers keep a connection. */
+const KEEP_ALIVE_MS = 72_000;
+/** Node's default, named because a request that waits for its turn counts as this much. */
+const HEAD_BYTES = 16 * 1024;
+
+type Handler = (request: IncomingMessage, response: ServerResponse) => void;
+
+type Usage = {
+  /** What was read when the last head or body was complete. More than that is the beginning of a head. */
+  parsedBytes: number;
+  /** Announced bytes of bodies that have not ended. */
+  bodyBytes: number;
+  /** Requests that wait behind the one that is being answered. */
+  pipelined: number;
+};
+
+type Client = { readonly account: Account; readonly usage: Usage };
+
+export class HttpConnections {
+  readonly #budget: ConnectionBudget;
+  readonly #clients = new WeakMap<Socket, Client>();
+
+  constructor(budget: ConnectionBudget) {
+    this.#budget = budget;
+  }
+
+  createServer(handler: Handler): Server {
+    const server = createServer({
+      requestTimeout: CONNECTION_LIMITS.requestMs,
+      // Node swaps the two if this one is longer, as its default is.
+      headersTimeout: CONNECTION_LIMITS.requestMs,
+      connectionsCheckingInterval: CONNECTION_LIMITS.checkIntervalMs,
+      keepAliveTimeout: KEEP_ALIVE_MS,
+      maxHeaderSize: HEAD_BYTES,
+    });
+    server.on('connection', (socket) => this.#admit(socket));
+    server.on('request', (request, response) => this.#receive(request, response, handler));
+    // Node's own refusal of an unknown `Expect` would read a body of any length.
+    server.on('checkExpectation', (request, response) =>
+      this.#receive(request, response, () => response.writeHead(417).end()),
+    );
+    return server;
+  }
+
+  /** Answers bytes that Node could not parse as a request, or that took too long, and ends the connection. */
+  refuseBrokenRequest({ code }: { readonly code?: string }, socket: Socket): void {
+    if (code !== 'ECONNRESET' && socket.writable && socket.writableLength === 0) {
+      const [status, message] = brokenRequestOf(code);
+      const body = JSON.stringify({ error: refused('invalidRequest', message).refusal });
+      socket.write(
+        `HTTP/1.1 ${status}\r\ncontent-type: ${JSON_TYPE}\r\ncontent-length: ${Buffer.byteLength(body)}\r\nconnection: close\r\n\r\n${body}`,
+      );
+    }
+    // A spare connection of a browser or a pool is not worth a warning.
+    if (code === TIMED_OUT && socket.bytesRead > 0) this.#clients.get(socket)?.account.cut('slowRequest');
+    socket.destroy();
+  }
+
+  #admit(socket: Socket): void {
+    const usage: Usage = { parsedBytes: 0, bodyBytes: 0, pipelined: 0 };
+    const account = this.#budget.admit(socket, {
+      heldBytes: () =>
+        Math.min(HEAD_BYTES, socket.bytesRead - usage.parsedBytes) +
+        usage.bodyBytes +
+        usage.pipelined * HEAD_BYTES,
+      // Node's parser keeps the time of requests.
+      awaitsRest: () => false,
+    });
+    if (account !== null) this.#clients.set(socket, { account, usage });
+  }
+
+  #receive(request: IncomingMessage, response: ServerResponse, handler: Handler): void {
+    const { socket, headers } = request;
+    const client = this.#clients.get(socket);
+    if (client === undefined || socket.destroyed) return;
+    client.account.requested();
+    client.usage.parsedBytes = socket.bytesRead;
+    if (headers['content-length'] !== undefined || headers['transfer-encoding'] !== undefined)
+      expectBody(client, request, response);
+    if (response.socket === null) answerInTurn(client, response, handler);
+    else answer(client, response, handler);
+  }
+}
+
+function answer({ account }: Client, response: ServerResponse, handler: Handler): void {
+  handler(response.req, response);
+  if (!response.writableEnded) response.once('prefinish', account.measure);
+  else if (response.writableLength > 0) account.measure();
+}
+
+/** One packet can hold a thousand requests. Served at once, all their answers would wait in memory. */
+function answerInTurn(client: Client, response: ServerResponse, handler: Handler): void {
+  const { account, usage } = client;
+  usage.pipelined += 1;
+  if (usage.pipelined > CONNECTION_LIMITS.httpPipelinedRequests) account.cut('slowReader');
+  else account.measure();
+  response.once('socket', (socket: Socket) => {
+    usage.pipelined -= 1;
+    if (!socket.destroyed) process.nextTick(answer, client, response, handler);
+  });
+}
+
+/**
+ * To keep a connection, Node reads and drops the body of a request that was answered early. That is allowed for a body
+ * within the limit only: closing on it could reset the connection before an honest client has read the refusal.
+ */
+function expectBody({ account, usage }: Client, request: IncomingMessage, response: ServerResponse): void {
+  const { socket } = request;
+  const announcedBytes = Number(request.headers['content-length'] ?? Number.POSITIVE_INFINITY);
+  const bytes = Math.min(announcedBytes, LIMITS.httpBodyBytes);
+  const { shouldKeepAlive } = response;
+  if (announcedBytes > bytes) response.shouldKeepAlive = false;
+  usage.bodyBytes += bytes;
+  request.once('end', () => {
+    usage.bodyBytes -= bytes;
+    usage.parsedBytes = socket.bytesRead;
+    if (!response.headersSent) response.shouldKeepAlive = shouldKeepAlive;
+  });
+  account.measure();
+}
+
+const TIMED_OUT = 'ERR_HTTP_REQUEST_TIMEOUT';
+
+function brokenRequestOf(code: string | undefined): readonly [status: string, message: string] {
+  if (code === TIMED_OUT) {
+    const seconds = CONNECTION_LIMITS.requestMs / 1_000;
+    return ['408 Request Timeout', `The request was not complete within ${seconds} s; send it again.`];
+  }
+  return code === 'HPE_HEADER_OVERFLOW'
+    ? [
+        '431 Request Header Fields Too Large',
+        'URL and headers are too long; POST takes long lists in its body.',
+      ]
+    : ['400 Bad Request', 'This is not an HTTP request.'];
+}
+
+/**
+ * `localhost` may have an address of each family, and a server listens on one. This opens the others where the system
+ * allows it, and hands their connections to that server, so that they have the same limits.
+ */
+export async function listenOnRestOfLocalhost(server: Server): Promise<readonly TcpServer[]> {
+  const bound = server.address();
+  if (bound === null || typeof bound === 'string') return [];
+  const opened: TcpServer[] = [];
+  for (const { address } of await lookup('localhost', { all: true })) {
+    if (address === bound.address) continue;
+    const other = createTcpServer({ allowHalfOpen: true, noDelay: true }, (socket) =>
+      server.emit('connection', socket),
+    );
+    other.on('error', () => undefined).listen({ host: address, port: bound.port });
+    await once(other, 'listening').then(
+      () => opened.push(other),
+      () => undefined,
+    );
+  }
+  return opened;
+}

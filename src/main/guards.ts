@@ -1,0 +1,218 @@
+/**
+ * What protects a node from those who connect to it: the budgets of its listeners, the address ranges of its
+ * configuration, and the counters and log lines of who was refused.
+ */
+import { type AddressFilter, addressFilterOf } from '../connections/address-ranges.ts';
+import { ConnectionBudget, CUT_MEANINGS, type CutReason, type ListenerGuard } from '../connections/budget.ts';
+import { divideDescriptors, placesBeside, readDescriptorLimit } from '../connections/descriptors.ts';
+import { CONNECTION_LIMITS } from '../connections/limits.ts';
+import type { RocketmqAccessAnswer } from '../contract/status.ts';
+import type { ClockPort } from '../core/node/ports.ts';
+import { LIMITS } from '../core/primitives/limits.ts';
+import type { MetadataState } from '../core/state/state.ts';
+import { createLogThrottle } from '../platform/log-throttle.ts';
+import type { Logger } from '../platform/logger.ts';
+import type { NodeMetrics as Measures } from '../platform/metrics.ts';
+import type { PeerGuard } from '../platform/peers/acceptor.ts';
+import { type DialGuard, WITHHELD_REASONS } from '../rocketmq/client/broker-client.ts';
+import { type Configuration, ConfigurationError } from './config.ts';
+
+const LISTENERS = {
+  http: { title: 'HTTP', connections: LIMITS.httpConnections, bytes: CONNECTION_LIMITS.httpBytes },
+  sentinel: {
+    title: 'Sentinel',
+    connections: LIMITS.sentinelConnections,
+    bytes: CONNECTION_LIMITS.sentinelBytes,
+  },
+  rocketmq: {
+    title: 'RocketMQ',
+    connections: LIMITS.rocketmqConnections,
+    bytes: LIMITS.rocketmqIncomingBytes,
+  },
+} as const;
+
+type ListenerName = keyof typeof LISTENERS;
+
+/** One line for each address and cause in so long: refused clients come back every few seconds. */
+export const REPEATED_WARNING_MS = 60_000;
+/** With fewer descriptors for all clients together the start warns. */
+const FEW_CLIENTS = 8_192;
+
+type GuardsPorts = {
+  readonly logger: Logger;
+  readonly clock: ClockPort;
+  /** Not asked before the node listens. */
+  readonly state: () => Pick<MetadataState, 'groups'>;
+};
+
+export class Guards {
+  readonly #configuration: Configuration;
+  readonly #ports: GuardsPorts;
+  readonly #descriptorLimit = readDescriptorLimit();
+  readonly #budgets = new Map<ListenerName, ConnectionBudget>();
+  /** By the kind of event and its labels, all of which come from closed lists. */
+  readonly #totals = new Map<string, number>();
+  #servers = { count: 0, countedAtMs: Number.NEGATIVE_INFINITY };
+
+  constructor(configuration: Configuration, ports: GuardsPorts) {
+    this.#configuration = configuration;
+    this.#ports = ports;
+  }
+
+  /** To be called once for each listener that the node has. */
+  ofListener(listener: ListenerName): ListenerGuard {
+    const { title, bytes } = LISTENERS[listener];
+    const [warnOfCut, warnOfLogin] = [this.#warner('connection.cut'), this.#warner('login.refused')];
+    const budget = new ConnectionBudget({
+      mostConnections: () => this.#placesOf(listener),
+      mostBytes: bytes,
+      onCut: (address, why) =>
+        warnOfCut(
+          { listener, address, why, total: this.#count(`cut ${listener} ${why}`) },
+          `the ${title} listener ended a connection: ${CUT_MEANINGS[why]}`,
+        ),
+    });
+    this.#budgets.set(listener, budget);
+    return {
+      budget,
+      onRefusedLogin: (address, why) =>
+        warnOfLogin(
+          { listener, address, why, total: this.#count(`login ${listener}`) },
+          `the ${title} listener refused ${address}: ${why}`,
+        ),
+    };
+  }
+
+  /** The peer port writes its own log lines. */
+  ofPeers(): PeerGuard {
+    return {
+      onRefusedLogin: () => this.#count('login peer'),
+      onCut: (why: CutReason) => this.#count(`cut peer ${why}`),
+    };
+  }
+
+  ofDials(): DialGuard {
+    const warn = this.#warner('broker.notDialled');
+    return {
+      mayDial: this.filterOf('brokerRanges'),
+      mostRequests: divideDescriptors(this.#descriptorLimit, 0).brokerRequests,
+      onWithheld: (address, why) => {
+        const total = this.#count(`withheld ${why}`);
+        if (why !== 'outOfRange') return;
+        warn(
+          { address, why, total },
+          'a broker is registered outside rocketmq.brokerRanges: this node does not connect to it, and cannot fail it over',
+        );
+      },
+    };
+  }
+
+  /** Without the setting every address passes. */
+  filterOf(setting: 'operatorRanges' | 'brokerRanges'): AddressFilter {
+    const ranges = this.#configuration.rocketmq?.[setting];
+    if (ranges === undefined) return () => true;
+    const filter = addressFilterOf(ranges);
+    if (!filter.ok) throw new ConfigurationError(`rocketmq.${setting}: ${filter.refusal.message}`);
+    return filter.value;
+  }
+
+  /** Null on a node without a RocketMQ listener. The ranges themselves are not shown: the status needs no token. */
+  rocketmqAccess(): RocketmqAccessAnswer | null {
+    const { listen, rocketmq } = this.#configuration;
+    if (listen.rocketmq === undefined) return null;
+    return {
+      operatorRequests: rocketmq?.operatorRanges === undefined ? 'open' : 'limited',
+      brokerAddresses: rocketmq?.brokerRanges === undefined ? 'open' : 'limited',
+    };
+  }
+
+  /** Says at the start what is open or scarce. */
+  announce(print: (line: string) => void): void {
+    const say = (event: string, line: string): void => {
+      this.#ports.logger.warn({ event }, line);
+      // Without a file the log is on the terminal already.
+      if (this.#configuration.log.file !== undefined) print(line);
+    };
+    const access = this.rocketmqAccess();
+    if (access?.operatorRequests === 'open')
+      say(
+        'rocketmq.openToOperators',
+        'the RocketMQ listener is open: whoever reaches it may delete topics and move masters; rocketmq.operatorRanges limits that',
+      );
+    if (access?.brokerAddresses === 'open')
+      say(
+        'rocketmq.openToBrokers',
+        'this node connects to any address that is registered as a RocketMQ broker; rocketmq.brokerRanges limits that',
+      );
+    const clients = this.#clientDescriptors();
+    if (clients < FEW_CLIENTS)
+      say(
+        'descriptors.few',
+        `this process may open ${this.#descriptorLimit} files, which leaves ${clients} connections for clients; raise the limit with LimitNOFILE or ulimit -n`,
+      );
+  }
+
+  /** Counters are shown from 0 on, so that an alarm sees their first increase. */
+  show(measures: Measures): void {
+    const total = (key: string): number => this.#totals.get(key) ?? 0;
+    for (const [listener, { connections, bytes }] of this.#budgets) {
+      measures.set('pollux_listener_connections', { listener }, connections);
+      measures.set('pollux_listener_connection_limit', { listener }, this.#placesOf(listener));
+      measures.set('pollux_listener_held_bytes', { listener }, bytes);
+    }
+    for (const listener of [...this.#budgets.keys(), 'peer']) {
+      measures.setTotal('pollux_refused_logins_total', { listener }, total(`login ${listener}`));
+      for (const reason of Object.keys(CUT_MEANINGS))
+        measures.setTotal(
+          'pollux_cut_connections_total',
+          { listener, reason },
+          total(`cut ${listener} ${reason}`),
+        );
+    }
+    for (const reason of WITHHELD_REASONS)
+      measures.setTotal('pollux_broker_requests_withheld_total', { reason }, total(`withheld ${reason}`));
+  }
+
+  #placesOf(listener: ListenerName): number {
+    const others = [...this.#budgets].flatMap(([name, { connections }]) =>
+      name === listener ? [] : [connections],
+    );
+    return Math.min(LISTENERS[listener].connections, placesBeside(others, this.#clientDescriptors()));
+  }
+
+  /** Every new connection asks for this, so the servers are counted only once an interval. */
+  #clientDescriptors(): number {
+    const nowMs = this.#ports.clock.now().monotonicMs;
+    if (nowMs - this.#servers.countedAtMs >= CONNECTION_LIMITS.checkIntervalMs) {
+      let count = 0;
+      for (const { kind, replicas } of this.#ports.state().groups.values())
+        if (kind === 'redis') count += replicas.length;
+      this.#servers = { count, countedAtMs: nowMs };
+    }
+    return divideDescriptors(this.#descriptorLimit, this.#servers.count).clients;
+  }
+
+  #count(key: string): number {
+    const total = (this.#totals.get(key) ?? 0) + 1;
+    this.#totals.set(key, total);
+    return total;
+  }
+
+  /** Each has a throttle of its own, so that a flood of one kind hides no other. */
+  #warner(event: string): (fields: Warning, message: string) => void {
+    const { logger, clock } = this.#ports;
+    const mayLog = createLogThrottle(REPEATED_WARNING_MS);
+    return (fields, message) => {
+      if (mayLog(`${fields.address} ${fields.why}`, clock.now().monotonicMs))
+        logger.warn({ event, ...fields }, message);
+    };
+  }
+}
+
+/** `total`: the value of the counter, which shows how many lines were left out. */
+type Warning = {
+  readonly listener?: ListenerName;
+  readonly address: string;
+  readonly why: string;
+  readonly total: number;
+};

@@ -1,0 +1,19 @@
+/** Thins out log lines that others can cause many times a second, as a client that is refused again and again. */
+
+/** Of all keys together, so that somebody with many addresses or names cannot fill the log either. */
+export const LINES_PER_INTERVAL = 32;
+
+/** The function returns true where `key` was not let through within the last `intervalMs`, and there is room for a line. */
+export function createLogThrottle(intervalMs: number): (key: string, nowMs: number) => boolean {
+  /** Oldest first. */
+  const loggedAtMs = new Map<string, number>();
+  return (key, nowMs) => {
+    for (const [old, atMs] of loggedAtMs) {
+      if (nowMs - atMs < intervalMs) break;
+      loggedAtMs.delete(old);
+    }
+    if (loggedAtMs.has(key) || loggedAtMs.size >= LINES_PER_INTERVAL) return false;
+    loggedAtMs.set(key, nowMs);
+    return true;
+  };
+}
