@@ -2,10 +2,12 @@
  * What clients without a login can cost a real node at each of its ports, and that others are served meanwhile. One node
  * is as it ships, one may open few files, and one has shorter time limits.
  */
+
 import assert from 'node:assert/strict';
 import { after, before, it } from 'node:test';
 import { CONNECTION_LIMITS } from '../../src/connections/limits.ts';
 import { LIMITS } from '../../src/core/primitives/limits.ts';
+import { PEER_TIMING } from '../../src/platform/peers/connection.ts';
 import { FRAME, frameOf, jsonFrame } from '../../src/platform/peers/frames.ts';
 import { REQUEST, RESPONSE } from '../../src/rocketmq/wire/codes.ts';
 import { encodeFrame } from '../../src/rocketmq/wire/frames.ts';
@@ -149,18 +151,19 @@ it('refused logins are counted at every port, and logged once', async (t) => {
 
 it('strangers do not take the places of nodes at the peer port', async (t) => {
   const port = plain.peerPort;
-  // A handshake has two seconds, which a busy machine may need for the strangers.
-  await eventually('a handshake from the address of a node outlasts more strangers than fit', async () => {
-    await rawClients(t, LIMITS.peerHandshakes, { port, from: STRANGER });
+  // Handshakes end by themselves after a while, so a try that took that long on a busy machine shows nothing.
+  const { answer } = await eventually('a try within the time of a handshake', async () => {
+    const startedMs = performance.now();
+    const earlier = await rawClients(t, LIMITS.peerHandshakes, { port, from: STRANGER });
     const node = await rawClient(t, port);
-    const strangers = await rawClients(t, LIMITS.peerHandshakes + 1, { port, from: STRANGER });
-    await eventually('one has to go', () => stillOpen(strangers) < strangers.length);
+    const later = await rawClients(t, LIMITS.peerHandshakes + 1, { port, from: STRANGER });
+    await eventually('one has to go', () => stillOpen(later) < later.length);
     node.socket.write(helloOf('pollux-b'));
     await eventually('an answer or the end', () => node.socket.destroyed || node.heard() !== '');
-    if (node.heard() !== '') return true;
-    await eventually('the strangers are gone', () => stillOpen(strangers) === 0);
-    return false;
+    for (const { socket } of [...earlier, ...later]) socket.destroy();
+    return performance.now() - startedMs < PEER_TIMING.handshakeMs && { answer: node.heard() };
   });
+  assert.match(answer, /pollux-a/, 'the address of a node gets a hello');
   assert.ok((await cutAt(plain, 'peer', 'tooManyConnections')) > 0);
 });
 
