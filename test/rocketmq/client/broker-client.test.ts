@@ -1,6 +1,7 @@
 /** The contract on brokers at real sockets, and what only a wire can do to an answer. */
 
 import assert from 'node:assert/strict';
+import { Socket } from 'node:net';
 import { type TestContext, test } from 'node:test';
 import type { BrokerAnswer, BrokerAsk } from '../../../src/core/context/rocketmq-port.ts';
 import { LIMITS } from '../../../src/core/primitives/limits.ts';
@@ -251,10 +252,14 @@ test('unfinished answers share a budget, and one that is cut off for it is no ev
 });
 
 test('a host to which there is no way is silent, and a name that is nobody’s was never asked', async (t) => {
-  const { port } = await brokerFor(t);
-  // No connection can be made to a group of hosts; the system says so at once, without a packet.
-  const group = await port.ask('224.0.0.1:10911', PROBE, LONG_MS);
-  assert.ok(group.kind === 'silent' && group.waitedMs > 0);
-  const overlong = `${'x'.repeat(70)}.invalid:10911`;
-  assert.deepEqual(await port.ask(overlong, PROBE, LONG_MS), { kind: 'silent', waitedMs: 0 });
+  const { port, broker } = await brokerFor(t);
+  // The system's errors are played, so that nothing is aimed beyond this machine.
+  const codes = ['ENETUNREACH', 'ENOTFOUND'];
+  t.mock.method(Socket.prototype, 'connect', function (this: Socket) {
+    return this.destroy(Object.assign(new Error('no connection'), { code: codes.shift() }));
+  });
+  const unreachable = await port.ask(broker.address, PROBE, LONG_MS);
+  assert.ok(unreachable.kind === 'silent' && unreachable.waitedMs > 0);
+  assert.deepEqual(await port.ask(broker.address, PROBE, LONG_MS), { kind: 'silent', waitedMs: 0 });
+  assert.deepEqual(codes, []);
 });
