@@ -66,8 +66,8 @@ export function rocketmqAnswers(
     const known = seen.get(address);
     if (known !== undefined) return known;
     if (seen.size >= LIMITS.replicasMeasured) return null;
-    const found = knownBrokers(face.state()).get(address);
-    if (found === undefined) return null;
+    const found = brokerAt(face.state(), address);
+    if (found === null) return null;
     const labels = { ...found, vantage: face.status().node };
     seen.set(address, labels);
     return labels;
@@ -93,6 +93,21 @@ export function rocketmqAnswers(
       }
     },
   };
+}
+
+function brokerAt(
+  { brokerSets, registrations }: MetadataState,
+  address: string,
+): Omit<Labels, 'vantage'> | null {
+  // Most brokers are registered, which spares the walk through all sets.
+  const name = registrations.get(address)?.name;
+  const likely = name === undefined ? undefined : brokerSets.get(name);
+  for (const sets of [likely === undefined ? [] : [likely], brokerSets.values()]) {
+    for (const { key, brokers } of sets)
+      for (const broker of brokers.values())
+        if (broker.address === address) return { broker_set: key, broker: broker.id };
+  }
+  return null;
 }
 
 /** Brokers of sets by their address. */

@@ -75,7 +75,9 @@ export async function startFullTier(
   options: TierOptions = {},
 ): Promise<FullTier> {
   const consensus = { electionTimeoutMs, entriesBeforeSnapshot: ENTRIES_BEFORE_SNAPSHOT };
-  const tier = await startTier({ ...options, configuration: { consensus } });
+  // No broker of the full state runs, so the nodes may dial none of their addresses.
+  const rocketmq = { brokerRanges: ['127.0.0.1/32'] };
+  const tier = await startTier({ ...options, configuration: { consensus, rocketmq } });
   await Promise.all(tier.nodes.map((node) => node.kill()));
   const full = await fill(tier, fraction);
   await Promise.all(tier.nodes.map((node) => node.start()));

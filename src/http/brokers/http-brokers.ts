@@ -18,6 +18,8 @@ type HttpBrokersPorts = { readonly clock: ClockPort; readonly timers: TimerPort 
 
 /** How often silent brokers are looked for. A silence is reported at most this much late. */
 const SILENCE_CHECK_MS = 50;
+/** Silences that one check reports for the first time, and again. All 30,000 brokers at once would cost an election. */
+const SILENCES_PER_CHECK = { first: 1_024, again: 128 } as const;
 
 /** A living broker sends its next heartbeat well within this time. The coordinator waits longer. */
 const STEER_TIMEOUT_MS = 2_500;
@@ -33,6 +35,8 @@ export class HttpBrokers implements DriverPort {
   readonly #epochs = new Map<GroupKey, Epoch>();
   readonly #queues = new Map<string, { tail: Promise<unknown>; waiting: number }>();
   #newestTerm = 0;
+  /** At the last check. */
+  #silentBrokers = 0;
   #handler: (observation: Observation) => void = () => undefined;
   #cancelCheck: () => void;
   #closed = false;
@@ -200,12 +204,20 @@ export class HttpBrokers implements DriverPort {
   #checkSilence(): void {
     if (this.#closed) return;
     const nowMs = this.#clock.now().monotonicMs;
+    // Where many are silent, each has its turn before one has its second.
+    const roundMs = (this.#silentBrokers / SILENCES_PER_CHECK.again) * SILENCE_CHECK_MS;
+    const told = { first: 0, again: 0 };
+    this.#silentBrokers = 0;
     for (const broker of this.#brokers.values()) {
       const { detectionMs, group, replica } = broker.target;
       const waitedMs = nowMs - broker.heardMs;
-      const toldAgoMs =
-        broker.silenceToldMs === null ? Number.POSITIVE_INFINITY : nowMs - broker.silenceToldMs;
-      if (waitedMs < detectionMs || toldAgoMs < detectionMs / 2) continue;
+      if (waitedMs < detectionMs) continue;
+      this.#silentBrokers += 1;
+      const { silenceToldMs } = broker;
+      if (silenceToldMs !== null && nowMs - silenceToldMs < Math.max(detectionMs / 2, 2 * roundMs)) continue;
+      const kind = silenceToldMs === null ? 'first' : 'again';
+      if (told[kind] >= SILENCES_PER_CHECK[kind]) continue;
+      told[kind] += 1;
       broker.silenceToldMs = nowMs;
       this.#handler({ ref: { group, replica }, fresh: false, outcome: { kind: 'silent', waitedMs } });
     }

@@ -407,8 +407,11 @@ function putBlock(records: Records, block: EntryBlock): number {
   return must(block.entries[0], 'a block holds an entry').index;
 }
 
+/** LevelDB keeps the tables that it has read mapped into memory. After more chunks than these, it is opened anew to drop them. */
+const MAPPED_CHUNKS = 16;
+
 class LevelLog implements DiskLog {
-  readonly #database: LogDatabase;
+  #database: LogDatabase;
   readonly #directory: string;
   readonly #writes = new WriteQueue();
   readonly #keepNames: () => Promise<void>;
@@ -441,6 +444,10 @@ class LevelLog implements DiskLog {
       acknowledged,
       this.#identity.tierId !== null,
     );
+    if (found.snapshotChunks > MAPPED_CHUNKS) {
+      await this.#database.close();
+      this.#database = await openDatabase(this.#directory, databasePath(this.#directory), false);
+    }
     this.#extent = found.extent;
     this.#sequence = found.sequence;
     this.#chunks = new SnapshotChunks(found.extent.snapshot.index, found.snapshotChunks);
