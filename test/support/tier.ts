@@ -7,10 +7,11 @@ import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { join, resolve } from 'node:path';
+import { join } from 'node:path';
 import { stringify } from 'yaml';
 import { ANSWER_TIMEOUT_MS, eventually } from './eventually.ts';
 import { LOOPBACK, type Machine } from './machine.ts';
+import { polluxEntry } from './pollux-process.ts';
 import { freePort } from './ports.ts';
 
 /**
@@ -82,10 +83,6 @@ const PLACES = [
   { name: 'pollux-w', site: 'witness' },
 ] as const;
 
-const entry = resolve(
-  import.meta.dirname,
-  import.meta.dirname.includes('/dist/') ? '../../src/main/pollux.js' : '../../dist/src/main/pollux.js',
-);
 const running = new Set<ChildProcess>();
 const directories = new Set<string>();
 
@@ -203,7 +200,7 @@ function tierNode(
     start: async (more = []) => {
       const [command = process.execPath, ...parameters] = machine.command([
         ...[process.execPath, '--enable-source-maps', ...processOptions],
-        ...[entry, 'serve', '--config', place.configFile, ...more],
+        ...[polluxEntry, 'serve', '--config', place.configFile, ...more],
       ]);
       const started = spawn(command, parameters, {
         stdio: ['ignore', 'pipe', 'pipe'],
