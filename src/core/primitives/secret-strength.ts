@@ -1,0 +1,27 @@
+/** What pollux demands of the secrets of a new tier, and of new operator tokens. No message repeats a secret. */
+import { LIMITS } from './limits.ts';
+
+export const MAKE_SECRET_COMMAND = 'openssl rand -base64 32';
+
+/** Of 32 random hexadecimal digits, one text in thirty million has fewer. */
+const FEWEST_DIFFERENT_CHARACTERS = 8;
+
+/**
+ * What is wrong with a secret, as the predicate of a sentence; null for a good one. Nobody can see whether a text is random.
+ * This finds the short one, and the short one that was padded or repeated.
+ */
+export function weaknessOfSecret(secret: string): string | null {
+  const least = LIMITS.shortestSecretCharacters;
+  if ([...secret].length < least) return `has fewer than ${least} characters`;
+  const isRepeated = secret.indexOf(secret.slice(0, least / 2), 1) !== -1;
+  return isRepeated || new Set(secret).size < FEWEST_DIFFERENT_CHARACTERS
+    ? 'repeats a few characters, so it is not random'
+    : null;
+}
+
+/** A token also has to fit into the header `Authorization`, or nobody could ever present it. */
+export function weaknessOfToken(token: string): string | null {
+  if (/[^\x21-\x7e]/.test(token)) return 'has spaces, line breaks or characters outside of ASCII';
+  if (token.length > LIMITS.tokenCharacters) return `has more than ${LIMITS.tokenCharacters} characters`;
+  return weaknessOfSecret(token);
+}

@@ -1,0 +1,24 @@
+/**
+ * Text from outside as people may be shown it. A terminal obeys control characters, and bidirectional marks reorder what
+ * stands around them. So a server's error or a broker's zone could rewrite an operator's screen.
+ */
+
+/** Joiners are not among them: Persian, Indic scripts and emoji need them. `Cs` is half of a surrogate pair. */
+const INVISIBLE = /[\p{Cc}\p{Bidi_Control}\p{Zl}\p{Zp}\p{Cs}\u200b\u2060\ufeff]/gu;
+
+const SHORT_ESCAPES: Readonly<Record<string, string>> = { '\n': '\\n', '\r': '\\r', '\t': '\\t' };
+
+const escapeOf = (character: string): string =>
+  SHORT_ESCAPES[character] ?? `\\u${character.charCodeAt(0).toString(16).padStart(4, '0')}`;
+
+/**
+ * One line, with such characters as the escapes of JSON. A line of JSON keeps its value, and a second call changes
+ * nothing.
+ */
+export const visibleText = (text: string): string => text.replace(INVISIBLE, escapeOf);
+
+/** The same for text whose line breaks are the writer's own. */
+export const visibleLines = (text: string): string => text.split('\n').map(visibleText).join('\n');
+
+/** `JSON.stringify` alone escapes only the first 32 control characters. */
+export const visibleJson = (value: unknown): string => visibleText(JSON.stringify(value));
