@@ -17,10 +17,12 @@ export const REFUSAL_STATUS: Readonly<Record<RefusalCode, number>> = {
   unknownMaster: 404,
   unknownRecord: 404,
   unknownKey: 404,
+  unknownToken: 404,
   unknownBrokerSet: 404,
   invalidReplicas: 404,
   methodNotAllowed: 405,
   duplicateName: 409,
+  ownToken: 409,
   brokerNotAlive: 409,
   brokerIdTaken: 409,
   brokerNameTaken: 409,
@@ -92,10 +94,14 @@ export function refusalOfError(error: HttpError): Refusal | null {
       }).refusal;
     case 'FST_ERR_CTP_INVALID_JSON_BODY':
     case 'FST_ERR_CTP_EMPTY_JSON_BODY':
-      return refused('invalidRequest', `The body is not JSON: ${error.message}`, {
-        field: 'body',
-        expected: 'a JSON object',
-      }).refusal;
+      return refused(
+        'invalidRequest',
+        'The body is not JSON, or has a key __proto__ or constructor.prototype.',
+        {
+          field: 'body',
+          expected: 'a JSON object',
+        },
+      ).refusal;
     case 'FST_ERR_BAD_URL':
       return refused('invalidRequest', 'The path of the URL is not validly percent-encoded.', {
         field: 'path',

@@ -138,6 +138,15 @@ export const LIMITS = {
    */
   keyValueBytes: 64 * 1024 * 1024,
   operatorTokens: 256,
+  /** Of the secrets of a new tier, and of new operator tokens. */
+  shortestSecretCharacters: 32,
+  tokenCharacters: 512,
+  /** Random bytes of a token that pollux makes. */
+  madeTokenBytes: 32,
+  /** Logins with an unknown token for which one listener asks the leader at once. */
+  loginsAtBarrier: 16,
+  /** Log lines that wait for a full disk or a slow reader; further ones are dropped. */
+  waitingOutputBytes: 4 * 1024 * 1024,
   /** Changes by operators that the history keeps. */
   historyChanges: 500,
   /** Failover, switchover and drill records kept, oldest dropped first. */

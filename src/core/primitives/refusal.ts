@@ -17,6 +17,8 @@ export const REFUSAL_MEANINGS = {
   unknownMaster: 'The Sentinel that was asked watches no master of that name.',
   unknownRecord: 'No history record of that id is kept.',
   unknownKey: 'No key-value pair of that name is kept.',
+  unknownToken: 'The tier has no operator token of that name.',
+  ownToken: 'A token cannot revoke itself; use another one, or `pollux token rotate`.',
   duplicateName: 'Something of that name exists already.',
   replicaInOtherGroup: 'The replica or its address already belongs to another broker group.',
   groupNotEmpty: 'The broker group still carries topics.',
