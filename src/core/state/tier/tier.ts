@@ -1,4 +1,4 @@
-/** The tier itself: its sites, nodes and tokens, and its key-value configuration. */
+/** The tier itself: its sites and nodes, and its key-value configuration. */
 import { z } from 'zod';
 import { LIMITS } from '../../primitives/limits.ts';
 import { accepted, type Result, refused } from '../../primitives/refusal.ts';
@@ -44,24 +44,6 @@ function tierBootstrap(store: MutableMetadata, command: TierBootstrap): Result<n
   store.sites = sites;
   store.members = members;
   store.tokens.set(command.token.id, command.token);
-  return accepted(null);
-}
-
-/** Another operator token, kept as its hash. */
-const tokenAddSchema = z.strictObject({
-  type: z.literal('token.add'),
-  token: operatorTokenSchema,
-});
-type TokenAdd = Replicated<typeof tokenAddSchema>;
-
-function tokenAdd(store: MutableMetadata, { token }: TokenAdd): Result<null> {
-  if (store.tokens.has(token.id)) {
-    return refused('duplicateName', `Token ${token.id} exists already.`, { field: 'token.id' });
-  }
-  if (store.tokens.size >= LIMITS.operatorTokens) {
-    return refused('limitReached', `The tier holds ${LIMITS.operatorTokens} tokens already.`);
-  }
-  store.tokens.set(token.id, token);
   return accepted(null);
 }
 
@@ -127,7 +109,6 @@ export function keyValueRemove(store: MutableMetadata, { key }: KeyValueRemove):
 
 export const TIER_COMMANDS = [
   commandRule(tierBootstrapSchema, tierBootstrap, 'nothing'),
-  commandRule(tokenAddSchema, tokenAdd, 'nothing'),
   commandRule(memberJoinSchema, memberJoin, 'nothing'),
   commandRule(keyValueSetSchema, keyValueSet, 'nothing'),
   commandRule(keyValueRemoveSchema, keyValueRemove, 'nothing'),

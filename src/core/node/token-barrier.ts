@@ -1,0 +1,55 @@
+/**
+ * Makes a change of tokens effective on every node as soon as it is answered. A follower may lag, and a node that is cut off
+ * hears of no revocation. So a listener passes a read barrier before it judges a token by the node's own state.
+ */
+import { LIMITS } from '../primitives/limits.ts';
+import { accepted, type Result, refused } from '../primitives/refusal.ts';
+import type { NodeFace } from './face.ts';
+import { mayDecide } from './leader-watch.ts';
+
+/** Clients try another node after `noLeader`. The barrier's own refusal might call the outcome unknown. */
+const UNCONFIRMED = refused(
+  'noLeader',
+  'This node reaches no leader, so it cannot confirm the operator token; nothing was changed. Try again shortly.',
+);
+
+export class TokenBarrier {
+  readonly #face: NodeFace;
+  #logins = 0;
+
+  constructor(face: NodeFace) {
+    this.#face = face;
+  }
+
+  /** A leader within its lease has applied every change that was answered. */
+  isNeeded(): boolean {
+    const face = this.#face;
+    return !(face.isCurrent() && mayDecide(face.status(), face.state()));
+  }
+
+  /** Accepts once the state holds every change that was answered before the call. */
+  async pass(): Promise<Result<null>> {
+    if (!this.isNeeded()) return accepted(null);
+    const isLeaseEnough = this.#face.status().role !== 'leader';
+    const reply = await this.#face.submit({
+      type: 'readBarrier',
+      ...(isLeaseEnough ? { isLeaseEnough } : {}),
+    });
+    if (reply.ok) return accepted(null);
+    return reply.refusal.code === 'overloaded' ? reply : UNCONFIRMED;
+  }
+
+  /**
+   * The same for a token that may have been added a moment ago. Anybody can cause this, so only a few wait at once. The others
+   * go on with the state as it is.
+   */
+  async passForLogin(): Promise<Result<null>> {
+    if (this.#logins >= LIMITS.loginsAtBarrier) return accepted(null);
+    this.#logins += 1;
+    try {
+      return await this.pass();
+    } finally {
+      this.#logins -= 1;
+    }
+  }
+}

@@ -1,0 +1,41 @@
+/**
+ * Connections that logged in with an operator token. A login lasts as long as its token: the token is confirmed before each
+ * command, and the connection ends once it is revoked or rotated.
+ */
+import { LIMITS } from '../core/primitives/limits.ts';
+import { isTokenValid } from '../core/state/tier/tokens.ts';
+import { type Call, type Command, type ListenerView, NOT_CURRENT } from './commands/command.ts';
+import { error, type Reply } from './reply.ts';
+import type { SentinelUser } from './users.ts';
+
+const REVOKED = error('NOAUTH the operator token of this connection was revoked or rotated');
+
+/** By the state of this node as it is. */
+export const isRevoked = ({ face }: ListenerView, { operator, tokenSha256 = '' }: SentinelUser): boolean =>
+  operator !== null && !isTokenValid(face.state(), { id: operator, sha256: tokenSha256 });
+
+function ended({ session }: Call, reply: Reply): Reply {
+  session.isEnding = true;
+  return reply;
+}
+
+/** Applications log in with the passwords of the configuration, and never wait for the leader. */
+const mayPresentToken = ({ listener, words }: Call): boolean =>
+  words.some((word) => word.length >= LIMITS.shortestSecretCharacters && !listener.users.hasPassword(word));
+
+/** Runs a command. Where a token matters, the node first learns of all changes of tokens. */
+export function runWithCurrentTokens(command: Command, call: Call): Reply | Promise<Reply> {
+  const { listener, user } = call;
+  const { tokenBarrier, face } = listener;
+  if (command.needsLogin === false) {
+    const waits = face.isCurrent() && tokenBarrier.isNeeded() && mayPresentToken(call);
+    return waits ? tokenBarrier.passForLogin().then(() => command.run(call)) : command.run(call);
+  }
+  if (user.operator === null) return command.run(call);
+  const run = (): Reply | Promise<Reply> =>
+    isRevoked(listener, user) ? ended(call, REVOKED) : command.run(call);
+  // PING tells nothing, and a health check should outlast an election.
+  if (command.name === 'ping' || !tokenBarrier.isNeeded()) return run();
+  if (!face.isCurrent()) return ended(call, NOT_CURRENT);
+  return tokenBarrier.pass().then((passed) => (passed.ok ? run() : ended(call, NOT_CURRENT)));
+}

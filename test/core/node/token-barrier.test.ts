@@ -1,0 +1,67 @@
+/** Both listeners before a follower that learns of a change of tokens only at a read barrier. */
+import assert from 'node:assert/strict';
+import { createHash } from 'node:crypto';
+import { test } from 'node:test';
+import { ENDPOINTS } from '../../../src/contract/endpoints.ts';
+import { LIMITS } from '../../../src/core/primitives/limits.ts';
+import { accepted, refused } from '../../../src/core/primitives/refusal.ts';
+import { Authorization } from '../../../src/http/authorization.ts';
+import { type FakeNode, fakeNode, TOKEN } from '../../http/fake-node.ts';
+import { openListener } from '../../sentinel/open-listener.ts';
+
+const NEWER = 'a-newer-token-of-a-test-0123456789';
+
+function behindARotation(node: FakeNode = fakeNode()): FakeNode {
+  const status = node.status();
+  node.status = () => ({ ...status, role: 'follower' });
+  node.answer = () => {
+    const sha256 = createHash('sha256').update(NEWER).digest('hex');
+    node.store.tokens.set('token-1', { id: 'token-1', sha256, role: 'operator', createdWallMs: 1 });
+    return accepted({ kind: 'current', index: 1 });
+  };
+  return node;
+}
+
+async function outcomeOf(node: FakeNode, name: 'topicAdd' | 'heartbeat'): Promise<string> {
+  const outcome = await new Authorization(node).run(ENDPOINTS[name], `Bearer ${TOKEN}`, async (by) =>
+    accepted(by),
+  );
+  return outcome.ok ? outcome.value : outcome.refusal.code;
+}
+
+test('HTTP refuses the former token and takes the new one', async () => {
+  assert.equal(await outcomeOf(behindARotation(), 'topicAdd'), 'unauthorized');
+  assert.ok((await new Authorization(behindARotation()).admit(`Bearer ${NEWER}`)).ok);
+});
+
+test('the Sentinel listener does the same', async (t) => {
+  const [one, other] = [await openListener(t), await openListener(t)];
+  const former = await one.client();
+  await former.ask('AUTH', TOKEN);
+  for (const { node } of [one, other]) behindARotation(node);
+  assert.match(
+    await former.ask('SENTINEL', 'SET', 'orders-a', 'down-after-milliseconds', '900'),
+    /^-NOAUTH .*rotated/,
+  );
+  assert.equal(await (await other.client()).ask('AUTH', NEWER), '+OK\r\n');
+});
+
+test('a leader without its lease takes only heartbeats, and says that nothing was changed', async () => {
+  const node = fakeNode();
+  node.current = false;
+  node.answer = () => refused('timedOut', 'No majority answered.');
+  assert.deepEqual(
+    [await outcomeOf(node, 'topicAdd'), await outcomeOf(node, 'heartbeat')],
+    ['noLeader', 'token-1'],
+  );
+});
+
+test('wrong tokens cause only a few questions to the leader at once', async () => {
+  const node = behindARotation();
+  const authorization = new Authorization(node);
+  const answers = await Promise.all(Array.from({ length: 100 }, () => authorization.admit('Bearer wrong')));
+  assert.ok(answers.every(({ ok }) => !ok));
+  assert.equal(node.submitted.length, LIMITS.loginsAtBarrier);
+  await authorization.admit('Bearer wrong');
+  assert.equal(node.submitted.length, LIMITS.loginsAtBarrier + 1);
+});
