@@ -42,6 +42,7 @@ import {
 import { nodeListAnswerSchema, statusAnswerSchema } from './status.ts';
 import { resumeRequestSchema, stopListAnswerSchema, stopRequestSchema } from './stops.ts';
 import { tailAnswerSchema, tailQuerySchema } from './tails.ts';
+import { tokenEndpoints } from './tokens.ts';
 import {
   consumerGroupDeclarationSchema,
   consumerGroupListAnswerSchema,
@@ -159,7 +160,7 @@ const tierEndpoints = {
     parameters: none,
     query: changesQuerySchema,
     path: '/v1/changes',
-    summary: 'What operators changed, newest first: stops of automatic action, settings of groups',
+    summary: 'What operators changed, newest first: stops of automatic action, settings of groups, tokens',
     answer: changeListAnswerSchema,
   },
   historyList: {
@@ -392,6 +393,7 @@ const topicEndpoints = {
 
 export const ENDPOINTS = {
   ...tierEndpoints,
+  ...tokenEndpoints,
   ...groupEndpoints,
   ...adoptionEndpoints,
   ...drillEndpoints,

@@ -41,6 +41,7 @@ import {
 } from './endpoints/site-moves.ts';
 import { nodes, status } from './endpoints/status.ts';
 import { stopAdd, stopList, stopResume } from './endpoints/stops.ts';
+import { tokenAdd, tokenList, tokenRevoke, tokenRotate } from './endpoints/tokens.ts';
 import {
   consumerGroupAdd,
   consumerGroupList,
@@ -65,6 +66,10 @@ export const SERVED_ENDPOINTS: Readonly<Record<Exclude<EndpointName, 'route' | '
   keyValueGet,
   keyValueSet,
   keyValueRemove,
+  tokenList,
+  tokenAdd,
+  tokenRotate,
+  tokenRevoke,
   groupList,
   groupAdd,
   groupGet,

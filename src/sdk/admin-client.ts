@@ -22,7 +22,7 @@ import { type AnswerSchema, askNode } from './node-http.ts';
 export type AdminClientOptions = {
   /** Base URLs, such as `http://127.0.0.1:7400`; one to SDK_LIMITS.nodesPerClient. */
   readonly nodes: readonly string[];
-  /** Operator token; all reads but that of a kept tail do without. */
+  /** Operator token; reads do without, except those of kept tails and of tokens. */
   readonly token: string | null;
   /** Time for one question to one node. */
   readonly timeoutMs: number;
@@ -81,6 +81,10 @@ const REQUEST_LINES: { readonly [Name in AdminEndpoint]: RequestLine<(typeof END
   keyValueGet: 'read GET /v1/key-values/:key',
   keyValueSet: 'change POST /v1/key-values',
   keyValueRemove: 'change DELETE /v1/key-values/:key',
+  tokenList: 'read GET /v1/tokens',
+  tokenAdd: 'change POST /v1/tokens',
+  tokenRotate: 'change POST /v1/tokens/:name/rotate',
+  tokenRevoke: 'change DELETE /v1/tokens/:name',
   groupList: 'read GET /v1/groups',
   groupAdd: 'change POST /v1/groups',
   groupGet: 'read GET /v1/groups/:group',

@@ -19,11 +19,13 @@ import type { Replicated } from './state-parts.ts';
 import { HISTORY_COMMANDS } from './tier/history-commands.ts';
 import { STOP_COMMANDS } from './tier/stops.ts';
 import { TIER_COMMANDS } from './tier/tier.ts';
+import { TOKEN_COMMANDS } from './tier/tokens.ts';
 import { TOPIC_COMMANDS } from './tier/topics.ts';
 import { UPGRADE_COMMANDS } from './tier/upgrade.ts';
 
 const [first, ...others] = [
   ...TIER_COMMANDS,
+  ...TOKEN_COMMANDS,
   ...DECLARATION_COMMANDS,
   ...FAILOVER_COMMANDS,
   ...OBSERVATION_COMMANDS,

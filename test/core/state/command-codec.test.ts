@@ -34,6 +34,9 @@ import {
 const everyCommand: { readonly [Type in Command['type']]: Extract<Command, { type: Type }> } = {
   'tier.bootstrap': bootstrap,
   'token.add': { type: 'token.add', token: bootstrap.token },
+  'token.issue': { type: 'token.issue', id: 'ci', sha256: 'b', by: { id: 'ann', sha256: 'a' }, wallMs: 1 },
+  'token.rotate': { type: 'token.rotate', id: 'ci', sha256: 'c', by: { id: 'ann', sha256: 'a' }, wallMs: 2 },
+  'token.revoke': { type: 'token.revoke', id: 'ci', by: { id: 'ann', sha256: 'a' }, wallMs: 3 },
   'member.join': {
     type: 'member.join',
     node: bootstrap.members[0]?.name ?? fail(),
