@@ -9,6 +9,7 @@ import type { TierEvent } from '../core/context/effects.ts';
 import type { NodeFace } from '../core/node/face.ts';
 import { LIMITS } from '../core/primitives/limits.ts';
 import { accepted, type Result, refused } from '../core/primitives/refusal.ts';
+import { visibleJson } from '../core/primitives/visible-text.ts';
 import { keyParts } from './endpoint.ts';
 
 const eventView = (event: TierEvent): TierEventAnswer =>
@@ -18,7 +19,7 @@ const eventView = (event: TierEvent): TierEventAnswer =>
 const KEEP_ALIVE_MS = 15_000;
 
 const frameOf = (event: TierEvent): string =>
-  `id: ${event.index}\nevent: ${event.type}\ndata: ${JSON.stringify(eventView(event))}\n\n`;
+  `id: ${event.index}\nevent: ${event.type}\ndata: ${visibleJson(eventView(event))}\n\n`;
 
 export class EventStreams {
   readonly #readers = new Set<ServerResponse>();

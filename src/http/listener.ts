@@ -3,27 +3,20 @@
  * and open event streams. Requests for routes run no hooks: a benchmark compares their speed with that of a bare server.
  */
 
-import { createHash, timingSafeEqual } from 'node:crypto';
 import type { Socket } from 'node:net';
 import type { FastifyInstance, FastifyReply } from 'fastify';
 import fastify from 'fastify';
 import { ENDPOINTS, type Endpoint } from '../contract/endpoints.ts';
 import { openApiDocument } from '../contract/open-api.ts';
 import { LIMITS } from '../core/primitives/limits.ts';
-import { accepted, type Refusal, type Result, refused } from '../core/primitives/refusal.ts';
-import type { MetadataState } from '../core/state/state.ts';
+import { type Refusal, refused } from '../core/primitives/refusal.ts';
+import { visibleJson } from '../core/primitives/visible-text.ts';
+import { Authorization } from './authorization.ts';
 import { type HttpListenerPorts, parsePart, type ServedEndpoint } from './endpoint.ts';
 import { SERVED_ENDPOINTS } from './endpoint-table.ts';
 import { EventStreams } from './event-streams.ts';
 import { REFUSAL_STATUS, refusalOfError } from './refusals.ts';
 import { parseQueryText, type ReadyRoute, RouteAnswers, RouteNews } from './routes.ts';
-
-declare module 'fastify' {
-  interface FastifyRequest {
-    /** Id of the operator's token; empty before the request is authorized, and where no token is needed. */
-    operatorId: string;
-  }
-}
 
 export type HttpListener = {
   /** Starts to listen and returns the URL. Port 0 takes a free port. Rejects if the port is in use. */
@@ -72,7 +65,6 @@ function createServer(ports: HttpListenerPorts): FastifyInstance {
     clientErrorHandler: refuseBrokenRequest,
   });
   server.server.maxConnections = LIMITS.httpConnections;
-  server.decorateRequest('operatorId', '');
   acceptJsonBodiesOnly(server);
   server.setNotFoundHandler((request, reply) => {
     const allow = methodsOfPath(request.url);
@@ -117,7 +109,7 @@ function sendRefusal(reply: FastifyReply, refusal: Refusal): FastifyReply {
   return reply
     .code(REFUSAL_STATUS[refusal.code])
     .header('content-type', JSON_TYPE)
-    .send(JSON.stringify({ error: refusal }));
+    .send(visibleJson({ error: refusal }));
 }
 
 function registerRoutes(server: FastifyInstance, routes: RouteAnswers): void {
@@ -151,12 +143,13 @@ function registerEndpoints(server: FastifyInstance, ports: HttpListenerPorts): v
   const requests = new InFlight(LIMITS.requestsInFlight, 'requests');
   const heartbeats = new InFlight(LIMITS.heartbeatsHeld, 'heartbeats');
   const tails = new InFlight(LIMITS.tailsReadAtOnce, 'readings of kept tails');
+  const authorization = new Authorization(ports.face);
   const ofTheirOwn = new Map([
     ['heartbeat', heartbeats],
     ['tailGet', tails],
   ]);
   for (const [name, served] of Object.entries(SERVED_ENDPOINTS)) {
-    registerEndpoint(server, ports, served, ofTheirOwn.get(name) ?? requests);
+    registerEndpoint(server, ports, served, ofTheirOwn.get(name) ?? requests, authorization);
   }
 }
 
@@ -165,6 +158,7 @@ function registerEndpoint(
   ports: HttpListenerPorts,
   { endpoint, run }: ServedEndpoint,
   inFlight: InFlight,
+  authorization: Authorization,
 ): void {
   server.route({
     method: endpoint.method,
@@ -172,14 +166,9 @@ function registerEndpoint(
     // This runs before the body is read, so nobody without a token can send a large one.
     ...(endpoint.needsToken
       ? {
-          onRequest: (request, reply, done) => {
-            const operator = authorize(ports.face.state().tokens, request.headers.authorization);
-            if (!operator.ok) {
-              sendRefusal(reply, operator.refusal);
-              return;
-            }
-            request.operatorId = operator.value.by;
-            done();
+          onRequest: async (request, reply) => {
+            const admitted = await authorization.admit(request.headers.authorization);
+            return admitted.ok ? undefined : sendRefusal(reply, admitted.refusal);
           },
         }
       : {}),
@@ -188,18 +177,15 @@ function registerEndpoint(
       if (!query.ok) return sendRefusal(reply, query.refusal);
       const unwanted = refuseUnwantedBody(endpoint, request.body);
       if (unwanted !== null) return sendRefusal(reply, unwanted);
-      const raw = {
-        parameters: request.params,
-        query: query.value,
-        body: request.body,
-        by: request.operatorId,
-      };
-      const outcome = await inFlight.run(() => run(raw, ports));
+      const raw = { parameters: request.params, query: query.value, body: request.body };
+      const outcome = await inFlight.run(() =>
+        authorization.run(endpoint, request.headers.authorization, (by) => run({ ...raw, by }, ports)),
+      );
       if (!outcome.ok) return sendRefusal(reply, outcome.refusal);
       return reply
         .code(outcome.lookedOnly === true ? 200 : endpoint.successStatus)
         .header('content-type', JSON_TYPE)
-        .send(JSON.stringify(outcome.value));
+        .send(visibleJson(outcome.value));
     },
   });
 }
@@ -211,39 +197,6 @@ const refuseUnwantedBody = (endpoint: Endpoint, body: unknown): Refusal | null =
         expected: 'no body',
       }).refusal
     : null;
-
-const REMEDY =
-  'Send `Authorization: Bearer <operator token>`; the first start of the tier printed one, and the command line takes it from POLLUX_TOKEN.';
-
-/**
- * Finds the operator's token and returns its id, which records name as the author. The replicated state holds the SHA-256
- * of each token. All of them are compared in constant time, so that the duration reveals nothing. Refusals: unauthorized,
- * and noLeader while this node knows no token yet, because it has just started.
- */
-export function authorize(
-  tokens: MetadataState['tokens'],
-  authorization: string | undefined,
-): Result<{ readonly by: string }> {
-  const presented = /^Bearer +([^\s]{1,512})$/i.exec(authorization ?? '')?.[1];
-  if (presented === undefined) {
-    return refused('unauthorized', `This needs an operator token. ${REMEDY}`);
-  }
-  if (tokens.size === 0) {
-    return refused(
-      'noLeader',
-      'This node does not know the tier yet; nothing was changed. Try again shortly.',
-    );
-  }
-  const hash = createHash('sha256').update(presented, 'utf8').digest();
-  let by: string | null = null;
-  for (const token of tokens.values()) {
-    const stored = Buffer.from(token.sha256, 'hex');
-    if (stored.length === hash.length && timingSafeEqual(stored, hash)) by = token.id;
-  }
-  return by === null
-    ? refused('unauthorized', `The operator token is not known to this tier. ${REMEDY}`)
-    : accepted({ by });
-}
 
 /** Limits requests that are under way. Further ones are refused at once instead of queued. */
 export class InFlight {

@@ -8,6 +8,7 @@ import type { Socket } from 'node:net';
 import { LIMITS } from '../core/primitives/limits.ts';
 import { type Call, type Command, type ListenerView, wrongNumber } from './commands/command.ts';
 import { COMMANDS, SUBCOMMANDS } from './commands/command-table.ts';
+import { isRevoked, runWithCurrentTokens } from './operator-sessions.ts';
 import { error, type Reply } from './reply.ts';
 import { encodeReply, type Subscriber, subscriberKey } from './reply-codec.ts';
 import { RequestReader } from './request-reader.ts';
@@ -46,7 +47,7 @@ export function dispatch(
     );
   }
   const call: Call = { listener, session, user: session.user ?? NOBODY, words };
-  return command.run(call);
+  return runWithCurrentTokens(command, call);
 }
 
 function find(request: readonly string[]): Found | Reply {
@@ -125,7 +126,8 @@ export class Connection {
 
   /** Sends messages of subscriptions. A client that lets too many wait is cut off. */
   push(bytes: Buffer): void {
-    if (this.#socket.writableLength + bytes.length > LIMITS.sentinelClientBytes) this.#socket.destroy();
+    if (isRevoked(this.#ports.listener, this.session.user ?? NOBODY)) this.end();
+    else if (this.#socket.writableLength + bytes.length > LIMITS.sentinelClientBytes) this.#socket.destroy();
     else this.#socket.write(bytes);
   }
 

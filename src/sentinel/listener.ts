@@ -3,6 +3,7 @@
  * answered from applied state and this node's evidence. Changes are submitted to the node.
  */
 import { createServer, type Server, type Socket } from 'node:net';
+import { TokenBarrier } from '../core/node/token-barrier.ts';
 import { LIMITS } from '../core/primitives/limits.ts';
 import type { ListenerView } from './commands/command.ts';
 import { Connection } from './connection.ts';
@@ -43,6 +44,7 @@ export function createSentinelListener(
     sentinels,
     idcOfAddress,
     users,
+    tokenBarrier: new TokenBarrier(face),
     directory,
     sightings,
     startedMs: clock.now().monotonicMs,

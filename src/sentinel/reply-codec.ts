@@ -2,7 +2,7 @@
 import { unreachable } from '../core/primitives/assert.ts';
 import type { Publication } from './events/group-events.ts';
 import { matchesGlob } from './glob.ts';
-import { bulk, type Protocol, type Reply } from './reply.ts';
+import { bulk, type Protocol, printable, type Reply } from './reply.ts';
 import { type SentinelUser, sees } from './users.ts';
 
 /** A line break would end the line early. */
@@ -13,7 +13,7 @@ export function encodeReply(reply: Reply, protocol: Protocol): string {
     case 'simple':
       return `+${oneLine(reply.text)}\r\n`;
     case 'error':
-      return `-${oneLine(reply.text)}\r\n`;
+      return `-${printable(oneLine(reply.text))}\r\n`;
     case 'integer':
       return `:${reply.value}\r\n`;
     case 'bulk':

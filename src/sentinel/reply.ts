@@ -39,3 +39,13 @@ export const record = (fields: readonly (readonly [string, string])[]): Reply =>
   kind: 'map',
   pairs: fields.map(([name, value]) => [bulk(name), bulk(value)]),
 });
+
+/**
+ * For text that redis-cli prints unquoted: all but visible ASCII is escaped. Replies are written as latin1, where U+010A would
+ * become a line feed.
+ */
+export const printable = (text: string): string =>
+  text.replace(/[^ -~]/g, (character) => {
+    const code = character.charCodeAt(0).toString(16);
+    return code.length <= 2 ? `\\x${code.padStart(2, '0')}` : `\\u${code.padStart(4, '0')}`;
+  });

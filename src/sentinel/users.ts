@@ -18,6 +18,8 @@ export type SentinelUser = {
   readonly idc: SiteName | null;
   /** Id of the operator token that was used as the password; null for a user who may only look. */
   readonly operator: string | null;
+  /** Of that token, by which a rotation shows. */
+  readonly tokenSha256?: string;
 };
 
 const EVERYTHING = ['*'] as const;
@@ -43,6 +45,12 @@ export class UserRegistry {
     return this.#known.find(({ user, hash }) => user.name === DEFAULT_USER && hash === null)?.user ?? null;
   }
 
+  /** Whether a user of the configuration has this password. */
+  hasPassword(password: string): boolean {
+    const presented = hashOf(password);
+    return this.#known.some(({ hash }) => hash !== null && timingSafeEqual(hash, presented));
+  }
+
   /** Null for a wrong name or password. A user without a password accepts any, like `nopass` on a server. */
   authenticate(
     name: string,
@@ -54,7 +62,7 @@ export class UserRegistry {
     for (const token of tokens.values()) {
       const stored = Buffer.from(token.sha256, 'hex');
       if (stored.length !== presented.length || !timingSafeEqual(stored, presented)) continue;
-      found = { name, groups: EVERYTHING, idc: null, operator: token.id };
+      found = { name, groups: EVERYTHING, idc: null, operator: token.id, tokenSha256: token.sha256 };
     }
     for (const { user, hash } of this.#known) {
       const fits = hash === null || timingSafeEqual(hash, presented);

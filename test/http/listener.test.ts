@@ -7,7 +7,8 @@ import { nodeName } from '../../src/core/primitives/identifiers.ts';
 import { LIMITS } from '../../src/core/primitives/limits.ts';
 import { accepted } from '../../src/core/primitives/refusal.ts';
 import type { OperatorToken } from '../../src/core/state/state.ts';
-import { authorize, InFlight } from '../../src/http/listener.ts';
+import { authorize } from '../../src/http/authorization.ts';
+import { InFlight } from '../../src/http/listener.ts';
 import { must } from './fake-node.ts';
 import { openListener } from './listener-fixture.ts';
 

@@ -1,4 +1,5 @@
 /** What commands see, without a connection: for tests that call them directly. */
+import { TokenBarrier } from '../../src/core/node/token-barrier.ts';
 import { clusterName, nodeName } from '../../src/core/primitives/identifiers.ts';
 import type { ListenerView } from '../../src/sentinel/commands/command.ts';
 import { GroupDirectory } from '../../src/sentinel/group-directory.ts';
@@ -45,6 +46,7 @@ export function viewOf(node: FakeNode = fakeNode()): {
     sentinels: new FakeSentinels(),
     idcOfAddress: () => null,
     users,
+    tokenBarrier: new TokenBarrier(node),
     directory: new GroupDirectory(clusterName('default')),
     sightings: new Sightings(node, systemClock, self),
     startedMs: 0,

@@ -1,6 +1,7 @@
 /** The answers of commands, as values. The connection turns them into frames. */
 
 import type { Refusal, RefusalCode } from '../../core/primitives/refusal.ts';
+import { visibleText } from '../../core/primitives/visible-text.ts';
 import { RESPONSE, type ResponseCode } from '../wire/codes.ts';
 import { type Damage, damageText } from '../wire/damage.ts';
 import { type FieldValue, fieldsOf, type ResponseParts } from '../wire/remoting-command.ts';
@@ -17,7 +18,11 @@ export const success = (values: Readonly<Record<string, FieldValue>>, body?: Buf
 
 export const successBody = (body: Buffer): Answer => ({ code: RESPONSE.success, body });
 
-export const failure = (code: ResponseCode, remark: string): Answer => ({ code, remark });
+/** A remark may repeat what a broker registered, and `mqadmin` prints it. */
+export const failure = (code: ResponseCode, remark: string): Answer => ({
+  code,
+  remark: visibleText(remark),
+});
 
 /** A request whose header or body cannot be read. */
 export const unreadable = (damage: Damage): Answer =>

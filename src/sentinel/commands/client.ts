@@ -1,7 +1,7 @@
 /** CLIENT and its subcommands, which drivers call when they connect and operators call to look. */
 
 import { LIMITS } from '../../core/primitives/limits.ts';
-import { bulk, error, integer, NULL_BULK, OK, type Reply, verbatim } from '../reply.ts';
+import { bulk, error, integer, NULL_BULK, OK, printable, type Reply, verbatim } from '../reply.ts';
 import { type Session, subscriptionsOf } from '../users.ts';
 import { type Call, type Command, MANY, NO_PERMISSION, wrongNumber } from './command.ts';
 
@@ -172,7 +172,7 @@ function line(session: Session, nowMs: number): string {
     `sub=${session.channels.size}`,
     `psub=${session.patterns.size}`,
     `cmd=${session.lastCommand}`,
-    `user=${session.user?.name ?? '(none)'}`,
+    `user=${printable(session.user?.name ?? '(none)')}`,
     `lib-name=${session.library}`,
     `resp=${session.protocol}`,
   ].join(' ');

@@ -4,6 +4,7 @@
  */
 import type { NodeFace } from '../../core/node/face.ts';
 import type { ClockPort } from '../../core/node/ports.ts';
+import type { TokenBarrier } from '../../core/node/token-barrier.ts';
 import type { Refusal } from '../../core/primitives/refusal.ts';
 import type { BrokerGroup } from '../../core/state/state.ts';
 import type { GroupDirectory } from '../group-directory.ts';
@@ -20,6 +21,7 @@ export type ListenerView = {
   readonly sentinels: SentinelListenerPorts['sentinels'];
   readonly idcOfAddress: SentinelListenerPorts['idcOfAddress'];
   readonly users: UserRegistry;
+  readonly tokenBarrier: TokenBarrier;
   readonly directory: GroupDirectory;
   readonly sightings: Sightings;
   readonly startedMs: number;
@@ -64,7 +66,7 @@ export const NO_PERMISSION = error(
  * the connection. A remembered address could lead a client to a deposed master, and some clients use the fastest
  * answer. All clients take `LOADING` as "ask another one". HELLO and subscriptions are refused for the same reason.
  */
-const NOT_CURRENT = error('LOADING this node cannot confirm that it is current; ask another one');
+export const NOT_CURRENT = error('LOADING this node cannot confirm that it is current; ask another one');
 
 export const whileCurrent =
   (run: Command['run']): Command['run'] =>
