@@ -176,8 +176,9 @@ class Parser {
       if (this.#next() !== COLON) throw new Unreadable("':'", this.#at);
       this.#at += 1;
       const value = this.#value(depth + 1);
-      // JavaScript treats this one name specially, and nothing in RocketMQ is called so.
-      if (key !== '__proto__') this.#set(members, key, value);
+      // A topic may have this name. Without a property of its own, assigning to it would set the prototype.
+      if (key === '__proto__') Object.defineProperty(members, key, { enumerable: true, writable: true });
+      this.#set(members, key, value);
     } while (!this.#endsAfterMember(CLOSE_OBJECT));
     return members;
   }

@@ -108,8 +108,9 @@ describe('fastjson', () => {
     );
   });
 
-  it('takes __proto__ for nothing', () => {
-    assert.deepEqual(parsed('{"__proto__":{"polluted":1},"a":1}'), { a: 1 });
+  it('takes __proto__ for a name like any other', () => {
+    const text = '{"__proto__":{"polluted":1},"a":1}';
+    assert.deepEqual(parsed(text), JSON.parse(text));
     assert.equal(Reflect.get({}, 'polluted'), undefined);
   });
 

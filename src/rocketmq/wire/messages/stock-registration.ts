@@ -41,7 +41,7 @@ const FIRST_OF_MORE_BYTES = 0x80;
 /** A number with more digits may not fit into 32 bits. */
 const MOST_DIGITS = 9;
 const MOST_NAME_BYTES = 255;
-/** JavaScript treats this name specially, so the JSON parser leaves it out. */
+/** JavaScript treats this name specially, so it is left to the JSON parser. */
 const PROTOTYPE = '__proto__';
 
 const BEFORE_TOPICS =
