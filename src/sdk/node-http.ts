@@ -3,6 +3,7 @@
  * the way is a value: `unreachable` means that another node may know better, `refused` is the node's own word.
  */
 import type { ErrorAnswer } from '../contract/errors.ts';
+import { blockedPortMessage } from '../core/primitives/address.ts';
 import type { Refusal } from '../core/primitives/refusal.ts';
 import { SDK_LIMITS } from './limits.ts';
 
@@ -79,6 +80,8 @@ export async function askNode<Answer>(
     if (answer.success) return { kind: 'answered', answer: answer.data };
     return unreachable(`unexpected answer, ${answer.error.issues[0]?.message ?? 'no detail'}`);
   } catch (error) {
+    if (describe(error) === 'bad port')
+      return unreachable(blockedPortMessage(Number(new URL(node).port)), false);
     return unreachable(describe(error), !neverSent(error));
   }
 }
