@@ -21,7 +21,8 @@ export type ConnectionOptions = {
   readonly timeout: number;
 };
 
-const usage = (message: string): CommanderError => new CommanderError(EXIT.usage, 'pollux.usage', message);
+export const usage = (message: string): CommanderError =>
+  new CommanderError(EXIT.usage, 'pollux.usage', message);
 
 /** Throws CommanderError for what is a usage error. */
 export function connect(io: CliIo, options: ConnectionOptions): AdminClient {
@@ -52,7 +53,7 @@ function tokenOf(io: CliIo, file: string | undefined): string | null {
   return named === undefined || named === '' ? null : tokenInFile(named, 'POLLUX_TOKEN_FILE');
 }
 
-function tokenInFile(file: string, source: string): string {
+export function tokenInFile(file: string, source: string): string {
   let text: string;
   try {
     text = readFileSync(file, 'utf8');

@@ -86,6 +86,17 @@ export const readCount =
     return Number(text);
   };
 
+/** Node takes a timer beyond 2^31 - 1 milliseconds for one of a millisecond. */
+const LONGEST_WAIT_SECONDS = Math.floor((2 ** 31 - 1) / 1_000);
+
+/** How long to wait for something. */
+export function readSeconds(text: string): number {
+  const seconds = readCount(1)(text);
+  if (seconds > LONGEST_WAIT_SECONDS)
+    throw new InvalidArgumentError(`The unit is seconds, and ${LONGEST_WAIT_SECONDS} is the most.`);
+  return seconds;
+}
+
 /** `off`, or whole seconds; 0 is off. */
 export const readTimeFence = (text: string): number => (text === 'off' ? 0 : readCount(1)(text));
 const UNITS_MS: Readonly<Record<string, number>> = { s: 1_000, m: 60_000, h: 3_600_000, d: 86_400_000 };
@@ -99,10 +110,19 @@ export function readDuration(text: string): number {
   return Number(match[1]) * unitMs;
 }
 
+/** Requests go to `/v1` at the root. Any other path would be dropped, and the token sent to whatever answers there. */
+const ROOT_PATH = /^\/*(?:v1(?:\/.*)?)?$/;
+
 export function readNodeUrl(text: string): string {
   const url = URL.canParse(text) ? new URL(text) : null;
   if (url === null || !['http:', 'https:'].includes(url.protocol)) {
     throw new InvalidArgumentError(`'${text}' is not a URL of a node, such as http://127.0.0.1:7400.`);
   }
+  if (url.username !== '' || url.password !== '')
+    throw new InvalidArgumentError('A URL of a node has no user and no password; use --token-file.');
+  if (!ROOT_PATH.test(url.pathname))
+    throw new InvalidArgumentError(
+      `A node cannot be asked below the path ${url.pathname}; name it as ${url.origin}.`,
+    );
   return url.href;
 }

@@ -1,5 +1,6 @@
 /** What a command came to: a value for scripts, a text for people, and the exit code. Nothing else is printed to stdout. */
 import type { AdminFailure } from '../sdk/admin-client.ts';
+import { lineList, oneLine } from './terminal.ts';
 
 /** Exit codes of the `pollux` command. Scripts rely on them: a number never changes its meaning. */
 export const EXIT = {
@@ -41,7 +42,7 @@ export const failed = (code: FailureCode, message: string): Outcome => ({
 /** What to type next, for refusals whose message cannot know the command line. */
 const NEXT_STEPS: Readonly<Record<string, string>> = {
   unauthorized:
-    "give the operator token by --token-file FILE, POLLUX_TOKEN_FILE or POLLUX_TOKEN; the tier's first start printed it and kept it as 'operator-token' in the data directory of the node that founded the tier",
+    "give the operator token by --token-file FILE, POLLUX_TOKEN_FILE or POLLUX_TOKEN; the tier's first token is the file 'operator-token' in the data directory of the node that founded the tier",
   unknownGroup: "'pollux group list' shows the groups; --cluster chooses another cluster",
   unknownTopic: "'pollux topic list' shows the topics; --cluster chooses another cluster",
   unknownReplica: "'pollux group show GROUP' lists its replicas",
@@ -77,17 +78,17 @@ export function failureOutcome(failure: AdminFailure): Outcome {
       const next = NEXT_STEPS[code];
       if (next !== undefined) lines.push(`  next: ${next}`);
       const exit = OUTCOME_UNKNOWN.has(code) ? EXIT.outcomeUnknown : EXIT.refused;
-      return { exit, json: { error: failure.refusal }, text: lines.join('\n') };
+      return { exit, json: { error: failure.refusal }, text: lineList(lines) };
     }
     case 'unreachable':
       return failed(
         'unreachable',
-        `no node answered; nothing was changed\n${failure.details.map((line) => `  ${line}`).join('\n')}\n  next: check --node or POLLUX_NODES, and that a node runs there`,
+        `no node answered; nothing was changed\n${failure.details.map((line) => `  ${oneLine(line)}`).join('\n')}\n  next: check --node or POLLUX_NODES, and that a node runs there`,
       );
     case 'outcomeUnknown':
       return failed(
         'outcomeUnknown',
-        `the request was sent and no answer came (${failure.detail}): it may or may not have been done\n  next: read back before trying again`,
+        `the request was sent and no answer came (${oneLine(failure.detail)}): it may or may not have been done\n  next: read back before trying again`,
       );
   }
 }
@@ -102,5 +103,5 @@ export function neverShown(what: string, withinSeconds: number, failure: AdminFa
         : failure.kind === 'unreachable'
           ? failure.details.join('; ')
           : failure.detail;
-  return `no node showed ${what} within ${withinSeconds} s: ${why}`;
+  return `no node showed ${what} within ${withinSeconds} s: ${oneLine(why)}`;
 }

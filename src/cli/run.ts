@@ -5,11 +5,11 @@
 import { Command, CommanderError, Help } from 'commander';
 import { DEFAULT_CLUSTER } from '../core/primitives/command-line.ts';
 import { type ConnectionOptions, connect } from './connection.ts';
-import { collect, readCount, readNodeUrl } from './option-values.ts';
+import { collect, readNodeUrl, readSeconds } from './option-values.ts';
 import { EXIT, failed, type Outcome } from './outcome.ts';
 import type { Complete, Register } from './register.ts';
 import type { CliIo } from './terminal.ts';
-import { paintFor, progressOn } from './terminal.ts';
+import { forScreen, oneLine, paintFor, progressOn } from './terminal.ts';
 
 type Entry = readonly [name: string, description: string, load: () => Promise<Complete>];
 
@@ -104,6 +104,11 @@ const COMMANDS: Readonly<Record<string, readonly Entry[]>> = {
       async () => (await import('./commands/topic.ts')).topic,
     ],
     [
+      'token',
+      'operator tokens: add, list, rotate, revoke',
+      async () => (await import('./commands/token.ts')).token,
+    ],
+    [
       'upgrade',
       'which release runs on each node, and the end of an upgrade',
       async () => (await import('./commands/upgrade.ts')).upgrade,
@@ -123,13 +128,14 @@ Environment: POLLUX_NODES (URLs, separated by commas), POLLUX_TOKEN or POLLUX_TO
  */
 export async function runCli(
   argv: readonly string[],
-  io: CliIo,
+  world: CliIo,
   extraCommands: readonly Command[] = [],
 ): Promise<number> {
+  const io = { ...world, stdout: screened(world.stdout), stderr: screened(world.stderr) };
   const ended: { outcome: Outcome | null } = { outcome: null };
   const json = argv.slice(0, argv.includes('--') ? argv.indexOf('--') : undefined).includes('--json');
   const program = programFor(io, json);
-  await addCommands(program, argv, io, (outcome) => {
+  await addCommands(program, argv, world, (outcome) => {
     ended.outcome = outcome;
   });
   program.commandsGroup('Run a node:');
@@ -143,13 +149,18 @@ export async function runCli(
     const message = error.code === 'commander.help' ? 'a subcommand is missing' : error.message;
     if (json) io.stdout.write(`${JSON.stringify(failed('usage', message).json)}\n`);
     // Commander has written its own errors already; ours come from within an action.
-    if (error.code.startsWith('pollux.')) io.stderr.write(`pollux: ${error.message}\n`);
+    if (error.code.startsWith('pollux.')) io.stderr.write(`pollux: ${oneLine(error.message)}\n`);
     return error.code.startsWith('commander.') ? EXIT.usage : error.exitCode;
   }
   if (ended.outcome === null) return Number(process.exitCode ?? EXIT.done);
   print(io, ended.outcome, json);
   return ended.outcome.exit;
 }
+
+/** JSON keeps its value, because control characters become its own escapes. */
+const screened = (stream: CliIo['stdout']): CliIo['stdout'] => ({
+  write: (text) => stream.write(forScreen(text)),
+});
 
 function print(io: CliIo, outcome: Outcome, json: boolean): void {
   if (json) {
@@ -191,7 +202,7 @@ const programFor = (io: CliIo, json: boolean): Command =>
       'file with the operator token, for what changes something or shows data of applications',
     )
     .option('--cluster <name>', 'cluster of groups and topics', DEFAULT_CLUSTER)
-    .option('--timeout <seconds>', 'how long one node may take to answer', readCount(1), 15)
+    .option('--timeout <seconds>', 'how long one node may take to answer', readSeconds, 15)
     .option('--json', 'print exactly one JSON value, for scripts')
     .exitOverride()
     .configureOutput({ writeOut: (text) => io.stdout.write(text), writeErr: (text) => io.stderr.write(text) })

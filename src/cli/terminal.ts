@@ -1,5 +1,7 @@
+/** What the command shows. Text from outside stays text here: only the command's own colours and line breaks take effect. */
 import Table from 'cli-table3';
 import picocolors from 'picocolors';
+import { visibleLines, visibleText } from '../core/primitives/visible-text.ts';
 
 /** Everything that the command sees of the world; `main` hands it in, tests hand in their own. */
 export type CliIo = {
@@ -32,14 +34,16 @@ export function progressOn(io: Pick<CliIo, 'stderr' | 'isTTY'>): Progress {
   const clear = io.isTTY ? '\r\u001b[2K' : '';
   return {
     note: (line) => {
-      io.stderr.write(`${clear}${line}\n`);
+      io.stderr.write(`${clear}${forScreen(oneLine(line))}\n`);
     },
     during: async (what, work) => {
       let waitedMs = 0;
       let timer: NodeJS.Timeout | null = null;
       const say = (intervalMs: number): void => {
         waitedMs += intervalMs;
-        io.stderr.write(`${clear}${what}, ${waitedMs / 1_000} s ...${io.isTTY ? '' : '\n'}`);
+        io.stderr.write(
+          `${clear}${forScreen(oneLine(what))}, ${waitedMs / 1_000} s ...${io.isTTY ? '' : '\n'}`,
+        );
         const next = io.isTTY ? TERMINAL_INTERVAL_MS : FILE_INTERVAL_MS;
         timer = setTimeout(() => say(next), next);
       };
@@ -64,9 +68,31 @@ export type Paint = {
   readonly heading: Brush;
 };
 
+const CONTROL_SEQUENCE = '\u001b[';
+/**
+ * Until they are printed, the command's own colours begin with a number that nobody outside of this process knows. They keep the
+ * form of a colour, so tables give them no width.
+ */
+const OWN_COLOUR = `${CONTROL_SEQUENCE}${2 ** 32 + Math.floor(Math.random() * 2 ** 48)};`;
+
+/** A value that has to stay on its line. It keeps its colours. */
+export const oneLine = (text: string): string => text.split(OWN_COLOUR).map(visibleText).join(OWN_COLOUR);
+
+/** One line for each value. */
+export const lineList = (values: readonly string[]): string => values.map(oneLine).join('\n');
+
+/** The last step of everything that is printed. */
+export const forScreen = (text: string): string =>
+  text.split(OWN_COLOUR).map(visibleLines).join(CONTROL_SEQUENCE);
+
+function own(colour: Brush): Brush {
+  const [open = '', close = ''] = colour(' ').replaceAll(CONTROL_SEQUENCE, OWN_COLOUR).split(' ');
+  return (text) => `${open}${text}${close}`;
+}
+
 export function paintFor(colours: boolean): Paint {
   const { green, yellow, red, dim, bold } = picocolors.createColors(colours);
-  return { good: green, warning: yellow, bad: red, quiet: dim, heading: bold };
+  return { good: own(green), warning: own(yellow), bad: own(red), quiet: own(dim), heading: own(bold) };
 }
 
 /** Tables without borders: columns line up, and a line can still be cut into fields by a script. */
@@ -95,23 +121,23 @@ export function table(
   rows: readonly (readonly string[])[],
 ): string {
   const drawn = new Table({
-    head: headings.map((heading) => paint.heading(heading)),
+    head: headings.map((heading) => paint.heading(oneLine(heading))),
     chars: NO_BORDERS,
     style: { 'padding-left': 0, 'padding-right': 2, head: [], border: [], compact: true },
   });
-  for (const row of rows) drawn.push(row.map((cell) => (cell === '' ? '-' : cell)));
+  for (const row of rows) drawn.push(row.map((cell) => (cell === '' ? '-' : oneLine(cell))));
   return withoutTrailingSpace(drawn.toString());
 }
 
 /** `name: value` lines whose values line up. */
 export function facts(pairs: readonly (readonly [name: string, value: string])[]): string {
-  const widest = Math.max(0, ...pairs.map(([name]) => name.length));
-  return pairs.map(([name, value]) => `${`${name}:`.padEnd(widest + 3)}${value}`).join('\n');
+  const widest = Math.max(0, ...pairs.map(([name]) => oneLine(name).length));
+  return lineList(pairs.map(([name, value]) => `${`${oneLine(name)}:`.padEnd(widest + 3)}${value}`));
 }
 
 /** A headed block that stays away altogether when there is nothing to show. */
 export function section(paint: Paint, title: string, body: string): string {
-  return body === '' ? '' : `\n${paint.heading(title)}\n${body}\n`;
+  return body === '' ? '' : `\n${paint.heading(oneLine(title))}\n${body}\n`;
 }
 
 const withoutTrailingSpace = (text: string): string =>

@@ -5,7 +5,7 @@ import type { GroupPhaseAnswer, GroupSummary } from '../contract/groups.ts';
 import type { StopAnswer } from '../contract/stops.ts';
 import { unreachable } from '../core/primitives/assert.ts';
 import type { Paint } from './terminal.ts';
-import { section, table } from './terminal.ts';
+import { oneLine, section, table } from './terminal.ts';
 
 export const timeText = (wallMs: number): string => new Date(wallMs).toISOString().replace('T', ' ');
 
@@ -118,7 +118,7 @@ export const protectionSection = (
 export function alertSection(paint: Paint, alerts: readonly AlertAnswer[]): string {
   const lines = alerts.map(
     ({ cluster, group, code, message, sinceWallMs }) =>
-      `${paint.bad('!')} ${cluster}/${group} ${paint.bad(code)} since ${timeText(sinceWallMs)}\n  ${message}`,
+      `${paint.bad('!')} ${cluster}/${group} ${paint.bad(code)} since ${timeText(sinceWallMs)}\n  ${oneLine(message)}`,
   );
   return section(paint, 'NEEDS AN OPERATOR', lines.join('\n'));
 }

@@ -232,3 +232,25 @@ describe('extra commands', () => {
     assert.equal(await runCli(['serve'], io, [serve]), 2);
   });
 });
+
+describe('what could not work is refused before a node is asked', () => {
+  it('a port that fetch blocks: nothing was changed', async () => {
+    const said = await runLine(['topic', 'remove', 'orders', '--node', 'http://127.0.0.1:10080'], {
+      fetch: () => Promise.reject(new TypeError('fetch failed', { cause: new Error('bad port') })),
+    });
+    assert.equal(said.exit, 3);
+    assert.match(said.stderr, /cannot connect to port 10080/);
+  });
+
+  for (const [option, value, words] of [
+    ['--timeout', '3000000', /unit is seconds/],
+    ['--node', 'http://127.0.0.1:7400/pollux/', /below the path \/pollux\//],
+    ['--node', 'http://ann@127.0.0.1:7400', /no user/],
+  ] as const) {
+    it(`${option} ${value}`, async () => {
+      const said = await runLine(['status', option, value], { fetch: () => assert.fail('asked') });
+      assert.equal(said.exit, 2);
+      assert.match(said.stderr, words);
+    });
+  }
+});

@@ -1,7 +1,7 @@
 /** Nothing is said within the first second; after that a file gets few lines and a terminal one that is rewritten. */
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
-import { progressOn } from '../../src/cli/terminal.ts';
+import { facts, forScreen, paintFor, progressOn, table } from '../../src/cli/terminal.ts';
 
 type Recorded = { said: string; finish: () => void; readonly work: Promise<void> };
 
@@ -55,5 +55,37 @@ describe('progress', () => {
     await run.work;
     const clear = '\r\u001b[2K';
     assert.equal(run.said, `${clear}waiting, 1 s ...${clear}waiting, 2 s ...${clear}`);
+  });
+});
+
+describe('text from outside', () => {
+  const paint = paintFor(true);
+  const [red, plain] = ['\u001b[31m', '\u001b[39m'];
+
+  it('gets no colour, even one that the command uses', () => {
+    assert.equal(forScreen(`${paint.bad(`a${plain}`)}${red}`), `${red}a\\u001b[39m${plain}\\u001b[31m`);
+  });
+
+  it('stays on its line, and columns line up', () => {
+    const drawn = table(
+      paintFor(false),
+      ['A', 'B'],
+      [
+        ['a\n\u202e', 'x'],
+        [paint.bad('b'), 'y'],
+      ],
+    );
+    assert.deepEqual(forScreen(drawn).split('\n'), [
+      'A          B',
+      'a\\n\\u202e  x',
+      `${red}b${plain}          y`,
+    ]);
+    assert.equal(
+      facts([
+        ['a\t', 'b\nc'],
+        ['d', 'e'],
+      ]),
+      'a\\t:  b\\nc\nd:    e',
+    );
   });
 });

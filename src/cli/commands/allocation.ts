@@ -8,7 +8,7 @@ import { must } from '../../core/primitives/assert.ts';
 import { collect, readMember } from '../option-values.ts';
 import { done, EXIT, failureOutcome, type Outcome } from '../outcome.ts';
 import { type Complete, type Register, subcommands } from '../register.ts';
-import { facts, type Paint, section, table } from '../terminal.ts';
+import { facts, oneLine, type Paint, section, table } from '../terminal.ts';
 import { yesNo } from '../words.ts';
 
 /** `0-3 7`: runs of queue numbers. */
@@ -268,7 +268,7 @@ function doubleText(paint: Paint, { doubleOwned }: AllocationPlanAnswer): string
     byOwners.set(owners, [...(byOwners.get(owners) ?? []), queue]);
   }
   return [...byOwners]
-    .map(([owners, queues]) => `${owners}:\n${troubleText(paint, queues).replaceAll(/^/gm, '  ')}`)
+    .map(([owners, queues]) => `${oneLine(owners)}:\n${troubleText(paint, queues).replaceAll(/^/gm, '  ')}`)
     .join('\n');
 }
 

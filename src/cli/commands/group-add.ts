@@ -18,7 +18,7 @@ import { settingsIn, withSettings } from '../group-settings.ts';
 import { collect, type Pair, readCount, readPair, readReplica } from '../option-values.ts';
 import { done, EXIT, failureOutcome, type Outcome } from '../outcome.ts';
 import type { CommandLine, Invocation, Register } from '../register.ts';
-import { facts, type Paint, section, table } from '../terminal.ts';
+import { facts, lineList, type Paint, section, table } from '../terminal.ts';
 import { isServing, NO_MASTER_YET, phaseText, yesNo } from '../words.ts';
 import { groupText } from './group-show.ts';
 
@@ -85,7 +85,7 @@ function changeLines(plan: GroupPlanAnswer): string {
     .map(({ replica, inspection }) => {
       const changes = inspection?.changes ?? [];
       if (changes.length === 0) return `${replica}: nothing`;
-      return [`${replica}:`, ...changes.map((change) => `  - ${change}`)].join('\n');
+      return lineList([`${replica}:`, ...changes.map((change) => `  - ${change}`)]);
     })
     .join('\n');
 }
@@ -98,7 +98,7 @@ function problemLines(paint: Paint, plan: GroupPlanAnswer): string {
   const lines = [...plan.problems, ...ofServers].map(
     ({ replica, code, message }) => `${paint.bad('!')} ${replica ?? 'the group'}: ${message} (${code})`,
   );
-  return [...new Set(lines)].join('\n');
+  return lineList([...new Set(lines)]);
 }
 
 function survivalTable(paint: Paint, plan: GroupPlanAnswer): string {

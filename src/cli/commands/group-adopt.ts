@@ -7,7 +7,7 @@ import type { AdoptionAnswer, AdoptionPlanAnswer, AdoptionRequest } from '../../
 import { collect, type Pair, readCount, readPlace } from '../option-values.ts';
 import { done, EXIT, failureOutcome, type Outcome } from '../outcome.ts';
 import type { CommandLine, Invocation, Register } from '../register.ts';
-import { facts, type Paint, section, table } from '../terminal.ts';
+import { facts, oneLine, type Paint, section, table } from '../terminal.ts';
 import { yesNo } from '../words.ts';
 import {
   type GroupTerms,
@@ -70,7 +70,7 @@ const putBackLines = ({ sentinels }: AdoptionAnswer): readonly string[] => {
     .filter(({ told }) => told.length > 0)
     .flatMap(({ address, putBack }) => [`on ${address}:`, ...putBack.map((command) => `  ${command}`)]);
   if (lines.length === 0) return [];
-  return [...lines, 'and auth-user and auth-pass there, where the servers ask for them'];
+  return [...lines.map(oneLine), 'and auth-user and auth-pass there, where the servers ask for them'];
 };
 
 const findingLines = (paint: Paint, { findings }: AdoptionAnswer): string =>
@@ -78,7 +78,7 @@ const findingLines = (paint: Paint, { findings }: AdoptionAnswer): string =>
     .map(({ code, message, forbids }) => {
       const mark = forbids === 'nothing' ? paint.warning('-') : paint.bad('!');
       const still = forbids === 'takeover' ? ', it can be watched all the same' : '';
-      return `${mark} ${message} (${code}${still})`;
+      return `${mark} ${oneLine(message)} (${code}${still})`;
     })
     .join('\n');
 
@@ -130,7 +130,7 @@ async function adoptMasters(invocation: Invocation, { options }: CommandLine<Opt
     const planned = await ask(invocation, master, options, true);
     if (!planned.ok) {
       const outcome = failureOutcome(planned.failure);
-      return { ...outcome, text: `${outcome.text}\n  master: ${master}; nothing was changed` };
+      return { ...outcome, text: `${outcome.text}\n  master: ${oneLine(master)}; nothing was changed` };
     }
     if (planned.value.kind !== 'plan') continue;
     if (options.master === undefined && isDeclared(planned.value))

@@ -11,7 +11,7 @@ import { durationText, scopeText, timeText } from '../words.ts';
 const historyChanges = (register: Register): Command =>
   register<{ readonly limit: number }>(
     new Command('changes')
-      .description('stops of automatic action, changed settings and acknowledgements, newest first')
+      .description('stops of automatic action, changed settings, tokens and acknowledgements, newest first')
       .option('--limit <count>', 'how many', readCount(1), 20),
     async ({ client, paint, progress }, { options: { limit } }) => {
       const answer = await progress.during(

@@ -1,0 +1,141 @@
+/**
+ * `pollux token`: operator tokens. A new token is on disk before the tier hears of it, and is never printed. So neither a lost
+ * answer nor a closed terminal loses a token that the tier has taken.
+ */
+import { randomBytes } from 'node:crypto';
+import { closeSync, fsyncSync, openSync, rmSync, writeFileSync } from 'node:fs';
+import { Command, Option } from 'commander';
+import type { Committed } from '../../contract/scalars.ts';
+import { must } from '../../core/primitives/assert.ts';
+import { LIMITS } from '../../core/primitives/limits.ts';
+import type { AdminAnswer } from '../../sdk/admin-client.ts';
+import { tokenInFile, usage } from '../connection.ts';
+import { done, EXIT, failureOutcome, type Outcome } from '../outcome.ts';
+import { type Register, subcommands } from '../register.ts';
+import { table } from '../terminal.ts';
+import { timeText } from '../words.ts';
+
+type TokenSource = { readonly out?: string; readonly from?: string };
+
+const withTokenSource = (command: Command): Command =>
+  command
+    .option('--out <file>', 'make the token, and write it to this new file, which only you may read')
+    .addOption(new Option('--from <file>', 'take the token that this file holds').conflicts('out'));
+
+/** Never overwrites: the file may hold the only token that works. */
+function makeTokenFile(file: string): string {
+  const made = randomBytes(LIMITS.madeTokenBytes).toString('base64url');
+  let descriptor: number | null = null;
+  try {
+    descriptor = openSync(file, 'wx', 0o600);
+    writeFileSync(descriptor, `${made}\n`);
+    fsyncSync(descriptor);
+    return made;
+  } catch (error) {
+    if (!(error instanceof Error && 'code' in error)) throw error;
+    if (descriptor !== null) rmSync(file, { force: true });
+    throw usage(
+      error.code === 'EEXIST'
+        ? `--out: ${file} exists already; name a new file, or take its token with --from`
+        : `--out: cannot write ${file}: ${error.message}`,
+    );
+  } finally {
+    if (descriptor !== null) closeSync(descriptor);
+  }
+}
+
+async function sendToken(
+  { out, from }: TokenSource,
+  send: (token: string) => Promise<AdminAnswer<Committed>>,
+  success: string,
+): Promise<Outcome> {
+  const file = out ?? from;
+  if (file === undefined || file === '-')
+    throw usage('name a file: --out FILE gets a new token, --from FILE holds one that you made');
+  const answer = await send(out === undefined ? tokenInFile(file, '--from') : makeTokenFile(file));
+  if (answer.ok) return done(answer.value, `${success}; the token is in ${file}`);
+  const { failure } = answer;
+  const outcome = failureOutcome(failure);
+  const metBug = failure.kind === 'refused' && failure.refusal.code === 'internalError';
+  if (outcome.exit === EXIT.outcomeUnknown || metBug) {
+    const check = `keep ${file}: 'pollux token list --token-file ${file}' works if the tier took the token`;
+    return { ...outcome, text: `${outcome.text}\n  ${check}` };
+  }
+  // A proxy may have sent a request twice. The second one is then refused in these ways, and the token counts.
+  const mayCount =
+    failure.kind === 'refused' &&
+    (failure.refusal.code === 'unauthorized' || failure.refusal.field === 'token');
+  if (out === undefined) return outcome;
+  if (mayCount)
+    return { ...outcome, text: `${outcome.text}\n  ${out} is kept: try again with --from ${out}` };
+  rmSync(out, { force: true });
+  return outcome;
+}
+
+const tokenAdd = (register: Register): Command =>
+  register<TokenSource>(
+    withTokenSource(new Command('add'))
+      .description('add a token for a person or a program')
+      .argument('<name>', 'the history shows it as the author of changes'),
+    ({ client, progress }, { positionals, options }) => {
+      const name = must(positionals[0], 'commander requires the name');
+      return sendToken(
+        options,
+        (token) => progress.during(`adding ${name}`, client.call('tokenAdd', { body: { name, token } })),
+        `${name} is added`,
+      );
+    },
+  );
+
+const tokenList = (register: Register): Command =>
+  register(
+    new Command('list').description('the names of all tokens, oldest first'),
+    async ({ client, paint, progress }) => {
+      const answer = await progress.during('asking for the tokens', client.call('tokenList', {}));
+      if (!answer.ok) return failureOutcome(answer.failure);
+      const rows = answer.value.tokens.map(({ name, createdWallMs, own }) => [
+        name,
+        timeText(createdWallMs),
+        own ? paint.good('yes') : 'no',
+      ]);
+      return done(answer.value, table(paint, ['NAME', 'SINCE', 'YOURS'], rows));
+    },
+  );
+
+const tokenRotate = (register: Register): Command =>
+  register<TokenSource>(
+    withTokenSource(new Command('rotate'))
+      .description('replace a token, your own too; the former one ends at once')
+      .argument('<name>'),
+    ({ client, progress }, { positionals, options }) => {
+      const name = must(positionals[0], 'commander requires the name');
+      return sendToken(
+        options,
+        (token) =>
+          progress.during(
+            `rotating ${name}`,
+            client.call('tokenRotate', { parameters: { name }, body: { token } }),
+          ),
+        `${name} is rotated, and its former token has ended`,
+      );
+    },
+  );
+
+const tokenRevoke = (register: Register): Command =>
+  register(
+    new Command('revoke').description('end a token at once; not the one that you use').argument('<name>'),
+    async ({ client, progress }, { positionals }) => {
+      const name = must(positionals[0], 'commander requires the name');
+      const answer = await progress.during(
+        `revoking ${name}`,
+        client.call('tokenRevoke', { parameters: { name } }),
+      );
+      if (!answer.ok) return failureOutcome(answer.failure);
+      return done(
+        answer.value,
+        `${name} is revoked; tokens that it added stay, and 'pollux token list' shows all`,
+      );
+    },
+  );
+
+export const token = subcommands(tokenAdd, tokenList, tokenRotate, tokenRevoke);
