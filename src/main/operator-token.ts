@@ -2,12 +2,13 @@
  * The secrets of a node's configuration, and the tier's first operator token.
  *
  * Every node brings a candidate for that token. The node that bootstraps the tier makes its own candidate the valid one.
- * A node that generated its token prints it once, and keeps a copy beside its data that only the owner can read. A
- * configured token is a secret that somebody has already, so it goes nowhere else.
+ * A node that generated its token keeps it beside its data, where only the owner can read it. It shows the token only at a
+ * terminal, because journals are kept and shipped. A configured token goes nowhere else.
  */
 import { createHash, randomBytes, randomUUID } from 'node:crypto';
 import { writeFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
+import { LIMITS } from '../core/primitives/limits.ts';
 import type { MetadataState, OperatorToken } from '../core/state/state.ts';
 import { readSecret } from '../platform/secrets.ts';
 import { type Configuration, ConfigurationError, type SecretSource } from './config.ts';
@@ -20,7 +21,7 @@ export type TokenCandidate = {
 };
 
 export function tokenCandidate(configured: string | null, nowWallMs: number): TokenCandidate {
-  const plain = configured ?? randomBytes(24).toString('base64url');
+  const plain = configured ?? randomBytes(LIMITS.madeTokenBytes).toString('base64url');
   const sha256 = createHash('sha256').update(plain).digest('hex');
   return {
     plain,
@@ -29,12 +30,14 @@ export function tokenCandidate(configured: string | null, nowWallMs: number): To
   };
 }
 
+export type StandardOutput = { readonly print: (line: string) => void; readonly isTerminal: boolean };
+
 /** True once the candidate has become the tier's token; then it was announced, and nothing is left to do. */
 export function announceWhenValid(
   state: MetadataState,
   candidate: TokenCandidate,
   dataDirectory: string,
-  print: (line: string) => void,
+  { print, isTerminal }: StandardOutput,
 ): boolean {
   if (!state.tokens.has(candidate.record.id)) return false;
   if (!candidate.isMade) {
@@ -42,9 +45,25 @@ export function announceWhenValid(
     return true;
   }
   const path = join(dataDirectory, 'operator-token');
-  writeFileSync(path, `${candidate.plain}\n`, { mode: 0o600 });
-  print(`operator token (shown once, kept in ${path}): ${candidate.plain}`);
+  writeFileSync(path, `${candidate.plain}\n`, { mode: 0o600, flush: true });
+  print(
+    isTerminal
+      ? `operator token (shown once, kept in ${path}): ${candidate.plain}`
+      : `the operator token is in ${path}`,
+  );
   return true;
+}
+
+/** The setting counts only at the founding. Who changes it later may believe that the former token has ended. */
+export function configuredTokenWarning(
+  { tokens }: MetadataState,
+  { isMade, record }: TokenCandidate,
+): string | null {
+  if (isMade || [...tokens.values()].some(({ sha256 }) => sha256 === record.sha256)) return null;
+  return (
+    'operatorToken is not a token of this tier, and no node accepts it: the setting counts only when a tier is founded. ' +
+    'Remove the setting, or make the token valid with `pollux token rotate NAME --from FILE`.'
+  );
 }
 
 /** Reads a secret of one configuration; `what` names the setting for people. */

@@ -4,7 +4,9 @@
  * because the other commands are done in less time than that takes.
  */
 import { Command } from 'commander';
+import { EXIT } from '../cli/outcome.ts';
 import { runCli } from '../cli/run.ts';
+import type { ServeOptions } from './serve.ts';
 import { polluxVersion } from './version.ts';
 
 const serve = new Command('serve')
@@ -12,10 +14,21 @@ const serve = new Command('serve')
   .requiredOption('--config <file>', 'YAML file of this node (deploy/site.example.yaml shows one)')
   .option('--rejoin', 'once, for a node whose data directory is lost or damaged: it begins with an empty one')
   .option('--check', 'only say whether the file and the secrets that it names can be used')
-  .action(async ({ config, check, rejoin }: { config: string; check?: true; rejoin?: true }) => {
+  .option('--keep-steering-secret', 'once, to found a tier with the short steering secret of a former one')
+  .action(async (options: ServeOptions & { readonly check?: true }) => {
     const { checkOnly, serveNode } = await import('./serve.ts');
-    process.exitCode = check === true ? checkOnly(config) : await serveNode(config, rejoin === true);
+    process.exitCode = options.check === true ? checkOnly(options.config) : await serveNode(options);
   });
+
+// A reader that leaves, as `head` does, has what it wanted. After any other failure a script must not trust the output.
+process.stdout.on('error', (error: NodeJS.ErrnoException) => {
+  if (error.code === 'EPIPE') return;
+  process.stderr.write(`pollux: standard output cannot be written: ${error.message}\n`);
+  process.once('exit', () => {
+    process.exitCode ||= EXIT.outcomeUnknown;
+  });
+});
+process.stderr.on('error', () => undefined);
 
 process.exitCode = await runCli(
   process.argv.slice(2),

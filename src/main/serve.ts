@@ -1,8 +1,21 @@
 /** What `pollux serve` does: one node of the tier, from its configuration file to a clean stop, or only a check of the file. */
-import { ConfigurationError, readConfiguration } from './config.ts';
+import { blockedPortMessage, isBlockedPort } from '../core/primitives/address.ts';
+import { visibleLines } from '../core/primitives/visible-text.ts';
+import { standardOutput } from '../platform/line-output.ts';
+import { type Configuration, ConfigurationError, hostAndPort, readConfiguration } from './config.ts';
 import type { RunningNode } from './node-process.ts';
 import { secretOf } from './operator-token.ts';
 import { addressTableOf, redisSettingsOf, sentinelClientSettingsOf, sentinelSettingsOf } from './settings.ts';
+import { foundingRefusal, weakSecretsOf, weakSecretWarning } from './weak-secrets.ts';
+
+const print = (text: string): void => standardOutput('stdout').write(`${visibleLines(text)}\n`);
+const complain = (text: string): void => standardOutput('stderr').write(`${visibleLines(text)}\n`);
+
+/** No refusal: a node behind a proxy works on such a port, and so do clients in other languages. */
+function portWarnings({ listen }: Configuration): readonly string[] {
+  const { port } = hostAndPort(listen.http);
+  return isBlockedPort(port) ? [`listen.http: ${blockedPortMessage(port)}`] : [];
+}
 
 /**
  * Checks a configuration without opening or changing anything. Returns a line that says what would be started; throws
@@ -18,6 +31,9 @@ export function checkedConfiguration(path: string, warn: (text: string) => void)
   sentinelClientSettingsOf(configuration, secret);
   sentinelSettingsOf(configuration, secret);
   addressTableOf(configuration);
+  // Only a start finds out whether the tier is new.
+  for (const weak of weakSecretsOf(configuration)) warn(weakSecretWarning(weak));
+  for (const warning of portWarnings(configuration)) warn(warning);
   const { node, nodes, dataDirectory, listen } = configuration;
   const names = nodes.map(({ name }) => name).join(', ');
   return `${path} can be used: ${node} of ${names}; data in ${dataDirectory}, HTTP on ${listen.http}, peers on ${listen.peer}`;
@@ -32,35 +48,50 @@ const STOP_TIMEOUT_MS = 5_000;
 /** Opens nothing, listens nowhere, and leaves the data directory alone. */
 export function checkOnly(path: string): number {
   try {
-    process.stdout.write(`${checkedConfiguration(path, (text) => process.stderr.write(`${text}\n`))}\n`);
+    print(checkedConfiguration(path, complain));
     return 0;
   } catch (error) {
     if (!(error instanceof ConfigurationError)) throw error;
-    process.stderr.write(`pollux serve: ${error.message}\n`);
+    complain(`pollux serve: ${error.message}`);
     return EXIT_CONFIGURATION;
   }
 }
 
-export async function serveNode(path: string, isReplacement: boolean): Promise<number> {
+export type ServeOptions = {
+  readonly config: string;
+  readonly rejoin?: true;
+  readonly keepSteeringSecret?: true;
+};
+
+export async function serveNode({ config, rejoin, keepSteeringSecret }: ServeOptions): Promise<number> {
   let ended: (code: number) => void = () => undefined;
   const end = new Promise<number>((resolve) => {
     ended = resolve;
   });
+  const fail = (message: string, code: number): void => {
+    complain(`pollux serve: ${message}`);
+    ended(code);
+  };
   let node: RunningNode;
   try {
-    const configuration = readConfiguration(path);
+    const configuration = readConfiguration(config);
+    const weak = weakSecretsOf(configuration);
     const { startNode } = await import('./node-process.ts');
     node = await startNode(configuration, {
-      print: (line) => process.stdout.write(`${line}\n`),
-      onFatal: (message) => {
-        process.stderr.write(`pollux serve: ${message}\n`);
-        ended(EXIT_FATAL);
+      print,
+      isTerminal: process.stdout.isTTY === true,
+      warnings: [...weak.map(weakSecretWarning), ...portWarnings(configuration)],
+      mayFound: () => {
+        const refusal = foundingRefusal(weak, keepSteeringSecret === true);
+        if (refusal !== null) fail(refusal, EXIT_CONFIGURATION);
+        return refusal === null;
       },
-      isReplacement,
+      onFatal: (message) => fail(message, EXIT_FATAL),
+      isReplacement: rejoin === true,
     });
   } catch (error) {
     const expected = error instanceof ConfigurationError;
-    process.stderr.write(`pollux serve: ${error instanceof Error ? error.message : String(error)}\n`);
+    complain(`pollux serve: ${error instanceof Error ? error.message : String(error)}`);
     return expected ? EXIT_CONFIGURATION : EXIT_FATAL;
   }
   for (const signal of ['SIGINT', 'SIGTERM'] as const) process.once(signal, () => ended(0));

@@ -28,6 +28,8 @@ export type TakingPartPorts = Omit<FirstStartPorts, 'nowMs' | 'hasTakenPart'> & 
   readonly configured: ConfiguredNodes;
   readonly load: () => Promise<RestoredLog>;
   readonly makeLoop: (restored: RestoredLog, membership: Membership) => RunnableLoop;
+  /** Asked when this node is about to found a tier. Whoever says no also ends the process. */
+  readonly mayFound: () => boolean;
   /** The process has to end. */
   readonly onFatal: (message: string, error?: unknown) => void;
 };
@@ -69,7 +71,7 @@ export function takePart(restored: RestoredLog, membership: Membership, ports: T
   const begin = (admission: Admission): void => {
     switch (admission.kind) {
       case 'founds':
-        runtime.start();
+        if (ports.mayFound()) runtime.start();
         return;
       case 'admitted':
         follows = true;

@@ -1,6 +1,6 @@
 /**
  * What a node does once it knows its tier: ties its directory to it, leaves the mark by which the tier would know a
- * lost disk, and prints the operator token if the tier took this node's. The founder raises the tier's feature level.
+ * lost disk, and says whether the tier has this node's operator token. The founder raises the tier's feature level.
  */
 import type { ClientReply, ClientRequest } from '../core/context/requests.ts';
 import type { NodeFace } from '../core/node/face.ts';
@@ -10,7 +10,12 @@ import { FEATURE_LEVEL } from '../core/state/state-parts.ts';
 import { memberReleases, type PeerRelease, planRaise } from '../core/state/tier/upgrade.ts';
 import type { Logger } from '../platform/logger.ts';
 import { type JoiningNode, joinCommand, lostDiskMessage } from './join-gate.ts';
-import { announceWhenValid, type TokenCandidate } from './operator-token.ts';
+import {
+  announceWhenValid,
+  configuredTokenWarning,
+  type StandardOutput,
+  type TokenCandidate,
+} from './operator-token.ts';
 
 export const MARK_LOOK_INTERVAL_MS = 50;
 /** After a refusal or a leader that is not there yet. */
@@ -85,12 +90,12 @@ export class FirstRaise {
 }
 
 type TierTiesPorts = JoiningNode &
-  Founding & {
+  Founding &
+  StandardOutput & {
     readonly face: NodeFace;
     readonly bindTier: (tierId: string) => Promise<void>;
     readonly candidate: TokenCandidate;
     readonly dataDirectory: string;
-    readonly print: (line: string) => void;
     /** The process has to end. */
     readonly onFatal: (message: string) => void;
     readonly logger: Logger;
@@ -102,6 +107,7 @@ export function tieToTier(ports: TierTiesPorts): () => void {
   const mark = new TierMark(ports);
   const firstRaise = new FirstRaise(ports.node, ports);
   let boundTo: string | null = null;
+  let isTokenJudged = candidate.isMade;
   const end = (): void => clearInterval(timer);
   const look = (): void => {
     const state = face.state();
@@ -109,11 +115,20 @@ export function tieToTier(ports: TierTiesPorts): () => void {
     if (boundTo === null) {
       boundTo = state.tierId;
       bindTier(boundTo).catch((error: unknown) => onFatal(String(error)));
-      announceWhenValid(state, candidate, dataDirectory, print);
+      announceWhenValid(state, candidate, dataDirectory, ports);
+    }
+    // A node that still replays its log knows the tokens of the past.
+    if (!isTokenJudged && face.isCurrent()) {
+      isTokenJudged = true;
+      const warning = configuredTokenWarning(state, candidate);
+      if (warning !== null) {
+        logger.warn({ event: 'configuredTokenUnknown' }, warning);
+        print(warning);
+      }
     }
     const marking = mark.look(state, face.isCurrent(), performance.now());
     const next = marking === 'done' ? firstRaise.look(state, performance.now()) : marking;
-    if (next === 'done') end();
+    if (next === 'done' && isTokenJudged) end();
     if (typeof next === 'string') return;
     face.submit(next).then(
       (reply) => {

@@ -1,8 +1,10 @@
 /**
  * One JSON object a line, to standard error or to a file. Anything that is called like a secret is blanked, however
- * it got into a line: a log is copied into tickets.
+ * it got into a line: a log is copied into tickets. Control characters are escaped: a log is read at a terminal.
  */
-import { type DestinationStream, destination, pino } from 'pino';
+import { type DestinationStream, pino } from 'pino';
+import { visibleLines } from '../core/primitives/visible-text.ts';
+import { fileOutput, type OutputFigures, standardOutput } from './line-output.ts';
 
 /** What other modules need of a logger; fields come first, the sentence second. */
 export type Logger = {
@@ -27,13 +29,25 @@ const DEPTHS = ['', '*.', '*.*.', '*.*.*.'];
 
 const redactedPaths = DEPTHS.flatMap((depth) => SECRET_FIELDS.map((field) => `${depth}${field}`));
 
-/**
- * Lines are written before the call returns: the ones that matter most are those before a process ends. Throws
- * where the file cannot be opened.
- */
-export function createLogger(options: LoggerOptions): Logger {
-  const to = options.to.kind === 'stderr' ? { dest: 2 } : { dest: options.to.path, append: true };
-  return createLoggerOn(destination({ ...to, sync: true }), options);
+export type NodeLogger = Logger & { figures(): OutputFigures };
+
+/** No call waits for the disk or the reader. Throws where the file cannot be opened. */
+export function createLogger(options: LoggerOptions): NodeLogger {
+  const { to, node } = options;
+  const output = to.kind === 'stderr' ? standardOutput('stderr') : fileOutput(to.path);
+  output.onGap = (droppedLines) =>
+    createLoggerOn(output, { level: 'error', node }).error(
+      { event: 'logLinesDropped', droppedLines },
+      'log lines were dropped while the log could not be written',
+    );
+  if (to.kind === 'file') {
+    output.onFailure = ({ message }) =>
+      createLoggerOn(standardOutput('stderr'), { level: 'error', node }).error(
+        { event: 'logFileFailed' },
+        `log.file: ${to.path} cannot be written (${message}); this node goes on, and tries again`,
+      );
+  }
+  return Object.assign(createLoggerOn(output, options), { figures: () => output.figures() });
 }
 
 /** The same on any stream. */
@@ -49,6 +63,6 @@ export function createLoggerOn(
       formatters: { level: (label) => ({ level: label }) },
       redact: { paths: redactedPaths, censor: '[hidden]' },
     },
-    stream,
+    { write: (line) => stream.write(visibleLines(line)) },
   );
 }

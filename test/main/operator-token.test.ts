@@ -32,7 +32,10 @@ describe('operator token', () => {
     store.tokens.set(candidate.record.id, candidate.record);
     const printed: string[] = [];
     assert.equal(
-      announceWhenValid(store, candidate, directory, (line) => printed.push(line)),
+      announceWhenValid(store, candidate, directory, {
+        print: (line) => printed.push(line),
+        isTerminal: true,
+      }),
       true,
     );
     assert.match(printed.join(), /operatorToken/);
@@ -44,7 +47,11 @@ describe('operator token', () => {
     const candidate = tokenCandidate(null, 5);
     const store = createMetadata();
     const printed: string[] = [];
-    const announce = () => announceWhenValid(store, candidate, directory, (line) => printed.push(line));
+    const announce = () =>
+      announceWhenValid(store, candidate, directory, {
+        print: (line) => printed.push(line),
+        isTerminal: true,
+      });
     const path = join(directory, 'operator-token');
 
     const another = tokenCandidate(null, 5).record;

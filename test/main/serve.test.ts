@@ -27,7 +27,7 @@ function check(change: object): { readonly line: string; readonly warnings: read
 }
 
 test('a check says what would be started, and leaves nothing behind', () => {
-  writeFileSync(join(directory, 'peer-secret'), 'sesame\n', { mode: 0o600 });
+  writeFileSync(join(directory, 'peer-secret'), 'a-peer-secret-of-a-check-0123456789\n', { mode: 0o600 });
   const { line, warnings } = check({});
   assert.match(line, /site\.yaml can be used: pollux-a of pollux-a; data in data, HTTP on 127\.0\.0\.1:7400/);
   assert.deepEqual(warnings, []);
@@ -58,4 +58,11 @@ test('a check warns of what a start would warn of, and refuses what a start woul
   for (const [change, message] of refused) {
     assert.throws(() => check(change), { name: 'ConfigurationError', message });
   }
+});
+
+test('a check warns of a short secret, and of a port that fetch blocks', () => {
+  writeFileSync(join(directory, 'short'), 'sesame\n', { mode: 0o600 });
+  const { warnings } = check({ peerSecret: { file: 'short' }, listen: { http: '127.0.0.1:10080' } });
+  assert.match(warnings.join(), /peerSecret has fewer than 32 .*openssl rand.*listen\.http: .*port 10080/);
+  assert.doesNotMatch(warnings.join(), /sesame/);
 });

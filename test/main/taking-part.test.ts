@@ -73,6 +73,7 @@ function nodeWith(nodes: readonly Voter[], held: RestoredLog, peer: PeerSeen) {
       },
     },
     configured,
+    mayFound: () => true,
     load: async () => disk.held,
     makeLoop: (_restored: RestoredLog, { voters }: Membership) => {
       happened.push(`a loop with ${voters.map(({ node }) => node).join(' ')}`);

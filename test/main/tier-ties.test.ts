@@ -43,6 +43,7 @@ describe('tier ties', () => {
         isMade: true,
         record: { id: 'token-1', sha256, role: 'operator', createdWallMs: 0 },
       },
+      isTerminal: true,
       print: (line) => seen.printed.push(line),
       onFatal: (message) => seen.fatal.push(message),
       logger: recordingLogger(),

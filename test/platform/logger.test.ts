@@ -3,6 +3,7 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, it } from 'node:test';
 import { createLogger, createLoggerOn } from '../../src/platform/logger.ts';
+import { eventually } from '../support/eventually.ts';
 import { temporaryDirectory } from './temporary-directory.ts';
 
 function linesOf(
@@ -64,13 +65,16 @@ describe('logger', () => {
     assert.equal(line.request.options.tls.secret, '[hidden]');
   });
 
-  it('appends to a file, at once', () => {
+  it('appends to a file', async () => {
     const directory = temporaryDirectory();
     try {
       const path = join(directory.path, 'node.log');
       const options = { level: 'info', node: 'idc-a-1', to: { kind: 'file', path } } as const;
-      createLogger(options).info({}, 'first life');
-      createLogger(options).info({}, 'second life');
+      for (const message of ['first life', 'second life']) {
+        const logger = createLogger(options);
+        logger.info({}, message);
+        await eventually('the line is written', () => logger.figures().waitingBytes === 0);
+      }
       const lines = readFileSync(path, 'utf8').trim().split('\n');
       assert.deepEqual(
         lines.map((line) => JSON.parse(line).msg),

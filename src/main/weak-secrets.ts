@@ -1,0 +1,56 @@
+/**
+ * Judges the secrets that are made for a tier. Weak ones found no tier. A tier that has them goes on with a warning, and so does
+ * a node that joins it. Passwords of Redis and of Sentinel's clients are not judged: applications had them before pollux came.
+ */
+import { LIMITS } from '../core/primitives/limits.ts';
+import {
+  MAKE_SECRET_COMMAND,
+  weaknessOfSecret,
+  weaknessOfToken,
+} from '../core/primitives/secret-strength.ts';
+import type { Configuration } from './config.ts';
+import { secretOf } from './operator-token.ts';
+
+export type WeakSecret = { readonly setting: string; readonly weakness: string; readonly remedy: string };
+
+const STEERING_SETTING = 'redis.steeringSecret';
+const DEMAND = `at least ${LIMITS.shortestSecretCharacters} random characters`;
+
+/** Throws ConfigurationError for a secret that cannot be read. */
+export function weakSecretsOf(configuration: Configuration): readonly WeakSecret[] {
+  const judged = [
+    ['peerSecret', configuration.peerSecret, weaknessOfSecret],
+    [STEERING_SETTING, configuration.redis?.steeringSecret, weaknessOfSecret],
+    ['operatorToken', configuration.operatorToken, weaknessOfToken],
+  ] as const;
+  return judged.flatMap(([setting, source, weaknessOf]) => {
+    if (source === undefined) return [];
+    // Whoever uses the secret warns of its file's mode.
+    const weakness = weaknessOf(secretOf(configuration, source, setting, () => undefined));
+    const place = 'file' in source ? `the file ${source.file}` : `the variable ${source.environment}`;
+    const remedy = `put the output of \`${MAKE_SECRET_COMMAND}\` into ${place}`;
+    return weakness === null ? [] : [{ setting, weakness, remedy }];
+  });
+}
+
+export const weakSecretWarning = ({ setting, weakness, remedy }: WeakSecret): string =>
+  `${setting} ${weakness}. A tier that has it goes on; deploy/secrets.md says how to replace it. ` +
+  `A new tier needs ${DEMAND}: ${remedy}.`;
+
+/**
+ * Why this node founds no tier; null where it may. The successor of a lost tier has to keep that one's steering secret, or its
+ * servers would not let it in.
+ */
+export function foundingRefusal(weak: readonly WeakSecret[], keepsSteeringSecret: boolean): string | null {
+  const refused = weak.filter(({ setting }) => !(keepsSteeringSecret && setting === STEERING_SETTING));
+  if (refused.length === 0) return null;
+  return [
+    `no tier is founded: each secret of a new tier needs ${DEMAND}, the same on all nodes`,
+    ...refused.map(({ setting, weakness, remedy }) => `  ${setting} ${weakness}: ${remedy}`),
+    ...(refused.some(({ setting }) => setting === STEERING_SETTING)
+      ? [
+          '  If a former tier prepared your servers with this steering secret, start once with --keep-steering-secret.',
+        ]
+      : []),
+  ].join('\n');
+}

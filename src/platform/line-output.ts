@@ -1,0 +1,129 @@
+/**
+ * Lines to a file, a pipe or a terminal, written aside from the thread of consensus. A full disk, a reader that stands still and
+ * a reader that left neither stop the node nor end it. Lines wait up to a limit, and further ones are dropped and counted.
+ *
+ * Pino's own destination does not do: at the end of a process it waits for a full pipe for ever.
+ */
+import { constants, openSync, statSync, write, writeSync } from 'node:fs';
+import { LIMITS } from '../core/primitives/limits.ts';
+
+/** A reader that is merely slow has emptied its pipe by then. */
+const RETRY_FULL_PIPE_MS = 10;
+const RETRY_FAILURE_MS = 500;
+
+const { O_APPEND, O_CREAT, O_NOCTTY, O_NONBLOCK, O_RDWR, O_WRONLY } = constants;
+
+export type OutputFigures = { readonly waitingBytes: number; readonly droppedLines: number };
+
+export class LineOutput {
+  /** Called at the first failure, and not again until all that waited was written. */
+  onFailure: (error: Error) => void = () => undefined;
+  /** Called once the output has caught up, if lines were dropped. */
+  onGap: (droppedLines: number) => void = () => undefined;
+  readonly #descriptor: number;
+  /** Oldest first, without the write that is under way. */
+  #waiting: Buffer[] = [];
+  #waitingBytes = 0;
+  #isBusy = false;
+  #hasFailed = false;
+  #droppedLines = 0;
+  #reportedLines = 0;
+
+  /** A pipe or a terminal has to be non-blocking: a process cannot end while one of its threads waits in a write. */
+  constructor(descriptor: number) {
+    this.#descriptor = descriptor;
+    process.once('exit', () => this.#flush());
+  }
+
+  /** `line` ends with its line break. Never waits, and never throws. */
+  write(line: string): void {
+    const bytes = Buffer.from(line);
+    if (this.#waitingBytes + bytes.length > LIMITS.waitingOutputBytes) {
+      this.#droppedLines += 1;
+      return;
+    }
+    this.#waiting.push(bytes);
+    this.#waitingBytes += bytes.length;
+    if (!this.#isBusy) this.#writeOut(this.#takeAll());
+  }
+
+  figures(): OutputFigures {
+    return { waitingBytes: this.#waitingBytes, droppedLines: this.#droppedLines };
+  }
+
+  #takeAll(): Buffer {
+    return Buffer.concat(this.#waiting.splice(0));
+  }
+
+  #writeOut(bytes: Buffer): void {
+    this.#isBusy = true;
+    write(this.#descriptor, bytes, (error, written) => {
+      if (error !== null) {
+        this.#retry(bytes, error);
+        return;
+      }
+      this.#waitingBytes -= written;
+      if (written < bytes.length) this.#writeOut(bytes.subarray(written));
+      else if (this.#waiting.length > 0) this.#writeOut(this.#takeAll());
+      else this.#caughtUp();
+    });
+  }
+
+  /** The rest of a line that was cut stays first, so the line is whole in the end. */
+  #retry(bytes: Buffer, error: NodeJS.ErrnoException): void {
+    const isFullPipe = error.code === 'EAGAIN';
+    this.#waiting.unshift(bytes);
+    const again = (): void => {
+      this.#waiting.shift();
+      this.#writeOut(bytes);
+    };
+    setTimeout(again, isFullPipe ? RETRY_FULL_PIPE_MS : RETRY_FAILURE_MS).unref();
+    if (isFullPipe || this.#hasFailed) return;
+    this.#hasFailed = true;
+    this.onFailure(error);
+  }
+
+  #caughtUp(): void {
+    const unreported = this.#droppedLines - this.#reportedLines;
+    this.#isBusy = false;
+    this.#hasFailed = false;
+    this.#reportedLines = this.#droppedLines;
+    if (unreported > 0) this.onGap(unreported);
+  }
+
+  /** The last lines of a process matter most. They get one attempt. */
+  #flush(): void {
+    try {
+      if (this.#waiting.length > 0) writeSync(this.#descriptor, this.#takeAll());
+    } catch {
+      // Nobody is left to be told.
+    }
+  }
+}
+
+/** Appends. Throws where the file cannot be opened. */
+export function fileOutput(path: string): LineOutput {
+  // A named pipe whose reader starts later can only be opened for both directions.
+  const access = statSync(path, { throwIfNoEntry: false })?.isFIFO() === true ? O_RDWR : O_WRONLY;
+  return new LineOutput(openSync(path, access | O_APPEND | O_CREAT | O_NONBLOCK | O_NOCTTY));
+}
+
+type StandardStream = 'stdout' | 'stderr';
+const standardOutputs: { [Name in StandardStream]?: LineOutput } = {};
+
+/** One for each stream of the process, so that lines of several writers stay whole and in order. */
+export function standardOutput(name: StandardStream): LineOutput {
+  standardOutputs[name] ??= new LineOutput(nonBlockingDescriptor(name));
+  return standardOutputs[name];
+}
+
+/** Node makes a pipe or a socket non-blocking when its stream is first used. It leaves a terminal blocking. */
+function nonBlockingDescriptor(name: StandardStream): number {
+  const { fd, isTTY } = process[name];
+  try {
+    return isTTY ? openSync(`/dev/fd/${fd}`, O_WRONLY | O_NONBLOCK | O_NOCTTY) : fd;
+  } catch {
+    // The terminal is another user's. While it is paused it holds one thread of the pool, and the node goes on.
+    return fd;
+  }
+}
