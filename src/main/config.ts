@@ -4,7 +4,7 @@
  */
 import { readFileSync } from 'node:fs';
 import { dirname, resolve } from 'node:path';
-import { parseDocument } from 'yaml';
+import { type Document, parseDocument } from 'yaml';
 import { z } from 'zod';
 import { splitAddress } from '../core/primitives/address.ts';
 import { LIMITS } from '../core/primitives/limits.ts';
@@ -115,7 +115,7 @@ export const configurationSchema = z
       .array(z.strictObject({ range: z.string(), idc: name }))
       .max(LIMITS.addressRanges)
       .default([]),
-    /** The tier's first operator token; without it the first leader makes one and prints it. */
+    /** The tier's first operator token; without it the first leader makes one. */
     operatorToken: secret.optional(),
     log: z
       .strictObject({
@@ -202,7 +202,7 @@ export function readConfiguration(path: string): Configuration {
   const document = parseDocument(text);
   const [broken] = document.errors;
   if (broken !== undefined) throw new ConfigurationError(`${path} is not valid YAML: ${broken.message}`);
-  const parsed = configurationSchema.safeParse(document.toJS());
+  const parsed = configurationSchema.safeParse(contentOf(document, path));
   if (!parsed.success) {
     const lines = parsed.error.issues.map(
       (issue) => `  ${issue.path.join('.') || '(the file)'}: ${issue.message}`,
@@ -210,6 +210,16 @@ export function readConfiguration(path: string): Configuration {
     throw new ConfigurationError(`${path} is not a valid configuration:\n${lines.join('\n')}`);
   }
   return { ...parsed.data, directory: dirname(resolve(path)) };
+}
+
+/** The parser finds an alias without an anchor, and too many aliases, only when it builds the value. */
+function contentOf(document: Document, path: string): unknown {
+  try {
+    return document.toJS();
+  } catch (error) {
+    const why = error instanceof Error ? error.message : String(error);
+    throw new ConfigurationError(`${path} is not valid YAML: ${why}; a text that begins with * needs quotes`);
+  }
 }
 
 /** Addresses of a configuration that has been checked, as sockets take them. */

@@ -14,6 +14,8 @@ import { stopOfBrokerSet, wasNeverMastered } from '../core/state/rocketmq/broker
 import type { BrokerSet, BrokerSetRecord } from '../core/state/rocketmq/broker-set-state.ts';
 import type { GroupPhase, HistoryRecord, MetadataState, StopScope } from '../core/state/state.ts';
 import { isNote } from '../core/state/tier/history.ts';
+import type { OutputFigures } from '../platform/line-output.ts';
+import type { NodeLogger } from '../platform/logger.ts';
 import { createMetrics, type NodeMetrics as Measures } from '../platform/metrics.ts';
 import { brokerMeasures } from './broker-measures.ts';
 import { rocketmqAnswers } from './rocketmq-answers.ts';
@@ -231,9 +233,10 @@ type MetricSources = {
   readonly face: NodeFace;
   readonly peers: () => ReadonlyMap<string, PeerFigures>;
   readonly clock: ClockPort;
+  readonly logger?: Pick<NodeLogger, 'figures'>;
 };
 
-export function nodeMetrics({ face, peers, clock }: MetricSources): NodeMetrics {
+export function nodeMetrics({ face, peers, clock, logger }: MetricSources): NodeMetrics {
   const measures = createMetrics();
   const brokers = brokerMeasures(measures, () => face.status().node);
   const moves = moveMeasures(measures, face, clock.now().wallMs);
@@ -254,6 +257,7 @@ export function nodeMetrics({ face, peers, clock }: MetricSources): NodeMetrics 
       setBrokerEvidence(measures, face);
       setEvidence(measures, face);
       setPeers(measures, peers());
+      if (logger !== undefined) setLogger(measures, logger.figures());
       return { contentType: measures.contentType, text: await measures.text() };
     },
     persisted: (entries, tookMs) => {
@@ -269,6 +273,11 @@ export function nodeMetrics({ face, peers, clock }: MetricSources): NodeMetrics 
     },
     stalled: (stalledMs) => measures.add('pollux_stalled_seconds_total', {}, stalledMs / 1_000),
   };
+}
+
+function setLogger(measures: Measures, { waitingBytes, droppedLines }: OutputFigures): void {
+  measures.set('pollux_logger_waiting_bytes', {}, waitingBytes);
+  measures.setTotal('pollux_logger_dropped_lines_total', {}, droppedLines);
 }
 
 function setConsensus(measures: Measures, face: NodeFace): void {

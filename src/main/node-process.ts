@@ -16,7 +16,7 @@ import { HttpBrokers } from '../http/brokers/http-brokers.ts';
 import { startStallWatch, systemClock, systemTimers } from '../platform/clock.ts';
 import { openDiskLog } from '../platform/disk-log/disk-log.ts';
 import { openTailArchive } from '../platform/disk-log/tail-archive.ts';
-import { createLogger, type Logger } from '../platform/logger.ts';
+import { createLogger, type Logger, type NodeLogger } from '../platform/logger.ts';
 import { type TcpTransport, type TcpTransportOptions, tcpTransport } from '../platform/peers/transport.ts';
 import { createRedisDriver } from '../redis/redis-driver.ts';
 import { BrokerClient } from '../rocketmq/client/broker-client.ts';
@@ -58,6 +58,11 @@ export type ProcessPorts = {
   readonly onFatal: (message: string) => void;
   /** An operator has said that this node's former data directory is gone for good; see first-start.ts. */
   readonly isReplacement?: boolean;
+  /** A person reads what is printed, and no journal keeps it. */
+  readonly isTerminal: boolean;
+  /** Of the configuration, for the log. */
+  readonly warnings: readonly string[];
+  readonly mayFound: TakingPartPorts['mayFound'];
 };
 
 /**
@@ -90,6 +95,7 @@ async function openNode(
   assertLimits();
   const self = nodeName(configuration.node);
   const logger = loggerOf(configuration);
+  for (const warning of ports.warnings) logger.warn({}, warning);
   const secret = secretReader(configuration, logger);
   const clock = systemClock();
   const candidate = tokenCandidate(
@@ -128,7 +134,7 @@ async function openNode(
     writeLog: logged(logger, (event, fields) => metrics.logged(event, fields)),
     onFatal: (error) => fatal(messageOf(error), error),
   });
-  const metrics = nodeMetrics({ face: runtime.face(), peers: () => transport.peers(), clock });
+  const metrics = nodeMetrics({ face: runtime.face(), peers: () => transport.peers(), clock, logger });
   runtime.face().subscribe((event) => metrics.published(event));
   const { voters } = membership;
   const parts = { runtime, clock, logger, metrics, transport, secret, tails, voters: voters.length };
@@ -137,16 +143,16 @@ async function openNode(
   const identity = { node: self, directoryId: log.identity().directoryId, dataDirectory, logger };
   await listening('listen.peer', configuration.listen.peer, () => transport.start());
   const httpUrl = await listeners.listen();
-  const { isReplacement, print } = ports;
+  const { isReplacement, isTerminal, mayFound, print } = ports;
   const taking = takePart(restored, membership, {
-    ...{ ...identity, isReplacement, transport, runtime, configured, makeLoop, onFatal: fatal },
+    ...{ ...identity, isReplacement, mayFound, transport, runtime, configured, makeLoop, onFatal: fatal },
     load: () => log.load(),
   });
   print(`${self} at ${siteOf(configuration)} listens on ${httpUrl}`);
   const measuring = measureAlong(runtime, metrics, asking);
   const bindTier = (tierId: string): Promise<void> => taking.settled().then(() => log.bindTier(tierId));
   const founding = { ownTierId, peers: () => transport.peers() };
-  const ties = { ...identity, ...founding, face: runtime.face(), bindTier, candidate, print };
+  const ties = { ...identity, ...founding, face: runtime.face(), bindTier, candidate, print, isTerminal };
   const untie = tieToTier({ ...ties, onFatal: fatal });
   return {
     httpUrl,
@@ -246,7 +252,7 @@ function dataDirectoryOf(configuration: Configuration): string {
   return path;
 }
 
-function loggerOf(configuration: Configuration): Logger {
+function loggerOf(configuration: Configuration): NodeLogger {
   const { level, file } = configuration.log;
   const to =
     file === undefined

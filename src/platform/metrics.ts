@@ -255,6 +255,16 @@ export const METRICS = {
     help: 'Messages for a peer that were dropped: no connection, or too many waited.',
     labels: ['peer'],
   },
+  pollux_logger_waiting_bytes: {
+    kind: 'gauge',
+    help: 'Log lines that wait for the disk of the log file, or for the reader of standard error.',
+    labels: [],
+  },
+  pollux_logger_dropped_lines_total: {
+    kind: 'counter',
+    help: 'Log lines that were dropped because too many waited.',
+    labels: [],
+  },
   pollux_log_entries_total: { kind: 'counter', help: 'Entries written to the disk log.', labels: [] },
   pollux_log_persist_seconds: {
     kind: 'histogram',
