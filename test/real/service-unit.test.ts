@@ -1,6 +1,6 @@
 /**
  * `deploy/pollux.service` lets a node do all that it does. No systemd runs here, so the nodes of a tier run under a tracer
- * that writes down every system call outside of the sets that the unit allows.
+ * that writes down every system call outside of the sets that the unit allows. One more node runs under the filter itself.
  */
 import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
@@ -10,6 +10,7 @@ import { join } from 'node:path';
 import { after, before, test } from 'node:test';
 import { TRACER } from '../support/disk-fault.ts';
 import { eventually } from '../support/eventually.ts';
+import { loneNode } from '../support/lone-node.ts';
 import { repositoryRoot } from '../support/repository.ts';
 import { startTier, type Tier } from '../support/tier.ts';
 
@@ -93,4 +94,31 @@ test('from its first start to its end a node makes no system call that the unit 
     const refused = lines.filter((line) => !line.includes('+++ exited with'));
     assert.deepEqual(refused, []);
   }
+});
+
+/** Loads a filter through libseccomp, as systemd does, and becomes the command. Debian's Python needs no package for it. */
+const LOAD_FILTER = `
+import ctypes, errno, os, sys
+ALLOW, ERRNO, KILL_PROCESS = 0x7fff0000, 0x00050000, 0x80000000
+error, calls, *command = sys.argv[1:]
+seccomp = ctypes.CDLL('libseccomp.so.2')
+seccomp.seccomp_init.restype = ctypes.c_void_p
+otherwise = ERRNO | getattr(errno, error) if error else KILL_PROCESS
+rules = ctypes.c_void_p(seccomp.seccomp_init(ctypes.c_uint32(otherwise)))
+for call in calls.split(','):
+    number = seccomp.seccomp_syscall_resolve_name(call.encode())
+    if number >= 0:
+        assert seccomp.seccomp_rule_add(rules, ALLOW, number, 0) == 0
+assert seccomp.seccomp_load(rules) == 0
+os.execv(command[0], command)
+`;
+
+test("a node founds a tier and stops cleanly under the unit's filter", async (t) => {
+  const [error = ''] = settingsOf('SystemCallErrorNumber');
+  const node = await loneNode(t);
+  const started = node.start([], ['/usr/bin/python3', '-c', LOAD_FILTER, error, allowedCalls().join(',')]);
+  await node.ready(started);
+  assert.match(readFileSync(`/proc/${started.pid}/status`, 'utf8'), /^Seccomp:\s+2$/m);
+  process.kill(started.pid, 'SIGTERM');
+  assert.equal((await started.ended).code, 0);
 });
