@@ -52,7 +52,7 @@ listen:
 # The same on all nodes: openssl rand -base64 32. A secret is a file, or { environment: NAME_OF_A_VARIABLE }.
 peerSecret: { file: /etc/pollux/peer-secret }
 
-# Without this, the node that founds the tier makes a token, prints it once and keeps it in its data directory.
+# Without this, the node that founds the tier makes a token and keeps it in its data directory. It counts only then.
 # operatorToken: { file: /etc/pollux/operator-token }
 
 # Without this section the node neither watches nor steers Redis.
