@@ -6,7 +6,7 @@ import { ENDPOINTS } from '../../../src/contract/endpoints.ts';
 import { LIMITS } from '../../../src/core/primitives/limits.ts';
 import { accepted, refused } from '../../../src/core/primitives/refusal.ts';
 import { Authorization } from '../../../src/http/authorization.ts';
-import { type FakeNode, fakeNode, TOKEN } from '../../http/fake-node.ts';
+import { addActiveGroup, type FakeNode, fakeNode, keyOf, TOKEN } from '../../http/fake-node.ts';
 import { openListener } from '../../sentinel/open-listener.ts';
 
 const NEWER = 'a-newer-token-of-a-test-0123456789';
@@ -64,4 +64,16 @@ test('wrong tokens cause only a few questions to the leader at once', async () =
   assert.equal(node.submitted.length, LIMITS.loginsAtBarrier);
   await authorization.admit('Bearer wrong');
   assert.equal(node.submitted.length, LIMITS.loginsAtBarrier + 1);
+});
+
+test('a subscriber whose token has ended is cut off before the next event', async (t) => {
+  const { node, client } = await openListener(t);
+  const [operator, application] = [await client(), await client()];
+  await operator.ask('AUTH', TOKEN);
+  for (const one of [operator, application]) await one.ask('PSUBSCRIBE', '*');
+  node.store.tokens.clear();
+  addActiveGroup(node, 'stock', ['idc-a', 'idc-a', 'idc-b'], 7_301);
+  node.publish({ type: 'routesChanged', index: node.store.appliedIndex, group: keyOf('stock'), epoch: 1 });
+  await application.until((text) => text.includes('stock'));
+  assert.equal(await operator.until((text) => text !== '' || operator.socket.closed), '');
 });
