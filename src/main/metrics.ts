@@ -9,11 +9,15 @@ import type { Observation } from '../core/detection/evidence.ts';
 import type { NodeFace } from '../core/node/face.ts';
 import type { ClockPort } from '../core/node/ports.ts';
 import type { AlertCode } from '../core/primitives/alert-code.ts';
+import { LIMITS, STATE_SHARES } from '../core/primitives/limits.ts';
+import type { ShareBytes } from '../core/state/budget.ts';
 import { acknowledgingCount, isAutomaticStopped } from '../core/state/queries.ts';
 import { stopOfBrokerSet, wasNeverMastered } from '../core/state/rocketmq/broker-set-queries.ts';
 import type { BrokerSet, BrokerSetRecord } from '../core/state/rocketmq/broker-set-state.ts';
 import type { GroupPhase, HistoryRecord, MetadataState, StopScope } from '../core/state/state.ts';
 import { isNote } from '../core/state/tier/history.ts';
+import type { OutputFigures } from '../platform/line-output.ts';
+import type { NodeLogger } from '../platform/logger.ts';
 import { createMetrics, type NodeMetrics as Measures } from '../platform/metrics.ts';
 import { brokerMeasures } from './broker-measures.ts';
 import { rocketmqAnswers } from './rocketmq-answers.ts';
@@ -232,9 +236,11 @@ type MetricSources = {
   readonly peers: () => ReadonlyMap<string, PeerFigures>;
   readonly clock: ClockPort;
   readonly guards?: { show(measures: Measures): void };
+  readonly stateBytes?: () => ShareBytes;
+  readonly logger?: Pick<NodeLogger, 'figures'>;
 };
 
-export function nodeMetrics({ face, peers, clock, guards }: MetricSources): NodeMetrics {
+export function nodeMetrics({ face, peers, clock, guards, logger, stateBytes }: MetricSources): NodeMetrics {
   const measures = createMetrics();
   const brokers = brokerMeasures(measures, () => face.status().node);
   const moves = moveMeasures(measures, face, clock.now().wallMs);
@@ -256,6 +262,8 @@ export function nodeMetrics({ face, peers, clock, guards }: MetricSources): Node
       setEvidence(measures, face);
       setPeers(measures, peers());
       guards?.show(measures);
+      if (logger !== undefined) setLogger(measures, logger.figures());
+      if (stateBytes !== undefined) setBudget(measures, stateBytes());
       return { contentType: measures.contentType, text: await measures.text() };
     },
     persisted: (entries, tookMs) => {
@@ -271,6 +279,11 @@ export function nodeMetrics({ face, peers, clock, guards }: MetricSources): Node
     },
     stalled: (stalledMs) => measures.add('pollux_stalled_seconds_total', {}, stalledMs / 1_000),
   };
+}
+
+function setLogger(measures: Measures, { waitingBytes, droppedLines }: OutputFigures): void {
+  measures.set('pollux_logger_waiting_bytes', {}, waitingBytes);
+  measures.setTotal('pollux_logger_dropped_lines_total', {}, droppedLines);
 }
 
 function setConsensus(measures: Measures, face: NodeFace): void {
@@ -317,6 +330,13 @@ function setState(measures: Measures, face: NodeFace): void {
   }
   for (const { reason, outcome, count } of moves.values())
     measures.set('pollux_moves', { reason, outcome }, count);
+}
+
+function setBudget(measures: Measures, used: ShareBytes): void {
+  for (const share of STATE_SHARES) {
+    measures.set('pollux_state_bytes', { share }, used[share]);
+    measures.set('pollux_state_limit_bytes', { share }, LIMITS[share]);
+  }
 }
 
 const GROUP_GAUGES = [

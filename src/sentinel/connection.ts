@@ -15,6 +15,7 @@ import {
   wrongNumber,
 } from './commands/command.ts';
 import { COMMANDS, SUBCOMMANDS } from './commands/command-table.ts';
+import { isRevoked, runWithCurrentTokens } from './operator-sessions.ts';
 import { error, type Reply } from './reply.ts';
 import { encodeReply, type Subscriber, subscriberKey } from './reply-codec.ts';
 import { RequestReader } from './request-reader.ts';
@@ -53,7 +54,7 @@ export function dispatch(
     );
   }
   const call: Call = { listener, session, user: session.user ?? NOBODY, words };
-  return command.run(call);
+  return runWithCurrentTokens(command, call);
 }
 
 function find(request: readonly string[]): Found | Reply {
@@ -144,7 +145,8 @@ export class Connection {
 
   /** Sends messages of subscriptions. A client that lets too many wait is cut off. */
   push(bytes: Buffer): void {
-    if (this.#socket.writableLength + bytes.length > LIMITS.sentinelClientBytes)
+    if (isRevoked(this.#ports.listener, this.session.user ?? NOBODY)) this.end();
+else     if (this.#socket.writableLength + bytes.length > LIMITS.sentinelClientBytes)
       this.#account?.cut('slowReader');
     else this.#socket.write(bytes);
     this.#account?.measure();
