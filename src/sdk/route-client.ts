@@ -64,6 +64,8 @@ class RevisionKeeper {
   admit(revision: Revision): boolean {
     if (this.#left.has(revision.incarnation)) return false;
     const newest = this.#newest;
+    // A node of the lost tier may come back, and this client may never have met that tier.
+    if ((revision.restoredEpoch ?? 0) < (newest?.restoredEpoch ?? 0)) return false;
     if (newest !== null && newest.incarnation === revision.incarnation && revision.index < newest.index)
       return false;
     if (newest !== null && newest.incarnation !== revision.incarnation) this.#leave(newest.incarnation);

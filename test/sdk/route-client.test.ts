@@ -41,6 +41,13 @@ describe('route client', () => {
     return result.ok ? result.value.revision.index : result.refusal.code;
   }
 
+  test('a node of a lost tier does not take a client of the restored one back', async () => {
+    const restored = await node(
+      route(5, { stale: true, revision: { incarnation: 'new', index: 5, restoredEpoch: 60 } }),
+    );
+    assert.equal(await indexOf(client([restored, await node(route(900))])), 5);
+  });
+
   test('any node will do, and the one that answered is asked first the next time', async () => {
     const broken = [
       await node({ kind: 'text', text: 'no JSON' }),

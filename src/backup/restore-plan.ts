@@ -1,0 +1,324 @@
+/**
+ * Compares a backup with the state of a running tier, and lists the commands that bring back what is missing. Each command
+ * is tried on a copy of that state, so the plan shows what the tier would refuse. Nothing is ever removed.
+ */
+import { randomUUID } from 'node:crypto';
+import { isDeepStrictEqual } from 'node:util';
+import { epoch, type GroupKey, parseGroupKey } from '../core/primitives/identifiers.ts';
+import { accepted, type Result, refused } from '../core/primitives/refusal.ts';
+import { applyCommand } from '../core/state/apply.ts';
+import { type Command, checkLevel } from '../core/state/command.ts';
+import { settingsOf } from '../core/state/groups/settings.ts';
+import { highestEpoch } from '../core/state/queries.ts';
+import type { BrokerSet } from '../core/state/rocketmq/broker-set-state.ts';
+import { TIER_RULE } from '../core/state/site-moves/drill-state.ts';
+import type {
+  BrokerGroup,
+  MetadataState,
+  MutableMetadata,
+  RestoredReigns,
+  StopScope,
+} from '../core/state/state.ts';
+import { lowestTerm } from '../core/state/tier/restore.ts';
+import type { Backup } from './backup-file.ts';
+
+/**
+ * A restore begins at the number of seconds since this moment. No group has an epoch a second, so that lies above all that
+ * the lost tier reached, and above an earlier restore of the same backup. A fixed leap would not. It lasts until 2088.
+ */
+const EPOCH_ORIGIN_WALL_MS = Date.UTC(2025, 0, 1);
+
+export type RestoreOptions = {
+  /** Values and settings that differ become those of the backup. */
+  readonly overwrite: boolean;
+  /** Only these topics, as `cluster/topic`; everything where it is empty. */
+  readonly topics: readonly string[];
+  /** In place of the one that the clock gives. */
+  readonly epoch: number | null;
+};
+
+export type RestoreStep = {
+  readonly kind: string;
+  readonly name: string;
+  readonly action: 'add' | 'overwrite' | 'keep' | 'skip' | 'refused';
+  readonly detail: string;
+  /** Null where nothing is done. */
+  readonly command: Command | null;
+};
+
+export type RestorePlan = {
+  /** Where the tier takes the place of a lost one: the steps wait until a leader has that term. */
+  readonly takeover: { readonly command: Command; readonly epoch: number; readonly term: number } | null;
+  readonly steps: readonly RestoreStep[];
+  /** How many things are as in the backup already. */
+  readonly unchanged: number;
+};
+
+/** One thing of the backup. `held` is what the tier has in its place. A text stands where no command may be given. */
+type Item = {
+  readonly kind: string;
+  readonly name: string;
+  readonly saved: unknown;
+  readonly held: unknown;
+  readonly add: Command | string;
+  /** Left out where `add` overwrites. */
+  readonly overwrite?: Command | string;
+};
+
+type Sides = {
+  readonly saved: MetadataState;
+  readonly held: MetadataState;
+  /** The node puts the id of the operator's token in place of `by`. */
+  readonly author: { readonly by: string; readonly wallMs: number };
+};
+
+/** What lets `findRestoredMaster` recognise servers that stayed behind in a reign which the backup knows. */
+export function reignsOf(group: BrokerGroup): RestoredReigns {
+  if (group.reigns.length === 0 && group.restored !== undefined) return group.restored;
+  const rank = group.kind === 'http' ? group.epoch : (group.syncSets.at(-1)?.version ?? 0);
+  return { rank, lineages: group.reigns.map(({ lineage }) => lineage) };
+}
+
+/** The servers of a group that this tier released belong to their owner again. */
+const wasReleased = ({ saved, held }: Sides, key: GroupKey): boolean =>
+  saved.tierId === held.tierId || held.history.some(({ group }) => group === key);
+
+function* groups(sides: Sides): Generator<Item> {
+  const { saved, held, author } = sides;
+  for (const group of saved.groups.values()) {
+    const { key, cluster, name, kind, watchOnly, capabilities, owner, labels } = group;
+    const settings = settingsOf(group);
+    const present = held.groups.get(key);
+    const add: Command = {
+      type: 'group.add',
+      ...{ key, cluster, name, kind, watchOnly, capabilities, owner, labels, ...settings, ...author },
+      replicas: group.replicas.map(({ id, site, endpoints, priority }) => ({
+        id,
+        site,
+        endpoints,
+        priority,
+      })),
+      preferredMaster: null,
+      recordId: `restore-${randomUUID().slice(0, 13)}`,
+      ...(watchOnly ? {} : { restored: reignsOf(group) }),
+    };
+    yield {
+      kind: 'group',
+      name: key,
+      saved: settings,
+      held: present && settingsOf(present),
+      add: wasReleased(sides, key) ? 'it was released; `pollux group add` adopts its servers again' : add,
+      overwrite: { type: 'group.set', key, ...settings, ...author },
+    };
+  }
+}
+
+const policyOf = ({ policy, onShortage, detectionMs }: BrokerSet) => ({ policy, onShortage, detectionMs });
+
+function* brokerSets({ saved, held, author }: Sides): Generator<Item> {
+  const isSameTier = saved.tierId === held.tierId;
+  for (const set of saved.brokerSets.values()) {
+    const { cluster, name, masterEpoch, syncStateSetEpoch } = set;
+    const brokers = [...set.brokers.values()]
+      .filter(({ address }) => address !== '')
+      .map(({ id, address, site }) => ({ id, address, site }));
+    if (brokers.length === 0) continue;
+    const present = held.brokerSets.get(name);
+    // Brokers that reached the new tier before the restore made a set of their own. Its ids have not leapt yet.
+    const isRestored = present !== undefined && (isSameTier || present.nextBrokerId > held.restoredEpoch);
+    const known = { cluster, name, masterEpoch, syncStateSetEpoch, brokers, ...policyOf(set) };
+    yield {
+      kind: 'broker set',
+      name: set.key,
+      saved: policyOf(set),
+      held: isRestored ? policyOf(present) : undefined,
+      add: isSameTier ? 'it was cleaned; its brokers bring it back' : { type: 'restore.brokerSet', ...known },
+      overwrite: { type: 'brokerSet.setPolicy', name, ...policyOf(set), ...author },
+    };
+  }
+}
+
+function* itemsOf<Key extends string, Value>(
+  kind: string,
+  { saved, held }: Sides,
+  mapOf: (state: MetadataState) => ReadonlyMap<Key, Value> | undefined,
+  commandsOf: (value: Value, key: Key) => Pick<Item, 'add' | 'overwrite'> & { readonly name?: string },
+): Generator<Item> {
+  const present = mapOf(held);
+  for (const [key, value] of mapOf(saved) ?? [])
+    yield { kind, name: key, saved: value, held: present?.get(key), ...commandsOf(value, key) };
+}
+
+const topics = (sides: Sides): Iterable<Item> =>
+  itemsOf(
+    'topic',
+    sides,
+    (state) => state.topics,
+    (topic) => ({
+      add: { type: 'topic.add', topic },
+      overwrite: 'it differs; remove it first to get that of the backup',
+    }),
+  );
+
+function* configuration(sides: Sides): Generator<Item> {
+  const { saved, author } = sides;
+  yield* itemsOf(
+    'consumer group',
+    sides,
+    (state) => state.consumerGroups,
+    ({ cluster, name, owner, labels }) => ({
+      add: { type: 'consumerGroup.add', cluster, name, owner, labels },
+      overwrite: 'it differs',
+    }),
+  );
+  yield* itemsOf(
+    'key-value',
+    sides,
+    (state) => state.keyValues,
+    (value, key) => ({ add: { type: 'keyValue.set', key, value } }),
+  );
+  for (const namespace of saved.namespaces.keys()) {
+    yield* itemsOf(
+      'RocketMQ key-value',
+      sides,
+      (state) => state.namespaces.get(namespace),
+      (value, key) => ({
+        name: `${namespace}/${key}`,
+        add: { type: 'naming.putKeyValue', namespace, key, value },
+      }),
+    );
+  }
+  yield* itemsOf(
+    'near rule',
+    sides,
+    (state) => state.topicNears,
+    (near, topic) => ({ add: { type: 'naming.setTopicNear', topic, near, ...author } }),
+  );
+  yield* itemsOf(
+    'return rule',
+    sides,
+    (state) => state.returnRules,
+    (rule, key) => {
+      const scope =
+        key === TIER_RULE
+          ? ({ kind: 'all' } as const)
+          : ({ kind: 'group', group: parseGroupKey(key) } as const);
+      return { add: { type: 'return.setRule', scope, rule, ...author } };
+    },
+  );
+}
+
+const scopeName = (scope: StopScope): string =>
+  scope.kind === 'all' ? 'everywhere' : scope.kind === 'idc' ? `IDC ${scope.site}` : scope.group;
+
+/** What held automatic action back in the lost tier. A tier that still runs knows better than its own backup. */
+function* brakes(sides: Sides): Generator<Item> {
+  if (sides.saved.tierId === sides.held.tierId) return;
+  yield* itemsOf(
+    'stop',
+    sides,
+    ({ stops }) => new Map(stops.map((stop) => [scopeName(stop.scope), stop])),
+    (stop) => ({
+      add:
+        (stop.untilWallMs ?? Number.POSITIVE_INFINITY) > sides.author.wallMs
+          ? { type: 'automatic.stop', stop }
+          : 'its time is over',
+    }),
+  );
+  yield* itemsOf(
+    'closed IDC',
+    sides,
+    (state) => state.idcStates,
+    (state, idc) => ({ add: { type: 'restore.closedIdc', idc, state } }),
+  );
+  yield* itemsOf(
+    'evacuated group',
+    sides,
+    (state) => state.evacuatedFrom,
+    (idc, key) => ({ add: { type: 'restore.evacuatedGroup', key, idc } }),
+  );
+}
+
+function tryOn(copy: MutableMetadata, command: Command): Result<null> {
+  const known = checkLevel(command, copy.featureLevel);
+  return known.ok
+    ? applyCommand(copy, command, { index: copy.appliedIndex + 1, term: copy.appliedTerm })
+    : known;
+}
+
+function stepFor(item: Item, copy: MutableMetadata, { overwrite }: RestoreOptions): RestoreStep {
+  const { kind, name } = item;
+  const without = (action: RestoreStep['action'], detail: string): RestoreStep => ({
+    kind,
+    name,
+    action,
+    detail,
+    command: null,
+  });
+  const isMissing = item.held === undefined;
+  const command = isMissing ? item.add : (item.overwrite ?? item.add);
+  if (typeof command === 'string') return without(isMissing ? 'skip' : 'keep', command);
+  if (!isMissing && !overwrite) return without('keep', 'it differs; --overwrite takes that of the backup');
+  const tried = tryOn(copy, command);
+  if (!tried.ok) return without('refused', tried.refusal.message);
+  return { kind, name, action: isMissing ? 'add' : 'overwrite', detail: '', command };
+}
+
+function needsTakeover(sides: Sides, options: RestoreOptions): boolean {
+  const { saved, held } = sides;
+  if (saved.tierId === held.tierId || options.topics.length > 0) return false;
+  if (held.restoredEpoch === 0) return true;
+  return [...saved.groups.keys()].some((key) => !held.groups.has(key) && !wasReleased(sides, key));
+}
+
+function planTakeover(
+  { header, state }: Backup,
+  tier: Backup,
+  { author }: Sides,
+  options: RestoreOptions,
+): Result<RestorePlan['takeover']> {
+  if (options.epoch === null && tier.header.takenAt < header.takenAt) {
+    return refused(
+      'staleEpoch',
+      `The clock of ${tier.header.node} says ${tier.header.takenAt}, and the backup is of ${header.takenAt}. New epochs follow from the clock: set it right, or name one with --epoch.`,
+    );
+  }
+  const first = options.epoch ?? Math.floor((author.wallMs - EPOCH_ORIGIN_WALL_MS) / 1_000);
+  const highest = Math.max(state.restoredEpoch, ...[...state.groups.values()].map(highestEpoch));
+  if (first <= highest) {
+    return refused(
+      'staleEpoch',
+      `The restore would begin at epoch ${first}, and the backup knows epoch ${highest}. Name one with --epoch, above all that the lost tier may have reached.`,
+    );
+  }
+  const detail = `restored from the backup of tier ${header.tierId} of ${header.takenAt}, above epoch ${first}`;
+  const command: Command = { type: 'restore.begin', epoch: epoch(first), detail, ...author };
+  const tried = tryOn(tier.state, command);
+  return tried.ok
+    ? accepted({ command, epoch: tier.state.restoredEpoch, term: lowestTerm(tier.state) })
+    : tried;
+}
+
+/** `tier` is a fresh backup of the tier to restore into. Its state is changed into what the plan leads to. */
+export function planRestore(backup: Backup, tier: Backup, options: RestoreOptions): Result<RestorePlan> {
+  const unknown = options.topics.find((key) => !backup.state.topics.has(key));
+  if (unknown !== undefined)
+    return refused(
+      'invalidRequest',
+      `The backup has no topic ${unknown}; --cluster chooses another cluster.`,
+    );
+  const author = { by: 'restore', wallMs: Date.parse(tier.header.takenAt) };
+  const sides = { saved: backup.state, held: tier.state, author };
+  const takeover = needsTakeover(sides, options)
+    ? planTakeover(backup, tier, sides, options)
+    : accepted(null);
+  if (!takeover.ok) return takeover;
+  const items =
+    options.topics.length > 0
+      ? [...topics(sides)].filter(({ name }) => options.topics.includes(name))
+      : [groups, brokerSets, brakes, topics, configuration].flatMap((of) => [...of(sides)]);
+  const steps = items
+    .filter(({ saved, held }) => !isDeepStrictEqual(saved, held))
+    .map((item) => stepFor(item, tier.state, options));
+  return accepted({ takeover: takeover.value, steps, unchanged: items.length - steps.length });
+}

@@ -1,0 +1,101 @@
+/**
+ * Backups that a node takes by itself. File names hold tier and node, and a node removes only files with its own. So nodes
+ * may share a directory, and a new, empty tier never displaces the backups from which it is to be restored.
+ */
+import { mkdir, readdir, rm, stat } from 'node:fs/promises';
+import { join } from 'node:path';
+import { setTimeout as pause } from 'node:timers/promises';
+import type { NodeFace } from '../core/node/face.ts';
+import { backupChunks, messageOf, storeBackup, UNFINISHED } from './backup-file.ts';
+
+const LOOK_INTERVAL_MS = 250;
+const RETRY_MS = 60_000;
+const TIER_ID_CHARACTERS = 8;
+const STAMPED = /^\d{8}T\d{6}Z\.backup/;
+
+type Schedule = { readonly directory: string; readonly intervalSeconds: number; readonly keep: number };
+
+type SchedulePorts = {
+  readonly face: Pick<NodeFace, 'state' | 'status' | 'isCurrent'>;
+  readonly release: string;
+  readonly wallMs: () => number;
+  /** The time of the newest backup, also of one from before this start; 0 while there is none. */
+  readonly onNewest: (wallMs: number) => void;
+  readonly logger: Record<'info' | 'error', (fields: object, message: string) => void>;
+};
+
+export class BackupSchedule {
+  readonly #schedule: Schedule;
+  readonly #ports: SchedulePorts;
+  readonly #closing = new AbortController();
+  readonly #running: Promise<void>;
+  #newestWallMs: number | null = null;
+
+  constructor(schedule: Schedule, ports: SchedulePorts) {
+    this.#schedule = schedule;
+    this.#ports = ports;
+    ports.onNewest(0);
+    this.#running = this.#run();
+  }
+
+  /** Waits for a backup that is being written. */
+  close(): Promise<void> {
+    this.#closing.abort();
+    return this.#running;
+  }
+
+  async #run(): Promise<void> {
+    const { signal } = this.#closing;
+    const { directory, intervalSeconds } = this.#schedule;
+    while (!signal.aborted) {
+      let pauseMs = LOOK_INTERVAL_MS;
+      try {
+        await this.#takeWhenDue();
+      } catch (error) {
+        const message = `the backup into ${directory} failed: ${messageOf(error)}`;
+        this.#ports.logger.error({ event: 'backup.failed' }, message);
+        pauseMs = Math.min(RETRY_MS, intervalSeconds * 1_000);
+      }
+      await pause(pauseMs, undefined, { signal }).catch(() => undefined);
+    }
+  }
+
+  async #takeWhenDue(): Promise<void> {
+    const { face, release, onNewest, logger } = this.#ports;
+    const { directory, intervalSeconds, keep } = this.#schedule;
+    const { tierId } = face.state();
+    if (tierId === null) return;
+    const prefix = `pollux-${tierId.slice(0, TIER_ID_CHARACTERS)}-${face.status().node}-`;
+    if (this.#newestWallMs === null) {
+      const [newest] = await this.#tidiedFiles(prefix);
+      this.#newestWallMs = newest === undefined ? 0 : (await stat(newest)).mtimeMs;
+      onNewest(this.#newestWallMs);
+    }
+    const wallMs = this.#ports.wallMs();
+    // A clock that was set back must not suspend backups. A node that is cut off would only repeat its last one.
+    if (Math.abs(wallMs - this.#newestWallMs) < intervalSeconds * 1_000 || !face.isCurrent()) return;
+    const stamp = new Date(wallMs).toISOString().replaceAll(/[-:]|\.\d+/g, '');
+    const path = join(directory, `${prefix}${stamp}.backup`);
+    const earlier = (await this.#tidiedFiles(prefix)).filter((file) => file !== path);
+    const stored = await storeBackup(path, backupChunks(face, { release, wallMs, stale: false }));
+    if (!stored.ok) throw new Error(stored.refusal.message);
+    this.#newestWallMs = wallMs;
+    onNewest(wallMs);
+    logger.info({ event: 'backup.written', path, bytes: stored.value.bytes }, 'a backup was written');
+    for (const file of earlier.slice(keep - 1)) await rm(file, { force: true });
+  }
+
+  /** Paths of this node's backups, newest first. What a killed process left unfinished is removed. */
+  async #tidiedFiles(prefix: string): Promise<readonly string[]> {
+    const { directory } = this.#schedule;
+    await mkdir(directory, { recursive: true, mode: 0o700 });
+    const paths = (await readdir(directory))
+      .filter((name) => name.startsWith(prefix) && STAMPED.test(name.slice(prefix.length)))
+      .map((name) => join(directory, name));
+    for (const path of paths) if (path.endsWith(UNFINISHED)) await rm(path, { force: true });
+    return paths
+      .filter((path) => path.endsWith('.backup'))
+      .sort()
+      .reverse();
+  }
+}

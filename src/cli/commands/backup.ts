@@ -1,0 +1,190 @@
+/** `pollux backup` and `pollux restore`. A restore is planned here, so that no node has to parse a whole state. */
+import { createReadStream } from 'node:fs';
+import { setTimeout as pause } from 'node:timers/promises';
+import { Option } from 'commander';
+import { type BackupHeader, parseBackup, storeBackup } from '../../backup/backup-file.ts';
+import { planRestore, type RestorePlan, type RestoreStep } from '../../backup/restore-plan.ts';
+import { LIMITS } from '../../core/primitives/limits.ts';
+import type { AdminClient, AdminFailure } from '../../sdk/admin-client.ts';
+import { downloadBackup } from '../backup-download.ts';
+import { collect, readCount } from '../option-values.ts';
+import { done, EXIT, failed, failureOutcome, type Outcome } from '../outcome.ts';
+import type { Complete, Invocation } from '../register.ts';
+import { facts, type Paint, table } from '../terminal.ts';
+import { counted, timeText } from '../words.ts';
+
+const ROWS_SHOWN_PER_KIND = 20;
+const ELECTION_PATIENCE_MS = 120_000;
+const ELECTION_LOOK_MS = 100;
+/** Leaves room for the rest of a request's body. */
+const BATCH_BYTES = LIMITS.httpBodyBytes / 2;
+
+const headerFacts = (paint: Paint, header: BackupHeader): (readonly [string, string])[] => [
+  ['backup of tier', header.tierId],
+  ['taken', `${timeText(Date.parse(header.takenAt))} by ${header.node}, at log index ${header.index}`],
+  [
+    'confirmed',
+    header.stale ? paint.warning('no, it may be stale: the node had no majority') : 'by a majority',
+  ],
+];
+
+export const backup: Complete = (command, register) => {
+  command
+    .argument('<file>', 'where to write it; an earlier backup there is replaced')
+    .option('--allow-stale', 'also from a node without a majority, which may lack the last changes');
+  register<{ readonly allowStale?: true }>(command, async ({ connection, paint, progress }, line) => {
+    const [file = ''] = line.positionals;
+    const answer = await progress.during(
+      'taking the backup',
+      downloadBackup(connection, line.options.allowStale === true, (chunks) => storeBackup(file, chunks)),
+    );
+    if (!answer.ok) return failureOutcome(answer.failure);
+    if (!answer.value.ok) return failed('usage', `${file} was not written: ${answer.value.refusal.message}`);
+    const stored = answer.value.value;
+    const written = `${file}, ${counted(stored.bytes, 'byte')}, checksum verified`;
+    return done({ file, ...stored }, facts([...headerFacts(paint, stored), ['written', written]]));
+  });
+};
+
+type Options = {
+  readonly apply?: true;
+  readonly overwrite?: true;
+  readonly topic?: readonly string[];
+  readonly epoch?: number;
+};
+
+export const restore: Complete = (command, register) => {
+  command
+    .argument('<file>', 'a backup of this tier, or of a lost one whose place it takes')
+    .addOption(new Option('--plan', 'only show what would be done (default)').conflicts('apply'))
+    .option('--apply', 'carry the plan out')
+    .option('--topic <name>', 'only this topic, repeatable', collect(String))
+    .option('--overwrite', 'also set back key-values, rules and settings that differ')
+    .option('--epoch <number>', 'go on above this epoch (default: by the clock of the node)', readCount(1));
+  register<Options>(command, (invocation, { positionals: [file = ''], options }) =>
+    restoreFrom(invocation, file, options),
+  );
+};
+
+async function restoreFrom(invocation: Invocation, file: string, options: Options): Promise<Outcome> {
+  const { client, connection, cluster, paint, progress } = invocation;
+  const saved = await progress.during('reading the backup', parseBackup(createReadStream(file)));
+  if (!saved.ok) return failed('usage', `${file} cannot be restored: ${saved.refusal.message}`);
+  const asked = await progress.during('reading the tier', downloadBackup(connection, false, parseBackup));
+  if (!asked.ok) return failureOutcome(asked.failure);
+  const { node, value: tier } = asked;
+  if (!tier.ok) return failed('unreachable', `the state of ${node} cannot be read: ${tier.refusal.message}`);
+  const planned = planRestore(saved.value, tier.value, {
+    overwrite: options.overwrite === true,
+    topics: (options.topic ?? []).map((name) => `${cluster}/${name}`),
+    epoch: options.epoch ?? null,
+  });
+  if (!planned.ok) return failureOutcome({ kind: 'refused', refusal: planned.refusal, node });
+  const plan = planned.value;
+  const { tierId } = tier.value.header;
+  const { header } = saved.value;
+  const shown = planText(paint, header, tierId, plan);
+  const applied = options.apply === true;
+  const failure = applied ? await progress.during('restoring', carryOut(client, tierId, plan)) : null;
+  if (failure !== null) {
+    const { json, text } = failureOutcome(failure);
+    const again = 'The restore broke off. Run the same command again: it goes on with what is missing.';
+    return { exit: EXIT.outcomeUnknown, json, shown, text: `${text}\n${again}` };
+  }
+  const steps = plan.steps.map(({ command: _command, ...step }) => step);
+  const epoch = plan.takeover?.epoch ?? null;
+  const json = { applied, backup: header, tierId, epoch, steps, unchanged: plan.unchanged };
+  const refusals = steps.filter(({ action }) => action === 'refused').length;
+  const text = `${shown}\n\n${conclusion(plan, applied)}`;
+  if (refusals === 0) return done(json, text);
+  const why = `pollux: the tier refuses ${counted(refusals, 'step')}; mend the cause, and restore again`;
+  return { exit: EXIT.refused, json, shown: text, text: why };
+}
+
+function conclusion({ steps, takeover }: RestorePlan, applied: boolean): string {
+  const count = steps.filter(({ command }) => command !== null).length;
+  if (count === 0 && takeover === null) return 'There is nothing to restore.';
+  const changes = counted(count, 'change');
+  if (takeover === null)
+    return applied ? `Restored: ${changes}.` : `Nothing was changed. --apply makes ${changes}.`;
+  return applied
+    ? `Restored: ${changes}. The tier now looks for each master; 'pollux status' shows where it needs you.`
+    : `Nothing was changed. --apply makes ${changes}, and takes the brokers from the tier of the backup.\nStop every node of that tier first, for good.`;
+}
+
+function planText(paint: Paint, header: BackupHeader, tierId: string, plan: RestorePlan): string {
+  const { takeover, steps, unchanged } = plan;
+  const head = facts([
+    ...headerFacts(paint, header),
+    ['into', tierId === header.tierId ? 'the same tier' : `another tier, ${tierId}`],
+    ...(takeover === null
+      ? []
+      : [['goes on above', `epoch ${takeover.epoch}, term ${takeover.term}`] as const]),
+    ['unchanged', counted(unchanged, 'entry', 'entries')],
+  ]);
+  const counts = new Map<string, number>();
+  const rows = steps.flatMap(({ action, kind, name, detail }) => {
+    const count = (counts.get(action + kind) ?? 0) + 1;
+    counts.set(action + kind, count);
+    return count > ROWS_SHOWN_PER_KIND ? [] : [[action, kind, name, detail]];
+  });
+  if (rows.length === 0) return head;
+  const more = rows.length < steps.length ? `\nand ${steps.length - rows.length} more; --json lists all` : '';
+  return `${head}\n\n${table(paint, ['ACTION', 'KIND', 'NAME', 'NOTE'], rows)}${more}`;
+}
+
+/** Steps of one request are committed in any order, so a batch has one kind: topics need their groups. */
+function* batchesOf(steps: readonly RestoreStep[]): Generator<unknown[]> {
+  let batch = { kind: '', bytes: 0, commands: [] as unknown[] };
+  for (const { kind, command } of steps) {
+    if (command === null) continue;
+    const bytes = Buffer.byteLength(JSON.stringify(command));
+    const isFull = batch.commands.length >= LIMITS.restoreStepsAtOnce || batch.bytes + bytes > BATCH_BYTES;
+    if (isFull || kind !== batch.kind) {
+      if (batch.commands.length > 0) yield batch.commands;
+      batch = { kind, bytes: 0, commands: [] };
+    }
+    batch.commands.push(command);
+    batch.bytes += bytes;
+  }
+  if (batch.commands.length > 0) yield batch.commands;
+}
+
+async function commit(client: AdminClient, tierId: string, steps: unknown[]): Promise<AdminFailure | null> {
+  const answer = await client.call('restore', { body: { tierId, steps } });
+  if (!answer.ok) return answer.failure;
+  const refusal = answer.value.refusals.find((one) => one !== null);
+  if (refusal === undefined) return null;
+  return { kind: 'refused', refusal: { code: refusal.code, message: refusal.message }, node: answer.node };
+}
+
+/** The leader steps down for the higher term, perhaps before it has answered. The command may be given twice. */
+async function takeOver(
+  client: AdminClient,
+  tierId: string,
+  { command, term }: NonNullable<RestorePlan['takeover']>,
+): Promise<AdminFailure | null> {
+  const deadlineMs = performance.now() + ELECTION_PATIENCE_MS;
+  while (performance.now() < deadlineMs) {
+    const status = await client.call('status', {});
+    if (!status.ok) return status.failure;
+    const failure = await commit(client, tierId, [command]);
+    if (failure === null && status.value.node.term > term) return null;
+    const isElection = failure?.kind === 'refused' && DURING_ELECTION.has(failure.refusal.code);
+    if (failure !== null && !isElection) return failure;
+    await pause(ELECTION_LOOK_MS);
+  }
+  return { kind: 'outcomeUnknown', detail: `no leader was elected above term ${term}` };
+}
+
+const DURING_ELECTION: ReadonlySet<string> = new Set(['noLeader', 'notLeader', 'timedOut']);
+
+async function carryOut(
+  client: AdminClient,
+  tierId: string,
+  plan: RestorePlan,
+): Promise<AdminFailure | null> {
+  let failure = plan.takeover === null ? null : await takeOver(client, tierId, plan.takeover);
+  for (const batch of batchesOf(plan.steps)) failure ??= await commit(client, tierId, batch);
+  return failure;
+}

@@ -1,0 +1,32 @@
+/** Backups of the replicated state, and the steps of a restore. */
+import { z } from 'zod';
+import { LIMITS } from '../core/primitives/limits.ts';
+import { bare, type EndpointShape, none, read, write } from './endpoint-shapes.ts';
+import { errorAnswerSchema } from './errors.ts';
+
+export const backupEndpoints = {
+  backup: {
+    ...read,
+    needsToken: true,
+    path: '/v1/backup',
+    summary: 'The replicated state at one log index, as a file that ends with its checksum',
+    parameters: none,
+    /** With `allowStale` a node without a majority answers too, and marks the file. */
+    query: z.strictObject({ allowStale: z.enum(['true', 'false']).default('false') }),
+    answer: z.unknown(),
+    answerKind: 'file',
+  },
+  restore: {
+    ...write,
+    ...bare,
+    path: '/v1/restore',
+    summary: 'Commit steps that `pollux restore` has planned; their form belongs to the release',
+    body: z.strictObject({
+      /** Of the tier for which the plan was made. */
+      tierId: z.string().max(LIMITS.opaqueCharacters),
+      steps: z.array(z.unknown()).min(1).max(LIMITS.restoreStepsAtOnce),
+    }),
+    /** One for each step; null where it is committed. */
+    answer: z.object({ refusals: z.array(errorAnswerSchema.shape.error.nullable()) }),
+  },
+} as const satisfies Record<string, EndpointShape>;

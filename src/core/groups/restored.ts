@@ -1,0 +1,80 @@
+/**
+ * A group that was restored from a backup, before its master is known. Nothing is fenced meanwhile, so a running master
+ * serves the clients that it has. Once the master is committed, the group is adopted as usual (`fencing.ts`).
+ */
+import type { Context } from '../context/context.ts';
+import type { GroupRun } from '../context/group-run.ts';
+import type { SteerDone } from '../context/steering-dispatcher.ts';
+import { must } from '../primitives/assert.ts';
+import { commandFor } from '../primitives/command-line.ts';
+import type { Instant } from '../primitives/instant.ts';
+import { findRestoredMaster, type RankedServer } from '../promotion/restored-master.ts';
+import { highestEpoch } from '../state/queries.ts';
+import type { BrokerGroup } from '../state/state.ts';
+
+export function seekRestoredMaster(context: Context, group: BrokerGroup, run: GroupRun, now: Instant): void {
+  if (context.awaitsProposal(run, now)) return;
+  const servers = rankedServers(context, group, run, now);
+  const found = findRestoredMaster(group, must(group.restored, 'the group was restored'), servers);
+  if (found.kind === 'found') {
+    const { replica, report } = found.master;
+    const master = { key: group.key, epoch: highestEpoch(group), replica, incarnation: report.incarnation };
+    context.lower(group.key, 'unprovable');
+    context.propose(run, { type: 'restore.master', ...master, wallMs: now.wallMs }, now);
+    return;
+  }
+  // Probes have only just begun.
+  if (now.monotonicMs - run.phaseSinceMs < group.detectionMs) return;
+  const seen = servers.map((server) => standingText(group, server)).join('; ') || 'no server answers';
+  const force = commandFor(group, 'failover', '--unsafe', '--to SERVER', '--reason "why"');
+  const message =
+    `The group was restored, and its master is not known: ${found.detail}. Seen: ${seen}. ` +
+    `Bring back what is missing, or name the server whose data is kept; the others are emptied: ${force}`;
+  context.raise(group.key, 'unprovable', message, now);
+}
+
+/** The servers that answer. A Redis master is among them once it has told its sync set. */
+function rankedServers(context: Context, group: BrokerGroup, run: GroupRun, now: Instant): RankedServer[] {
+  return group.replicas.flatMap(({ id: replica }) => {
+    const report = context.freshReport(group, replica, now);
+    if (report === null) return [];
+    if (report.role === 'slave') return [{ replica, report, rank: null }];
+    if (group.kind === 'http') return [{ replica, report, rank: report.epoch }];
+    const read = run.grantsRead.get(replica);
+    if (read?.lineage === report.lineage) return [{ replica, report, rank: read.syncSetVersion }];
+    context.steer(group, run, replica, { kind: 'inspect', readGrant: true }, now);
+    return [];
+  });
+}
+
+/** Enough of a replication id for a person to tell two apart. */
+const LINEAGE_CHARACTERS = 8;
+
+function standingText({ kind }: BrokerGroup, { replica, report, rank }: RankedServer): string {
+  const ranked = rank === null ? '' : ` of ${kind === 'http' ? 'epoch' : 'sync set'} ${rank}`;
+  const keys = report.holds === undefined ? '' : ` with ${report.holds.keys} keys`;
+  const stream = report.lineage.slice(0, LINEAGE_CHARACTERS);
+  return `${replica} is a ${report.role}${ranked}${keys}, at offset ${report.offset} of stream ${stream}`;
+}
+
+export function grantRead(
+  context: Context,
+  group: BrokerGroup,
+  run: GroupRun,
+  { ref: { replica }, outcome }: SteerDone,
+  now: Instant,
+): void {
+  context.retryLater(run, replica, now);
+  if (outcome.kind === 'done' && outcome.report !== null) {
+    const { report, syncSetVersion = null } = outcome;
+    run.grantsRead.set(replica, { lineage: report.lineage, syncSetVersion });
+    context.lower(group.key, 'brokerRefused', replica);
+  }
+  if (outcome.kind !== 'failed' || outcome.reason === 'unreachable') return;
+  const advice =
+    outcome.reason === 'superseded'
+      ? 'Another tier has a later term: stop it, and restore into empty nodes with a higher --epoch'
+      : `Check redis.steeringSecret. If the group was released since the backup: ${commandFor(group, 'group release')}`;
+  const message = `${replica} cannot be taken back: ${outcome.detail}. ${advice}`;
+  context.raise(group.key, 'brokerRefused', message, now, replica);
+}

@@ -1,0 +1,82 @@
+/**
+ * Finds the master of a group that was restored from a backup. The reigns since the backup are unknown, and offsets do not
+ * order them: a deposed master may have written more than its successor. But each running master knows its rank, which
+ * grows from reign to reign. The master with the highest rank is chosen, if no other server may hold a later reign.
+ */
+import type { ServerReport } from '../detection/evidence.ts';
+import type { ReplicaId } from '../primitives/identifiers.ts';
+import type { BrokerGroup, RestoredReigns } from '../state/state.ts';
+
+export type RankedServer = {
+  readonly replica: ReplicaId;
+  readonly report: ServerReport;
+  /** Of a master: the version of its sync set (Redis), or its epoch (HTTP). Null for a slave, or one promoted by hand. */
+  readonly rank: number | null;
+};
+
+type RestoredMaster =
+  | { readonly kind: 'found'; readonly master: RankedServer }
+  | { readonly kind: 'unprovable'; readonly detail: string };
+
+const unprovable = (detail: string): RestoredMaster => ({ kind: 'unprovable', detail });
+
+/** A Redis server that boots from its append-only file has data at offset 0. */
+const isEmpty = ({ kind }: Pick<BrokerGroup, 'kind'>, { offset, holds, role }: ServerReport): boolean =>
+  role === 'slave' && offset === 0n && (kind === 'http' || holds?.keys === 0);
+
+/** Whether the master holds every acknowledged write of this server. Each reign began with those of all earlier ones. */
+function isCovered(
+  { report }: RankedServer,
+  master: RankedServer,
+  rivals: readonly RankedServer[],
+  known: RestoredReigns,
+): boolean {
+  const rival = rivals.find((one) => one.report.lineage === report.lineage);
+  if (rival !== undefined) return rival.rank !== null && master.rank !== null && rival.rank < master.rank;
+  if (report.lineage === master.report.lineage) return true;
+  // A promotion by hand proved nothing about what lies beyond its cut.
+  if (report.lineage === master.report.secondLineage)
+    return master.rank !== null || report.offset <= master.report.secondOffset;
+  return master.rank !== null && master.rank >= known.rank && known.lineages.includes(report.lineage);
+}
+
+/** The group may have been declared anew since the backup, with further servers. */
+function isLinkedToStranger(
+  { replicas }: Pick<BrokerGroup, 'replicas'>,
+  { replica, report: { follows, connectedSlaves } }: RankedServer,
+  servers: readonly RankedServer[],
+): boolean {
+  const idAt = (address: string | undefined): ReplicaId | undefined =>
+    replicas.find(({ endpoints }) => endpoints.replication === address)?.id;
+  if (follows?.linkUp === true && idAt(follows.address) === undefined) return true;
+  return connectedSlaves > servers.filter(({ report }) => idAt(report.follows?.address) === replica).length;
+}
+
+/** `servers`: those that answer, before any of them is revoked. */
+export function findRestoredMaster(
+  group: Pick<BrokerGroup, 'kind' | 'replicas'>,
+  known: RestoredReigns,
+  servers: readonly RankedServer[],
+): RestoredMaster {
+  const missing = group.replicas
+    .map(({ id }) => id)
+    .filter((id) => !servers.some(({ replica, report }) => replica === id && !report.loading));
+  if (missing.length > 0)
+    return unprovable(`${missing.join(', ')} cannot be read, and may have been promoted since the backup`);
+  const linked = servers.find((server) => isLinkedToStranger(group, server, servers));
+  if (linked !== undefined)
+    return unprovable(`${linked.replica} replicates with a server that the backup does not know`);
+  const [master, ...rivals] = servers
+    .filter(({ report }) => report.role === 'master')
+    .sort((one, other) => (other.rank ?? 0) - (one.rank ?? 0));
+  if (master === undefined) return unprovable('no server runs as a master');
+  const { lineage } = master.report;
+  if (known.lineages.includes(lineage) && lineage !== known.lineages.at(-1))
+    return unprovable(`${master.replica} was deposed before the backup`);
+  const doubtful = servers.find(
+    (one) => one !== master && !isEmpty(group, one.report) && !isCovered(one, master, rivals, known),
+  );
+  return doubtful === undefined
+    ? { kind: 'found', master }
+    : unprovable(`${doubtful.replica} may hold a later reign than ${master.replica}`);
+}

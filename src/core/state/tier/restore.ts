@@ -1,0 +1,197 @@
+/**
+ * What a tier takes over from the backup of a lost one, beside ordinary declarations. Nobody knows how far the lost tier
+ * counted after its backup. So the new one goes on from an epoch that no tier can have reached yet.
+ */
+import { z } from 'zod';
+import { LIMITS } from '../../primitives/limits.ts';
+import { accepted, type Result, refused } from '../../primitives/refusal.ts';
+import { commandRule, groupCommandRule } from '../command-rule.ts';
+import { refuseStale, requireGroup, withIncarnations } from '../groups/group-changes.ts';
+import { awaitsRestoredMaster } from '../queries.ts';
+import { changeBrokerSet, checkNewBroker, newBrokerSet } from '../rocketmq/broker-set-changes.ts';
+import { isDegraded } from '../rocketmq/broker-set-queries.ts';
+import {
+  type Broker,
+  brokerAddressSchema,
+  brokerSetSchema,
+  controllerIdSchema,
+  siteOrNoneSchema,
+} from '../rocketmq/broker-set-state.ts';
+import { checkSetName } from '../rocketmq/registration-rules.ts';
+import { closedIdcSchema } from '../site-moves/drill-state.ts';
+import { type MetadataState, type MutableMetadata, replicaIncarnationSchema } from '../state.ts';
+import {
+  detailSchema,
+  epochSchema,
+  groupKeySchema,
+  type Replicated,
+  siteNameSchema,
+  textSchema,
+  wallMsSchema,
+} from '../state-parts.ts';
+import { addChange, changeRecord, historyStep, withStep } from './history.ts';
+
+/** Servers refuse the steering user of a term below the newest that they have seen. */
+export const lowestTerm = ({ restoredEpoch }: Pick<MetadataState, 'restoredEpoch'>): number =>
+  restoredEpoch * LIMITS.countsPerRestoredEpoch;
+
+/** Terms, and the epochs and ids of whatever is declared from now on, lie above `epoch`. */
+const restoreBeginSchema = z.strictObject({
+  type: z.literal('restore.begin'),
+  epoch: epochSchema,
+  detail: detailSchema,
+  by: textSchema,
+  wallMs: wallMsSchema,
+});
+
+function restoreBegin(store: MutableMetadata, command: Replicated<typeof restoreBeginSchema>): Result<null> {
+  const { epoch, detail, by, wallMs } = command;
+  if (epoch > LIMITS.restoredEpoch)
+    return refused(
+      'limitReached',
+      `A restore begins at epoch ${LIMITS.restoredEpoch} at most, not ${epoch}.`,
+    );
+  if (epoch <= store.restoredEpoch) return accepted(null);
+  store.restoredEpoch = epoch;
+  addChange(store, { scope: { kind: 'all' }, change: 'groupSet', by, detail, wallMs });
+  return accepted(null);
+}
+
+/** The running master of a restored group. It is committed before any server is revoked, which erases the evidence. */
+const restoreMasterSchema = replicaIncarnationSchema.extend({
+  type: z.literal('restore.master'),
+  key: groupKeySchema,
+  epoch: epochSchema,
+  wallMs: wallMsSchema,
+});
+
+function restoreMaster(
+  store: MutableMetadata,
+  command: Replicated<typeof restoreMasterSchema>,
+): Result<null> {
+  const found = requireGroup(store, command.key);
+  if (!found.ok) return found;
+  const group = found.value;
+  const { phase } = group;
+  if (phase.kind !== 'fencing' || phase.epoch !== command.epoch || !awaitsRestoredMaster(group))
+    return refuseStale(group, `phase ${phase.kind}`, `a restore for epoch ${command.epoch}`);
+  const replicas = withIncarnations(group, [command]);
+  if (!replicas.ok) return replicas;
+  const { replica, wallMs } = command;
+  store.groups.set(group.key, {
+    ...group,
+    replicas: replicas.value,
+    phase: { ...phase, preferred: replica },
+  });
+  const step = historyStep('restored', wallMs, `${replica} runs as the newest master`);
+  changeRecord(store, phase.recordId, (record) => withStep(record, step));
+  return accepted(null);
+}
+
+/**
+ * A RocketMQ broker set without its master and sync state set, which may have changed. It is adopted like any set whose
+ * brokers had ids before, once all of them have answered. Brokers that came before the restore stay as they are.
+ */
+const restoreBrokerSetSchema = brokerSetSchema
+  .pick({
+    cluster: true,
+    name: true,
+    masterEpoch: true,
+    syncStateSetEpoch: true,
+    policy: true,
+    onShortage: true,
+    detectionMs: true,
+  })
+  .extend({
+    type: z.literal('restore.brokerSet'),
+    brokers: z
+      .array(z.strictObject({ id: controllerIdSchema, address: brokerAddressSchema, site: siteOrNoneSchema }))
+      .min(1)
+      .max(LIMITS.brokersPerSet),
+  });
+
+const isAddressKnown = ({ brokerSets }: MetadataState, address: string): boolean =>
+  [...brokerSets.values()].some((set) => [...set.brokers.values()].some((one) => one.address === address));
+
+function restoreBrokerSet(
+  store: MutableMetadata,
+  command: Replicated<typeof restoreBrokerSetSchema>,
+): Result<null> {
+  const { cluster, name, policy, onShortage, detectionMs } = command;
+  const named = checkSetName(store, cluster, name);
+  if (!named.ok) return named;
+  const set = store.brokerSets.get(name) ?? newBrokerSet(store, cluster, name);
+  if (set.master !== null && set.masterEpoch <= command.masterEpoch) {
+    return refused(
+      'masterReigns',
+      `${name} elected broker ${set.master} in epoch ${set.masterEpoch}, but the backup knows epoch ${command.masterEpoch}: that broker may lack messages. Compare its brokers with \`pollux broker-set show ${name}\`.`,
+    );
+  }
+  const brokers = new Map<number, Broker>(set.brokers);
+  for (const broker of command.brokers) {
+    if (brokers.has(broker.id) || isAddressKnown(store, broker.address)) continue;
+    const checked = checkNewBroker(store, { cluster, name, brokerId: broker.id, address: broker.address });
+    if (!checked.ok) return checked;
+    const haAddress = store.registrations.get(broker.address)?.haAddress ?? null;
+    // Without a check code, the next election leaps over the epochs of sync state sets that the broker remembers.
+    brokers.set(broker.id, { ...broker, haAddress, registerCheckCode: null });
+  }
+  if (brokers.size > LIMITS.brokersPerSet)
+    return refused('limitReached', `A broker set has at most ${LIMITS.brokersPerSet} brokers.`);
+  const nextBrokerId = Math.max(set.nextBrokerId - 1, store.restoredEpoch, ...brokers.keys()) + 1;
+  const unproven = {
+    unproven: true,
+    masterEpoch: Math.max(set.masterEpoch, command.masterEpoch),
+    syncStateSetEpoch: Math.max(set.syncStateSetEpoch, command.syncStateSetEpoch),
+  };
+  const known = { ...set, brokers, nextBrokerId, policy, onShortage, detectionMs };
+  const restored = set.syncStateSet.length === 0 ? { ...known, ...unproven } : known;
+  changeBrokerSet(store, { ...restored, degraded: isDegraded(restored) });
+  return accepted(null);
+}
+
+const checkIdc = ({ sites }: MetadataState, idc: Replicated<typeof siteNameSchema>): Result<null> =>
+  sites.get(idc)?.kind === 'idc'
+    ? accepted(null)
+    : refused('unknownSite', `${idc} is not an IDC of this tier.`, { field: 'idc' });
+
+/** An IDC that was evacuated stays closed to masters. */
+const restoreIdcSchema = z.strictObject({
+  type: z.literal('restore.closedIdc'),
+  idc: siteNameSchema,
+  state: closedIdcSchema,
+});
+
+function restoreIdc(
+  store: MutableMetadata,
+  { idc, state }: Replicated<typeof restoreIdcSchema>,
+): Result<null> {
+  const checked = checkIdc(store, idc);
+  if (checked.ok) store.idcStates.set(idc, state);
+  return checked;
+}
+
+/** A group whose master a return into that IDC brings back. */
+const restoreEvacuatedSchema = z.strictObject({
+  type: z.literal('restore.evacuatedGroup'),
+  key: groupKeySchema,
+  idc: siteNameSchema,
+});
+
+function restoreEvacuated(
+  store: MutableMetadata,
+  { key, idc }: Replicated<typeof restoreEvacuatedSchema>,
+): Result<null> {
+  const found = requireGroup(store, key);
+  const checked = found.ok ? checkIdc(store, idc) : found;
+  if (checked.ok) store.evacuatedFrom.set(key, idc);
+  return checked;
+}
+
+export const RESTORE_COMMANDS = [
+  commandRule(restoreBeginSchema, restoreBegin, 'routes', { command: 2 }),
+  groupCommandRule(restoreMasterSchema, restoreMaster, 'nothing', { command: 2 }),
+  commandRule(restoreBrokerSetSchema, restoreBrokerSet, 'nothing', { command: 2 }),
+  commandRule(restoreIdcSchema, restoreIdc, 'nothing', { command: 2 }),
+  commandRule(restoreEvacuatedSchema, restoreEvacuated, 'nothing', { command: 2 }),
+] as const;

@@ -1,0 +1,74 @@
+/** Sends a backup as a stream, and commits the steps of a restore. */
+import { Readable } from 'node:stream';
+import { backupChunks } from '../../backup/backup-file.ts';
+import { ENDPOINTS } from '../../contract/endpoints.ts';
+import { LIMITS } from '../../core/primitives/limits.ts';
+import { accepted, refused } from '../../core/primitives/refusal.ts';
+import { type Command, type CommandType, commandSchema } from '../../core/state/command.ts';
+import { type HttpListenerPorts, propose, readBarrier, serve, serveBody } from '../endpoint.ts';
+
+/** Backups that each listener is sending. Each keeps its view of the state alive. */
+const SENDING = new WeakMap<HttpListenerPorts, Set<Readable>>();
+
+export const backup = serve(ENDPOINTS.backup, async ({ query, ports }) => {
+  const stale = !(await readBarrier(ports)).ok;
+  if (stale && query.allowStale === 'false') {
+    return refused(
+      'noLeader',
+      'No majority confirms that this node is current. If the others are lost, `pollux backup FILE --allow-stale` takes what it has.',
+    );
+  }
+  const sending = SENDING.get(ports) ?? new Set();
+  if (sending.size >= LIMITS.backupsSentAtOnce)
+    return refused('overloaded', `This node is sending ${sending.size} backups; try again shortly.`);
+  const taking = { release: ports.version, wallMs: ports.clock.now().wallMs, stale };
+  const stream = Readable.from(backupChunks(ports.face, taking), { objectMode: false });
+  SENDING.set(ports, sending.add(stream));
+  const cancel = ports.timers.after(LIMITS.backupSendMs, () => stream.destroy());
+  stream.once('close', () => {
+    cancel();
+    sending.delete(stream);
+  });
+  return accepted(stream);
+});
+
+/** Nothing here removes something, adds a token or names a master. */
+const STEP_TYPES: ReadonlySet<CommandType> = new Set([
+  'restore.begin',
+  'restore.brokerSet',
+  'restore.closedIdc',
+  'restore.evacuatedGroup',
+  'group.set',
+  'brokerSet.setPolicy',
+  'topic.add',
+  'consumerGroup.add',
+  'keyValue.set',
+  'naming.putKeyValue',
+  'naming.setTopicNear',
+  'return.setRule',
+  'automatic.stop',
+]);
+
+/** Any other declaration of a group would fence its servers without a preflight. */
+const isStep = (command: Command): boolean =>
+  command.type === 'group.add'
+    ? command.preferredMaster === null && command.watchOnly === (command.restored === undefined)
+    : STEP_TYPES.has(command.type);
+
+export const restore = serveBody(ENDPOINTS.restore, async ({ body, by, ports }) => {
+  if (body.tierId !== ports.face.state().tierId) {
+    const why = 'The plan was made for another tier than that of this node; name nodes of one tier only.';
+    return refused('invalidRequest', why, { field: 'tierId' });
+  }
+  const commands: Command[] = [];
+  for (const [position, step] of body.steps.entries()) {
+    const { data: command } = commandSchema.safeParse(step);
+    if (command === undefined || !isStep(command)) {
+      const why = 'This is no step of a restore; use the `pollux restore` of the release that the nodes run.';
+      return refused('invalidRequest', why, { field: `steps.${position}` });
+    }
+    commands.push('by' in command ? { ...command, by } : command);
+  }
+  const results = await Promise.all(commands.map((command) => propose(ports, command)));
+  return accepted({ refusals: results.map((result) => (result.ok ? null : result.refusal)) });
+});

@@ -1,0 +1,116 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import type { Backup } from '../../src/backup/backup-file.ts';
+import { planRestore, type RestoreOptions } from '../../src/backup/restore-plan.ts';
+import { nodeName } from '../../src/core/primitives/identifiers.ts';
+import { encodeSnapshot, restoreSnapshot } from '../../src/core/state/snapshot.ts';
+import { applyId, BROKER_A, elect, IDC_A, registerBroker } from '../core/state/broker-set-fixture.ts';
+import { addGroup, addTopic, bootstrap, Ledger, ORDERS, reigning } from '../core/state/ledger.ts';
+
+const [NIGHT, DAY] = ['2026-01-01T00:00:00.000Z', '2026-01-01T12:00:00.000Z'];
+const SECONDS_AT_DAY = 365.5 * 86_400;
+const author = { by: 'somebody', wallMs: 1 };
+
+const backupOf = ({ store }: Ledger, takenAt = NIGHT): Backup => ({
+  header: { tierId: store.tierId ?? '', node: nodeName('a'), release: '1', takenAt, index: 1, stale: false },
+  state: restoreSnapshot(encodeSnapshot(store)),
+});
+const founded = (): Ledger => new Ledger().accept({ ...bootstrap, tierId: 'tier-2' });
+const newTier = (): Ledger => founded().accept({ type: 'tier.raiseLevel', level: 2 });
+
+/** Carries the plan out. Returns its steps in words, or the code of its refusal. */
+function restore(backup: Backup, tier: Ledger, options: Partial<RestoreOptions> = {}): string[] | string {
+  const plan = planRestore(backup, backupOf(tier, DAY), {
+    overwrite: false,
+    topics: [],
+    epoch: null,
+    ...options,
+  });
+  if (!plan.ok) return plan.refusal.code;
+  const { takeover, steps } = plan.value;
+  tier.accept(...[takeover, ...steps].flatMap((step) => step?.command ?? []));
+  return steps.map(({ action, kind }) => `${action} ${kind}`);
+}
+
+test('a new tier gets what operators declared, and no token; a second run finds nothing to do', () => {
+  const lost = reigning().accept(
+    addTopic('paid'),
+    { type: 'tier.raiseLevel', level: 2 },
+    { type: 'token.add', token: { ...bootstrap.token, id: 'leaked', sha256: 'ab' } },
+    { type: 'keyValue.set', key: 'k', value: 'v' },
+    { type: 'naming.putKeyValue', namespace: 'n', key: 'k', value: 'v' },
+    { type: 'naming.setTopicNear', topic: '*', near: 'prefer', ...author },
+    {
+      type: 'return.setRule',
+      scope: { kind: 'group', group: ORDERS },
+      rule: { preferredIdc: IDC_A, returnAfterMs: null },
+      ...author,
+    },
+    {
+      type: 'automatic.stop',
+      stop: { scope: { kind: 'all' }, by: '', reason: '', sinceWallMs: 1, untilWallMs: null },
+    },
+    { type: 'restore.closedIdc', idc: IDC_A, state: 'drained' },
+    { type: 'restore.evacuatedGroup', idc: IDC_A, key: ORDERS },
+  );
+  const tier = newTier();
+  restore(backupOf(lost), tier);
+  const [saved, held] = [backupOf(lost).state, backupOf(tier).state];
+  for (const field of [
+    'topics',
+    'keyValues',
+    'namespaces',
+    'topicNears',
+    'returnRules',
+    'stops',
+    'idcStates',
+    'evacuatedFrom',
+  ] as const)
+    assert.deepEqual([...held[field]], [...saved[field]], field);
+  assert.equal(held.tokens.has('leaked'), false);
+  assert.deepEqual([tier.group().master, tier.group().epoch], [null, SECONDS_AT_DAY]);
+  assert.deepEqual(restore(backupOf(lost), tier), []);
+});
+
+test('a group that is newer than the backup is declared above its former epochs too', () => {
+  const tier = newTier();
+  restore(backupOf(new Ledger().accept(bootstrap)), tier);
+  const { phase } = tier.accept(addGroup()).group();
+  assert.equal(phase.kind === 'fencing' && phase.epoch, SECONDS_AT_DAY + 1);
+});
+
+test('the same tier keeps what differs unless told otherwise, and leaves a released group alone', () => {
+  const tier = reigning().accept({ type: 'keyValue.set', key: 'k', value: 'old' });
+  const night = backupOf(tier);
+  tier.accept({ type: 'keyValue.set', key: 'k', value: 'new' }, { type: 'group.remove', key: ORDERS });
+  assert.deepEqual(restore(night, tier), ['skip group', 'keep key-value']);
+  assert.deepEqual(restore(night, tier, { overwrite: true }), ['skip group', 'overwrite key-value']);
+  assert.deepEqual([tier.store.keyValues.get('k'), tier.store.restoredEpoch], ['old', 0]);
+});
+
+test('one topic comes back alone, and the plan shows where the tier would refuse it', () => {
+  const night = backupOf(reigning().accept(addTopic('paid'), addTopic('sent')));
+  assert.deepEqual(restore(night, reigning(), { topics: ['main/paid'] }), ['add topic']);
+  assert.deepEqual(restore(night, newTier(), { topics: ['main/paid'] }), ['refused topic']);
+  assert.equal(restore(night, reigning(), { topics: ['main/typo'] }), 'invalidRequest');
+});
+
+test('a takeover is refused with a wrong clock, a wrong epoch or an unfinished upgrade', () => {
+  const night = backupOf(reigning());
+  assert.equal(restore(backupOf(reigning(), '2026-02-01T00:00:00.000Z'), newTier()), 'staleEpoch');
+  assert.equal(restore(night, newTier(), { epoch: 1 }), 'staleEpoch');
+  assert.equal(restore(night, newTier(), { epoch: 2 ** 31 }), 'limitReached');
+  assert.equal(restore(night, founded()), 'upgradeUnfinished');
+});
+
+test('a broker set that came early learns of its other brokers, unless it elected a master of an old epoch', () => {
+  const night = backupOf(new Ledger().accept(bootstrap, applyId(1), applyId(2), elect(1, 0)));
+  const tier = newTier().accept(registerBroker(1));
+  assert.deepEqual(restore(night, tier), ['add broker set']);
+  const { brokers, master, unproven, nextBrokerId } = tier.store.brokerSets.get(BROKER_A) ?? assert.fail();
+  assert.deepEqual(
+    [[...brokers.keys()], master, unproven, nextBrokerId],
+    [[1, 2], null, true, SECONDS_AT_DAY + 1],
+  );
+  assert.deepEqual(restore(night, newTier().accept(applyId(1), elect(1, 0))), ['refused broker set']);
+});
