@@ -42,6 +42,12 @@ export function sessionOrderOf(userName: string): SessionOrder | null {
   return match === null ? null : { term: term(Number(match[1])), path: Number(match[2] ?? 0) };
 }
 
+/** The version that a producers' user stands for; null for any other name. */
+export function syncSetVersionOf(userName: string): number | null {
+  const match = /^w-(\d{1,15})$/.exec(userName);
+  return match === null ? null : Number(match[1]);
+}
+
 export const isNewerSession = (one: SessionOrder, other: SessionOrder): boolean =>
   one.term === other.term ? one.path > other.path : one.term > other.term;
 

@@ -12,7 +12,7 @@ import { attach, grant } from './actions/attach.ts';
 import { check } from './actions/check.ts';
 import type { ActionContext, Blackhole, DriverSettings } from './actions/context.ts';
 import { pauseWrites, resumeWrites, revoke } from './actions/fence.ts';
-import { inspect } from './actions/inspect.ts';
+import { inspect, readGrant } from './actions/inspect.ts';
 import { keepTail } from './actions/keep-tail.ts';
 import { promote } from './actions/promote.ts';
 import { release } from './actions/release.ts';
@@ -81,6 +81,7 @@ function perform(context: ActionContext, action: SteerAction): Promise<SteerOutc
     case 'resumeWrites':
       return resumeWrites(context);
     case 'inspect':
+      if (action.readGrant === true) return readGrant(context);
       return inspect(context, action.proveWritable ?? false);
     case 'check':
       return check(context, action);

@@ -5,7 +5,10 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import fc from 'fast-check';
+import { reignsOf } from '../../src/backup/restore-plan.ts';
 import { seededRandom } from '../../src/core/primitives/seeded-random.ts';
+import { findRestoredMaster } from '../../src/core/promotion/restored-master.ts';
+import type { RestoredReigns } from '../../src/core/state/state.ts';
 import { M } from '../core/promotion/group-fixture.ts';
 import { cases, isShortRun } from '../support/run-length.ts';
 import { SERVERS } from './model-servers.ts';
@@ -20,7 +23,7 @@ const POLICIES = [
 const EVENTS_PER_LIFE = 160;
 const ROUNDS_PER_LIFE = 7;
 
-function live(seed: number, onLife: (tier: ModelTier) => void): void {
+function live(seed: number, onLife: (tier: ModelTier) => void, onEvent?: typeof onLife): void {
   const random = seededRandom(seed);
   const pick = <Item>(items: readonly Item[]): Item => items[random.integer(0, items.length)] as Item;
   const { policy, k } = pick(POLICIES);
@@ -62,6 +65,7 @@ function live(seed: number, onLife: (tier: ModelTier) => void): void {
     else if (kind < 0.5) pick(control)();
     else pick(traffic)();
     assert.deepEqual(tier.lost, [], `event ${event}`);
+    onEvent?.(tier);
   }
   onLife(tier);
 }
@@ -89,7 +93,7 @@ function demandMany(total: Record<string, number>, names: readonly string[]): vo
  * One promotion after the other is aborted: somebody reads some of the servers, chooses, and the candidate that may or
  * may not become a master goes on with whoever follows it, while those that were not reached go on as before.
  */
-function liveOfFailures(seed: number, onLife: (tier: ModelTier) => void): void {
+function liveOfFailures(seed: number, onLife: (tier: ModelTier) => void, onEvent?: typeof onLife): void {
   const random = seededRandom(seed);
   const pick = <Item>(items: readonly Item[]): Item => items[random.integer(0, items.length)] as Item;
   const { policy, k } = pick(POLICIES);
@@ -117,6 +121,7 @@ function liveOfFailures(seed: number, onLife: (tier: ModelTier) => void): void {
     for (const id of SERVERS) if (random.next() < 0.4) tier.attachEarly(id);
     traffic();
     assert.deepEqual(tier.lost, [], `round ${round}`);
+    onEvent?.(tier);
     if (tier.group.phase.kind === 'promoting') tier.counts.failed += 1;
   }
   onLife(tier);
@@ -142,4 +147,48 @@ test('nor does one that was proven over aborted promotions', () => {
 
 test('the seeds of aborted promotions that lost an acknowledged write once', () => {
   for (const seed of [501_106_303, 1_582_485_925]) liveOfFailures(seed, () => undefined);
+});
+
+/** Restores the group as it stands from that backup. Returns how many servers ran as masters, where one was chosen. */
+function judgeRestore({ group, servers }: ModelTier, backup: RestoredReigns, isHealed: boolean): number {
+  const all = [...servers.all.values()];
+  const ranked = all
+    .filter(({ up, reachable }) => up && (isHealed || reachable))
+    .map((server) => ({
+      replica: server.id,
+      report: { ...servers.report(server), holds: { keys: server.writes.length, lastSave: null } },
+      rank: server.role === 'master' ? server.syncSetVersion : null,
+    }));
+  const found = findRestoredMaster(group, backup, ranked);
+  if (found.kind !== 'found') return 0;
+  const kept = new Set(servers.of(found.master.replica).writes);
+  const held = all.flatMap(({ writes }) => writes);
+  assert.deepEqual(
+    held.filter((write) => servers.acknowledged.has(write) && !kept.has(write)),
+    [],
+  );
+  return ranked.filter(({ rank }) => rank !== null).length;
+}
+
+test('no restore, from a backup of any earlier moment, loses an acknowledged write that a server holds', (t) => {
+  const total = { held: 0, found: 0, besideStaleMaster: 0 };
+  for (let seed = 0; seed < cases(1_500, 150); seed += 1) {
+    for (const life of [live, liveOfFailures]) {
+      const backups = new Map<string, RestoredReigns>();
+      life(
+        seed,
+        () => undefined,
+        (tier) => {
+          const newest = reignsOf(tier.group);
+          backups.set(JSON.stringify(newest), newest);
+          for (const backup of backups.values()) {
+            const masters = judgeRestore(tier, backup, seed % 2 === 0);
+            total[masters === 0 ? 'held' : masters === 1 ? 'found' : 'besideStaleMaster'] += 1;
+          }
+        },
+      );
+    }
+  }
+  t.diagnostic(JSON.stringify(total));
+  demandMany(total, Object.keys(total));
 });

@@ -32,6 +32,8 @@ export type ModelServer = {
   inbound: Set<ReplicaId>;
   /** k of the sync set whose producers may write here; null when none may. */
   waitCount: number | null;
+  /** Of the last sync set that it was granted as a master. */
+  syncSetVersion: number;
   /** The tier reaches it. */
   reachable: boolean;
   /** It and the others of its IDC are cut off from the other IDC. */
@@ -70,6 +72,7 @@ export class ModelServers {
       follows: null,
       inbound: new Set(),
       waitCount: null,
+      syncSetVersion: 1,
       reachable: true,
       cutOff: false,
     };

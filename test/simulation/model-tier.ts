@@ -199,6 +199,7 @@ export class ModelTier {
   #grant(server: ModelServer, inbound: readonly ReplicaId[], set: SyncSet | null): void {
     server.inbound = new Set(inbound);
     if (set === null) return;
+    server.syncSetVersion = set.version;
     server.waitCount = set.rule.kind === 'anyOf' ? set.rule.k : set.members.length;
     this.#granted = {
       version: set.version,

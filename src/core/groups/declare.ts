@@ -26,7 +26,7 @@ import { checkCommand } from '../state/command-codec.ts';
 import { checkGroupAdd, checkGroupTake } from '../state/groups/declare.ts';
 import { refuseWatchOnly } from '../state/groups/group-changes.ts';
 import { settingsOf } from '../state/groups/settings.ts';
-import { findGroup, findReplica } from '../state/queries.ts';
+import { findGroup, findReplica, isBeingRestored } from '../state/queries.ts';
 import { type BrokerGroup, CAPABILITIES, type MetadataState } from '../state/state.ts';
 import { shortfallText, toBeNamed, worstCaseBytes } from './detection/records.ts';
 import { fence, reachableReads } from './detection/suspicion.ts';
@@ -404,7 +404,8 @@ function refuseUnderWay(context: Context, group: BrokerGroup): ClientReply {
     .list()
     .find(({ code, group: key }) => code === 'unprovable' && key === group.key);
   if (stands !== undefined) return refused('unprovable', `Nothing was done: ${stands.message}`);
-  const force = commandFor(group, 'failover', '--unsafe', '--reason "why the loss is accepted"');
+  const to = isBeingRestored(group) ? ['--to SERVER'] : [];
+  const force = commandFor(group, 'failover', '--unsafe', ...to, '--reason "why the loss is accepted"');
   return refused(
     'busy',
     `${group.key} is ${group.phase.kind} already; should it stand still, this forces it on: ${force}`,
@@ -437,7 +438,9 @@ export function failover(context: Context, asker: Asker, request: Failover, now:
     reply(refused('busy', `Another move of ${group.key} is under way.`));
     return;
   }
-  if (group.phase.kind !== 'active' && !request.unsafe) {
+  // Offsets do not order the reigns since a backup, so an operator has to name the server.
+  const needsName = isBeingRestored(group) && request.to === null;
+  if (group.phase.kind !== 'active' && (!request.unsafe || needsName)) {
     reply(refuseUnderWay(context, group));
     return;
   }

@@ -15,11 +15,13 @@ import { chooseCandidate } from '../promotion/candidates.ts';
 import type { Choice } from '../promotion/choice.ts';
 import type { ServerRead } from '../promotion/coverage.ts';
 import { planReign } from '../promotion/new-reign.ts';
+import { awaitsRestoredMaster, isBeingRestored } from '../state/queries.ts';
 import { isTakenBack } from '../state/site-moves/drill-queries.ts';
 import type { BrokerGroup, GroupPhase } from '../state/state.ts';
 import { findRecord } from '../state/tier/history.ts';
 import { closedSites } from '../state/tier/stops.ts';
 import { addStep, shortfallText, worstCaseBytes } from './detection/records.ts';
+import { grantRead, seekRestoredMaster } from './restored.ts';
 
 /** Servers that have not answered by then are not waited for where a choice is possible without them. */
 const COLLECTION_MS = 1_000;
@@ -39,15 +41,27 @@ export function driveFencing(
   run: GroupRun,
   now: Instant,
 ): void {
+  if (awaitsRestoredMaster(group)) {
+    seekRestoredMaster(context, group, run, now);
+    return;
+  }
   collect(context, group, phase, run, now);
   if (!context.awaitsProposal(run, now)) choose(context, group, phase, run, now);
 }
 
 /** Step 5: whoever was not read in this phase is revoked, and says afterwards what it holds. */
 function collect(context: Context, group: BrokerGroup, phase: Fencing, run: GroupRun, now: Instant): void {
-  const prepare = phase.reason === 'adoption';
+  // The servers of a restored group are prepared already, and any of them may be a deposed master with clients.
+  const isRestored = isBeingRestored(group);
+  const prepare = phase.reason === 'adoption' && !isRestored;
   for (const id of revocable(group, phase, run))
-    context.steer(group, run, id, { kind: 'revoke', killClients: id === group.master, prepare }, now);
+    context.steer(
+      group,
+      run,
+      id,
+      { kind: 'revoke', killClients: isRestored || id === group.master, prepare },
+      now,
+    );
 }
 
 /**
@@ -68,6 +82,7 @@ export function fencingSteered(
   done: SteerDone,
   now: Instant,
 ): void {
+  if (done.action.kind === 'inspect') grantRead(context, group, run, done, now);
   if (done.action.kind !== 'revoke') return;
   const { replica } = done.ref;
   const { outcome } = done;

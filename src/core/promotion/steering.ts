@@ -61,9 +61,10 @@ export type SteerAction =
   | { readonly kind: 'resumeWrites' }
   /**
    * Look only: is this server fit to be adopted? With `proveWritable` its file, unless it is prepared, is written as
-   * the server runs, because nothing else tells whether it can be; nothing else is changed.
+   * the server runs, because nothing else tells whether it can be; nothing else is changed. With `readGrant` a
+   * managed Redis server is only asked for its report, and for the version of the sync set whose producers it lets in.
    */
-  | { readonly kind: 'inspect'; readonly proveWritable?: boolean }
+  | { readonly kind: 'inspect'; readonly proveWritable?: boolean; readonly readGrant?: true | undefined }
   /**
    * Has the server of a running group the settings that its promise relies on? Wrong ones in memory are corrected. `master`:
    * what the master confirmed last; null for any other server. With `writeFile` a slave's file is written as it was when the
@@ -127,7 +128,11 @@ export type ServerCheck = {
 };
 
 export type SteerOutcome =
-  | { readonly kind: 'done'; readonly report: ServerReport | null }
+  | {
+      readonly kind: 'done';
+      readonly report: ServerReport | null;
+      readonly syncSetVersion?: number | undefined;
+    }
   | { readonly kind: 'inspected'; readonly inspection: Inspection }
   | { readonly kind: 'checked'; readonly check: ServerCheck }
   | { readonly kind: 'tailKept'; readonly tail: KeptTail }

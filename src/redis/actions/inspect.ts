@@ -3,6 +3,7 @@
  * written is proved when the server is prepared, before anything else is changed.
  */
 import type { Inspection, SteerOutcome } from '../../core/promotion/steering.ts';
+import { syncSetVersionOf } from '../access-rules.ts';
 import { countKeys, type InfoFields, majorVersion, serverReport } from '../info-report.ts';
 import { failed, type Step, stop, taken } from '../outcome.ts';
 import { foreignUsers, type Preparation, proveWritable, readPreparation, readSettings } from '../prepare.ts';
@@ -185,4 +186,18 @@ export async function inspect(context: ActionContext, mayWrite: boolean): Promis
   } finally {
     if (owned) session.close();
   }
+}
+
+/** For a restore: of two servers that run as masters, the one with the later sync set was promoted later. */
+export async function readGrant(context: ActionContext): Promise<SteerOutcome> {
+  const session = await context.session();
+  if (!session.ok) return failed(session);
+  const users = await session.value.askForStrings(['ACL', 'USERS']);
+  if (!users.ok) return failed(users);
+  const report = await session.value.report();
+  if (!report.ok) return failed(report);
+  const [syncSetVersion] = users.value
+    .flatMap((name) => syncSetVersionOf(name) ?? [])
+    .sort((one, other) => other - one);
+  return { kind: 'done', report: report.value, syncSetVersion };
 }

@@ -21,6 +21,7 @@ import {
   groupDeclarationShape,
   type MetadataState,
   type MutableMetadata,
+  restoredReignsSchema,
   type Site,
 } from '../state.ts';
 import {
@@ -41,6 +42,7 @@ const groupAddSchema = z.strictObject({
   key: groupKeySchema,
   capabilities: capabilitiesSchema,
   ...groupDeclarationShape,
+  restored: restoredReignsSchema.optional(),
   recordId: recordIdSchema,
   by: textSchema,
   wallMs: wallMsSchema,
@@ -53,7 +55,7 @@ type GroupAdd = Replicated<typeof groupAddSchema>;
  */
 function firstEpoch(store: MutableMetadata, key: GroupKey): Epoch {
   const kept = store.history.filter((record) => record.group === key).map((record) => record.epoch);
-  return epoch(Math.max(0, ...kept) + 1);
+  return epoch(Math.max(store.restoredEpoch, ...kept) + 1);
 }
 
 /** Host names compare without case. */
@@ -202,7 +204,6 @@ const adoptionText = ({ watchOnly, replicas }: GroupAdd): string =>
 
 /** A group before its first reign. */
 const unreigned = {
-  epoch: epoch(0),
   master: null,
   syncSets: [],
   reigns: [],
@@ -223,6 +224,7 @@ export function groupAdd(store: MutableMetadata, command: GroupAdd): Result<null
     ...declared,
     replicas: command.replicas.map((replica) => ({ ...replica, incarnation: null })),
     ...unreigned,
+    epoch: store.restoredEpoch,
     phase: { kind: 'fencing', epoch: first, reason, recordId, preferred: preferredMaster, unsafe: false },
   };
   store.groups.set(key, group);
@@ -350,6 +352,7 @@ export function groupTake(store: MutableMetadata, command: GroupTake): Result<nu
     watchOnly: false,
     replicas: group.replicas.map((replica) => ({ ...replica, incarnation: null })),
     ...unreigned,
+    epoch: store.restoredEpoch,
     phase: { kind: 'fencing', epoch: first, reason, recordId, preferred: preferredMaster, unsafe: false },
   });
   addRecord(store, {
@@ -373,7 +376,7 @@ export function groupTake(store: MutableMetadata, command: GroupTake): Result<nu
 }
 
 export const DECLARATION_COMMANDS = [
-  groupCommandRule(groupAddSchema, groupAdd, 'phase'),
+  groupCommandRule(groupAddSchema, groupAdd, 'phase', { fields: { restored: 2 } }),
   groupCommandRule(groupRemoveSchema, groupRemove, 'routes'),
   groupCommandRule(groupSetSchema, groupSet, 'routes'),
   groupCommandRule(groupTakeSchema, groupTake, 'phase'),

@@ -110,8 +110,9 @@ const mayAcknowledge = (set: SyncSet): boolean => acknowledgingCount(set) <= set
 export const rulesThatStay = (group: Pick<BrokerGroup, 'syncSets'>): readonly SyncSet[] =>
   group.syncSets.filter(mayAcknowledge);
 
-/** Version of the next sync set; versions grow across reigns and start at 1. */
-export const nextSyncSetVersion = (group: BrokerGroup): number => (group.syncSets.at(-1)?.version ?? 0) + 1;
+/** Version of the next sync set; versions grow across reigns and start at 1, or above those of a lost tier. */
+export const nextSyncSetVersion = (group: BrokerGroup): number =>
+  (group.syncSets.at(-1)?.version ?? group.epoch * LIMITS.countsPerRestoredEpoch) + 1;
 
 export const refuseRulesInForce = (group: BrokerGroup): Refused =>
   refused(
