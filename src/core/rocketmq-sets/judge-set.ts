@@ -180,13 +180,15 @@ function seekMaster(parts: JudgeParts, set: BrokerSet, run: SetRun, now: Instant
   if (now.monotonicMs - sets.watchingSinceMs < set.detectionMs) return;
   if (run.shown.brokers !== set.brokers.size)
     run.shown = { brokers: set.brokers.size, sinceMs: now.monotonicMs };
-  if (set.unproven && now.monotonicMs - run.shown.sinceMs < ADOPTION_MS) return;
   const candidates = set.unproven ? [...set.brokers.keys()] : set.syncStateSet;
   const heardAtMs = candidates.map((id) => {
     const broker = set.brokers.get(id);
     return broker === undefined ? Number.NEGATIVE_INFINITY : sets.heardAtMs(sets.refOf(set, broker));
   });
   const newestMs = Math.max(Number.NEGATIVE_INFINITY, ...heardAtMs);
+  // A restored set is known before any broker has come. Those that joined after the backup need their time too.
+  if (newestMs === Number.NEGATIVE_INFINITY) run.shown = { ...run.shown, sinceMs: now.monotonicMs };
+  if (set.unproven && now.monotonicMs - run.shown.sinceMs < ADOPTION_MS) return;
   if (now.monotonicMs - newestMs >= set.detectionMs) return;
   if (now.monotonicMs < run.nextSearchMs) return;
   run.nextSearchMs = now.monotonicMs + pauseMs(NEXT_SEARCH_MS, run.emptySearches + 1);

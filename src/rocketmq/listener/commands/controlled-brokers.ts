@@ -161,7 +161,9 @@ const HEARD: Answer = { code: RESPONSE.success, remark: 'Heart beat success' };
  * node that it reaches, and nothing is committed. It counts only for the broker that is known by that id at that address.
  * Otherwise a stranger could claim the place of a dead master and prevent its replacement.
  */
-function heartbeat({ listener, channel, request: { fields } }: Call): Answer {
+function heartbeat(call: Call): Answer | Promise<Answer> {
+  const { listener, channel } = call;
+  const { fields } = call.request;
   const names = setNames(textIn(fields, 'clusterName'), textIn(fields, 'brokerName'));
   if (!names.ok) return refusalAnswer(names.refusal);
   const address = addressIn('brokerAddr', textIn(fields, 'brokerAddr'));
@@ -180,6 +182,12 @@ function heartbeat({ listener, channel, request: { fields } }: Call): Answer {
       'brokerId is the id that the controller gave, at least 1',
     );
   const set = listener.face.state().brokerSets.get(names.value.name);
+  // A broker that joined after the backup may be the master. While it runs, it does not register with a set that is known.
+  if (listener.face.state().restoredEpoch > 0 && set?.unproven === true && !set.brokers.has(brokerId)) {
+    const claim = { ...names.value, brokerId, address: address.value, site: brokerSite(call, address.value) };
+    if (livingHolder(listener, claim) === null)
+      return propose(listener, { type: 'brokerSet.registerBroker', ...claim }).then(() => HEARD);
+  }
   if (set?.cluster !== names.value.cluster || set.brokers.get(brokerId)?.address !== address.value)
     return HEARD;
   listener.knownBrokers.heard({
