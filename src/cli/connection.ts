@@ -4,7 +4,7 @@
  */
 import { readFileSync } from 'node:fs';
 import { CommanderError } from 'commander';
-import { AdminClient } from '../sdk/admin-client.ts';
+import type { AdminClientOptions } from '../sdk/admin-client.ts';
 import { readNodeUrl } from './option-values.ts';
 import { EXIT } from './outcome.ts';
 import type { CliIo } from './terminal.ts';
@@ -24,16 +24,16 @@ export type ConnectionOptions = {
 const usage = (message: string): CommanderError => new CommanderError(EXIT.usage, 'pollux.usage', message);
 
 /** Throws CommanderError for what is a usage error. */
-export function connect(io: CliIo, options: ConnectionOptions): AdminClient {
+export function connectionOf(io: CliIo, options: ConnectionOptions): AdminClientOptions {
   const nodes = options.node ?? nodesOfEnvironment(io.env['POLLUX_NODES']);
   if (nodes.length > MOST_NODES)
     throw usage(`${nodes.length} nodes are given; at most ${MOST_NODES} can be asked`);
-  return new AdminClient({
+  return {
     nodes,
     token: tokenOf(io, options.tokenFile),
     timeoutMs: options.timeout * 1_000,
     fetch: io.fetch,
-  });
+  };
 }
 
 function nodesOfEnvironment(text: string | undefined): readonly string[] {

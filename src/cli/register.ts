@@ -1,11 +1,13 @@
 /** How a command joins the command line: it declares its arguments and options, and a body that comes to an outcome. */
 import type { Command } from 'commander';
-import type { AdminClient } from '../sdk/admin-client.ts';
+import type { AdminClient, AdminClientOptions } from '../sdk/admin-client.ts';
 import type { Outcome } from './outcome.ts';
 import type { Paint, Progress } from './terminal.ts';
 
 export type Invocation = {
   readonly client: AdminClient;
+  /** What the client was made of, for answers that are streams. */
+  readonly connection: AdminClientOptions;
   readonly cluster: string;
   readonly paint: Paint;
   readonly progress: Progress;

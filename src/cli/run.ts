@@ -4,7 +4,8 @@
  */
 import { Command, CommanderError, Help } from 'commander';
 import { DEFAULT_CLUSTER } from '../core/primitives/command-line.ts';
-import { type ConnectionOptions, connect } from './connection.ts';
+import { AdminClient } from '../sdk/admin-client.ts';
+import { type ConnectionOptions, connectionOf } from './connection.ts';
 import { collect, readCount, readNodeUrl } from './option-values.ts';
 import { EXIT, failed, type Outcome } from './outcome.ts';
 import type { Complete, Register } from './register.ts';
@@ -102,6 +103,16 @@ const COMMANDS: Readonly<Record<string, readonly Entry[]>> = {
       'topic',
       'topics, and how many queues of each a group carries',
       async () => (await import('./commands/topic.ts')).topic,
+    ],
+    [
+      'backup',
+      'write what the tier knows to a file',
+      async () => (await import('./commands/backup.ts')).backup,
+    ],
+    [
+      'restore',
+      'bring back what a backup holds, into this tier or a new one; shows a plan first',
+      async () => (await import('./commands/backup.ts')).restore,
     ],
     [
       'upgrade',
@@ -212,8 +223,10 @@ async function addCommands(
       const self = rest.at(-1);
       if (!(self instanceof Command)) throw new TypeError('commander calls an action with its command last');
       const options = self.optsWithGlobals<GlobalOptions>();
+      const connection = connectionOf(io, options);
       const invocation = {
-        client: connect(io, options),
+        client: new AdminClient(connection),
+        connection,
         cluster: options.cluster,
         paint: paintFor(io.isTTY && options.json !== true && (io.env['NO_COLOR'] ?? '') === ''),
         progress: progressOn(io),
