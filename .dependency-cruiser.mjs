@@ -32,7 +32,14 @@ const mayImport = {
   ),
   'src/core/adoption': core('primitives', 'state', 'context', 'groups', 'node'),
   'src/contract': [...core('primitives'), ...npm('zod')],
+  'src/backup': [
+    ...core('primitives', 'state', 'node'),
+    '^src/platform/disk-log/durable-names',
+    ...npm('zod'),
+    node,
+  ],
   'src/http': [
+    '^src/backup/',
     ...edge,
     ...core('adoption', 'rocketmq-sets'),
     '^src/contract/',
@@ -56,6 +63,7 @@ const mayImport = {
     ...core('primitives'),
     '^src/contract/',
     '^src/sdk/admin-client',
+    '^src/backup/',
     ...npm('commander', 'cli-table3', 'picocolors'),
     node,
   ],

@@ -90,6 +90,9 @@ consensus:
   # A snapshot is taken, and the log cut, after so many entries.
   entriesBeforeSnapshot: 50000
 
+# Backups that this node takes by itself; copy them to another machine (backup.md).
+backups: { directory: /var/lib/pollux/backups, intervalSeconds: 3600, keep: 48 }
+
 # JSON lines; without `file` to standard error.
 log:
   level: info

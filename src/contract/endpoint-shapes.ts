@@ -17,8 +17,8 @@ export type EndpointShape = {
   readonly body: z.ZodType | null;
   readonly answer: z.ZodType;
   readonly successStatus: 200 | 201 | 202;
-  /** `events`: an open stream of server-sent events, each with one `answer` as its data. */
-  readonly answerKind: 'json' | 'events';
+  /** `events`: an open stream of server-sent events, each with one `answer` as its data. `file`: bytes. */
+  readonly answerKind: 'json' | 'events' | 'file';
 };
 
 export const none = z.strictObject({});

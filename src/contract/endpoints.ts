@@ -7,6 +7,7 @@ import { z } from 'zod';
 import { LIMITS } from '../core/primitives/limits.ts';
 import { adoptionEndpoints } from './adoption.ts';
 import { allocationAnswerSchema, allocationQuerySchema, allocationRequestSchema } from './allocation.ts';
+import { backupEndpoints } from './backup.ts';
 import { brokerSetEndpoints } from './broker-set-endpoints.ts';
 import { drillEndpoints } from './drills.ts';
 import { bare, type EndpointShape, none, ofCluster, read, remove, write } from './endpoint-shapes.ts';
@@ -397,6 +398,7 @@ export const ENDPOINTS = {
   ...drillEndpoints,
   ...topicEndpoints,
   ...brokerSetEndpoints,
+  ...backupEndpoints,
   ...upgradeEndpoints,
 };
 

@@ -53,8 +53,14 @@ export function openApiDocument({ version, statusOf }: OpenApiOptions): JsonObje
   };
 }
 
+export const MEDIA_TYPES = {
+  json: 'application/json',
+  events: 'text/event-stream',
+  file: 'application/octet-stream',
+} as const;
+
 function operationOf(operationId: string, endpoint: Endpoint): JsonObject {
-  const mediaType = endpoint.answerKind === 'events' ? 'text/event-stream' : 'application/json';
+  const mediaType = MEDIA_TYPES[endpoint.answerKind];
   return {
     operationId,
     summary: endpoint.summary,

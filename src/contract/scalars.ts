@@ -82,7 +82,12 @@ export const indexText = z
 export const clusterQuerySchema = z.strictObject({ cluster: nameSchema.default(DEFAULT_CLUSTER) });
 
 /** Identity of a moment of the tier. A client keeps the highest it saw; `index` compares within one incarnation only. */
-export const revisionSchema = z.object({ incarnation: z.string(), index: countSchema });
+export const revisionSchema = z.object({
+  incarnation: z.string(),
+  index: countSchema,
+  /** Only of a restored tier; it grows from one incarnation to the next. */
+  restoredEpoch: countSchema.optional(),
+});
 
 /** Answer to a change: it is in the replicated log, at this index. */
 export const committedSchema = z.object({ kind: z.literal('committed'), index: countSchema });

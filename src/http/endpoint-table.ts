@@ -6,6 +6,7 @@ import type { EndpointName } from '../contract/endpoints.ts';
 import type { ServedEndpoint } from './endpoint.ts';
 import { groupAdopt, sentinelMasters } from './endpoints/adoption.ts';
 import { allocateMany, allocation, allocationPlan } from './endpoints/allocation.ts';
+import { backup, restore } from './endpoints/backup.ts';
 import {
   brokerSetChange,
   brokerSetElect,
@@ -101,6 +102,8 @@ export const SERVED_ENDPOINTS: Readonly<Record<Exclude<EndpointName, 'route' | '
   topicNearList,
   topicNearSet,
   allocationPlan,
+  backup,
+  restore,
   upgrade,
   upgradeFinish,
 };

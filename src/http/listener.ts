@@ -8,7 +8,7 @@ import type { Socket } from 'node:net';
 import type { FastifyInstance, FastifyReply } from 'fastify';
 import fastify from 'fastify';
 import { ENDPOINTS, type Endpoint } from '../contract/endpoints.ts';
-import { openApiDocument } from '../contract/open-api.ts';
+import { MEDIA_TYPES, openApiDocument } from '../contract/open-api.ts';
 import { LIMITS } from '../core/primitives/limits.ts';
 import { accepted, type Refusal, type Result, refused } from '../core/primitives/refusal.ts';
 import type { MetadataState } from '../core/state/state.ts';
@@ -196,6 +196,7 @@ function registerEndpoint(
       };
       const outcome = await inFlight.run(() => run(raw, ports));
       if (!outcome.ok) return sendRefusal(reply, outcome.refusal);
+      if (endpoint.answerKind === 'file') return reply.type(MEDIA_TYPES.file).send(outcome.value);
       return reply
         .code(outcome.lookedOnly === true ? 200 : endpoint.successStatus)
         .header('content-type', JSON_TYPE)

@@ -117,6 +117,14 @@ export const configurationSchema = z
       .default([]),
     /** The tier's first operator token; without it the first leader makes one and prints it. */
     operatorToken: secret.optional(),
+    /** This node writes backups by itself; left out, it does not. */
+    backups: z
+      .strictObject({
+        directory: z.string().min(1),
+        intervalSeconds: z.int().min(1).default(3_600),
+        keep: z.int().min(1).max(LIMITS.backupsKept).default(48),
+      })
+      .optional(),
     log: z
       .strictObject({
         level: z.enum(['debug', 'info', 'warn', 'error']).default('info'),

@@ -216,6 +216,7 @@ type PeerFigures = {
 
 export type NodeMetrics = {
   text(): Promise<{ readonly contentType: string; readonly text: string }>;
+  backedUp(wallMs: number): void;
   /** One batch has reached the disk. */
   persisted(entries: number, tookMs: number): void;
   stalled(stalledMs: number): void;
@@ -260,6 +261,7 @@ export function nodeMetrics({ face, peers, clock }: MetricSources): NodeMetrics 
       measures.add('pollux_log_entries_total', {}, entries);
       measures.observe('pollux_log_persist_seconds', {}, tookMs / 1_000);
     },
+    backedUp: (wallMs) => measures.set('pollux_backup_last_success_seconds', {}, wallMs / 1_000),
     observed: (observation) => brokers.observed(observation),
     published: (event) => moves.published(event),
     brokerAnswered: (address, answer) => answers.answered(address, answer),

@@ -2,6 +2,7 @@
 import { randomBytes, randomInt, randomUUID } from 'node:crypto';
 import { mkdirSync } from 'node:fs';
 import { resolve } from 'node:path';
+import { BackupSchedule } from '../backup/schedule.ts';
 import type { CoordinatorOptions } from '../core/context/context.ts';
 import type { RocketmqPort } from '../core/context/rocketmq-port.ts';
 import { NodeLoop } from '../core/node/node-loop.ts';
@@ -144,6 +145,7 @@ async function openNode(
   });
   print(`${self} at ${siteOf(configuration)} listens on ${httpUrl}`);
   const measuring = measureAlong(runtime, metrics, asking);
+  const backups = scheduleBackups(configuration, parts);
   const bindTier = (tierId: string): Promise<void> => taking.settled().then(() => log.bindTier(tierId));
   const founding = { ownTierId, peers: () => transport.peers() };
   const ties = { ...identity, ...founding, face: runtime.face(), bindTier, candidate, print };
@@ -156,9 +158,25 @@ async function openNode(
       await taking.settled();
       if (gracefully) await handOver(runtime);
       measuring.stop();
-      await closeAll(runtime, [...listeners.all, ...drivers.values(), rocketmq, transport, log]);
+      await closeAll(runtime, [...listeners.all, ...drivers.values(), rocketmq, transport, log, ...backups]);
     },
   };
+}
+
+/** Empty where the configuration asks for no backups. */
+function scheduleBackups(
+  { backups, directory }: Configuration,
+  { runtime, clock, logger, metrics }: Parameters<typeof openListeners>[1],
+): readonly BackupSchedule[] {
+  if (backups === undefined) return [];
+  const ports = {
+    face: runtime.face(),
+    release: polluxVersion(),
+    wallMs: () => clock.now().wallMs,
+    onNewest: metrics.backedUp,
+    logger,
+  };
+  return [new BackupSchedule({ ...backups, directory: resolve(directory, backups.directory) }, ports)];
 }
 
 /** How this node reaches brokers, by their kind. */

@@ -102,6 +102,11 @@ export const METRICS = {
     help: 'Nodes of the tier that have ever taken part.',
     labels: [],
   },
+  pollux_backup_last_success_seconds: {
+    kind: 'gauge',
+    help: 'Unix time of the newest scheduled backup of this node; 0 while there is none.',
+    labels: [],
+  },
   pollux_topics: { kind: 'gauge', help: 'Topics of the tier.', labels: [] },
   pollux_alerts: { kind: 'gauge', help: 'What needs an operator, by code; on the leader.', labels: ['code'] },
   pollux_replicas: {

@@ -30,8 +30,8 @@ export type AdminClientOptions = {
   readonly fetch?: typeof fetch;
 };
 
-/** Endpoints that answer once; the stream of events is not asked for here. */
-export type AdminEndpoint = Exclude<EndpointName, 'events'>;
+/** Endpoints that answer once; the streams of events and of a backup are not asked for here. */
+export type AdminEndpoint = Exclude<EndpointName, 'events' | 'backup'>;
 
 export type AdminFailure =
   /** The tier said no; `refusal.code` is stable. */
@@ -118,6 +118,7 @@ const REQUEST_LINES: { readonly [Name in AdminEndpoint]: RequestLine<(typeof END
   topicNearList: 'read GET /v1/topic-nears',
   topicNearSet: 'change POST /v1/topic-nears',
   allocationPlan: 'read POST /v1/allocation-plans',
+  restore: 'change POST /v1/restore',
   upgrade: 'read GET /v1/upgrade',
   upgradeFinish: 'change POST /v1/upgrade/finish',
 };

@@ -114,6 +114,11 @@ export type GroupRun = {
   readonly failures: Map<ReplicaId, number>;
   /** Replicas that were let in under this leader; see `waitsForItsTurn`. */
   readonly returns: Map<ReplicaId, Return>;
+  /** What the running masters of a restored group were granted by the lost tier. */
+  readonly grantsRead: Map<
+    ReplicaId,
+    Pick<ServerReport, 'lineage'> & { readonly syncSetVersion: number | null }
+  >;
   /** Old masters whose tail was asked for, with the process that was. */
   readonly tailsTried: Map<ReplicaId, Incarnation>;
   /** What the slow looks at each server found. */
@@ -148,6 +153,7 @@ export const newGroupRun = (nowMs: number): GroupRun => ({
   failures: new Map(),
   returns: new Map(),
   watches: new Map(),
+  grantsRead: new Map(),
   tailsTried: new Map(),
   floor: 0n,
   move: null,

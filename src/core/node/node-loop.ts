@@ -22,6 +22,7 @@ import { createRaftCore, type RaftCore } from '../raft/raft-core.ts';
 import type { Ahead, RaftEntry, RestoredLog } from '../raft/types.ts';
 import { type Command, checkLevel } from '../state/command.ts';
 import type { MetadataState } from '../state/state.ts';
+import { lowestTerm } from '../state/tier/restore.ts';
 import { AppliedState } from './applied-state.ts';
 import { Coordinator } from './coordinator.ts';
 import { type NodeStatus, nodeStatus } from './face.ts';
@@ -216,6 +217,7 @@ export class NodeLoop {
   #handle(input: NodeInput, now: Instant): void {
     switch (input.kind) {
       case 'tick':
+        this.#raft.raiseTerm(lowestTerm(this.state()), now.monotonicMs);
         this.#raft.tick(now.monotonicMs);
         for (const { asker, reply } of this.#pending.expire(now.monotonicMs)) this.#out.answer(asker, reply);
         this.#noticeLeadership(now);

@@ -180,6 +180,17 @@ export const LIMITS = {
   tailsReadAtOnce: 1,
   /** Tails that wait to be written, one after the other; further ones are not kept. */
   tailsWaiting: 256,
+  /** Backups that one node sends at once, and how long a reader may take for one. */
+  backupsSentAtOnce: 2,
+  backupSendMs: 600_000,
+  /** Scheduled backups that one node may be told to keep. */
+  backupsKept: 10_000,
+  /** Steps of a restore in one request. */
+  restoreStepsAtOnce: 100,
+  /** Highest epoch at which a restore may begin; those above it are left for failovers. */
+  restoredEpoch: 2_000_000_000,
+  /** Terms and versions of sync sets grow faster than epochs: after a restore they go on from this many times its epoch. */
+  countsPerRestoredEpoch: 1_000,
   /** Bytes of a tail that are gone through before other work gets its turn. */
   tailBytesParsedAtOnce: 1024 * 1024,
   nameCharacters: 127,

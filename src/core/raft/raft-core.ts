@@ -29,6 +29,8 @@ import type {
 export type RaftCore = {
   /** Time passed: elections, heartbeats, check-quorum, lost snapshot answers. */
   tick(nowMs: number): void;
+  /** Enters that term if it is later, as if a peer had named it. A leader steps down, and the next is elected above it. */
+  raiseTerm(term: number, nowMs: number): void;
   /** A message of a peer. Messages that claim to come from this node itself, or from no voter, are ignored. */
   step(from: NodeName, message: RaftMessage, nowMs: number): void;
   /**
@@ -189,6 +191,11 @@ class Consensus implements RaftCore {
   requestRead(readId: number, nowMs: number): boolean {
     this.#hear(nowMs);
     return this.#leadership?.requestRead(readId) ?? false;
+  }
+
+  raiseTerm(term: number, nowMs: number): void {
+    this.#takeInput(nowMs);
+    this.#learnTerm(term);
   }
 
   forget(peer: NodeName): void {

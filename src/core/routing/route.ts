@@ -99,7 +99,11 @@ export type Route = {
   readonly cluster: ClusterName;
   readonly topic: TopicName;
   /** Clients keep the highest that they saw of one incarnation, so that no answer takes them back. */
-  readonly revision: { readonly incarnation: string; readonly index: number };
+  readonly revision: {
+    readonly incarnation: string;
+    readonly index: number;
+    readonly restoredEpoch?: number;
+  };
   readonly stale: boolean;
   readonly near: Topic['near'];
   readonly permission: Topic['permission'];
@@ -107,6 +111,10 @@ export type Route = {
   /** Nearest first, writable before not, then by name: the first writable one is what a producer uses. */
   readonly groups: readonly RouteGroup[];
 };
+
+/** Orders the incarnations in revisions: a restored tier has a higher number than the tier that it replaces. */
+export const restoredPart = ({ restoredEpoch }: MetadataState): { readonly restoredEpoch?: number } =>
+  restoredEpoch > 0 ? { restoredEpoch } : {};
 
 /** Names that a refusal lists; the rest is left to `pollux topic list`. */
 const NAMES_IN_REFUSAL = 10;
@@ -135,6 +143,7 @@ export function routeOf(state: MetadataState, query: RouteQuery, at: RouteMoment
     revision: {
       incarnation: must(state.tierId, 'a tier with topics has been bootstrapped'),
       index: at.index,
+      ...restoredPart(state),
     },
     stale: at.stale,
     near: topic.near,

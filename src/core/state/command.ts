@@ -17,6 +17,7 @@ import { DRILL_COMMANDS } from './site-moves/drills.ts';
 import type { MutableMetadata } from './state.ts';
 import type { Replicated } from './state-parts.ts';
 import { HISTORY_COMMANDS } from './tier/history-commands.ts';
+import { RESTORE_COMMANDS } from './tier/restore.ts';
 import { STOP_COMMANDS } from './tier/stops.ts';
 import { TIER_COMMANDS } from './tier/tier.ts';
 import { TOPIC_COMMANDS } from './tier/topics.ts';
@@ -32,6 +33,7 @@ const [first, ...others] = [
   ...STOP_COMMANDS,
   ...TOPIC_COMMANDS,
   ...DRILL_COMMANDS,
+  ...RESTORE_COMMANDS,
   ...BROKER_SET_COMMANDS,
   ...UPGRADE_COMMANDS,
 ] as const;

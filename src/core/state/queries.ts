@@ -98,3 +98,14 @@ export function isAutomaticStopped(state: MetadataState, group: BrokerGroup): Au
   }
   return null;
 }
+
+/** The group came from a backup, and neither the leader nor an operator has named its master yet. */
+export const awaitsRestoredMaster = ({ restored, phase }: BrokerGroup): boolean =>
+  restored !== undefined &&
+  phase.kind === 'fencing' &&
+  phase.reason === 'adoption' &&
+  phase.preferred === null;
+
+/** The group came from a backup, and has had no reign in this tier. */
+export const isBeingRestored = ({ restored, master }: BrokerGroup): boolean =>
+  restored !== undefined && master === null;

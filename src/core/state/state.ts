@@ -5,7 +5,7 @@
  * Each value has one schema. Its type is inferred from that, and a snapshot is read with it. `STATE_FIELDS` is the whole.
  */
 import { z } from 'zod';
-import { type Term, term } from '../primitives/identifiers.ts';
+import { epoch, type Term, term } from '../primitives/identifiers.ts';
 import { LIMITS } from '../primitives/limits.ts';
 import { type GroupSettings, groupSettingsShape } from './groups/settings.ts';
 import { BROKER_SET_FIELDS } from './rocketmq/broker-set-snapshot.ts';
@@ -226,12 +226,19 @@ export const groupDeclarationShape = {
   preferredMaster: replicaIdSchema.nullable(),
 };
 
+/** What a backup knew of a group: the lineages of its reigns, oldest first, and the rank of its last master. */
+export const restoredReignsSchema = z.strictObject({
+  rank: countSchema,
+  lineages: z.array(lineageSchema).max(LIMITS.reignsPerGroup),
+});
+export type RestoredReigns = Replicated<typeof restoredReignsSchema>;
+
 const brokerGroupSchema = z.strictObject({
   key: groupKeySchema,
   capabilities: capabilitiesSchema,
   ...declaredShape,
   replicas: z.array(replicaSchema),
-  /** Reign that is active, or was last; 0 before the first. A fencing phase names the next. */
+  /** Reign that is active, or was last; the tier's `restoredEpoch` before the first. A fencing phase names the next. */
   epoch: epochSchema,
   /** Null before the first reign. While fencing or promoting it is the master of the reign that ends. */
   master: replicaIdSchema.nullable(),
@@ -240,6 +247,8 @@ const brokerGroupSchema = z.strictObject({
   syncSets: z.array(syncSetSchema),
   /** Newest last; bounded. */
   reigns: z.array(reignSchema),
+  /** Only of a group that came from the backup of another tier. */
+  restored: restoredReignsSchema.optional(),
   /** Promotions aborted since the newest reign, oldest first; bounded. */
   givenUp: z.array(abortedPromotionSchema),
   /** Highest offset on the newest lineage known to be held by an acknowledging set. */
@@ -442,6 +451,8 @@ export const STATE_FIELDS = {
   ...BROKER_SET_FIELDS,
   /** What all members know, as `tier.raiseLevel` said last. Rules ask it, so that old logs replay alike. */
   featureLevel: fromLevel(1, single(featureLevelSchema, 0)),
+  /** Above every epoch of the lost tier whose place this one took; 0 where there was none. */
+  restoredEpoch: fromLevel(2, single(epochSchema, epoch(0))),
   /** Always empty: released nodes write it. */
   behaviourFlags: behaviourFlags(),
   /** Applied up to here. */

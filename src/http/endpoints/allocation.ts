@@ -18,6 +18,7 @@ import {
   planAllocation,
   type StockStrategy,
 } from '../../core/routing/allocation-plan.ts';
+import { restoredPart } from '../../core/routing/route.ts';
 import type { MetadataState } from '../../core/state/state.ts';
 import { type HttpListenerPorts, requireIdc, requireTopic, serve, serveBody } from '../endpoint.ts';
 
@@ -89,7 +90,7 @@ function allocate({ face }: HttpListenerPorts, wanted: Wanted): Result<Allocatio
     topic: topic.value.name,
     cluster: topic.value.cluster,
     consumerGroup: wanted.consumerGroup ?? null,
-    revision: { incarnation: state.tierId ?? '', index: face.routesRevision() },
+    revision: { incarnation: state.tierId ?? '', index: face.routesRevision(), ...restoredPart(state) },
     stale: !face.isCurrent(),
     assignments: assignments.map((assignment) => ({
       member: assignment.member,

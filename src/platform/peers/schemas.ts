@@ -231,7 +231,11 @@ const actionSchema = z.discriminatedUnion('kind', [
   }),
   z.looseObject({ kind: z.literal('pauseWrites'), forMs: millisecondsSchema }),
   z.looseObject({ kind: z.literal('resumeWrites') }),
-  z.looseObject({ kind: z.literal('inspect'), proveWritable: z.boolean().default(false) }),
+  z.looseObject({
+    kind: z.literal('inspect'),
+    proveWritable: z.boolean().default(false),
+    readGrant: z.literal(true).optional(),
+  }),
   z.looseObject({
     kind: z.literal('check'),
     expectedIncarnation: incarnationSchema,
@@ -286,7 +290,11 @@ const serverCheckSchema = z.looseObject({
 }) satisfies z.ZodType<ServerCheck>;
 
 const steerOutcomeSchema = z.discriminatedUnion('kind', [
-  z.looseObject({ kind: z.literal('done'), report: reportSchema.nullable() }),
+  z.looseObject({
+    kind: z.literal('done'),
+    report: reportSchema.nullable(),
+    syncSetVersion: countSchema.optional(),
+  }),
   z.looseObject({ kind: z.literal('inspected'), inspection: inspectionSchema }),
   z.looseObject({ kind: z.literal('checked'), check: serverCheckSchema }),
   z.looseObject({ kind: z.literal('tailKept'), tail: keptTailSchema }),

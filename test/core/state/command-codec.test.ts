@@ -15,7 +15,7 @@ import {
 import { LIMITS } from '../../../src/core/primitives/limits.ts';
 import type { Command } from '../../../src/core/state/command.ts';
 import { checkCommand, decodeCommand, encodeCommand } from '../../../src/core/state/command-codec.ts';
-import { everyBrokerSetCommand } from './broker-set-fixture.ts';
+import { BROKER_A, everyBrokerSetCommand } from './broker-set-fixture.ts';
 import {
   activate,
   addGroup,
@@ -40,6 +40,28 @@ const everyCommand: { readonly [Type in Command['type']]: Extract<Command, { typ
     directoryId: 'directory-1',
   },
   'tier.raiseLevel': { type: 'tier.raiseLevel', level: 1 },
+  'restore.begin': { type: 'restore.begin', epoch: epoch(9), detail: '', by: '', wallMs: 1 },
+  'restore.master': {
+    type: 'restore.master',
+    key: ORDERS,
+    epoch: epoch(10),
+    replica: replicaId('orders-1'),
+    incarnation: incarnation('run-1'),
+    wallMs: 1,
+  },
+  'restore.brokerSet': {
+    type: 'restore.brokerSet',
+    cluster: MAIN,
+    name: BROKER_A,
+    masterEpoch: 1,
+    syncStateSetEpoch: 2,
+    policy: 'all',
+    onShortage: 'block',
+    detectionMs: 3_000,
+    brokers: [{ id: 1, address: '127.0.0.1:10911', site: null }],
+  },
+  'restore.closedIdc': { type: 'restore.closedIdc', idc: siteName('idc-a'), state: 'drained' },
+  'restore.evacuatedGroup': { type: 'restore.evacuatedGroup', key: ORDERS, idc: siteName('idc-a') },
   'group.add': addGroup(),
   'group.observe': {
     type: 'group.observe',

@@ -107,7 +107,7 @@ export function checkNewBroker(state: MetadataState, claim: BrokerClaim): Result
   if (!claimed.ok) return claimed;
   const set = state.brokerSets.get(claim.name);
   const nextBrokerId = set?.nextBrokerId ?? 1;
-  if (claim.brokerId > nextBrokerId + MOST_IDS_AHEAD)
+  if (claim.brokerId > Math.max(nextBrokerId, state.restoredEpoch) + MOST_IDS_AHEAD)
     return refused(
       'brokerIdTaken',
       `The next id of ${claim.name} is ${nextBrokerId}; ${claim.brokerId} is none.`,
