@@ -35,7 +35,14 @@ const mayImport = {
   'src/core/adoption': core('primitives', 'state', 'context', 'groups', 'node'),
   'src/contract': [...core('primitives'), ...npm('zod')],
   'src/connections': [...core('primitives', 'routing'), node],
+  'src/backup': [
+    ...core('primitives', 'state', 'node'),
+    '^src/platform/disk-log/durable-names',
+    ...npm('zod'),
+    node,
+  ],
   'src/http': [
+    '^src/backup/',
     connections,
     ...edge,
     ...core('adoption', 'rocketmq-sets'),
@@ -60,6 +67,7 @@ const mayImport = {
     ...core('primitives'),
     '^src/contract/',
     '^src/sdk/admin-client',
+    '^src/backup/',
     ...npm('commander', 'cli-table3', 'picocolors'),
     node,
   ],

@@ -7,7 +7,7 @@ import type { Server } from 'node:net';
 import type { FastifyInstance, FastifyReply } from 'fastify';
 import fastify from 'fastify';
 import { ENDPOINTS, type Endpoint } from '../contract/endpoints.ts';
-import { openApiDocument } from '../contract/open-api.ts';
+import { MEDIA_TYPES, openApiDocument } from '../contract/open-api.ts';
 import { LIMITS } from '../core/primitives/limits.ts';
 import { type Refusal, refused } from '../core/primitives/refusal.ts';
 import { visibleJson } from '../core/primitives/visible-text.ts';
@@ -180,6 +180,7 @@ function registerEndpoint(
         authorization.run(endpoint, request.headers.authorization, (by) => run({ ...raw, by }, ports)),
       );
       if (!outcome.ok) return sendRefusal(reply, outcome.refusal);
+      if (endpoint.answerKind === 'file') return reply.type(MEDIA_TYPES.file).send(outcome.value);
       return reply
         .code(outcome.lookedOnly === true ? 200 : endpoint.successStatus)
         .header('content-type', JSON_TYPE)

@@ -103,7 +103,22 @@ export const METRICS = {
     help: 'Nodes of the tier that have ever taken part.',
     labels: [],
   },
+  pollux_backup_last_success_seconds: {
+    kind: 'gauge',
+    help: 'Unix time of the newest scheduled backup of this node; 0 while there is none.',
+    labels: [],
+  },
   pollux_topics: { kind: 'gauge', help: 'Topics of the tier.', labels: [] },
+  pollux_state_bytes: {
+    kind: 'gauge',
+    help: 'Bytes of the replicated state, by share of its budget.',
+    labels: ['share'],
+  },
+  pollux_state_limit_bytes: {
+    kind: 'gauge',
+    help: 'Bytes that a share of the replicated state may take.',
+    labels: ['share'],
+  },
   pollux_alerts: { kind: 'gauge', help: 'What needs an operator, by code; on the leader.', labels: ['code'] },
   pollux_replicas: {
     kind: 'gauge',

@@ -146,7 +146,7 @@ export class Connection {
   /** Sends messages of subscriptions. A client that lets too many wait is cut off. */
   push(bytes: Buffer): void {
     if (isRevoked(this.#ports.listener, this.session.user ?? NOBODY)) this.end();
-else     if (this.#socket.writableLength + bytes.length > LIMITS.sentinelClientBytes)
+    else if (this.#socket.writableLength + bytes.length > LIMITS.sentinelClientBytes)
       this.#account?.cut('slowReader');
     else this.#socket.write(bytes);
     this.#account?.measure();

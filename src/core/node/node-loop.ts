@@ -24,6 +24,7 @@ import type { Ahead, RaftEntry, RestoredLog } from '../raft/types.ts';
 import type { ShareBytes } from '../state/budget.ts';
 import { type Command, checkLevel } from '../state/command.ts';
 import type { MetadataState } from '../state/state.ts';
+import { lowestTerm } from '../state/tier/restore.ts';
 import { AppliedState } from './applied-state.ts';
 import { Coordinator } from './coordinator.ts';
 import { type NodeStatus, nodeStatus } from './face.ts';
@@ -288,6 +289,7 @@ export class NodeLoop {
   }
 
   #tick(now: Instant): void {
+    this.#raft.raiseTerm(lowestTerm(this.state()), now.monotonicMs);
     this.#raft.tick(now.monotonicMs);
     for (const { asker, reply } of this.#pending.expire(now.monotonicMs)) this.#out.answer(asker, reply);
     this.#noticeLeadership(now);

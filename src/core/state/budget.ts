@@ -46,6 +46,7 @@ const SHARE_OF: Readonly<Record<FieldName, StateShare | null>> = {
   tierId: null,
   brokersRevision: null,
   featureLevel: null,
+  restoredEpoch: null,
   behaviourFlags: null,
   appliedIndex: null,
   appliedTerm: null,
@@ -70,6 +71,7 @@ const ADDING: ReadonlySet<CommandType> = new Set([
   'registration.putTopics',
   'brokerSet.applyId',
   'brokerSet.registerBroker',
+  'restore.brokerSet',
 ]);
 
 /** The history is not here: it drops its oldest records instead. */
