@@ -48,12 +48,6 @@ export function authorize(
     : accepted({ by });
 }
 
-/**
- * These work without a leader, by the tokens that this node knows. A heartbeat is evidence: a node that refused it during an
- * election would testify that the broker was silent. The last node of a lost tier has to give its backup.
- */
-const WITHOUT_BARRIER: ReadonlySet<Endpoint> = new Set([ENDPOINTS.heartbeat, ENDPOINTS.backup]);
-
 export class Authorization {
   readonly #face: NodeFace;
   readonly #barrier: TokenBarrier;
@@ -78,8 +72,11 @@ export class Authorization {
     work: (by: string) => Promise<Outcome>,
   ): Promise<Outcome | Extract<Result<never>, { readonly ok: false }>> {
     if (!endpoint.needsToken) return work('');
-    const passed = WITHOUT_BARRIER.has(endpoint) ? accepted(null) : await this.#barrier.pass();
-    const operator = passed.ok ? authorize(this.#face.state().tokens, header) : passed;
+    // A heartbeat is evidence. A node that refused it during an election would then testify that the broker was silent.
+    const passed = endpoint === ENDPOINTS.heartbeat ? accepted(null) : await this.#barrier.pass();
+    // The last node of a lost tier has to give its backup, by the tokens that it knows.
+    if (!passed.ok && endpoint !== ENDPOINTS.backup) return passed;
+    const operator = authorize(this.#face.state().tokens, header);
     return operator.ok ? work(operator.value.by) : operator;
   }
 }

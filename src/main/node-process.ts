@@ -90,6 +90,16 @@ const secretReader =
   (source, what) =>
     secretOf(configuration, source, what, (text) => logger.warn({}, text));
 
+const configuredToken = ({ operatorToken }: Configuration, secret: SecretReader): string | null =>
+  operatorToken === undefined ? null : secret(operatorToken, 'operatorToken');
+
+const loggedFatal =
+  (logger: Logger, { onFatal }: ProcessPorts) =>
+  (message: string, error?: unknown): void => {
+    logger.error({ err: error }, `this node has to end: ${message}`);
+    onFatal(message);
+  };
+
 /** Whatever has to be closed again is pushed to `opened` as soon as it is there. */
 async function openNode(
   configuration: Configuration,
@@ -102,10 +112,7 @@ async function openNode(
   for (const warning of ports.warnings) logger.warn({}, warning);
   const secret = secretReader(configuration, logger);
   const clock = systemClock();
-  const candidate = tokenCandidate(
-    configuration.operatorToken === undefined ? null : secret(configuration.operatorToken, 'operatorToken'),
-    clock.now().wallMs,
-  );
+  const candidate = tokenCandidate(configuredToken(configuration, secret), clock.now().wallMs);
   const peerSecret = secret(configuration.peerSecret, 'peerSecret');
   const dataDirectory = dataDirectoryOf(configuration);
   const tails = openTailArchive({ dataDirectory, node: self }, () => clock.now().wallMs);
@@ -127,10 +134,7 @@ async function openNode(
   const tierLevel = (): number => runtime.face().state().featureLevel;
   const transport = transportOf(configuration, peerSecret, { tierId, tierLevel }, shared);
   opened.push(transport);
-  const fatal = (message: string, error?: unknown): void => {
-    logger.error({ err: error }, `this node has to end: ${message}`);
-    ports.onFatal(message);
-  };
+  const fatal = loggedFatal(logger, ports);
   const runtime = new Runtime(makeLoop(restored, membership), {
     clock,
     log: measured(log, (entries, tookMs) => metrics.persisted(entries, tookMs)),

@@ -66,6 +66,7 @@ const NOT_SHOWN: readonly RegExp[] = [
   /^groupAcknowledge\.body\.note$/,
   // Compared, and forgotten.
   /^heartbeat\.body\.ordersSeen$/,
+  /^restore\.body\.tierId$/,
 ];
 
 let ground: Ground;

@@ -66,6 +66,13 @@ export class Vantages<Ref, Said> {
     return reaching.sort((one, other) => other.seenMs - one.seenMs).at(0) ?? null;
   }
 
+  /** Whether any node reached any server when it last told of it. */
+  reachAny(): boolean {
+    for (const rows of this.#seen.values())
+      for (const { said } of rows.values()) if (this.#rules.reaches(said)) return true;
+    return false;
+  }
+
   all(): Seen<Ref, Said>[] {
     return [...this.#seen.values()].flatMap((rows) => [...rows.values()]);
   }

@@ -57,6 +57,8 @@ export class Snapshots {
   beginIfDue(): void {
     if (this.#work.kind !== 'none' || !this.#isLogLong() || !this.#fits()) return;
     const state = this.#applied.state();
+    // A node that replays a long log would take one large snapshot after the other.
+    if (this.#raft.status().commitIndex - state.appliedIndex > LIMITS.entriesPerAppend) return;
     const steps = writeSnapshot(state, this.#applied.budget().snapshotBytes(), this.#sliceBytes);
     const written = advance(steps, this.#sliceBytes);
     this.#bytesSinceSnapshot = 0;

@@ -153,6 +153,8 @@ export function successorWithBrokerAccess(
   context.lookedForSuccessorMs = now.monotonicMs;
   if (brokers.hearsBrokers(now)) return null;
   let successor = brokers.nodeThatHears(now);
+  // Spares the walk through all replicas where everybody is as cut off as this node.
+  if (successor === null && !context.vantages.reachAny()) return null;
   for (const group of context.state().groups.values()) {
     const watchingSinceMs = context.watchingSinceMs.get(group.key) ?? now.monotonicMs;
     for (const { id } of group.replicas) {

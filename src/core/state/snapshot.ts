@@ -73,10 +73,12 @@ export function* writeSnapshot(
   expectedBytes: number,
   workBytes: number = LIMITS.snapshotSliceBytes,
 ): Steps<Uint8Array> {
-  let data = new Uint8Array(0);
+  let data: Uint8Array = new Uint8Array(0);
   let length = 0;
   for (const slice of snapshotSlices(state, workBytes)) {
-    if (length > 0) yield workBytes;
+    // The large array is made after the first pause: that begins a garbage collection, which can free the former snapshot.
+    if (length === 0) data = slice;
+    else yield workBytes;
     if (length + slice.length > data.length) {
       const neededBytes = length + slice.length;
       const larger = new Uint8Array(neededBytes <= expectedBytes ? expectedBytes : 2 * neededBytes);

@@ -33,7 +33,7 @@ export const backup = serve(ENDPOINTS.backup, async ({ query, ports }) => {
 });
 
 /** Nothing here removes something, adds a token or names a master. */
-const STEP_TYPES: ReadonlySet<CommandType> = new Set([
+const STEP_TYPES = [
   'restore.begin',
   'restore.brokerSet',
   'restore.closedIdc',
@@ -47,13 +47,14 @@ const STEP_TYPES: ReadonlySet<CommandType> = new Set([
   'naming.setTopicNear',
   'return.setRule',
   'automatic.stop',
-]);
+] as const satisfies readonly CommandType[];
+type Step = Extract<Command, { type: (typeof STEP_TYPES)[number] | 'group.add' }>;
 
 /** Any other declaration of a group would fence its servers without a preflight. */
-const isStep = (command: Command): boolean =>
+const isStep = (command: Command): command is Step =>
   command.type === 'group.add'
     ? command.preferredMaster === null && command.watchOnly === (command.restored === undefined)
-    : STEP_TYPES.has(command.type);
+    : STEP_TYPES.some((type) => type === command.type);
 
 export const restore = serveBody(ENDPOINTS.restore, async ({ body, by, ports }) => {
   if (body.tierId !== ports.face.state().tierId) {

@@ -10,8 +10,9 @@ import { applyCommand, createMetadata } from '../../../src/core/state/apply.ts';
 import type { Command } from '../../../src/core/state/command.ts';
 import { decodeCommand, encodeCommand } from '../../../src/core/state/command-codec.ts';
 import { highestEpoch } from '../../../src/core/state/queries.ts';
-import { encodeSnapshot, restoreSnapshot } from '../../../src/core/state/snapshot.ts';
+import { encodeSnapshot, restoreSnapshot, snapshotSlices } from '../../../src/core/state/snapshot.ts';
 import type { BrokerGroup, MutableMetadata } from '../../../src/core/state/state.ts';
+import { assertBudgetHolds } from './budget-walk.ts';
 import { addGroup, addTopic, bootstrap, contentOf, Ledger, MAIN, reigning } from './ledger.ts';
 import { commandOf, type Intent, intents } from './random-commands.ts';
 
@@ -135,6 +136,7 @@ test('any walk keeps every promise of the state, and a snapshot with the rest of
         accepted.set(group.name, Math.max(group.epoch, accepted.get(group.name) ?? 0));
       for (const { outcome } of whole.drills) outcomes.add(outcome);
       const cut = Math.floor(share * log.length);
+      assertBudgetHolds(log, cut);
       const snapshot = encodeSnapshot(replay(createMetadata(), log.slice(0, cut), 0));
       const restored = restoreSnapshot(snapshot);
       assert.equal(text(encodeSnapshot(restored)), text(snapshot));
@@ -145,6 +147,35 @@ test('any walk keeps every promise of the state, and a snapshot with the rest of
   // A walk that never gets anywhere would prove nothing.
   assert.ok(Math.max(...accepted.values()) >= 3, `highest epoch ${[...accepted.values()]}`);
   assert.ok(outcomes.has('completed') && outcomes.has('aborted'), [...outcomes].join());
+});
+
+test('a snapshot holds the state of its first slice, whatever is applied between the others', () => {
+  fc.assert(
+    fc.property(intents, (steps) => {
+      const log = walk(createMetadata(), steps);
+      const store = replay(createMetadata(), log.slice(0, log.length / 2), 0);
+      const expected = text(encodeSnapshot(store));
+      let written = '';
+      for (const slice of snapshotSlices(store, 100)) {
+        written += text(slice);
+        replay(store, log.slice(0, store.appliedIndex + 3), store.appliedIndex);
+      }
+      assert.equal(written, expected);
+    }),
+    { numRuns: 15 },
+  );
+});
+
+test('thousands of keys of any text are written in order, in small slices, as JSON that others read', () => {
+  const unit = fc.constantFrom(...'a"\\[]{},:\0\né😀', '\ud800', '\ufeff', '$bigint', '__proto__');
+  const pairs = new Map(fc.sample(fc.tuple(fc.string({ unit }), fc.string({ unit })), 7_000));
+  const store = { ...createMetadata(), keyValues: pairs, namespaces: new Map([['one', pairs]]) };
+  const slices = [...snapshotSlices(store)];
+  assert.ok(slices.every(({ length }) => length <= LIMITS.snapshotSliceBytes));
+  const snapshot = Buffer.concat(slices);
+  const sorted = [...pairs.keys()].sort().map((key) => [key, pairs.get(key)]);
+  assert.deepEqual(JSON.parse(snapshot.toString('utf8', 1)).namespaces, [['one', sorted]]);
+  assert.deepEqual(restoreSnapshot(snapshot), store);
 });
 
 test('a restored store is the same to its readers, not only as bytes', () => {
@@ -191,7 +222,14 @@ test('a snapshot of a later release is called that, and not damaged', () => {
 
 test('damaged bytes end the process', () => {
   const snapshot = encodeSnapshot(reigning().store);
-  assert.throws(() => restoreSnapshot(snapshot.subarray(0, -1)), InvariantError);
+  for (let length = 0; length < snapshot.length; length += 1)
+    assert.throws(() => restoreSnapshot(snapshot.subarray(0, length)), InvariantError);
+  const edited = (from: string | RegExp, to: string) => () =>
+    restoreSnapshot(Buffer.from(text(snapshot).replace(from, to), 'latin1'));
+  assert.throws(edited('"stops":[],', ''), /damaged at stops: the field is missing/);
+  assert.throws(edited('"stops":[],', '"stops":[],"stops":[],'), /damaged at stops/);
+  assert.throws(edited('"stops":[],', '"stops":[],"__proto__":[],'), /damaged at __proto__/);
+  assert.throws(edited(/$/, '}'), /further bytes follow/);
   const negative = Buffer.from(text(snapshot).replace('"appliedIndex":', '"appliedIndex":-'), 'latin1');
   assert.throws(() => restoreSnapshot(negative), /damaged at appliedIndex/);
   assert.throws(() => restoreSnapshot(Uint8Array.of(9, ...snapshot.subarray(1))), /format 9/);

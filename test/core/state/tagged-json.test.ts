@@ -2,7 +2,13 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import fc from 'fast-check';
 import { InvariantError } from '../../../src/core/primitives/assert.ts';
-import { canonicalJson, frameJson, taggedJson, unframeJson } from '../../../src/core/state/tagged-json.ts';
+import {
+  canonicalJson,
+  frameJson,
+  jsonBytes,
+  taggedJson,
+  unframeJson,
+} from '../../../src/core/state/tagged-json.ts';
 
 /** Any value of the shapes that state and commands have, bigints among them; no key starts with `$`. */
 const values = fc.letrec((tie) => ({
@@ -44,4 +50,16 @@ test('another format, broken UTF-8 and broken JSON are told apart from a value',
   assert.throws(() => unframeJson(1, new Uint8Array(), 'it'), InvariantError);
   assert.throws(() => unframeJson(1, framed.subarray(0, 5), 'it'), InvariantError);
   assert.throws(() => unframeJson(1, Uint8Array.of(1, 0x22, 0xff, 0x22), 'it'), InvariantError);
+});
+
+test('bytes are counted as the engine writes them', () => {
+  const anyText = fc.string({
+    unit: fc.oneof(fc.nat(0x90), fc.nat(0xffff)).map((code) => String.fromCharCode(code)),
+  });
+  fc.assert(
+    fc.property(fc.jsonValue({ stringUnit: 'binary' }), anyText, fc.bigInt(), (json, text, offset) => {
+      const value = { json, text, offset, absent: undefined };
+      assert.equal(jsonBytes(value), Buffer.byteLength(canonicalJson(value)));
+    }),
+  );
 });

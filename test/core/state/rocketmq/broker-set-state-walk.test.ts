@@ -25,6 +25,7 @@ import {
   registration,
   version,
 } from '../broker-set-fixture.ts';
+import { assertBudgetHolds } from '../budget-walk.ts';
 import { contentOf } from '../ledger.ts';
 
 type Intent = {
@@ -276,11 +277,13 @@ const text = (bytes: Uint8Array): string => Buffer.from(bytes).toString('latin1'
 
 test('any walk keeps every promise about broker sets, and a snapshot with the rest of the log equals the whole log', () => {
   const tally: Tally = { accepted: new Set(), refused: new Set(), highest: 0 };
+  let overBudget = 0;
   fc.assert(
     fc.property(intents, fc.double({ min: 0, max: 1, noNaN: true }), (steps, share) => {
       const whole = createMetadata();
       const log = walk(whole, steps, tally);
       const cut = Math.floor(share * log.length);
+      overBudget += assertBudgetHolds(log, cut);
       const snapshot = encodeSnapshot(replay(createMetadata(), log.slice(0, cut), 0));
       const restored = restoreSnapshot(snapshot);
       assert.equal(text(encodeSnapshot(restored)), text(snapshot));
@@ -289,6 +292,7 @@ test('any walk keeps every promise about broker sets, and a snapshot with the re
     { numRuns: 150, seed: 20_261_126 },
   );
   // A walk that never gets anywhere would prove nothing.
+  assert.ok(overBudget > 100, `${overBudget} commands were taken back`);
   const unseen = Object.keys(everyBrokerSetCommand).filter((type) => !tally.accepted.has(type));
   assert.deepEqual(unseen, ['brokerSet.addStep'], 'commands that no walk had accepted');
   assert.ok(tally.highest >= 5, `highest epoch ${tally.highest}`);
