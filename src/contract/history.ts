@@ -105,11 +105,10 @@ export const changeListAnswerSchema = z.object({
         'stopExpired',
         'groupSet',
         'acknowledged',
-        'tokenAdded',
-        'tokenRotated',
-        'tokenRevoked',
         'returnRuleSet',
       ]),
+      /** Released clients refuse any other `change`. So a newer one is `groupSet` there, and has its name here. */
+      kind: z.string().optional(),
       by: z.string(),
       detail: z.string(),
       wallMs: wallMsSchema,

@@ -81,6 +81,8 @@ test('a token is added, rotated and revoked at once on every node, open connecti
     changes,
     /tokenRevoked .* operator-\S+ +ann\n.*tokenRotated .* ann +ann\n.*tokenAdded .* ann\n/,
   );
+  // The clients of 793f217 know no other value for these.
+  assert.doesNotMatch(await printed(['history', 'changes', '--json']), /"change": ?"token/);
   const kept = changes + tier.nodes.map(({ logFile }) => readFileSync(logFile, 'utf8')).join('');
   assert.ok(!kept.includes(first) && !kept.includes(second));
 });

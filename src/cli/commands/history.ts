@@ -21,9 +21,9 @@ const historyChanges = (register: Register): Command =>
       if (!answer.ok) return failureOutcome(answer.failure);
       const { changes } = answer.value;
       if (changes.length === 0) return done(answer.value, 'nothing was changed yet');
-      const rows = changes.map(({ wallMs, change, scope, by, detail }) => [
+      const rows = changes.map(({ wallMs, change, kind, scope, by, detail }) => [
         timeText(wallMs),
-        change,
+        kind ?? change,
         scopeText(scope),
         by,
         detail,

@@ -46,13 +46,18 @@ export const historyList = serve(ENDPOINTS.historyList, ({ query, ports: { face 
   return accepted({ records: records.slice(-query.limit).reverse().map(historyView) });
 });
 
+const changeView = ({ change }: HistoryChange) =>
+  change === 'tokenAdded' || change === 'tokenRotated' || change === 'tokenRevoked'
+    ? ({ change: 'groupSet', kind: change } as const)
+    : { change };
+
 export const changeList = serve(ENDPOINTS.changeList, ({ query, ports: { face } }) =>
   accepted({
     changes: face
       .state()
       .changes.slice(-query.limit)
       .reverse()
-      .map((change) => ({ ...change, scope: scopeView(change.scope) })),
+      .map((change) => ({ ...change, ...changeView(change), scope: scopeView(change.scope) })),
   }),
 );
 
