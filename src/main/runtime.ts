@@ -20,6 +20,7 @@ import { unreachable } from '../core/primitives/assert.ts';
 import { type Result, refused } from '../core/primitives/refusal.ts';
 import type { ShareBytes } from '../core/state/budget.ts';
 import type { BrokerKind, MetadataState } from '../core/state/state.ts';
+import { freeSoon } from '../platform/garbage-collection.ts';
 
 /** How often time is told to the loop. */
 const TICK_INTERVAL_MS = 10;
@@ -201,6 +202,9 @@ export class Runtime {
           kind: 'snapshotStaged',
           index: effect.index,
         });
+        return;
+      case 'freeSnapshot':
+        freeSoon(effect.snapshot.data);
         return;
       case 'settle':
       case 'snapshotSlice':

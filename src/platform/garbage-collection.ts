@@ -3,10 +3,12 @@
  * the flag after each collection. Nodes that read little and hold little keep the engine's default.
  */
 import { getHeapStatistics, setFlagsFromString } from 'node:v8';
+import { Worker } from 'node:worker_threads';
 
 const GROWING_PERCENT = { readsMuch: 100, holdsMuch: 20 } as const;
 /** Of heap and buffers together. */
 const HOLDS_MUCH_BYTES = 192 * 1024 * 1024;
+const WORTH_A_THREAD_BYTES = 32 * 1024 * 1024;
 const LOOK_INTERVAL_MS = 500;
 /** The flag's value for the engine's own choice. */
 const ENGINE_DEFAULT = 0;
@@ -38,4 +40,22 @@ export function collectLessOften(): void {
 export function keepLargeHeapTight(): void {
   tune();
   setInterval(tune, LOOK_INTERVAL_MS).unref();
+}
+
+/**
+ * Frees a large array that nobody reads any more. The engine may keep it for seconds, beside its successor. Giving 200 MB back
+ * to the system takes 20 ms, so a thread does it that takes the array and ends.
+ */
+export function freeSoon({ buffer, length }: Uint8Array): void {
+  if (length < WORTH_A_THREAD_BYTES || !(buffer instanceof ArrayBuffer)) return;
+  setImmediate(() => {
+    try {
+      const options = { eval: true, execArgv: [], stdout: true, stderr: true };
+      new Worker('', { ...options, workerData: buffer, transferList: [buffer] })
+        .on('error', () => undefined)
+        .unref();
+    } catch {
+      // Without a thread, the array is left to garbage collection.
+    }
+  });
 }

@@ -21,8 +21,8 @@ export function memoryLog(): MemoryLog {
     const cutAt = cutFrom ?? Number.POSITIVE_INFINITY;
     for (const index of entries.keys())
       if (index >= cutAt || index < extent.oldestStored) entries.delete(index);
-    snapshot = batch.snapshot ?? snapshot;
     // The caller keeps its buffers; a disk would hold what they contained at this moment.
+    if (batch.snapshot !== null) snapshot = { ...batch.snapshot, data: Buffer.from(batch.snapshot.data) };
     for (const entry of appended) entries.set(entry.index, { ...entry, data: Uint8Array.from(entry.data) });
   };
 

@@ -3,6 +3,7 @@ import assert from 'node:assert/strict';
 import { readFile } from 'node:fs/promises';
 import path from 'node:path';
 import { before, describe, it } from 'node:test';
+import { STATE_SHARES } from '../../src/core/primitives/limits.ts';
 import { repositoryRoot, walkFiles } from '../support/repository.ts';
 import { isOldFolderName } from './forbidden-text.ts';
 
@@ -95,7 +96,11 @@ describe('the tree', () => {
 
     const limits = keysOf(tablesEnd(await textOf(`${primitives}/limits.ts`)));
     assert.ok(limits.length > 10);
-    const unusedLimits = limits.filter((name) => !new RegExp(`\\blimits\\.${name}\\b`, 'i').test(all));
+    // The budget looks its shares up by name, and budget.test.ts reaches each of them.
+    const ofBudget: readonly string[] = ['stateBytes', ...STATE_SHARES];
+    const unusedLimits = limits
+      .filter((name) => !ofBudget.includes(name))
+      .filter((name) => !new RegExp(`\\blimits\\.${name}\\b`, 'i').test(all));
     assert.deepEqual(unusedLimits, [], 'limits that bound nothing');
 
     const codes = keysOf(tablesEnd(await textOf(`${primitives}/refusal.ts`)));

@@ -9,6 +9,7 @@ import {
   replicaId,
   siteName,
 } from '../../src/core/primitives/identifiers.ts';
+import { LIMITS } from '../../src/core/primitives/limits.ts';
 import type { HistoryRecord } from '../../src/core/state/state.ts';
 import { readConfiguration } from '../../src/main/config.ts';
 import { Guards } from '../../src/main/guards.ts';
@@ -55,7 +56,7 @@ describe('node metrics', () => {
     const configuration = readConfiguration(`${repositoryRoot}/deploy/site.example.yaml`);
     const guards = new Guards(configuration, { clock, logger: recordingLogger(), state: () => node.state() });
     guards.ofListener('http');
-    const metrics = nodeMetrics({ face: node, peers: () => PEERS, clock, guards });
+    const metrics = nodeMetrics({ face: node, peers: () => PEERS, clock, guards, stateBytes: () => LIMITS });
     const page = async (): Promise<readonly string[]> => (await metrics.text()).text.split('\n');
     return { node, metrics, page };
   }

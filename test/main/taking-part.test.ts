@@ -129,6 +129,13 @@ test('a node that joins follows until it knows the names of the tier', async () 
   assert.deepEqual(happened, ['follows', 'pauses', 'a loop with node-a node-b node-w', 'goes on']);
 });
 
+test('a node that joins with the right file keeps its loop', async () => {
+  const { happened, founded, letIn } = nodeWith(TIER, EMPTY, MEMBER);
+  await letIn();
+  await founded(TIER);
+  assert.deepEqual(happened, ['follows', 'starts']);
+});
+
 test('a node that learns to be in the tier of other nodes ends', async () => {
   const { happened, fatal, founded, letIn } = nodeWith([A, X, W], EMPTY, MEMBER);
   await letIn();
@@ -138,7 +145,7 @@ test('a node that learns to be in the tier of other nodes ends', async () => {
 });
 
 test('a node that stops meanwhile does not go on', async () => {
-  const { taking, happened, founded, letIn } = nodeWith(TIER, EMPTY, MEMBER);
+  const { taking, happened, founded, letIn } = nodeWith([...TIER, X, Y], EMPTY, MEMBER);
   await letIn();
   const learned = founded(TIER);
   taking.cancel();

@@ -13,7 +13,7 @@ import type { Epoch, GroupKey, NodeName } from '../primitives/identifiers.ts';
 import type { Instant } from '../primitives/instant.ts';
 import type { Result } from '../primitives/refusal.ts';
 import type { SteerRequest, SteerResult, SteerTarget } from '../promotion/steering.ts';
-import type { PersistBatch, RaftMessage, RaftOptions, RestoredLog } from '../raft/types.ts';
+import type { PersistBatch, RaftMessage, RaftOptions, RaftSnapshot, RestoredLog } from '../raft/types.ts';
 import type { BrokerHeard } from '../rocketmq-sets/evidence.ts';
 import type { KeptTail } from '../state/state.ts';
 
@@ -129,6 +129,8 @@ export type NodeEffect =
   /** Asks for a `snapshotSlice` input behind all inputs that are there by now. */
   | { readonly kind: 'snapshotSlice' }
   | { readonly kind: 'stageSnapshot'; readonly index: number; readonly data: Uint8Array }
+  /** Nobody reads these bytes any more; the disk keeps its own. */
+  | { readonly kind: 'freeSnapshot'; readonly snapshot: RaftSnapshot }
   | { readonly kind: 'send'; readonly to: NodeName; readonly message: PeerMessage }
   /** Asks for a `settle` input behind all inputs that are there by now. A leader batches what arrives until then. */
   | { readonly kind: 'settle' }

@@ -66,7 +66,8 @@ export class Snapshots {
       this.#raft.compact(state.appliedIndex, written.value);
       return;
     }
-    this.#raft.releaseSnapshot();
+    const snapshot = this.#raft.releaseSnapshot();
+    if (snapshot !== null) this.#out.push({ kind: 'freeSnapshot', snapshot });
     this.#work = { kind: 'writing', index: state.appliedIndex, steps };
     this.#askForSlice();
   }

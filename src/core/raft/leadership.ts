@@ -7,7 +7,7 @@ import type { NodeState } from './node-state.ts';
 import type { Progress } from './progress.ts';
 import { ReadQueue } from './read-queue.ts';
 import { Replication } from './replication.ts';
-import type { RaftMessage } from './types.ts';
+import type { RaftMessage, RaftSnapshot } from './types.ts';
 
 const NO_DATA = new Uint8Array(0);
 
@@ -44,6 +44,12 @@ export class Leadership {
 
   get matchIndex(): ReadonlyMap<NodeName, number> {
     return this.#replication.matchIndex;
+  }
+
+  sends(snapshot: RaftSnapshot): boolean {
+    return this.#state.peers.some(
+      (peer) => this.#replication.progressOf(peer)?.transfer?.snapshot === snapshot,
+    );
   }
 
   forget(peer: NodeName): void {

@@ -65,10 +65,10 @@ export type RaftCore = {
   /** The state up to `index`, which was handed out, is in `data`; older entries may go. Written with the next batch. */
   compact(index: number, data: Uint8Array): void;
   /**
-   * Frees the bytes of the snapshot while a newer one is being made, so that a node does not hold two. A follower that needs a
-   * snapshot waits for the next {@link RaftCore.compact}; a transfer under way goes on.
+   * Gives up the bytes of the snapshot while a newer one is being made, so that a node does not hold two. A follower that needs
+   * a snapshot waits for the next {@link RaftCore.compact}. Returns the bytes, unless a transfer under way still reads them.
    */
-  releaseSnapshot(): void;
+  releaseSnapshot(): RaftSnapshot | null;
   hasReady(): boolean;
   /** With `sendsLater` a leader's messages stay for {@link RaftCore.takeAhead}, which has to be called soon. */
   takeReady(sendsLater?: boolean): Ready;
@@ -234,9 +234,11 @@ class Consensus implements RaftCore {
     state.log.dropThrough(state.log.lastToSpare(index, { entries, bytes }));
   }
 
-  releaseSnapshot(): void {
+  releaseSnapshot(): RaftSnapshot | null {
     const { snapshot } = this.#state;
-    if (snapshot !== null) this.#state.snapshot = { ...snapshot, data: RELEASED_BYTES };
+    if (snapshot === null || snapshot.data === RELEASED_BYTES) return null;
+    this.#state.snapshot = { ...snapshot, data: RELEASED_BYTES };
+    return this.#leadership?.sends(snapshot) === true ? null : snapshot;
   }
 
   hasReady(): boolean {

@@ -259,7 +259,10 @@ export class Replication {
         snapshot: { index, term },
         offset: transfer.offset,
         totalBytes: data.byteLength,
-        data: data.subarray(transfer.offset, transfer.offset + this.#state.limits.snapshotChunkBytes),
+        // A copy: it may still wait in a socket when the snapshot is freed.
+        data: new Uint8Array(
+          data.subarray(transfer.offset, transfer.offset + this.#state.limits.snapshotChunkBytes),
+        ),
         round: transfer.chunkRound,
       });
     } else if (isBroadcast) this.#signOfLife(peer);

@@ -76,7 +76,7 @@ export function* writeSnapshot(
   let data: Uint8Array = new Uint8Array(0);
   let length = 0;
   for (const slice of snapshotSlices(state, workBytes)) {
-    // The large array is made after the first pause: that begins a garbage collection, which can free the former snapshot.
+    // Most snapshots are a single slice.
     if (length === 0) data = slice;
     else yield workBytes;
     if (length + slice.length > data.length) {

@@ -14,7 +14,7 @@ import type { Instant } from '../../../src/core/primitives/instant.ts';
 import { LIMITS } from '../../../src/core/primitives/limits.ts';
 import { seededRandom } from '../../../src/core/primitives/seeded-random.ts';
 import type { SteerOutcome, SteerRequest } from '../../../src/core/promotion/steering.ts';
-import type { PersistBatch, RaftSnapshot, RestoredLog } from '../../../src/core/raft/types.ts';
+import type { PersistBatch, RaftLimits, RaftSnapshot, RestoredLog } from '../../../src/core/raft/types.ts';
 
 export const PLACES = [
   { node: nodeName('pollux-a'), site: siteName('idc-a') },
@@ -31,6 +31,7 @@ export type HarnessOptions = {
   readonly seed?: number;
   readonly entriesBeforeSnapshot?: number;
   readonly bytesBeforeSnapshot?: number;
+  readonly raftLimits?: Partial<RaftLimits>;
   /** What is on every disk at the first start. */
   readonly snapshot?: RaftSnapshot;
   /** What a probe of this address sees now. */
@@ -317,6 +318,7 @@ export class LoopHarness {
         });
         return;
       }
+      case 'freeSnapshot':
       case 'log':
       case 'heartbeat':
         return;
@@ -332,6 +334,7 @@ export class LoopHarness {
         electionTimeoutMs: 500,
         heartbeatIntervalMs: 50,
         clockDriftRatio: 0.1,
+        limits: this.#options.raftLimits ?? {},
       },
       coordinator: {
         self,

@@ -287,6 +287,12 @@ const SNAPSHOTS_AND_ANSWERS: readonly Omit<Mutant, 'profile'>[] = [
     replace: 'true',
   },
   {
+    name: 'free-a-snapshot-that-is-being-sent',
+    file: 'src/core/raft/raft-core.ts',
+    find: 'this.#leadership?.sends(snapshot) === true',
+    replace: 'false',
+  },
+  {
     name: 'forget-a-snapshot-that-was-staged-during-a-batch',
     file: 'src/core/node/node-loop.ts',
     find: 'this.#snapshots.beginIfDue();\n    this.#snapshots.compactIfStaged();',

@@ -4,7 +4,7 @@
  */
 import type { SeededRandom } from '../../../src/core/primitives/seeded-random.ts';
 import type { PersistBatch } from '../../../src/core/raft/types.ts';
-import { SimulatedDisk } from './simulated-disk.ts';
+import { SimulatedDisk, withOwnBytes } from './simulated-disk.ts';
 import type { SimulatedNode } from './simulated-node.ts';
 import type { World } from './world.ts';
 
@@ -117,7 +117,8 @@ export class DiskWriter {
     this.#node.persisted(persistId);
   }
 
-  #store(batch: PersistBatch): void {
+  #store(handed: PersistBatch): void {
+    const batch = withOwnBytes(handed);
     this.disk.write(batch);
     if (batch.snapshot !== null) this.#world.count('snapshots');
     for (const oracle of this.#world.judge.oracles) oracle.persisted?.(this.#node, batch);

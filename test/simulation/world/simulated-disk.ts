@@ -13,6 +13,14 @@ import { demand } from './violation.ts';
 
 const PROPERTY = 'batches fit the log';
 
+/** A process frees the bytes of its snapshot, so it shares none with its disk. */
+export const withOwnBytes = <Holder extends { readonly snapshot: RaftSnapshot | null }>(
+  holder: Holder,
+): Holder =>
+  holder.snapshot === null
+    ? holder
+    : { ...holder, snapshot: { ...holder.snapshot, data: new Uint8Array(holder.snapshot.data) } };
+
 export class SimulatedDisk {
   hardState: HardState = { term: 0, votedFor: null, commitIndex: 0 };
   snapshot: RaftSnapshot | null = null;

@@ -21,7 +21,7 @@ import { nodeOptions } from './node-options.ts';
 import { NodeTimers } from './node-timers.ts';
 import type { Standing } from './places.ts';
 import { Process } from './process.ts';
-import { SimulatedDisk } from './simulated-disk.ts';
+import { SimulatedDisk, withOwnBytes } from './simulated-disk.ts';
 import { type Directory, directoryOf, TakingPart } from './taking-part.ts';
 import { Violation } from './violation.ts';
 import { votersAtStart } from './voters.ts';
@@ -62,6 +62,7 @@ export class SimulatedNode {
   #configured: readonly Standing[];
   readonly #random: SeededRandom;
   #life: Life | null = null;
+  #lastIndexBeforeCopy = 0;
   #status: NodeStatus | null = null;
 
   constructor(world: World, standing: Standing) {
@@ -102,6 +103,11 @@ export class SimulatedNode {
     return this.#life !== null && this.loop().state().joined.get(this.name) === this.directory.id;
   }
 
+  /** It came back with an older copy of its disk, and has not caught up with what it had before. */
+  get lacksWhatItAcknowledged(): boolean {
+    return this.disk.lastIndex < this.#lastIndexBeforeCopy;
+  }
+
   /** Of the process that runs. */
   loop(): NodeLoop {
     return must(this.#life, `${this.name} runs`).loop;
@@ -123,7 +129,7 @@ export class SimulatedNode {
       this.#startLater();
       return;
     }
-    const restored = this.disk.read();
+    const restored = withOwnBytes(this.disk.read());
     const voters = votersAtStart(restored, { self: this.name, nodes: this.#configured });
     if (voters === null) {
       this.#world.note(`${this.name} refuses its configuration`);
@@ -178,6 +184,7 @@ export class SimulatedNode {
   goBackTo(copy: SimulatedDisk): void {
     this.crash(0);
     const former = this.writer.replaceDisk(copy);
+    this.#lastIndexBeforeCopy = Math.max(this.#lastIndexBeforeCopy, former.lastIndex);
     this.#world.note(`${this.name} goes back from ${former.lastIndex} to ${copy.lastIndex}`);
     for (const oracle of this.#world.judge.oracles) oracle.wentBack?.(this, former);
   }
@@ -378,6 +385,10 @@ export class SimulatedNode {
       case 'stageSnapshot':
         this.#world.count('snapshotsStaged');
         this.#stepWithin(life, LONGEST_STAGING_MS, { kind: 'snapshotStaged', index: effect.index });
+        return;
+      case 'freeSnapshot':
+        // As in a real node, whoever reads these bytes from now on reads nothing of the snapshot.
+        effect.snapshot.data.fill(0);
         return;
       case 'heartbeat':
       case 'askBroker':
