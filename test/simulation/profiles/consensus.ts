@@ -97,6 +97,7 @@ export const consensus: Profile = {
     answersOfAnEarlierTerm: 0.2,
     behindForLong: 20,
     suspend: 0.05,
+    restore: 0.05,
     flood: 0.01,
     otherConfiguration: 0.03,
     olderCopiesPutIn: 0.01,

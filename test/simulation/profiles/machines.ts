@@ -42,6 +42,18 @@ export function drawSuspensions(dice: Dice, standings: readonly Standing[]): Pat
   return { faults, isQuiet: false };
 }
 
+export function drawRestores(dice: Dice): Pattern {
+  if (!dice.chance(0.2)) return NOTHING;
+  const faults = Array.from({ length: dice.random.integer(1, 4) }, () =>
+    strikesAt(dice.random.next() * FAULTS_MS, {
+      kind: 'restore',
+      node: 'leader',
+      epoch: dice.random.integer(1, 100_000_000),
+    }),
+  );
+  return { faults, isQuiet: false };
+}
+
 /** A node alone has nobody who would take over from it. */
 export function drawFloods(dice: Dice, standings: readonly Standing[]): Pattern {
   if (!dice.chance(standings.length === 1 ? 0.8 : 0.04)) return NOTHING;

@@ -88,6 +88,7 @@ export const faultSchema = z.discriminatedUnion('kind', [
     voters: z.array(nameSchema),
     forMs: durationMs,
   }),
+  z.strictObject({ kind: z.literal('restore'), node: victimSchema, epoch: z.int().min(1) }),
   z.strictObject({
     kind: z.literal('flood'),
     node: victimSchema,

@@ -10,7 +10,13 @@ import { STANDINGS, type Standing, type TierSize } from '../world/places.ts';
 import { streamsOf } from '../world/streams.ts';
 import { Dice, ELECTION_TIMEOUT_MS, FAULTS_MS, lasting, whole } from './dice.ts';
 import type { ClientHabits } from './key-value-clients.ts';
-import { drawFloods, drawOlderCopies, drawOtherConfigurations, drawSuspensions } from './machines.ts';
+import {
+  drawFloods,
+  drawOlderCopies,
+  drawOtherConfigurations,
+  drawRestores,
+  drawSuspensions,
+} from './machines.ts';
 import {
   drawHeldAppends,
   drawLateNews,
@@ -187,6 +193,7 @@ const PATTERNS: Readonly<Record<string, (dice: Dice, standings: readonly Standin
   suspensions: drawSuspensions,
   floods: drawFloods,
   'other configurations': drawOtherConfigurations,
+  restores: drawRestores,
   'large snapshots': drawLargeSnapshots,
 };
 

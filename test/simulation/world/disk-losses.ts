@@ -11,7 +11,8 @@ const LOOK_EVERY_MS = 5;
 const LOOKS = 60;
 
 const areWhole = (others: readonly SimulatedNode[]): boolean =>
-  others.length > 0 && others.every((other) => other.isRunning && other.isWhole);
+  others.length > 0 &&
+  others.every((other) => other.isRunning && other.isWhole && !other.lacksWhatItAcknowledged);
 
 const isMarkedBy = (others: readonly SimulatedNode[], node: SimulatedNode): boolean =>
   others.every((other) => other.loop().state().joined.has(node.name));

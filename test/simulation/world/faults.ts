@@ -3,7 +3,8 @@
  * says `leader`, which is whoever leads at that moment, and `others`: everybody and every server but those named.
  */
 import { unreachable } from '../../../src/core/primitives/assert.ts';
-import type { NodeName } from '../../../src/core/primitives/identifiers.ts';
+import { epoch, type NodeName } from '../../../src/core/primitives/identifiers.ts';
+import { FEATURE_LEVEL } from '../../../src/core/state/state-parts.ts';
 import { loseDisk, putInOlderCopy } from './disk-losses.ts';
 import { type DiskTrouble, ORDINARY_WRITE_MS } from './disk-writer.ts';
 import { FAIR_WEATHER, type Weather } from './network.ts';
@@ -67,6 +68,8 @@ export type Fault =
     }
   /** The whole machine stands still, and its monotonic clock with it. */
   | { readonly kind: 'suspend'; readonly node: Victim; readonly forMs: number }
+  /** An operator finishes the upgrade and begins a restore, which lifts the terms of all nodes. */
+  | { readonly kind: 'restore'; readonly node: Victim; readonly epoch: number }
   /** The next write takes so long, and all that time somebody asks the node for something. */
   | { readonly kind: 'flood'; readonly node: Victim; readonly everyMs: number; readonly stallMs: number };
 
@@ -170,6 +173,8 @@ function strike(world: World, fault: Strike, node: SimulatedNode): boolean {
     case 'suspend':
       node.suspend(fault.forMs);
       return node.isRunning;
+    case 'restore':
+      return beginRestore(fault, node);
     case 'flood':
       node.writer.stall(fault.stallMs);
       for (let atMs = 0; atMs < fault.stallMs; atMs += fault.everyMs)
@@ -178,6 +183,13 @@ function strike(world: World, fault: Strike, node: SimulatedNode): boolean {
     default:
       return unreachable(fault);
   }
+}
+
+function beginRestore(fault: Extract<Fault, { kind: 'restore' }>, node: SimulatedNode): boolean {
+  const begin = { type: 'restore.begin', epoch: epoch(fault.epoch), detail: '', by: '', wallMs: 0 } as const;
+  return node.request({ type: 'propose', command: { type: 'tier.raiseLevel', level: FEATURE_LEVEL } }, () =>
+    node.request({ type: 'propose', command: begin }, () => undefined),
+  );
 }
 
 function crash(
