@@ -118,7 +118,9 @@ test('a node whose file names only itself does not lead beside the others, and f
   assert.equal(await put('beside-the-others', lone), 503);
   assert.equal((await tier.call('GET', '/readyz', undefined, lone)).status, 503);
   for (const { name } of [leader, other])
-    assert.match(logged(), new RegExp(`does not name ${name}, but ${name} is a node of this tier`));
+    await eventually('the difference is logged', () =>
+      logged().includes(`does not name ${name}, but ${name} is a node of this tier`),
+    );
   await writes.more();
 
   await lone.stop();
