@@ -1,15 +1,16 @@
 /**
  * One connection to one server. It never reconnects, resends or queues. So a command was either sent on the
  * connection that it was meant for, or it failed. A connection that did not answer in time is closed, because its
- * command may still take effect.
+ * command may still take effect. So is one whose answer exceeds its limit, or that says something unasked.
  */
 
-import type { ConnectionOptions } from 'node:tls';
-import { Redis } from 'ioredis';
+import { connect, type Socket } from 'node:net';
+import { type ConnectionOptions, connect as connectTls } from 'node:tls';
+import { type AnswerLimit, AnswerReader, type WholeAnswer } from './answer-reader.ts';
 import { REDIS_LIMITS } from './limits.ts';
 import type { Answer, CallFailure } from './outcome.ts';
 
-export type Reply = string | number | null | readonly Reply[];
+export type Reply = WholeAnswer['value'];
 export type Command = readonly string[];
 
 /** `null` skips the login. Such a client is `default`, if the server asks for no password. */
@@ -46,18 +47,30 @@ export function parseAddress(address: string): { readonly host: string; readonly
   return host === undefined || !(port >= 1 && port <= 65_535) ? null : { host, port };
 }
 
-const failure = (kind: CallFailure['kind'], detail: string): CallFailure => ({
+export const failure = (kind: CallFailure['kind'], detail: string): CallFailure => ({
   ok: false,
   kind,
   detail: detail.slice(0, REDIS_LIMITS.errorCharacters),
 });
 
-const messageOf = (error: unknown): string => (error instanceof Error ? error.message : String(error));
-const isReplyError = (error: unknown): boolean => error instanceof Error && error.name === 'ReplyError';
+/** Null if the address is not `host:port`. */
+export function openSocket({ address, tls }: Pick<ConnectionSettings, 'address' | 'tls'>): Socket | null {
+  const endpoint = parseAddress(address);
+  if (endpoint === null) return null;
+  return (tls === null ? connect(endpoint) : connectTls({ ...tls, ...endpoint })).setNoDelay();
+}
 
-/** The library wants a callback for answers that it cannot parse. They come from something that is no Redis. */
-const inPlainWords = (message: string): string =>
-  message.startsWith('Unknown RESP type') ? 'what answers there does not speak the Redis protocol' : message;
+export const encodeCommand = (words: Command): string =>
+  `*${words.length}\r\n${words.map((word) => `$${Buffer.byteLength(word)}\r\n${word}\r\n`).join('')}`;
+
+const ONE_LINE: AnswerLimit = { bytes: REDIS_LIMITS.answerLineBytes, values: 0 };
+const LONG_ANSWERS: ReadonlyMap<string, AnswerLimit> = new Map<string, AnswerLimit>([
+  ['ACL LIST', REDIS_LIMITS.listAnswer],
+  ['SENTINEL MASTERS', REDIS_LIMITS.listAnswer],
+  ['CLIENT LIST', REDIS_LIMITS.clientsAnswer],
+]);
+
+const limitOf = (command: Command): AnswerLimit => LONG_ANSWERS.get(command.join(' ')) ?? REDIS_LIMITS.answer;
 
 /** Name and subcommand. Arguments may hold passwords, so no message contains them. */
 const nameOf = (command: Command): string => {
@@ -85,91 +98,121 @@ function connectFailure(error: Error | null, timeoutMs: number): CallFailure {
   if (error === null || code === 'ECONNREFUSED' || code === 'ECONNRESET' || code === 'EPIPE') {
     return failure('connectionRefused', detail);
   }
-  if (isReplyError(error)) return failure('answeredError', error.message);
   return failure('silent', code === 'ETIMEDOUT' ? `no connection within ${timeoutMs} ms` : detail);
 }
 
-function wrap(redis: Redis): Connection {
-  let lost: string | null = null;
-  let closedByUs = false;
-  let lostHandler: ((error: string) => void) | null = null;
-  let lastError = 'closed by the server';
-  redis.on('error', (error: Error) => {
-    lastError = error.message;
-  });
-  redis.once('end', () => {
-    lost = lastError;
-    if (!closedByUs) lostHandler?.(lastError);
-  });
-  const close = (): void => {
-    closedByUs = true;
-    redis.disconnect();
-  };
-  const settle = async <Value>(sent: Promise<Answer<Value>>, timeoutMs: number): Promise<Answer<Value>> => {
-    const answer = await within(sent, timeoutMs);
-    if (answer !== null) return answer;
-    close();
-    return failure('silent', `no answer within ${timeoutMs} ms`);
-  };
-  const failedCall = (name: string, error: unknown): CallFailure =>
-    isReplyError(error)
-      ? failure('answeredError', `${name}: ${messageOf(error)}`)
-      : failure('disconnected', `${name}: ${inPlainWords(lost ?? messageOf(error))}`);
-  return {
-    call: (command, timeoutMs) => {
-      const [name = '', ...args] = command;
-      const sent = redis.call(name, ...args).then(
-        (value): Answer<Reply> => ({ ok: true, value: value as Reply }),
-        (error: unknown): Answer<Reply> => failedCall(nameOf(command), error),
-      );
-      return settle(sent, timeoutMs);
-    },
-    transaction: (commands, timeoutMs) => {
-      const pipeline = redis.multi();
-      for (const [name = '', ...args] of commands) pipeline.call(name, ...args);
-      const sent = pipeline.exec().then(
-        (replies): Answer<readonly Reply[]> => {
-          const answers = replies ?? [];
-          const broken = answers.findIndex(([error]) => error !== null);
-          if (broken >= 0) return failedCall(nameOf(commands[broken] ?? []), answers[broken]?.[0]);
-          if (answers.length !== commands.length)
-            return failure('answeredError', 'EXEC: answer is incomplete');
-          return { ok: true, value: answers.map(([, reply]) => reply as Reply) };
-        },
-        (error: unknown): Answer<readonly Reply[]> => failedCall('EXEC', rootOf(error)),
-      );
-      return settle(sent, timeoutMs);
-    },
-    isOpen: () => lost === null && !closedByUs,
-    onLost: (handler) => {
-      if (lost !== null && !closedByUs) handler(lost);
-      else lostHandler = handler;
-    },
-    close,
-  };
-}
+/** Commands that were sent together, and their answers so far. */
+type Batch = {
+  readonly commands: readonly Command[];
+  readonly answers: WholeAnswer[];
+  /** Gets the answers, or why the connection ended before them. */
+  settle(result: readonly WholeAnswer[] | string): void;
+};
 
-/** EXEC only says that the transaction was discarded. The first error before it is the reason. */
-function rootOf(error: unknown): unknown {
-  if (error instanceof Error && 'previousErrors' in error && Array.isArray(error.previousErrors)) {
-    return error.previousErrors[0] ?? error;
+/** Pairs the commands on one socket with their answers. */
+class Exchange {
+  readonly #socket: Socket;
+  readonly #reader = new AnswerReader();
+  readonly #batches: Batch[] = [];
+  #ended: { readonly why: string; readonly isLost: boolean } | null = null;
+  #onLost: ((error: string) => void) | null = null;
+
+  constructor(socket: Socket) {
+    this.#socket = socket;
+    socket.on('data', (chunk: Buffer) => this.#read(chunk));
+    socket.on('error', ({ message }) => this.#end(message, true));
+    socket.on('end', () => this.#end('closed by the server', true));
   }
-  return error;
+
+  isOpen(): boolean {
+    return this.#ended === null;
+  }
+
+  onLost(handler: (error: string) => void): void {
+    if (this.#ended?.isLost === true) handler(this.#ended.why);
+    else this.#onLost = handler;
+  }
+
+  close(): void {
+    this.#end('closed by this node', false);
+  }
+
+  async send(commands: readonly Command[], timeoutMs: number): Promise<Answer<readonly WholeAnswer[]>> {
+    const sent = new Promise<readonly WholeAnswer[] | string>((settle) => {
+      if (this.#ended !== null) return settle(this.#ended.why);
+      this.#batches.push({ commands, answers: [], settle });
+      this.#socket.write(commands.map(encodeCommand).join(''));
+    });
+    const result = await within(sent, timeoutMs);
+    if (typeof result === 'string')
+      return failure('disconnected', `${nameOf(commands.at(-1) ?? [])}: ${result}`);
+    if (result !== null) return { ok: true, value: result };
+    this.close();
+    return failure('silent', `no answer within ${timeoutMs} ms`);
+  }
+
+  #read(chunk: Buffer): void {
+    this.#reader.take(chunk);
+    for (let [batch] = this.#batches; batch !== undefined; [batch] = this.#batches) {
+      const { commands, answers } = batch;
+      // Before EXEC a transaction is answered by one line for each command.
+      const isQueued = answers.length < commands.length - 1;
+      const reading = this.#reader.next(isQueued ? ONE_LINE : limitOf(commands.at(-1) ?? []));
+      if (reading.kind === 'broken') this.#end(reading.why, true);
+      if (reading.kind !== 'whole') return;
+      if (answers.push(reading) === commands.length) this.#batches.shift()?.settle(answers);
+    }
+    if (this.#reader.hasUnread()) this.#end('it answers what nobody has asked', true);
+  }
+
+  #end(why: string, isLost: boolean): void {
+    if (this.#ended !== null) return;
+    this.#ended = { why, isLost };
+    this.#socket.destroy();
+    for (const batch of this.#batches.splice(0)) batch.settle(why);
+    if (isLost) this.#onLost?.(why);
+  }
 }
 
-async function connectAndLogIn(redis: Redis, settings: ConnectionSettings): Promise<Answer<Connection>> {
-  let connectError: Error | null = null;
-  const remember = (error: Error): void => {
-    connectError ??= error;
+function connectionOn(socket: Socket): Connection {
+  const exchange = new Exchange(socket);
+  return {
+    call: async (command, timeoutMs) => {
+      const sent = await exchange.send([command], timeoutMs);
+      if (!sent.ok) return sent;
+      const { value = null, error = null } = sent.value[0] ?? {};
+      return error === null
+        ? { ok: true, value }
+        : failure('answeredError', `${nameOf(command)}: ${error.text}`);
+    },
+    transaction: async (commands, timeoutMs) => {
+      const sent = await exchange.send([['MULTI'], ...commands, ['EXEC']], timeoutMs);
+      if (!sent.ok) return sent;
+      // EXEC only says that a transaction was discarded. The first error before it is the reason.
+      const [error] = sent.value.flatMap((answer) => answer.error ?? []);
+      if (error !== undefined) {
+        const name = error.position === null ? 'EXEC' : nameOf(commands[error.position] ?? []);
+        return failure('answeredError', `${name}: ${error.text}`);
+      }
+      const replies = sent.value.at(-1)?.value;
+      return typeof replies === 'object' && replies?.length === commands.length
+        ? { ok: true, value: replies }
+        : failure('answeredError', 'EXEC: answer is incomplete');
+    },
+    isOpen: () => exchange.isOpen(),
+    onLost: (handler) => exchange.onLost(handler),
+    close: () => exchange.close(),
   };
-  redis.on('error', remember);
-  const connected = await redis.connect().then(
-    () => true,
-    () => false,
-  );
-  redis.off('error', remember);
-  if (!connected) return connectFailure(connectError, settings.timeoutMs);
-  const connection = wrap(redis);
+}
+
+async function connectAndLogIn(socket: Socket, settings: ConnectionSettings): Promise<Answer<Connection>> {
+  const notConnected = await new Promise<CallFailure | null>((resolve) => {
+    socket.once(settings.tls === null ? 'connect' : 'secureConnect', () => resolve(null));
+    socket.on('error', (error) => resolve(connectFailure(error, settings.timeoutMs)));
+    socket.once('close', () => resolve(connectFailure(null, settings.timeoutMs)));
+  });
+  if (notConnected !== null) return notConnected;
+  const connection = connectionOn(socket);
   if (settings.credentials === null) return { ok: true, value: connection };
   const { username, password } = settings.credentials;
   const login = await connection.call(['AUTH', username, password], settings.timeoutMs);
@@ -181,26 +224,10 @@ async function connectAndLogIn(redis: Redis, settings: ConnectionSettings): Prom
 
 /** Connects and logs in within `timeoutMs`. */
 export const openConnection: OpenConnection = async (settings) => {
-  const endpoint = parseAddress(settings.address);
-  if (endpoint === null) return failure('silent', `badAddress: ${settings.address} is not host:port`);
-  const redis = new Redis({
-    ...endpoint,
-    ...(settings.tls === null ? {} : { tls: settings.tls }),
-    lazyConnect: true,
-    protocol: 2,
-    retryStrategy: null,
-    autoResendUnfulfilledCommands: false,
-    enableOfflineQueue: false,
-    enableReadyCheck: false,
-    disableClientInfo: true,
-    maxRetriesPerRequest: 0,
-    connectTimeout: settings.timeoutMs,
-    disconnectTimeout: REDIS_LIMITS.disconnectTimeoutMs,
-  });
-  // The library prints errors that have no listener.
-  redis.on('error', () => undefined);
-  const opened = await within(connectAndLogIn(redis, settings), settings.timeoutMs);
+  const socket = openSocket(settings);
+  if (socket === null) return failure('silent', `badAddress: ${settings.address} is not host:port`);
+  const opened = await within(connectAndLogIn(socket, settings), settings.timeoutMs);
   if (opened !== null) return opened;
-  redis.disconnect();
+  socket.destroy();
   return failure('silent', `no connection within ${settings.timeoutMs} ms`);
 };

@@ -5,6 +5,7 @@
 import type { ServerReport } from '../core/detection/evidence.ts';
 import { incarnation, lineage } from '../core/primitives/identifiers.ts';
 import { LIMITS } from '../core/primitives/limits.ts';
+import { REDIS_LIMITS } from './limits.ts';
 
 export type InfoFields = ReadonlyMap<string, string>;
 
@@ -14,7 +15,8 @@ export const REPORT_COMMAND: readonly string[] = ['INFO', ...REPORT_SECTIONS];
 
 export function parseInfo(text: string): InfoFields {
   const fields = new Map<string, string>();
-  for (const line of text.split('\n')) {
+  for (const line of text.split('\n', REDIS_LIMITS.infoLines)) {
+    if (line.length > REDIS_LIMITS.infoLineCharacters) continue;
     const colon = line.indexOf(':');
     if (colon > 0 && !line.startsWith('#')) fields.set(line.slice(0, colon), line.slice(colon + 1).trimEnd());
   }

@@ -6,16 +6,25 @@ export const REDIS_LIMITS = {
   steerConnectTimeoutMs: 1_000,
   /** Time for the answer to one command or transaction of a steering connection. */
   steerCommandTimeoutMs: 2_000,
-  /** A closed connection is destroyed after this time if the other side does not close it as well. */
-  disconnectTimeoutMs: 50,
+  /** One answer. An `INFO` has some kilobytes, and 60 bytes more for each database that holds keys. */
+  answer: { bytes: 1024 * 1024, values: 20_000 },
+  /** The answers to `ACL LIST` and `SENTINEL MASTERS`. A master takes about a kilobyte and 40 values. */
+  listAnswer: { bytes: 4 * 1024 * 1024, values: 160_000 },
+  /** The answer to `CLIENT LIST`: one text, with about 400 bytes for each client. */
+  clientsAnswer: { bytes: 32 * 1024 * 1024, values: 0 },
+  /** A status or an error; also all that a server says before it streams. */
+  answerLineBytes: 4 * 1024,
+  /** Lists within each other in one answer. */
+  answerDepth: 8,
+  /** Further lines of an `INFO` are not read, nor are longer ones. */
+  infoLines: 20_000,
+  infoLineCharacters: 4_200,
   /** How often a new master is asked for its backlog, and the time between two questions. */
   backlogChecks: 200,
   backlogCheckIntervalMs: 2,
   /** How much of an old master's tail is read at most, and the time for it. */
   tailBytes: 64 * 1024 * 1024,
   tailReadTimeoutMs: 5_000,
-  /** Longest line with which a server answers before it streams. */
-  streamLineBytes: 4 * 1024,
   /** An unused steering connection is closed after this time, so that an idle leader holds none. */
   handIdleMs: 30_000,
   /** How much of a server's error text is passed on. */

@@ -2,11 +2,10 @@
  * Reads a piece of a server's replication stream from its backlog, as a replica would ask for it. It never confirms
  * anything, so it satisfies no WAIT. It never takes a snapshot, and closes if a server offers nothing else.
  */
-import { connect, type Socket } from 'node:net';
-import { type ConnectionOptions, connect as connectTls } from 'node:tls';
+import type { ConnectionOptions } from 'node:tls';
 import type { TimerPort } from '../core/node/ports.ts';
 import type { Lineage } from '../core/primitives/identifiers.ts';
-import { parseAddress } from './connections.ts';
+import { encodeCommand, failure, openSocket } from './connections.ts';
 import { REDIS_LIMITS } from './limits.ts';
 import type { Answer, CallFailure } from './outcome.ts';
 
@@ -26,11 +25,6 @@ export type StreamRequest = {
 /** What arrived in time. It may be shorter than what was asked for. */
 export type ReadStream = (request: StreamRequest) => Promise<Answer<Buffer>>;
 
-const failure = (kind: CallFailure['kind'], detail: string): CallFailure => ({ ok: false, kind, detail });
-
-const bulk = (...words: readonly string[]): string =>
-  `*${words.length}\r\n${words.map((word) => `$${Buffer.byteLength(word)}\r\n${word}\r\n`).join('')}`;
-
 /**
  * Collects what the server sends: lines that answer the questions, then the stream. `ready`: the last question may be
  * sent.
@@ -43,6 +37,7 @@ class Reader {
   #pending = Buffer.alloc(0);
   readonly #chunks: Buffer[] = [];
   #have = 0;
+  #lineBytes = 0;
 
   constructor(request: StreamRequest, ready: () => void, finish: (answer: Answer<Buffer>) => void) {
     this.#request = request;
@@ -68,7 +63,8 @@ class Reader {
     for (;;) {
       const [awaited] = this.#awaited;
       const end = this.#pending.indexOf('\n');
-      if (awaited === undefined || end < 0) break;
+      if (awaited === undefined || end < 0 || this.#lineBytes + end > REDIS_LIMITS.answerLineBytes) break;
+      this.#lineBytes += end + 1;
       const line = this.#pending.toString('latin1', 0, end).trim();
       this.#pending = this.#pending.subarray(end + 1);
       if (line === '') continue;
@@ -82,7 +78,7 @@ class Reader {
       if (awaited === 'REPLCONF') this.#ready();
     }
     if (this.#awaited.length > 0) {
-      if (this.#pending.length > REDIS_LIMITS.streamLineBytes)
+      if (this.#lineBytes + this.#pending.length > REDIS_LIMITS.answerLineBytes)
         this.#finish(failure('answeredError', `${this.#awaited[0]}: its answer is no line`));
     } else if (this.#pending.length > 0) this.#keep(this.#pending);
   }
@@ -93,12 +89,6 @@ class Reader {
     this.#have += wanted.length;
     if (this.#have >= this.#request.bytes) this.#finish({ ok: true, value: Buffer.concat(this.#chunks) });
   }
-}
-
-function openSocket(request: StreamRequest): Socket | null {
-  const endpoint = parseAddress(request.address);
-  if (endpoint === null) return null;
-  return request.tls === null ? connect(endpoint) : connectTls({ ...request.tls, ...endpoint });
 }
 
 export const readStream: ReadStream = (request) =>
@@ -113,7 +103,7 @@ export const readStream: ReadStream = (request) =>
     );
     // Redis refuses PSYNC while it still has something to send.
     const ask = (): void => {
-      socket.write(bulk('PSYNC', request.lineage, String(request.from)));
+      socket.write(encodeCommand(['PSYNC', request.lineage, String(request.from)]));
     };
     const reader = new Reader(request, ask, (answer) => {
       stopTimer();
@@ -123,5 +113,8 @@ export const readStream: ReadStream = (request) =>
     socket.on('data', (chunk: Buffer) => reader.take(chunk));
     socket.on('error', (error) => reader.end(failure('disconnected', error.message)));
     socket.on('close', () => reader.end(failure('disconnected', 'the server closed the connection')));
-    socket.write(bulk('AUTH', request.username, request.password) + bulk('REPLCONF', 'capa', 'psync2'));
+    socket.write(
+      encodeCommand(['AUTH', request.username, request.password]) +
+        encodeCommand(['REPLCONF', 'capa', 'psync2']),
+    );
   });

@@ -36,7 +36,7 @@ const GREETING = '+OK\r\n+OK\r\n';
 const never = { after: () => () => undefined };
 
 test('an answer that never ends its line is left', async (t) => {
-  const address = await saying(t, `${GREETING}${'x'.repeat(REDIS_LIMITS.streamLineBytes + 1)}`);
+  const address = await saying(t, `${GREETING}${'x'.repeat(REDIS_LIMITS.answerLineBytes + 1)}`);
   const answer = await readStream({ ...requestTo(address), timers: never });
   assert.ok(!answer.ok && answer.kind === 'answeredError', 'it is no answer');
   assert.match(answer.detail, /^PSYNC: its answer is no line/);
