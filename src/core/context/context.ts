@@ -26,6 +26,7 @@ import { LIMITS } from '../primitives/limits.ts';
 import { refused } from '../primitives/refusal.ts';
 import type { SteerAction } from '../promotion/steering.ts';
 import type { Command } from '../state/command.ts';
+import { accountsOf } from '../state/groups/accounts.ts';
 import { findGroup, findReplica } from '../state/queries.ts';
 import type { BrokerGroup, MetadataState, OperatorToken, Site, TierMember } from '../state/state.ts';
 import { createAlertBoard } from './alerts.ts';
@@ -114,6 +115,7 @@ export class Context {
     this.dispatcher = createSteeringDispatcher({
       takeId: () => this.takeId(),
       isWatchOnly: (group) => findGroup(state(), group)?.watchOnly === true,
+      accountsOf: ({ group, replica }) => accountsOf(state(), findGroup(state(), group), replica),
     });
     this.leadership = leadership;
   }

@@ -11,6 +11,7 @@ import type { Incarnation, ReplicaId } from '../primitives/identifiers.ts';
 import type { SteeringProgress } from '../promotion/change-view.ts';
 import type { Finding } from '../promotion/steering.ts';
 import type { CommandType } from '../state/command.ts';
+import type { AccountsVersion } from '../state/groups/accounts.ts';
 import type { BrokerGroup, HistoryCandidate, SuspicionOutcome } from '../state/state.ts';
 import type { HistoryEvidence } from '../state/state-parts.ts';
 import type { Asker } from './effects.ts';
@@ -41,6 +42,9 @@ export type ServerWatch = {
   /** At the first look; null before it. */
   first: { readonly administrators: readonly string[]; readonly fileWrites: number } | null;
   isFileSuspect: boolean;
+  /** The version of accounts that the last look was to bring, and the one that a look has confirmed. */
+  askedAccounts: AccountsVersion;
+  confirmedAccounts: AccountsVersion | null;
   /** Attempts in a row to write the file that failed, and when the next may be made. */
   fileFailures: number;
   fileDueMs: number;

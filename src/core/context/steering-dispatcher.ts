@@ -12,6 +12,7 @@ import { assert } from '../primitives/assert.ts';
 import type { GroupKey, NodeName, Term } from '../primitives/identifiers.ts';
 import { LIMITS } from '../primitives/limits.ts';
 import type { SteerAction, SteerOutcome, SteerRequest, SteerResult } from '../promotion/steering.ts';
+import { type ServerAccounts, SHARED_ACCOUNTS } from '../state/groups/accounts.ts';
 import type { BrokerKind } from '../state/state.ts';
 import type { CoordinatorEffect } from './effects.ts';
 
@@ -73,14 +74,29 @@ function createPaths() {
   };
 }
 
+type Where = {
+  readonly ref: ReplicaRef;
+  readonly address: string;
+  readonly broker: BrokerKind;
+  /** For a server whose group is no longer in the state. */
+  readonly accounts?: ServerAccounts;
+};
+
+/** Nodes of 793f217 may pass the request on for as long as the tier has version 1. */
+const targetOf = ({ ref, address }: Where, accounts: ServerAccounts | undefined): SteerRequest['target'] =>
+  accounts === undefined || accounts.version === SHARED_ACCOUNTS
+    ? { ...ref, address }
+    : { ...ref, address, accounts };
+
 export type SteeringDispatcher = ReturnType<typeof createSteeringDispatcher>;
 
 export type SteeringDispatcherPorts = {
   readonly takeId: () => number;
   readonly isWatchOnly: (group: GroupKey) => boolean;
+  readonly accountsOf?: (ref: ReplicaRef) => ServerAccounts;
 };
 
-export function createSteeringDispatcher({ takeId, isWatchOnly }: SteeringDispatcherPorts) {
+export function createSteeringDispatcher({ takeId, isWatchOnly, accountsOf }: SteeringDispatcherPorts) {
   const outstanding = new Map<number, Outstanding>();
   const busy = new Map<string, number>();
   const paths = createPaths();
@@ -111,7 +127,7 @@ export function createSteeringDispatcher({ takeId, isWatchOnly }: SteeringDispat
 
     /** Builds the effect for one action; null while another one is out for the same server. */
     issue(
-      where: { readonly ref: ReplicaRef; readonly address: string; readonly broker: BrokerKind },
+      where: Where,
       action: SteerAction,
       at: {
         readonly term: Term;
@@ -135,7 +151,7 @@ export function createSteeringDispatcher({ takeId, isWatchOnly }: SteeringDispat
         steerId,
         term: at.term,
         path: paths.numberOf(replicaKey(where.ref), via, steerId),
-        target: { ...where.ref, address: where.address },
+        target: targetOf(where, where.accounts ?? accountsOf?.(where.ref)),
         action,
       };
       return at.via === null

@@ -194,6 +194,7 @@ export class Coordinator {
     const context = this.#context;
     context.keyValues.applied(command, keyValueGrowth);
     this.#answerMove(command, result);
+    if (command.type === 'tier.raiseLevel') this.#watched = false;
     const key = groupOf(command);
     if (key !== null) {
       const run = context.runs.get(key);
@@ -406,7 +407,8 @@ export class Coordinator {
   /** Tells clients and operators what a command of a group changed; drivers once a tick, however many there were. */
   #announce(type: CommandType, key: GroupKey, group: BrokerGroup | null, index: number): void {
     if (type === 'group.remove') this.#context.forgetGroup(key);
-    if (type === 'group.add' || type === 'group.remove') this.#watched = false;
+    // The logins of probes change with each step of an adoption, and with the accounts in a file.
+    if (group === null || group.master === null || type === 'group.noteAccounts') this.#watched = false;
     if (group !== null) announceGroup(this.#context, type, group, index);
   }
 

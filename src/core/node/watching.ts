@@ -12,6 +12,7 @@ import type { NodeName } from '../primitives/identifiers.ts';
 import type { Instant } from '../primitives/instant.ts';
 import { LIMITS } from '../primitives/limits.ts';
 import { announcedBy, type CommandType } from '../state/command.ts';
+import { accountsOf } from '../state/groups/accounts.ts';
 import { findGroup, masterOf } from '../state/queries.ts';
 import type { BrokerGroup } from '../state/state.ts';
 
@@ -30,6 +31,7 @@ export function watchTargets(context: Context, now: Instant): WatchTarget[] {
         detectionMs: group.detectionMs,
         replicationAddress: endpoints.replication,
         watchOnly: group.watchOnly,
+        accounts: accountsOf(context.state(), group, id),
       });
     }
   }

@@ -3,11 +3,13 @@
  * deterministic. Each subject declares its commands beside their rules, one row a command. A command's type, its encoding
  * and its news for clients follow from that row.
  */
+
 import { z } from 'zod';
 import { must } from '../primitives/assert.ts';
 import type { GroupKey } from '../primitives/identifiers.ts';
 import type { Result } from '../primitives/refusal.ts';
 import { type Announced, checkLevels } from './command-rule.ts';
+import { ACCOUNTS_COMMANDS } from './groups/accounts.ts';
 import { DECLARATION_COMMANDS } from './groups/declare.ts';
 import { FAILOVER_COMMANDS } from './groups/failover.ts';
 import { OBSERVATION_COMMANDS } from './groups/observe.ts';
@@ -28,6 +30,7 @@ const [first, ...others] = [
   ...FAILOVER_COMMANDS,
   ...OBSERVATION_COMMANDS,
   ...SYNC_SET_COMMANDS,
+  ...ACCOUNTS_COMMANDS,
   ...HISTORY_COMMANDS,
   ...STOP_COMMANDS,
   ...TOPIC_COMMANDS,

@@ -76,9 +76,13 @@ export const declaredReplicaSchema = z.strictObject({
   priority: z.int(),
 });
 
+export const accountsVersionSchema = z.literal([1, 2]);
+
 const replicaSchema = declaredReplicaSchema.extend({
   /** The process that pollux has fenced and taken in; another one of the same id counts for nothing. */
   incarnation: incarnationSchema.nullable(),
+  /** Of pollux's accounts in the server's file (`groups/accounts.ts`); 1 where it is left out. */
+  accountsVersion: accountsVersionSchema.optional(),
 });
 export type Replica = Replicated<typeof replicaSchema>;
 

@@ -1,6 +1,9 @@
 /** Which release runs on each node, and the end of an upgrade. */
+
 import { ENDPOINTS } from '../../contract/endpoints.ts';
 import { accepted } from '../../core/primitives/refusal.ts';
+import { withOlderFiles } from '../../core/state/groups/accounts.ts';
+import type { MetadataState } from '../../core/state/state.ts';
 import { isUpgraded, type MemberRelease, memberReleases, planRaise } from '../../core/state/tier/upgrade.ts';
 import { type HttpListenerPorts, propose, serve } from '../endpoint.ts';
 
@@ -10,8 +13,22 @@ const membersOf = ({ face, version, peers }: HttpListenerPorts): readonly Member
 const FINISH =
   'Run `pollux upgrade finish` once the new release has proven itself. No node can go back to its former release after that.';
 
-function nextStepOf(finished: boolean, members: readonly MemberRelease[]): string {
-  if (finished) return 'Nothing: the tier uses all that its nodes know.';
+const SERVERS_NAMED = 10;
+
+function afterFinish(state: MetadataState): string {
+  const left = [...state.groups.values()].flatMap((group) =>
+    withOlderFiles(state, group).map(({ id }) => `${id} of ${group.key}`),
+  );
+  if (left.length === 0) return 'Nothing: the tier uses all that its nodes know.';
+  const more = left.length > SERVERS_NAMED ? ` and ${left.length - SERVERS_NAMED} more` : '';
+  return (
+    `The files of these Redis servers still hold the former passwords: ${left.slice(0, SERVERS_NAMED).join(', ')}${more}. ` +
+    'A slave gets its new file once it is in the sync set. For a master, run `pollux switchover GROUP`.'
+  );
+}
+
+function nextStepOf(state: MetadataState, finished: boolean, members: readonly MemberRelease[]): string {
+  if (finished) return afterFinish(state);
   const raise = planRaise(members);
   return raise.ok ? FINISH : raise.refusal.message;
 }
@@ -23,7 +40,7 @@ export const upgrade = serve(ENDPOINTS.upgrade, ({ ports }) => {
   return accepted({
     featureLevel: state.featureLevel,
     finished,
-    nextStep: nextStepOf(finished, members),
+    nextStep: nextStepOf(state, finished, members),
     members: members.map(({ node, ...member }) => ({ name: node, ...member })),
   });
 });

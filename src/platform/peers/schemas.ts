@@ -35,6 +35,7 @@ import type { Command } from '../../core/state/command.ts';
 import { checkCommand } from '../../core/state/command-codec.ts';
 import { drillKindSchema } from '../../core/state/site-moves/drill-state.ts';
 import {
+  accountsVersionSchema,
   brokerKindSchema,
   declaredReplicaSchema,
   groupDeclarationShape,
@@ -248,11 +249,20 @@ const actionSchema = z.discriminatedUnion('kind', [
   z.looseObject({ kind: z.literal('release') }),
 ]) satisfies z.ZodType<SteerAction>;
 
+const accountsSchema = z.looseObject({
+  version: accountsVersionSchema,
+  fileVersion: accountsVersionSchema,
+  requestedUntilWallMs: z.number().nullable(),
+  upstreams: z
+    .array(z.looseObject({ replica: replicaIdSchema, address: addressSchema }))
+    .max(LIMITS.replicasPerGroup),
+});
+
 const steerRequestSchema = z.looseObject({
   steerId: countSchema,
   term: termSchema,
   path: countSchema,
-  target: z.looseObject({ ...refSchema, address: addressSchema }),
+  target: z.looseObject({ ...refSchema, address: addressSchema, accounts: accountsSchema.optional() }),
   action: actionSchema,
 }) satisfies z.ZodType<SteerRequest>;
 

@@ -77,6 +77,12 @@ const everyCommand: { readonly [Type in Command['type']]: Extract<Command, { typ
     wallMs: 6,
   },
   'group.acknowledge': { type: 'group.acknowledge', key: ORDERS, by: 'operator', note: '', wallMs: 7 },
+  'group.noteAccounts': {
+    type: 'group.noteAccounts',
+    key: ORDERS,
+    replica: replicaId('orders-1'),
+    version: 2,
+  },
   'group.fence': fence(2, {
     evidence: [
       {
