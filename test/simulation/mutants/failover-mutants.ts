@@ -197,6 +197,18 @@ const SERVERS: readonly Omit<Mutant, 'profile'>[] = [
     replace: '',
   },
   {
+    name: 'keep-the-former-passwords',
+    file: 'src/redis/steering-session.ts',
+    find: 'if (!isOlder) return session;',
+    replace: 'if (target.term >= 0) return session;',
+  },
+  {
+    name: 'one-password-for-a-group',
+    file: 'src/redis/access-rules.ts',
+    find: 'const subject = version',
+    replace: 'replica = replica.slice(0, 0) as ReplicaId;\n  const subject = version',
+  },
+  {
     name: 'persist-a-grant',
     file: 'src/redis/prepare.ts',
     find: "      ...(temporary.length === 0 ? [] : [['ACL', 'DELUSER', ...temporary]]),\n",

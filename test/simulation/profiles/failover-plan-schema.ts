@@ -122,5 +122,6 @@ export const failoverPlanSchema = z.strictObject({
   weather: weatherSchema,
   brokers: brokersSchema,
   faultsMs: durationMs,
+  upgrade: z.union([z.literal('first'), durationMs]).optional(),
   faults: z.array(strikeSchema),
 }) satisfies z.ZodType<FailoverPlan>;

@@ -28,6 +28,8 @@ export type FailoverPlan = {
   readonly brokers: BrokerPlan;
   /** How long faults may strike, once all groups were adopted. */
   readonly faultsMs: number;
+  /** When the feature level is raised: before any group is adopted, so long after faults began, or never. */
+  readonly upgrade?: 'first' | number | undefined;
   readonly faults: readonly PlannedStrike[];
 };
 
@@ -389,5 +391,6 @@ export function drawFailoverPlan(seed: number): FailoverPlan {
     },
     faultsMs: FAULTS_MS,
     faults: strikes.sort((one, other) => one.atMs - other.atMs),
+    ...(seed % 4 === 0 ? {} : { upgrade: seed % 4 === 1 ? 'first' : whole(dice.between(1, FAULTS_MS)) }),
   };
 }

@@ -14,6 +14,7 @@ import {
   topicName,
 } from '../../../src/core/primitives/identifiers.ts';
 import type { Refusal } from '../../../src/core/primitives/refusal.ts';
+import { FEATURE_LEVEL } from '../../../src/core/state/state-parts.ts';
 import { driversOf, Turns } from '../brokers/broker-drivers.ts';
 import type { Moment } from '../brokers/broker-plan.ts';
 import { BrokerTier, type TierGroup } from '../brokers/broker-tier.ts';
@@ -31,6 +32,7 @@ import { isHopeless } from '../oracles/brokers/hopeless.ts';
 import { nobodyNeedlessly } from '../oracles/brokers/needless.ts';
 import { noLoss } from '../oracles/brokers/no-loss.ts';
 import { oneWritable } from '../oracles/brokers/one-writable.ts';
+import { sharedPasswords } from '../oracles/brokers/passwords.ts';
 import { policyIsKept } from '../oracles/brokers/policy.ts';
 import { queues } from '../oracles/brokers/queues.ts';
 import { steeringSessions } from '../oracles/brokers/steering-sessions.ts';
@@ -60,6 +62,7 @@ export class Life {
   readonly producers: Producers;
   readonly strikes: Strikes;
   readonly #turns = new Turns();
+  #isUpgraded = false;
 
   /** `watchers` look on beside the oracles. */
   constructor(plan: FailoverPlan, onNote?: OnNote, watchers: readonly Oracle[] = []) {
@@ -158,7 +161,23 @@ export class Life {
     if (!taken) again();
   }
 
+  #finishUpgrade(): void {
+    this.insist({ type: 'propose', command: { type: 'tier.raiseLevel', level: FEATURE_LEVEL } }, () => {
+      this.#isUpgraded = true;
+    });
+  }
+
+  async renewPasswords(): Promise<void> {
+    if (this.plan.upgrade === undefined) return;
+    if (await this.world.runUntil(() => sharedPasswords(this.tier).length === 0, WHOLE_AGAIN_MS)) return;
+    throw new Violation('each server has passwords of its own', sharedPasswords(this.tier).join('; '));
+  }
+
   async adoptAll(): Promise<void> {
+    if (this.plan.upgrade === 'first') {
+      this.#finishUpgrade();
+      await this.world.runUntil(() => this.#isUpgraded, TAKEN_ON_MS);
+    }
     let declared = 0;
     const { groups } = this.tier;
     for (const { declaration } of groups) {
@@ -245,6 +264,7 @@ export class Life {
   }
 
   async liveThroughFaults(): Promise<void> {
+    if (typeof this.plan.upgrade === 'number') this.world.at(this.plan.upgrade, () => this.#finishUpgrade());
     this.strikes.schedule(this.plan.faults);
     await this.world.run(this.plan.faultsMs);
     this.world.heal();
@@ -335,6 +355,7 @@ async function live(plan: FailoverPlan, onNote?: OnNote): Promise<LifeReport> {
   await life.adoptAll();
   await life.liveThroughFaults();
   await life.becomeWhole();
+  await life.renewPasswords();
   life.producers.stop();
   await world.run(50);
   for (const oracle of world.judge.oracles) oracle.ended?.();
