@@ -65,6 +65,8 @@ function certificatesOf({ redis, directory }: Configuration): RedisDriverOptions
     }
   };
   return {
+    // Node's own default. The driver has to know it: only a verified server is offered the operator's login unasked.
+    rejectUnauthorized: process.env['NODE_TLS_REJECT_UNAUTHORIZED'] !== '0',
     ca: read(tls.caFile, 'caFile'),
     ...(tls.certificateFile === undefined ? {} : { cert: read(tls.certificateFile, 'certificateFile') }),
     ...(tls.keyFile === undefined ? {} : { key: read(tls.keyFile, 'keyFile') }),

@@ -3,22 +3,34 @@
  * nor configure. Every user that grants something (`ns-`, `repl-`, `w-`) exists in memory only, so a restart revokes
  * it.
  */
+
 import { createHash, createHmac } from 'node:crypto';
+import type { ReplicaRef } from '../core/detection/evidence.ts';
 import { type ReplicaId, type Term, term } from '../core/primitives/identifiers.ts';
+import { type AccountsVersion, SHARED_ACCOUNTS } from '../core/state/groups/accounts.ts';
+
+/** The accounts of one version on one server. */
+export type AccountScope = ReplicaRef & { readonly version: AccountsVersion };
 
 /**
- * The password of a user that pollux creates: 64 hexadecimal characters, the HMAC-SHA256 of the user's name under the
- * steering secret. So no password is stored, replicated or sent between nodes. The name carries purpose, object and
- * term (`ns-7`, `repl-a2`), so a password reveals none of another user or term.
+ * The password of a user that pollux creates: 64 hexadecimal characters, an HMAC-SHA256 under the steering secret. So no
+ * password is stored, replicated or sent between nodes. It covers the version, the server that checks the password, and
+ * the user's name, so it opens nothing else. It does not cover the tier: a restored tier takes its servers back.
  */
-export const derivePassword = (steeringSecret: string, userName: string): string =>
-  createHmac('sha256', steeringSecret).update(`pollux-redis-user:${userName}`).digest('hex');
+export function derivePassword(
+  steeringSecret: string,
+  { version, group, replica }: AccountScope,
+  userName: string,
+): string {
+  const subject = version === SHARED_ACCOUNTS ? userName : `${version} ${group} ${replica} ${userName}`;
+  return createHmac('sha256', steeringSecret).update(`pollux-redis-user:${subject}`).digest('hex');
+}
 
 /** The form of `ACL SETUSER` and `ACL LIST`. No password travels to a server or its file. */
 export const passwordHashRule = (password: string): string =>
   `#${createHash('sha256').update(password).digest('hex')}`;
 
-/** Standing user: creates the steering user of a term, and can do nothing else. */
+/** Standing user: creates the steering user of a term, and probes while the probe user is missing. */
 export const KEEPER_USER = 'pollux-keeper';
 /** Standing user: runs PING and INFO. Its presence also shows that the server's file was written safely. */
 export const PROBE_USER = 'pollux-probe';
@@ -45,7 +57,7 @@ export function sessionOrderOf(userName: string): SessionOrder | null {
 export const isNewerSession = (one: SessionOrder, other: SessionOrder): boolean =>
   one.term === other.term ? one.path > other.path : one.term > other.term;
 
-const isReplicationUser = (userName: string): boolean => userName.startsWith('repl-');
+export const isReplicationUser = (userName: string): boolean => userName.startsWith('repl-');
 const isProducerUser = (userName: string): boolean => /^w-\d+$/.test(userName);
 /** Users that replicate from this server or write to it. Deleting them stops acknowledgements. */
 export const isGrant = (userName: string): boolean => isReplicationUser(userName) || isProducerUser(userName);
@@ -123,7 +135,7 @@ const fresh = (password: string, ...rules: readonly string[]): readonly string[]
   ...rules,
 ];
 
-export const keeperRules = (password: string): readonly string[] =>
+export const keeperRules = (password: string, version: AccountsVersion): readonly string[] =>
   fresh(
     password,
     '+acl|setuser',
@@ -134,6 +146,7 @@ export const keeperRules = (password: string): readonly string[] =>
     '+acl|whoami',
     '+ping',
     '+client|setname',
+    ...(version === SHARED_ACCOUNTS ? [] : ['+info']),
   );
 
 export const probeRules = (password: string): readonly string[] => fresh(password, '+ping', '+info');

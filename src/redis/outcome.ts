@@ -61,7 +61,8 @@ export const stop = (reason: Stop['reason'], code: StopCode, detail: string): St
   detail,
 });
 
-const isAuthenticationError = (detail: string): boolean => /WRONGPASS|NOAUTH|invalid password/.test(detail);
+export const isAuthenticationError = (detail: string): boolean =>
+  /WRONGPASS|NOAUTH|invalid password/.test(detail);
 
 /**
  * What a failed call means for an action. An error answer is a refusal; after any other failure the effect is

@@ -5,7 +5,9 @@
  * The file is written while the server follows the blackhole and no grant is in memory. The file of a running master
  * in a prepared group is never written, because that would remove its fence from the file.
  */
+
 import { z } from 'zod';
+import { SHARED_ACCOUNTS } from '../core/state/groups/accounts.ts';
 import {
   derivePassword,
   HARMLESS_ADMIN_COMMANDS,
@@ -24,7 +26,13 @@ import { blackholeAddress } from './actions/context.ts';
 import type { Command, Reply } from './connections.ts';
 import { isAsManaged, MANAGED_SETTINGS } from './managed-settings.ts';
 import { type Step, stop, taken } from './outcome.ts';
-import { createKeeper, openOwner, type SteeringSession, withWriter } from './steering-session.ts';
+import {
+  createKeeper,
+  openOwner,
+  openSession,
+  type SteeringSession,
+  withWriter,
+} from './steering-session.ts';
 
 const configSchema = z.array(z.string());
 
@@ -127,6 +135,23 @@ function unwritable(detail: string, stopped: Step<Reply>): Step<null> {
  * another pollux manages it, if its users have names that belong to pollux, or if its file cannot be written.
  */
 export async function adoptServer(context: ActionContext): Promise<Step<null>> {
+  const { settings, target } = context;
+  const adopted = await adoptAsOwner(context);
+  if (adopted.ok || !['otherSecret', 'missingPermission', 'wrongPassword'].includes(adopted.code))
+    return adopted;
+  if (!target.isRequested) {
+    const advice =
+      "The operator's login is sent only while a group is being added: remove the group and add it again";
+    return { ...adopted, detail: `${adopted.detail}. ${advice}` };
+  }
+  // A tier of 793f217 may have prepared it, and was lost.
+  const renewed = await openSession(settings, { ...target, fileVersion: SHARED_ACCOUNTS });
+  if (!renewed.ok) return adopted;
+  renewed.value.close();
+  return taken(null);
+}
+
+async function adoptAsOwner(context: ActionContext): Promise<Step<null>> {
   const owner = await openOwner(context.settings, context.target);
   if (!owner.ok) return owner;
   try {
@@ -136,7 +161,7 @@ export async function adoptServer(context: ActionContext): Promise<Step<null>> {
     if (foreign !== null) return foreign;
     const writable = await proveWritable(owner.value);
     if (!writable.ok) return writable;
-    const created = await createKeeper(owner.value, context.settings);
+    const created = await createKeeper(owner.value, context.settings, context.target);
     return created.ok ? taken(null) : created;
   } finally {
     owner.value.close();
@@ -149,7 +174,7 @@ export function foreignUsers(users: readonly string[]) {
     return stop(
       'refused',
       'otherSecret',
-      'the server is managed with another steering secret; release it there first',
+      'the server is managed with another steering secret, or under another group name or replica id; declare it as it was, or release it there first',
     );
   }
   const reserved = users.filter((name) => isPolluxUser(name) && name !== WRITER_USER);
@@ -171,7 +196,7 @@ export async function makeFileSafe(context: ActionContext, session: SteeringSess
   const hasAccessFile = (found.value.get('aclfile') ?? '') !== '';
   const written = await withWriter(settings, context.target, async (writer, users) => {
     const temporary = users.filter((name) => sessionOrderOf(name) !== null || isGrant(name));
-    const probePassword = derivePassword(settings.steeringSecret, PROBE_USER);
+    const probePassword = derivePassword(settings.steeringSecret, context.target, PROBE_USER);
     const answer = await writer.transact([
       ...(temporary.length === 0 ? [] : [['ACL', 'DELUSER', ...temporary]]),
       ['ACL', 'SETUSER', PROBE_USER, ...probeRules(probePassword)],
@@ -224,12 +249,15 @@ export async function readPreparation(
   const list = await session.askForStrings(['ACL', 'LIST']);
   if (!list.ok) return list;
   const entries = list.value.map(parseAccessEntry);
-  const knows = (name: string): boolean => {
+  const knows = (name: string, version = context.target.version): boolean => {
     const entry = entries.find((candidate) => candidate?.name === name) ?? null;
-    return entry !== null && takesPassword(entry, derivePassword(steeringSecret, name));
+    return (
+      entry !== null &&
+      takesPassword(entry, derivePassword(steeringSecret, { ...context.target, version }, name))
+    );
   };
-  const knowsKeeper = knows(KEEPER_USER);
-  if (!knowsKeeper)
+  const knowsKeeper = knows(KEEPER_USER) || knows(KEEPER_USER, SHARED_ACCOUNTS);
+  if (!knows(KEEPER_USER))
     missing.push(`create user ${KEEPER_USER}: it may create the steering user of a term, no more`);
   if (!knows(PROBE_USER)) missing.push(`create user ${PROBE_USER}: PING and INFO, no more`);
   const open = await openAccounts(

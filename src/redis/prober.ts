@@ -6,21 +6,29 @@
  *
  * Invariant: every question becomes exactly one observation: answered, answered with an error, refused, or silent.
  */
+
 import type { ConnectionOptions } from 'node:tls';
 import type { WatchTarget } from '../core/context/effects.ts';
-import type { Observation, ProbeOutcome, ReplicaRef } from '../core/detection/evidence.ts';
+import {
+  LOCKED_OUT,
+  type Observation,
+  type ProbeOutcome,
+  type ReplicaRef,
+} from '../core/detection/evidence.ts';
 import type { ClockPort, TimerPort } from '../core/node/ports.ts';
 import type { GroupKey, ReplicaId } from '../core/primitives/identifiers.ts';
 import type { SteerTarget } from '../core/promotion/steering.ts';
-import { derivePassword, PROBE_USER } from './access-rules.ts';
-import type { Connection, Credentials, OpenConnection } from './connections.ts';
+import { type AccountsVersion, OWN_ACCOUNTS, SHARED_ACCOUNTS } from '../core/state/groups/accounts.ts';
+import { derivePassword, KEEPER_USER, PROBE_USER } from './access-rules.ts';
+import type { Connection, ConnectionSettings, Credentials, OpenConnection } from './connections.ts';
 import { parseInfo, REPORT_COMMAND, serverReport } from './info-report.ts';
-import { type Answer, type CallFailure, stopFrom } from './outcome.ts';
+import { type CallFailure, isAuthenticationError } from './outcome.ts';
+import { ownerLogin } from './steering-session.ts';
 
 export type ProberSettings = {
   readonly steeringSecret: string;
   readonly tls: ConnectionOptions | null;
-  /** Used while a server does not know the probe user. */
+  /** Used for watched groups, and where {@link ownerLogin} allows it. */
   readonly owner: Credentials;
   readonly probeIntervalMs: number;
   readonly probeTimeoutMs: number;
@@ -41,8 +49,8 @@ type ProberPorts = {
 type Login = NonNullable<Credentials>;
 type Probed = { readonly outcome: ProbeOutcome; readonly connection: Connection | null };
 type Watcher = {
-  readonly address: string;
-  readonly watchOnly: boolean;
+  /** Its accounts change while the connection stays. */
+  readonly current: { target: WatchTarget };
   readonly group: GroupKey;
   readonly replica: ReplicaId;
   /** Asks out of turn, unless the last answer already said that the server has lost its master. */
@@ -82,7 +90,7 @@ async function ask(connection: Connection, timeoutMs: number, clock: ClockPort):
  * server ends the connections of the operator's account, and an ended probe looks like a dead server.
  */
 function movingToProbeUser(connection: Connection, { username, password }: Login): Connection {
-  let login: 'refused' | 'due' | 'done' = 'refused';
+  let login: 'due' | 'done' = 'due';
   return {
     ...connection,
     call: (command, timeoutMs) => {
@@ -92,44 +100,77 @@ function movingToProbeUser(connection: Connection, { username, password }: Login
           if (ok) login = 'done';
         });
       }
-      // The first question goes alone. A full server gives one answer, and that was the refusal of this login.
-      if (login === 'refused') login = 'due';
       return connection.call(command, timeoutMs);
     },
   };
 }
 
 /**
- * Logs in as the probe user, or with the operator's account if the server does not know that user. A group that is
- * only watched has no probe user, and an attempt would appear in the server's log of refused logins.
+ * The logins to try, in order. A server may refuse them all just to hear them. So none of them
+ * opens another server, unless the committed state allows it.
  */
-async function open(
-  { openConnection }: ProberPorts,
+function loginsFor(
   settings: ProberSettings,
-  address: string,
-  timeoutMs: number,
-  isPrepared: boolean,
-): Promise<Answer<Connection>> {
-  const { tls } = settings;
-  if (!isPrepared) return openConnection({ address, credentials: settings.owner, tls, timeoutMs });
-  const credentials = { username: PROBE_USER, password: derivePassword(settings.steeringSecret, PROBE_USER) };
-  const opened = await openConnection({ address, credentials, tls, timeoutMs });
-  if (opened.ok || stopFrom(opened).code !== 'wrongPassword') return opened;
-  const borrowed = await openConnection({ address, credentials: settings.owner, tls, timeoutMs });
-  return borrowed.ok ? { ok: true, value: movingToProbeUser(borrowed.value, credentials) } : borrowed;
+  target: SteerTarget,
+  wallMs: number,
+): readonly [Login, ...Credentials[]] {
+  const {
+    version = OWN_ACCOUNTS,
+    fileVersion = SHARED_ACCOUNTS,
+    requestedUntilWallMs,
+  } = target.accounts ?? {};
+  const login = (username: string, of: AccountsVersion): Login => ({
+    username,
+    password: derivePassword(settings.steeringSecret, { ...target, version: of }, username),
+  });
+  // A node may learn of a finished upgrade later than the server does.
+  const other = version === SHARED_ACCOUNTS ? OWN_ACCOUNTS : fileVersion;
+  return [
+    login(PROBE_USER, version),
+    ...(other === version ? [] : [login(PROBE_USER, other)]),
+    ownerLogin(settings, wallMs < (requestedUntilWallMs ?? 0)),
+    login(KEEPER_USER, OWN_ACCOUNTS),
+  ];
 }
 
+/**
+ * A group that is only watched has no probe user, and an attempt would appear in the server's log of refused logins. A
+ * managed server that takes no login counts as refusing: a stranger at a dead master's address must not keep it alive.
+ */
 async function probeOnNewConnection(
   ports: ProberPorts,
   settings: ProberSettings,
-  address: string,
+  target: SteerTarget & { readonly watchOnly?: boolean },
   timeoutMs: number,
-  isPrepared: boolean,
 ): Promise<Probed> {
+  const { address } = target;
+  const { tls } = settings;
+  if (target.watchOnly === true)
+    return probeAs(ports, { address, tls, timeoutMs, credentials: settings.owner });
+  const started = ports.clock.now();
+  const logins = loginsFor(settings, target, started.wallMs);
+  const elapsedMs = (): number => ports.clock.now().monotonicMs - started.monotonicMs;
+  for (const credentials of logins) {
+    const leftMs = Math.max(1, Math.round(timeoutMs - elapsedMs()));
+    const { outcome, connection } = await probeAs(ports, { address, tls, credentials, timeoutMs: leftMs });
+    if (
+      outcome.kind === 'answeredError' &&
+      (isAuthenticationError(outcome.error) || outcome.error.includes('NOPERM'))
+    )
+      continue;
+    if (outcome.kind === 'silent') return { outcome: { ...outcome, waitedMs: elapsedMs() }, connection };
+    const isBorrowed = connection !== null && credentials?.username !== PROBE_USER;
+    return { outcome, connection: isBorrowed ? movingToProbeUser(connection, logins[0]) : connection };
+  }
+  return { outcome: { kind: 'refused', error: `${LOCKED_OUT} (WRONGPASS)` }, connection: null };
+}
+
+async function probeAs(ports: ProberPorts, settings: ConnectionSettings): Promise<Probed> {
+  const { timeoutMs } = settings;
   const { clock } = ports;
   const startedMs = clock.now().monotonicMs;
   const elapsedMs = (): number => clock.now().monotonicMs - startedMs;
-  const opened = await open(ports, settings, address, timeoutMs, isPrepared);
+  const opened = await ports.openConnection(settings);
   if (!opened.ok) return { outcome: outcomeOf(opened, elapsedMs()), connection: null };
   const connection = opened.value;
   const outcome = await ask(connection, Math.max(1, timeoutMs - elapsedMs()), clock);
@@ -149,6 +190,7 @@ function watchServer(
   onLost: () => void,
 ): Watcher {
   const ref: ReplicaRef = { group: target.group, replica: target.replica };
+  const current = { target };
   let connection: Connection | null = null;
   let hasLostMaster = false;
   let asking = false;
@@ -182,8 +224,7 @@ function watchServer(
   };
 
   const probeFresh = async (): Promise<void> => {
-    const { address, watchOnly } = target;
-    const probed = await probeOnNewConnection(ports, settings, address, settings.probeTimeoutMs, !watchOnly);
+    const probed = await probeOnNewConnection(ports, settings, current.target, settings.probeTimeoutMs);
     if (stopped) {
       probed.connection?.close();
       return;
@@ -213,8 +254,7 @@ function watchServer(
   probeAgainLater();
   void probe();
   return {
-    address: target.address,
-    watchOnly: target.watchOnly,
+    current,
     group: target.group,
     replica: target.replica,
     look: () => {
@@ -272,14 +312,15 @@ export function createProber(settings: ProberSettings, ports: ProberPorts): Prob
       const wanted = new Map(targets.map((target) => [keyOf(target), target]));
       for (const [key, watcher] of watchers) {
         const target = wanted.get(key);
-        if (target?.address === watcher.address && target.watchOnly === watcher.watchOnly) continue;
-        forget(key, watcher);
+        const { address, watchOnly } = watcher.current.target;
+        if (target?.address === address && target.watchOnly === watchOnly) watcher.current.target = target;
+        else forget(key, watcher);
       }
       for (const [key, target] of wanted) if (!watchers.has(key)) begin(key, target);
     },
     probeFresh: async (target, timeoutMs) => {
-      const isPrepared = watchers.get(keyOf(target))?.watchOnly !== true;
-      const probed = await probeOnNewConnection(ports, settings, target.address, timeoutMs, isPrepared);
+      const watched = { ...watchers.get(keyOf(target))?.current.target, ...target };
+      const probed = await probeOnNewConnection(ports, settings, watched, timeoutMs);
       probed.connection?.close();
       const ref = { group: target.group, replica: target.replica };
       return { ref, fresh: true, outcome: probed.outcome };

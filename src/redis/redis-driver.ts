@@ -2,12 +2,13 @@
  * Watches and steers Redis servers without an agent beside them. One queue for each server keeps actions in order.
  * The newest known term ends the actions of all older ones, also those that are under way.
  */
+
 import type { ConnectionOptions } from 'node:tls';
 import type { ClockPort, DriverPort, TailPort, TimerPort } from '../core/node/ports.ts';
 import { unreachable } from '../core/primitives/assert.ts';
 import type { ReplicaId } from '../core/primitives/identifiers.ts';
 import type { SteerAction, SteerOutcome, SteerRequest, SteerResult } from '../core/promotion/steering.ts';
-import type { SessionOrder } from './access-rules.ts';
+import { SHARED_ACCOUNTS } from '../core/state/groups/accounts.ts';
 import { attach, grant } from './actions/attach.ts';
 import { check } from './actions/check.ts';
 import type { ActionContext, Blackhole, DriverSettings } from './actions/context.ts';
@@ -60,7 +61,8 @@ const DEFAULTS = {
   blackhole: { host: '127.0.0.1', port: 1 },
 } as const;
 
-type HeldSession = SessionOrder & {
+type HeldSession = {
+  readonly identity: string;
   readonly session: SteeringSession;
   stopIdling: () => void;
 };
@@ -93,7 +95,7 @@ function perform(context: ActionContext, action: SteerAction): Promise<SteerOutc
   }
 }
 
-/** Open steering connections, one for each server. A session of another term or another path is never reused. */
+/** Open steering connections, one for each server. A session of another term, path, replica or version is never reused. */
 function createSessionHolder(settings: DriverSettings, timers: TimerPort) {
   const held = new Map<string, HeldSession>();
   const drop = (key: string): void => {
@@ -109,7 +111,8 @@ function createSessionHolder(settings: DriverSettings, timers: TimerPort) {
     take: async (target: SessionTarget) => {
       const key = target.address;
       const entry = held.get(key);
-      if (entry?.term === target.term && entry.path === target.path && entry.session.isOpen()) {
+      const identity = [target.term, target.path, target.group, target.replica, target.version].join(' ');
+      if (entry?.identity === identity && entry.session.isOpen()) {
         entry.stopIdling();
         entry.stopIdling = startIdling(key);
         return { ok: true, value: entry.session } as const;
@@ -117,8 +120,7 @@ function createSessionHolder(settings: DriverSettings, timers: TimerPort) {
       drop(key);
       const opened = await openSession(settings, target);
       if (!opened.ok) return opened;
-      const { term, path } = target;
-      held.set(key, { session: opened.value, term, path, stopIdling: startIdling(key) });
+      held.set(key, { session: opened.value, identity, stopIdling: startIdling(key) });
       return opened;
     },
   };
@@ -136,6 +138,14 @@ function settingsFrom(options: RedisDriverOptions): DriverSettings & { readonly 
     applicationPassword,
     blackhole: options.blackhole ?? DEFAULTS.blackhole,
   };
+}
+
+/** A request without accounts does not say when its adoption began, so all of the adoption counts as requested. */
+function serverOf({ target: { accounts, ...server }, action }: SteerRequest, wallMs: number) {
+  const { version = SHARED_ACCOUNTS, fileVersion = SHARED_ACCOUNTS, upstreams = [] } = accounts ?? {};
+  const isRequested =
+    action.kind === 'inspect' || accounts === undefined || wallMs < (accounts.requestedUntilWallMs ?? 0);
+  return { ...server, version, fileVersion, upstreams, isRequested };
 }
 
 /** `steer` never rejects. The detail of every outcome starts with a stable code. */
@@ -159,7 +169,7 @@ export function createRedisDriver(options: RedisDriverOptions, ports: RedisDrive
 
   const run = async (request: SteerRequest): Promise<SteerOutcome> => {
     const target = {
-      address: request.target.address,
+      ...serverOf(request, clock.now().wallMs),
       term: request.term,
       path: request.path,
       ...listeners,

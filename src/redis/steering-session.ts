@@ -7,14 +7,21 @@
  * The order protects against two sessions that arrive at once. A session first creates its user, then looks for
  * others. The one that looks second sees the other, and the older one gives way.
  */
+
 import type { ConnectionOptions } from 'node:tls';
 import { z } from 'zod';
-import type { ServerReport } from '../core/detection/evidence.ts';
+import type { ReplicaRef, ServerReport } from '../core/detection/evidence.ts';
+import { type AccountsVersion, type ServerAccounts, SHARED_ACCOUNTS } from '../core/state/groups/accounts.ts';
 import {
   derivePassword,
   isNewerSession,
+  isReplicationUser,
   KEEPER_USER,
   keeperRules,
+  PROBE_USER,
+  probeRules,
+  replicationRules,
+  replicationUser,
   type SessionOrder,
   sessionOrderOf,
   steeringRules,
@@ -50,11 +57,15 @@ export type SessionSettings = {
 };
 
 /** The server, the path to it, and whether the session's term is still the newest that this node knows. */
-export type SessionTarget = SessionOrder & {
-  readonly address: string;
-  readonly openConnection: OpenConnection;
-  isCurrent(): boolean;
-};
+export type SessionTarget = SessionOrder &
+  ReplicaRef &
+  Omit<ServerAccounts, 'requestedUntilWallMs'> & {
+    /** An operator has asked for this action, so the operator's own login may go out. */
+    readonly isRequested: boolean;
+    readonly address: string;
+    readonly openConnection: OpenConnection;
+    isCurrent(): boolean;
+  };
 
 const superseded = (target: SessionTarget) =>
   stop(
@@ -123,29 +134,80 @@ async function openAs(
   return opened.ok ? taken(sessionOn(opened.value, target)) : stopFrom(opened);
 }
 
-const derived = (settings: SessionSettings, username: string) => ({
+const derived = (settings: SessionSettings, target: SessionTarget, username: string) => ({
   username,
-  password: derivePassword(settings.steeringSecret, username),
+  password: derivePassword(settings.steeringSecret, target, username),
 });
 
-/** Uses the operator's account, for servers without the standing users. */
+/** The operator's account opens other servers too. It goes out during a request, or behind a verified certificate. */
+export const ownerLogin = ({ owner, tls }: SessionSettings, isRequested: boolean): Credentials =>
+  isRequested || (tls !== null && tls.rejectUnauthorized !== false) ? owner : null;
+
+/** Uses the operator's account, or none where it may not go out, for servers without the standing users. */
 export const openOwner = (settings: SessionSettings, target: SessionTarget): Promise<Step<SteeringSession>> =>
-  openAs(settings, target, settings.owner);
+  openAs(settings, target, ownerLogin(settings, target.isRequested));
+
+/**
+ * Sets the login of this server at the one that it follows. It sends that login to whoever listens at `address`, so the
+ * password opens no other member. An address outside of the group gets none.
+ */
+export function upstreamLogin(settings: SessionSettings, target: SessionTarget, address: string): Command {
+  const upstream =
+    target.version === SHARED_ACCOUNTS ? target : target.upstreams.find((one) => one.address === address);
+  if (upstream === undefined) return ['CONFIG', 'SET', 'masteruser', '', 'masterauth', ''];
+  const login = derived(settings, { ...target, replica: upstream.replica }, replicationUser(target.replica));
+  return ['CONFIG', 'SET', 'masteruser', login.username, 'masterauth', login.password];
+}
+
+/** Gives those of `users` that outlive a session the passwords and rights of the target's version, and no others. */
+export const accountCommands = (
+  settings: SessionSettings,
+  target: SessionTarget,
+  users: readonly string[],
+): readonly Command[] =>
+  users.flatMap((name) => {
+    const set = (rules: typeof keeperRules): Command[] => [
+      ['ACL', 'SETUSER', name, ...rules(derived(settings, target, name).password, target.version)],
+    ];
+    if (name === KEEPER_USER) return set(keeperRules);
+    if (name === PROBE_USER) return set(probeRules);
+    return isReplicationUser(name) ? set(replicationRules) : [];
+  });
+
+/** Renews all accounts in memory in one transaction. Links and probes go on; whoever is logged in as keeper is cut off. */
+async function renewAccounts(
+  session: SteeringSession,
+  settings: SessionSettings,
+  target: SessionTarget,
+): Promise<Step<unknown>> {
+  const [users, report] = await Promise.all([session.askForStrings(['ACL', 'USERS']), session.report()]);
+  if (!users.ok) return users;
+  if (!report.ok) return report;
+  return session.transact([
+    ...accountCommands(settings, target, users.value),
+    upstreamLogin(settings, target, report.value.follows?.address ?? ''),
+    ['CLIENT', 'KILL', 'USER', KEEPER_USER],
+  ]);
+}
 
 /** Uses an existing replication user; only to start a stream, never to hold data. */
 export const openReplica = (
   settings: SessionSettings,
   target: SessionTarget,
   username: string,
-): Promise<Step<SteeringSession>> => openAs(settings, target, derived(settings, username));
+): Promise<Step<SteeringSession>> => openAs(settings, target, derived(settings, target, username));
 
-async function openKeeper(settings: SessionSettings, target: SessionTarget): Promise<Step<SteeringSession>> {
-  const keeper = await openAs(settings, target, derived(settings, KEEPER_USER));
+async function openKeeper(
+  settings: SessionSettings,
+  target: SessionTarget,
+  version: AccountsVersion = target.version,
+): Promise<Step<SteeringSession>> {
+  const keeper = await openAs(settings, target, derived(settings, { ...target, version }, KEEPER_USER));
   if (keeper.ok || keeper.code !== 'wrongPassword') return keeper;
   return stop(
     'refused',
     'notPrepared',
-    `${target.address} does not know ${KEEPER_USER} of this steering secret`,
+    `${target.address} does not know ${KEEPER_USER} of this steering secret as ${target.replica} of ${target.group}`,
   );
 }
 
@@ -160,7 +222,7 @@ async function takeOver(
   settings: SessionSettings,
   target: SessionTarget,
 ): Promise<Step<null>> {
-  const own = derived(settings, steeringUser(target));
+  const own = derived(settings, target, steeringUser(target));
   const [dropped, created] = await Promise.all([
     keeper.ask(['ACL', 'DELUSER', own.username]),
     keeper.ask(['ACL', 'SETUSER', own.username, ...steeringRules(own.password)]),
@@ -185,22 +247,39 @@ export async function openSession(
   settings: SessionSettings,
   target: SessionTarget,
 ): Promise<Step<SteeringSession>> {
-  const keeper = await openKeeper(settings, target);
+  const current = await openKeeper(settings, target);
+  // Anybody can refuse a password. Only the committed version of the file allows an older one.
+  const isOlder = !current.ok && current.code === 'notPrepared' && target.fileVersion < target.version;
+  const keeper = isOlder ? await openKeeper(settings, target, target.fileVersion) : current;
   if (!keeper.ok) return keeper;
   try {
     const inPlace = await takeOver(keeper.value, settings, target);
     if (!inPlace.ok) return inPlace;
-    const session = await openAs(settings, target, derived(settings, steeringUser(target)));
+    const session = await openAs(settings, target, derived(settings, target, steeringUser(target)));
     // The user existed a moment ago, and only a newer session deletes it.
-    return !session.ok && session.code === 'wrongPassword' ? superseded(target) : session;
+    if (!session.ok) return session.code === 'wrongPassword' ? superseded(target) : session;
+    if (!isOlder) return session;
+    const renewed = await renewAccounts(session.value, settings, target);
+    if (renewed.ok) return session;
+    session.value.close();
+    return renewed;
   } finally {
     keeper.value.close();
   }
 }
 
 /** Creates the standing keeper with the operator's account, on a server that does not know it. */
-export const createKeeper = (owner: SteeringSession, settings: SessionSettings): Promise<Step<Reply>> =>
-  owner.ask(['ACL', 'SETUSER', KEEPER_USER, ...keeperRules(derived(settings, KEEPER_USER).password)]);
+export const createKeeper = (
+  owner: SteeringSession,
+  settings: SessionSettings,
+  target: SessionTarget,
+): Promise<Step<Reply>> =>
+  owner.ask([
+    'ACL',
+    'SETUSER',
+    KEEPER_USER,
+    ...keeperRules(derived(settings, target, KEEPER_USER).password, target.version),
+  ]);
 
 /**
  * Runs `work` as the user that may write the server's file. It creates that user first and then looks for others, as
@@ -213,7 +292,7 @@ export async function withWriter<Value>(
 ): Promise<Step<Value>> {
   const keeper = await openKeeper(settings, target);
   if (!keeper.ok) return keeper;
-  const own = derived(settings, WRITER_USER);
+  const own = derived(settings, target, WRITER_USER);
   try {
     const created = await keeper.value.ask(['ACL', 'SETUSER', own.username, ...writerRules(own.password)]);
     if (!created.ok) return created;

@@ -74,6 +74,7 @@ async function fenceAll(ground: Ground, servers: readonly GroundServer[]): Promi
       group: parseGroupKey(`default/${GROUP}`),
       replica: replicaId(id),
       address: redis.address,
+      accounts: { version: 2, fileVersion: 2, requestedUntilWallMs: null, upstreams: [] } as const,
     };
     const action = { kind: 'revoke', killClients: true, prepare: false } as const;
     const { outcome } = await driver.steer({
@@ -145,6 +146,7 @@ test('a fenced group is brought up by hand with pollux gone, and given back to p
     shell('settings', {
       SECRET_FILE: join(ground.tier.directory, 'steering-secret'),
       PASSWORD: 'of-today',
+      REPLICAS: servers.map(({ id }) => id).join(' '),
       SERVERS: servers.map(({ redis }) => redis.address).join(' '),
     });
     shell('account');

@@ -3,7 +3,9 @@
  * directories. Nodes and a master are killed meanwhile. Once the upgrade is finished, the former release is refused.
  */
 import assert from 'node:assert/strict';
+import { createHmac } from 'node:crypto';
 import { readFileSync, renameSync, rmSync } from 'node:fs';
+import { join } from 'node:path';
 import { after, before, test } from 'node:test';
 import { isDeepStrictEqual } from 'node:util';
 import type { UpgradeAnswer } from '../../src/contract/upgrade.ts';
@@ -16,6 +18,7 @@ import { readBack } from '../support/read-back.ts';
 import { PATIENT_CONSENSUS, startTier, type TierNode } from '../support/tier.ts';
 import { startWriteLoad, type WriteLoad } from '../support/write-load.ts';
 import { buildFormer, type FormerBuild, whyNoFormer } from './former-build.ts';
+import { type Login, standIn, usersLetIn } from './stand-in.ts';
 
 const FORMER = '793f217';
 const GROUP = 'orders-a';
@@ -125,6 +128,18 @@ async function upgradeSeenBy(node: TierNode): Promise<UpgradeAnswer> {
   return body as UpgradeAnswer;
 }
 
+const servers = () => ground.groups[0]?.servers ?? [];
+const addresses = (): string[] => servers().map(({ redis }) => redis.address);
+
+/** As 793f217 derives them. */
+function formerLogins(): Login[] {
+  const secret = readFileSync(join(ground.tier.directory, 'steering-secret'), 'utf8').trim();
+  return ['pollux-keeper', 'pollux-probe', ...servers().map(({ id }) => `repl-${id}`)].map((username) => ({
+    username,
+    password: createHmac('sha256', secret).update(`pollux-redis-user:${username}`).digest('hex'),
+  }));
+}
+
 const finish = () =>
   runPollux(['upgrade', 'finish'], {
     POLLUX_NODES: ground.tier.urls[0] ?? '',
@@ -174,6 +189,11 @@ testUpgrade(
     await eventually('the first node is connected to all others', async () =>
       (await upgradeSeenBy(tier.nodes[0])).members.every(({ connected }) => connected),
     );
+    assert.deepEqual(
+      await usersLetIn(formerLogins(), addresses()).then((users) => users.length),
+      4,
+      'keeper, probe and two slaves',
+    );
     const finished = await finish();
     assert.equal(finished.code, 0, finished.stderr);
     for (const node of tier.nodes)
@@ -203,6 +223,39 @@ testUpgrade(
     rmSync(back.dataDirectory, { recursive: true });
     renameSync(aside, back.dataDirectory);
     await replace(back, polluxEntry);
+  },
+);
+
+const allNodesSay = (words: string): Promise<boolean> =>
+  eventually(`all nodes say "${words}"`, async () =>
+    (await Promise.all(ground.tier.nodes.map(upgradeSeenBy))).every(({ nextStep }) =>
+      nextStep.includes(words),
+    ),
+  );
+
+testUpgrade(
+  'servers get new passwords while they run, also a master that restarts from its old file',
+  async () => {
+    const reigning = (await ground.group(GROUP)).master?.replica;
+    const master = servers().find(({ id }) => id === reigning);
+    assert.ok(master);
+    await allNodesSay(`former passwords: ${master.id} of default/${GROUP}.`);
+    assert.deepEqual(await usersLetIn(formerLogins(), addresses()), []);
+    await allWriteOn();
+    await master.redis.kill();
+    await master.redis.start();
+    await allNodesSay('Nothing:');
+    await allWriteOn();
+
+    await master.redis.kill();
+    const mock = await standIn(master.redis.port);
+    await eventually('nodes have tried their logins', () => mock.logins.length >= 3 * ENOUGH);
+    await mock.close();
+    const isSent = (login: Login): boolean => mock.logins.some(({ password }) => password === login.password);
+    assert.deepEqual(formerLogins().filter(isSent), []);
+    await master.redis.start();
+    assert.deepEqual(await usersLetIn(formerLogins(), addresses()), []);
+    await allWriteOn();
   },
 );
 

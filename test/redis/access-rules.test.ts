@@ -13,6 +13,7 @@ import {
   steeringUser,
   takesPassword,
 } from '../../src/redis/access-rules.ts';
+import { ANY_SERVER } from './server-config.ts';
 
 describe('access rules', () => {
   test("only names of pollux's own form are taken for its users", () => {
@@ -64,17 +65,17 @@ describe('access rules', () => {
 describe('derived passwords', () => {
   test('passwords differ by secret and by user, and are the same for every node', () => {
     const all = ['ns-1', 'ns-11', 'repl-1', 'pollux-keeper'].flatMap((name) => [
-      derivePassword('secret a', name),
-      derivePassword('secret b', name),
+      derivePassword('secret a', ANY_SERVER, name),
+      derivePassword('secret b', ANY_SERVER, name),
     ]);
     assert.equal(new Set(all).size, all.length);
-    assert.equal(derivePassword('secret a', 'ns-1'), all[0]);
+    assert.equal(derivePassword('secret a', ANY_SERVER, 'ns-1'), all[0]);
   });
 
   test('the keeper can be found by hand, as the page for emergencies says', () => {
     // printf 'pollux-redis-user:pollux-keeper' | openssl dgst -sha256 -hmac abc -r
     assert.equal(
-      derivePassword('abc', 'pollux-keeper'),
+      derivePassword('abc', ANY_SERVER, 'pollux-keeper'),
       '2ef96006b5ff3f6ca0fd92e1a983a3e29e734d39985045087c3777b157bc83a8',
     );
   });

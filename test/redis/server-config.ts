@@ -2,6 +2,7 @@
  * The file of a server that is prepared from its first start. It equals what the product writes into the file of an
  * existing server: the server boots fenced, knows the standing users, and nothing in the file grants anything.
  */
+import { parseGroupKey, replicaId } from '../../src/core/primitives/identifiers.ts';
 import {
   derivePassword,
   HARMLESS_ADMIN_COMMANDS,
@@ -14,6 +15,13 @@ import {
 } from '../../src/redis/access-rules.ts';
 import { MIN_REPLICAS_OUT_OF_REACH } from '../../src/redis/limits.ts';
 import { MANAGED_SETTINGS } from '../../src/redis/managed-settings.ts';
+
+/** Passwords of version 1 are the same on every server. */
+export const ANY_SERVER = {
+  version: 1,
+  group: parseGroupKey('main/any'),
+  replica: replicaId('any'),
+} as const;
 
 export type ServerConfigOptions = {
   readonly port: number;
@@ -32,8 +40,8 @@ export function renderServerConfig(options: ServerConfigOptions): string {
   const blackhole = options.blackhole ?? { host: '127.0.0.1', port: 1 };
   const password =
     options.applicationPassword === null ? 'nopass' : passwordHashRule(options.applicationPassword);
-  const standing = (name: string, rules: (password: string) => readonly string[]): string =>
-    ['user', name, ...rules(derivePassword(options.steeringSecret, name))].join(' ');
+  const standing = (name: string, rules: typeof keeperRules): string =>
+    ['user', name, ...rules(derivePassword(options.steeringSecret, ANY_SERVER, name), 1)].join(' ');
   const lines = [
     `port ${options.port}`,
     `bind ${options.bind}`,

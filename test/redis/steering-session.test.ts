@@ -11,6 +11,7 @@ import {
   steer,
   steerDone,
 } from '../support/redis-group.ts';
+import { ANY_SERVER } from './server-config.ts';
 
 const PAUSE = { kind: 'pauseWrites', forMs: 1 } as const;
 const REVOKE = { kind: 'revoke', killClients: false, prepare: false } as const;
@@ -33,7 +34,11 @@ test("a newer term's session cuts the older one off, which cannot come back", as
 test("a deposed leader's command that is still on its way fails", async (t) => {
   const { driver, master, masterTarget } = await managedGroup(t, { slaves: 0 });
   const username = steeringUser({ term: term(1), path: 0 });
-  const credentials = { username, password: derivePassword(STEERING_SECRET, username), retryStrategy: null };
+  const credentials = {
+    username,
+    password: derivePassword(STEERING_SECRET, ANY_SERVER, username),
+    retryStrategy: null,
+  };
   const deposed = master.client(credentials);
   assert.match(String(await deposed.call('CONFIG', 'GET', 'port')), /port/);
   const ended = new Promise((resolve) => deposed.once('end', resolve));
@@ -78,7 +83,7 @@ test('the keeper can make users and nothing else', async (t) => {
   const { master } = await managedGroup(t, { slaves: 0 });
   const keeper = master.client({
     username: 'pollux-keeper',
-    password: derivePassword(STEERING_SECRET, 'pollux-keeper'),
+    password: derivePassword(STEERING_SECRET, ANY_SERVER, 'pollux-keeper'),
   });
   assert.equal(await keeper.call('ACL', 'WHOAMI'), 'pollux-keeper');
   for (const command of [
@@ -107,7 +112,11 @@ test('an earlier connection of the same session can do nothing once there is a n
   const { driver, master, masterTarget } = await managedGroup(t, { slaves: 0 });
   await steerDone(driver, masterTarget, PAUSE, 1);
   const username = steeringUser({ term: term(1), path: 0 });
-  const credentials = { username, password: derivePassword(STEERING_SECRET, username), retryStrategy: null };
+  const credentials = {
+    username,
+    password: derivePassword(STEERING_SECRET, ANY_SERVER, username),
+    retryStrategy: null,
+  };
   const earlier = master.client(credentials);
   assert.match(String(await earlier.call('CONFIG', 'GET', 'port')), /port/);
   const ended = once(earlier, 'end', { signal: AbortSignal.timeout(10_000) });

@@ -278,3 +278,6 @@ export type Testimony = {
    */
   readonly brokerSiteHeard?: boolean | undefined;
 };
+
+/** The error of a refused probe begins with this where the server takes none of pollux's logins. */
+export const LOCKED_OUT = 'it takes no login of pollux';

@@ -22,7 +22,7 @@ import { addStep, noteFencedReturn, recordOfFailover } from './detection/records
 import { noteFloor, reachableReads, reigningIncarnation, suspectMaster } from './detection/suspicion.ts';
 import { keepsTail, tailSteered } from './old-master-tail.ts';
 import { driveMove, expireMove, moveSteered } from './planned-move.ts';
-import { fileAttempted, serverChecked, watchServers } from './settings-watch.ts';
+import { fileAttempted, noteLockedOut, serverChecked, watchServers } from './settings-watch.ts';
 
 /** Evidence shows within this time whom a replica follows after it was told. */
 const ATTACH_SHOWS_MS = 500;
@@ -40,6 +40,7 @@ export function superviseActive(
 ): void {
   noteFloor(context, group, run);
   expireMove(context, group, run, now);
+  noteLockedOut(context, group, now);
   if (context.awaitsProposal(run, now)) return;
   if (suspectMaster(context, confirmations, group, run, now)) return;
   if (noteLineage(context, group, run, now)) return;

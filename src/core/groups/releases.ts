@@ -8,6 +8,7 @@
 import type { Context } from '../context/context.ts';
 import type { Instant } from '../primitives/instant.ts';
 import { LIMITS } from '../primitives/limits.ts';
+import { accountsOf } from '../state/groups/accounts.ts';
 import { addressesOf } from '../state/groups/declare.ts';
 import type { BrokerGroup, Replica } from '../state/state.ts';
 
@@ -30,6 +31,7 @@ export function createReleases(context: Context) {
       ref: { group: group.key, replica: server.id },
       address: server.endpoints.client,
       broker: group.kind,
+      accounts: accountsOf(context.state(), group, server.id),
     };
     const via = context.viaFor(group, server.id, now);
     const at = { term: context.leadership.term, nowMs: now.monotonicMs, via, phaseKey: 'removed' };

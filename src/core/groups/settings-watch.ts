@@ -9,10 +9,12 @@
 
 import type { Context } from '../context/context.ts';
 import type { GroupRun, ServerWatch } from '../context/group-run.ts';
+import { LOCKED_OUT } from '../detection/evidence.ts';
 import { commandFor } from '../primitives/command-line.ts';
 import type { Incarnation, ReplicaId } from '../primitives/identifiers.ts';
 import type { Instant } from '../primitives/instant.ts';
 import type { Finding, ServerCheck, SteerAction } from '../promotion/steering.ts';
+import { type AccountsVersion, accountsVersionOf, withOlderFiles } from '../state/groups/accounts.ts';
 import { activeSyncSet, findReplica } from '../state/queries.ts';
 import type { BrokerGroup } from '../state/state.ts';
 import { addStep, recordOfFailover } from './detection/records.ts';
@@ -35,18 +37,62 @@ export function watchServers(context: Context, group: BrokerGroup, run: GroupRun
   const { groups } = context.state();
   const everyMs = Math.max(LOOK_EVERY_MS, (groups.size * SERVERS_PER_GROUP * 1_000) / LOOKS_PER_SECOND);
   const members = activeSyncSet(group)?.members ?? [];
+  const version = accountsVersionOf(context.state());
+  const outdated = nextFileToRenew(context, group, run, now);
   for (const id of [group.master, ...members.map(({ replica }) => replica)]) {
     const incarnation = id === null ? null : context.seenIncarnation(group.key, id);
     if (id === null || incarnation === null) continue;
-    const watch = watchOf(run, id, incarnation);
-    if (now.monotonicMs < watch.dueMs) continue;
-    if (!context.steer(group, run, id, checkOf(group, run, id, watch, now), now)) continue;
+    const watch = watchOf(run, id, incarnation, version);
+    const renewsFile = id === outdated;
+    // Any action renews the accounts in memory, so a new version makes every look due.
+    if (now.monotonicMs < watch.dueMs && watch.askedAccounts === version && !renewsFile) continue;
+    const check = checkOf(group, run, id, watch, now);
+    if (!context.steer(group, run, id, renewsFile ? { ...check, writeFile: true } : check, now)) continue;
+    watch.askedAccounts = version;
     watch.dueMs = now.monotonicMs + everyMs;
     return;
   }
 }
 
-function watchOf(run: GroupRun, id: ReplicaId, incarnation: Incarnation): ServerWatch {
+/**
+ * The slave whose file gets the new accounts next. It lets go of its master for that moment. So the master has to take the
+ * new password already, and all members have to be linked.
+ */
+function nextFileToRenew(
+  context: Context,
+  group: BrokerGroup,
+  run: GroupRun,
+  now: Instant,
+): ReplicaId | null {
+  const older = withOlderFiles(context.state(), group).filter(({ id }) => id !== group.master);
+  if (older.length === 0 || group.master === null) return null;
+  const isRenewed = (id: ReplicaId): boolean =>
+    run.watches.get(id)?.confirmedAccounts === accountsVersionOf(context.state());
+  const members = (activeSyncSet(group)?.members ?? []).map(({ replica }) => replica);
+  const areLinked = members.every((id) => context.freshReport(group, id, now)?.follows?.linkUp === true);
+  if (!areLinked || !isRenewed(group.master)) return null;
+  const isDue = (id: ReplicaId): boolean => now.monotonicMs >= (run.watches.get(id)?.fileDueMs ?? 0);
+  return older.find(({ id }) => members.includes(id) && isRenewed(id) && isDue(id))?.id ?? null;
+}
+
+/** A server that takes no login gives no report, so no look and no other action would ever name it. */
+export function noteLockedOut(context: Context, group: BrokerGroup, now: Instant): void {
+  for (const { id, endpoints } of group.replicas) {
+    const outcome = context.evidenceStore.of({ group: group.key, replica: id })?.newest.outcome;
+    if (outcome?.kind === 'refused' && outcome.error.startsWith(LOCKED_OUT)) {
+      const advice =
+        'Another server listens there, or its file was replaced: see Passwords in deploy/manage-redis.md';
+      context.raise(group.key, 'deviation', `${id} (${endpoints.client}): ${LOCKED_OUT}. ${advice}`, now, id);
+    } else context.lower(group.key, 'deviation', id);
+  }
+}
+
+function watchOf(
+  run: GroupRun,
+  id: ReplicaId,
+  incarnation: Incarnation,
+  version: AccountsVersion,
+): ServerWatch {
   const known = run.watches.get(id);
   if (known?.incarnation === incarnation) return known;
   const dueMs = Math.max(known?.dueMs ?? 0, run.phaseSinceMs + FIRST_LOOK_AFTER_MS);
@@ -55,6 +101,8 @@ function watchOf(run: GroupRun, id: ReplicaId, incarnation: Incarnation): Server
     incarnation,
     first: null,
     isFileSuspect: false,
+    askedAccounts: version,
+    confirmedAccounts: null,
     fileFailures: 0,
     fileDueMs: 0,
     findings: [],
@@ -110,6 +158,13 @@ export function serverChecked(
   const watch = run.watches.get(replica);
   if (watch?.incarnation !== action.expectedIncarnation) return;
   fileAttempted(run, replica, action, check.fileWritten, now);
+  const version = watch.askedAccounts;
+  watch.confirmedAccounts = version;
+  const isOlder = withOlderFiles(context.state(), group).some(({ id }) => id === replica);
+  // Where another command is under way, the file is written once more after it.
+  if (check.fileWritten && isOlder && !context.awaitsProposal(run, now))
+    context.propose(run, { type: 'group.noteAccounts', key: group.key, replica, version }, now);
+  const isMended = check.fileWritten && watch.isFileSuspect;
   const { administrators, fileWrites } = check;
   // Counters start anew when somebody resets them.
   if (watch.first === null || check.fileWritten || fileWrites < watch.first.fileWrites)
@@ -119,7 +174,7 @@ export function serverChecked(
   const newOnes = administrators.filter((name) => !known.includes(name));
   watch.findings = [
     ...check.findings,
-    ...(check.fileWritten ? [fileMended] : []),
+    ...(isMended ? [fileMended] : []),
     ...(watch.isFileSuspect ? [fileFinding(group, replica)] : []),
     ...newOnes.map(administratorFinding),
   ];

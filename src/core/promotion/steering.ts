@@ -9,10 +9,15 @@
 
 import type { ReplicaRef, ServerReport } from '../detection/evidence.ts';
 import type { Epoch, Incarnation, Lineage, ReplicaId, Term } from '../primitives/identifiers.ts';
+import type { ServerAccounts } from '../state/groups/accounts.ts';
 import type { KeptTail } from '../state/state.ts';
 
 /** Where an action goes: everything that the driver needs to know of the server. */
-export type SteerTarget = ReplicaRef & { readonly address: string };
+export type SteerTarget = ReplicaRef & {
+  readonly address: string;
+  /** Left out, it means version 1, as a leader of 793f217 does. */
+  readonly accounts?: ServerAccounts | undefined;
+};
 
 /** It refuses writes once fewer slaves than these have confirmed anything for so long, in whole seconds. */
 export type TimeFence = { readonly minimumSlaves: number; readonly maximumLagSeconds: number };

@@ -2,11 +2,12 @@
  * Lets a replica follow a master as its own user there. The action is done when the server accepted the order. Probes
  * show whether the link comes up, which may take a full resync.
  */
+
 import type { SteerAction, SteerOutcome } from '../../core/promotion/steering.ts';
-import { derivePassword, replicationUser } from '../access-rules.ts';
 import { parseAddress } from '../connections.ts';
 import { PING_PERIOD, setCommand, timeFenceSettings } from '../managed-settings.ts';
 import { done, failed, stop } from '../outcome.ts';
+import { upstreamLogin } from '../steering-session.ts';
 import {
   type ActionContext,
   expectIncarnation,
@@ -30,10 +31,8 @@ export async function attach(context: ActionContext, action: Attach): Promise<St
   // A master's tail may be the only copy of acknowledged writes. So it is revoked and read before it follows anybody.
   if (before.value.role === 'master')
     return failed(stop('mismatch', 'isMaster', 'it is a master and not revoked'));
-  const username = replicationUser(context.replica);
-  const password = derivePassword(context.settings.steeringSecret, username);
   const report = await transactAndReport(session, [
-    ['CONFIG', 'SET', 'masteruser', username, 'masterauth', password],
+    upstreamLogin(context.settings, context.target, action.masterAddress),
     ['REPLICAOF', master.host, String(master.port)],
   ]);
   return report.ok ? done(report.value) : failed(report);
@@ -52,7 +51,7 @@ export async function grant(context: ActionContext, action: Grant): Promise<Stee
   if (!users.ok) return failed(users);
   const strangers = await killStrangers(session, action.members);
   if (!strangers.ok) return failed(strangers);
-  const { removals, additions } = grantChange(context.settings, users.value, action.members, action.producer);
+  const { removals, additions } = grantChange(context, users.value, action.members, action.producer);
   // A leader that died during a planned move left the master without pings.
   const settings: (readonly [string, string])[] = [['repl-ping-replica-period', PING_PERIOD.running]];
   if (action.producer !== null) settings.push(...timeFenceSettings(action.producer.timeFence));

@@ -19,7 +19,6 @@ import {
   PROBE_USER,
   parseAccessEntry,
   probeRules,
-  replicationUser,
   restrictedRules,
   sessionOrderOf,
   takesPassword,
@@ -30,7 +29,7 @@ import { MIN_REPLICAS_OUT_OF_REACH } from '../limits.ts';
 import { FENCED_SETTINGS, MANAGED_SETTINGS, setCommand, timeFenceSettings } from '../managed-settings.ts';
 import { failed, type Step, type Stop, stop, taken } from '../outcome.ts';
 import { keptCommands, mayRun, readSettings } from '../prepare.ts';
-import { type SteeringSession, withWriter } from '../steering-session.ts';
+import { accountCommands, type SteeringSession, upstreamLogin, withWriter } from '../steering-session.ts';
 import { type ActionContext, expectIncarnation, grantChange, killStrangers } from './context.ts';
 import { watchedBySentinel } from './inspect.ts';
 
@@ -65,14 +64,13 @@ async function writeFileAgain(
   const found = await readSettings(session, ['aclfile']);
   if (!found.ok) return found;
   session.close();
-  const { settings, replica } = context;
-  const username = replicationUser(replica);
-  const password = derivePassword(settings.steeringSecret, username);
+  const { settings } = context;
   const { host, port } = settings.blackhole;
   const written = await withWriter(settings, context.target, async (writer, users) => {
     const temporary = users.filter((name) => sessionOrderOf(name) !== null || isGrant(name));
     return writer.transact([
       ...(temporary.length === 0 ? [] : [['ACL', 'DELUSER', ...temporary]]),
+      ...accountCommands(settings, context.target, [KEEPER_USER, PROBE_USER]),
       ['ACL', 'SETUSER', WRITER_USER, 'off', 'resetpass'],
       setCommand([
         ...MANAGED_SETTINGS,
@@ -83,10 +81,7 @@ async function writeFileAgain(
       ['REPLICAOF', host, String(port)],
       ['CONFIG', 'REWRITE'],
       ...((found.value.get('aclfile') ?? '') === '' ? [] : [['ACL', 'SAVE']]),
-      setCommand([
-        ['masteruser', username],
-        ['masterauth', password],
-      ]),
+      upstreamLogin(settings, context.target, followed),
       ['REPLICAOF', master.host, String(master.port)],
     ]);
   });
@@ -184,7 +179,7 @@ function standingUserDeviations(
     [PROBE_USER, probeRules],
   ] as const;
   return standing.flatMap(([name, rules]) => {
-    const password = derivePassword(context.settings.steeringSecret, name);
+    const password = derivePassword(context.settings.steeringSecret, context.target, name);
     const entry = entries.find((candidate) => candidate.name === name) ?? null;
     if (entry !== null && takesPassword(entry, password)) return [];
     return [
@@ -193,7 +188,7 @@ function standingUserDeviations(
         expected: 'there, with the password of this steering secret',
         found: entry === null ? 'missing' : 'off, or with another password',
         advice: PUT_RIGHT,
-        mend: [['ACL', 'SETUSER', name, ...rules(password)]],
+        mend: [['ACL', 'SETUSER', name, ...rules(password, context.target.version)]],
       },
     ];
   });
@@ -208,7 +203,7 @@ async function grantDeviations(
 ): Promise<Step<readonly Deviation[]>> {
   if (action.master === null) return taken([]);
   const { members, producer } = action.master;
-  const { removals, additions } = grantChange(context.settings, users, members, producer);
+  const { removals, additions } = grantChange(context, users, members, producer);
   const wanted = additions.map(([, , name = '']) => name).sort();
   const found = users.filter(isGrant).sort();
   const deviations: Deviation[] = [];

@@ -5,6 +5,7 @@ import type { TailPort, TimerPort } from '../../core/node/ports.ts';
 import type { GroupKey, Incarnation, ReplicaId } from '../../core/primitives/identifiers.ts';
 import type { ProducerGrant } from '../../core/promotion/steering.ts';
 import {
+  type AccountScope,
   closeOtherAccounts,
   derivePassword,
   isGrant,
@@ -72,7 +73,7 @@ export type GrantChange = { readonly removals: readonly Command[]; readonly addi
  * replicate. Deleting a user resets its connections; setting an existing one keeps them.
  */
 export function grantChange(
-  settings: DriverSettings,
+  { settings, target }: { readonly settings: DriverSettings; readonly target: AccountScope },
   users: readonly string[],
   members: readonly ReplicaId[],
   producer: ProducerGrant | null,
@@ -84,7 +85,7 @@ export function grantChange(
     removals: [...closeOtherAccounts(users), ...(stale.length === 0 ? [] : [['ACL', 'DELUSER', ...stale]])],
     additions: [
       ...inbound.map((name): Command => {
-        const password = derivePassword(settings.steeringSecret, name);
+        const password = derivePassword(settings.steeringSecret, target, name);
         return ['ACL', 'SETUSER', name, ...replicationRules(password)];
       }),
       ...(writer === null

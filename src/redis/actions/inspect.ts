@@ -2,17 +2,21 @@
  * Checks whether a server can be adopted, and what that would change. It only reads. Whether the server's file can be
  * written is proved when the server is prepared, before anything else is changed.
  */
+
 import type { Inspection, SteerOutcome } from '../../core/promotion/steering.ts';
+import { SHARED_ACCOUNTS } from '../../core/state/groups/accounts.ts';
 import { countKeys, type InfoFields, majorVersion, serverReport } from '../info-report.ts';
 import { failed, type Step, stop, taken } from '../outcome.ts';
 import { foreignUsers, type Preparation, proveWritable, readPreparation, readSettings } from '../prepare.ts';
-import { openOwner, type SteeringSession } from '../steering-session.ts';
+import { openOwner, openSession, type SteeringSession } from '../steering-session.ts';
 import { type ActionContext, blackholeAddress } from './context.ts';
 
 type Problem = Inspection['problems'][number];
 
 const OLDEST_MAJOR_VERSION = 7;
 
+const NAME_ADVICE =
+  'If pollux has prepared this server, it obeys only under the group name and replica id that it had then';
 const PASSWORD_ADVICE =
   "Give the server's password to every node: redis.applicationPassword for the user default, redis.admin for another one";
 
@@ -101,9 +105,11 @@ async function openForLooking(
   const session = await context.session();
   if (session.ok) return taken({ session: session.value, owned: false });
   if (session.code !== 'notPrepared' || allowed.ok) return session;
-  return allowed.code === 'wrongPassword'
-    ? { ...allowed, detail: `${allowed.detail}. ${PASSWORD_ADVICE}` }
-    : allowed;
+  // A tier of 793f217 may have prepared it, and was lost. A look renews nothing.
+  const older = await openSession(context.settings, { ...context.target, version: SHARED_ACCOUNTS });
+  if (older.ok) return taken({ session: older.value, owned: true });
+  const advice = allowed.code === 'wrongPassword' ? PASSWORD_ADVICE : NAME_ADVICE;
+  return { ...allowed, detail: `${allowed.detail}. ${advice}` };
 }
 
 async function look(context: ActionContext, session: SteeringSession): Promise<Step<Inspection>> {

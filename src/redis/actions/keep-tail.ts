@@ -33,7 +33,7 @@ async function disarm(
   if (!users.ok) return users;
   const grants = users.value.filter(isGrant);
   const applications = users.value.filter((name) => !isPolluxUser(name));
-  const password = derivePassword(context.settings.steeringSecret, username);
+  const password = derivePassword(context.settings.steeringSecret, context.target, username);
   return session.transact([
     ...(grants.length === 0 ? [] : [['ACL', 'DELUSER', ...grants]]),
     setCommand([...FENCED_SETTINGS, ['repl-ping-replica-period', PING_PERIOD.heldBack]]),
@@ -74,7 +74,7 @@ async function read(
   const bytes = await context.readStream({
     address: context.target.address,
     username,
-    password: derivePassword(context.settings.steeringSecret, username),
+    password: derivePassword(context.settings.steeringSecret, context.target, username),
     tls: context.settings.tls,
     lineage: action.lineage,
     from,

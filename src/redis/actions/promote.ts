@@ -74,7 +74,7 @@ async function startBacklog(session: SteeringSession, context: ActionContext): P
   const before = await readSettings(session, ['repl-diskless-sync', 'repl-diskless-sync-delay']);
   if (!before.ok) return before;
   const username = replicationUser(context.replica);
-  const password = derivePassword(context.settings.steeringSecret, username);
+  const password = derivePassword(context.settings.steeringSecret, context.target, username);
   const opened = await session.transact([
     ['CONFIG', 'SET', ...PATIENT_SYNC],
     ['ACL', 'SETUSER', username, ...replicationRules(password)],
@@ -121,7 +121,7 @@ function promotionCommands(
   users: readonly string[],
   strangers: readonly Command[],
 ): readonly Command[] {
-  const { removals, additions } = grantChange(context.settings, users, action.members, action.producer);
+  const { removals, additions } = grantChange(context, users, action.members, action.producer);
   return [
     ...removals,
     ...strangers,

@@ -92,7 +92,8 @@ export async function release(context: ActionContext): Promise<SteerOutcome> {
     const opened = await openUp(context, session.value);
     if (!opened.ok) return failed(opened);
   }
-  const owner = await openOwner(context.settings, context.target);
+  // What does not know the keeper is released already, or is another server. Neither needs the operator's login.
+  const owner = await openOwner(context.settings, { ...context.target, isRequested: session.ok });
   if (!owner.ok) return failed(owner);
   try {
     return await letGo(context, owner.value, session.ok);

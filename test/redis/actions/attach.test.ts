@@ -4,6 +4,7 @@ import { incarnation } from '../../../src/core/primitives/identifiers.ts';
 import type { TimeFence } from '../../../src/core/promotion/steering.ts';
 import { grantChange } from '../../../src/redis/actions/context.ts';
 import { eventually, managedGroup, reportOf, steer, steerDone } from '../../support/redis-group.ts';
+import { ANY_SERVER } from '../server-config.ts';
 
 describe('attach', () => {
   test('a master, another process or a bad address is not attached', async (t) => {
@@ -49,7 +50,10 @@ describe('grant', () => {
 
   test('a grant removes what is too much and leaves other users alone', () => {
     const users = ['default', 'app', 'ns-3', 'repl-old', 'w-1', 'w-2', 'pollux-probe'];
-    const change = grantChange(settings, users, [], { syncSetVersion: 2, timeFence: null });
+    const change = grantChange({ settings, target: ANY_SERVER }, users, [], {
+      syncSetVersion: 2,
+      timeFence: null,
+    });
     assert.deepEqual(change.removals, [
       ['ACL', 'SETUSER', 'default', '-psync', '-sync', '-replconf'],
       ['ACL', 'SETUSER', 'app', '-psync', '-sync', '-replconf'],

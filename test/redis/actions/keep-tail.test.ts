@@ -20,6 +20,7 @@ import { openConnection } from '../../../src/redis/connections.ts';
 import { taken } from '../../../src/redis/outcome.ts';
 import type { SteeringSession } from '../../../src/redis/steering-session.ts';
 import { GROUP, managedGroup, reportOf, steer, steerDone } from '../../support/redis-group.ts';
+import { ANY_SERVER } from '../server-config.ts';
 
 const REVOKE = { kind: 'revoke', killClients: true, prepare: false } as const;
 
@@ -137,7 +138,17 @@ test('a server that does not say where its backlog begins is refused, and not be
       applicationPassword: null,
       blackhole: { host: '127.0.0.1', port: 1 },
     },
-    target: { address: '127.0.0.1:1', term: term(1), path: 0, openConnection, isCurrent: () => true },
+    target: {
+      address: '127.0.0.1:1',
+      term: term(1),
+      path: 0,
+      openConnection,
+      isCurrent: () => true,
+      ...ANY_SERVER,
+      fileVersion: 1,
+      upstreams: [],
+      isRequested: false,
+    },
     replica: replicaId('m'),
     timers: systemTimers,
     tails: memoryTails().tails,

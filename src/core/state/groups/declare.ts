@@ -1,4 +1,5 @@
 /** Broker groups are declared, changed and removed, and one that was only watched is adopted. */
+
 import { z } from 'zod';
 import {
   type Epoch,
@@ -32,6 +33,7 @@ import {
   wallMsSchema,
 } from '../state-parts.ts';
 import { addChange, addRecord, changeRecord, findRecord, historyStep } from '../tier/history.ts';
+import { beingAdopted } from './accounts.ts';
 import { refuseUnknownReplica, requireGroup } from './group-changes.ts';
 import { changeText, groupChangeShape, settingsAfter } from './settings.ts';
 
@@ -221,7 +223,7 @@ export function groupAdd(store: MutableMetadata, command: GroupAdd): Result<null
   if (first > MAX_EPOCH) return refused('limitReached', `${key} has used up its epochs.`, { field: 'name' });
   const group: BrokerGroup = {
     ...declared,
-    replicas: command.replicas.map((replica) => ({ ...replica, incarnation: null })),
+    replicas: command.replicas.map((replica) => beingAdopted(store, replica)),
     ...unreigned,
     phase: { kind: 'fencing', epoch: first, reason, recordId, preferred: preferredMaster, unsafe: false },
   };
@@ -348,7 +350,7 @@ export function groupTake(store: MutableMetadata, command: GroupTake): Result<nu
   store.groups.set(group.key, {
     ...group,
     watchOnly: false,
-    replicas: group.replicas.map((replica) => ({ ...replica, incarnation: null })),
+    replicas: group.replicas.map((replica) => beingAdopted(store, replica)),
     ...unreigned,
     phase: { kind: 'fencing', epoch: first, reason, recordId, preferred: preferredMaster, unsafe: false },
   });

@@ -1,0 +1,108 @@
+/**
+ * The version of pollux's accounts on each Redis server, and from it the logins that may be sent to its address.
+ * Version 1 has the same passwords on all servers. Version 2 has passwords for each server, and a keeper that may probe.
+ *
+ * Invariant: once the version of a server's file is committed, no older password is sent there, whatever answers.
+ */
+import { z } from 'zod';
+import type { ReplicaId } from '../../primitives/identifiers.ts';
+import { accepted, type Result } from '../../primitives/refusal.ts';
+import { groupCommandRule } from '../command-rule.ts';
+import { findReplica } from '../queries.ts';
+import {
+  accountsVersionSchema,
+  type BrokerGroup,
+  type MetadataState,
+  type MutableMetadata,
+  type Replica,
+} from '../state.ts';
+import { groupKeySchema, type Replicated, replicaIdSchema } from '../state-parts.ts';
+import { findRecord } from '../tier/history.ts';
+import { refuseUnknownReplica, requireGroup } from './group-changes.ts';
+
+export type AccountsVersion = Replicated<typeof accountsVersionSchema>;
+export const SHARED_ACCOUNTS = 1;
+export const OWN_ACCOUNTS = 2;
+const OWN_ACCOUNTS_LEVEL = 2;
+
+/** An adoption counts as its operator's request for this long. `group add` waits half of it. */
+const ADOPTION_REQUEST_MS = 120_000;
+
+/** What a driver has to know to log in at one server. */
+export type ServerAccounts = {
+  /** The version that the server is to have. */
+  readonly version: AccountsVersion;
+  /** The version that it may boot with. */
+  readonly fileVersion: AccountsVersion;
+  /** Until when the operator's own login may be sent to it; null outside of an adoption. */
+  readonly requestedUntilWallMs: number | null;
+  /** The servers that it may follow. Each takes another password from it. */
+  readonly upstreams: readonly { readonly replica: ReplicaId; readonly address: string }[];
+};
+
+export const accountsVersionOf = ({ featureLevel }: MetadataState): AccountsVersion =>
+  featureLevel >= OWN_ACCOUNTS_LEVEL ? OWN_ACCOUNTS : SHARED_ACCOUNTS;
+
+const fileVersionOf = (replica: Replica): AccountsVersion => replica.accountsVersion ?? SHARED_ACCOUNTS;
+
+/** A replica at the start of its adoption, which writes its file with the tier's version. */
+export function beingAdopted(state: MetadataState, replica: Omit<Replica, 'incarnation'>): Replica {
+  const accountsVersion = accountsVersionOf(state);
+  return {
+    ...replica,
+    incarnation: null,
+    ...(accountsVersion === SHARED_ACCOUNTS ? {} : { accountsVersion }),
+  };
+}
+
+function requestedUntil(state: MetadataState, { phase }: BrokerGroup): number | null {
+  if (phase.kind !== 'fencing' || phase.reason !== 'adoption') return null;
+  const began = findRecord(state, phase.recordId)?.steps[0];
+  return began === undefined ? null : began.wallMs + ADOPTION_REQUEST_MS;
+}
+
+/** `group` is null for a server that is not declared. */
+export function accountsOf(state: MetadataState, group: BrokerGroup | null, id: ReplicaId): ServerAccounts {
+  const version = accountsVersionOf(state);
+  const replica = group === null || group.watchOnly ? null : findReplica(group, id);
+  if (group === null || replica === null)
+    return { version, fileVersion: version, requestedUntilWallMs: null, upstreams: [] };
+  return {
+    version,
+    fileVersion: fileVersionOf(replica),
+    requestedUntilWallMs: requestedUntil(state, group),
+    upstreams: group.replicas.map((other) => ({ replica: other.id, address: other.endpoints.replication })),
+  };
+}
+
+/** The servers whose files still hold older accounts than the tier uses. */
+export const withOlderFiles = (state: MetadataState, group: BrokerGroup): readonly Replica[] =>
+  group.kind !== 'redis' || group.watchOnly
+    ? []
+    : group.replicas.filter((replica) => fileVersionOf(replica) < accountsVersionOf(state));
+
+/** A server has written its file with accounts of this version. That stays true in every phase. */
+const noteAccountsSchema = z.strictObject({
+  type: z.literal('group.noteAccounts'),
+  key: groupKeySchema,
+  replica: replicaIdSchema,
+  version: accountsVersionSchema,
+});
+
+function noteAccounts(store: MutableMetadata, command: Replicated<typeof noteAccountsSchema>): Result<null> {
+  const found = requireGroup(store, command.key);
+  if (!found.ok) return found;
+  const group = found.value;
+  const noted = findReplica(group, command.replica);
+  if (noted === null) return refuseUnknownReplica(group, command.replica, 'replica');
+  if (command.version <= fileVersionOf(noted)) return accepted(null);
+  const replicas = group.replicas.map((one) =>
+    one === noted ? { ...one, accountsVersion: command.version } : one,
+  );
+  store.groups.set(group.key, { ...group, replicas });
+  return accepted(null);
+}
+
+export const ACCOUNTS_COMMANDS = [
+  groupCommandRule(noteAccountsSchema, noteAccounts, 'nothing', { command: OWN_ACCOUNTS_LEVEL }),
+] as const;
