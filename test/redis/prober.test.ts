@@ -48,6 +48,7 @@ const watch = (driver: DriverPort, ...servers: readonly RedisServer[]): void =>
       ...targetOf(server, 'a'),
       kind: 'redis',
       watchOnly: false,
+      accounts: { version: 1, fileVersion: 1, requestedUntilWallMs: null, upstreams: [] },
       detectionMs: 1_000,
     })),
   );
@@ -73,8 +74,8 @@ test('an answering server is observed again and again on one connection', async 
   const stats = await server.client().info('stats');
   assert.match(
     stats,
-    /total_connections_received:3\r/,
-    'one for an account it does not know, one to probe, one to ask this',
+    /total_connections_received:4\r/,
+    'two for accounts that it does not know, one to probe, one to ask this',
   );
 });
 
@@ -96,7 +97,15 @@ test('when one connection dies the rest of its group is asked at once, and says 
   const driver = createTestDriver(t, { probeIntervalMs: 60_000, probeTimeoutMs: 1_000 });
   const stream = observations(driver);
   const targets = [masterTarget, ...slaveTargets];
-  driver.watch(targets.map((target) => ({ ...target, kind: 'redis', watchOnly: false, detectionMs: 1_000 })));
+  driver.watch(
+    targets.map((target) => ({
+      ...target,
+      kind: 'redis',
+      watchOnly: false,
+      accounts: { version: 1, fileVersion: 1, requestedUntilWallMs: null, upstreams: [] },
+      detectionMs: 1_000,
+    })),
+  );
   for (const _ of targets) await stream.next(isKind('answered', true));
   await master.kill();
   const down = new Set<string>();
@@ -132,11 +141,11 @@ test('a stopped server is silent, and answers again when it goes on', async (t) 
   await stream.next(isKind('answered'));
 });
 
-test('a server that turns the account away has answered', async (t) => {
+test('a managed server that takes no login refuses', async (t) => {
   const server = await serverFor(t, { config: ['requirepass right'] });
   const { stream } = await watched(t, server);
   const { outcome } = await stream.next(() => true);
-  assert.match(outcome.kind === 'answeredError' ? outcome.error : outcome.kind, /NOAUTH/);
+  assert.match(outcome.kind === 'refused' ? outcome.error : outcome.kind, /takes no login/);
 });
 
 test('a server that has too many clients has answered', async (t) => {
