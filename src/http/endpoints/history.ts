@@ -6,7 +6,7 @@ import type { HistoryRecordAnswer } from '../../contract/history.ts';
 import { LIMITS } from '../../core/primitives/limits.ts';
 import { accepted, refused } from '../../core/primitives/refusal.ts';
 import { type ParsedTail, TailParser } from '../../core/promotion/tail-commands.ts';
-import type { HistoryRecord, KeptTail } from '../../core/state/state.ts';
+import type { HistoryChange, HistoryRecord, KeptTail } from '../../core/state/state.ts';
 import { keyOf, keyParts, requireGroup, serve } from '../endpoint.ts';
 import { scopeView } from './stops.ts';
 
