@@ -89,6 +89,8 @@ export class Runtime {
       driver.onObservation((observation) => this.input({ kind: 'observed', observation }));
     }
     this.#ticker = setInterval(() => this.input({ kind: 'tick' }), TICK_INTERVAL_MS);
+    // Applies the log before the first tick: probes by the snapshot alone would send logins that have ended since.
+    this.input({ kind: 'settle' });
   }
 
   follow(): void {

@@ -128,7 +128,7 @@ test('until it is started, a node keeps still and says so', async () => {
   fromPeer();
   assert.deepEqual(
     inputs.map(({ kind }) => kind),
-    ['peer'],
+    ['settle', 'peer'],
   );
 });
 
@@ -171,7 +171,7 @@ test('a loop that was made anew hears nothing of the batch of the former one', a
   runtime.input({ kind: 'handOver' });
   assert.deepEqual(
     [inputs, later].map((all) => all.map(({ kind }) => kind)),
-    [['request'], ['handOver']],
+    [['settle', 'request'], ['settle', 'handOver']],
   );
 });
 
@@ -212,7 +212,7 @@ test('a disk that cannot keep its promise ends the process, once, and nothing go
   assert.equal(fatal.length, 1);
   assert.deepEqual(
     inputs.map(({ kind }) => kind),
-    ['request'],
+    ['settle', 'request'],
   );
 });
 
@@ -330,7 +330,7 @@ test('a loop asks for its batch to be settled behind everything that has happene
   await settled;
   assert.deepEqual(
     inputs.map(({ kind }) => kind),
-    ['request', 'request', 'settle'],
+    ['settle', 'request', 'request', 'settle'],
   );
 });
 
