@@ -8,6 +8,7 @@ import { epoch, type GroupKey, parseGroupKey } from '../core/primitives/identifi
 import { accepted, type Result, refused } from '../core/primitives/refusal.ts';
 import { applyCommand } from '../core/state/apply.ts';
 import { type Command, checkLevel } from '../core/state/command.ts';
+import { fileVersionOf, SHARED_ACCOUNTS } from '../core/state/groups/accounts.ts';
 import { settingsOf } from '../core/state/groups/settings.ts';
 import { highestEpoch } from '../core/state/queries.ts';
 import type { BrokerSet } from '../core/state/rocketmq/broker-set-state.ts';
@@ -76,7 +77,10 @@ type Sides = {
 export function reignsOf(group: BrokerGroup): RestoredReigns {
   if (group.reigns.length === 0 && group.restored !== undefined) return group.restored;
   const rank = group.kind === 'http' ? group.epoch : (group.syncSets.at(-1)?.version ?? 0);
-  return { rank, lineages: group.reigns.map(({ lineage }) => lineage) };
+  const withSharedAccounts = group.replicas
+    .filter((replica) => fileVersionOf(replica) === SHARED_ACCOUNTS)
+    .map(({ id }) => id);
+  return { rank, lineages: group.reigns.map(({ lineage }) => lineage), withSharedAccounts };
 }
 
 /** The servers of a group that this tier released belong to their owner again. */

@@ -74,14 +74,15 @@ function startChanges({ admin }: Ground): Changes {
   };
 }
 
+const machineFor = async (_site: string, name: string) => ({
+  ...LOOPBACK,
+  command: (line: readonly string[]) =>
+    line.map((word) => (word === polluxEntry ? (programs.get(name) ?? former.entry) : word)),
+});
+
 before(async () => {
   if (why !== null) return;
   former = buildFormer(FORMER);
-  const machineFor = async (_site: string, name: string) => ({
-    ...LOOPBACK,
-    command: (line: readonly string[]) =>
-      line.map((word) => (word === polluxEntry ? (programs.get(name) ?? former.entry) : word)),
-  });
   const consensus = { ...PATIENT_CONSENSUS, entriesBeforeSnapshot: ENTRIES_BEFORE_SNAPSHOT };
   ground = await prepareGround({
     layout: [{ group: GROUP, sites: ['idc-a', 'idc-a', 'idc-b'] }],
@@ -292,6 +293,38 @@ testUpgrade('nothing that was acknowledged is missing, and all nodes hold the sa
   const missing = [...changes.keys, ...changes.topics].filter((name) => !whole.includes(`\\"${name}\\"`));
   assert.deepEqual(missing, [], `of ${changes.keys.length} keys and ${changes.topics.length} topics`);
 });
+
+testUpgrade(
+  'a tier that is lost in the middle of its upgrade is restored, and its servers get new passwords',
+  async () => {
+    await ground.close();
+    programs.clear();
+    ground = await prepareGround({
+      layout: [{ group: GROUP, sites: ['idc-a', 'idc-a', 'idc-b'] }],
+      tier: { machineFor },
+    });
+    const { nodes, directory, token } = ground.tier;
+    const pollux = async (...line: readonly string[]): Promise<void> => {
+      const { code, stderr } = await runPollux(line, { POLLUX_NODES: nodes[0].httpUrl, POLLUX_TOKEN: token });
+      assert.equal(code, 0, stderr);
+    };
+    const backup = join(directory, 'backup');
+    await Promise.all(nodes.map((node) => node.stop()));
+    for (const { name } of nodes) programs.set(name, polluxEntry);
+    await nodes[0].start();
+    await pollux('backup', backup, '--allow-stale');
+    await nodes[0].kill();
+    for (const { dataDirectory } of nodes) rmSync(dataDirectory, { recursive: true });
+    await Promise.all(nodes.map((node) => node.start()));
+    await eventually(
+      'the new tier is founded',
+      async () => (await upgradeSeenBy(nodes[0])).featureLevel === FEATURE_LEVEL,
+    );
+    await pollux('restore', backup, '--apply');
+    await eventually('the group is whole', async () => isWhole(await ground.group(GROUP)));
+    assert.deepEqual(await usersLetIn(formerLogins(), addresses()), []);
+  },
+);
 
 test('a new tier has nothing to go back to, and uses all that its nodes know at once', async () => {
   const tier = await startTier();

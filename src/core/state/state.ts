@@ -243,6 +243,8 @@ export const groupDeclarationShape = {
 export const restoredReignsSchema = z.strictObject({
   rank: countSchema,
   lineages: z.array(lineageSchema).max(LIMITS.reignsPerGroup),
+  /** The servers whose files still held the passwords of 793f217. */
+  withSharedAccounts: z.array(replicaIdSchema).max(LIMITS.replicasPerGroup).optional(),
 });
 export type RestoredReigns = Replicated<typeof restoredReignsSchema>;
 

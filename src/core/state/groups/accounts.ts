@@ -43,7 +43,8 @@ export type ServerAccounts = {
 export const accountsVersionOf = ({ featureLevel }: MetadataState): AccountsVersion =>
   featureLevel >= OWN_ACCOUNTS_LEVEL ? OWN_ACCOUNTS : SHARED_ACCOUNTS;
 
-const fileVersionOf = (replica: Replica): AccountsVersion => replica.accountsVersion ?? SHARED_ACCOUNTS;
+export const fileVersionOf = (replica: Replica): AccountsVersion =>
+  replica.accountsVersion ?? SHARED_ACCOUNTS;
 
 /** A replica at the start of its adoption, which writes its file with the tier's version. */
 export function beingAdopted(state: MetadataState, replica: Omit<Replica, 'incarnation'>): Replica {
@@ -55,7 +56,9 @@ export function beingAdopted(state: MetadataState, replica: Omit<Replica, 'incar
   };
 }
 
-function requestedUntil(state: MetadataState, { phase }: BrokerGroup): number | null {
+function requestedUntil(state: MetadataState, { phase, restored }: BrokerGroup): number | null {
+  // The servers of a backup are prepared, and their addresses may be somebody else's by now.
+  if (restored !== undefined) return null;
   if (phase.kind !== 'fencing' || phase.reason !== 'adoption') return null;
   const began = findRecord(state, phase.recordId)?.steps[0];
   return began === undefined ? null : began.wallMs + ADOPTION_REQUEST_MS;

@@ -224,7 +224,12 @@ export function groupAdd(store: MutableMetadata, command: GroupAdd): Result<null
   if (first > MAX_EPOCH) return refused('limitReached', `${key} has used up its epochs.`, { field: 'name' });
   const group: BrokerGroup = {
     ...declared,
-    replicas: command.replicas.map((replica) => beingAdopted(store, replica)),
+    replicas: command.replicas.map((replica) =>
+      // A restore takes servers back with the files that they have.
+      command.restored?.withSharedAccounts?.includes(replica.id) === true
+        ? { ...replica, incarnation: null }
+        : beingAdopted(store, replica),
+    ),
     ...unreigned,
     epoch: store.restoredEpoch,
     phase: { kind: 'fencing', epoch: first, reason, recordId, preferred: preferredMaster, unsafe: false },
