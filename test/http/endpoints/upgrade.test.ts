@@ -41,6 +41,6 @@ describe('/v1/upgrade', () => {
     await ask(ENDPOINTS.upgradeFinish, '/v1/upgrade/finish', post);
     const { featureLevel, finished, nextStep } = await ask(ENDPOINTS.upgrade, '/v1/upgrade');
     assert.deepEqual([featureLevel, finished], [FEATURE_LEVEL, true]);
-    assert.match(nextStep, /^Nothing/);
+    assert.match(nextStep, /still hold the former passwords: orders-a-1 .*pollux switchover/);
   });
 });
