@@ -25,7 +25,8 @@ const broken = (why: string): Broken => ({ kind: 'broken', why });
 const NOT_REDIS = broken('what answers there does not speak the Redis protocol');
 const tooLong = ({ bytes }: AnswerLimit): Broken => broken(`its answer is longer than ${bytes} bytes`);
 const LINE_FEED = 0x0a;
-const LINE_END_BYTES = 2;
+const LINE_END = Buffer.from('\r\n');
+const LINE_END_BYTES = LINE_END.length;
 const NOTHING = Buffer.alloc(0);
 
 export class AnswerReader {
@@ -67,13 +68,13 @@ export class AnswerReader {
     if (!this.hasUnread()) return UNFINISHED;
     const type = this.#unread.toString('latin1', 0, 1);
     if (!'+-:$*'.includes(type)) return NOT_REDIS;
-    const end = this.#unread.indexOf(LINE_FEED);
+    const end = this.#unread.indexOf(LINE_END);
     if ((end < 0 ? this.#unread.length : end) > REDIS_LIMITS.answerLineBytes)
       return broken(`a line of its answer is longer than ${REDIS_LIMITS.answerLineBytes} bytes`);
     if (end < 0) return UNFINISHED;
-    const line = this.#unread.toString('utf8', 1, end - 1);
-    this.#unread = this.#unread.subarray(end + 1);
-    this.#used.bytes += end + 1;
+    const line = this.#unread.toString('utf8', 1, end);
+    this.#unread = this.#unread.subarray(end + LINE_END_BYTES);
+    this.#used.bytes += end + LINE_END_BYTES;
     if (this.#used.bytes > limit.bytes) return tooLong(limit);
     if (type === '+') return this.#add(line);
     if (type === '-') {

@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { SteerOutcome, SteerTarget } from '../../src/core/promotion/steering.ts';
+import { ownerLogin } from '../../src/redis/steering-session.ts';
 import { createTestDriver, serverFor, steer, steerDone, targetOf } from '../support/redis-group.ts';
 import type { RedisServer } from '../support/redis-server.ts';
 
@@ -23,6 +24,14 @@ test("the operator's login prepares a server only during the request, and the se
   await steerDone(driver, own(server, 'a', REQUESTED), PREPARE);
   assert.match(said(await steer(driver, own(server, 'b'), FENCE)), /^notPrepared/);
   assert.match(said(await steer(driver, own(server, 'b'), { kind: 'inspect' })), /group name and replica id/);
+});
+
+test("outside of a request, the operator's login goes out only behind a certificate that is verified", () => {
+  const owner = { username: 'admin', password: 'right' };
+  const logins = [null, { rejectUnauthorized: false }, {}].map((tls) =>
+    ownerLogin({ steeringSecret: '', owner, tls }, false),
+  );
+  assert.deepEqual(logins, [null, null, owner]);
 });
 
 test('a server of version 1 is not offered its password, unless an operator adds it', async (t) => {
