@@ -126,9 +126,11 @@ export function tieToTier(ports: TierTiesPorts): () => void {
         print(warning);
       }
     }
-    const marking = mark.look(state, face.isCurrent(), performance.now());
-    const next = marking === 'done' ? firstRaise.look(state, performance.now()) : marking;
-    if (next === 'done' && isTokenJudged) end();
+    // The level goes first: whoever waits for this node's readiness then finds a tier that has all its features.
+    const raising = firstRaise.look(state, performance.now());
+    const next =
+      typeof raising === 'string' ? mark.look(state, face.isCurrent(), performance.now()) : raising;
+    if (next === 'done' && raising === 'done' && isTokenJudged) end();
     if (typeof next === 'string') return;
     face.submit(next).then(
       (reply) => {

@@ -171,7 +171,10 @@ test('a loop that was made anew hears nothing of the batch of the former one', a
   runtime.input({ kind: 'handOver' });
   assert.deepEqual(
     [inputs, later].map((all) => all.map(({ kind }) => kind)),
-    [['settle', 'request'], ['settle', 'handOver']],
+    [
+      ['settle', 'request'],
+      ['settle', 'handOver'],
+    ],
   );
 });
 

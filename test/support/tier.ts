@@ -163,6 +163,11 @@ export async function startTier(options: TierOptions = {}): Promise<Tier> {
       `${node.name} knows the tier`,
       async () => (await tier.call('GET', '/readyz', undefined, node)).status === 200,
     );
+    await eventually(`${node.name} uses all features of its release`, async () => {
+      const { status, body } = await tier.call('GET', '/v1/upgrade', undefined, node);
+      // 793f217 has no such page.
+      return status === 404 || (body as { finished?: boolean }).finished === true;
+    });
   }
   return tier;
 }
