@@ -9,7 +9,6 @@ import { freePort } from '../support/ports.ts';
 const TOKEN = 'an-operator-token-of-a-released-tier';
 const MOST_OUTPUT_CHARACTERS = 64_000;
 const CALL_TIMEOUT_MS = 15_000;
-const LONGEST_ELECTION_MS = 60_000;
 
 const running = new Set<ChildProcess>();
 process.once('exit', () => {
@@ -103,6 +102,7 @@ export async function startOneNode(options: OneNodeOptions): Promise<OneNode> {
   };
   if (!(await listens)) throw new Error(`the node ended with ${child.exitCode}: ${printed}`);
   const isReady = async (): Promise<boolean> => (await call('GET', '/readyz')).status === 200;
-  await eventually('the node is ready', isReady, LONGEST_ELECTION_MS);
+  await eventually('the node is ready', async () => !running.has(child) || (await isReady()));
+  if (!running.has(child)) throw new Error(`the node ended with ${child.exitCode}: ${printed}`);
   return { httpUrl, rocketmqPort: rocketmq, call, stop };
 }
