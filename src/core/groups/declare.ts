@@ -87,6 +87,8 @@ function planGroup(
   );
   const master = firstMaster(declaration, inspected);
   const problems: Problem[] = [
+    // First, because it is the cause of the others: such a server takes no login under this group's name.
+    ...managedElsewhere(state, declaration, outcomes, seenIncarnation),
     ...servers.flatMap(({ replica, address }) => failedLook(replica, address, outcomes.get(replica))),
     ...inspected.flatMap(({ replica, inspection }) =>
       inspection.problems.map((problem) => ({ replica, ...problem })),
@@ -94,7 +96,6 @@ function planGroup(
     ...master.problems,
     ...(master.replica === null ? [] : foreignData(inspected, master.replica)),
     ...sameServerTwice(inspected),
-    ...managedElsewhere(state, declaration, inspected, seenIncarnation),
   ];
   return {
     fit: problems.length === 0,
@@ -177,9 +178,16 @@ function sameServerTwice(inspected: readonly Inspected[]): Problem[] {
 function managedElsewhere(
   state: MetadataState,
   declaration: GroupDeclaration,
-  inspected: readonly Inspected[],
+  outcomes: ReadonlyMap<ReplicaId, SteerOutcome>,
   seenIncarnation: (group: GroupKey, replica: ReplicaId) => Incarnation | null,
 ): Problem[] {
+  const answering = [...outcomes].flatMap(([replica, outcome]) => {
+    if (outcome.kind === 'inspected')
+      return [{ replica, incarnation: outcome.inspection.report.incarnation }];
+    return outcome.kind === 'failed' && outcome.incarnation !== undefined
+      ? [{ replica, incarnation: outcome.incarnation }]
+      : [];
+  });
   const own: GroupKey = groupKey(declaration.cluster, declaration.name);
   return [...state.groups.values()].flatMap((group) =>
     group.key === own
@@ -187,7 +195,7 @@ function managedElsewhere(
       : group.replicas.flatMap((other) => {
           // One that was restarted, or is being adopted, is known by the process that answers there now.
           const processes = [other.incarnation, seenIncarnation(group.key, other.id)];
-          const match = inspected.find(({ inspection }) => processes.includes(inspection.report.incarnation));
+          const match = answering.find(({ incarnation }) => processes.includes(incarnation));
           if (match === undefined) return [];
           return [
             {

@@ -144,6 +144,8 @@ export type SteerOutcome =
   /** `unreachable`: perhaps not even sent. `mismatch`: the server is not what was expected. `refused`: it answered with an error. */
   | {
       readonly kind: 'failed';
+      /** The process that refused an inspection, where it said which it is. */
+      readonly incarnation?: Incarnation | undefined;
       readonly reason: 'unreachable' | 'mismatch' | 'refused' | 'superseded';
       readonly detail: string;
     };

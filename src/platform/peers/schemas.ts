@@ -310,6 +310,7 @@ const steerOutcomeSchema = z.discriminatedUnion('kind', [
   z.looseObject({ kind: z.literal('tailKept'), tail: keptTailSchema }),
   z.looseObject({
     kind: z.literal('failed'),
+    incarnation: incarnationSchema.optional(),
     reason: z.enum(['unreachable', 'mismatch', 'refused', 'superseded']),
     detail: z.string(),
   }),

@@ -180,9 +180,23 @@ async function withWritableFile(session: SteeringSession, inspection: Inspection
   return taken({ ...inspection, problems: [...inspection.problems, { code: written.code, message }] });
 }
 
+/** A server of another group takes no login under this group's name. Its run id still tells the leader whose it is. */
+async function withProcess(
+  { settings, target }: ActionContext,
+  stopped: Extract<Step<never>, { ok: false }>,
+): Promise<SteerOutcome> {
+  const outcome = failed(stopped);
+  if (stopped.code !== 'missingPermission') return outcome;
+  const owner = await openOwner(settings, target);
+  const report = owner.ok ? await owner.value.report().finally(() => owner.value.close()) : owner;
+  return report.ok && outcome.kind === 'failed'
+    ? { ...outcome, incarnation: report.value.incarnation }
+    : outcome;
+}
+
 export async function inspect(context: ActionContext, mayWrite: boolean): Promise<SteerOutcome> {
   const opened = await openForLooking(context);
-  if (!opened.ok) return failed(opened);
+  if (!opened.ok) return withProcess(context, opened);
   const { session, owned } = opened.value;
   try {
     const looked = await look(context, session);
