@@ -1,13 +1,14 @@
 /**
  * Imported into a node's process before anything else: ends it with SIGKILL at a line of its own log, or at an event
- * that it has just handed to a reader. The line is on the disk and nothing that follows it was done, because the
- * logger writes before it returns. The production code knows nothing of this.
+ * that it has just handed to a reader. Nothing that follows the line was done.
+ * The production code knows nothing of this.
  *
  * Armed by a file with regular expressions, one a line, that have to come one after the other. The process looks for
  * the file each time it writes.
  */
 import fs from 'node:fs';
 import { ServerResponse } from 'node:http';
+import { LineOutput } from '../../../src/platform/line-output.ts';
 import { triggerOf } from '../crash-trigger.ts';
 
 const trigger = triggerOf(process.argv[process.argv.indexOf('--config') + 1] ?? '');
@@ -29,14 +30,11 @@ function isDue(text: string): boolean {
 
 const textOf = (data: unknown): string => (typeof data === 'string' ? data : '');
 
-const writeSync = fs.writeSync;
-Object.assign(fs, {
-  writeSync: (...parameters: Parameters<typeof writeSync>) => {
-    const written = writeSync(...parameters);
-    if (isDue(textOf(parameters[1]))) process.kill(process.pid, 'SIGKILL');
-    return written;
-  },
-});
+const writeAside = LineOutput.prototype.write;
+LineOutput.prototype.write = function (this: LineOutput, line: string): void {
+  writeAside.call(this, line);
+  if (isDue(line)) process.kill(process.pid, 'SIGKILL');
+};
 
 const write = ServerResponse.prototype.write;
 ServerResponse.prototype.write = function (this: ServerResponse, ...parameters: unknown[]): boolean {
