@@ -16,6 +16,7 @@ import type { LoopTimes } from './processes/loop-watch.ts';
 import { median } from './samples.ts';
 
 const GOAL_MS = 20;
+const MEGABYTE = 1024 * 1024;
 const GOAL_MEGABYTES = 1_000;
 const SIZES = {
   full: { fraction: 1, electionTimeoutMs: 500 },
@@ -52,7 +53,7 @@ async function measure(size: Size, progress: Progress): Promise<Outcome> {
     const snapshotMs = await timed('the other two take a snapshot', takeSnapshots(tier, leader));
     const rejoinMs = await timed('the follower comes back empty', rejoinEmpty(tier, follower));
     const elections = countElections(tier) - electionsBefore;
-    const peakMegabytes = tier.nodes.map((node) => Math.round(peakBytes(node) / 1e6));
+    const peakMegabytes = tier.nodes.map((node) => Math.round(peakBytes(node) / MEGABYTE));
     const slices = tier.nodes.flatMap(slicesMs).sort((one, other) => other - one);
     const figure = slices[0] ?? Number.NaN;
     return {

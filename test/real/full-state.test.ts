@@ -19,7 +19,8 @@ import type { Tier, TierNode } from '../support/tier.ts';
 
 /** Long enough for a busy machine, and shorter than a snapshot that is written in one turn. */
 const ELECTION_TIMEOUT_MS = 3_000;
-const GIGABYTE = 1e9;
+const MEGABYTE = 1024 * 1024;
+const GIGABYTE = 1024 * MEGABYTE;
 
 let tier: Tier;
 let leader: TierNode;
@@ -38,7 +39,7 @@ test('a node restarts, takes a snapshot and sends it to an empty peer, under 1 G
   await takeSnapshots(tier, leader);
   await rejoinEmpty(tier, follower);
   const peaks = tier.nodes.map(peakBytes);
-  t.diagnostic(`most memory: ${peaks.map((bytes) => Math.round(bytes / 1e6)).join(', ')} MB`);
+  t.diagnostic(`most memory: ${peaks.map((bytes) => Math.round(bytes / MEGABYTE)).join(', ')} MB`);
   assert.equal(countElections(tier), elections);
   assert.ok(Math.max(...peaks) < GIGABYTE);
 });
