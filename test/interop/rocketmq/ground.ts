@@ -50,6 +50,8 @@ export type RocketmqTier = {
   readonly operator: PolluxTier['call'] | null;
   /** Null where any controller says it to whoever asks. */
   readonly leading: (() => Promise<TierNode>) | null;
+  /** Only ours. Returns what loses all nodes with their disks, and restores the backup into new ones. */
+  backUp?(): Promise<() => Promise<void>>;
   close(): Promise<void>;
 };
 

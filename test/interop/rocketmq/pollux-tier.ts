@@ -1,8 +1,10 @@
 /** Three nodes of ours, a host at each site. */
-import { copyFileSync } from 'node:fs';
+import { copyFileSync, rmSync } from 'node:fs';
 import { basename, join } from 'node:path';
+import { eventually } from '../../support/eventually.ts';
+import { runPollux } from '../../support/pollux-process.ts';
 import type { Sites } from '../../support/sites.ts';
-import { type TierNode as PolluxNode, startTier } from '../../support/tier.ts';
+import { type TierNode as PolluxNode, startTier, type Tier } from '../../support/tier.ts';
 import { type RocketmqTier, SITES, type Site, type TierNode } from './ground.ts';
 
 function siteOf(name: string): Site {
@@ -22,6 +24,7 @@ export async function startPolluxTier(sites: Sites, directory: string): Promise<
     what: `${nodes.length} nodes`,
     nodes,
     operator: (...request) => tier.call(...request),
+    backUp: () => backUp(tier),
     leading: async () => {
       const { name } = await tier.leader();
       const found = nodes.find((node) => node.name === name);
@@ -32,6 +35,22 @@ export async function startPolluxTier(sites: Sites, directory: string): Promise<
       for (const { logFile } of tier.nodes) copyFileSync(logFile, join(directory, basename(logFile)));
       await tier.close();
     },
+  };
+}
+
+async function backUp({ nodes, directory, urls, token }: Tier): Promise<() => Promise<void>> {
+  const pollux = async (...line: readonly string[]): Promise<true> => {
+    const { code, stderr } = await runPollux(line, { POLLUX_NODES: urls.join(','), POLLUX_TOKEN: token });
+    if (code !== 0) throw new Error(stderr);
+    return true;
+  };
+  const file = join(directory, 'backup');
+  await pollux('backup', file);
+  return async () => {
+    await Promise.all(nodes.map((node) => node.kill()));
+    for (const { dataDirectory } of nodes) rmSync(dataDirectory, { recursive: true });
+    await Promise.all(nodes.map((node) => node.start()));
+    await eventually('the new tier takes the backup', () => pollux('restore', file, '--apply'));
   };
 }
 

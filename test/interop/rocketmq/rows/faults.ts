@@ -173,6 +173,30 @@ async function restartAll({ ground, findings }: Scene): Promise<void> {
   if (byHand > 0) findings.figure('restarted by hand', byHand);
 }
 
+/** The first set fails over after the backup, and again under the restored tier. */
+async function restoreTier(scene: Scene, fromMs: number): Promise<void> {
+  const { ground, findings } = scene;
+  const loseAndRestore = await ground.tier.backUp?.();
+  if (loseAndRestore === undefined) throw new Error('this tier has no backups');
+  await scene.masters['set-a'].kill();
+  await failsOver(scene, 'set-a', fromMs);
+  await ground.mend();
+  await ground.settle();
+  const before = await ground.state('set-a');
+  await loseAndRestore();
+  const after = await eventually('set-a has a master again', async () => {
+    const state = await ground.state('set-a');
+    return state.master !== null && state;
+  });
+  findings.expect(after.master?.address === before.master?.address, 'the restore moved the master');
+  findings.expect(
+    after.masterEpoch > before.masterEpoch,
+    `the epoch went from ${before.masterEpoch} to ${after.masterEpoch}`,
+  );
+  findings.expect((await ground.settle()).length === 0, 'brokers had to be restarted after the restore');
+  await (await ground.master('set-a')).kill();
+}
+
 const allSets = SETS.map(({ name }) => name);
 
 export const FAULT_ROWS: readonly Row[] = [
@@ -250,6 +274,14 @@ export const FAULT_ROWS: readonly Row[] = [
       slow: true,
     },
   ),
+  {
+    ...fault('restore', 'all nodes are lost after a failover, and a backup from before it is restored', {
+      act: restoreTier,
+      goOn: allSets,
+      slow: true,
+    }),
+    at: 'pollux',
+  },
 ];
 
 /** Ends the traffic of all the others, so it comes last. */
