@@ -51,7 +51,7 @@ export async function prepareFaultGround(spec: GroundSpec): Promise<FaultGround>
       onShortage: spec.onShortage,
       machineFor,
       tier: { machineFor, timing: 'default', ...special.tier },
-      redisConfig: special.redisConfig ?? [],
+      redisConfig: [...(special.redisConfig ?? []), ...(spec.redisConfig ?? [])],
     });
     const clients = await startClients(ground.tier.urls, (idc) => sites.host(idc, clientHost(idc)));
     const { close } = ground;

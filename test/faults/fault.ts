@@ -14,6 +14,8 @@ export type GroundSpec = {
   readonly onShortage: 'block' | 'degrade';
   /** What else is different: a name of `SPECIALS` in fault-ground.ts. */
   readonly special: Special;
+  /** Further lines of every server's file. */
+  readonly redisConfig?: readonly string[];
 };
 
 export type Special =
@@ -44,6 +46,20 @@ export type Fault = GroundSpec & {
   /** For a fault that nothing comes back from: how long the row waits for it all the same. */
   readonly patienceMs?: number;
 };
+
+/** Servers that sync every write to their disks. */
+export const ON_DISK: readonly string[] = ['appendonly yes', 'appendfsync always'];
+
+/** The fault on servers that keep nothing, and on servers that keep their data on disk. */
+export const withAndWithoutDisks = (fault: Fault): readonly Fault[] => [
+  fault,
+  {
+    ...fault,
+    name: `${fault.name}-on-disk`,
+    what: 'the same with servers that keep their data on disk',
+    redisConfig: [...(fault.redisConfig ?? []), ...ON_DISK],
+  },
+];
 
 /** A crash that did not happen where it should: the row is tried again, and says nothing about pollux. */
 export class MissedError extends Error {

@@ -8,8 +8,8 @@ const TRIES = 4;
 const GROUND_TRIES = 3;
 const FAULTS_PER_GROUND = 12;
 
-const keyOf = ({ layout, policy, onShortage, special }: GroundSpec): string =>
-  [layout, policy, onShortage, special].join(' ');
+const keyOf = ({ layout, policy, onShortage, special, redisConfig = [] }: GroundSpec): string =>
+  [layout, policy, onShortage, special, ...redisConfig].join(' ');
 
 const messageOf = (error: unknown): string => (error instanceof Error ? error.message : String(error));
 

@@ -12,7 +12,12 @@ import { Redis, type RedisOptions } from 'ioredis';
 import { LOOPBACK, type Machine } from './machine.ts';
 import { freePort } from './ports.ts';
 
+/** The server that tests run on: any Redis or Valkey. */
+export const REDIS_SERVER = process.env['REDIS_SERVER'] ?? 'redis-server';
+
 export type RedisServerOptions = {
+  /** Another program than {@link REDIS_SERVER}. */
+  readonly program?: string;
   /** Lines of the configuration file, after `port`, `bind`, `dir` and `save ""`; later lines win. */
   readonly config?: readonly string[];
   /** A fixed port; without it a free one is taken. */
@@ -38,8 +43,8 @@ export type RedisServer = {
   client(options?: Omit<RedisOptions, 'replyMapping'>): Redis;
   /** SIGKILL by process id; resolves when the process is gone. */
   kill(): Promise<void>;
-  /** Starts it again from the same file and directory. */
-  start(): Promise<void>;
+  /** Starts it again from the same file and directory. A `program` replaces the former one from then on. */
+  start(program?: string): Promise<void>;
   signal(name: 'SIGSTOP' | 'SIGCONT'): void;
   stop(): Promise<void>;
 };
@@ -76,7 +81,7 @@ async function launch(
   args: readonly string[],
   directory: string,
 ): Promise<ServerProcess | string> {
-  const [command = 'redis-server', ...parameters] = machine.command(['redis-server', ...args]);
+  const [command = REDIS_SERVER, ...parameters] = machine.command(args);
   const child = spawn(command, parameters, { cwd: directory, stdio: ['ignore', 'pipe', 'ignore'] });
   running.add(child);
   child.once('exit', () => running.delete(child));
@@ -113,7 +118,11 @@ async function launchOnFreePort(options: RedisServerOptions, directory: string) 
   for (let attempt = 0; attempt < START_ATTEMPTS; attempt += 1) {
     const port = options.port ?? (await freePort());
     const args = argumentsFor(options, port, directory);
-    const child = await launch(options.machine ?? LOOPBACK, args, directory);
+    const child = await launch(
+      options.machine ?? LOOPBACK,
+      [options.program ?? REDIS_SERVER, ...args],
+      directory,
+    );
     if (typeof child !== 'string') return { port, args, child };
     printed = child;
   }
@@ -128,6 +137,7 @@ export async function startRedis(options: RedisServerOptions = {}): Promise<Redi
   const { port, args } = launched;
   const machine = options.machine ?? LOOPBACK;
   let child = launched.child;
+  let program = options.program ?? REDIS_SERVER;
   const clients: Redis[] = [];
 
   return {
@@ -147,8 +157,9 @@ export async function startRedis(options: RedisServerOptions = {}): Promise<Redi
       return client;
     },
     kill: () => end(child),
-    start: async () => {
-      const again = await launch(machine, args, directory);
+    start: async (next) => {
+      program = next ?? program;
+      const again = await launch(machine, [program, ...args], directory);
       if (typeof again === 'string') throw new Error(`redis-server did not start again:\n${again}`);
       child = again;
     },
