@@ -7,6 +7,8 @@ export const alertSchema = z.object({
   cluster: knownNameSchema,
   group: knownNameSchema,
   code: z.enum(ALERT_CODES),
+  /** Tells alerts of one code apart. A cause keeps its meaning; later releases add further ones. */
+  cause: z.string().optional(),
   /** What is the matter, what is missing, and the exact command that helps. */
   message: z.string(),
   sinceWallMs: wallMsSchema,

@@ -89,6 +89,12 @@ export const survivalRowSchema = z.object({
   detail: z.string(),
 });
 
+const planFindingSchema = z.object({
+  replica: knownNameSchema.nullable(),
+  code: z.string(),
+  message: z.string(),
+});
+
 export const groupPlanSchema = z.object({
   fit: z.boolean(),
   master: knownNameSchema.nullable(),
@@ -102,7 +108,9 @@ export const groupPlanSchema = z.object({
       error: z.string().nullable(),
     }),
   ),
-  problems: z.array(z.object({ replica: knownNameSchema.nullable(), code: z.string(), message: z.string() })),
+  problems: z.array(planFindingSchema),
+  /** What an operator should know, and what refuses nothing. */
+  warnings: z.array(planFindingSchema).optional(),
   survives: z.array(survivalRowSchema),
   waitCount: countSchema,
 });

@@ -37,6 +37,7 @@ export function planText(paint: Paint, group: PlannedGroup, plan: GroupPlanAnswe
     section(paint, 'SERVERS', serverTable(paint, plan)),
     section(paint, 'WOULD CHANGE', changeLines(plan)),
     section(paint, 'PROBLEMS', problemLines(paint, plan)),
+    section(paint, 'WARNINGS', findingLines(paint.warning('!'), plan.warnings ?? [])),
     section(
       paint,
       `SURVIVES, with the policy ${group.policy}, on shortage ${group.onShortage}`,
@@ -95,8 +96,12 @@ function problemLines(paint: Paint, plan: GroupPlanAnswer): string {
   const ofServers = plan.servers.flatMap(({ replica, inspection }) =>
     (inspection?.problems ?? []).map((problem) => ({ replica, ...problem })),
   );
-  const lines = [...plan.problems, ...ofServers].map(
-    ({ replica, code, message }) => `${paint.bad('!')} ${replica ?? 'the group'}: ${message} (${code})`,
+  return findingLines(paint.bad('!'), [...plan.problems, ...ofServers]);
+}
+
+function findingLines(mark: string, findings: GroupPlanAnswer['problems']): string {
+  const lines = findings.map(
+    ({ replica, code, message }) => `${mark} ${replica ?? 'the group'}: ${message} (${code})`,
   );
   return lineList([...new Set(lines)]);
 }

@@ -1,5 +1,5 @@
 /**
- * What needs an operator, one line per group, code and server concerned; raising the same alert again changes nothing
+ * What needs an operator, one line per group, code, cause and server concerned; raising the same alert again changes nothing
  * but its text.
  */
 import type { ProbeOutcome } from '../detection/evidence.ts';
@@ -25,28 +25,26 @@ export type AlertView = {
   readonly code: AlertCode;
   /** The server that it is about; null where it is about the whole group. */
   readonly replica: ReplicaId | null;
+  /** A stable word that tells alerts of one code apart. Released clients refuse new codes, so causes are an open set. */
+  readonly cause?: string | undefined;
   /** What is the matter, what is missing, and the exact command that helps. */
   readonly message: string;
   readonly sinceWallMs: number;
 };
 
-type AlertSubject = {
-  readonly group: GroupKey;
-  readonly code: AlertCode;
-  readonly replica: ReplicaId | null;
-};
+export type AlertSubject = Pick<AlertView, 'group' | 'code' | 'replica' | 'cause'>;
 
-const keyOf = ({ group, code, replica }: AlertSubject): string => `${group}#${code}#${replica ?? ''}`;
+const keyOf = ({ group, code, replica, cause }: AlertSubject): string =>
+  `${group}#${code}#${replica ?? ''}#${cause ?? ''}`;
 
 export function createAlertBoard() {
   const alerts = new Map<string, AlertView>();
   return {
     /** True when this alert was not up before. */
     raise(subject: AlertSubject, message: string, now: Instant): boolean {
-      const { group, code, replica } = subject;
       const before = alerts.get(keyOf(subject));
       const sinceWallMs = before?.sinceWallMs ?? now.wallMs;
-      alerts.set(keyOf(subject), { group, code, replica, message, sinceWallMs });
+      alerts.set(keyOf(subject), { ...subject, message, sinceWallMs });
       return before === undefined;
     },
     /** True when the alert was up. */

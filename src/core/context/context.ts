@@ -29,7 +29,7 @@ import type { Command } from '../state/command.ts';
 import { accountsOf } from '../state/groups/accounts.ts';
 import { findGroup, findReplica } from '../state/queries.ts';
 import type { BrokerGroup, MetadataState, OperatorToken, Site, TierMember } from '../state/state.ts';
-import { createAlertBoard } from './alerts.ts';
+import { type AlertSubject, createAlertBoard } from './alerts.ts';
 import type { Asker, CoordinatorEffect, LogLevel } from './effects.ts';
 import { type GroupRun, newGroupRun, type PlannedMove } from './group-run.ts';
 import { createSteeringDispatcher, type SteeringDispatcher } from './steering-dispatcher.ts';
@@ -224,8 +224,15 @@ export class Context {
     now: Instant,
     replica: ReplicaId | null = null,
   ): boolean {
-    if (!this.alerts.raise({ group, code, replica }, message, now)) return false;
-    this.log('warn', 'alert.raised', { group, code, message });
+    return this.setAlert({ group, code, replica }, message, now);
+  }
+
+  /** Raises an alert, or lowers it if `message` is null. True if it is up now and was not before. */
+  setAlert(subject: AlertSubject, message: string | null, now: Instant): boolean {
+    const { group, code, cause } = subject;
+    if (message === null) this.#lower(subject);
+    if (message === null || !this.alerts.raise(subject, message, now)) return false;
+    this.log('warn', 'alert.raised', { group, code, ...(cause === undefined ? {} : { cause }), message });
     this.emit({
       kind: 'publish',
       event: { type: 'alert', index: this.state().appliedIndex, group, message },
@@ -234,7 +241,12 @@ export class Context {
   }
 
   lower(group: GroupKey, code: AlertCode, replica: ReplicaId | null = null): void {
-    if (this.alerts.lower({ group, code, replica })) this.log('info', 'alert.lowered', { group, code });
+    this.#lower({ group, code, replica });
+  }
+
+  #lower(subject: AlertSubject): void {
+    if (this.alerts.lower(subject))
+      this.log('info', 'alert.lowered', { group: subject.group, code: subject.code });
   }
 
   /** A planned move that ends before its FENCING was proposed: whoever asked for it is told. */

@@ -70,6 +70,13 @@ export type GroupDeclaration = Omit<
   'type' | 'key' | 'capabilities' | 'recordId' | 'by' | 'wallMs'
 >;
 
+/** A line of a plan, with a stable code. `replica` is null where it is about the whole group. */
+export type PlanFinding = {
+  readonly replica: ReplicaId | null;
+  readonly code: string;
+  readonly message: string;
+};
+
 export type GroupPlan = {
   readonly fit: boolean;
   readonly master: ReplicaId | null;
@@ -81,11 +88,9 @@ export type GroupPlan = {
     readonly inspection: Inspection | null;
     readonly error: string | null;
   }[];
-  readonly problems: readonly {
-    readonly replica: ReplicaId | null;
-    readonly code: string;
-    readonly message: string;
-  }[];
+  readonly problems: readonly PlanFinding[];
+  /** What an operator should know, and what refuses nothing. A leader of an older release sends none. */
+  readonly warnings?: readonly PlanFinding[];
   readonly survives: readonly SurvivalRow[];
   readonly waitCount: number;
 };

@@ -102,6 +102,9 @@ function planGroup(
     master: master.replica,
     servers,
     problems,
+    warnings: inspected.flatMap(({ replica, inspection }) =>
+      (inspection.warnings ?? []).map((warning) => ({ replica, ...warning })),
+    ),
     survives: survives(
       {
         replicas: declaration.replicas.map(({ id, site }) => ({ replica: id, site })),

@@ -108,6 +108,8 @@ export type Inspection = {
   readonly watchedBySentinel: boolean;
   /** Stable codes with a sentence each: why it can't be adopted. Empty when it is fit. */
   readonly problems: readonly { readonly code: string; readonly message: string }[];
+  /** The same for what its operator should know, and what refuses nothing. */
+  readonly warnings?: readonly { readonly code: string; readonly message: string }[] | undefined;
   /** What adopting it would change, a line each, in order. */
   readonly changes: readonly string[];
 };

@@ -109,6 +109,7 @@ const evidenceView = (row: EvidenceRow): EvidenceAnswer => ({
 export const alertAnswer = (alert: AlertView): AlertAnswer => ({
   ...keyParts(alert.group),
   code: alert.code,
+  ...(alert.cause === undefined ? {} : { cause: alert.cause }),
   message: alert.message,
   sinceWallMs: alert.sinceWallMs,
 });
@@ -221,7 +222,7 @@ function phaseView(phase: GroupPhase): GroupPhaseAnswer {
 
 type InspectionAnswer = NonNullable<GroupPlanAnswer['servers'][number]['inspection']>;
 
-const inspectionView = (inspection: Inspection): InspectionAnswer => ({
+const inspectionView = ({ warnings: _inThePlan, ...inspection }: Inspection): InspectionAnswer => ({
   ...inspection,
   report: reportView(inspection.report),
   keys: inspection.keys.toString(),
@@ -236,6 +237,7 @@ export const planView = (plan: GroupPlan): GroupPlanAnswer => ({
     inspection: server.inspection === null ? null : inspectionView(server.inspection),
   })),
   problems: [...plan.problems],
+  warnings: [...(plan.warnings ?? [])],
   survives: [...plan.survives],
 });
 

@@ -279,6 +279,7 @@ const inspectionSchema = z.looseObject({
   persistence: z.enum(['none', 'rdb', 'aof', 'both']),
   watchedBySentinel: z.boolean(),
   problems: z.array(z.looseObject({ code: z.string(), message: z.string() })),
+  warnings: z.array(z.looseObject({ code: z.string(), message: z.string() })).optional(),
   changes: z.array(z.string()),
 }) satisfies z.ZodType<Inspection>;
 
@@ -345,6 +346,7 @@ const coordinatorSchema = z.discriminatedUnion('type', [
         z.looseObject({
           group: groupKeySchema,
           code: z.enum(ALERT_CODES),
+          cause: z.string().optional(),
           replica: replicaIdSchema.nullable(),
           message: z.string(),
           sinceWallMs: z.number(),
