@@ -196,8 +196,9 @@ export const writerRules = (password: string): readonly string[] =>
     '+discard',
   );
 
+/** Valkey's dual-channel replication fetches its snapshot with `SYNC`. */
 export const replicationRules = (password: string): readonly string[] =>
-  fresh(password, '+psync', '+replconf', '+ping');
+  fresh(password, '+psync', '+sync', '+replconf', '+ping');
 
 /** A producer has the rights of a restricted `default`. `null` means that producers need no password. */
 export const producerRules = (password: string | null): readonly string[] => [

@@ -33,7 +33,7 @@ export function infoProblems(fields: InfoFields): readonly Problem[] {
       `Redis ${fields.get('redis_version') ?? '(unknown)'} runs here, 7.0 or newer is needed.`,
     );
   }
-  if (fields.get('redis_mode') === 'cluster') {
+  if ((fields.get('redis_mode') ?? fields.get('server_mode')) === 'cluster') {
     add(
       'clusterMode',
       'The server runs in cluster mode, which has its own failover; set cluster-enabled no.',
