@@ -39,6 +39,8 @@ before(async () => {
   for (let one = 0; one < 3; one += 1) {
     const sentinel = await startRedis({
       sentinel: true,
+      // The listener answers as a Sentinel of Redis, whichever servers it watches.
+      program: 'redis-server',
       config: [
         `sentinel monitor ${MASTER} 127.0.0.1 ${realMaster.port} 2`,
         `sentinel down-after-milliseconds ${MASTER} ${DOWN_AFTER_MS}`,

@@ -9,7 +9,7 @@ import type { End, Network, Place, Traffic } from './network.ts';
 import type { Write } from './replication-stream.ts';
 import type { ClientMessage, ServerMessage } from './reply.ts';
 import { ServerProcess } from './server-process.ts';
-import { type MasterAddress, parseServerFile, type ServerFile } from './server-settings.ts';
+import { isAtLeast, type MasterAddress, parseServerFile, type ServerFile } from './server-settings.ts';
 
 /** How long a snapshot travels, and how long it takes to load one. */
 export type Pace = { transferMs(): number; loadMs(): number };
@@ -18,6 +18,8 @@ export type ModelServerOptions = {
   readonly port: number;
   readonly place: Place;
   readonly pace: Pace;
+  /** Its `redis_version`, which Valkey keeps at 7.2.4. */
+  readonly version?: string | undefined;
   /** Text of its `redis.conf`. */
   readonly fileText: string;
   /** False: all of that was given as arguments, and there is no file. */
@@ -35,7 +37,9 @@ export class ModelServer {
   readonly place: Place;
   readonly port: number;
   readonly pace: Pace;
-  readonly version = '7.0.15';
+  readonly version: string;
+  /** From 7.2 on `WAIT` covers only the last write of its own connection. */
+  readonly waitsForOwnWrites: boolean;
   readonly configPath: string;
   file: ServerFile | null;
   readonly #arguments: ServerFile;
@@ -63,6 +67,8 @@ export class ModelServer {
     this.port = options.port;
     this.place = options.place;
     this.pace = options.pace;
+    this.version = options.version ?? '7.0.15';
+    this.waitsForOwnWrites = isAtLeast(this.version, '7.2');
     this.configPath = `/etc/redis/${options.port}.conf`;
     this.#arguments = parseServerFile(options.fileText);
     this.file = options.hasFile === false ? null : this.#arguments;

@@ -219,7 +219,7 @@ export class ServerProcess {
       return null;
     }
     const reply = name === 'exec' ? this.#executeAll(session) : runCommand(this, session, name, command);
-    session.offset = this.stream.offset;
+    if (writes || !this.host.waitsForOwnWrites) session.offset = this.stream.offset;
     return reply;
   }
 

@@ -83,3 +83,7 @@ export function parseServerFile(text: string): ServerFile {
   }
   return { settings, users, replicaOf };
 }
+
+/** True if `version` is `oldest` or later. */
+export const isAtLeast = (version: string, oldest: string): boolean =>
+  version.localeCompare(oldest, 'en', { numeric: true }) >= 0;

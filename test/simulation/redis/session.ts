@@ -15,7 +15,7 @@ export class Session {
   blocked: { readonly kind: 'wait' | 'pause'; readonly takeBack: () => void } | null = null;
   transaction: Command[] | null = null;
   transactionBroken = false;
-  /** The server's offset behind the last command on this connection, of whatever kind: what `WAIT` asks for. */
+  /** What `WAIT` asks for: the offset behind this connection's last write; before 7.2, behind its last command. */
   offset = 0n;
   closeAfterReply = false;
   /** Nothing that comes from it is executed any more. */

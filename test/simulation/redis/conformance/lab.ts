@@ -28,4 +28,8 @@ export type Lab = {
 };
 
 /** Every server of a script starts with these, so that nothing moves that the script does not move. */
-export const QUIET = ['repl-diskless-sync-delay 0', 'repl-ping-replica-period 3600'] as const;
+export const QUIET = [
+  'repl-diskless-sync-delay 0',
+  'repl-ping-replica-period 3600',
+  'repl-backlog-size 1048576',
+] as const;

@@ -17,7 +17,7 @@ function asLabReply(reply: AnyReply): LabReply {
   return reply === null || typeof reply !== 'object' ? reply : reply.map(asLabReply);
 }
 
-export function modelLab(seed: number): Lab {
+export function modelLab(seed: number, version: string): Lab {
   const ground = new VirtualGround(seed);
   const network = new Network(ground, {
     withinMs: [0.02, 0.1],
@@ -71,7 +71,7 @@ export function modelLab(seed: number): Lab {
       const port = FIRST_PORT + byName.size;
       const fileText = ['save ""', ...config].join('\n');
       const server = new ModelServer(
-        { port, place: 'lab', pace, fileText, hasFile: withFile },
+        { port, place: 'lab', pace, version, fileText, hasFile: withFile },
         { ground, network, journal: SILENT_JOURNAL, servers },
       );
       byName.set(name, server);

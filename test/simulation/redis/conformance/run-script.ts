@@ -47,7 +47,7 @@ function fieldsOf(reply: LabReply | undefined): Map<string, string> {
 }
 
 function seenReply(reply: LabReply, names: Names): unknown {
-  if (typeof reply === 'string') return names.of(reply);
+  if (typeof reply === 'string') return names.of(reply).replace(/^(This user|User \S+) has no/, 'no');
   if (reply === null || typeof reply === 'number') return reply;
   if ('error' in reply) return `!${reply.error.split(/[ :]/)[0] ?? ''}`;
   return reply.map((part) => seenReply(part, names));

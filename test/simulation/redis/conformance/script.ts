@@ -42,7 +42,13 @@ export type Step =
   | { readonly on: string; readonly keep: string; readonly as: string }
   | { readonly on: string; readonly field: string; readonly equals?: string; readonly differs?: string };
 
-export type Script = { readonly name: string; readonly steps: readonly Step[] };
+export type Script = {
+  readonly name: string;
+  /** The versions of which it is true; all without these. */
+  readonly from?: string;
+  readonly before?: string;
+  readonly steps: readonly Step[];
+};
 
 /** Lines of `INFO` that say where a server stands in replication; ids are compared by their first appearance. */
 export const PLACE = [

@@ -175,12 +175,9 @@ export const ACCESS: readonly Script[] = [
     steps: [
       { launch: 'm' },
       { on: 'm', send: ['ACL SETUSER app on >secret ~* +@all'], is: ['OK'] },
-      {
-        on: 'm',
-        by: 'app',
-        send: ['AUTH app secret', 'AUTH probe secret', 'ACL WHOAMI'],
-        is: ['OK', '!WRONGPASS', 'app'],
-      },
+      { on: 'm', by: 'app', send: ['AUTH app secret'], is: ['OK'] },
+      // From 7.2 on a refused login gets no answer while earlier answers wait to be sent.
+      { on: 'm', by: 'app', send: ['AUTH probe secret', 'ACL WHOAMI'], is: ['!WRONGPASS', 'app'] },
       { on: 'm', send: ['ACL SETUSER probe on >secret +ping +acl|whoami'], is: ['OK'] },
       { on: 'm', by: 'app', send: ['AUTH probe secret', 'ACL WHOAMI'], is: ['OK', 'probe'] },
       { on: 'm', send: ['CLIENT KILL USER app'], is: [0] },

@@ -4,6 +4,19 @@ import { linked, PLACE, type Script } from './script.ts';
 const follow = (server: string, master: string) =>
   ({ on: server, send: [`REPLICAOF 127.0.0.1 $${master}`], is: ['OK'] }) as const;
 
+/** A connection reads a write that no replica has, and then waits. */
+const readerWaits = (counted: number): Script['steps'] => [
+  { launch: 'm' },
+  { launch: 'b' },
+  follow('b', 'm'),
+  linked('b'),
+  { on: 'm', online: 1 },
+  { freeze: 'b' },
+  { on: 'm', send: ['SET k v'], is: ['OK'] },
+  { on: 'm', by: 'reader', send: ['GET k', 'WAIT 1 200'], is: ['v', counted] },
+  { thaw: 'b' },
+];
+
 export const ACKNOWLEDGING: readonly Script[] = [
   {
     name: 'WAIT counts direct replicas only, never the replicas of a replica',
@@ -40,18 +53,10 @@ export const ACKNOWLEDGING: readonly Script[] = [
   },
   {
     name: 'whatever a connection did before, WAIT asks for all that the server had written by then',
-    steps: [
-      { launch: 'm' },
-      { launch: 'b' },
-      follow('b', 'm'),
-      linked('b'),
-      { on: 'm', online: 1 },
-      { freeze: 'b' },
-      { on: 'm', send: ['SET k v'], is: ['OK'] },
-      { on: 'm', by: 'reader', send: ['GET k', 'WAIT 1 200'], is: ['v', 0] },
-      { thaw: 'b' },
-    ],
+    before: '7.2',
+    steps: readerWaits(0),
   },
+  { name: 'WAIT behind a read says nothing about what was read', from: '7.2', steps: readerWaits(1) },
   {
     name: 'an observer below a member attaches to it after its promotion and satisfies its WAIT',
     steps: [
