@@ -95,7 +95,8 @@ function slavesIn(master: string, text: string): Result<readonly string[]> {
       return refused('brokerRefused', `${master} names its slaves as no master does.`);
     slaves.push(address);
   }
-  return accepted(slaves);
+  // Valkey lists a slave twice while it fetches a snapshot on a second channel.
+  return accepted([...new Set(slaves)]);
 }
 
 export type SentinelClientOptions = {
