@@ -6,7 +6,7 @@ import type { GroupDeclarationRequest, GroupDetail } from '../../src/contract/gr
 import { type AdminAnswer, AdminClient } from '../../src/sdk/admin-client.ts';
 import { ANSWER_TIMEOUT_MS, eventually } from './eventually.ts';
 import type { Machine } from './machine.ts';
-import { type RedisServer, startRedis } from './redis-server.ts';
+import { REDIS_SERVER, type RedisServer, startRedis } from './redis-server.ts';
 import { startTier, type Tier, type TierOptions } from './tier.ts';
 
 export const TOPIC = 'orders';
@@ -63,6 +63,7 @@ export type GroundOptions = {
   readonly detectionMs?: number;
   readonly tier?: TierOptions;
   readonly redisConfig?: readonly string[];
+  readonly redisProgram?: string;
   /** Where each server runs; loopback without it. */
   readonly machineFor?: (site: Idc, id: string) => Promise<Machine>;
   readonly progress?: (line: string) => void;
@@ -86,6 +87,7 @@ export async function prepareGround(options: GroundOptions): Promise<Ground> {
         const id = `${group}-${position + 1}`;
         const machine = await options.machineFor?.(site, id);
         const redis = await startRedis({
+          program: options.redisProgram ?? REDIS_SERVER,
           config: ['repl-diskless-sync-delay 0', ...(options.redisConfig ?? [])],
           ...(machine === undefined ? {} : { machine }),
         });
