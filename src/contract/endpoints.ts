@@ -6,6 +6,7 @@
 import { z } from 'zod';
 import { LIMITS } from '../core/primitives/limits.ts';
 import { adoptionEndpoints } from './adoption.ts';
+import { alignAnswerSchema, alignRequestSchema } from './alignment.ts';
 import { allocationAnswerSchema, allocationQuerySchema, allocationRequestSchema } from './allocation.ts';
 import { backupEndpoints } from './backup.ts';
 import { brokerSetEndpoints } from './broker-set-endpoints.ts';
@@ -273,6 +274,15 @@ const groupEndpoints = {
     summary: 'Take over a group that was only watched; with "plan": true only say what that would change',
     body: takeRequestSchema,
     answer: groupAddAnswerSchema,
+  },
+  groupAlign: {
+    ...write,
+    ...ofGroup,
+    path: '/v1/groups/:group/align',
+    summary:
+      'Give all Redis servers of a group the same settings; with "plan": true only say what would change',
+    body: alignRequestSchema,
+    answer: alignAnswerSchema,
   },
   groupAcknowledge: {
     ...write,

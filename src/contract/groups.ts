@@ -67,6 +67,8 @@ export const groupDeclarationSchema = z.strictObject({
   cooldownMs: settingsShape.cooldownMs.default(GROUP_DEFAULTS.cooldownMs),
   owner: noteSchema.default(''),
   labels: labelsSchema.default({}),
+  /** Give the other servers the first master's settings, in memory and in their files. */
+  alignSettings: z.boolean().optional(),
   /** Look only: answer the plan and change nothing. */
   plan: z.boolean().default(false),
 });
@@ -132,6 +134,8 @@ export const groupChangeSchema = z
 export const takeRequestSchema = z.strictObject({
   /** First master; null: the one that is seen to reign. */
   preferredMaster: nameSchema.nullable().default(null),
+  /** Give the other servers the first master's settings, in memory and in their files. */
+  alignSettings: z.boolean().optional(),
   /** Look only: answer the plan and change nothing. */
   plan: z.boolean().default(false),
 });
@@ -203,6 +207,8 @@ export const groupReplicaSchema = z.object({
   priority: z.int(),
   /** The process that pollux has fenced and taken in; null before that. */
   incarnation: z.string().nullable(),
+  /** `group align` has not reached its file yet. */
+  alignmentPending: z.boolean().optional(),
   role: z.enum(['master', 'syncSetMember', 'outside']),
   caughtUp: z.boolean(),
   evidence: z.array(evidenceSchema),

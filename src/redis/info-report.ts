@@ -2,9 +2,11 @@
  * Turns an `INFO` answer into a report. Unknown lines are ignored, because the answer differs between versions and
  * roles. A missing line gets the weakest meaning, unless a guess would make the report wrong.
  */
-import type { ServerReport } from '../core/detection/evidence.ts';
+import type { ServerReport, ServerTraits } from '../core/detection/evidence.ts';
 import { incarnation, lineage } from '../core/primitives/identifiers.ts';
 import { LIMITS } from '../core/primitives/limits.ts';
+import { DEFAULT_PRIORITY } from '../core/promotion/eligibility.ts';
+import { VALKEY } from '../core/promotion/server-profile.ts';
 import { REDIS_LIMITS } from './limits.ts';
 
 export type InfoFields = ReadonlyMap<string, string>;
@@ -112,6 +114,7 @@ export function serverReport(fields: InfoFields): ServerReport | null {
     follows: role === 'slave' ? follows(fields) : null,
     connectedSlaves: Number(integerField(fields, 'connected_slaves') ?? 0n),
     epoch: null,
+    ...traitsOf(fields),
   };
   return isSound(report) ? { ...report, ...holdings(fields, report) } : null;
 }
@@ -129,3 +132,30 @@ export function countKeys(fields: InfoFields): bigint {
 /** Major version; 0 if it cannot be read. */
 export const majorVersion = (fields: InfoFields): number =>
   Number.parseInt(fields.get('redis_version') ?? '', 10) || 0;
+
+/** Valkey keeps `redis_version` at 7.2.4 for old clients, and names its own version apart. */
+export function versionOf(fields: InfoFields): string {
+  const valkey = fields.get('valkey_version');
+  const version = valkey === undefined ? (fields.get('redis_version') ?? '') : `${VALKEY}${valkey}`;
+  return version.slice(0, LIMITS.nameCharacters);
+}
+
+function hasExpiringKeys(fields: InfoFields): boolean {
+  for (const [name, value] of fields)
+    if (name.startsWith('db') && /(expires|subexpiry|volatile_items)=[1-9]/.test(value)) return true;
+  return false;
+}
+
+function traitsOf(fields: InfoFields): { readonly traits?: ServerTraits } {
+  const clockMicroseconds = Number(fields.get('server_time_usec'));
+  const priority = Number(fields.get('slave_priority') ?? DEFAULT_PRIORITY);
+  if (![clockMicroseconds, priority].every(Number.isSafeInteger)) return {};
+  const traits: ServerTraits = {
+    version: versionOf(fields),
+    clockMs: Math.round(clockMicroseconds / 1_000),
+    ...(hasExpiringKeys(fields) ? { hasExpiringKeys: true } : {}),
+    ...(priority === DEFAULT_PRIORITY ? {} : { priority }),
+    ...(fields.get('replica_announced') === '0' ? { isHidden: true } : {}),
+  };
+  return { traits };
+}

@@ -15,6 +15,8 @@ export const MANAGED_SETTINGS: readonly (readonly [name: string, value: string])
   // With 0, `min-replicas-to-write` would have no effect. A master gets the value of its group instead.
   ['min-replicas-max-lag', '1'],
   ['replica-read-only', 'yes'],
+  // Otherwise a slave evicts by itself, and lacks keys that its offset promises.
+  ['replica-ignore-maxmemory', 'yes'],
   // A fenced server follows nobody and still has to answer reads.
   ['replica-serve-stale-data', 'yes'],
 ];

@@ -9,6 +9,7 @@ import { unreachable } from '../core/primitives/assert.ts';
 import type { ReplicaId } from '../core/primitives/identifiers.ts';
 import type { SteerAction, SteerOutcome, SteerRequest, SteerResult } from '../core/promotion/steering.ts';
 import { SHARED_ACCOUNTS } from '../core/state/groups/accounts.ts';
+import { align } from './actions/align.ts';
 import { attach, grant } from './actions/attach.ts';
 import { check } from './actions/check.ts';
 import type { ActionContext, Blackhole, DriverSettings } from './actions/context.ts';
@@ -84,7 +85,9 @@ function perform(context: ActionContext, action: SteerAction): Promise<SteerOutc
       return resumeWrites(context);
     case 'inspect':
       if (action.readGrant === true) return readGrant(context);
-      return inspect(context, action.proveWritable ?? false);
+      return inspect(context, action.proveWritable ?? false, action.carry);
+    case 'align':
+      return align(context, action);
     case 'check':
       return check(context, action);
     case 'keepTail':

@@ -90,6 +90,7 @@ const REQUEST_LINES: { readonly [Name in AdminEndpoint]: RequestLine<(typeof END
   groupGet: 'read GET /v1/groups/:group',
   groupChange: 'change PATCH /v1/groups/:group',
   groupRemove: 'change DELETE /v1/groups/:group',
+  groupAlign: 'change POST /v1/groups/:group/align',
   groupTake: 'change POST /v1/groups/:group/take',
   groupAcknowledge: 'change POST /v1/groups/:group/acknowledge',
   failover: 'change POST /v1/groups/:group/failover',

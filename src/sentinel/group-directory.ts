@@ -5,6 +5,7 @@
 
 import { splitAddress } from '../core/primitives/address.ts';
 import { type ClusterName, clusterName, groupKey, groupName } from '../core/primitives/identifiers.ts';
+import { isAnnounced } from '../core/state/groups/server-notes.ts';
 import type { BrokerGroup, MetadataState, Replica } from '../core/state/state.ts';
 import { type SentinelUser, sees } from './users.ts';
 
@@ -53,5 +54,6 @@ export const addressOf = ({ endpoints }: Pick<Replica, 'endpoints'>): Address =>
 /** The slaves that this user may see. */
 export const slavesOf = (group: BrokerGroup, user: SentinelUser): readonly Replica[] =>
   group.replicas.filter(
-    (replica) => replica.id !== group.master && (user.idc === null || replica.site === user.idc),
+    (replica) =>
+      replica.id !== group.master && isAnnounced(replica) && (user.idc === null || replica.site === user.idc),
   );

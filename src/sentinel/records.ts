@@ -209,7 +209,7 @@ export function slaveRecord(group: BrokerGroup, slave: Replica, sighting: Sighti
     ['master-link-status', linkIsUp ? 'ok' : 'err'],
     ['master-host', followed.host],
     ['master-port', followed.port],
-    ['slave-priority', String(slave.priority)],
+    ['slave-priority', String(sighting?.report?.traits?.priority ?? slave.priority)],
     ['slave-repl-offset', String(sighting?.report?.offset ?? 0n)],
     ['replica-announced', '1'],
     ['idc', slave.site],

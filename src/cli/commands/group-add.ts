@@ -127,10 +127,19 @@ export type GroupTerms = Pick<GroupSettings, 'policy' | 'onShortage'> & {
   readonly owner?: string;
   readonly label?: readonly Pair[];
   readonly watchOnly?: boolean;
+  readonly alignSettings?: boolean;
 };
+
+export const alignOption = (): Option =>
+  new Option('--align-settings', "give the other servers the master's settings, in memory and files");
+
+/** Left out unless it is asked for, because nodes of 793f217 refuse a field that they do not know. */
+export const alignField = ({ alignSettings }: Pick<GroupTerms, 'alignSettings'>) =>
+  alignSettings ? { alignSettings } : {};
 
 export const withGroupTerms = (command: Command): Command =>
   withSettings(command, 'declaration')
+    .addOption(alignOption())
     .option('--owner <text>', 'who is responsible')
     .option('--label <name=value>', 'repeatable', collect(readPair));
 
@@ -138,11 +147,12 @@ export const withGroupTerms = (command: Command): Command =>
 export const groupTermsOf = (options: GroupTerms) => ({
   watchOnly: options.watchOnly ?? false,
   ...settingsIn(options),
+  ...alignField(options),
   owner: options.owner ?? '',
   labels: Object.fromEntries(options.label ?? []),
 });
 
-const POLL_MS = 200;
+export const POLL_MS = 200;
 
 type Waited =
   | { readonly kind: 'active'; readonly group: GroupDetail }

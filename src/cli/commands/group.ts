@@ -8,8 +8,9 @@ import { readCount } from '../option-values.ts';
 import { done, failed, failureOutcome } from '../outcome.ts';
 import { type Register, subcommands } from '../register.ts';
 import { groupTable } from '../words.ts';
-import { addedOutcome, groupAdd, type Waiting } from './group-add.ts';
+import { addedOutcome, alignField, alignOption, groupAdd, type Waiting } from './group-add.ts';
 import { groupAdopt } from './group-adopt.ts';
+import { groupAlign } from './group-align.ts';
 import { groupShow } from './group-show.ts';
 
 const groupList = (register: Register): Command =>
@@ -120,11 +121,14 @@ const groupSet = (register: Register): Command =>
 
 /** `pollux group take`: takes over a group that was only watched; with `--plan` only says what that would mean. */
 const groupTake = (register: Register): Command =>
-  register<Waiting & { readonly preferredMaster?: string; readonly plan?: boolean }>(
+  register<
+    Waiting & { readonly preferredMaster?: string; readonly alignSettings?: boolean; readonly plan?: boolean }
+  >(
     new Command('take')
       .description('take over a group that was only watched; --plan first')
       .argument('<group>')
       .option('--preferred-master <id>', 'first master (default: the one that is the master now)')
+      .addOption(alignOption())
       .option('--plan', 'only say what would change on each server and what the layout survives')
       .option('--no-wait', 'do not wait until the group is active')
       .option('--wait-seconds <seconds>', 'how long to wait for it', readCount(1), 60),
@@ -137,7 +141,11 @@ const groupTake = (register: Register): Command =>
       if (!shown.ok) return failureOutcome(shown.failure);
       const answer = await progress.during(
         'looking at the servers',
-        client.call('groupTake', { parameters, query: { cluster }, body: { preferredMaster, plan } }),
+        client.call('groupTake', {
+          parameters,
+          query: { cluster },
+          body: { preferredMaster, plan, ...alignField(line.options) },
+        }),
       );
       if (!answer.ok) return failureOutcome(answer.failure);
       return addedOutcome(invocation, { name, ...waiting }, shown.value, answer.value);
@@ -150,6 +158,7 @@ export const group = subcommands(
   groupAdd,
   groupAdopt,
   groupSet,
+  groupAlign,
   groupTake,
   groupRelease,
 );

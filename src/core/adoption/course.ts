@@ -21,7 +21,7 @@ export type FoundServer = {
 
 type PlacedServer = Placed & FoundServer;
 
-/** Least preferred of all, which is as near as there is to a server that Redis would never promote. */
+/** Least preferred of all. The server's own `replica-priority 0` is what keeps it from being promoted. */
 const LAST_CHOICE = 1_000;
 
 /** Refusal notPlaced, for all servers that are in no IDC. `waysOut` says what can be done about these addresses. */
@@ -65,6 +65,7 @@ export type AdoptionOrder = {
   readonly sentinel: string;
   readonly terms: AdoptionTerms;
   readonly said: ReadonlyMap<string, SiteName>;
+  readonly alignSettings?: boolean | undefined;
   readonly planOnly: boolean;
   readonly by: string;
 };
@@ -133,12 +134,25 @@ export const forbiddenBy = (findings: readonly Finding[]) =>
   );
 
 export const ask = (
-  { order: { by }, ports, declaration, watched }: Course,
+  { order: { by, alignSettings }, ports, declaration, watched }: Course,
   how: { readonly planOnly: boolean; readonly proveWritable: boolean },
 ): Promise<ClientReply> =>
   watched === null
-    ? ports.face.submit({ type: 'addGroup', declaration, ...how, by })
-    : ports.face.submit({ type: 'takeGroup', group: watched.key, preferredMaster: null, ...how, by });
+    ? ports.face.submit({
+        type: 'addGroup',
+        declaration,
+        ...how,
+        ...(alignSettings && { alignSettings }),
+        by,
+      })
+    : ports.face.submit({
+        type: 'takeGroup',
+        group: watched.key,
+        preferredMaster: null,
+        ...how,
+        ...(alignSettings && { alignSettings }),
+        by,
+      });
 
 export function unexpected(kind: string): never {
   throw new InvariantError(`an adoption was answered with ${kind}`);

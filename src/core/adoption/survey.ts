@@ -207,7 +207,7 @@ function slaveFindings({ master, seen }: Survey, slave: SlaveSeen): readonly Fin
     findings.push(finding('nothing', 'slaveUnknownToSome', message));
   }
   if (slave.priority === 0) {
-    const message = `Slave ${address} has replica-priority 0: Sentinels never promote it. pollux does if nobody else has as much data.`;
+    const message = `Slave ${address} has replica-priority 0: Sentinels never promote it, and pollux does so only on an operator's word.`;
     findings.push(finding('nothing', 'neverPromoted', message));
   }
   return findings;

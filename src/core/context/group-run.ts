@@ -9,9 +9,11 @@ import type { Doubt } from '../detection/notes.ts';
 import { unreachable } from '../primitives/assert.ts';
 import type { Incarnation, ReplicaId } from '../primitives/identifiers.ts';
 import type { SteeringProgress } from '../promotion/change-view.ts';
+import type { ServerProfile } from '../promotion/server-profile.ts';
 import type { Finding } from '../promotion/steering.ts';
 import type { CommandType } from '../state/command.ts';
 import type { AccountsVersion } from '../state/groups/accounts.ts';
+import type { ServerNotes } from '../state/groups/server-notes-state.ts';
 import type { BrokerGroup, HistoryCandidate, SuspicionOutcome } from '../state/state.ts';
 import type { HistoryEvidence } from '../state/state-parts.ts';
 import type { Asker } from './effects.ts';
@@ -49,6 +51,22 @@ export type ServerWatch = {
   fileFailures: number;
   fileDueMs: number;
   findings: readonly Finding[];
+};
+
+/** What a leader remembers to compare the slaves with their master. Each map has at most one entry a replica. */
+type Comparison = {
+  /** The reign whose master they were last compared with. */
+  epoch: number;
+  dueMs: number;
+  noteDueMs: number;
+  readonly profiles: Map<
+    ReplicaId,
+    { readonly incarnation: Incarnation; readonly profile: ServerProfile; isCompared: boolean }
+  >;
+  readonly evictedAlone: Map<ReplicaId, Incarnation>;
+  readonly clockReadings: Map<ReplicaId, readonly { readonly atMs: number; readonly aheadMs: number }[]>;
+  /** What the committed notes are to become. */
+  readonly notes: Map<ReplicaId, ServerNotes>;
 };
 
 /** What came of a suspicion that moved nothing. */
@@ -127,6 +145,7 @@ export type GroupRun = {
   readonly tailsTried: Map<ReplicaId, Incarnation>;
   /** What the slow looks at each server found. */
   readonly watches: Map<ReplicaId, ServerWatch>;
+  readonly comparison: Comparison;
   /** Highest offset seen to be held by an acknowledging set in this reign. */
   floor: bigint;
   move: PlannedMove | null;
@@ -157,6 +176,15 @@ export const newGroupRun = (nowMs: number): GroupRun => ({
   failures: new Map(),
   returns: new Map(),
   watches: new Map(),
+  comparison: {
+    epoch: 0,
+    dueMs: 0,
+    noteDueMs: 0,
+    profiles: new Map(),
+    evictedAlone: new Map(),
+    clockReadings: new Map(),
+    notes: new Map(),
+  },
   grantsRead: new Map(),
   tailsTried: new Map(),
   floor: 0n,

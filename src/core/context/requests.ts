@@ -17,6 +17,7 @@ import { accepted, type RefusalCode, type Result, refused } from '../primitives/
 import type { SurvivalRow } from '../promotion/predict.ts';
 import type { Inspection } from '../promotion/steering.ts';
 import type { Command } from '../state/command.ts';
+import { SERVER_NOTES_LEVEL, type SettingValues } from '../state/groups/server-notes-state.ts';
 import type { DrillKind } from '../state/site-moves/drill-state.ts';
 
 /**
@@ -95,6 +96,18 @@ export type GroupPlan = {
   readonly waitCount: number;
 };
 
+export type AlignmentPlan = {
+  readonly master: ReplicaId;
+  readonly servers: readonly {
+    readonly replica: ReplicaId;
+    readonly changes: readonly string[];
+    /** Differences that aligning does not mend, each with its remedy. */
+    readonly left: readonly string[];
+    /** Why it could not be read. */
+    readonly error: string | null;
+  }[];
+};
+
 /** What a self-registering broker says of itself. The reply may be held open up to `holdMs`. */
 export type Heartbeat = {
   readonly group: GroupKey;
@@ -158,6 +171,7 @@ export type ClientRequest =
       readonly planOnly: boolean;
       /** Of a plan: files are proven writable too, where nothing but a Sentinel stands against the group. */
       readonly proveWritable?: boolean | undefined;
+      readonly alignSettings?: boolean | undefined;
       readonly by: string;
     }
   /** Forced move. `unsafe` accepts the loss of what cannot be proven to be held. */
@@ -193,6 +207,17 @@ export type ClientRequest =
       readonly preferredMaster: ReplicaId | null;
       readonly planOnly: boolean;
       readonly proveWritable?: boolean | undefined;
+      readonly alignSettings?: boolean | undefined;
+      readonly by: string;
+    }
+  /** Sets `set` on all servers, or on `replica` alone, and gives them what the master has. */
+  | {
+      readonly type: 'alignGroup';
+      readonly group: GroupKey;
+      readonly set: SettingValues;
+      readonly replica: ReplicaId | null;
+      readonly unsafe: boolean;
+      readonly planOnly: boolean;
       readonly by: string;
     }
   | { readonly type: 'removeGroup'; readonly group: GroupKey; readonly by: string }
@@ -207,6 +232,7 @@ export type ReplyValue =
   /** The state of the node that was asked shows it. `changed` false: everything was as asked already. */
   | { readonly kind: 'applied'; readonly index: number; readonly changed: boolean }
   | { readonly kind: 'plan'; readonly plan: GroupPlan }
+  | { readonly kind: 'alignmentPlan'; readonly plan: AlignmentPlan }
   | { readonly kind: 'moveStarted'; readonly recordId: string; readonly epoch: Epoch }
   | {
       readonly kind: 'movePlan';
@@ -221,3 +247,13 @@ export type ReplyValue =
   | { readonly kind: 'orders'; readonly orders: HeartbeatOrders };
 
 export type ClientReply = Result<ReplyValue>;
+
+/** A leader of an older release would ignore `alignSettings`, and end the connection over `alignGroup`. */
+export function checkAlignmentLevel(request: ClientRequest, featureLevel: number): Result<null> {
+  const aligns =
+    request.type === 'alignGroup' || ('alignSettings' in request && request.alignSettings === true);
+  if (!aligns || featureLevel >= SERVER_NOTES_LEVEL) return accepted(null);
+  const why =
+    'The tier aligns no servers before its upgrade is finished: run `pollux upgrade finish`, then try again.';
+  return refused('upgradeUnfinished', why);
+}

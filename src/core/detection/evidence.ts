@@ -14,6 +14,17 @@ export type ReplicaRef = { readonly group: GroupKey; readonly replica: ReplicaId
 
 export const replicaKey = ({ group, replica }: ReplicaRef): string => `${group}#${replica}`;
 
+/** What bears on a server's promotion beside its data. Every probe carries it, so default values are left out. */
+export type ServerTraits = {
+  readonly version: string;
+  /** Its time of day. */
+  readonly clockMs: number;
+  readonly hasExpiringKeys?: true | undefined;
+  /** Slave only: `replica-priority`, and `replica-announced no`. */
+  readonly priority?: number | undefined;
+  readonly isHidden?: true | undefined;
+};
+
 /** What a server said of itself when it answered. */
 export type ServerReport = {
   readonly incarnation: Incarnation;
@@ -34,6 +45,8 @@ export type ServerReport = {
     readonly lastReceivedSecondsAgo: number;
   } | null;
   readonly connectedSlaves: number;
+  /** Of Redis servers only. Nodes of 793f217 send none. */
+  readonly traits?: ServerTraits | undefined;
   /** Epoch the server itself claims, for kinds of broker that carry one (HTTP); null for Redis. */
   readonly epoch: number | null;
   /** A slave without a link to a master, where it says so and is not loading: for people who choose between servers. */

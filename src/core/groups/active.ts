@@ -17,6 +17,7 @@ import { continuationOf } from '../promotion/history-place.ts';
 import { planChange } from '../promotion/sync-set-change.ts';
 import { activeSyncSet, findReplica, masterOf } from '../state/queries.ts';
 import type { BrokerGroup } from '../state/state.ts';
+import { compareServers } from './alignment/drift.ts';
 import type { ServerConfirmations } from './detection/confirmation.ts';
 import { addStep, noteFencedReturn, recordOfFailover } from './detection/records.ts';
 import { noteFloor, reachableReads, reigningIncarnation, suspectMaster } from './detection/suspicion.ts';
@@ -43,6 +44,7 @@ export function superviseActive(
   noteLockedOut(context, group, now);
   if (context.awaitsProposal(run, now)) return;
   if (suspectMaster(context, confirmations, group, run, now)) return;
+  compareServers(context, group, run, now);
   if (noteLineage(context, group, run, now)) return;
   if (driveMove(context, group, run, now)) return;
   noteShortage(context, group, now);

@@ -19,27 +19,43 @@ import {
 import type { Instant } from '../primitives/instant.ts';
 import { accepted, type RefusalCode, refused } from '../primitives/refusal.ts';
 import { predictSet, survives } from '../promotion/predict.ts';
-import type { Inspection, SteerOutcome } from '../promotion/steering.ts';
+import type { Carry } from '../promotion/server-profile.ts';
+import type { SteerOutcome } from '../promotion/steering.ts';
 import { waitCountForAnyMaster } from '../promotion/write-rule.ts';
 import type { Command } from '../state/command.ts';
 import { checkCommand } from '../state/command-codec.ts';
 import { checkGroupAdd, checkGroupTake } from '../state/groups/declare.ts';
 import { refuseWatchOnly } from '../state/groups/group-changes.ts';
+import { SERVER_NOTES_LEVEL } from '../state/groups/server-notes-state.ts';
 import { settingsOf } from '../state/groups/settings.ts';
 import { findGroup, findReplica, isBeingRestored } from '../state/queries.ts';
 import { type BrokerGroup, CAPABILITIES, type MetadataState } from '../state/state.ts';
+import {
+  type ComparisonTerms,
+  carriesOf,
+  compareInspected,
+  firstNotes,
+  type Inspected,
+  isNeverPromoted,
+  withChanges,
+} from './alignment/preflight.ts';
+import { barOnFailover, overrulesPriority } from './alignment/succession.ts';
 import { shortfallText, toBeNamed, worstCaseBytes } from './detection/records.ts';
 import { fence, reachableReads } from './detection/suspicion.ts';
 import { openMove, planMove } from './planned-move.ts';
 
 /** A plan that is not fit as a refusal: the first finding gives the code and the field, the sentence holds all of them. */
-export function refusalOfPlan(declaration: GroupDeclaration, { problems }: GroupPlan) {
+export function refusalOfPlan(
+  declaration: GroupDeclaration,
+  { problems }: GroupPlan,
+  changed = 'Nothing was changed',
+) {
   const [first] = problems;
   const where = declaration.replicas.findIndex(({ id }) => id === first?.replica);
   const found = problems.map(({ replica, message }) => `${replica ?? declaration.name}: ${message}`);
   return refused(
     codeOf(first?.code),
-    `${found.join('; ')}. Nothing was changed; look again with --plan.`,
+    `${found.join('; ')}. ${changed}; look again with --plan.`,
     where < 0
       ? { field: 'replicas' }
       : { field: `replicas.${where}.endpoints.client`, expected: 'a server that preflight finds fit' },
@@ -64,13 +80,13 @@ function codeOf(finding: string | undefined): RefusalCode {
  * an operator reads comes out. Nothing is changed by it, and nothing may be changed before it says `fit`.
  */
 type Problem = GroupPlan['problems'][number];
-type Inspected = { readonly replica: ReplicaId; readonly inspection: Inspection };
 
 function planGroup(
   state: MetadataState,
   declaration: GroupDeclaration,
   outcomes: ReadonlyMap<ReplicaId, SteerOutcome>,
   seenIncarnation: (group: GroupKey, replica: ReplicaId) => Incarnation | null,
+  terms: ComparisonTerms,
 ): GroupPlan {
   const servers = declaration.replicas.map((replica): GroupPlan['servers'][number] => {
     const outcome = outcomes.get(replica.id);
@@ -86,6 +102,7 @@ function planGroup(
     inspection === null ? [] : [{ replica, inspection }],
   );
   const master = firstMaster(declaration, inspected);
+  const compared = compareInspected(inspected, master.replica, terms);
   const problems: Problem[] = [
     // First, because it is the cause of the others: such a server takes no login under this group's name.
     ...managedElsewhere(state, declaration, outcomes, seenIncarnation),
@@ -96,20 +113,24 @@ function planGroup(
     ...master.problems,
     ...(master.replica === null ? [] : foreignData(inspected, master.replica)),
     ...sameServerTwice(inspected),
+    ...compared.problems,
   ];
   return {
     fit: problems.length === 0,
     master: master.replica,
-    servers,
+    servers: withChanges(servers, compared.changes),
     problems,
-    warnings: inspected.flatMap(({ replica, inspection }) =>
-      (inspection.warnings ?? []).map((warning) => ({ replica, ...warning })),
-    ),
+    warnings: inspected
+      .flatMap(({ replica, inspection }) =>
+        (inspection.warnings ?? []).map((warning) => ({ replica, ...warning })),
+      )
+      .concat(compared.warnings),
     survives: survives(
       {
         replicas: declaration.replicas.map(({ id, site }) => ({ replica: id, site })),
         master:
           master.replica ?? must(declaration.replicas[0], 'a declaration names at least one replica').id,
+        barred: compared.barred,
       },
       declaration.policy,
       declaration.onShortage,
@@ -148,7 +169,8 @@ function firstMaster(
     const message = `${only.replica} and ${second.replica} both hold data: name the one whose data is kept with --preferred-master`;
     return { replica: null, problems: [{ replica: null, code: 'severalMasters', message }] };
   }
-  return { replica: only?.replica ?? declaration.replicas[0]?.id ?? null, problems: [] };
+  const willing = inspected.find(({ inspection }) => !isNeverPromoted(inspection.profile));
+  return { replica: only?.replica ?? willing?.replica ?? declaration.replicas[0]?.id ?? null, problems: [] };
 }
 
 /** A server that holds data of another stream than the first master's would lose it. */
@@ -241,15 +263,24 @@ export function addGroup(
   }
   if (declaration.watchOnly) {
     // Probes show whether it is what was declared; to look closer would be to touch it.
-    if (request.planOnly)
+    if (request.alignSettings === true)
+      reply(refused('invalidRequest', NOTHING_ALIGNED, { field: 'alignSettings', expected: 'false' }));
+    else if (request.planOnly)
       reply(refused('invalidRequest', PLAN_OF_NOTHING, { field: 'plan', expected: 'false' }));
     else context.emit({ kind: 'propose', asker, command });
     return;
   }
-  const { planOnly, proveWritable = false } = request;
-  lookAndCommit(context, { asker, declaration, planOnly, proveWritable, commandOf }, now, currentInstant);
+  const { planOnly, proveWritable = false, alignSettings = false } = request;
+  lookAndCommit(
+    context,
+    { asker, declaration, planOnly, proveWritable, alignSettings, commandOf },
+    now,
+    currentInstant,
+  );
 }
 
+const NOTHING_ALIGNED =
+  'Watching changes nothing on any server; give --align-settings to `pollux group take`.';
 const PLAN_OF_NOTHING =
   'Watching changes nothing on any server, so there is nothing to plan; `pollux group take --plan` shows what taking over would change.';
 
@@ -261,7 +292,7 @@ export function takeGroup(
   now: Instant,
   currentInstant: () => Instant,
 ): void {
-  const { group: key, planOnly, proveWritable = false, by } = request;
+  const { group: key, planOnly, proveWritable = false, alignSettings = false, by } = request;
   const commandOf = (preferredMaster: ReplicaId | null, at: Instant) =>
     ({
       type: 'group.take',
@@ -279,7 +310,12 @@ export function takeGroup(
   const group = checked.value;
   const preferredMaster = request.preferredMaster ?? group.master;
   const declaration = { ...group, preferredMaster };
-  lookAndCommit(context, { asker, declaration, planOnly, proveWritable, commandOf }, now, currentInstant);
+  lookAndCommit(
+    context,
+    { asker, declaration, planOnly, proveWritable, alignSettings, commandOf },
+    now,
+    currentInstant,
+  );
 }
 
 type Adoption = {
@@ -288,12 +324,14 @@ type Adoption = {
   readonly planOnly: boolean;
   /** Of a plan: each file is written as its server runs, once nothing but a Sentinel stands against it. */
   readonly proveWritable: boolean;
+  /** Servers are aligned once their files are proven writable. */
+  readonly alignSettings: boolean;
   readonly commandOf: (master: ReplicaId | null, at: Instant) => Command;
 };
 
 function lookAndCommit(
   context: Context,
-  { asker, declaration, planOnly, proveWritable, commandOf }: Adoption,
+  { asker, declaration, planOnly, proveWritable, alignSettings, commandOf }: Adoption,
   now: Instant,
   currentInstant: () => Instant,
 ): void {
@@ -302,8 +340,14 @@ function lookAndCommit(
     reply(refused('noLeader', 'This leader cannot confirm its lease at the moment; try again shortly.'));
     return;
   }
-  const planWith = (outcomes: ReadonlyMap<ReplicaId, SteerOutcome>): GroupPlan =>
-    planGroup(context.state(), declaration, outcomes, (group, id) => context.seenIncarnation(group, id));
+  const planWith = (outcomes: ReadonlyMap<ReplicaId, SteerOutcome>, terms: ComparisonTerms): GroupPlan =>
+    planGroup(
+      context.state(),
+      declaration,
+      outcomes,
+      (group, id) => context.seenIncarnation(group, id),
+      terms,
+    );
   const commit = (plan: GroupPlan): void => {
     if (!plan.fit) {
       reply(refusalOfPlan(declaration, plan));
@@ -317,24 +361,45 @@ function lookAndCommit(
       return;
     }
     context.emit({ kind: 'propose', asker, command: commandOf(plan.master, currentInstant()) });
+    // The master may die before the first look at it.
+    const notes = context.state().featureLevel < SERVER_NOTES_LEVEL ? null : firstNotes(key, plan);
+    if (notes !== null) context.emit({ kind: 'propose', asker: null, command: notes });
   };
   if (declaration.kind === 'http') {
-    const plan = planWith(new Map());
+    const plan = planWith(new Map(), { alignSettings, tookMs: 0 });
     if (planOnly) reply(accepted({ kind: 'plan', plan }));
     else commit(plan);
     return;
   }
-  inspectAll(context, declaration, false, currentInstant, (outcomes) => {
-    const plan = planWith(outcomes);
-    const show = (shown: GroupPlan): void => reply(accepted({ kind: 'plan', plan: shown }));
-    if (planOnly && !(proveWritable && isFitBesideSentinels(plan))) show(plan);
-    else if (planOnly)
-      inspectAll(context, declaration, true, currentInstant, (proven) => show(planWith(proven)));
-    else if (!plan.fit) commit(plan);
-    // Files are written to only once everything that can be seen by looking is in order.
-    else inspectAll(context, declaration, true, currentInstant, (proven) => commit(planWith(proven)));
-  });
+  const look = (round: Round, next: (plan: GroupPlan) => void): void => {
+    const startedMs = currentInstant().monotonicMs;
+    inspectAll(context, declaration, round, currentInstant, (outcomes) => {
+      const tookMs = currentInstant().monotonicMs - startedMs;
+      // After the carry, whatever still differs counts.
+      next(planWith(outcomes, { alignSettings: alignSettings && round.carries === undefined, tookMs }));
+    });
+  };
+  const finish = planOnly ? (plan: GroupPlan) => reply(accepted({ kind: 'plan', plan })) : commit;
+  const mayChange = (plan: GroupPlan): boolean =>
+    planOnly ? proveWritable && isFitBesideSentinels(plan) : plan.fit;
+  const align = (proven: GroupPlan): void => {
+    const carries = alignSettings && mayChange(proven) ? carriesOf(proven) : new Map();
+    if (carries.size === 0) finish(proven);
+    else
+      look({ proveWritable: false, carries }, (plan) =>
+        mayChange(plan) ? finish(plan) : reply(refusalOfPlan(declaration, plan, PARTLY_ALIGNED)),
+      );
+  };
+  // Files are written to only once everything that can be seen by looking is in order.
+  look({ proveWritable: false }, (plan) =>
+    mayChange(plan) ? look({ proveWritable: true }, align) : finish(plan),
+  );
 }
+
+/** One look at all servers. */
+type Round = { readonly proveWritable: boolean; readonly carries?: ReadonlyMap<ReplicaId, Carry> };
+
+const PARTLY_ALIGNED = 'The group was not declared, and some servers may be aligned in memory';
 
 const isFitBesideSentinels = ({ problems }: GroupPlan): boolean =>
   problems.every(({ code }) => code === 'watchedBySentinel');
@@ -348,7 +413,7 @@ function claimServers(context: Context, plan: GroupPlan, key: GroupKey, now: Ins
 function inspectAll(
   context: Context,
   declaration: GroupDeclaration,
-  proveWritable: boolean,
+  { proveWritable, carries }: Round,
   currentInstant: () => Instant,
   finish: (outcomes: ReadonlyMap<ReplicaId, SteerOutcome>) => void,
 ): void {
@@ -364,7 +429,8 @@ function inspectAll(
     const now = currentInstant();
     const at = { term: context.leadership.term, nowMs: now.monotonicMs, via, phaseKey: 'undeclared' };
     const where = { ref: { group: key, replica: id }, address, broker: declaration.kind };
-    const action = { kind: 'inspect', proveWritable } as const;
+    const carry = carries?.get(id);
+    const action = { kind: 'inspect', proveWritable, ...(carry && { carry }) } as const;
     const next = (outcome: SteerOutcome): void => {
       const unreachable = outcome.kind === 'failed' && outcome.reason === 'unreachable';
       if (unreachable && further.length > 0) look(id, address, further);
@@ -451,7 +517,10 @@ export function failover(context: Context, asker: Asker, request: Failover, now:
   }
   // Offsets do not order the reigns since a backup, so an operator has to name the server.
   const needsName = isBeingRestored(group) && request.to === null;
-  if (group.phase.kind !== 'active' && (!request.unsafe || needsName)) {
+  if (
+    group.phase.kind !== 'active' &&
+    (!(request.unsafe || overrulesPriority(context, group, request, now)) || needsName)
+  ) {
     reply(refuseUnderWay(context, group));
     return;
   }
@@ -466,6 +535,11 @@ export function failover(context: Context, asker: Asker, request: Failover, now:
       reply(refused('unprovable', `Nothing was done: ${why}`, named));
       return;
     }
+  }
+  const barred = prediction.provable ? barOnFailover(context, group, request, prediction.members, now) : null;
+  if (barred !== null) {
+    reply(refused('unprovable', `Nothing was done: ${barred}`));
+    return;
   }
   const { to: preferred, unsafe, by, note } = request;
   const recordId = fence(

@@ -11,15 +11,16 @@ import { unreachable } from '../primitives/assert.ts';
 import { commandFor } from '../primitives/command-line.ts';
 import type { ReplicaId } from '../primitives/identifiers.ts';
 import type { Instant } from '../primitives/instant.ts';
-import { chooseCandidate } from '../promotion/candidates.ts';
 import type { Choice } from '../promotion/choice.ts';
 import type { ServerRead } from '../promotion/coverage.ts';
+import { chooseEligible } from '../promotion/eligibility.ts';
 import { planReign } from '../promotion/new-reign.ts';
 import { awaitsRestoredMaster, isBeingRestored } from '../state/queries.ts';
 import { isTakenBack } from '../state/site-moves/drill-queries.ts';
 import type { BrokerGroup, GroupPhase } from '../state/state.ts';
 import { findRecord } from '../state/tier/history.ts';
 import { closedSites } from '../state/tier/stops.ts';
+import { eligibilityNow } from './alignment/succession.ts';
 import { addStep, shortfallText, worstCaseBytes } from './detection/records.ts';
 import { grantRead, seekRestoredMaster } from './restored.ts';
 
@@ -107,10 +108,11 @@ function choose(context: Context, group: BrokerGroup, phase: Fencing, run: Group
     wasSyncing: mayBeCutShort(run, replica, report),
   }));
   const wished = isTakenBack(context.state(), group) ? { ...phase, preferred: group.master } : phase;
-  const choice = chooseCandidate({
+  const choice = chooseEligible({
     group:
       run.floor > group.floor ? { ...group, phase: wished, floor: run.floor } : { ...group, phase: wished },
     reads,
+    eligibility: eligibilityNow(context, group, now, reads, run.phaseSinceMs),
     avoided: new Set(context.state().idcStates.keys()),
     closedSites: closedSites(context.state(), phase.reason),
     collectionOver:
@@ -130,6 +132,10 @@ function choose(context: Context, group: BrokerGroup, phase: Fencing, run: Group
     if (!context.raise(group.key, 'unprovable', detail, now)) return;
     const record = findRecord(context.state(), phase.recordId);
     addStep(context, record, { step: 'unprovable', detail, measuredLossBytes: null }, now);
+  }
+  if (choice.kind === 'barred' && context.raise(group.key, 'unprovable', choice.detail, now)) {
+    const line = { step: 'barred', detail: choice.detail, measuredLossBytes: null };
+    addStep(context, findRecord(context.state(), phase.recordId), line, now);
   }
   if (choice.kind === 'closed') {
     context.lower(group.key, 'unprovable');

@@ -15,10 +15,12 @@ import type { ReplicaId, SiteName } from '../primitives/identifiers.ts';
 import type { Instant } from '../primitives/instant.ts';
 import { LIMITS } from '../primitives/limits.ts';
 import { accepted, type RefusalCode, type Result, refused } from '../primitives/refusal.ts';
+import type { Eligibility } from '../promotion/choice.ts';
 import { ruleFor } from '../promotion/write-rule.ts';
 import { refuseWatchOnly } from '../state/groups/group-changes.ts';
 import { activeSyncSet, findReplica, masterOf } from '../state/queries.ts';
 import type { BrokerGroup, MetadataState, Replica } from '../state/state.ts';
+import { eligibilityNow } from './alignment/succession.ts';
 import { fence, reigningIncarnation } from './detection/suspicion.ts';
 import { LOOK_TIMEOUT_MS, lookNow } from './promoting.ts';
 
@@ -39,6 +41,7 @@ export function planMove(
   return moveTarget({
     group,
     ...wish,
+    eligibility: eligibilityNow(context, group, now),
     avoided: new Set(idcStates.keys()),
     reportOf: (replica) => {
       const answered = context.evidenceStore.of({ group: group.key, replica })?.answered ?? null;
@@ -230,6 +233,7 @@ export type MoveQuestion = {
   readonly into: SiteName | null;
   /** IDCs that a master is not to be moved into unless it is wanted by name. */
   readonly avoided: ReadonlySet<SiteName>;
+  readonly eligibility?: ReadonlyMap<ReplicaId, Eligibility>;
   /** What each server said a moment ago; null where it does not answer. */
   readonly reportOf: (replica: ReplicaId) => ServerReport | null;
 };
@@ -255,6 +259,21 @@ export const CLOSE_BYTES = 16n * 1024n * 1024n;
 const far = ({ lagBytes }: Candidate): bigint => (lagBytes > CLOSE_BYTES ? lagBytes : 0n);
 
 type Candidate = Omit<MoveTarget, 'from' | 'why'>;
+
+const PREFERENCES = [
+  ['drift', 'it differs less from the master than'],
+  ['release', 'it runs an older version than'],
+  ['priority', 'its replica-priority is lower than that of'],
+] as const;
+
+/** The first thing in the servers' own settings that tells them apart. A negative `order` prefers `one`. */
+function preference({ eligibility }: MoveQuestion, one: Candidate, other: Candidate) {
+  const [mine, theirs] = [eligibility?.get(one.to.id), eligibility?.get(other.to.id)];
+  return PREFERENCES.map(([name, why]) => ({
+    order: (mine?.[name] ?? 0) - (theirs?.[name] ?? 0),
+    why: `${why} ${other.to.id}`,
+  })).find(({ order }) => order !== 0);
+}
 
 /** What the policy can promise is the same under all of them: it hangs on which IDCs are left, not on who reigns. */
 const better = (one: Candidate, other: Candidate): number =>
@@ -316,8 +335,9 @@ export function moveTarget(question: MoveQuestion): Result<MoveTarget> {
   const followers = followersOf(question, from);
   const isFit = ({ id, site }: Replica): boolean =>
     to === null ? (into === null || site === into) && !avoided.has(site) : id === to;
+  const barOn = ({ id }: Replica) => question.eligibility?.get(id)?.bar ?? null;
   const candidates = followers
-    .filter(isFit)
+    .filter((replica) => isFit(replica) && barOn(replica) === null)
     .map((replica): Candidate => {
       const lag = place - (reportOf(replica.id)?.offset ?? 0n);
       const others = [from, ...followers].filter(({ id }) => id !== replica.id);
@@ -335,10 +355,19 @@ export function moveTarget(question: MoveQuestion): Result<MoveTarget> {
               ),
       };
     })
-    .sort(better);
+    .sort((one, other) => preference(question, one, other)?.order ?? better(one, other));
   const [best, next] = candidates;
+  const barred = best === undefined ? followers.find(isFit) : undefined;
+  if (barred !== undefined)
+    return refused(
+      'unprovable',
+      `${barred.id} is not promoted, because ${barOn(barred)?.why}. Change that first; nothing was done.`,
+    );
   if (best === undefined) return refused('unprovable', nobodyFits(question, isFit));
-  const why = to === null ? reasonFor(best, next) : `${best.to.id} was asked for`;
+  const why =
+    to === null
+      ? ((next && preference(question, best, next)?.why) ?? reasonFor(best, next))
+      : `${best.to.id} was asked for`;
   return accepted({ from, ...best, why });
 }
 

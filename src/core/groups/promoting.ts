@@ -15,6 +15,7 @@ import { timeFenceOf } from '../promotion/write-rule.ts';
 import { activeSyncSet, findReplica, highestEpoch } from '../state/queries.ts';
 import type { BrokerGroup, GroupPhase } from '../state/state.ts';
 import type { HistoryEvidence } from '../state/state-parts.ts';
+import { inheritanceFor, noteInherited } from './alignment/succession.ts';
 import type { ServerConfirmations } from './detection/confirmation.ts';
 import { confirmDeath } from './detection/suspicion.ts';
 
@@ -57,6 +58,7 @@ export function drivePromoting(
       epoch: phase.epoch,
       expectedIncarnation: phase.incarnation,
       minimumOffset: phase.cut,
+      ...inheritanceFor(group, phase),
       members: syncSet.members.map(({ replica }) => replica),
       producer: { syncSetVersion: syncSet.version, timeFence: timeFenceOf(group, syncSet) },
     },
@@ -113,6 +115,7 @@ export function promotingSteered(
   if (outcome.kind === 'done' && outcome.report !== null) {
     context.lower(group.key, 'brokerRefused', phase.candidate);
     activate(context, group, phase, run, done.action, outcome.report, now);
+    noteInherited(context, phase, outcome.inherited, now);
     return;
   }
   context.retryLater(run, phase.candidate, now);

@@ -17,6 +17,7 @@ import type { Finding, ServerCheck, SteerAction } from '../promotion/steering.ts
 import { type AccountsVersion, accountsVersionOf, withOlderFiles } from '../state/groups/accounts.ts';
 import { activeSyncSet, findReplica } from '../state/queries.ts';
 import type { BrokerGroup } from '../state/state.ts';
+import { nextFileToAlign, profileChecked, withAlignment } from './alignment/drift.ts';
 import { addStep, recordOfFailover } from './detection/records.ts';
 
 /** Between two looks at one server. */
@@ -38,7 +39,7 @@ export function watchServers(context: Context, group: BrokerGroup, run: GroupRun
   const everyMs = Math.max(LOOK_EVERY_MS, (groups.size * SERVERS_PER_GROUP * 1_000) / LOOKS_PER_SECOND);
   const members = activeSyncSet(group)?.members ?? [];
   const version = accountsVersionOf(context.state());
-  const outdated = nextFileToRenew(context, group, run, now);
+  const outdated = nextFileToRenew(context, group, run, now) ?? nextFileToAlign(context, group, run, now);
   for (const id of [group.master, ...members.map(({ replica }) => replica)]) {
     const incarnation = id === null ? null : context.seenIncarnation(group.key, id);
     if (id === null || incarnation === null) continue;
@@ -46,7 +47,7 @@ export function watchServers(context: Context, group: BrokerGroup, run: GroupRun
     const renewsFile = id === outdated;
     // Any action renews the accounts in memory, so a new version makes every look due.
     if (now.monotonicMs < watch.dueMs && watch.askedAccounts === version && !renewsFile) continue;
-    const check = checkOf(group, run, id, watch, now);
+    const check = withAlignment(group, id, checkOf(group, run, id, watch, now));
     if (!context.steer(group, run, id, renewsFile ? { ...check, writeFile: true } : check, now)) continue;
     watch.askedAccounts = version;
     watch.dueMs = now.monotonicMs + everyMs;
@@ -164,6 +165,7 @@ export function serverChecked(
   // Where another command is under way, the file is written once more after it.
   if (check.fileWritten && isOlder && !context.awaitsProposal(run, now))
     context.propose(run, { type: 'group.noteAccounts', key: group.key, replica, version }, now);
+  profileChecked({ context, group, run, now }, replica, action, check);
   const isMended = check.fileWritten && watch.isFileSuspect;
   const { administrators, fileWrites } = check;
   // Counters start anew when somebody resets them.

@@ -4,6 +4,7 @@ import type { Context } from '../context/context.ts';
 import type { Asker } from '../context/effects.ts';
 import type { ClientRequest } from '../context/requests.ts';
 import { proposeForClient } from '../context/rules.ts';
+import { alignGroup } from '../groups/alignment/align.ts';
 import { addGroup, failover, switchover, takeGroup } from '../groups/declare.ts';
 import { assess } from '../groups/detection/suspicion.ts';
 import type { DrillDriver } from '../groups/site-moves/site-moves.ts';
@@ -35,6 +36,9 @@ export function handleRequest(parts: RequestParts, asker: Asker, request: Client
       return;
     case 'takeGroup':
       takeGroup(context, asker, request, now, newest);
+      return;
+    case 'alignGroup':
+      alignGroup(context, asker, request, newest);
       return;
     case 'failover':
       failover(context, asker, request, now);

@@ -7,6 +7,7 @@ import type { Asker } from '../context/effects.ts';
 import {
   type ClientReply,
   type ClientRequest,
+  checkAlignmentLevel,
   checkBrokerSetRequest,
   type ReplyValue,
 } from '../context/requests.ts';
@@ -66,7 +67,10 @@ export class RequestRouter {
 
   request(asker: Asker, request: ClientRequest, now: Instant): void {
     const { raft, pending, applied, out, unappended, checkLevel, decide } = this.#parts;
-    const known = request.type === 'propose' ? checkLevel(request.command) : accepted(null);
+    const known =
+      request.type === 'propose'
+        ? checkLevel(request.command)
+        : checkAlignmentLevel(request, applied.state().featureLevel);
     if (!known.ok) {
       out.answer(asker, known);
       return;
@@ -138,7 +142,9 @@ export class RequestRouter {
     }
     const forwardId = takeId();
     const untilApplied =
-      request.type === 'brokerSet' || (request.type === 'propose' && request.untilApplied === true);
+      request.type === 'alignGroup' ||
+      request.type === 'brokerSet' ||
+      (request.type === 'propose' && request.untilApplied === true);
     pending.waitForForward(forwardId, asker, untilApplied, now.monotonicMs);
     out.push({ kind: 'send', to: leader, message: { kind: 'forward', forwardId, request } });
   }

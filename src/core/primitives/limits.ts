@@ -41,6 +41,11 @@ export const LIMITS = {
   historyBytes: 8 * 1024 * 1024,
   /** Stops of automatic action, tokens, sites and nodes. */
   tierBytes: 4 * 1024 * 1024,
+  /** Settings of one Redis server: in its profile or waiting for its file, and in one request; the length of each. */
+  serverSettings: 64,
+  serverSettingsAtOnce: 16,
+  serverSettingCharacters: 200,
+  modulesPerServer: 32,
   /** What a group, a broker set and a registration count at least: room for their reigns, epochs and versions to come. */
   groupReservedBytes: 4_096,
   brokerSetReservedBytes: 1_024,

@@ -220,14 +220,19 @@ function byMerit(input: CandidateInput, phase: Fencing, counted: readonly Counte
   const rank = (read: CountedRead): number[] => {
     const replica = replicaOf(group, read.replica);
     const isMaster = read.replica === group.master && read.reigned?.epoch === group.epoch;
+    const { bar = null, drift = 0, release = 0, priority = 0 } = input.eligibility?.get(read.replica) ?? {};
     return [
+      Number(bar !== null),
       Number(closedSites?.has(replica.site) === true && !goesOn(group, read)),
       Number(read.replica !== phase.preferred),
       Number(avoided?.has(replica.site) === true),
       movesAway(phase) ? Number(isMaster) : Number(!isMaster),
+      drift,
+      release,
       // Servers that share its lineage can follow it without a full resync.
       -followers(read),
       Number(replica.site !== site),
+      priority,
       replica.priority,
     ];
   };

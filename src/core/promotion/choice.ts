@@ -4,11 +4,20 @@ import type { Epoch, Incarnation, Lineage, ReplicaId, SiteName } from '../primit
 import type { BrokerGroup, GroupPhase, HistoryCandidate } from '../state/state.ts';
 import type { ServerRead } from './coverage.ts';
 
+/** What a server's settings, clock and version say about its promotion (`eligibility.ts`). Lower numbers are preferred. */
+export type Eligibility = {
+  readonly bar: { readonly why: string; readonly losesData: boolean } | null;
+  readonly drift: number;
+  readonly release: number;
+  readonly priority: number;
+};
+
 export type CandidateInput = {
   /** In phase `fencing`; its reason, preference and unsafe flag steer the choice. */
   readonly group: BrokerGroup;
   /** Reports taken after revoking, in this phase. */
   readonly reads: readonly ServerRead[];
+  readonly eligibility?: ReadonlyMap<ReplicaId, Eligibility>;
   /** IDCs that are being emptied: a master stands there only where nobody elsewhere is as far; none where left out. */
   readonly avoided?: ReadonlySet<SiteName>;
   /** IDCs that an operator keeps automatic promotion out of; none where it is left out. */

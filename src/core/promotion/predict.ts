@@ -99,7 +99,12 @@ export type SurvivalRow = {
   readonly detail: string;
 };
 
-type Layout = { readonly replicas: readonly PlacedReplica[]; readonly master: ReplicaId };
+type Layout = {
+  readonly replicas: readonly PlacedReplica[];
+  readonly master: ReplicaId;
+  /** Slaves that acknowledge and are not promoted. */
+  readonly barred?: ReadonlySet<ReplicaId>;
+};
 
 type Case = { readonly layout: Layout; readonly policy: WritePolicy; readonly onShortage: OnShortage };
 type Judged = Omit<SurvivalRow, 'failure'>;
@@ -152,6 +157,24 @@ function judgePromotion(
   return { outcome: 'zeroLoss', detail: `${needed}, ${names(left)} can be: one of them is promoted${next}` };
 }
 
+/** A barred slave may be ahead of all others, so they have to make the proof without it. */
+function judgeWithBars(
+  given: Case,
+  set: SyncSet,
+  slaves: readonly PlacedReplica[],
+  left: readonly PlacedReplica[],
+): Judged {
+  const judged = judgePromotion(given, set, slaves, left);
+  const barred = left.filter(({ replica }) => given.layout.barred?.has(replica));
+  if (barred.length === 0 || judged.outcome === 'stop') return judged;
+  const eligible = left.filter((one) => !barred.includes(one));
+  const bar = `${names(barred)} may not be promoted`;
+  if (judgePromotion(given, set, slaves, eligible).outcome !== 'stop')
+    return { ...judged, detail: `${judged.detail}; ${bar}` };
+  const unless = eligible.length === 0 ? '' : `, unless ${names(eligible)} got as far`;
+  return { outcome: 'stop', detail: `${bar}: an operator decides${unless}` };
+}
+
 function judgeFailure(given: Case, lost: ReadonlySet<ReplicaId>): Judged {
   const { layout } = given;
   const masterSite = siteOf(layout, layout.master);
@@ -178,7 +201,7 @@ function judgeFailure(given: Case, lost: ReadonlySet<ReplicaId>): Judged {
       detail: 'the declared layout cannot meet the policy: nothing is ever acknowledged',
     };
   }
-  if (lost.has(layout.master)) return judgePromotion(given, set, slaves, left);
+  if (lost.has(layout.master)) return judgeWithBars(given, set, slaves, left);
   const kept = ruleUnder(given, masterSite, left);
   const detail = `the master and ${names(left)} are left; ${afterwards(given, kept, left.length)}`;
   return { outcome: kept.short ? 'shortage' : 'writesGoOn', detail };

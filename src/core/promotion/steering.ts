@@ -10,7 +10,9 @@
 import type { ReplicaRef, ServerReport } from '../detection/evidence.ts';
 import type { Epoch, Incarnation, Lineage, ReplicaId, Term } from '../primitives/identifiers.ts';
 import type { ServerAccounts } from '../state/groups/accounts.ts';
+import type { MemoryLimit, SettingValues } from '../state/groups/server-notes-state.ts';
 import type { KeptTail } from '../state/state.ts';
+import type { Carry, ServerProfile } from './server-profile.ts';
 
 /** Where an action goes: everything that the driver needs to know of the server. */
 export type SteerTarget = ReplicaRef & {
@@ -27,6 +29,9 @@ export type TimeFence = { readonly minimumSlaves: number; readonly maximumLagSec
  * everybody, those that do not wait included (null: never).
  */
 export type ProducerGrant = { readonly syncSetVersion: number; readonly timeFence: TimeFence | null };
+
+/** What a candidate gets before its promotion: aligned settings that it has missed, and at least the last master's memory. */
+export type Inheritance = { readonly missed: SettingValues; readonly memoryLimit: MemoryLimit | null };
 
 export type SteerAction =
   /**
@@ -45,6 +50,7 @@ export type SteerAction =
       readonly epoch: Epoch;
       readonly expectedIncarnation: Incarnation;
       readonly minimumOffset: bigint;
+      readonly inheritance?: Inheritance | undefined;
       readonly members: readonly ReplicaId[];
       readonly producer: ProducerGrant;
     }
@@ -68,8 +74,21 @@ export type SteerAction =
    * Look only: is this server fit to be adopted? With `proveWritable` its file, unless it is prepared, is written as
    * the server runs, because nothing else tells whether it can be; nothing else is changed. With `readGrant` a
    * managed Redis server is only asked for its report, and for the version of the sync set whose producers it lets in.
+   * With `carry` the server is aligned in memory first, because an operator has asked for that.
    */
-  | { readonly kind: 'inspect'; readonly proveWritable?: boolean; readonly readGrant?: true | undefined }
+  | {
+      readonly kind: 'inspect';
+      readonly proveWritable?: boolean;
+      readonly readGrant?: true | undefined;
+      readonly carry?: Carry | undefined;
+    }
+  /** Gives a managed server `carry` in memory, and reads its profile, with the settings `names` in it. */
+  | {
+      readonly kind: 'align';
+      readonly expectedIncarnation: Incarnation;
+      readonly carry: Carry | null;
+      readonly names: readonly string[];
+    }
   /**
    * Has the server of a running group the settings that its promise relies on? Wrong ones in memory are corrected. `master`:
    * what the master confirmed last; null for any other server. With `writeFile` a slave's file is written as it was when the
@@ -80,6 +99,8 @@ export type SteerAction =
       readonly expectedIncarnation: Incarnation;
       readonly master: { readonly members: readonly ReplicaId[]; readonly producer: ProducerGrant } | null;
       readonly writeFile: boolean;
+      /** The alignment that its file lacks, and the settings of it that its memory lacks too. */
+      readonly alignment?: { readonly id: string; readonly missed: SettingValues } | undefined;
     }
   /**
    * Put aside what an old master wrote on `lineage` beyond `cut`, where the reign of `epoch` began, in a file of the node
@@ -99,6 +120,7 @@ export type SteerAction =
 export type Inspection = {
   readonly report: ServerReport;
   readonly version: string;
+  readonly profile?: ServerProfile | undefined;
   /** Path of the server's configuration file; null when it was started without one. */
   readonly configFile: string | null;
   /** The file already boots it fenced and holds the standing users. */
@@ -125,6 +147,7 @@ export type Finding = {
 };
 
 export type ServerCheck = {
+  readonly profile?: ServerProfile | undefined;
   readonly findings: readonly Finding[];
   /** Users outside the tier that may administrate: whether one of them is new is for the leader to say. */
   readonly administrators: readonly string[];
@@ -139,8 +162,11 @@ export type SteerOutcome =
       readonly kind: 'done';
       readonly report: ServerReport | null;
       readonly syncSetVersion?: number | undefined;
+      /** The settings that a promotion has changed. */
+      readonly inherited?: SettingValues | undefined;
     }
   | { readonly kind: 'inspected'; readonly inspection: Inspection }
+  | { readonly kind: 'profiled'; readonly profile: ServerProfile }
   | { readonly kind: 'checked'; readonly check: ServerCheck }
   | { readonly kind: 'tailKept'; readonly tail: KeptTail }
   /** `unreachable`: perhaps not even sent. `mismatch`: the server is not what was expected. `refused`: it answered with an error. */

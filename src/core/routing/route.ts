@@ -13,6 +13,7 @@ import type {
   TopicName,
 } from '../primitives/identifiers.ts';
 import { accepted, type Result, refused } from '../primitives/refusal.ts';
+import { isAnnounced } from '../state/groups/server-notes.ts';
 import { acknowledgingCount, activeSyncSet, isCaughtUp } from '../state/queries.ts';
 import type { BrokerGroup, MetadataState, Replica, Topic, TopicQueues, WritePolicy } from '../state/state.ts';
 
@@ -179,7 +180,7 @@ function routeGroupOf(
 
 function slavesOf(group: BrokerGroup, master: Replica | null, topic: Topic): readonly RouteSlave[] {
   return group.replicas
-    .filter((replica) => replica !== master)
+    .filter((replica) => replica !== master && isAnnounced(replica))
     .map((replica) => ({
       ...routeReplicaOf(replica),
       readable: topic.permission !== 'write' && !group.watchOnly && isCaughtUp(group, replica),

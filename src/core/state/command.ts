@@ -13,6 +13,7 @@ import { ACCOUNTS_COMMANDS } from './groups/accounts.ts';
 import { DECLARATION_COMMANDS } from './groups/declare.ts';
 import { FAILOVER_COMMANDS } from './groups/failover.ts';
 import { OBSERVATION_COMMANDS } from './groups/observe.ts';
+import { SERVER_NOTES_COMMANDS } from './groups/server-notes.ts';
 import { SYNC_SET_COMMANDS } from './groups/sync-set.ts';
 import { BROKER_SET_COMMANDS } from './rocketmq/broker-set-command.ts';
 import { DRILL_COMMANDS } from './site-moves/drills.ts';
@@ -33,6 +34,7 @@ const [first, ...others] = [
   ...FAILOVER_COMMANDS,
   ...OBSERVATION_COMMANDS,
   ...SYNC_SET_COMMANDS,
+  ...SERVER_NOTES_COMMANDS,
   ...ACCOUNTS_COMMANDS,
   ...HISTORY_COMMANDS,
   ...STOP_COMMANDS,

@@ -7,6 +7,7 @@
 import { z } from 'zod';
 import { epoch, type Term, term } from '../primitives/identifiers.ts';
 import { LIMITS } from '../primitives/limits.ts';
+import { memoryLimitSchema, pendingAlignmentSchema, serverNotesSchema } from './groups/server-notes-state.ts';
 import { type GroupSettings, groupSettingsShape } from './groups/settings.ts';
 import { BROKER_SET_FIELDS } from './rocketmq/broker-set-snapshot.ts';
 import { closedIdcSchema, drillMoveSchema, drillSchema, returnRuleSchema } from './site-moves/drill-state.ts';
@@ -92,6 +93,8 @@ const replicaSchema = declaredReplicaSchema.extend({
   incarnation: incarnationSchema.nullable(),
   /** Of pollux's accounts in the server's file (`groups/accounts.ts`); 1 where it is left out. */
   accountsVersion: accountsVersionSchema.optional(),
+  notes: serverNotesSchema.optional(),
+  pendingAlignment: pendingAlignmentSchema.optional(),
 });
 export type Replica = Replicated<typeof replicaSchema>;
 
@@ -253,6 +256,8 @@ const brokerGroupSchema = z.strictObject({
   capabilities: capabilitiesSchema,
   ...declaredShape,
   replicas: z.array(replicaSchema),
+  /** As it was last seen on the master. No successor is promoted with less. */
+  memoryLimit: memoryLimitSchema.optional(),
   /** Reign that is active, or was last; the tier's `restoredEpoch` before the first. A fencing phase names the next. */
   epoch: epochSchema,
   /** Null before the first reign. While fencing or promoting it is the master of the reign that ends. */

@@ -28,12 +28,13 @@ export const sentinelMasters = serveBody(ENDPOINTS.sentinelMasters, async ({ bod
 });
 
 export const groupAdopt = serveBody(ENDPOINTS.groupAdopt, async ({ query, body, by, ports }) => {
-  const { sentinel, master, sites, plan: planOnly, ...terms } = body;
+  const { sentinel, master, sites, plan: planOnly, alignSettings, ...terms } = body;
   const said = new Map(Object.entries(sites).map(([address, site]) => [address, siteName(site)]));
   const order = {
     sentinel,
     terms: { ...terms, cluster: clusterName(query.cluster), name: groupName(master) },
     said,
+    alignSettings,
     planOnly,
     by,
   };

@@ -89,7 +89,7 @@ const reportedLines = (group: BrokerGroup): ProtectionLine[] => [
 ];
 
 /** Offsets are decimal text: JSON numbers would lose digits. */
-const reportView = (report: ServerReport): ServerReportAnswer => ({
+const reportView = ({ traits: _forTheLeader, ...report }: ServerReport): ServerReportAnswer => ({
   ...report,
   secondOffset: report.secondOffset.toString(),
   offset: report.offset.toString(),
@@ -197,6 +197,7 @@ function replicaView(group: BrokerGroup, replica: Replica, evidence: readonly Ev
     endpoints: { ...replica.endpoints },
     priority: replica.priority,
     incarnation: replica.incarnation,
+    ...(replica.pendingAlignment && { alignmentPending: true }),
     role: isMaster ? 'master' : member === undefined ? 'outside' : 'syncSetMember',
     caughtUp: isMaster || (member?.caughtUp ?? false),
     evidence: evidence.filter((row) => row.replica === replica.id).map(evidenceView),
@@ -222,7 +223,11 @@ function phaseView(phase: GroupPhase): GroupPhaseAnswer {
 
 type InspectionAnswer = NonNullable<GroupPlanAnswer['servers'][number]['inspection']>;
 
-const inspectionView = ({ warnings: _inThePlan, ...inspection }: Inspection): InspectionAnswer => ({
+const inspectionView = ({
+  warnings: _inThePlan,
+  profile: _compared,
+  ...inspection
+}: Inspection): InspectionAnswer => ({
   ...inspection,
   report: reportView(inspection.report),
   keys: inspection.keys.toString(),
@@ -272,6 +277,7 @@ export const groupAdd = serveBody(ENDPOINTS.groupAdd, async ({ query, body, by, 
     type: 'addGroup',
     declaration: declaration.value,
     planOnly: body.plan,
+    ...(body.alignSettings && { alignSettings: true }),
     by,
   });
   return plannedOrCommitted('addGroup', reply);
@@ -284,9 +290,27 @@ export const groupTake = serveBody(ENDPOINTS.groupTake, async ({ parameters, que
     group: keyOf(query, parameters.group),
     preferredMaster: preferredMaster === null ? null : replicaId(preferredMaster),
     planOnly: body.plan,
+    ...(body.alignSettings && { alignSettings: true }),
     by,
   });
   return plannedOrCommitted('takeGroup', reply.ok ? reply : withFieldNamed(reply, 'key', 'group'));
+});
+
+export const groupAlign = serveBody(ENDPOINTS.groupAlign, async ({ parameters, query, body, by, ports }) => {
+  const reply = await ports.face.submit({
+    type: 'alignGroup',
+    group: keyOf(query, parameters.group),
+    set: body.set,
+    replica: body.replica === null ? null : replicaId(body.replica),
+    unsafe: body.unsafe,
+    planOnly: body.plan,
+    by,
+  });
+  if (!reply.ok) return reply;
+  const { value } = reply;
+  if (value.kind === 'alignmentPlan')
+    return { ...accepted({ kind: 'plan' as const, plan: value.plan }), lookedOnly: true };
+  return value.kind === 'committed' ? accepted(value) : unexpectedReply('alignGroup', value);
 });
 
 function plannedOrCommitted(type: 'addGroup' | 'takeGroup', reply: ClientReply) {

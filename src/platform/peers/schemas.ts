@@ -23,6 +23,7 @@ import type { PeerMessage } from '../../core/node/ports.ts';
 import { ALERT_CODES } from '../../core/primitives/alert-code.ts';
 import { type Term, term } from '../../core/primitives/identifiers.ts';
 import { LIMITS } from '../../core/primitives/limits.ts';
+import type { Carry, ServerProfile } from '../../core/promotion/server-profile.ts';
 import type {
   Inspection,
   ServerCheck,
@@ -33,6 +34,7 @@ import type {
 import type { RaftMessage } from '../../core/raft/types.ts';
 import type { Command } from '../../core/state/command.ts';
 import { checkCommand } from '../../core/state/command-codec.ts';
+import { memoryLimitSchema, settingValuesSchema } from '../../core/state/groups/server-notes-state.ts';
 import { drillKindSchema } from '../../core/state/site-moves/drill-state.ts';
 import {
   accountsVersionSchema,
@@ -184,6 +186,15 @@ const reportSchema = z.looseObject({
     })
     .nullable(),
   connectedSlaves: countSchema,
+  traits: z
+    .looseObject({
+      version: z.string(),
+      clockMs: z.int(),
+      hasExpiringKeys: z.literal(true).optional(),
+      priority: z.int().optional(),
+      isHidden: z.literal(true).optional(),
+    })
+    .optional(),
   epoch: z.number().nullable(),
   /** Nodes of 793f217 send none. */
   holds: z.looseObject({ keys: z.number(), lastSave: z.string().nullable() }).optional(),
@@ -209,6 +220,18 @@ const producerSchema = z.looseObject({
 });
 const membersSchema = z.array(replicaIdSchema).max(LIMITS.replicasPerGroup);
 
+const carrySchema = z.looseObject({ settings: settingValuesSchema }) satisfies z.ZodType<Carry>;
+
+const profileSchema = z.looseObject({
+  version: z.string(),
+  settings: settingValuesSchema,
+  modules: z.array(z.looseObject({ name: z.string(), version: z.string() })).max(LIMITS.modulesPerServer),
+  dataBytes: z.number(),
+  highestDatabase: countSchema,
+  hasEvictedAlone: z.boolean(),
+  failedCommands: z.number(),
+}) satisfies z.ZodType<ServerProfile>;
+
 const actionSchema = z.discriminatedUnion('kind', [
   z.looseObject({ kind: z.literal('revoke'), killClients: z.boolean(), prepare: z.boolean() }),
   z.looseObject({
@@ -216,6 +239,9 @@ const actionSchema = z.discriminatedUnion('kind', [
     epoch: epochSchema,
     expectedIncarnation: incarnationSchema,
     minimumOffset: z.bigint(),
+    inheritance: z
+      .looseObject({ missed: settingValuesSchema, memoryLimit: memoryLimitSchema.nullable() })
+      .optional(),
     members: membersSchema,
     producer: producerSchema,
   }),
@@ -236,12 +262,20 @@ const actionSchema = z.discriminatedUnion('kind', [
     kind: z.literal('inspect'),
     proveWritable: z.boolean().default(false),
     readGrant: z.literal(true).optional(),
+    carry: carrySchema.optional(),
+  }),
+  z.looseObject({
+    kind: z.literal('align'),
+    expectedIncarnation: incarnationSchema,
+    carry: carrySchema.nullable(),
+    names: z.array(z.string()).max(LIMITS.serverSettingsAtOnce),
   }),
   z.looseObject({
     kind: z.literal('check'),
     expectedIncarnation: incarnationSchema,
     master: z.looseObject({ members: membersSchema, producer: producerSchema }).nullable(),
     writeFile: z.boolean(),
+    alignment: z.looseObject({ id: z.string(), missed: settingValuesSchema }).optional(),
   }),
   z.looseObject({
     kind: z.literal('keepTail'),
@@ -273,6 +307,7 @@ const steerRequestSchema = z.looseObject({
 const inspectionSchema = z.looseObject({
   report: reportSchema,
   version: z.string(),
+  profile: profileSchema.optional(),
   configFile: z.string().nullable(),
   prepared: z.boolean(),
   keys: z.bigint(),
@@ -284,6 +319,7 @@ const inspectionSchema = z.looseObject({
 }) satisfies z.ZodType<Inspection>;
 
 const serverCheckSchema = z.looseObject({
+  profile: profileSchema.optional(),
   findings: z
     .array(
       z.looseObject({
@@ -305,8 +341,10 @@ const steerOutcomeSchema = z.discriminatedUnion('kind', [
     kind: z.literal('done'),
     report: reportSchema.nullable(),
     syncSetVersion: countSchema.optional(),
+    inherited: settingValuesSchema.optional(),
   }),
   z.looseObject({ kind: z.literal('inspected'), inspection: inspectionSchema }),
+  z.looseObject({ kind: z.literal('profiled'), profile: profileSchema }),
   z.looseObject({ kind: z.literal('checked'), check: serverCheckSchema }),
   z.looseObject({ kind: z.literal('tailKept'), tail: keptTailSchema }),
   z.looseObject({
@@ -391,6 +429,7 @@ const requestSchema = z.discriminatedUnion('type', [
     declaration: declarationSchema,
     planOnly: z.boolean(),
     proveWritable: z.boolean().optional(),
+    alignSettings: z.boolean().optional(),
     by: z.string(),
   }),
   z.looseObject({
@@ -412,6 +451,16 @@ const requestSchema = z.discriminatedUnion('type', [
     preferredMaster: replicaIdSchema.nullable(),
     planOnly: z.boolean(),
     proveWritable: z.boolean().optional(),
+    alignSettings: z.boolean().optional(),
+    by: z.string(),
+  }),
+  z.looseObject({
+    type: z.literal('alignGroup'),
+    group: groupKeySchema,
+    set: settingValuesSchema,
+    replica: replicaIdSchema.nullable(),
+    unsafe: z.boolean(),
+    planOnly: z.boolean(),
     by: z.string(),
   }),
   z.looseObject({ type: z.literal('removeGroup'), group: groupKeySchema, by: z.string() }),
@@ -430,6 +479,7 @@ const replySchema = z.discriminatedUnion('ok', [
         'current',
         'applied',
         'plan',
+        'alignmentPlan',
         'moveStarted',
         'movePlan',
         'drillPlan',

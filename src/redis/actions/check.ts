@@ -30,6 +30,7 @@ import { FENCED_SETTINGS, MANAGED_SETTINGS, setCommand, timeFenceSettings } from
 import { failed, type Step, type Stop, stop, taken } from '../outcome.ts';
 import { keptCommands, mayRun, readSettings } from '../prepare.ts';
 import { accountCommands, type SteeringSession, upstreamLogin, withWriter } from '../steering-session.ts';
+import { lookAtProfile } from './align.ts';
 import { type ActionContext, expectIncarnation, grantChange, killStrangers } from './context.ts';
 import { watchedBySentinel } from './inspect.ts';
 
@@ -287,6 +288,8 @@ export async function check(context: ActionContext, action: Check): Promise<Stee
   const isMaster = report.value.role === 'master';
   if (isMaster !== (action.master !== null))
     return failed(stop('mismatch', 'notVerified', `it is a ${report.value.role}`));
+  const profile = await lookAtProfile(session, action);
+  if (!profile.ok) return failed(profile);
   const lines = await session.askForStrings(['ACL', 'LIST']);
   if (!lines.ok) return failed(lines);
   const entries = lines.value.flatMap((line) => parseAccessEntry(line) ?? []);
@@ -301,6 +304,7 @@ export async function check(context: ActionContext, action: Check): Promise<Stee
   const before = await countFileWrites(session);
   if (!before.ok) return failed(before);
   const found = {
+    profile: profile.value,
     findings,
     administrators: administrators.value,
     fileWrites: before.value,

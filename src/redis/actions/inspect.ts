@@ -3,13 +3,15 @@
  * written is proved when the server is prepared, before anything else is changed.
  */
 
+import type { Carry } from '../../core/promotion/server-profile.ts';
 import type { Inspection, SteerOutcome } from '../../core/promotion/steering.ts';
 import { SHARED_ACCOUNTS } from '../../core/state/groups/accounts.ts';
 import { syncSetVersionOf } from '../access-rules.ts';
-import { countKeys, type InfoFields, majorVersion, serverReport } from '../info-report.ts';
+import { countKeys, type InfoFields, majorVersion, serverReport, versionOf } from '../info-report.ts';
 import { failed, type Step, stop, taken } from '../outcome.ts';
 import { foreignUsers, type Preparation, proveWritable, readPreparation, readSettings } from '../prepare.ts';
 import { openOwner, openSession, type SteeringSession } from '../steering-session.ts';
+import { applyCarry, readProfile } from './align.ts';
 import { type ActionContext, blackholeAddress } from './context.ts';
 
 type Problem = Inspection['problems'][number];
@@ -33,7 +35,7 @@ export function infoProblems(fields: InfoFields): readonly Problem[] {
       `Redis ${fields.get('redis_version') ?? '(unknown)'} runs here, 7.0 or newer is needed.`,
     );
   }
-  if (fields.get('redis_mode') === 'cluster') {
+  if ((fields.get('redis_mode') ?? fields.get('server_mode')) === 'cluster') {
     add(
       'clusterMode',
       'The server runs in cluster mode, which has its own failover; set cluster-enabled no.',
@@ -121,7 +123,7 @@ async function look(context: ActionContext, session: SteeringSession): Promise<S
   const problems = [...infoProblems(fields.value)];
   const known = {
     report,
-    version: fields.value.get('redis_version') ?? '',
+    version: versionOf(fields.value),
     configFile: fields.value.get('config_file') || null,
     keys: countKeys(fields.value),
   };
@@ -144,6 +146,8 @@ async function look(context: ActionContext, session: SteeringSession): Promise<S
   if (foreign !== null) problems.push({ code: foreign.code, message: foreign.detail });
   const settings = await readSettings(session, ['save', 'appendonly', 'aclfile']);
   if (!settings.ok) return settings;
+  const profile = await readProfile(session);
+  if (!profile.ok) return profile;
   const watched = await watchedBySentinel(session);
   if (!watched.ok) return watched;
   if (watched.value) {
@@ -160,6 +164,7 @@ async function look(context: ActionContext, session: SteeringSession): Promise<S
   );
   return taken({
     ...known,
+    profile: profile.value,
     prepared: preparation.value.prepared,
     persistence: persistenceOf(settings.value),
     watchedBySentinel: watched.value,
@@ -194,11 +199,18 @@ async function withProcess(
     : outcome;
 }
 
-export async function inspect(context: ActionContext, mayWrite: boolean): Promise<SteerOutcome> {
+export async function inspect(
+  context: ActionContext,
+  mayWrite: boolean,
+  carry?: Carry,
+): Promise<SteerOutcome> {
   const opened = await openForLooking(context);
   if (!opened.ok) return withProcess(context, opened);
   const { session, owned } = opened.value;
   try {
+    const carried = carry === undefined ? taken(null) : await applyCarry(session, carry);
+    if (!carried.ok)
+      return failed({ ...carried, detail: `it did not take what the master has: ${carried.detail}` });
     const looked = await look(context, session);
     const inspection =
       looked.ok && owned && mayWrite ? await withWritableFile(session, looked.value) : looked;

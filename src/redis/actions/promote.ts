@@ -14,6 +14,7 @@ import { PING_PERIOD, setCommand, timeFenceSettings } from '../managed-settings.
 import { done, failed, type Step, stop, taken } from '../outcome.ts';
 import { readSettings } from '../prepare.ts';
 import { openReplica, reportFrom, type SteeringSession } from '../steering-session.ts';
+import { setEach, settingsForPromotion } from './align.ts';
 import {
   type ActionContext,
   blackholeAddress,
@@ -182,13 +183,23 @@ export async function promote(context: ActionContext, action: Promote): Promise<
   const opened = await context.session();
   if (!opened.ok) return failed(opened);
   const session = opened.value;
-  const looked = await look(session, action);
+  const [looked, inherited] = await Promise.all([
+    look(session, action),
+    settingsForPromotion(session, action.inheritance),
+  ]);
   if (!looked.ok) return failed(looked);
+  if (!inherited.ok) return failed(inherited);
   const { before } = looked.value;
   const fit = expectCandidate(before, action, blackholeAddress(context.settings.blackhole));
   if (!fit.ok) return failed(fit);
-  const after = await makeMaster(session, context, action, looked.value);
+  // One connection keeps the order, so the settings hold before the promotion and cost no round trip.
+  const [, after] = await Promise.all([
+    setEach(session, inherited.value),
+    makeMaster(session, context, action, looked.value),
+  ]);
   if (!after.ok) return failed(after);
   const verified = expectMaster(before, after.value, action);
-  return verified.ok ? done(after.value) : failed(verified);
+  if (!verified.ok) return failed(verified);
+  if (Object.keys(inherited.value).length === 0) return done(after.value);
+  return { kind: 'done', report: after.value, inherited: inherited.value };
 }

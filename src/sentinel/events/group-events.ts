@@ -5,6 +5,7 @@
 
 import { InvariantError, unreachable } from '../../core/primitives/assert.ts';
 import type { ReplicaId } from '../../core/primitives/identifiers.ts';
+import { isAnnounced } from '../../core/state/groups/server-notes.ts';
 import { findReplica, isCaughtUp, masterOf } from '../../core/state/queries.ts';
 import type { BrokerGroup, FencingReason, GroupPhase, Replica } from '../../core/state/state.ts';
 import { addressOf } from '../group-directory.ts';
@@ -66,7 +67,7 @@ export function eventsOf(change: Change): readonly Publication[] {
 type Tell = (channel: string, payload: string) => Publication;
 
 const slaves = (group: BrokerGroup): readonly Replica[] =>
-  group.replicas.filter((replica) => replica.id !== group.master);
+  group.replicas.filter((replica) => replica.id !== group.master && isAnnounced(replica));
 
 /** Planned moves begin while the master is alive. */
 function isPlanned(reason: FencingReason): boolean {
@@ -151,7 +152,7 @@ function switched(
     ...(isToldDown ? [tell('-odown', who)] : []),
     tell('+switch-master', `${name} ${from.host} ${from.port} ${to.host} ${to.port}`),
     // The last master comes last, as the slave that it has to become.
-    ...[...others, old].map((slave) => tell('+slave', slaveText(name, slave, master))),
+    ...[...others, old].filter(isAnnounced).map((slave) => tell('+slave', slaveText(name, slave, master))),
   ];
 }
 
@@ -191,6 +192,7 @@ function rebooted(before: BrokerGroup, after: BrokerGroup, name: string, tell: T
   return after.replicas.flatMap((replica) => {
     const old = findReplica(before, replica.id)?.incarnation ?? null;
     if (old === null || replica.incarnation === null || old === replica.incarnation) return [];
+    if (replica.id !== master.id && !isAnnounced(replica)) return [];
     return [
       tell('+reboot', replica.id === master.id ? masterText(name, master) : slaveText(name, replica, master)),
     ];

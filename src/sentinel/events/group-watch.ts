@@ -5,6 +5,7 @@
 
 import type { NodeFace } from '../../core/node/face.ts';
 import type { GroupKey, ReplicaId } from '../../core/primitives/identifiers.ts';
+import { isAnnounced } from '../../core/state/groups/server-notes.ts';
 import type { BrokerGroup } from '../../core/state/state.ts';
 import type { GroupDirectory } from '../group-directory.ts';
 import type { Sightings } from '../ports.ts';
@@ -125,6 +126,7 @@ export class GroupWatch {
     const name = directory.nameOf(group);
     const master = lastMaster(group);
     return group.replicas.flatMap((replica) => {
+      if (replica.id !== master.id && !isAnnounced(replica)) return [];
       const standing = sightings.of(group.key, replica.id)?.standing ?? 'unknown';
       const key = `${group.key}/${replica.id}`;
       const isToldDown = this.#toldDown.has(key);

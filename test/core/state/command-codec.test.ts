@@ -160,6 +160,29 @@ const everyCommand: { readonly [Type in Command['type']]: Extract<Command, { typ
     measuredLossBytes: 7n,
     wallMs: 1,
   },
+  'group.noteServers': {
+    type: 'group.noteServers',
+    key: ORDERS,
+    memoryLimit: null,
+    servers: [
+      {
+        replica: replicaId('orders-1'),
+        notes: { isHidden: true, clock: { aheadMs: -2_000, aheadOfNodeMs: 3 } },
+      },
+    ],
+  },
+  'group.align': {
+    type: 'group.align',
+    key: ORDERS,
+    id: 'a-1',
+    settings: { save: '' },
+    servers: [{ replica: replicaId('orders-1'), heldBy: null }],
+    memoryLimit: { maxmemory: '0', 'maxmemory-policy': 'noeviction' },
+    detail: 'aligned',
+    by: 'eve',
+    wallMs: 1,
+  },
+  'group.noteAligned': { type: 'group.noteAligned', key: ORDERS, replica: replicaId('orders-1'), id: 'a-1' },
   'history.keepTail': {
     type: 'history.keepTail',
     recordId: 'r',

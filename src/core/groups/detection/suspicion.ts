@@ -29,6 +29,7 @@ import { findGroup, highestEpoch, isAutomaticStopped, masterOf } from '../../sta
 import type { BrokerGroup, FencingReason, Replica } from '../../state/state.ts';
 import type { HistoryEvidence } from '../../state/state-parts.ts';
 import { LEFT_ALONE, type LeftAlone } from '../../state/tier/history.ts';
+import { allBarredText, barredBrake } from '../alignment/succession.ts';
 import { shadowFailover } from '../watch-only/shadow-failover.ts';
 import { type ServerConfirmations, vantageOf } from './confirmation.ts';
 import {
@@ -197,7 +198,7 @@ function predictPromotion(
     run.nextRoundMs = now.monotonicMs + group.detectionMs;
   };
   if (group.watchOnly) {
-    waitFor(shadowFailover(context, group, run, reason, reads));
+    waitFor(shadowFailover(context, group, run, reason, reads, now));
     return;
   }
   const prediction = predictSet(group, reads);
@@ -218,6 +219,7 @@ function predictPromotion(
   const brake =
     stopped ??
     (prediction.provable ? closedBrake(context.state(), group, prediction.furthest, reason) : null) ??
+    (prediction.provable ? barredBrake(context, group, prediction.members, now) : null) ??
     cooldownBrake(group, run, confirmed, now);
   if (brake !== null) {
     waitFor({ ...brake, candidates, predictedLossBytes: null });
@@ -316,6 +318,8 @@ export function assess(context: Context, key: GroupKey, now: Instant): ClientRep
   if (group === null) return refused('unknownGroup', `No broker group ${key} is declared.`);
   const reads = reachableReads(context, group, context.run(key, now), now, group.master);
   const prediction = predictSet(group, reads);
+  const barred = prediction.provable ? allBarredText(context, group, prediction.members, now) : null;
+  if (barred !== null) return accepted({ kind: 'assessment', provable: false, detail: barred });
   return accepted(
     prediction.provable
       ? { kind: 'assessment', provable: !prediction.nothingPromised, detail: NOTHING_PROMISED }

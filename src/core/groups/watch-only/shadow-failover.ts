@@ -6,11 +6,13 @@
 import type { Context } from '../../context/context.ts';
 import type { GroupRun, Noted } from '../../context/group-run.ts';
 import { epoch } from '../../primitives/identifiers.ts';
-import { chooseCandidate } from '../../promotion/candidates.ts';
+import type { Instant } from '../../primitives/instant.ts';
 import type { ServerRead } from '../../promotion/coverage.ts';
+import { chooseEligible } from '../../promotion/eligibility.ts';
 import { highestEpoch } from '../../state/queries.ts';
 import type { BrokerGroup, FencingReason } from '../../state/state.ts';
 import { closedSites } from '../../state/tier/stops.ts';
+import { eligibilityNow } from '../alignment/succession.ts';
 import { worstCaseBytes } from '../detection/records.ts';
 
 export type ShadowFailover = Pick<Noted, 'candidates' | 'predictedLossBytes'> & {
@@ -25,6 +27,7 @@ export function shadowFailover(
   run: GroupRun,
   reason: FencingReason,
   reads: readonly ServerRead[],
+  now: Instant,
 ): ShadowFailover {
   const phase = {
     kind: 'fencing',
@@ -35,9 +38,10 @@ export function shadowFailover(
     unsafe: false,
   } as const;
   const state = context.state();
-  const choice = chooseCandidate({
+  const choice = chooseEligible({
     group: { ...group, phase },
     reads,
+    eligibility: eligibilityNow(context, group, now),
     avoided: new Set(state.idcStates.keys()),
     closedSites: closedSites(state, reason),
     collectionOver: true,

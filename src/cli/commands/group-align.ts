@@ -1,0 +1,102 @@
+/** `pollux group align`: gives a group's slaves what its master has, and changes settings on all servers for good. */
+import { setTimeout as pause } from 'node:timers/promises';
+import { Command } from 'commander';
+import type { AlignmentPlanAnswer } from '../../contract/alignment.ts';
+import type { GroupReplica } from '../../contract/groups.ts';
+import { must } from '../../core/primitives/assert.ts';
+import { collect, type Pair, readCount, readPair } from '../option-values.ts';
+import { done, EXIT, failureOutcome, type Outcome } from '../outcome.ts';
+import type { CommandLine, Invocation, Register } from '../register.ts';
+import { lineList, type Paint, section } from '../terminal.ts';
+import { POLL_MS } from './group-add.ts';
+
+type Options = {
+  readonly set?: readonly Pair[];
+  readonly replica?: string;
+  readonly unsafe?: boolean;
+  readonly plan?: boolean;
+  readonly waitSeconds: number;
+};
+
+export const groupAlign = (register: Register): Command =>
+  register<Options>(
+    new Command('align')
+      .description("give the slaves the master's settings, in memory and files; --plan first")
+      .argument('<group>')
+      .option('--set <name=value>', 'change a Redis setting on all servers, repeatable', collect(readPair))
+      .option('--replica <id>', 'change only this server, as for replica-priority')
+      .option('--unsafe', 'accept a maxmemory below what the master holds')
+      .option('--plan', 'only say what would change on each server')
+      .option('--wait-seconds <seconds>', "how long to wait for the slaves' files", readCount(1), 30),
+    alignGroup,
+  );
+
+function planText(paint: Paint, title: string, { servers }: AlignmentPlanAnswer): string {
+  const changed = servers.flatMap(({ replica, changes, error }) => {
+    if (error !== null) return [`${replica}: gets the changed settings later; ${error}`];
+    return changes.length === 0
+      ? [`${replica}: nothing`]
+      : [`${replica}:`, ...changes.map((line) => `  - ${line}`)];
+  });
+  const kept = servers.flatMap(({ replica, left }) =>
+    left.map((line) => `${paint.warning('!')} ${replica}: ${line}`),
+  );
+  return `${section(paint, title, lineList(changed))}${section(paint, 'STILL DIFFERENT', lineList(kept))}`;
+}
+
+const isMember = ({ role }: GroupReplica): boolean => role === 'syncSetMember';
+
+/** The servers whose files are still to be written, once no member is among them or the time is over. Null: not known. */
+async function awaitFiles({ client, cluster }: Invocation, group: string, waitSeconds: number) {
+  const deadline = performance.now() + waitSeconds * 1_000;
+  for (;;) {
+    const answer = await client.call('groupGet', { parameters: { group }, query: { cluster } });
+    const pending = answer.ok
+      ? answer.value.replicas.filter(({ alignmentPending }) => alignmentPending)
+      : null;
+    if (pending?.some(isMember) === false || performance.now() >= deadline) return pending;
+    await pause(POLL_MS);
+  }
+}
+
+const FILE_FOLLOWS = {
+  master: 'its file is written once it is a slave; until then pollux restores the settings after a restart',
+  outside: 'its file is written once it is back in the sync set',
+  syncSetMember: 'its file is not written yet',
+} as const;
+
+async function alignGroup(
+  invocation: Invocation,
+  { positionals, options }: CommandLine<Options>,
+): Promise<Outcome> {
+  const { client, cluster, paint, progress } = invocation;
+  const group = must(positionals[0], 'commander requires the group');
+  const { set = [], replica = null, unsafe = false } = options;
+  const ask = (plan: boolean) =>
+    client.call('groupAlign', {
+      parameters: { group },
+      query: { cluster },
+      body: { set: Object.fromEntries(set), replica, unsafe, plan },
+    });
+  const planned = await progress.during('looking at the servers', ask(true));
+  if (!planned.ok) return failureOutcome(planned.failure);
+  const plan = must(planned.value.kind === 'plan' ? planned.value.plan : null, 'a plan was asked for');
+  const subject = `${cluster}/${group} with its master ${plan.master}`;
+  if (options.plan)
+    return done(
+      planned.value,
+      `plan to align ${subject} (nothing was changed)\n${planText(paint, 'WOULD CHANGE', plan)}`,
+    );
+  const committed = await progress.during(`aligning ${group}`, ask(false));
+  if (!committed.ok) return failureOutcome(committed.failure);
+  const pending = await progress.during(
+    "waiting for the slaves' files",
+    awaitFiles(invocation, group, options.waitSeconds),
+  );
+  const files = lineList((pending ?? []).map(({ id, role }) => `${id}: ${FILE_FOLLOWS[role]}`));
+  const shown = `aligned ${subject}\n${planText(paint, 'CHANGED', plan)}${section(paint, 'FILES TO FOLLOW', files)}`;
+  const json = { plan, committed: committed.value, pending: pending?.map(({ id }) => id) ?? null };
+  if (pending?.some(isMember) === false) return done(json, shown);
+  const text = `pollux: not all slaves wrote their files within ${options.waitSeconds} s; pollux keeps trying\n  next: 'pollux group show ${group}' says why`;
+  return { exit: EXIT.outcomeUnknown, json, shown, text };
+}

@@ -1,0 +1,50 @@
+/** Giving all Redis servers of a group the same settings. */
+import { z } from 'zod';
+import { LIMITS } from '../core/primitives/limits.ts';
+import { committedSchema, knownNameSchema, nameSchema } from './scalars.ts';
+
+const settingTextSchema = z.string().max(LIMITS.serverSettingCharacters);
+
+export const alignRequestSchema = z.strictObject({
+  /** Values for `CONFIG SET` by name. The master gets them too. */
+  set: z
+    .record(
+      settingTextSchema.regex(/^[a-z][a-z0-9_-]*$/, 'the name of a setting, in lower case'),
+      settingTextSchema.regex(/^[\w .%$@+-]*$/, 'letters, digits, spaces and _.%$@+-'),
+    )
+    .refine((set) => Object.keys(set).length <= LIMITS.serverSettingsAtOnce, {
+      error: `at most ${LIMITS.serverSettingsAtOnce} entries`,
+    })
+    .meta({ maxProperties: LIMITS.serverSettingsAtOnce })
+    .default({}),
+  /** Only this server is changed; null: all. */
+  replica: nameSchema.nullable().default(null),
+  /** Accepts a memory limit below what the master holds. */
+  unsafe: z.boolean().default(false),
+  /** Look only: answer the plan and change nothing. */
+  plan: z.boolean().default(false),
+});
+
+const alignmentPlanSchema = z.object({
+  master: knownNameSchema,
+  servers: z
+    .array(
+      z.object({
+        replica: knownNameSchema,
+        changes: z.array(z.string()).readonly(),
+        /** Differences that aligning does not mend, each with its remedy. */
+        left: z.array(z.string()).readonly(),
+        /** Why it could not be read. It gets the changed settings when it is back. */
+        error: z.string().nullable(),
+      }),
+    )
+    .readonly(),
+});
+
+/** `plan` when the request said so, else `committed`. */
+export const alignAnswerSchema = z.discriminatedUnion('kind', [
+  z.object({ kind: z.literal('plan'), plan: alignmentPlanSchema }),
+  committedSchema,
+]);
+
+export type AlignmentPlanAnswer = z.infer<typeof alignmentPlanSchema>;

@@ -1,0 +1,250 @@
+/**
+ * Compares the slaves of a running group with their master. Settings come from the ten-second look. Clocks, versions and
+ * `replica-announced` come with every probe. What differs stands as an alert, and what a failover has to know is committed.
+ * A note stays as it is until this leader has seen both servers itself.
+ */
+import type { Context } from '../../context/context.ts';
+import type { GroupRun } from '../../context/group-run.ts';
+import { commandFor } from '../../primitives/command-line.ts';
+import type { ReplicaId } from '../../primitives/identifiers.ts';
+import type { Instant } from '../../primitives/instant.ts';
+import { LIMITS } from '../../primitives/limits.ts';
+import { CLOCK_BARRED_MS, CLOCK_NAMED_MS, clockText } from '../../promotion/eligibility.ts';
+import {
+  type Difference,
+  differencesOf,
+  gapOf,
+  isCarried,
+  START_EMPTY,
+  worstCost,
+} from '../../promotion/server-differences.ts';
+import { canLoad, versionText } from '../../promotion/server-profile.ts';
+import { memoryLimitIn, settingsText } from '../../promotion/server-settings.ts';
+import type { ServerCheck, SteerAction } from '../../promotion/steering.ts';
+import { missedSettings } from '../../state/groups/server-notes.ts';
+import { SERVER_NOTES_LEVEL, type ServerNotes } from '../../state/groups/server-notes-state.ts';
+import { activeSyncSet, findReplica } from '../../state/queries.ts';
+import type { BrokerGroup, Replica } from '../../state/state.ts';
+
+const COMPARE_EVERY_MS = 250;
+/** An answer that waited in this node makes its server's clock seem behind. So this many readings have to agree. */
+const CLOCK_READINGS = 3;
+/** A note that was proposed and is not applied is proposed again after this time. */
+const NOTE_AGAIN_MS = 1_000;
+const DIFFERENCES_PER_ALERT = 8;
+
+type Check = Extract<SteerAction, { kind: 'check' }>;
+type Scope = {
+  readonly context: Context;
+  readonly group: BrokerGroup;
+  readonly run: GroupRun;
+  readonly master: ReplicaId;
+  readonly now: Instant;
+};
+
+/** Forgets a server's profile, and makes its next look due. */
+export function lookAgain(run: GroupRun, id: ReplicaId): void {
+  const watch = run.watches.get(id);
+  if (run.comparison.profiles.delete(id) && watch !== undefined) watch.dueMs = 0;
+}
+
+/** The slave whose file gets its alignment next. It lets go of its master for that moment, so all members have to be linked. */
+export function nextFileToAlign(
+  context: Context,
+  group: BrokerGroup,
+  run: GroupRun,
+  now: Instant,
+): ReplicaId | null {
+  const members = activeSyncSet(group)?.members ?? [];
+  const next = members.find(
+    ({ replica }) =>
+      findReplica(group, replica)?.pendingAlignment !== undefined &&
+      now.monotonicMs >= (run.watches.get(replica)?.fileDueMs ?? 0),
+  );
+  if (next === undefined) return null;
+  const areLinked = members.every(
+    ({ replica }) => context.freshReport(group, replica, now)?.follows?.linkUp === true,
+  );
+  return areLinked ? next.replica : null;
+}
+
+/** Adds a slave's pending alignment to its look. A master has got what it had missed when it was promoted. */
+export function withAlignment(group: BrokerGroup, id: ReplicaId, check: Check): Check {
+  const replica = findReplica(group, id);
+  if (replica?.pendingAlignment === undefined || check.master !== null) return check;
+  const missed = missedSettings(replica, check.expectedIncarnation);
+  return { ...check, alignment: { id: replica.pendingAlignment.id, missed } };
+}
+
+/** Takes in the profile that a look has read. */
+export function profileChecked(
+  { context, group, run, now }: Omit<Scope, 'master'>,
+  replica: ReplicaId,
+  { alignment, expectedIncarnation: incarnation }: Check,
+  { profile, fileWritten }: ServerCheck,
+): void {
+  if (fileWritten && alignment !== undefined && !context.awaitsProposal(run, now))
+    context.propose(run, { type: 'group.noteAligned', key: group.key, replica, id: alignment.id }, now);
+  if (profile === undefined) return;
+  const { profiles, evictedAlone } = run.comparison;
+  const before = profiles.get(replica)?.profile;
+  // The same change may have been made on the others since their last look.
+  if (before !== undefined && differencesOf(before, profile).length > 0)
+    for (const { id } of group.replicas) if (id !== replica) lookAgain(run, id);
+  // The look has put `replica-ignore-maxmemory` right, so no later profile shows this.
+  if (profile.hasEvictedAlone) evictedAlone.set(replica, incarnation);
+  const hasEvictedAlone = evictedAlone.get(replica) === incarnation;
+  profiles.set(replica, { incarnation, profile: { ...profile, hasEvictedAlone }, isCompared: false });
+  if (replica === group.master) for (const other of profiles.values()) other.isCompared = false;
+}
+
+function alert(
+  { context, group, now }: Scope,
+  { id, endpoints }: Replica,
+  cause: string,
+  text: string | null,
+): void {
+  const message = text === null ? null : `${id} (${endpoints.client}): ${text}`;
+  context.setAlert({ group: group.key, code: 'deviation', replica: id, cause }, message, now);
+}
+
+function driftText({ context, group }: Scope, differences: readonly Difference[]): string | null {
+  if (differences.length === 0) return null;
+  const lines = differences
+    .slice(0, DIFFERENCES_PER_ALERT)
+    .map(({ message, remedy }) => (remedy === null ? message : `${message}; ${remedy}`));
+  if (differences.length > lines.length) lines.push(`${differences.length - lines.length} more differ`);
+  const first = context.state().featureLevel < SERVER_NOTES_LEVEL ? 'pollux upgrade finish, then ' : '';
+  if (differences.some(isCarried))
+    lines.push(`Give it what the master has: ${first}${commandFor(group, 'group align')}`);
+  return lines.join('. ');
+}
+
+/** Compares two profiles once, after either was read. */
+function compareSettings(scope: Scope, slave: Replica, notes: ServerNotes): ServerNotes {
+  const { profiles } = scope.run.comparison;
+  const [model, own] = [profiles.get(scope.master), profiles.get(slave.id)];
+  if (model === undefined || own === undefined || own.isCompared) return notes;
+  own.isCompared = true;
+  const differences = differencesOf(model.profile, own.profile).filter(({ cost }) => cost !== 'none');
+  alert(scope, slave, 'settingsDiffer', driftText(scope, differences));
+  const drift = worstCost(differences);
+  const why = gapOf(model.profile, own.profile)?.slice(0, LIMITS.serverSettingCharacters);
+  // Mending the cause brings no lost key back, so a gap lasts as long as its process.
+  const gap = notes.gap ?? (why === undefined ? undefined : { incarnation: own.incarnation, why });
+  return { ...notes, drift, gap };
+}
+
+/** A server's time of day at this moment, by its newest answer. */
+function clockOf({ context, group, now }: Scope, replica: ReplicaId) {
+  const answered = context.evidenceStore.of({ group: group.key, replica })?.answered;
+  if (answered?.report.traits === undefined) return null;
+  const ageMs = now.monotonicMs - answered.atMs;
+  const isExact = ageMs < group.detectionMs && answered.answerMs < CLOCK_NAMED_MS / 2;
+  return isExact ? { timeMs: answered.report.traits.clockMs + ageMs, readAtMs: answered.atMs } : null;
+}
+
+function compareClock(scope: Scope, { id }: Replica, noted: ServerNotes['clock']): ServerNotes['clock'] {
+  const { clockReadings } = scope.run.comparison;
+  const [model, own] = [clockOf(scope, scope.master), clockOf(scope, id)];
+  if (model === null || own === null) return noted;
+  const earlier = clockReadings.get(id) ?? [];
+  const atMs = Math.min(model.readAtMs, own.readAtMs);
+  if (earlier.at(-1)?.atMs === atMs) return noted;
+  const aheadMs = Math.round(own.timeMs - model.timeMs);
+  const readings = [...earlier, { atMs, aheadMs }].slice(-CLOCK_READINGS);
+  clockReadings.set(id, readings);
+  const isNear = (oneMs: number, otherMs: number): boolean => Math.abs(oneMs - otherMs) < CLOCK_NAMED_MS / 2;
+  if (readings.filter((reading) => isNear(reading.aheadMs, aheadMs)).length < CLOCK_READINGS) return noted;
+  const aheadOfNodeMs = Math.round(own.timeMs - scope.now.wallMs);
+  if (noted !== undefined && isNear(noted.aheadMs, aheadMs) && isNear(noted.aheadOfNodeMs, aheadOfNodeMs))
+    return noted;
+  return Math.abs(aheadMs) < CLOCK_NAMED_MS ? undefined : { aheadMs, aheadOfNodeMs };
+}
+
+function clockAlertText({ master }: Scope, clock: ServerNotes['clock']): string | null {
+  if (clock === undefined) return null;
+  const bar = clock.aheadMs >= CLOCK_BARRED_MS ? ' It is not promoted while it holds keys that expire.' : '';
+  return `${clockText(clock.aheadMs)}.${bar} Synchronise the clocks of its host and of ${master}'s.`;
+}
+
+/** A server of another stream needs a full resync. One that shares the master's may get by with a partial one. */
+function snapshotText({ context, group, master, now }: Scope, { id }: Replica): string | null {
+  const [model, own] = [context.freshReport(group, master, now), context.freshReport(group, id, now)];
+  if (model?.traits === undefined || own?.traits === undefined || own.follows?.linkUp === true) return null;
+  const isMember = activeSyncSet(group)?.members.some(({ replica }) => replica === id) === true;
+  const isOfStream = own.lineage === model.lineage || own.lineage === model.secondLineage;
+  if ((isMember && isOfStream) || canLoad(own.traits.version, model.traits.version)) return null;
+  const [found, needed] = [own.traits.version, model.traits.version].map(versionText);
+  return `its version, ${found}, cannot load the snapshot of master ${master}, so no full resync succeeds. Restart it as ${needed}.`;
+}
+
+function slaveNotes(scope: Scope, slave: Replica, before: ServerNotes): ServerNotes {
+  const report = scope.context.freshReport(scope.group, slave.id, scope.now);
+  const isRestarted = report !== null && report.incarnation !== before.gap?.incarnation;
+  return compareSettings(scope, slave, {
+    ...before,
+    isHidden:
+      report?.role === 'slave' && report.traits !== undefined ? report.traits.isHidden : before.isHidden,
+    gap: isRestarted ? undefined : before.gap,
+    clock: compareClock(scope, slave, before.clock),
+  });
+}
+
+function compareServer(scope: Scope, replica: Replica): ServerNotes {
+  const { notes: seen } = scope.run.comparison;
+  const before = seen.get(replica.id) ?? replica.notes ?? {};
+  const isMaster = replica.id === scope.master;
+  const notes = isMaster ? { isHidden: before.isHidden } : slaveNotes(scope, replica, before);
+  seen.set(replica.id, notes);
+  if (isMaster) alert(scope, replica, 'settingsDiffer', null);
+  const gap = notes.gap && `${notes.gap.why}. It is not promoted. Mend that, and ${START_EMPTY}.`;
+  alert(scope, replica, 'incompleteCopy', gap ?? null);
+  alert(scope, replica, 'clockDiffers', clockAlertText(scope, notes.clock));
+  alert(scope, replica, 'cannotLoadSnapshot', isMaster ? null : snapshotText(scope, replica));
+  return notes;
+}
+
+const areSame = (one: ServerNotes, other: ServerNotes): boolean =>
+  one.isHidden === other.isHidden &&
+  one.drift === other.drift &&
+  one.gap?.incarnation === other.gap?.incarnation &&
+  one.clock?.aheadMs === other.clock?.aheadMs &&
+  one.clock?.aheadOfNodeMs === other.clock?.aheadOfNodeMs;
+
+/** A promotion may change settings, and so does a restart. */
+function forgetOutdated({ context, group, run, master }: Scope): void {
+  const { comparison } = run;
+  if (comparison.epoch !== group.epoch) {
+    comparison.epoch = group.epoch;
+    comparison.clockReadings.clear();
+    lookAgain(run, master);
+  }
+  for (const [id, { incarnation }] of comparison.profiles)
+    if (context.seenIncarnation(group.key, id) !== incarnation) lookAgain(run, id);
+}
+
+export function compareServers(context: Context, group: BrokerGroup, run: GroupRun, now: Instant): void {
+  const { comparison } = run;
+  if (group.kind !== 'redis' || group.master === null || now.monotonicMs < comparison.dueMs) return;
+  comparison.dueMs = now.monotonicMs + COMPARE_EVERY_MS;
+  const scope = { context, group, run, master: group.master, now };
+  forgetOutdated(scope);
+  const servers = group.replicas.flatMap((replica) => {
+    const notes = compareServer(scope, replica);
+    if (areSame(notes, replica.notes ?? {})) return [];
+    const present = Object.entries(notes).filter(([, value]) => value !== undefined);
+    return [{ replica: replica.id, notes: Object.fromEntries(present) }];
+  });
+  const settings = comparison.profiles.get(group.master)?.profile.settings;
+  const memoryLimit = settings === undefined ? null : memoryLimitIn(settings);
+  const isLimitNew =
+    memoryLimit !== null && settingsText(memoryLimit) !== settingsText(group.memoryLimit ?? {});
+  if (servers.length === 0 && !isLimitNew) comparison.noteDueMs = 0;
+  else if (context.state().featureLevel >= SERVER_NOTES_LEVEL && now.monotonicMs >= comparison.noteDueMs) {
+    comparison.noteDueMs = now.monotonicMs + NOTE_AGAIN_MS;
+    // Not through `context.propose`: a failover must not wait for a note.
+    const command = { type: 'group.noteServers', key: group.key, memoryLimit, servers } as const;
+    context.emit({ kind: 'propose', command, asker: null });
+  }
+}

@@ -1,0 +1,144 @@
+/** What a failover or a planned move asks about the settings of its candidates. */
+import type { Context } from '../../context/context.ts';
+import type { ServerReport } from '../../detection/evidence.ts';
+import type { Incarnation, ReplicaId } from '../../primitives/identifiers.ts';
+import type { Instant } from '../../primitives/instant.ts';
+import type { Eligibility } from '../../promotion/choice.ts';
+import type { ServerRead } from '../../promotion/coverage.ts';
+import { barredText, eligibilityOf, overrulingText } from '../../promotion/eligibility.ts';
+import { settingsText } from '../../promotion/server-settings.ts';
+import type { Inheritance } from '../../promotion/steering.ts';
+import { missedSettings } from '../../state/groups/server-notes.ts';
+import type { SettingValues } from '../../state/groups/server-notes-state.ts';
+import { findReplica } from '../../state/queries.ts';
+import type { BrokerGroup } from '../../state/state.ts';
+import { findRecord } from '../../state/tier/history.ts';
+import { addStep } from '../detection/records.ts';
+
+/**
+ * The eligibility of every server that was read, or that answers. A group may wait long after its reads, so the newest probe
+ * of the same process goes first: it shows a priority or a clock that an operator has mended. `readAtMs` is about when the
+ * reads were made.
+ */
+export function eligibilityNow(
+  context: Context,
+  group: BrokerGroup,
+  now: Instant,
+  reads: readonly ServerRead[] = [],
+  readAtMs = Number.NEGATIVE_INFINITY,
+): ReadonlyMap<ReplicaId, Eligibility> {
+  const eligibility = new Map<ReplicaId, Eligibility>();
+  for (const replica of group.replicas) {
+    const judge = (report: ServerReport, atMs: number): void => {
+      eligibility.set(
+        replica.id,
+        eligibilityOf(group, replica, report, now.wallMs - (now.monotonicMs - atMs)),
+      );
+    };
+    const read = reads.find((one) => one.replica === replica.id)?.report;
+    const probed = context.evidenceStore.of({ group: group.key, replica: replica.id })?.answered ?? null;
+    if (probed !== null && probed.atMs - probed.answerMs > readAtMs) judge(probed.report, probed.atMs);
+    else if (read !== undefined) judge(read, readAtMs);
+  }
+  return eligibility;
+}
+
+/** Why none of these servers may be promoted; null if one may. */
+export function allBarredText(
+  context: Context,
+  group: BrokerGroup,
+  servers: readonly ReplicaId[],
+  now: Instant,
+): string | null {
+  const eligibility = eligibilityNow(context, group, now);
+  const texts = servers.map((id) => {
+    const bar = eligibility.get(id)?.bar ?? null;
+    return bar === null ? null : barredText(group, id, bar);
+  });
+  return texts.includes(null) ? null : (texts[0] ?? null);
+}
+
+/** Fencing helps nobody while all slaves are barred, unless the master itself is back as another process. */
+export function barredBrake(
+  context: Context,
+  group: BrokerGroup,
+  slaves: readonly ReplicaId[],
+  now: Instant,
+) {
+  const why = allBarredText(context, group, slaves, now);
+  const master = group.master === null ? null : context.freshReport(group, group.master, now);
+  if (why === null || master?.role === 'slave') return null;
+  return { outcome: 'unprovable', message: `Master ${group.master} is dead. ${why}` } as const;
+}
+
+type Order = { readonly to: ReplicaId | null; readonly unsafe: boolean };
+
+/** Whether an operator names a server that only its priority bars. That needs no `--unsafe`, because it loses nothing. */
+export const overrulesPriority = (
+  context: Context,
+  group: BrokerGroup,
+  { to }: Order,
+  now: Instant,
+): boolean =>
+  to !== null &&
+  group.phase.kind !== 'promoting' &&
+  eligibilityNow(context, group, now).get(to)?.bar?.losesData === false;
+
+/** Why an operator's failover would find nobody to promote among `servers`; null if it may go on. */
+export function barOnFailover(
+  context: Context,
+  group: BrokerGroup,
+  { to, unsafe }: Order,
+  servers: readonly ReplicaId[],
+  now: Instant,
+): string | null {
+  if (unsafe) return null;
+  if (to === null)
+    return allBarredText(
+      context,
+      group,
+      servers.filter((id) => id !== group.master),
+      now,
+    );
+  const bar = eligibilityNow(context, group, now).get(to)?.bar;
+  return bar?.losesData === true
+    ? `${to} is not promoted, because ${bar.why}. Mend that, or ${overrulingText(group, to, bar)}`
+    : null;
+}
+
+type Candidacy = {
+  readonly candidate: ReplicaId;
+  readonly incarnation: Incarnation;
+  readonly recordId: string;
+};
+
+/** The first master, and a master that goes on, keep the settings that they run with. */
+export function inheritanceFor(
+  group: BrokerGroup,
+  { candidate, incarnation }: Candidacy,
+): { readonly inheritance?: Inheritance } {
+  const replica = findReplica(group, candidate);
+  const last = group.reigns.at(-1);
+  if (group.kind !== 'redis' || replica === null || last === undefined || last.incarnation === incarnation)
+    return {};
+  return {
+    inheritance: { missed: missedSettings(replica, incarnation), memoryLimit: group.memoryLimit ?? null },
+  };
+}
+
+/** Writes into the failover's record which settings its candidate was given. */
+export function noteInherited(
+  context: Context,
+  { candidate, recordId }: Candidacy,
+  inherited: SettingValues | undefined,
+  now: Instant,
+): void {
+  if (inherited === undefined) return;
+  const detail = `${candidate} got ${settingsText(inherited)} in memory before its promotion`;
+  addStep(
+    context,
+    findRecord(context.state(), recordId),
+    { step: 'aligned', detail, measuredLossBytes: null },
+    now,
+  );
+}

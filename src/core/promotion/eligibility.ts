@@ -1,0 +1,119 @@
+/**
+ * Which servers may be promoted, apart from how much they hold, and which is preferred among equals.
+ *
+ * A barred server still counts for the proof while an eligible one is as far. Where the barred one is ahead, the others have to
+ * prove by themselves that they hold every acknowledged write. Otherwise the group waits: Redis lets nobody catch up from a
+ * slave without a master.
+ */
+import type { ServerReport } from '../detection/evidence.ts';
+import { commandFor } from '../primitives/command-line.ts';
+import type { ReplicaId } from '../primitives/identifiers.ts';
+import { findReplica } from '../state/queries.ts';
+import type { BrokerGroup, Replica } from '../state/state.ts';
+import { chooseCandidate } from './candidates.ts';
+import type { CandidateInput, Choice, Eligibility } from './choice.ts';
+import { releaseOrder } from './server-profile.ts';
+
+/** A clock that differs by this much from the master's is named, and loses ties. */
+export const CLOCK_NAMED_MS = 1_000;
+/** A clock that is ahead by this much would expire keys too early to be promoted. */
+export const CLOCK_BARRED_MS = 5_000;
+export const DEFAULT_PRIORITY = 100;
+
+export function clockText(aheadMs: number): string {
+  const seconds = Math.round(Math.abs(aheadMs) / 1_000);
+  const [side, effect] = aheadMs > 0 ? ['ahead of', 'early'] : ['behind', 'late'];
+  return `its clock is ${seconds} s ${side} the master's: as a master it would expire keys that much too ${effect}`;
+}
+
+/**
+ * A dead master's clock cannot be read again. So the node's wall clock shows whether somebody has set this server's clock
+ * back since the note. It can lift a bar and never raises one.
+ */
+function clockAheadMs({ notes }: Replica, { traits }: ServerReport, wallMs: number): number {
+  if (notes?.clock === undefined || traits === undefined) return 0;
+  const setBackMs = notes.clock.aheadOfNodeMs - (traits.clockMs - wallMs);
+  return notes.clock.aheadMs - (setBackMs < CLOCK_NAMED_MS ? 0 : setBackMs);
+}
+
+function barOf(replica: Replica, report: ServerReport, wallMs: number): Eligibility['bar'] {
+  const gap = replica.notes?.gap;
+  if (gap?.incarnation === report.incarnation) return { why: gap.why, losesData: true };
+  const aheadMs = clockAheadMs(replica, report, wallMs);
+  if (aheadMs >= CLOCK_BARRED_MS && report.traits?.hasExpiringKeys === true)
+    return { why: clockText(aheadMs), losesData: true };
+  return report.traits?.priority === 0 ? { why: 'it has replica-priority 0', losesData: false } : null;
+}
+
+/** `wallMs`: this node's time of day when the server gave the report. The last master may always go on. */
+export function eligibilityOf(
+  group: BrokerGroup,
+  replica: Replica,
+  report: ServerReport,
+  wallMs: number,
+): Eligibility {
+  const { drift, clock } = replica.notes ?? {};
+  const isDrifted = drift !== undefined || clock !== undefined;
+  return {
+    bar: replica.id === group.master ? null : barOf(replica, report, wallMs),
+    drift: drift === 'data' ? 2 : Number(isDrifted),
+    release: report.traits === undefined ? 0 : releaseOrder(report.traits.version),
+    priority: report.traits?.priority ?? DEFAULT_PRIORITY,
+  };
+}
+
+type Promotion = Extract<Choice, { kind: 'promote' }>;
+type Bar = NonNullable<Eligibility['bar']>;
+
+/** A promotion could be proven, but only of a barred server. */
+type Barred = Omit<Exclude<Choice, Promotion>, 'kind'> & { readonly kind: 'barred' };
+
+export const overrulingText = (group: BrokerGroup, id: ReplicaId, { losesData }: Bar): string =>
+  losesData
+    ? `accept that loss: ${commandFor(group, 'failover', `--to ${id}`, '--unsafe', '--reason "why"')}`
+    : `promote it without loss: ${commandFor(group, 'failover', `--to ${id}`)}`;
+
+export const barredText = (group: BrokerGroup, id: ReplicaId, bar: Bar): string =>
+  `No eligible slave is proven to hold every acknowledged write. ${id} (${findReplica(group, id)?.endpoints.client}) ` +
+  `is not promoted, because ${bar.why}. Change that, or ${overrulingText(group, id, bar)}`;
+
+/** An operator who names a server overrules its priority. A bar that protects data takes `--unsafe` as well. */
+function withOperatorsWord(input: CandidateInput): CandidateInput {
+  const { phase } = input.group;
+  if (phase.kind !== 'fencing' || phase.reason !== 'operatorFailover' || phase.preferred === null)
+    return input;
+  const named = input.eligibility?.get(phase.preferred);
+  if (named === undefined || (named.bar?.losesData === true && !phase.unsafe)) return input;
+  return { ...input, eligibility: new Map(input.eligibility).set(phase.preferred, { ...named, bar: null }) };
+}
+
+/** `chooseCandidate`, with barred servers passed over. */
+export function chooseEligible(given: CandidateInput): Choice | Barred {
+  const input = withOperatorsWord(given);
+  const { group } = input;
+  const first = chooseCandidate(input);
+  if (first.kind !== 'promote' || group.reigns.length === 0 || group.phase.kind !== 'fencing') return first;
+  const barOn = (id: ReplicaId): Bar | null => input.eligibility?.get(id)?.bar ?? null;
+  const rowsWith = (chosen: ReplicaId | null) =>
+    first.candidates.map((row) => {
+      const bar = barOn(row.replica);
+      const detail = bar === null ? row.detail : `${row.detail}; ${bar.why}`;
+      return { ...row, detail, chosen: row.replica === chosen };
+    });
+  const bar = barOn(first.candidate);
+  if (bar === null) return { ...first, candidates: rowsWith(first.candidate) };
+  // A proof that leaves a read out is the proof for a server that did not answer.
+  const next = chooseEligible({
+    ...input,
+    reads: input.reads.filter(({ replica }) => replica !== first.candidate),
+  });
+  if (next.kind === 'wait' || next.kind === 'closed') return next;
+  if (next.kind === 'promote' && (next.ground !== 'unsafe' || next.candidate === group.phase.preferred))
+    return { ...next, candidates: rowsWith(next.candidate) };
+  if (group.phase.unsafe) {
+    const ground = bar.losesData ? 'unsafe' : first.ground;
+    return { ...first, ground, candidates: rowsWith(first.candidate) };
+  }
+  const detail = barredText(group, first.candidate, bar);
+  return { kind: 'barred', missing: [], bestOffset: first.cut, detail, candidates: rowsWith(null) };
+}

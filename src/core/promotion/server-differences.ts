@@ -1,0 +1,132 @@
+/**
+ * What differs between a master and another server of its group, and what that costs once the other one is promoted.
+ * Plans, alerts and `group align` all ask here, so they name the same differences in the same words.
+ */
+import { type Carry, canLoad, releaseOrder, type ServerProfile, versionText } from './server-profile.ts';
+import {
+  COMPARED_SETTINGS,
+  type ComparedSetting,
+  evictionReach,
+  memoryLimitIn,
+  memoryShortfall,
+  valueText,
+} from './server-settings.ts';
+
+export type Difference = {
+  readonly code: string;
+  /** The name of the setting or module. */
+  readonly what: string;
+  readonly message: string;
+  /** `data`: acknowledged data is lost. `behaviour`: applications notice it. `none`: only plans name it. */
+  readonly cost: 'data' | 'behaviour' | 'none';
+  /** What an operator has to do on the server's host; null where aligning mends it. */
+  readonly remedy: string | null;
+};
+
+const NOTHING_TO_DO = 'it stays as it is';
+/** Its offset equals the master's, so nothing but an empty start gets it a full resync. */
+export const START_EMPTY = 'restart it without its data files, so that it copies the master anew';
+
+function settingDifference(
+  { effect, strength, essence = String, needsRestart }: ComparedSetting,
+  name: string,
+  master: ServerProfile,
+  other: ServerProfile,
+): Difference | null {
+  const [wanted, found] = [master.settings[name], other.settings[name]];
+  if (wanted === undefined || found === undefined || essence(wanted) === essence(found)) return null;
+  const stated = (cost: Difference['cost'], consequence: string, remedy: string | null): Difference => ({
+    code: 'settingDiffers',
+    what: name,
+    message: `${name} is ${valueText(found)} here and ${valueText(wanted)} on the master: ${consequence}`,
+    cost,
+    remedy,
+  });
+  if (strength !== undefined && strength(found) >= strength(wanted))
+    return stated('none', 'a failover to it costs nothing', NOTHING_TO_DO);
+  const own = memoryLimitIn(other.settings);
+  if (name in memoryShortfall(memoryLimitIn(master.settings), own)) {
+    return evictionReach(own) > 0
+      ? stated('data', 'as a master it would evict acknowledged keys', null)
+      : stated('behaviour', 'as a master it would refuse writes sooner', null);
+  }
+  const remedy = needsRestart ? `write ${name} ${valueText(wanted)} into its file and restart it` : null;
+  return stated(name === 'databases' ? 'data' : 'behaviour', `after a failover to it, ${effect}`, remedy);
+}
+
+const settingDifferences = (master: ServerProfile, other: ServerProfile): Difference[] =>
+  COMPARED_SETTINGS.flatMap((setting) =>
+    setting.names.flatMap((name) => settingDifference(setting, name, master, other) ?? []),
+  );
+
+const missingModules = (master: ServerProfile, other: ServerProfile): string[] =>
+  master.modules.map(({ name }) => name).filter((name) => !other.modules.some((one) => one.name === name));
+
+function moduleDifferences(master: ServerProfile, other: ServerProfile): Difference[] {
+  const code = 'moduleDiffers';
+  const missing = missingModules(master, other).map(
+    (what): Difference => ({
+      code,
+      what,
+      message: `it lacks the master's module ${what}: it acknowledges that module's writes and drops them`,
+      cost: 'data',
+      remedy: `add the loadmodule line to its file, and ${START_EMPTY}`,
+    }),
+  );
+  const unequal = other.modules.flatMap(({ name, version }): Difference[] => {
+    const wanted = master.modules.find((one) => one.name === name)?.version ?? 'missing';
+    if (wanted === version) return [];
+    const message = `module ${name} is ${version} here and ${wanted} on the master: one may not load what the other writes`;
+    return [{ code, what: name, message, cost: 'none', remedy: 'load the same modules on all servers' }];
+  });
+  return [...missing, ...unequal];
+}
+
+/** Releases differ during every rolling upgrade, so they refuse nothing and raise no alert by themselves. */
+function versionDifferences({ version: master }: ServerProfile, { version }: ServerProfile): Difference[] {
+  if (version === master) return [];
+  const consequences = [
+    ...(canLoad(version, master) ? [] : ["it cannot load the master's snapshot in a full resync"]),
+    ...(canLoad(master, version) ? [] : ['after a failover to it, the old master cannot load its snapshot']),
+    ...(releaseOrder(version) < releaseOrder(master) ? ['it drops commands that only the master knows'] : []),
+  ];
+  const consequence = consequences.join(', and ') || "each loads the other's snapshot";
+  const message = `its version is ${versionText(version)}, the master's is ${versionText(master)}: ${consequence}`;
+  const remedy = 'bring all servers to one version, the master last';
+  return [{ code: 'versionDiffers', what: 'version', message, cost: 'none', remedy }];
+}
+
+export const differencesOf = (master: ServerProfile, other: ServerProfile): Difference[] => [
+  ...settingDifferences(master, other),
+  ...moduleDifferences(master, other),
+  ...versionDifferences(master, other),
+];
+
+export const isCarried = ({ remedy }: Difference): boolean => remedy === null;
+
+export const worstCost = (differences: readonly Difference[]) =>
+  (['data', 'behaviour'] as const).find((worst) => differences.some(({ cost }) => cost === worst));
+
+/** What mends every difference without a remedy of its own. */
+export function carryFor(master: ServerProfile, other: ServerProfile): Carry {
+  const names = settingDifferences(master, other)
+    .filter(isCarried)
+    .map(({ what }) => what);
+  return {
+    settings: Object.fromEntries(Object.entries(master.settings).filter(([name]) => names.includes(name))),
+  };
+}
+
+/** Why a slave may lack data although its offset says that it has all; null where nothing speaks for that. */
+export function gapOf(master: ServerProfile, slave: ServerProfile): string | null {
+  if (slave.hasEvictedAlone) return 'it has evicted keys by itself (replica-ignore-maxmemory no)';
+  if (Number(slave.settings['databases']) <= master.highestDatabase)
+    return `it lacks database ${master.highestDatabase}, in which the master has keys`;
+  if (slave.failedCommands === 0) return null;
+  // The count never falls, so it is evidence only together with a cause.
+  const dropped = 'it has dropped commands of the master';
+  const [module] = missingModules(master, slave);
+  if (module !== undefined) return `${dropped}, whose module ${module} it lacks`;
+  const isOlder = releaseOrder(slave.version) < releaseOrder(master.version);
+  return isOlder ? `${dropped}, whose ${versionText(master.version)} is newer than its own version` : null;
+}
