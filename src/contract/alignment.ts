@@ -47,4 +47,5 @@ export const alignAnswerSchema = z.discriminatedUnion('kind', [
   committedSchema,
 ]);
 
+export type AlignRequest = z.input<typeof alignRequestSchema>;
 export type AlignmentPlanAnswer = z.infer<typeof alignmentPlanSchema>;

@@ -207,6 +207,10 @@ export const groupReplicaSchema = z.object({
   priority: z.int(),
   /** The process that pollux has fenced and taken in; null before that. */
   incarnation: z.string().nullable(),
+  /** The server's own `replica-priority`, of a slave whose value is not the default. */
+  replicaPriority: z.int().optional(),
+  /** It has `replica-announced no`. */
+  hidden: z.boolean().optional(),
   /** `group align` has not reached its file yet. */
   alignmentPending: z.boolean().optional(),
   role: z.enum(['master', 'syncSetMember', 'outside']),

@@ -1,7 +1,7 @@
 /** `pollux group align`: gives a group's slaves what its master has, and changes settings on all servers for good. */
 import { setTimeout as pause } from 'node:timers/promises';
 import { Command } from 'commander';
-import type { AlignmentPlanAnswer } from '../../contract/alignment.ts';
+import type { AlignmentPlanAnswer, AlignRequest } from '../../contract/alignment.ts';
 import type { GroupReplica } from '../../contract/groups.ts';
 import { must } from '../../core/primitives/assert.ts';
 import { collect, type Pair, readCount, readPair } from '../option-values.ts';
@@ -44,6 +44,18 @@ function planText(paint: Paint, title: string, { servers }: AlignmentPlanAnswer)
   return `${section(paint, title, lineList(changed))}${section(paint, 'STILL DIFFERENT', lineList(kept))}`;
 }
 
+const BUSY_TRIES = 25;
+
+/** `busy` has changed nothing, and mostly ends within milliseconds. */
+async function askWhenFree({ client, cluster }: Invocation, group: string, body: AlignRequest) {
+  for (let tries = 1; ; tries += 1) {
+    const answer = await client.call('groupAlign', { parameters: { group }, query: { cluster }, body });
+    const isBusy = !answer.ok && answer.failure.kind === 'refused' && answer.failure.refusal.code === 'busy';
+    if (!isBusy || tries === BUSY_TRIES) return answer;
+    await pause(POLL_MS);
+  }
+}
+
 const isMember = ({ role }: GroupReplica): boolean => role === 'syncSetMember';
 
 /** The servers whose files are still to be written, once no member is among them or the time is over. Null: not known. */
@@ -69,15 +81,11 @@ async function alignGroup(
   invocation: Invocation,
   { positionals, options }: CommandLine<Options>,
 ): Promise<Outcome> {
-  const { client, cluster, paint, progress } = invocation;
+  const { cluster, paint, progress } = invocation;
   const group = must(positionals[0], 'commander requires the group');
   const { set = [], replica = null, unsafe = false } = options;
   const ask = (plan: boolean) =>
-    client.call('groupAlign', {
-      parameters: { group },
-      query: { cluster },
-      body: { set: Object.fromEntries(set), replica, unsafe, plan },
-    });
+    askWhenFree(invocation, group, { set: Object.fromEntries(set), replica, unsafe, plan });
   const planned = await progress.during('looking at the servers', ask(true));
   if (!planned.ok) return failureOutcome(planned.failure);
   const plan = must(planned.value.kind === 'plan' ? planned.value.plan : null, 'a plan was asked for');
@@ -97,6 +105,6 @@ async function alignGroup(
   const shown = `aligned ${subject}\n${planText(paint, 'CHANGED', plan)}${section(paint, 'FILES TO FOLLOW', files)}`;
   const json = { plan, committed: committed.value, pending: pending?.map(({ id }) => id) ?? null };
   if (pending?.some(isMember) === false) return done(json, shown);
-  const text = `pollux: not all slaves wrote their files within ${options.waitSeconds} s; pollux keeps trying\n  next: 'pollux group show ${group}' says why`;
+  const text = `pollux: not all slaves wrote their files within ${options.waitSeconds} s; pollux keeps trying\n  next: 'pollux group show ${group}' shows the group's alerts`;
   return { exit: EXIT.outcomeUnknown, json, shown, text };
 }

@@ -1,6 +1,6 @@
 /** `pollux group show`: the page that an operator reads in an incident. */
 import { Command } from 'commander';
-import type { GroupDetail } from '../../contract/groups.ts';
+import type { GroupDetail, GroupReplica } from '../../contract/groups.ts';
 import { must } from '../../core/primitives/assert.ts';
 import { settingRows } from '../group-settings.ts';
 import { done, failureOutcome } from '../outcome.ts';
@@ -95,22 +95,27 @@ function cooldownText(paint: Paint, { name, cooldown }: GroupDetail, cooldownMs:
   return `${until}; 'pollux acknowledge ${name}' ends it`;
 }
 
+function addressText({ client, announced }: GroupReplica['endpoints'], isHidden: boolean): string {
+  if (isHidden) return `${client} (not announced)`;
+  return announced === null ? client : `${client} (announced ${announced})`;
+}
+
 function replicaTable(paint: Paint, group: GroupDetail): string {
   const roles = { master: 'master', syncSetMember: 'in sync set', outside: 'outside' } as const;
   return table(
     paint,
     ['REPLICA', 'SITE', 'ADDRESS', 'ROLE', 'CAUGHT UP', 'PRIORITY', 'INCARNATION'],
-    group.replicas.map(({ id, site, endpoints, role, caughtUp, priority, incarnation }) => [
-      id,
-      site,
-      endpoints.announced === null
-        ? endpoints.client
-        : `${endpoints.client} (announced ${endpoints.announced})`,
-      role === 'outside' ? paint.warning(roles[role]) : roles[role],
-      role === 'master' ? '-' : yesNo(caughtUp),
-      String(priority),
-      incarnation === null ? 'not managed yet' : incarnation.slice(0, 12),
-    ]),
+    group.replicas.map(
+      ({ id, site, endpoints, role, caughtUp, priority, replicaPriority, hidden, incarnation }) => [
+        id,
+        site,
+        addressText(endpoints, hidden === true && role !== 'master'),
+        role === 'outside' ? paint.warning(roles[role]) : roles[role],
+        role === 'master' ? '-' : yesNo(caughtUp),
+        replicaPriority === undefined ? String(priority) : `${priority}, replica-priority ${replicaPriority}`,
+        incarnation === null ? 'not managed yet' : incarnation.slice(0, 12),
+      ],
+    ),
   );
 }
 

@@ -108,8 +108,11 @@ export function chooseEligible(given: CandidateInput): Choice | Barred {
     reads: input.reads.filter(({ replica }) => replica !== first.candidate),
   });
   if (next.kind === 'wait' || next.kind === 'closed') return next;
-  if (next.kind === 'promote' && (next.ground !== 'unsafe' || next.candidate === group.phase.preferred))
-    return { ...next, candidates: rowsWith(next.candidate) };
+  if (next.kind === 'promote') {
+    // Under `--unsafe`, an intact copy that is behind loses less than one that lacks keys of any age.
+    const isWanted = next.candidate === group.phase.preferred || (bar.losesData && next.cutEpoch !== null);
+    if (next.ground !== 'unsafe' || isWanted) return { ...next, candidates: rowsWith(next.candidate) };
+  }
   if (group.phase.unsafe) {
     const ground = bar.losesData ? 'unsafe' : first.ground;
     return { ...first, ground, candidates: rowsWith(first.candidate) };

@@ -191,12 +191,17 @@ function cooldownView({ cooldown, cooldownMs }: BrokerGroup, wallMs: number): Gr
 function replicaView(group: BrokerGroup, replica: Replica, evidence: readonly EvidenceRow[]): GroupReplica {
   const member = activeSyncSet(group)?.members.find((one) => one.replica === replica.id);
   const isMaster = replica.id === group.master;
+  const [replicaPriority] = evidence.flatMap(({ replica: id, outcome }) =>
+    id === replica.id && outcome.kind === 'answered' ? [outcome.report.traits?.priority] : [],
+  );
   return {
     id: replica.id,
     site: replica.site,
     endpoints: { ...replica.endpoints },
     priority: replica.priority,
     incarnation: replica.incarnation,
+    ...(replicaPriority !== undefined && { replicaPriority }),
+    ...(replica.notes?.isHidden && { hidden: true }),
     ...(replica.pendingAlignment && { alignmentPending: true }),
     role: isMaster ? 'master' : member === undefined ? 'outside' : 'syncSetMember',
     caughtUp: isMaster || (member?.caughtUp ?? false),

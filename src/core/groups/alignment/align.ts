@@ -6,7 +6,7 @@ import type { Context } from '../../context/context.ts';
 import type { Asker } from '../../context/effects.ts';
 import type { AlignmentPlan, ClientReply, ClientRequest } from '../../context/requests.ts';
 import { must } from '../../primitives/assert.ts';
-import type { ReplicaId } from '../../primitives/identifiers.ts';
+import type { Incarnation, ReplicaId } from '../../primitives/identifiers.ts';
 import type { Instant } from '../../primitives/instant.ts';
 import { accepted, type Result, refused } from '../../primitives/refusal.ts';
 import { carryFor, differencesOf, isCarried } from '../../promotion/server-differences.ts';
@@ -38,6 +38,7 @@ type Alignment = {
   readonly request: AlignGroup;
   readonly group: BrokerGroup;
   readonly master: ReplicaId;
+  readonly processes: ReadonlyMap<ReplicaId, Incarnation>;
   readonly currentInstant: () => Instant;
 };
 
@@ -84,9 +85,20 @@ function checkRequest(context: Context, { group: key, set, replica }: AlignGroup
   return refused('busy', `The master of ${key} is being moved; align it when that is over.`);
 }
 
-/** Asks these servers at once. Only the committed process of each is asked, because another one may be a stranger. */
+/** The processes that answer and that pollux has taken in or fenced. Any other one may be a stranger. */
+function knownProcesses(context: Context, group: BrokerGroup, now: Instant): Alignment['processes'] {
+  const processes = new Map<ReplicaId, Incarnation>();
+  for (const { id, incarnation } of group.replicas) {
+    const seen = context.freshReport(group, id, now)?.incarnation;
+    const fenced = context.runs.get(group.key)?.fenced.get(id);
+    if (seen !== undefined && (seen === incarnation || seen === fenced)) processes.set(id, seen);
+  }
+  return processes;
+}
+
+/** Asks these servers at once. */
 function ask(
-  { context, group, request, currentInstant }: Alignment,
+  { context, group, request, processes, currentInstant }: Alignment,
   orders: ReadonlyMap<ReplicaId, Carry | null>,
   finish: (answers: Answers) => void,
 ): void {
@@ -101,9 +113,10 @@ function ask(
   const now = currentInstant();
   const isUndisturbed = context.leads(now) && findGroup(context.state(), group.key)?.phase === group.phase;
   for (const [id, carry] of orders) {
-    const { incarnation, endpoints } = must(findReplica(group, id), 'only replicas of the group are asked');
-    if (incarnation === null || context.freshReport(group, id, now)?.incarnation !== incarnation) {
-      note(id, 'it does not answer, or has not rejoined since its restart');
+    const incarnation = processes.get(id);
+    const { endpoints } = must(findReplica(group, id), 'only replicas of the group are asked');
+    if (incarnation === undefined) {
+      note(id, 'it does not answer, or was not fenced since its restart');
       continue;
     }
     const where = { ref: { group: group.key, replica: id }, address: endpoints.client, broker: group.kind };
@@ -187,7 +200,15 @@ export function alignGroup(
   }
   const group = checked.value;
   const master = must(group.master, 'an active group has a master');
-  const alignment = { context, asker, request, group, master, currentInstant };
+  const processes = knownProcesses(context, group, currentInstant());
+  if ([...processes.keys()].some((replica) => context.dispatcher.isBusy({ group: group.key, replica }))) {
+    reply(
+      { context, asker },
+      refused('busy', `A server of ${group.key} is being steered; nothing was changed. Try again.`),
+    );
+    return;
+  }
+  const alignment = { context, asker, request, group, master, processes, currentInstant };
   ask(alignment, new Map([master, ...targetsOf(alignment)].map((id) => [id, null])), (read) => {
     const model = read.profiles.get(master);
     // The first server to be changed judges the values, so it has to be there.
@@ -223,14 +244,17 @@ function change(alignment: Alignment, before: ReadonlyMap<ReplicaId, ServerProfi
     }
     const profiles = new Map([...before, ...tried.profiles]);
     const model = must(profiles.get(master), 'the master was read');
+    // The server's own form is complete where a request names only a part, such as one class of buffer limits.
+    const taken = Object.entries(profiles.get(first)?.settings ?? {}).filter(([name]) => name in request.set);
+    const set = Object.fromEntries(taken);
     const orders = new Map<ReplicaId, Carry>();
     for (const [id, profile] of profiles) {
       const carry = carryFor(model, profile);
       if (id !== master)
-        orders.set(id, { ...carry, settings: { ...carry.settings, ...knownTo(profile, request.set) } });
+        orders.set(id, { ...carry, settings: { ...carry.settings, ...knownTo(profile, set) } });
     }
     const carried = [...orders.values()].flatMap(({ settings }) => Object.entries(settings));
-    const settings = { ...Object.fromEntries(carried), ...request.set };
+    const settings = { ...Object.fromEntries(carried), ...set };
     ask(alignment, orders, (answers) => commit(alignment, model, settings, answers));
   });
 }
@@ -254,8 +278,7 @@ function commit(
   if (run !== undefined) for (const { id } of group.replicas) lookAgain(run, id);
   const servers = targetsOf(alignment).map((replica) => ({
     replica,
-    heldBy:
-      replica === master || profiles.has(replica) ? (findReplica(group, replica)?.incarnation ?? null) : null,
+    heldBy: replica === master || profiles.has(replica) ? (alignment.processes.get(replica) ?? null) : null,
   }));
   const command = {
     type: 'group.align',

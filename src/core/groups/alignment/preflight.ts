@@ -79,6 +79,26 @@ function copyFindings(master: Profiled, other: Profiled): Finding[] {
   return [{ kind: 'problem', code: 'cannotLoadSnapshot', message }];
 }
 
+/** Naming a slave as the first master promotes it, so it has to keep the data of the master that runs now. */
+function firstMasterFindings(
+  first: Profiled,
+  servers: readonly Profiled[],
+  terms: ComparisonTerms,
+): Finding[] {
+  const running = servers.find(
+    ({ report }) => report.role === 'master' && report.lineage === first.report.lineage,
+  );
+  if (running === undefined || running === first) return [];
+  const losses = [
+    ...differencesOf(running.profile, first.profile).filter(({ cost }) => cost === 'data'),
+    ...[...clockFindings(running, first, terms), ...copyFindings(running, first)].filter(
+      ({ kind }) => kind === 'problem',
+    ),
+  ];
+  const advice = `begin with ${running.replica} as the master, and switch over afterwards`;
+  return losses.map(({ code, message }) => ({ kind: 'problem', code, message: `${message}; ${advice}` }));
+}
+
 /** What the server's own settings ask for. */
 function ownFindings({ profile }: Profiled, isMaster: boolean): Finding[] {
   const findings: Finding[] = [];
@@ -109,14 +129,12 @@ export function compareInspected(
   const servers = profiled(inspected);
   const master = servers.find(({ replica }) => replica === first);
   const findings = servers.flatMap((server) => {
-    const compared =
-      master === undefined || server === master
-        ? []
-        : [differenceFindings, clockFindings, copyFindings].flatMap((find) => find(master, server, terms));
-    return [...compared, ...ownFindings(server, server === master)].map((one) => ({
-      replica: server.replica,
-      ...one,
-    }));
+    const found = ownFindings(server, server === master);
+    if (server === master) found.push(...firstMasterFindings(server, servers, terms));
+    else if (master !== undefined)
+      for (const find of [differenceFindings, clockFindings, copyFindings])
+        found.push(...find(master, server, terms));
+    return found.map((one) => ({ replica: server.replica, ...one }));
   });
   const ofKind = (wanted: Finding['kind']) =>
     findings.flatMap(({ kind, ...finding }) => (kind === wanted ? [finding] : []));

@@ -17,7 +17,7 @@ import { addStep } from '../detection/records.ts';
 
 /**
  * The eligibility of every server that was read, or that answers. A group may wait long after its reads, so the newest probe
- * of the same process goes first: it shows a priority or a clock that an operator has mended. `readAtMs` is about when the
+ * goes first: it shows a priority or a clock that an operator has mended. `readAtMs` is about when the
  * reads were made.
  */
 export function eligibilityNow(
@@ -37,7 +37,11 @@ export function eligibilityNow(
     };
     const read = reads.find((one) => one.replica === replica.id)?.report;
     const probed = context.evidenceStore.of({ group: group.key, replica: replica.id })?.answered ?? null;
-    if (probed !== null && probed.atMs - probed.answerMs > readAtMs) judge(probed.report, probed.atMs);
+    const fresh = context.freshReport(group, replica.id, now);
+    // Of another node's probe only the earliest possible moment is known.
+    const freshAtMs =
+      probed?.report === fresh ? probed.atMs - probed.answerMs : now.monotonicMs - group.detectionMs;
+    if (fresh !== null && freshAtMs > readAtMs) judge(fresh, freshAtMs);
     else if (read !== undefined) judge(read, readAtMs);
   }
   return eligibility;
