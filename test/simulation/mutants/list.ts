@@ -1,6 +1,8 @@
 /** Every bug that is planted; the simulation has to find each. */
+
+import { CLOCK_MUTANTS } from './clock-mutants.ts';
 import { CONSENSUS_MUTANTS } from './consensus-mutants.ts';
 import { FAILOVER_MUTANTS } from './failover-mutants.ts';
 import type { Mutant } from './mutant.ts';
 
-export const MUTANTS: readonly Mutant[] = [...CONSENSUS_MUTANTS, ...FAILOVER_MUTANTS];
+export const MUTANTS: readonly Mutant[] = [...CONSENSUS_MUTANTS, ...FAILOVER_MUTANTS, ...CLOCK_MUTANTS];

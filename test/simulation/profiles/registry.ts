@@ -4,10 +4,12 @@ import { streamsOf } from '../world/streams.ts';
 import { consensus } from './consensus.ts';
 import { failover } from './failover.ts';
 import type { Profile } from './profile.ts';
+import { serverClocks } from './server-clocks.ts';
 
 const PROFILES: readonly { readonly profile: Profile; readonly weight: number }[] = [
   { profile: consensus, weight: 3 },
-  { profile: failover, weight: 1 },
+  { profile: failover, weight: 0.875 },
+  { profile: serverClocks, weight: 0.125 },
 ];
 
 export const profileNames: readonly string[] = PROFILES.map(({ profile }) => profile.name);

@@ -20,6 +20,7 @@ const TABLE: Readonly<Record<string, CommandFacts>> = {
   multi: { words: 1, exact: true, categories: ['fast', 'transaction'], whileLoading: true },
   exec: { words: 1, exact: true, categories: ['slow', 'transaction'], whileLoading: true },
   discard: { words: 1, exact: true, categories: ['fast', 'transaction'], whileLoading: true },
+  exists: { words: 2, categories: ['read', 'keyspace', 'fast'], readsKeys: true },
   set: { words: 3, categories: ['write', 'string', 'slow'], isWrite: true, readsKeys: true },
   get: { words: 2, exact: true, categories: ['read', 'string', 'fast'], readsKeys: true },
   dbsize: { words: 1, exact: true, categories: ['keyspace', 'read', 'fast'] },

@@ -5,12 +5,14 @@ type Lines = readonly string[];
 
 const section = (title: string, lines: Lines): string => `# ${title}\r\n${lines.join('\r\n')}\r\n`;
 
-function serverLines({ host, runId }: ServerProcess): Lines {
+function serverLines(process: ServerProcess): Lines {
+  const { host, runId } = process;
   return [
     `redis_version:${host.version}`,
     'redis_mode:standalone',
     `run_id:${runId}`,
     `tcp_port:${host.port}`,
+    `server_time_usec:${process.timeOfDayMs() * 1_000}`,
     `config_file:${host.file === null ? '' : host.configPath}`,
   ];
 }
@@ -67,7 +69,8 @@ function replicationLines(process: ServerProcess): Lines {
 
 function keyspaceLines({ writes }: ServerProcess): Lines {
   const keys = new Set(writes.map((write) => write.key)).size;
-  return keys === 0 ? [] : [`db0:keys=${keys},expires=0,avg_ttl=0`];
+  const expiring = writes.filter((write) => write.expiresAtMs !== undefined).length;
+  return keys === 0 ? [] : [`db0:keys=${keys},expires=${expiring},avg_ttl=0`];
 }
 
 const SECTIONS: readonly (readonly [

@@ -35,7 +35,7 @@ export class ModelServer {
   readonly place: Place;
   readonly port: number;
   readonly pace: Pace;
-  readonly version = '7.0.15';
+  version = '7.0.15';
   readonly configPath: string;
   file: ServerFile | null;
   readonly #arguments: ServerFile;
@@ -44,6 +44,8 @@ export class ModelServer {
   #process: ServerProcess | null = null;
   /** What its master sends is on its way until then; with the end of the connection it is lost. */
   laggingUntilMs = 0;
+  /** How far its host's time of day is ahead of the true one. */
+  clockAheadMs = 0;
   /** When it last went on after standing still. */
   wentOnMs = Number.NEGATIVE_INFINITY;
   #stopped = false;

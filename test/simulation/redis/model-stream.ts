@@ -3,13 +3,13 @@ import type { ReadStream } from '../../../src/redis/replication-stream.ts';
 import type { ClientGround } from './ground.ts';
 import type { ModelServer } from './model-server.ts';
 import type { Place } from './network.ts';
-import { type StreamEntry, wireWords } from './replication-stream.ts';
+import { type StreamEntry, wireWords, wordsOfWrite } from './replication-stream.ts';
 import { ErrorReply } from './reply.ts';
 
 function wordsOf({ kind, write }: StreamEntry): readonly string[] {
   switch (kind) {
     case 'write':
-      return ['SET', write?.key ?? '', write?.value ?? ''];
+      return wordsOfWrite(write);
     case 'ping':
       return ['PING'];
     case 'getAck':

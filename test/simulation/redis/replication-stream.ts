@@ -5,7 +5,15 @@
 import { assert } from '../../../src/core/primitives/assert.ts';
 import type { SeededRandom } from '../../../src/core/primitives/seeded-random.ts';
 
-export type Write = { readonly key: string; readonly value: string };
+export type Write = { readonly key: string; readonly value: string; readonly expiresAtMs?: number };
+
+/** An end of life is replicated as a time of day. */
+export const wordsOfWrite = (write: Write | null): string[] => [
+  'SET',
+  write?.key ?? '',
+  write?.value ?? '',
+  ...(write?.expiresAtMs === undefined ? [] : ['PXAT', String(write.expiresAtMs)]),
+];
 
 export type StreamEntry = {
   readonly kind: 'write' | 'ping' | 'getAck' | 'select';
@@ -138,7 +146,7 @@ export class ReplicationStream {
     if (kind === 'write') {
       if (this.#needsSelect) add('select', BYTES.select, null);
       this.#needsSelect = false;
-      add('write', wireBytes('SET', write?.key ?? '', write?.value ?? ''), write);
+      add('write', wireBytes(...wordsOfWrite(write)), write);
     } else add(kind, BYTES[kind], null);
     return entries;
   }

@@ -18,6 +18,7 @@ import { Session } from './session.ts';
 import { Waiters } from './waiters.ts';
 
 const CRON_MS = 1_000;
+const FIRST_DAY_MS = Date.UTC(2026, 0, 1);
 /** A server that is to save takes a snapshot so often, whatever its rules say in detail. */
 const SNAPSHOT_SECONDS = 2;
 
@@ -68,6 +69,17 @@ export class ServerProcess {
 
   nowMs(): number {
     return this.host.ground.nowMs();
+  }
+
+  timeOfDayMs(): number {
+    return Math.round(FIRST_DAY_MS + this.nowMs() + this.host.clockAheadMs);
+  }
+
+  /** Each server judges an end of life by its own clock. The model hides an expired key and never deletes it. */
+  read(key: string): string | null {
+    const write = this.writes.findLast((one) => one.key === key);
+    const isExpired = write?.expiresAtMs !== undefined && write.expiresAtMs < this.timeOfDayMs();
+    return write === undefined || isExpired ? null : write.value;
   }
 
   /** A timer of this process: it ends with it, and waits while it is stopped. */

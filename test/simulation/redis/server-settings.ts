@@ -15,7 +15,6 @@ const DEFAULTS: Readonly<Record<string, string>> = {
   maxmemory: '0',
   'maxmemory-policy': 'noeviction',
   'replica-ignore-maxmemory': 'yes',
-  'replica-priority': '100',
   'min-replicas-to-write': '0',
   'min-replicas-max-lag': '10',
   'repl-backlog-size': '1048576',

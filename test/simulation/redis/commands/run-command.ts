@@ -39,10 +39,16 @@ export function runCommand(
       session.transactionBroken = false;
       return OK;
     case 'set':
-      process.write(session, { key: first, value: second });
+      process.write(session, {
+        key: first,
+        value: second,
+        ...(command[3] === 'PX' && { expiresAtMs: process.timeOfDayMs() + Number(command[4]) }),
+      });
       return OK;
     case 'get':
-      return process.writes.findLast((write) => write.key === first)?.value ?? null;
+      return process.read(first);
+    case 'exists':
+      return Number(process.read(first) !== null);
     case 'dbsize':
       return new Set(process.writes.map((write) => write.key)).size;
     case 'wait':

@@ -7,6 +7,20 @@ const BLACKHOLE = 'replicaof 127.0.0.1 1';
 
 export const RESTARTS: readonly Script[] = [
   {
+    name: 'a key keeps its end of life over the end of its master',
+    steps: [
+      { launch: 'm' },
+      { launch: 'b' },
+      follow('b', 'm'),
+      linked('b'),
+      { on: 'm', online: 1 },
+      { on: 'm', send: ['SET short 1 PX 50', 'SET long 1 PX 600000', 'WAIT 1 5000'], is: ['OK', 'OK', 1] },
+      { kill: 'm' },
+      { pauseMs: 100 },
+      { on: 'b', send: ['REPLICAOF NO ONE', 'EXISTS short', 'EXISTS long'], is: ['OK', 0, 1] },
+    ],
+  },
+  {
     name: 'a master without persistence that comes back at once empties its replicas',
     steps: [
       { launch: 'm' },
