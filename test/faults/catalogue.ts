@@ -7,10 +7,12 @@ import { OPERATORS } from './catalogue/operators.ts';
 import { PARTITIONS } from './catalogue/partitions.ts';
 import { PLANTED } from './catalogue/planted.ts';
 import { SERVERS } from './catalogue/servers.ts';
+import { SETTINGS } from './catalogue/settings.ts';
 import type { Fault } from './fault.ts';
 
 export const FAMILIES: Readonly<Record<string, readonly Fault[]>> = {
   servers: SERVERS,
+  settings: SETTINGS,
   nodes: NODES,
   partitions: PARTITIONS,
   disks: DISKS,
