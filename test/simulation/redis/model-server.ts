@@ -37,7 +37,7 @@ export class ModelServer {
   readonly place: Place;
   readonly port: number;
   readonly pace: Pace;
-  readonly version: string;
+  version: string;
   /** From 7.2 on `WAIT` covers only the last write of its own connection. */
   readonly waitsForOwnWrites: boolean;
   readonly configPath: string;
@@ -48,6 +48,8 @@ export class ModelServer {
   #process: ServerProcess | null = null;
   /** What its master sends is on its way until then; with the end of the connection it is lost. */
   laggingUntilMs = 0;
+  /** How far its host's time of day is ahead of the true one. */
+  clockAheadMs = 0;
   /** When it last went on after standing still. */
   wentOnMs = Number.NEGATIVE_INFINITY;
   #stopped = false;
