@@ -99,7 +99,7 @@ const DANGEROUS_TO_REPLICATION: readonly string[] = [
  * Taken from every user that does not belong to pollux, the administrator included. A client that attaches to a
  * master satisfies its WAIT, so only members may attach.
  */
-const MAY_NOT_REPLICATE: readonly string[] = ['-psync', '-sync', '-replconf'];
+export const MAY_NOT_REPLICATE: readonly string[] = ['-psync', '-sync', '-replconf'];
 
 /** Takes replication from users outside of pollux. Repeating these commands changes nothing. */
 export const closeOtherAccounts = (users: readonly string[]): readonly (readonly string[])[] =>
@@ -199,11 +199,11 @@ export const writerRules = (password: string): readonly string[] =>
 export const replicationRules = (password: string): readonly string[] =>
   fresh(password, '+psync', '+replconf', '+ping');
 
-/** A producer has the rights of a restricted `default`. `null` means that producers need no password. */
-export const producerRules = (password: string | null): readonly string[] => [
+/** A producer has the rights of a restricted `default`. `passwordRules` are hashes, or `nopass`. */
+export const producerRules = (passwordRules: readonly string[]): readonly string[] => [
   'reset',
   'on',
-  password === null ? 'nopass' : passwordHashRule(password),
+  ...passwordRules,
   '~*',
   '&*',
   '+@all',
@@ -214,7 +214,7 @@ export const producerRules = (password: string | null): readonly string[] => [
 export type AccessEntry = { readonly name: string; readonly rules: readonly string[] };
 
 export function parseAccessEntry(line: string): AccessEntry | null {
-  const [word, name, ...rules] = line.trim().split(/\s+/);
+  const [word, name, ...rules] = line.split(' ');
   return word === 'user' && name !== undefined ? { name, rules } : null;
 }
 

@@ -24,6 +24,7 @@ import { failed, stop } from './outcome.ts';
 import { createProber } from './prober.ts';
 import { type ReadStream, readStream } from './replication-stream.ts';
 import { openSession, type SessionTarget, type SteeringSession } from './steering-session.ts';
+import { withChangedLogins } from './users/changed-logins.ts';
 
 export type RedisDriverOptions = {
   /** From a file. The passwords of all users that pollux creates follow from it. */
@@ -93,7 +94,7 @@ function perform(context: ActionContext, action: SteerAction): Promise<SteerOutc
     case 'keepTail':
       return keepTail(context, action);
     case 'release':
-      return release(context);
+      return release(withChangedLogins(context));
     default:
       return unreachable(action);
   }
@@ -149,7 +150,7 @@ function serverOf({ target: { accounts, ...server }, action }: SteerRequest, wal
   const { version = SHARED_ACCOUNTS, fileVersion = SHARED_ACCOUNTS, upstreams = [] } = accounts ?? {};
   const isRequested =
     action.kind === 'inspect' || accounts === undefined || wallMs < (accounts.requestedUntilWallMs ?? 0);
-  return { ...server, version, fileVersion, upstreams, isRequested };
+  return { ...server, version, fileVersion, upstreams, isRequested, users: accounts?.users };
 }
 
 /** `steer` never rejects. The detail of every outcome starts with a stable code. */

@@ -13,6 +13,7 @@ import {
   steeringUser,
   takesPassword,
 } from '../../src/redis/access-rules.ts';
+import { producerPasswordRules } from '../../src/redis/users/renewal.ts';
 import { ANY_SERVER } from './server-config.ts';
 
 describe('access rules', () => {
@@ -57,8 +58,13 @@ describe('access rules', () => {
   });
 
   test("a producer's password never appears in its rules", () => {
-    assert.equal(producerRules('application password').join(' ').includes('application password'), false);
-    assert.equal(producerRules(null).includes('nopass'), true);
+    const target = ANY_SERVER;
+    const rulesFor = (applicationPassword: string | null) =>
+      producerRules(
+        producerPasswordRules({ settings: { steeringSecret: 'secret', applicationPassword }, target }),
+      );
+    assert.equal(rulesFor('application password').join(' ').includes('application password'), false);
+    assert.equal(rulesFor(null).includes('nopass'), true);
   });
 });
 

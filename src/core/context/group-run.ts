@@ -17,6 +17,7 @@ import type { ServerNotes } from '../state/groups/server-notes-state.ts';
 import type { BrokerGroup, HistoryCandidate, SuspicionOutcome } from '../state/state.ts';
 import type { HistoryEvidence } from '../state/state-parts.ts';
 import type { Asker } from './effects.ts';
+import { newUsersRun, type UsersRun } from './users-run.ts';
 
 /** A server that may be dead, and the process that is asked about. */
 export type Suspect = { readonly ref: ReplicaRef; readonly incarnation: Incarnation };
@@ -47,6 +48,8 @@ export type ServerWatch = {
   /** The version of accounts that the last look was to bring, and the one that a look has confirmed. */
   askedAccounts: AccountsVersion;
   confirmedAccounts: AccountsVersion | null;
+  /** The revision of the group's users that the last look was to bring. */
+  askedUsersRevision: number;
   /** Attempts in a row to write the file that failed, and when the next may be made. */
   fileFailures: number;
   fileDueMs: number;
@@ -145,6 +148,7 @@ export type GroupRun = {
   readonly tailsTried: Map<ReplicaId, Incarnation>;
   /** What the slow looks at each server found. */
   readonly watches: Map<ReplicaId, ServerWatch>;
+  readonly users: UsersRun;
   readonly comparison: Comparison;
   /** Highest offset seen to be held by an acknowledging set in this reign. */
   floor: bigint;
@@ -187,6 +191,7 @@ export const newGroupRun = (nowMs: number): GroupRun => ({
   },
   grantsRead: new Map(),
   tailsTried: new Map(),
+  users: newUsersRun(),
   floor: 0n,
   move: null,
   abortedMove: null,

@@ -68,7 +68,7 @@ export function checkBrokerSetRequest(request: BrokerSetRequest): Result<null> {
 /** What is declared of a group: all of its command but what the leader adds. */
 export type GroupDeclaration = Omit<
   Extract<Command, { type: 'group.add' }>,
-  'type' | 'key' | 'capabilities' | 'recordId' | 'by' | 'wallMs'
+  'type' | 'key' | 'capabilities' | 'users' | 'recordId' | 'by' | 'wallMs'
 >;
 
 /** A line of a plan, with a stable code. `replica` is null where it is about the whole group. */

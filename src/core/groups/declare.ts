@@ -43,6 +43,7 @@ import { barOnFailover, overrulesPriority } from './alignment/succession.ts';
 import { shortfallText, toBeNamed, worstCaseBytes } from './detection/records.ts';
 import { fence, reachableReads } from './detection/suspicion.ts';
 import { openMove, planMove } from './planned-move.ts';
+import { withFirstUsers } from './users-watch.ts';
 
 /** A plan that is not fit as a refusal: the first finding gives the code and the field, the sentence holds all of them. */
 export function refusalOfPlan(
@@ -360,7 +361,11 @@ function lookAndCommit(
       reply(refused('replicaInOtherGroup', why, { field: 'replicas' }));
       return;
     }
-    context.emit({ kind: 'propose', asker, command: commandOf(plan.master, currentInstant()) });
+    context.emit({
+      kind: 'propose',
+      asker,
+      command: withFirstUsers(context, plan, commandOf(plan.master, currentInstant())),
+    });
     // The master may die before the first look at it.
     const notes = context.state().featureLevel < SERVER_NOTES_LEVEL ? null : firstNotes(key, plan);
     if (notes !== null) context.emit({ kind: 'propose', asker: null, command: notes });

@@ -15,15 +15,19 @@ import type { Incarnation, ReplicaId } from '../primitives/identifiers.ts';
 import type { Instant } from '../primitives/instant.ts';
 import type { Finding, ServerCheck, SteerAction } from '../promotion/steering.ts';
 import { type AccountsVersion, accountsVersionOf, withOlderFiles } from '../state/groups/accounts.ts';
+import { progressOf, recordOf } from '../state/groups/user-record.ts';
 import { activeSyncSet, findReplica } from '../state/queries.ts';
 import type { BrokerGroup } from '../state/state.ts';
 import { nextFileToAlign, profileChecked, withAlignment } from './alignment/drift.ts';
 import { addStep, recordOfFailover } from './detection/records.ts';
+import { usersChecked, watchUsers } from './users-watch.ts';
 
 /** Between two looks at one server. */
 const LOOK_EVERY_MS = 10_000;
 /** A file that cannot be written is tried again after up to two to this power times that. */
 const FILE_DOUBLINGS = 6;
+/** Probes show by then whether a slave that wrote its file follows its master again. */
+const NEXT_FILE_AFTER_MS = 500;
 /** A reign has settled by then. */
 const FIRST_LOOK_AFTER_MS = 1_000;
 /** More servers than a leader can look at in that time are looked at less often. */
@@ -39,24 +43,30 @@ export function watchServers(context: Context, group: BrokerGroup, run: GroupRun
   const everyMs = Math.max(LOOK_EVERY_MS, (groups.size * SERVERS_PER_GROUP * 1_000) / LOOKS_PER_SECOND);
   const members = activeSyncSet(group)?.members ?? [];
   const version = accountsVersionOf(context.state());
+  const usersRevision = group.users?.revision ?? 0;
+  watchUsers(context, group, run, now);
   const outdated = nextFileToRenew(context, group, run, now) ?? nextFileToAlign(context, group, run, now);
   for (const id of [group.master, ...members.map(({ replica }) => replica)]) {
     const incarnation = id === null ? null : context.seenIncarnation(group.key, id);
     if (id === null || incarnation === null) continue;
     const watch = watchOf(run, id, incarnation, version);
     const renewsFile = id === outdated;
-    // Any action renews the accounts in memory, so a new version makes every look due.
-    if (now.monotonicMs < watch.dueMs && watch.askedAccounts === version && !renewsFile) continue;
+    // A look renews accounts and users in memory, so a change of either makes every look due.
+    const isAsked = watch.askedAccounts === version && watch.askedUsersRevision === usersRevision;
+    if (now.monotonicMs < watch.dueMs && isAsked && !renewsFile) continue;
     const check = withAlignment(group, id, checkOf(group, run, id, watch, now));
     if (!context.steer(group, run, id, renewsFile ? { ...check, writeFile: true } : check, now)) continue;
     watch.askedAccounts = version;
-    watch.dueMs = now.monotonicMs + everyMs;
+    watch.askedUsersRevision = usersRevision;
+    // In a large tier the next turn is minutes away, and this look may fail.
+    const bringsUsers = progressOf(recordOf(group), id).revision < usersRevision;
+    watch.dueMs = now.monotonicMs + (bringsUsers ? LOOK_EVERY_MS : everyMs);
     return;
   }
 }
 
 /**
- * The slave whose file gets the new accounts next. It lets go of its master for that moment. So the master has to take the
+ * The slave whose file gets new accounts or users next. It lets go of its master for that moment. So the master has to take the
  * new password already, and all members have to be linked.
  */
 function nextFileToRenew(
@@ -65,7 +75,10 @@ function nextFileToRenew(
   run: GroupRun,
   now: Instant,
 ): ReplicaId | null {
-  const older = withOlderFiles(context.state(), group).filter(({ id }) => id !== group.master);
+  const older = withOlderFiles(context.state(), group)
+    .map(({ id }) => id)
+    .concat(run.users.unsaved)
+    .filter((id) => id !== group.master);
   if (older.length === 0 || group.master === null) return null;
   const isRenewed = (id: ReplicaId): boolean =>
     run.watches.get(id)?.confirmedAccounts === accountsVersionOf(context.state());
@@ -73,7 +86,7 @@ function nextFileToRenew(
   const areLinked = members.every((id) => context.freshReport(group, id, now)?.follows?.linkUp === true);
   if (!areLinked || !isRenewed(group.master)) return null;
   const isDue = (id: ReplicaId): boolean => now.monotonicMs >= (run.watches.get(id)?.fileDueMs ?? 0);
-  return older.find(({ id }) => members.includes(id) && isRenewed(id) && isDue(id))?.id ?? null;
+  return older.find((id) => members.includes(id) && isRenewed(id) && isDue(id)) ?? null;
 }
 
 /** A server that takes no login gives no report, so no look and no other action would ever name it. */
@@ -104,6 +117,7 @@ function watchOf(
     isFileSuspect: false,
     askedAccounts: version,
     confirmedAccounts: null,
+    askedUsersRevision: 0,
     fileFailures: 0,
     fileDueMs: 0,
     findings: [],
@@ -144,6 +158,8 @@ export function fileAttempted(
   watch.fileFailures = isWritten ? 0 : watch.fileFailures + 1;
   const waitMs = isWritten ? 0 : LOOK_EVERY_MS * 2 ** Math.min(watch.fileFailures, FILE_DOUBLINGS);
   watch.fileDueMs = now.monotonicMs + waitMs;
+  for (const one of run.watches.values())
+    one.fileDueMs = Math.max(one.fileDueMs, now.monotonicMs + NEXT_FILE_AFTER_MS);
 }
 
 /** Takes the answer in; what it says of another process than the one that runs now is void. */
@@ -166,6 +182,7 @@ export function serverChecked(
   if (check.fileWritten && isOlder && !context.awaitsProposal(run, now))
     context.propose(run, { type: 'group.noteAccounts', key: group.key, replica, version }, now);
   profileChecked({ context, group, run, now }, replica, action, check);
+  usersChecked(run, replica, action.expectedIncarnation, check);
   const isMended = check.fileWritten && watch.isFileSuspect;
   const { administrators, fileWrites } = check;
   // Counters start anew when somebody resets them.

@@ -121,6 +121,18 @@ export const LIMITS = {
   /** Deviations that one look at a server names, and administrators outside of the tier; more are left out. */
   findingsPerCheck: 256,
   administratorsPerCheck: 256,
+  /** The operator's ACL users that are compared and kept for one group, and their bytes as one server reports them. */
+  usersPerGroup: 256,
+  usersBytes: 96 * 1024,
+  /** The record of those users with their former values. It also remembers some that were deleted. */
+  userRecordCharacters: 256 * 1024,
+  formerValuesPerUser: 8,
+  deletedUsersPerGroup: 32,
+  passwordsPerUser: 16,
+  passwordBytes: 1_024,
+  /** How long the former passwords of a user stay valid beside its new one. */
+  defaultKeepOldMs: 24 * 3_600_000,
+  longestKeepOldMs: 365 * 24 * 3_600_000,
   /** Replicas of which one node shows distributions of its own; of all others the smoothed answer time. */
   replicasMeasured: 2_000,
   /** Servers that come back and may need all data of their group, over all groups, at once. */

@@ -25,3 +25,12 @@ export function weaknessOfToken(token: string): string | null {
   if (token.length > LIMITS.tokenCharacters) return `has more than ${LIMITS.tokenCharacters} characters`;
   return weaknessOfSecret(token);
 }
+
+/** Why a text cannot be the password of a Redis user, or null. Its strength is the operator's matter. */
+export function flawOfPassword(password: string): string | null {
+  if (password === '') return 'is empty';
+  if (new TextEncoder().encode(password).length > LIMITS.passwordBytes)
+    return `is longer than ${LIMITS.passwordBytes} bytes`;
+  if (/[\r\n]/.test(password)) return 'has more than one line';
+  return /[\p{Cc}\p{Cf}\p{Cs}]/u.test(password) ? 'holds a control character or an invisible one' : null;
+}

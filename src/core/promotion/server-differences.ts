@@ -11,6 +11,7 @@ import {
   memoryShortfall,
   valueText,
 } from './server-settings.ts';
+import { userDifferences, usersToCarry } from './user-differences.ts';
 
 export type Difference = {
   readonly code: string;
@@ -19,6 +20,8 @@ export type Difference = {
   readonly message: string;
   /** `data`: acknowledged data is lost. `behaviour`: applications notice it. `none`: only plans name it. */
   readonly cost: 'data' | 'behaviour' | 'none';
+  /** Applications could not work after a failover. That refuses a plan, as a loss of data does. */
+  readonly locksOut?: boolean;
   /** What an operator has to do on the server's host; null where aligning mends it. */
   readonly remedy: string | null;
 };
@@ -99,6 +102,7 @@ function versionDifferences({ version: master }: ServerProfile, { version }: Ser
 export const differencesOf = (master: ServerProfile, other: ServerProfile): Difference[] => [
   ...settingDifferences(master, other),
   ...moduleDifferences(master, other),
+  ...userDifferences(master.users, other.users),
   ...versionDifferences(master, other),
 ];
 
@@ -112,7 +116,9 @@ export function carryFor(master: ServerProfile, other: ServerProfile): Carry {
   const names = settingDifferences(master, other)
     .filter(isCarried)
     .map(({ what }) => what);
+  const users = usersToCarry(master.users, other.users);
   return {
+    ...(users.length === 0 ? {} : { users }),
     settings: Object.fromEntries(Object.entries(master.settings).filter(([name]) => names.includes(name))),
   };
 }

@@ -1,5 +1,6 @@
 /** What a Redis server has beside its data, and which releases can follow each other. */
 import type { SettingValues } from '../state/groups/server-notes-state.ts';
+import type { ServerUser } from '../state/groups/user-record.ts';
 
 /** Read in preflight, by the ten-second look, and by `group align`. It is never replicated, and no answer shows it. */
 export type ServerProfile = {
@@ -7,6 +8,8 @@ export type ServerProfile = {
   readonly version: string;
   /** The compared and the obeyed settings, as far as this release has them. */
   readonly settings: SettingValues;
+  /** The operator's ACL users; null if they are too many. */
+  readonly users?: readonly ServerUser[] | null | undefined;
   readonly modules: readonly { readonly name: string; readonly version: string }[];
   /** The memory that counts against `maxmemory`, without the buffers of clients. */
   readonly dataBytes: number;
@@ -19,7 +22,7 @@ export type ServerProfile = {
 };
 
 /** What one server is given, in memory. */
-export type Carry = { readonly settings: SettingValues };
+export type Carry = { readonly settings: SettingValues; readonly users?: readonly ServerUser[] | undefined };
 
 export const VALKEY = 'Valkey ';
 const isValkey = (version: string): boolean => version.startsWith(VALKEY);

@@ -151,6 +151,8 @@ export type ServerCheck = {
   readonly findings: readonly Finding[];
   /** Users outside the tier that may administrate: whether one of them is new is for the leader to say. */
   readonly administrators: readonly string[];
+  /** The revision of the group's users that it was given before it was read; left out where that failed. */
+  readonly usersRevision?: number | undefined;
   /** How often this process was told to write its file. */
   readonly fileWrites: number;
   /** It was written by this look. */

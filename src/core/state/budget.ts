@@ -60,6 +60,7 @@ const HISTORIES = ['history', 'brokerSetHistory', 'changes'] as const;
  */
 const ADDING: ReadonlySet<CommandType> = new Set([
   'group.add',
+  'group.learnUsers',
   'group.align',
   'topic.add',
   'consumerGroup.add',

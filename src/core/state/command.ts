@@ -15,6 +15,7 @@ import { FAILOVER_COMMANDS } from './groups/failover.ts';
 import { OBSERVATION_COMMANDS } from './groups/observe.ts';
 import { SERVER_NOTES_COMMANDS } from './groups/server-notes.ts';
 import { SYNC_SET_COMMANDS } from './groups/sync-set.ts';
+import { USER_COMMANDS } from './groups/users.ts';
 import { BROKER_SET_COMMANDS } from './rocketmq/broker-set-command.ts';
 import { DRILL_COMMANDS } from './site-moves/drills.ts';
 import type { MutableMetadata } from './state.ts';
@@ -34,6 +35,7 @@ const [first, ...others] = [
   ...FAILOVER_COMMANDS,
   ...OBSERVATION_COMMANDS,
   ...SYNC_SET_COMMANDS,
+  ...USER_COMMANDS,
   ...SERVER_NOTES_COMMANDS,
   ...ACCOUNTS_COMMANDS,
   ...HISTORY_COMMANDS,

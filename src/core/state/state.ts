@@ -9,6 +9,7 @@ import { epoch, type Term, term } from '../primitives/identifiers.ts';
 import { LIMITS } from '../primitives/limits.ts';
 import { memoryLimitSchema, pendingAlignmentSchema, serverNotesSchema } from './groups/server-notes-state.ts';
 import { type GroupSettings, groupSettingsShape } from './groups/settings.ts';
+import { userRecordSchema } from './groups/user-record.ts';
 import { BROKER_SET_FIELDS } from './rocketmq/broker-set-snapshot.ts';
 import { closedIdcSchema, drillMoveSchema, drillSchema, returnRuleSchema } from './site-moves/drill-state.ts';
 import {
@@ -269,6 +270,8 @@ const brokerGroupSchema = z.strictObject({
   reigns: z.array(reignSchema),
   /** Only of a group that came from the backup of another tier. */
   restored: restoredReignsSchema.optional(),
+  /** The operator's ACL users; left out until they were read. */
+  users: userRecordSchema.optional(),
   /** Promotions aborted since the newest reign, oldest first; bounded. */
   givenUp: z.array(abortedPromotionSchema),
   /** Highest offset on the newest lineage known to be held by an acknowledging set. */

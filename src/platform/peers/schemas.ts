@@ -35,6 +35,7 @@ import type { RaftMessage } from '../../core/raft/types.ts';
 import type { Command } from '../../core/state/command.ts';
 import { checkCommand } from '../../core/state/command-codec.ts';
 import { memoryLimitSchema, settingValuesSchema } from '../../core/state/groups/server-notes-state.ts';
+import { serverUsersSchema, userRecordSchema } from '../../core/state/groups/user-record.ts';
 import { drillKindSchema } from '../../core/state/site-moves/drill-state.ts';
 import {
   accountsVersionSchema,
@@ -220,12 +221,16 @@ const producerSchema = z.looseObject({
 });
 const membersSchema = z.array(replicaIdSchema).max(LIMITS.replicasPerGroup);
 
-const carrySchema = z.looseObject({ settings: settingValuesSchema }) satisfies z.ZodType<Carry>;
+const carrySchema = z.looseObject({
+  settings: settingValuesSchema,
+  users: serverUsersSchema.optional(),
+}) satisfies z.ZodType<Carry>;
 
 const profileSchema = z.looseObject({
   version: z.string(),
   settings: settingValuesSchema,
   modules: z.array(z.looseObject({ name: z.string(), version: z.string() })).max(LIMITS.modulesPerServer),
+  users: serverUsersSchema.nullish(),
   dataBytes: z.number(),
   highestDatabase: countSchema,
   hasEvictedAlone: z.boolean(),
@@ -290,6 +295,7 @@ const actionSchema = z.discriminatedUnion('kind', [
 const accountsSchema = z.looseObject({
   version: accountsVersionSchema,
   fileVersion: accountsVersionSchema,
+  users: userRecordSchema.optional(),
   requestedUntilWallMs: z.number().nullable(),
   upstreams: z
     .array(z.looseObject({ replica: replicaIdSchema, address: addressSchema }))
@@ -332,6 +338,7 @@ const serverCheckSchema = z.looseObject({
     )
     .max(LIMITS.findingsPerCheck),
   administrators: z.array(z.string()).max(LIMITS.administratorsPerCheck),
+  usersRevision: countSchema.optional(),
   fileWrites: countSchema,
   fileWritten: z.boolean(),
 }) satisfies z.ZodType<ServerCheck>;

@@ -19,6 +19,7 @@ import { setCommand } from '../managed-settings.ts';
 import { failed, type Step, taken } from '../outcome.ts';
 import { readSettings } from '../prepare.ts';
 import type { SteeringSession } from '../steering-session.ts';
+import { carryUsers, readAccessList, serverUsers } from '../users/server-users.ts';
 import { type ActionContext, expectIncarnation } from './context.ts';
 
 const PROFILE_NAMES = [...COMPARED_NAMES, ...OTHER_SETTINGS.obeyed, 'replica-ignore-maxmemory'];
@@ -52,13 +53,16 @@ const modulesIn = (info: string): ServerProfile['modules'] =>
 
 /** `further`: settings to read beside those that are compared. */
 export async function readProfile(
+  context: ActionContext,
   session: SteeringSession,
   further: readonly string[] = [],
 ): Promise<Step<ServerProfile>> {
-  const [info, settings] = await Promise.all([
+  const [entries, info, settings] = await Promise.all([
+    readAccessList(session),
     session.ask(['INFO', 'server', 'memory', 'stats', 'replication', 'modules', 'keyspace']),
     readValues(session, [...new Set([...PROFILE_NAMES, ...further])]),
   ]);
+  if (!entries.ok) return entries;
   if (!info.ok) return info;
   if (!settings.ok) return settings;
   const fields = parseInfo(String(info.value));
@@ -67,6 +71,7 @@ export async function readProfile(
   return taken({
     version: versionOf(fields),
     settings: settings.value,
+    users: serverUsers(context, entries.value),
     modules: modulesIn(String(info.value)),
     dataBytes: dataBytesOf(fields),
     highestDatabase: Number(databases.at(-1) ?? 0),
@@ -79,8 +84,13 @@ export async function readProfile(
 const setValues = async (session: SteeringSession, values: SettingValues): Promise<Step<unknown>> =>
   Object.keys(values).length === 0 ? taken(null) : session.ask(setCommand(Object.entries(values)));
 
-export function applyCarry(session: SteeringSession, carry: Carry): Promise<Step<unknown>> {
-  return setValues(session, carry.settings);
+export async function applyCarry(
+  context: ActionContext,
+  session: SteeringSession,
+  carry: Carry,
+): Promise<Step<unknown>> {
+  const set = await setValues(session, carry.settings);
+  return set.ok ? carryUsers(context, session, carry.users ?? []) : set;
 }
 
 /** One command each, so that a value which this release refuses keeps no other out. A later look names the difference. */
@@ -91,11 +101,12 @@ export async function setEach(session: SteeringSession, missed: SettingValues): 
 
 /** The profile for the ten-second look, after the server has got the aligned settings that it had missed. */
 export async function lookAtProfile(
+  context: ActionContext,
   session: SteeringSession,
   { alignment }: Extract<SteerAction, { kind: 'check' }>,
 ): Promise<Step<ServerProfile>> {
   const caughtUp = await setEach(session, alignment?.missed ?? {});
-  return caughtUp.ok ? readProfile(session) : caughtUp;
+  return caughtUp.ok ? readProfile(context, session) : caughtUp;
 }
 
 export async function align(
@@ -106,9 +117,9 @@ export async function align(
   if (!session.ok) return failed(session);
   const expected = await expectIncarnation(session.value, expectedIncarnation);
   if (!expected.ok) return failed(expected);
-  const applied = carry === null ? taken(null) : await applyCarry(session.value, carry);
+  const applied = carry === null ? taken(null) : await applyCarry(context, session.value, carry);
   if (!applied.ok) return failed(applied);
-  const profile = await readProfile(session.value, names);
+  const profile = await readProfile(context, session.value, names);
   return profile.ok ? { kind: 'profiled', profile: profile.value } : failed(profile);
 }
 

@@ -8,6 +8,7 @@ import { parseAddress } from '../connections.ts';
 import { PING_PERIOD, setCommand, timeFenceSettings } from '../managed-settings.ts';
 import { done, failed, stop } from '../outcome.ts';
 import { upstreamLogin } from '../steering-session.ts';
+import { renewUsersIfBehind } from '../users/renewal.ts';
 import {
   type ActionContext,
   expectIncarnation,
@@ -31,6 +32,8 @@ export async function attach(context: ActionContext, action: Attach): Promise<St
   // A master's tail may be the only copy of acknowledged writes. So it is revoked and read before it follows anybody.
   if (before.value.role === 'master')
     return failed(stop('mismatch', 'isMaster', 'it is a master and not revoked'));
+  const renewed = await renewUsersIfBehind(context, session, action.expectedIncarnation);
+  if (!renewed.ok) return failed(renewed);
   const report = await transactAndReport(session, [
     upstreamLogin(context.settings, context.target, action.masterAddress),
     ['REPLICAOF', master.host, String(master.port)],

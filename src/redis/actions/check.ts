@@ -30,6 +30,7 @@ import { FENCED_SETTINGS, MANAGED_SETTINGS, setCommand, timeFenceSettings } from
 import { failed, type Step, type Stop, stop, taken } from '../outcome.ts';
 import { keptCommands, mayRun, readSettings } from '../prepare.ts';
 import { accountCommands, type SteeringSession, upstreamLogin, withWriter } from '../steering-session.ts';
+import { renewUsers } from '../users/renewal.ts';
 import { lookAtProfile } from './align.ts';
 import { type ActionContext, expectIncarnation, grantChange, killStrangers } from './context.ts';
 import { watchedBySentinel } from './inspect.ts';
@@ -288,7 +289,9 @@ export async function check(context: ActionContext, action: Check): Promise<Stee
   const isMaster = report.value.role === 'master';
   if (isMaster !== (action.master !== null))
     return failed(stop('mismatch', 'notVerified', `it is a ${report.value.role}`));
-  const profile = await lookAtProfile(session, action);
+  const renewed = await renewUsers(context, session, action.expectedIncarnation);
+  if (!renewed.ok) return failed(renewed);
+  const profile = await lookAtProfile(context, session, action);
   if (!profile.ok) return failed(profile);
   const lines = await session.askForStrings(['ACL', 'LIST']);
   if (!lines.ok) return failed(lines);
@@ -300,11 +303,12 @@ export async function check(context: ActionContext, action: Check): Promise<Stee
   if (!administrators.ok) return failed(administrators);
   const deviations = await lookAround(context, session, action, entries);
   if (!deviations.ok) return failed(deviations);
-  const findings = await mend(session, deviations.value);
+  const findings = [...renewed.value.findings, ...(await mend(session, deviations.value))];
   const before = await countFileWrites(session);
   if (!before.ok) return failed(before);
   const found = {
     profile: profile.value,
+    usersRevision: renewed.value.revision ?? undefined,
     findings,
     administrators: administrators.value,
     fileWrites: before.value,

@@ -18,6 +18,7 @@ import type { Command } from '../connections.ts';
 import { type Step, stop, taken } from '../outcome.ts';
 import type { ReadStream } from '../replication-stream.ts';
 import type { SessionSettings, SessionTarget, SteeringSession } from '../steering-session.ts';
+import { producerPasswordRules } from '../users/renewal.ts';
 
 export type Blackhole = { readonly host: string; readonly port: number };
 
@@ -90,7 +91,7 @@ export function grantChange(
       }),
       ...(writer === null
         ? []
-        : [['ACL', 'SETUSER', writer, ...producerRules(settings.applicationPassword)]]),
+        : [['ACL', 'SETUSER', writer, ...producerRules(producerPasswordRules({ settings, target }))]]),
     ],
   };
 }

@@ -10,6 +10,7 @@ import { FENCED_SETTINGS, PING_PERIOD, setCommand } from '../managed-settings.ts
 import { done, failed, type Step } from '../outcome.ts';
 import { adoptServer, keptCommands, makeFileSafe } from '../prepare.ts';
 import type { SteeringSession } from '../steering-session.ts';
+import { renewUsersIfBehind } from '../users/renewal.ts';
 import { type ActionContext, type DriverSettings, transactAndReport } from './context.ts';
 
 type Revoke = Extract<SteerAction, { kind: 'revoke' }>;
@@ -87,6 +88,8 @@ export async function revoke(context: ActionContext, action: Revoke): Promise<St
   const fenced = await fence(session.value, context, action);
   if (!fenced.ok) return failed(fenced);
   if (!action.prepare) return done(fenced.value);
+  const renewed = await renewUsersIfBehind(context, session.value, fenced.value.incarnation);
+  if (!renewed.ok) return failed(renewed);
   const safe = await makeFileSafe(context, session.value);
   if (!safe.ok) return failed(safe);
   session = await context.session();

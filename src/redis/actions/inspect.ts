@@ -146,7 +146,7 @@ async function look(context: ActionContext, session: SteeringSession): Promise<S
   if (foreign !== null) problems.push({ code: foreign.code, message: foreign.detail });
   const settings = await readSettings(session, ['save', 'appendonly', 'aclfile']);
   if (!settings.ok) return settings;
-  const profile = await readProfile(session);
+  const profile = await readProfile(context, session);
   if (!profile.ok) return profile;
   const watched = await watchedBySentinel(session);
   if (!watched.ok) return watched;
@@ -208,7 +208,7 @@ export async function inspect(
   if (!opened.ok) return withProcess(context, opened);
   const { session, owned } = opened.value;
   try {
-    const carried = carry === undefined ? taken(null) : await applyCarry(session, carry);
+    const carried = carry === undefined ? taken(null) : await applyCarry(context, session, carry);
     if (!carried.ok)
       return failed({ ...carried, detail: `it did not take what the master has: ${carried.detail}` });
     const looked = await look(context, session);

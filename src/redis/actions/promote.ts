@@ -14,6 +14,7 @@ import { PING_PERIOD, setCommand, timeFenceSettings } from '../managed-settings.
 import { done, failed, type Step, stop, taken } from '../outcome.ts';
 import { readSettings } from '../prepare.ts';
 import { openReplica, reportFrom, type SteeringSession } from '../steering-session.ts';
+import { renewUsersIfBehind } from '../users/renewal.ts';
 import { setEach, settingsForPromotion } from './align.ts';
 import {
   type ActionContext,
@@ -192,6 +193,8 @@ export async function promote(context: ActionContext, action: Promote): Promise<
   const { before } = looked.value;
   const fit = expectCandidate(before, action, blackholeAddress(context.settings.blackhole));
   if (!fit.ok) return failed(fit);
+  const renewed = await renewUsersIfBehind(context, session, before.incarnation);
+  if (!renewed.ok) return failed(renewed);
   // One connection keeps the order, so the settings hold before the promotion and cost no round trip.
   const [, after] = await Promise.all([
     setEach(session, inherited.value),

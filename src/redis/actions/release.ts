@@ -11,6 +11,7 @@ import type { Command } from '../connections.ts';
 import { done, failed, type Step, stop, taken } from '../outcome.ts';
 import { readSettings } from '../prepare.ts';
 import { openOwner, type SteeringSession } from '../steering-session.ts';
+import { settleUsersForRelease } from '../users/changed-logins.ts';
 import type { ActionContext } from './context.ts';
 
 /** A replica goes on following its master as `default`, with the applications' password. */
@@ -89,6 +90,8 @@ export async function release(context: ActionContext): Promise<SteerOutcome> {
   const session = await context.session();
   if (!session.ok && session.code !== 'notPrepared') return failed(session);
   if (session.ok) {
+    const settled = await settleUsersForRelease(context, session.value);
+    if (!settled.ok) return failed(settled);
     const opened = await openUp(context, session.value);
     if (!opened.ok) return failed(opened);
   }

@@ -49,7 +49,11 @@ const differenceFindings = (
     const { code, message, cost, remedy } = difference;
     if (alignSettings && isCarried(difference)) return { kind: 'change', code, message: `align: ${message}` };
     const advice = remedy ?? "--align-settings carries the master's over";
-    return { kind: cost === 'data' ? 'problem' : 'warning', code, message: `${message}; ${advice}` };
+    return {
+      kind: cost === 'data' || difference.locksOut ? 'problem' : 'warning',
+      code,
+      message: `${message}; ${advice}`,
+    };
   });
 
 function clockFindings(

@@ -19,6 +19,7 @@ import {
 import { groupKeySchema, type Replicated, replicaIdSchema } from '../state-parts.ts';
 import { findRecord } from '../tier/history.ts';
 import { refuseUnknownReplica, requireGroup } from './group-changes.ts';
+import type { UserRecord } from './user-record.ts';
 
 export type AccountsVersion = Replicated<typeof accountsVersionSchema>;
 export const SHARED_ACCOUNTS = 1;
@@ -34,6 +35,8 @@ export type ServerAccounts = {
   readonly version: AccountsVersion;
   /** The version that it may boot with. */
   readonly fileVersion: AccountsVersion;
+  /** The operator's users of its group. */
+  readonly users?: UserRecord | undefined;
   /** Until when the operator's own login may be sent to it; null outside of an adoption. */
   readonly requestedUntilWallMs: number | null;
   /** The servers that it may follow. Each takes another password from it. */
@@ -73,6 +76,7 @@ export function accountsOf(state: MetadataState, group: BrokerGroup | null, id: 
   return {
     version,
     fileVersion: fileVersionOf(replica),
+    ...(group.users === undefined ? {} : { users: group.users }),
     requestedUntilWallMs: requestedUntil(state, group),
     upstreams: group.replicas.map((other) => ({ replica: other.id, address: other.endpoints.replication })),
   };

@@ -37,6 +37,7 @@ import { addChange, addRecord, changeRecord, findRecord, historyStep } from '../
 import { beingAdopted } from './accounts.ts';
 import { refuseUnknownReplica, requireGroup } from './group-changes.ts';
 import { changeText, groupChangeShape, settingsAfter } from './settings.ts';
+import { USERS_LEVEL, userRecordSchema } from './user-record.ts';
 
 /** Declares a broker group. It starts fenced for its first epoch (adoption), with the history record of that. */
 const groupAddSchema = z.strictObject({
@@ -45,6 +46,7 @@ const groupAddSchema = z.strictObject({
   capabilities: capabilitiesSchema,
   ...groupDeclarationShape,
   restored: restoredReignsSchema.optional(),
+  users: userRecordSchema.optional(),
   recordId: recordIdSchema,
   by: textSchema,
   wallMs: wallMsSchema,
@@ -318,6 +320,7 @@ const groupTakeSchema = z.strictObject({
   type: z.literal('group.take'),
   key: groupKeySchema,
   preferredMaster: replicaIdSchema.nullable(),
+  users: userRecordSchema.optional(),
   recordId: recordIdSchema,
   by: textSchema,
   wallMs: wallMsSchema,
@@ -357,6 +360,7 @@ export function groupTake(store: MutableMetadata, command: GroupTake): Result<nu
   store.groups.set(group.key, {
     ...group,
     watchOnly: false,
+    ...(command.users === undefined ? {} : { users: command.users }),
     replicas: group.replicas.map((replica) => beingAdopted(store, replica)),
     ...unreigned,
     epoch: store.restoredEpoch,
@@ -383,8 +387,8 @@ export function groupTake(store: MutableMetadata, command: GroupTake): Result<nu
 }
 
 export const DECLARATION_COMMANDS = [
-  groupCommandRule(groupAddSchema, groupAdd, 'phase', { fields: { restored: 2 } }),
+  groupCommandRule(groupAddSchema, groupAdd, 'phase', { fields: { restored: 2, users: USERS_LEVEL } }),
   groupCommandRule(groupRemoveSchema, groupRemove, 'routes'),
   groupCommandRule(groupSetSchema, groupSet, 'routes'),
-  groupCommandRule(groupTakeSchema, groupTake, 'phase'),
+  groupCommandRule(groupTakeSchema, groupTake, 'phase', { fields: { users: USERS_LEVEL } }),
 ] as const;

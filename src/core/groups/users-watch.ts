@@ -1,0 +1,245 @@
+/**
+ * Keeps a group's record of users in step with its servers. The checks of `settings-watch.ts` bring the record to each
+ * server and report its users. From those reports the leader learns what was changed by hand, notes how far each server
+ * is, and ends former passwords.
+ *
+ * A change is learnt only when the master and all members have it. Its commands hold up no failover and no planned move.
+ */
+
+import type { Context } from '../context/context.ts';
+import type { GroupRun } from '../context/group-run.ts';
+import type { GroupPlan } from '../context/requests.ts';
+import type { UsersLook, UsersRun } from '../context/users-run.ts';
+import type { Incarnation, ReplicaId } from '../primitives/identifiers.ts';
+import type { Instant } from '../primitives/instant.ts';
+import { LIMITS } from '../primitives/limits.ts';
+import type { ServerCheck } from '../promotion/steering.ts';
+import type { Command } from '../state/command.ts';
+import { checkCommand } from '../state/command-codec.ts';
+import {
+  areSamePasswords,
+  firstRecord,
+  isSameUser,
+  NO_USER,
+  progressOf,
+  recordOf,
+  type ServerUser,
+  USERS_LEVEL,
+  type UserRecord,
+  userNamed,
+} from '../state/groups/user-record.ts';
+import { activeSyncSet } from '../state/queries.ts';
+import type { BrokerGroup } from '../state/state.ts';
+
+/** A command that is not applied by then is proposed again. */
+const PROPOSE_AGAIN_MS = 2_000;
+/** After that many attempts to learn the same users, the state has no room for them. */
+const LEARNING = { attempts: 3, againAfterRefusalMs: 600_000 } as const;
+/** The time that is left is committed in steps. A change of leaders prolongs it by one step at most. */
+const COUNTDOWN = { steps: 16, shortestStepMs: 1_000, longestStepMs: 600_000 } as const;
+
+/** An adoption begins the record with the first master's users, so that a change before the first check is noticed too. */
+export function withFirstUsers(context: Context, { servers, master }: GroupPlan, command: Command): Command {
+  const users = servers.find(({ replica }) => replica === master)?.inspection?.profile?.users;
+  const isAdoption = command.type === 'group.add' || command.type === 'group.take';
+  if (!isAdoption || !users || context.state().featureLevel < USERS_LEVEL) return command;
+  const withUsers = { ...command, users: firstRecord(users) };
+  return checkCommand(withUsers).ok ? withUsers : command;
+}
+
+const areSameUsers = (one: UsersLook['users'], other: UsersLook['users']): boolean =>
+  one === null || other === null
+    ? one === other
+    : one.length === other.length && one.every((user) => isSameUser(user, userNamed(other, user.name)));
+
+/** Takes in what a check found. After a change on one server, the others are checked at once. */
+export function usersChecked(
+  run: GroupRun,
+  replica: ReplicaId,
+  incarnation: Incarnation,
+  check: ServerCheck,
+): void {
+  const { usersRevision: revision, fileWritten } = check;
+  if (revision === undefined) return;
+  const users = check.profile?.users ?? null;
+  const { looks } = run.users;
+  const last = looks.get(replica);
+  const before = last?.incarnation === incarnation ? last : undefined;
+  const hasChanged = before !== undefined && !areSameUsers(before.users, users);
+  const hasRestarted = last !== before;
+  if (hasRestarted || (hasChanged && before.revision === revision)) {
+    for (const other of looks.values()) {
+      const watch = run.watches.get(other.replica);
+      if (other.replica === replica || watch === undefined) continue;
+      other.isStale = true;
+      watch.dueMs = 0;
+    }
+  }
+  looks.set(replica, {
+    replica,
+    incarnation,
+    revision,
+    users,
+    fileRevision: fileWritten ? revision : (before?.fileRevision ?? 0),
+    isUnsaved: !fileWritten && (hasChanged || before?.isUnsaved === true),
+    isStale: false,
+    isJustRestarted: before?.isJustRestarted ?? hasRestarted,
+  });
+  run.users.dueMs = 0;
+  run.users.unsaved = [];
+}
+
+/** The master's first. Null while one of them is missing or out of date. */
+function currentLooks(
+  context: Context,
+  group: BrokerGroup,
+  { looks }: UsersRun,
+): readonly UsersLook[] | null {
+  const ids = [group.master, ...(activeSyncSet(group)?.members ?? []).map(({ replica }) => replica)];
+  const current = ids
+    .flatMap((id) => (id === null ? [] : (looks.get(id) ?? [])))
+    .filter(({ isStale, revision }) => !isStale && revision === recordOf(group).revision)
+    .filter(({ replica, incarnation }) => incarnation === context.seenIncarnation(group.key, replica));
+  return current.length === ids.length ? current : null;
+}
+
+/** The users that differ from the record alike on all these servers. Rights and passwords count apart. */
+function agreedChanges(
+  record: UserRecord,
+  servers: readonly (readonly ServerUser[])[],
+): readonly ServerUser[] {
+  const [master = []] = servers;
+  const names = new Set([...record.users, ...master].map(({ name }) => name));
+  return [...names].flatMap((name) => {
+    const [known, found] = [userNamed(record.users, name), userNamed(master, name)];
+    const all = servers.map((users) => userNamed(users, name));
+    const agreeOnRights = all.every(({ rights }) => rights === found.rights);
+    const agreeOnPasswords = all.every(({ passwords }) => areSamePasswords(passwords, found.passwords));
+    const isMadeOrDeleted = known.rights === NO_USER || found.rights === NO_USER;
+    if (isMadeOrDeleted && !(agreeOnRights && agreeOnPasswords)) return [];
+    const { rules, rights } = agreeOnRights ? found : known;
+    const agreed = { name, rules, rights, passwords: (agreeOnPasswords ? found : known).passwords };
+    return isSameUser(agreed, known) ? [] : [agreed];
+  });
+}
+
+const foundAt = (group: BrokerGroup, { wallMs }: Instant) => ({
+  key: group.key,
+  expectedRevision: recordOf(group).revision,
+  wallMs,
+});
+
+function learnCommand(group: BrokerGroup, looks: readonly UsersLook[], now: Instant): Command | null {
+  if (looks.some(({ users }) => users === null)) return null;
+  const record = recordOf(group);
+  const recorded = record.users.filter(({ rights }) => rights !== NO_USER);
+  const witnesses = looks.filter(
+    ({ replica, isJustRestarted, users }) =>
+      replica === group.master || !isJustRestarted || !areSameUsers(users, recorded),
+  );
+  const users = agreedChanges(
+    record,
+    witnesses.map((look) => look.users ?? []),
+  );
+  const servers = witnesses.map(({ replica, incarnation }) => ({ replica, incarnation }));
+  return users.length === 0 ? null : { type: 'group.learnUsers', ...foundAt(group, now), users, servers };
+}
+
+function progressCommand(group: BrokerGroup, { looks }: UsersRun, now: Instant): Command | null {
+  const record = recordOf(group);
+  const servers = [...looks.values()].flatMap(({ replica, incarnation, revision, fileRevision }) => {
+    const noted = progressOf(record, replica);
+    const isNoted =
+      noted.incarnation === incarnation && noted.revision === revision && noted.fileRevision >= fileRevision;
+    if (isNoted || revision === 0 || revision !== record.revision) return [];
+    return [{ replica, incarnation, revision, fileRevision: Math.max(fileRevision, noted.fileRevision) }];
+  });
+  return servers.length === 0
+    ? null
+    : { type: 'group.noteUsers', ...foundAt(group, now), servers, overlaps: [] };
+}
+
+/** The time runs from when the master takes the new password, because no application can change over before. */
+function countdownCommand(group: BrokerGroup, { countdowns }: UsersRun, now: Instant): Command | null {
+  const record = recordOf(group);
+  const masterRevision = group.master === null ? 0 : progressOf(record, group.master).revision;
+  for (const { name: user, change, passwordsRevision } of record.users) {
+    const overlap = change?.overlap ?? null;
+    if (countdowns.get(user)?.passwordsRevision !== passwordsRevision) countdowns.delete(user);
+    if (overlap === null || masterRevision < passwordsRevision) continue;
+    const endsMs = countdowns.get(user)?.endsMs ?? now.monotonicMs + overlap.leftMs;
+    countdowns.set(user, { passwordsRevision, endsMs });
+    const leftMs = Math.ceil(endsMs - now.monotonicMs);
+    if (leftMs <= 0) return { type: 'group.finishPassword', ...foundAt(group, now), user, by: 'pollux' };
+    const stepMs = Math.min(
+      COUNTDOWN.longestStepMs,
+      Math.max(COUNTDOWN.shortestStepMs, overlap.totalMs / COUNTDOWN.steps),
+    );
+    if (overlap.leftMs - leftMs >= stepMs)
+      return { type: 'group.noteUsers', ...foundAt(group, now), servers: [], overlaps: [{ user, leftMs }] };
+  }
+  return null;
+}
+
+/** A slave that was brought back in line by hand needs its file too. A change that only some servers have writes none. */
+function unsavedSlaves(record: UserRecord, [master, ...slaves]: readonly UsersLook[]): readonly ReplicaId[] {
+  const areAlike = slaves.every(({ users }) => areSameUsers(users, master?.users ?? null));
+  const lacks = ({ replica, isUnsaved }: UsersLook): boolean =>
+    progressOf(record, replica).fileRevision < record.revision || (isUnsaved && areAlike);
+  return slaves.filter(lacks).map(({ replica }) => replica);
+}
+
+const NOT_KEPT =
+  `pollux cannot keep the ACL users of this group, so a restart may undo what is changed by hand. It keeps ${LIMITS.usersPerGroup} ` +
+  `users and ${LIMITS.usersBytes} bytes a group, within groupBytes of the tier. Delete unused users (ACL DELUSER), or release unused groups`;
+
+/** What is to be learnt next. Once there is nothing, the files have their turn. */
+function compareWithRecord(
+  context: Context,
+  group: BrokerGroup,
+  run: UsersRun,
+  now: Instant,
+): Command | null {
+  const looks = currentLooks(context, group, run);
+  if (looks === null) return null;
+  const command = learnCommand(group, looks, now);
+  if (command === null) run.learning = { attempts: 0, againMs: 0 };
+  const { attempts, againMs } = run.learning;
+  const isRefused = attempts >= LEARNING.attempts;
+  const isKept = !isRefused && looks.every(({ users }) => users !== null);
+  context.setAlert(
+    { group: group.key, code: 'deviation', replica: null, cause: 'usersNotKept' },
+    isKept ? null : NOT_KEPT,
+    now,
+  );
+  if (command !== null && (!isRefused || now.monotonicMs >= againMs)) {
+    run.learning = { attempts: attempts + 1, againMs: now.monotonicMs + LEARNING.againAfterRefusalMs };
+    return command;
+  }
+  for (const look of looks) look.isJustRestarted = false;
+  run.unsaved = unsavedSlaves(recordOf(group), looks);
+  return null;
+}
+
+/** Proposes the one next command, if any. It works only after a check, a change of the record, or while a time runs. */
+export function watchUsers(
+  context: Context,
+  group: BrokerGroup,
+  { users: run }: GroupRun,
+  now: Instant,
+): void {
+  if (context.state().featureLevel < USERS_LEVEL) return;
+  if (run.record === group.users && now.monotonicMs < Math.max(run.dueMs, run.proposedUntilMs)) return;
+  if (run.record?.revision !== group.users?.revision) run.learning = { attempts: 0, againMs: 0 };
+  run.record = group.users;
+  run.unsaved = [];
+  const command =
+    countdownCommand(group, run, now) ??
+    progressCommand(group, run, now) ??
+    compareWithRecord(context, group, run, now);
+  const isIdle = command === null && run.countdowns.size === 0;
+  run.dueMs = isIdle ? Number.POSITIVE_INFINITY : now.monotonicMs + COUNTDOWN.shortestStepMs;
+  run.proposedUntilMs = command === null ? 0 : now.monotonicMs + PROPOSE_AGAIN_MS;
+  // Servers decide how large it is, and a command that is not fit for the log would end the leader.
+  if (command !== null && checkCommand(command).ok) context.emit({ kind: 'propose', command, asker: null });
+}

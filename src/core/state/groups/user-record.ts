@@ -1,0 +1,118 @@
+/**
+ * What the tier keeps of the operator's ACL users of one group. Redis does not replicate users, and the file of a running
+ * master is never written. So this record gives a restarted server what its file lacks.
+ *
+ * Passwords and their hashes are sealed under the steering secret. Equal ones are sealed alike, so `core` can compare them.
+ */
+import { z } from 'zod';
+import type { ReplicaId } from '../../primitives/identifiers.ts';
+import { LIMITS } from '../../primitives/limits.ts';
+import {
+  countSchema,
+  incarnationSchema,
+  type Replicated,
+  replicaIdSchema,
+  wallMsSchema,
+} from '../state-parts.ts';
+
+export const USERS_LEVEL = 3;
+/** Stands in place of the hashes of a user that accepts every password. */
+export const ANY_PASSWORD = 'nopass';
+/** Stands in place of the rights of a user that does not exist. */
+export const NO_USER = 'absent';
+
+/** Sealed hashes, sorted. */
+const passwordsSchema = z.array(z.string());
+
+const serverUserSchema = z.strictObject({
+  name: z.string(),
+  /** Its line of `ACL LIST`, without name and passwords. */
+  rules: z.string(),
+  /** A digest of what those rules allow. */
+  rights: z.string(),
+  passwords: passwordsSchema,
+});
+export type ServerUser = Replicated<typeof serverUserSchema>;
+export const serverUsersSchema = z.array(serverUserSchema).max(LIMITS.usersPerGroup);
+
+/** Servers get the hash. A release needs the text, because slaves then log in with it. */
+export const sealedPasswordSchema = z.strictObject({ hash: z.string(), text: z.string() });
+export type SealedPassword = Replicated<typeof sealedPasswordSchema>;
+
+/** The time in which former passwords stay valid. Leaders count it down, so no wrong clock ends it early. */
+const overlapSchema = z.strictObject({
+  totalMs: countSchema,
+  leftMs: countSchema,
+  notedWallMs: wallMsSchema,
+});
+
+const recordedUserSchema = serverUserSchema.extend({
+  /** The revisions of the record that changed each part last; 0 for what the adoption found. */
+  rightsRevision: countSchema,
+  passwordsRevision: countSchema,
+  /** What each part was before. A server that boots with one of these has an outdated file, not an edited one. */
+  formerRights: z.array(z.string()),
+  formerPasswords: z.array(passwordsSchema),
+  /** The operator's last `password change`, for as long as the user has that password. */
+  change: z.strictObject({ password: sealedPasswordSchema, overlap: overlapSchema.nullable() }).nullable(),
+});
+export type RecordedUser = Replicated<typeof recordedUserSchema>;
+
+/** The revision that a server's process has, and the one that its file has. */
+export const userProgressSchema = z.strictObject({
+  replica: replicaIdSchema,
+  incarnation: incarnationSchema.nullable(),
+  revision: countSchema,
+  fileRevision: countSchema,
+});
+export type UserProgress = Replicated<typeof userProgressSchema>;
+
+export const userRecordSchema = z.strictObject({
+  revision: countSchema,
+  users: z.array(recordedUserSchema),
+  servers: z.array(userProgressSchema),
+});
+export type UserRecord = Replicated<typeof userRecordSchema>;
+
+export const asFirstRecorded = (user: ServerUser): RecordedUser => ({
+  ...user,
+  rightsRevision: 0,
+  passwordsRevision: 0,
+  formerRights: [],
+  formerPasswords: [],
+  change: null,
+});
+
+/** The record at an adoption, which writes these users into every file. */
+export const firstRecord = (users: readonly ServerUser[]): UserRecord => ({
+  revision: 0,
+  users: users.map(asFirstRecorded),
+  servers: [],
+});
+
+/** A group that was restored, or adopted by an earlier release, begins with an empty record. */
+export const recordOf = (holder: { readonly users?: UserRecord | undefined }): UserRecord =>
+  holder.users ?? firstRecord([]);
+
+export const userNamed = (users: readonly ServerUser[], name: string): ServerUser =>
+  users.find((user) => user.name === name) ?? { name, rules: '', rights: NO_USER, passwords: [] };
+
+export const progressOf = ({ servers }: UserRecord, replica: ReplicaId): UserProgress =>
+  servers.find((one) => one.replica === replica) ?? {
+    replica,
+    incarnation: null,
+    revision: 0,
+    fileRevision: 0,
+  };
+
+export const areSamePasswords = (one: readonly string[], other: readonly string[]): boolean =>
+  one.join() === other.join();
+
+export const isSameUser = (one: ServerUser, other: ServerUser): boolean =>
+  one.rights === other.rights && areSamePasswords(one.passwords, other.passwords);
+
+/** Whoever could log in before still can. A user that accepts every password goes on doing so. */
+export const addPasswords = (passwords: readonly string[], added: readonly string[]): readonly string[] =>
+  passwords.includes(ANY_PASSWORD)
+    ? passwords
+    : [...new Set([...passwords, ...added.filter((hash) => hash !== ANY_PASSWORD)])].sort();

@@ -1,0 +1,121 @@
+/** Reads and sets the operator's users of a server. Password hashes leave this folder only sealed. */
+
+import type { GroupKey } from '../../core/primitives/identifiers.ts';
+import { LIMITS } from '../../core/primitives/limits.ts';
+import {
+  ANY_PASSWORD,
+  areSamePasswords,
+  NO_USER,
+  type SealedPassword,
+  type ServerUser,
+  userNamed,
+} from '../../core/state/groups/user-record.ts';
+import {
+  type AccessEntry,
+  isPolluxUser,
+  KEEPER_USER,
+  parseAccessEntry,
+  passwordHashRule,
+} from '../access-rules.ts';
+import type { Command } from '../connections.ts';
+import { type Step, stop, taken } from '../outcome.ts';
+import { openSealedText, sealText } from '../sealed-text.ts';
+import type { SteeringSession } from '../steering-session.ts';
+import { digestRights, rightsArguments } from './rights.ts';
+
+/** The part of an action's context that sealing needs. What is sealed for one group opens for no other. */
+export type Sealing = {
+  readonly settings: { readonly steeringSecret: string };
+  readonly target: { readonly group: GroupKey };
+};
+
+/** A sealed text shows its length, so shorter passwords are filled up with line breaks. */
+const PADDED_PASSWORD_CHARACTERS = 64;
+
+const seal = ({ settings, target }: Sealing, text: string): string =>
+  sealText(settings.steeringSecret, `passwords of ${target.group}`, text);
+const open = ({ settings, target }: Sealing, sealed: string): string | null =>
+  openSealedText(settings.steeringSecret, `passwords of ${target.group}`, sealed);
+
+export const sealPassword = (sealing: Sealing, password: string): SealedPassword => ({
+  hash: seal(sealing, passwordHashRule(password)),
+  text: seal(sealing, password.padEnd(PADDED_PASSWORD_CHARACTERS, '\n')),
+});
+
+/** Null if a node with another steering secret sealed it. */
+export const openPassword = (sealing: Sealing, { text }: SealedPassword): string | null =>
+  open(sealing, text)?.replace(/\n+$/, '') ?? null;
+
+export const isPasswordRule = (word: string): boolean => word === ANY_PASSWORD || word.startsWith('#');
+
+/** Sealed hashes as the words of `ACL SETUSER`. */
+export const passwordRules = (sealing: Sealing, passwords: readonly string[]): readonly string[] =>
+  passwords.flatMap((sealed) => (sealed === ANY_PASSWORD ? sealed : (open(sealing, sealed) ?? [])));
+
+export async function readAccessList(session: SteeringSession): Promise<Step<readonly AccessEntry[]>> {
+  const lines = await session.askForStrings(['ACL', 'LIST']);
+  return lines.ok ? taken(lines.value.flatMap((line) => parseAccessEntry(line) ?? [])) : lines;
+}
+
+export function serverUser(sealing: Sealing, { name, rules: words }: AccessEntry): ServerUser {
+  // `alldbs` is the default of the servers that know it, and an error on all others.
+  const rules = words.filter((word) => !isPasswordRule(word) && word !== 'alldbs').join(' ');
+  const passwords = words
+    .filter(isPasswordRule)
+    .map((word) => (word === ANY_PASSWORD ? word : seal(sealing, word)));
+  return { name, rules, rights: digestRights(name, rules), passwords: passwords.sort() };
+}
+
+export function userAmong(sealing: Sealing, entries: readonly AccessEntry[], name: string): ServerUser {
+  const entry = entries.find((one) => one.name === name);
+  return entry === undefined ? userNamed([], name) : serverUser(sealing, entry);
+}
+
+/** Null if they are more than the tier compares and keeps. */
+export function serverUsers(sealing: Sealing, entries: readonly AccessEntry[]): readonly ServerUser[] | null {
+  const own = entries.filter(({ name }) => !isPolluxUser(name));
+  const isTooLong = (value: unknown): boolean => Buffer.byteLength(JSON.stringify(value)) > LIMITS.usersBytes;
+  if (own.length > LIMITS.usersPerGroup || isTooLong(own)) return null;
+  const users = own.map((entry) => serverUser(sealing, entry));
+  return isTooLong(users) ? null : users;
+}
+
+/**
+ * Turns `found` into `wanted`; the user's connections stay. Passwords have a command of their own, so that they arrive
+ * on a server that refuses a rule of a later version.
+ */
+export function userCommands(
+  sealing: Sealing,
+  found: ServerUser,
+  wanted: ServerUser,
+  isManaged: boolean,
+): readonly Command[] {
+  const { name } = wanted;
+  if (wanted.rights === NO_USER) return found.rights === NO_USER ? [] : [['ACL', 'DELUSER', name]];
+  const passwords = passwordRules(sealing, wanted.passwords);
+  const commands: Command[] = [];
+  if (found.rights !== NO_USER && !areSamePasswords(found.passwords, wanted.passwords))
+    commands.push(['ACL', 'SETUSER', name, 'resetpass', ...passwords]);
+  if (found.rights !== wanted.rights)
+    commands.push(['ACL', 'SETUSER', name, ...rightsArguments(name, wanted.rules, isManaged), ...passwords]);
+  return commands;
+}
+
+/** Gives a server these users of its master, in memory. */
+export async function carryUsers(
+  sealing: Sealing,
+  session: SteeringSession,
+  users: readonly ServerUser[],
+): Promise<Step<unknown>> {
+  if (users.length === 0) return taken(null);
+  if (users.some(({ passwords }) => passwordRules(sealing, passwords).length < passwords.length))
+    return stop('refused', 'otherSecret', 'the node that read the master has another redis.steeringSecret');
+  const entries = await readAccessList(session);
+  if (!entries.ok) return entries;
+  const isManaged = entries.value.some(({ name }) => name === KEEPER_USER);
+  const commands = users.flatMap((user) =>
+    userCommands(sealing, userAmong(sealing, entries.value, user.name), user, isManaged),
+  );
+  const answers = await Promise.all(commands.map((command) => session.ask(command)));
+  return answers.find(({ ok }) => !ok) ?? taken(null);
+}
