@@ -2,13 +2,14 @@
 import type { Command } from 'commander';
 import type { AdminClient, AdminClientOptions } from '../sdk/admin-client.ts';
 import type { Outcome } from './outcome.ts';
-import type { Paint, Progress } from './terminal.ts';
+import type { CliIo, Paint, Progress } from './terminal.ts';
 
 export type Invocation = {
   readonly client: AdminClient;
   /** What the client was made of, for answers that are streams. */
   readonly connection: AdminClientOptions;
   readonly cluster: string;
+  readonly environment: CliIo['env'];
   readonly paint: Paint;
   readonly progress: Progress;
 };

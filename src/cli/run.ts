@@ -110,6 +110,11 @@ const COMMANDS: Readonly<Record<string, readonly Entry[]>> = {
       async () => (await import('./commands/token.ts')).token,
     ],
     [
+      'password',
+      'passwords of Redis users: change them on all servers of a group',
+      async () => (await import('./commands/password.ts')).password,
+    ],
+    [
       'backup',
       'write what the tier knows to a file',
       async () => (await import('./commands/backup.ts')).backup,
@@ -239,6 +244,7 @@ async function addCommands(
         client: new AdminClient(connection),
         connection,
         cluster: options.cluster,
+        environment: io.env,
         paint: paintFor(io.isTTY && options.json !== true && (io.env['NO_COLOR'] ?? '') === ''),
         progress: progressOn(io),
       };

@@ -30,6 +30,7 @@ import {
   historyQuerySchema,
   historyRecordSchema,
 } from './history.ts';
+import { passwordEndpoints } from './passwords.ts';
 import { routeAnswerSchema, routeQuerySchema } from './routes.ts';
 import {
   clusterQuerySchema,
@@ -405,6 +406,7 @@ const topicEndpoints = {
 export const ENDPOINTS = {
   ...tierEndpoints,
   ...tokenEndpoints,
+  ...passwordEndpoints,
   ...groupEndpoints,
   ...adoptionEndpoints,
   ...drillEndpoints,

@@ -32,6 +32,7 @@ import {
 import { heartbeat } from './endpoints/heartbeat.ts';
 import { changeList, historyGet, historyList, tailGet } from './endpoints/history.ts';
 import { keyValueGet, keyValueList, keyValueRemove, keyValueSet } from './endpoints/key-values.ts';
+import { passwordChange, passwordFinish, passwordList } from './endpoints/passwords.ts';
 import {
   drillAbort,
   drillBegin,
@@ -72,6 +73,9 @@ export const SERVED_ENDPOINTS: Readonly<Record<Exclude<EndpointName, 'route' | '
   tokenAdd,
   tokenRotate,
   tokenRevoke,
+  passwordList,
+  passwordChange,
+  passwordFinish,
   groupList,
   groupAdd,
   groupAlign,

@@ -24,6 +24,7 @@ import {
 } from '../core/primitives/identifiers.ts';
 import { accepted, type Refusal, type Result, refused } from '../core/primitives/refusal.ts';
 import type { Command } from '../core/state/command.ts';
+import type { SealedPassword } from '../core/state/groups/user-record.ts';
 import { findGroup, findTopic } from '../core/state/queries.ts';
 import type { BrokerGroup, MetadataState, Topic } from '../core/state/state.ts';
 import type { PeerRelease } from '../core/state/tier/upgrade.ts';
@@ -41,6 +42,8 @@ export type HttpListenerPorts = {
   readonly guard: ListenerGuard;
   /** Shown in `/v1/status`; null on a node without a RocketMQ listener. */
   readonly rocketmqAccess: RocketmqAccessAnswer | null;
+  /** Seals a password under the steering secret; null on a node without one. */
+  readonly sealPassword: ((group: GroupKey, password: string) => SealedPassword) | null;
   /** Asks real Sentinels, whose groups can be adopted. */
   readonly sentinels: SentinelPort;
   /** IDC of a client's IP address by the node's table of ranges; null where none fits. */

@@ -50,7 +50,7 @@ describe('the table of endpoints', () => {
     const closed = endpoints.filter(([, { method, needsToken }]) => method === 'GET' && needsToken);
     assert.deepEqual(
       closed.map(([name]) => name),
-      ['tailGet', 'tokenList', 'backup'],
+      ['tailGet', 'tokenList', 'passwordList', 'backup'],
     );
     assert.ok(endpoints.every(([, { changes, needsToken }]) => needsToken || !changes));
   });

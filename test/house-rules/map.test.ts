@@ -109,6 +109,7 @@ async function failOver(): Promise<unknown> {
       timers: systemTimers,
       guard: roomyGuard(),
       rocketmqAccess: null,
+      sealPassword: null,
       httpUrls: new Map(),
       sentinels: new FakeSentinels(),
       idcOfAddress: () => null,

@@ -66,6 +66,7 @@ export async function openListener(
     timers: systemTimers,
     guard: roomyGuard(),
     rocketmqAccess: null,
+    sealPassword: null,
     httpUrls: HTTP_URLS,
     sentinels,
     idcOfAddress,

@@ -112,6 +112,7 @@ describe('route answers', () => {
       timers: systemTimers,
       guard: roomyGuard(),
       rocketmqAccess: null,
+      sealPassword: null,
       httpUrls: new Map(),
       sentinels: new FakeSentinels(),
       idcOfAddress: () => null,

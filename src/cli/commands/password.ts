@@ -1,0 +1,239 @@
+/** `pollux password`: passwords of the operator's users on the servers of groups. */
+import { setTimeout as pause } from 'node:timers/promises';
+import { Command, Option } from 'commander';
+import type { UserPasswords } from '../../contract/passwords.ts';
+import type { Committed } from '../../contract/scalars.ts';
+import { must } from '../../core/primitives/assert.ts';
+import { commandFor } from '../../core/primitives/command-line.ts';
+import { clusterName, groupName } from '../../core/primitives/identifiers.ts';
+import { LIMITS } from '../../core/primitives/limits.ts';
+import type { AdminAnswer } from '../../sdk/admin-client.ts';
+import { usage } from '../connection.ts';
+import { readDuration, readSeconds } from '../option-values.ts';
+import { done, failed, failureOutcome, type Outcome } from '../outcome.ts';
+import { type PasswordSource, readPassword } from '../password-source.ts';
+import { type CommandLine, type Invocation, type Register, subcommands } from '../register.ts';
+import { lineList, table } from '../terminal.ts';
+import { durationText, timeText } from '../words.ts';
+
+const POLL_INTERVAL_MS = 250;
+
+type OrderOptions = {
+  readonly user: string;
+  readonly all?: boolean;
+  readonly wait: boolean;
+  readonly waitSeconds: number;
+};
+type Target = {
+  readonly parameters: { readonly group: string };
+  readonly query: { readonly cluster: string };
+};
+type Server = UserPasswords['servers'][number];
+
+const targetOf = ({ cluster }: Invocation, group: string): Target => ({
+  parameters: { group },
+  query: { cluster },
+});
+
+const commandOn = ({ cluster }: Invocation, group: string, command: string, ...options: string[]): string =>
+  commandFor({ name: groupName(group), cluster: clusterName(cluster) }, command, ...options);
+
+const orderCommand = (name: string, description: string): Command =>
+  new Command(name)
+    .description(description)
+    .argument('[groups...]')
+    .option('--all', 'every managed Redis group of the cluster')
+    .option(
+      '--user <name>',
+      'the ACL user; `default` also stands for requirepass and for producers',
+      'default',
+    )
+    .option('--no-wait', 'do not wait until the servers have it')
+    .option('--wait-seconds <seconds>', 'how long to wait for them', readSeconds, 60);
+
+async function groupsOf(
+  { client, cluster }: Invocation,
+  { positionals, options }: CommandLine<OrderOptions>,
+): Promise<AdminAnswer<readonly string[]>> {
+  const areNamed = positionals.length > 0;
+  if (areNamed === (options.all === true)) throw usage('name groups, or give --all');
+  const answer = await client.call('groupList', { query: { cluster } });
+  if (!answer.ok) return answer;
+  const { groups } = answer.value;
+  const names = new Set(groups.map(({ name }) => name));
+  // A word that is no group may be the password, so it is neither sent nor repeated.
+  const unknown = positionals.findIndex((word) => !names.has(word));
+  const managed = groups
+    .filter(({ kind, watchOnly }) => kind === 'redis' && !watchOnly)
+    .map(({ name }) => name);
+  const chosen = areNamed ? [...new Set(positionals)] : managed;
+  if (unknown < 0 && chosen.length > 0) return { ...answer, value: chosen };
+  const message = areNamed
+    ? `Argument ${unknown + 1} is no group of the cluster ${cluster}; nothing was changed.`
+    : `The cluster ${cluster} has no managed Redis group.`;
+  return {
+    ok: false,
+    failure: { kind: 'refused', refusal: { code: 'unknownGroup', message }, node: answer.node },
+  };
+}
+
+/** The rest waits for a server to return, or for the master to become a slave. */
+const isCarriedOut = ({ servers }: UserPasswords): boolean =>
+  servers.some(({ role, inMemory }) => role === 'master' && inMemory) &&
+  servers.every(({ role, inFile }) => role !== 'slave' || inFile);
+
+/** What was shown last; null if no node answered. */
+async function follow(
+  invocation: Invocation,
+  group: string,
+  name: string,
+  deadlineMs: number,
+): Promise<UserPasswords | null> {
+  let shown: UserPasswords | null = null;
+  for (;;) {
+    const answer = await invocation.client.call('passwordList', targetOf(invocation, group));
+    if (answer.ok) shown = answer.value.users.find(({ user }) => user === name) ?? null;
+    if ((shown !== null && isCarriedOut(shown)) || performance.now() > deadlineMs) return shown;
+    await pause(POLL_INTERVAL_MS);
+  }
+}
+
+function serverText({ role, inMemory, inFile }: Server, switchover: string): string {
+  if (inFile) return 'in memory and in its file';
+  if (!inMemory)
+    return role === 'outside' ? 'not yet; it gets the change before it is attached or promoted' : 'not yet';
+  return role === 'master'
+    ? `in memory, and again after a restart; its file follows once it is a slave (${switchover})`
+    : 'in memory; its file is not written yet';
+}
+
+function groupLines(
+  invocation: Invocation,
+  group: string,
+  { user, formerEndWallMs, servers }: UserPasswords,
+): string[] {
+  const finish = commandOn(
+    invocation,
+    group,
+    'password finish',
+    ...(user === 'default' ? [] : [`--user ${user}`]),
+  );
+  const switchover = commandOn(invocation, group, 'switchover');
+  return [
+    `${group}: user ${user} takes ${formerEndWallMs === null ? 'only the new password' : 'the new password and the former ones'}`,
+    ...servers.map((server) => `  ${server.replica}: ${serverText(server, switchover)}`),
+    formerEndWallMs === null
+      ? '  connections that have logged in before stay open'
+      : `  the former ones end about ${timeText(formerEndWallMs)}, or with: ${finish}`,
+  ];
+}
+
+const NODES_HINT =
+  "If redis.applicationPassword or redis.admin of the nodes is this user's, store the new password there too. No node has to restart for these groups.";
+
+/** Gives the order for each group, and then follows all of them. The first refusal ends it. */
+async function order(
+  invocation: Invocation,
+  line: CommandLine<OrderOptions>,
+  send: (target: Target) => Promise<AdminAnswer<Committed>>,
+): Promise<Outcome> {
+  const { progress } = invocation;
+  const { user, wait, waitSeconds } = line.options;
+  const groups = await progress.during('asking for the groups', groupsOf(invocation, line));
+  if (!groups.ok) return failureOutcome(groups.failure);
+  const committed: string[] = [];
+  const committedText = (): string => `the change is committed for ${committed.join(', ')}`;
+  for (const group of groups.value) {
+    const answer = await progress.during(`changing ${group}`, send(targetOf(invocation, group)));
+    if (!answer.ok) {
+      if (committed.length > 0) progress.note(`${committedText()}, and goes on there`);
+      return failureOutcome(answer.failure);
+    }
+    committed.push(group);
+  }
+  if (!wait)
+    return done({ committed }, `${committedText()}; 'pollux password list GROUP' shows how far it is`);
+  const deadlineMs = performance.now() + waitSeconds * 1_000;
+  const shown: (UserPasswords & { readonly group: string })[] = [];
+  const late: string[] = [];
+  for (const group of committed) {
+    const found = await progress.during(
+      `waiting for the servers of ${group}`,
+      follow(invocation, group, user, deadlineMs),
+    );
+    if (found !== null) shown.push({ group, ...found });
+    if (found === null || !isCarriedOut(found)) late.push(group);
+  }
+  const text = lineList([...shown.flatMap((one) => groupLines(invocation, one.group, one)), NODES_HINT]);
+  if (late.length === 0) return done({ committed, groups: shown }, text);
+  const why = `not all servers of ${late.join(', ')} have the change after ${waitSeconds} s. It goes on by itself; 'pollux status' says what holds it up`;
+  return { ...failed('outcomeUnknown', why), shown: text };
+}
+
+const passwordChange = (register: Register): Command =>
+  register<OrderOptions & PasswordSource & { readonly keepOld: number }>(
+    orderCommand(
+      'change',
+      'give a user a new password on all servers; the former ones stay valid for a while',
+    )
+      .option('--from <file>', 'the file that holds the new password; - for standard input')
+      .addOption(
+        new Option('--from-env <variable>', 'the environment variable that holds it').conflicts('from'),
+      )
+      .addOption(
+        new Option(
+          '--keep-old <duration>',
+          'how long the former passwords stay valid, such as 30m or 7d; 0 ends them at once',
+        )
+          .argParser((text) => (/^0[smhd]?$/.test(text) ? 0 : readDuration(text)))
+          .default(LIMITS.defaultKeepOldMs, durationText(LIMITS.defaultKeepOldMs)),
+      ),
+    async (invocation, line) => {
+      const { user, keepOld: keepOldMs } = line.options;
+      const body = { user, keepOldMs, password: await readPassword(line.options, invocation.environment) };
+      return order(invocation, line, (target) =>
+        invocation.client.call('passwordChange', { ...target, body }),
+      );
+    },
+  );
+
+const passwordFinish = (register: Register): Command =>
+  register<OrderOptions>(
+    orderCommand('finish', 'end the former passwords of a user now'),
+    (invocation, line) =>
+      order(invocation, line, (target) =>
+        invocation.client.call('passwordFinish', { ...target, body: { user: line.options.user } }),
+      ),
+  );
+
+const passwordList = (register: Register): Command =>
+  register(
+    new Command('list').description('the users of a group, and how far each change is').argument('<group>'),
+    async (invocation, { positionals }) => {
+      const { client, paint, progress } = invocation;
+      const group = must(positionals[0], 'commander requires the group');
+      const answer = await progress.during(
+        'asking for the users',
+        client.call('passwordList', targetOf(invocation, group)),
+      );
+      if (!answer.ok) return failureOutcome(answer.failure);
+      if (answer.value.users.length === 0)
+        return done(
+          answer.value,
+          `no users of ${group} are known; pollux reads those of active Redis groups that it manages`,
+        );
+      const rows = answer.value.users.map(({ user, passwords, formerEndWallMs, servers }) => [
+        user,
+        passwords === null ? paint.warning('none needed') : String(passwords),
+        formerEndWallMs === null ? '' : timeText(formerEndWallMs),
+        servers.flatMap(({ replica, inMemory }) => (inMemory ? [] : replica)).join(','),
+        servers.flatMap(({ replica, inFile }) => (inFile ? [] : replica)).join(','),
+      ]);
+      return done(
+        answer.value,
+        table(paint, ['USER', 'PASSWORDS', 'FORMER ONES END', 'NOT YET ON', 'NOT YET IN THE FILE OF'], rows),
+      );
+    },
+  );
+
+export const password = subcommands(passwordChange, passwordFinish, passwordList);

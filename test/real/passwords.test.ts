@@ -1,0 +1,162 @@
+/** Users and passwords through the life of a group. Each test has servers of its own under one tier. */
+import assert from 'node:assert/strict';
+import { createHash } from 'node:crypto';
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { after, before, describe, it, type TestContext } from 'node:test';
+import { groupDetailSchema } from '../../src/contract/groups.ts';
+import { runLine, type Said } from '../cli/run-against.ts';
+import { eventually } from '../support/eventually.ts';
+import { isWhole } from '../support/ground.ts';
+import { serverFor } from '../support/redis-group.ts';
+import { acceptedPasswords, callAs } from '../support/redis-logins.ts';
+import type { RedisServer } from '../support/redis-server.ts';
+import { startTier, type Tier } from '../support/tier.ts';
+
+const [OLD, NEW] = ['the-old-password', 'the "new" pässword'];
+const ADMIN = { username: 'admin', password: OLD };
+const CONFIG = [
+  'repl-diskless-sync-delay 0',
+  `requirepass ${OLD}`,
+  `masterauth ${OLD}`,
+  `user admin on >${OLD} ~* &* +@all`,
+];
+const NEW_HASH = createHash('sha256').update(NEW).digest('hex');
+
+let tier: Tier;
+
+const pollux = (line: string): Promise<Said> =>
+  runLine(line.split(' '), { env: { POLLUX_TOKEN: tier.token, POLLUX_NODES: tier.urls.join(','), NEW } });
+
+/** On a busy machine the leader may just be another one, or a slave may be behind. */
+async function printed(line: string): Promise<string> {
+  const { exit, stdout, stderr } = await eventually(line, async () => {
+    const said = await pollux(line);
+    return !/not?Leader|busy|notCaughtUp/.test(said.stderr) && said;
+  });
+  assert.equal(exit, 0, stdout + stderr);
+  return stdout;
+}
+
+const groupOf = async (name: string) =>
+  groupDetailSchema.parse((await tier.call('GET', `/v1/groups/${name}`)).body);
+const whole = (name: string) => eventually(`${name} is whole`, async () => isWhole(await groupOf(name)));
+const valid = (server: RedisServer, user = 'default') => acceptedPasswords(server, user, [OLD, NEW]);
+const producerOf = async (name: string) => `w-${(await groupOf(name)).syncSets.at(-1)?.version}`;
+
+async function serversOf(t: TestContext, name: string, ofMaster: readonly string[] = []) {
+  const master = await serverFor(t, { config: [...CONFIG, ...ofMaster] });
+  const slave = await serverFor(t, { config: CONFIG });
+  const replicas = `--replica ${master.address}@idc-a --replica ${slave.address}@idc-b`;
+  return { master, slave, add: `group add ${name} ${replicas} --on-shortage degrade --detection-ms 5000` };
+}
+
+async function managed(t: TestContext, name: string) {
+  const servers = await serversOf(t, name);
+  await printed(servers.add);
+  await whole(name);
+  return servers;
+}
+
+async function restartMaster(name: string, master: RedisServer): Promise<void> {
+  await master.kill();
+  await eventually(
+    'the slave is promoted',
+    async () => (await groupOf(name)).master?.replica === `${name}-2`,
+  );
+  await master.start();
+  await whole(name);
+}
+
+before(async () => {
+  const password = { environment: 'OLD' };
+  const redis = {
+    steeringSecret: { file: 'steering-secret' },
+    applicationPassword: password,
+    admin: { username: 'admin', password },
+  };
+  tier = await startTier({ configuration: { redis }, environment: { OLD } });
+  await eventually('the tier uses all that its nodes know', async () =>
+    JSON.stringify((await tier.call('GET', '/v1/upgrade')).body).includes('"finished":true'),
+  );
+});
+after(() => tier?.close());
+
+describe('a changed password', { concurrency: true }, () => {
+  it('is valid beside the old one, then alone, also on a master that restarts', async (t) => {
+    const { master, slave } = await managed(t, 'both');
+    const said = await printed('password change both --from-env NEW');
+    assert.match(await printed('password list both'), /^default +2 .*Z +- +both-1$/m);
+    assert.match(
+      said,
+      /both-1: in memory, .*pollux switchover both.*\n {2}both-2: in memory and in its file/,
+    );
+    for (const server of [master, slave]) assert.deepEqual(await valid(server), [OLD, NEW]);
+    assert.deepEqual(await valid(master, await producerOf('both')), [OLD, NEW]);
+    assert.deepEqual(
+      [master, slave].map((server) => server.fileText().includes(NEW_HASH)),
+      [false, true],
+    );
+
+    await printed('password finish both');
+    assert.deepEqual(await valid(master, await producerOf('both')), [NEW]);
+    await restartMaster('both', master);
+    for (const server of [master, slave]) assert.deepEqual(await valid(server), [NEW]);
+    assert.deepEqual(await valid(slave, await producerOf('both')), [NEW]);
+    await eventually('the old master has it in its file', () => master.fileText().includes(NEW_HASH));
+
+    const backup = join(tier.directory, 'backup');
+    await printed(`backup ${backup}`);
+    const state = readFileSync(backup, 'utf8');
+    assert.match(state, /formerPasswords/);
+    const kept = [state, said, ...tier.nodes.map(({ logFile }) => readFileSync(logFile, 'utf8'))].join();
+    assert.doesNotMatch(kept, new RegExp(`pässword|${NEW_HASH}|${OLD}`));
+  });
+
+  it('outlives a release, although the nodes are configured with the old one', async (t) => {
+    const { master, slave } = await managed(t, 'released');
+    for (const user of ['default', 'admin'])
+      await printed(`password change released --user ${user} --from-env NEW --keep-old 0`);
+    await printed('group release released');
+    for (const server of [master, slave]) {
+      await eventually('its file is given back', () => !server.fileText().includes('pollux-keeper'));
+      assert.match(server.fileText(), /^requirepass .*new/m);
+      await server.kill();
+      await server.start();
+      assert.deepEqual([await valid(server), await valid(server, 'admin')], [[NEW], [NEW]]);
+    }
+    await eventually('the slave replicates', async () =>
+      String(await callAs(slave, { ...ADMIN, password: NEW }, 'INFO')).includes('master_link_status:up'),
+    );
+  });
+
+  it('is kept where somebody sets it by hand on all servers', async (t) => {
+    const { master, slave } = await managed(t, 'manual');
+    for (const server of [master, slave]) await server.client(ADMIN).config('SET', 'requirepass', NEW);
+    await eventually('the slave has it in its file', () => slave.fileText().includes(NEW_HASH));
+    await restartMaster('manual', master);
+    assert.deepEqual(await valid(master), [NEW]);
+    assert.deepEqual(await valid(slave, await producerOf('manual')), [NEW]);
+  });
+});
+
+it('a user of the master alone refuses the group, or is carried over', async (t) => {
+  const { slave, add } = await serversOf(t, 'carried', [
+    `user shop on #${NEW_HASH} ~shop:* +@read (~log +get)`,
+  ]);
+  const plan = await pollux(`${add} --plan`);
+  assert.equal(plan.exit, 1);
+  assert.match(plan.stdout + plan.stderr, /carried-2.*user shop.*--align-settings/);
+  assert.doesNotMatch((await pollux(`${add} --plan --json`)).stdout, new RegExp(`${NEW_HASH}|"v1\\.`));
+  await printed(`${add} --align-settings`);
+  await slave.kill();
+  await slave.start();
+  const shop = { username: 'shop', password: NEW };
+  assert.equal(await callAs(slave, shop, 'GET log'), null);
+  await assert.rejects(callAs(slave, shop, 'GET other'), /NOPERM/);
+
+  const unknown = await pollux('password change carried --user nobody --from-env NEW');
+  assert.match(unknown.stderr, /no such user.*\n.*\n {2}expected: admin, default, shop/);
+  const mistaken = await pollux(`password change carried ${OLD} --from-env NEW`);
+  assert.match(mistaken.stderr, /Argument 2 is no group/);
+});
