@@ -7,6 +7,7 @@ import { OPERATORS } from './catalogue/operators.ts';
 import { PARTITIONS } from './catalogue/partitions.ts';
 import { PLANTED } from './catalogue/planted.ts';
 import { SERVERS } from './catalogue/servers.ts';
+import { USERS } from './catalogue/users.ts';
 import type { Fault } from './fault.ts';
 
 export const FAMILIES: Readonly<Record<string, readonly Fault[]>> = {
@@ -16,6 +17,7 @@ export const FAMILIES: Readonly<Record<string, readonly Fault[]>> = {
   disks: DISKS,
   clocks: CLOCK_FAULTS,
   operators: OPERATORS,
+  users: USERS,
   crashes: CRASHES,
 };
 
