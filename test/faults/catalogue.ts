@@ -8,6 +8,7 @@ import { PARTITIONS } from './catalogue/partitions.ts';
 import { PLANTED } from './catalogue/planted.ts';
 import { SERVERS } from './catalogue/servers.ts';
 import { SETTINGS } from './catalogue/settings.ts';
+import { USERS } from './catalogue/users.ts';
 import type { Fault } from './fault.ts';
 
 export const FAMILIES: Readonly<Record<string, readonly Fault[]>> = {
@@ -18,6 +19,7 @@ export const FAMILIES: Readonly<Record<string, readonly Fault[]>> = {
   disks: DISKS,
   clocks: CLOCK_FAULTS,
   operators: OPERATORS,
+  users: USERS,
   crashes: CRASHES,
 };
 
