@@ -9,6 +9,7 @@ import { accepted, type Result, refused } from '../core/primitives/refusal.ts';
 import { applyCommand } from '../core/state/apply.ts';
 import { type Command, checkLevel } from '../core/state/command.ts';
 import { fileVersionOf, SHARED_ACCOUNTS } from '../core/state/groups/accounts.ts';
+import { notGivenBack } from '../core/state/groups/releases.ts';
 import { settingsOf } from '../core/state/groups/settings.ts';
 import { highestEpoch } from '../core/state/queries.ts';
 import type { BrokerSet } from '../core/state/rocketmq/broker-set-state.ts';
@@ -105,6 +106,8 @@ function* groups(sides: Sides): Generator<Item> {
       preferredMaster: null,
       recordId: `restore-${randomUUID().slice(0, 13)}`,
       ...(watchOnly ? {} : { restored: reignsOf(group) }),
+      ...(group.asFound === undefined ? {} : { asFound: group.asFound }),
+      ...(group.includes === undefined ? {} : { includes: group.includes }),
     };
     yield {
       kind: 'group',
@@ -114,6 +117,11 @@ function* groups(sides: Sides): Generator<Item> {
       add: wasReleased(sides, key) ? 'it was released; `pollux group add` adopts its servers again' : add,
       overwrite: { type: 'group.set', key, ...settings, ...author },
     };
+  }
+  for (const [key, release] of saved.tierId === held.tierId ? [] : saved.releases) {
+    const left = notGivenBack(release).map(({ endpoints }) => endpoints.client);
+    const add = `not given back: ${left.join(', ')}; see deploy/redis/release.md`;
+    if (left.length > 0) yield { kind: 'release', name: key, saved: left, held: undefined, add };
   }
 }
 

@@ -3,7 +3,7 @@
  * prints them.
  */
 import { type Command, Option } from 'commander';
-import { ON_SHORTAGE, WRITE_POLICIES } from '../contract/choices.ts';
+import { ON_SHORTAGE, USERS_IN, WRITE_POLICIES } from '../contract/choices.ts';
 import type { GroupSettings } from '../contract/groups.ts';
 import { GROUP_DEFAULTS } from '../core/primitives/limits.ts';
 import { readCount, readTimeFence } from './option-values.ts';
@@ -15,7 +15,9 @@ type Setting<Value> = {
   readonly text: (value: Value) => string;
 };
 
-const SETTINGS: { readonly [Name in keyof GroupSettings]: Setting<GroupSettings[Name]> } = {
+type Values = Required<GroupSettings>;
+
+const SETTINGS: { readonly [Name in keyof Values]: Setting<Values[Name]> } = {
   policy: {
     title: 'policy',
     option: () =>
@@ -56,7 +58,15 @@ const SETTINGS: { readonly [Name in keyof GroupSettings]: Setting<GroupSettings[
       ).argParser(readCount(0)),
     text: durationText,
   },
+  usersIn: {
+    title: 'users in',
+    option: () =>
+      new Option('--users-in <place>', "which files declare the servers' ACL users").choices(USERS_IN),
+    text: String,
+  },
 };
+
+const DEFAULTS: GroupSettings = GROUP_DEFAULTS;
 
 const names = Object.keys(SETTINGS) as (keyof GroupSettings)[];
 
@@ -67,7 +77,7 @@ export const SETTING_FLAGS = names.map((name) => SETTINGS[name].option().long).j
 export const withSettings = (command: Command, use: 'declaration' | 'change'): Command =>
   names.reduce((extended, name) => {
     const option = SETTINGS[name].option();
-    return extended.addOption(use === 'declaration' ? option.default(GROUP_DEFAULTS[name]) : option);
+    return extended.addOption(use === 'declaration' ? option.default(DEFAULTS[name]) : option);
   }, command);
 
 /** The settings among the options of a command line, as the contract names them. */
@@ -82,7 +92,7 @@ export function settingsIn(options: object): Partial<GroupSettings> {
 
 const rowOf = <Name extends keyof GroupSettings>(
   name: Name,
-  value: GroupSettings[Name],
+  value: Values[Name],
 ): [title: string, text: string] => [SETTINGS[name].title, SETTINGS[name].text(value)];
 
 /** A title and a text for each setting that is there. */

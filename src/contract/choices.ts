@@ -28,3 +28,6 @@ export const STOCK_STRATEGIES = [
   'MACHINE_ROOM_NEARBY-AVG',
   'MACHINE_ROOM_NEARBY-AVG_BY_CIRCLE',
 ] as const;
+
+/** Where the users of Redis servers without an `aclfile` are declared. */
+export const USERS_IN = ['main-file', 'include', 'include-except-default'] as const;

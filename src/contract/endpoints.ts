@@ -29,6 +29,7 @@ import {
   historyQuerySchema,
   historyRecordSchema,
 } from './history.ts';
+import { releaseEndpoints } from './releases.ts';
 import { routeAnswerSchema, routeQuerySchema } from './routes.ts';
 import {
   clusterQuerySchema,
@@ -401,6 +402,7 @@ export const ENDPOINTS = {
   ...topicEndpoints,
   ...brokerSetEndpoints,
   ...backupEndpoints,
+  ...releaseEndpoints,
   ...upgradeEndpoints,
 };
 

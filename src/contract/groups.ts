@@ -2,6 +2,7 @@
 import { z } from 'zod';
 import { GROUP_DEFAULTS, LIMITS } from '../core/primitives/limits.ts';
 import { alertSchema } from './alerts.ts';
+import { USERS_IN } from './choices.ts';
 import { evidenceSchema, reportedSchema } from './evidence.ts';
 import {
   addressSchema,
@@ -50,6 +51,8 @@ const settingsShape = {
   detectionMs: detectionMsSchema,
   /** How long the group is left alone after an automatic failover, unless that is acknowledged; 0: not at all. */
   cooldownMs: z.int().min(0).max(LIMITS.longestCooldownMs),
+  /** Where the servers' users are declared. Without it pollux writes files that are valid either way. */
+  usersIn: z.enum(USERS_IN).optional(),
 };
 
 export const groupDeclarationSchema = z.strictObject({
@@ -65,6 +68,7 @@ export const groupDeclarationSchema = z.strictObject({
   timeFenceSeconds: settingsShape.timeFenceSeconds.default(GROUP_DEFAULTS.timeFenceSeconds),
   detectionMs: settingsShape.detectionMs.default(GROUP_DEFAULTS.detectionMs),
   cooldownMs: settingsShape.cooldownMs.default(GROUP_DEFAULTS.cooldownMs),
+  usersIn: settingsShape.usersIn,
   owner: noteSchema.default(''),
   labels: labelsSchema.default({}),
   /** Look only: answer the plan and change nothing. */

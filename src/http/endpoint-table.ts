@@ -31,6 +31,7 @@ import {
 import { heartbeat } from './endpoints/heartbeat.ts';
 import { changeList, historyGet, historyList, tailGet } from './endpoints/history.ts';
 import { keyValueGet, keyValueList, keyValueRemove, keyValueSet } from './endpoints/key-values.ts';
+import { releaseForget, releaseGet, releaseRetry } from './endpoints/releases.ts';
 import {
   drillAbort,
   drillBegin,
@@ -109,6 +110,9 @@ export const SERVED_ENDPOINTS: Readonly<Record<Exclude<EndpointName, 'route' | '
   allocationPlan,
   backup,
   restore,
+  releaseGet,
+  releaseRetry,
+  releaseForget,
   upgrade,
   upgradeFinish,
 };

@@ -39,6 +39,9 @@ export const PROBE_USER = 'pollux-probe';
  * persists every existing user. The line that stays in the file has no password and is off.
  */
 export const WRITER_USER = 'pollux-writer';
+/** Begins the name under which a file holds a user that an included file may declare too (`server-file.ts`). */
+export const SAVED_USER_PREFIX = 'pollux-saved:';
+export const isSavedUser = (userName: string): boolean => userName.startsWith(SAVED_USER_PREFIX);
 
 /** Orders sessions: the later term steers, and within a term the session on the path that the leader used last. */
 export type SessionOrder = { readonly term: Term; readonly path: number };
@@ -72,10 +75,11 @@ export const isPolluxUser = (userName: string): boolean =>
   userName === PROBE_USER ||
   userName === WRITER_USER ||
   sessionOrderOf(userName) !== null ||
+  isSavedUser(userName) ||
   isGrant(userName);
 
 /** Commands that change who replicates from whom, or that undo a fence. Most of them are in `@admin`. */
-const DANGEROUS_TO_REPLICATION: readonly string[] = [
+export const DANGEROUS_TO_REPLICATION: readonly string[] = [
   '-@admin',
   '-psync',
   '-sync',
@@ -99,7 +103,7 @@ const DANGEROUS_TO_REPLICATION: readonly string[] = [
  * Taken from every user that does not belong to pollux, the administrator included. A client that attaches to a
  * master satisfies its WAIT, so only members may attach.
  */
-const MAY_NOT_REPLICATE: readonly string[] = ['-psync', '-sync', '-replconf'];
+export const MAY_NOT_REPLICATE: readonly string[] = ['-psync', '-sync', '-replconf'];
 
 /** Takes replication from users outside of pollux. Repeating these commands changes nothing. */
 export const closeOtherAccounts = (users: readonly string[]): readonly (readonly string[])[] =>
@@ -164,6 +168,7 @@ export const steeringRules = (password: string): readonly string[] =>
     '+acl|deluser',
     '+acl|users',
     '+acl|list',
+    '+acl|cat',
     '+acl|dryrun',
     '+config|get',
     '+config|set',

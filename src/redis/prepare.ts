@@ -11,28 +11,28 @@ import { SHARED_ACCOUNTS } from '../core/state/groups/accounts.ts';
 import {
   derivePassword,
   HARMLESS_ADMIN_COMMANDS,
-  isGrant,
   isPolluxUser,
   KEEPER_USER,
   PROBE_USER,
   parseAccessEntry,
-  probeRules,
-  sessionOrderOf,
   takesPassword,
   WRITER_USER,
+  writerRules,
 } from './access-rules.ts';
 import type { ActionContext } from './actions/context.ts';
 import { blackholeAddress } from './actions/context.ts';
-import type { Command, Reply } from './connections.ts';
+import type { Command } from './connections.ts';
 import { isAsManaged, MANAGED_SETTINGS } from './managed-settings.ts';
 import { type Step, stop, taken } from './outcome.ts';
 import {
-  createKeeper,
-  openOwner,
-  openSession,
-  type SteeringSession,
-  withWriter,
-} from './steering-session.ts';
+  DISABLE_WRITER,
+  explainWrite,
+  namesOf,
+  planFileWrite,
+  savesUsers,
+  writeServerFile,
+} from './server-file.ts';
+import { createKeeper, openOwner, openSession, type SteeringSession } from './steering-session.ts';
 
 const configSchema = z.array(z.string());
 
@@ -62,16 +62,22 @@ export const mayRun = async (
   return answer.ok ? taken(answer.value === 'OK') : answer;
 };
 
-/** Which harmless administrative commands `default` has now, so that restricting it grants nothing new. */
-export async function keptCommands(session: SteeringSession): Promise<Step<readonly (readonly string[])[]>> {
-  const kept: (readonly string[])[] = [];
-  for (const command of HARMLESS_ADMIN_COMMANDS) {
-    const allowed = await mayRun(session, 'default', dryRunForm(command));
-    if (!allowed.ok) return allowed;
-    if (allowed.value) kept.push(command);
+/** Asks all questions in one round trip, because a server may have hundreds of users and stand in another IDC. */
+async function allowedAmong<Item>(
+  items: readonly Item[],
+  ask: (item: Item) => Promise<Step<boolean>>,
+): Promise<Step<readonly Item[]>> {
+  const allowed: Item[] = [];
+  for (const [item, answer] of await Promise.all(items.map(async (one) => [one, await ask(one)] as const))) {
+    if (!answer.ok) return answer;
+    if (answer.value) allowed.push(item);
   }
-  return taken(kept);
+  return taken(allowed);
 }
+
+/** Which harmless administrative commands `default` has now, so that restricting it grants nothing new. */
+export const keptCommands = (session: SteeringSession): Promise<Step<readonly Command[]>> =>
+  allowedAmong(HARMLESS_ADMIN_COMMANDS, (command) => mayRun(session, 'default', dryRunForm(command)));
 
 /** A dry run also checks the number of arguments. */
 function dryRunForm(command: Command): Command {
@@ -90,12 +96,12 @@ async function openAccounts(
   session: SteeringSession,
   users: readonly string[],
 ): Promise<Step<readonly string[]>> {
-  const open: string[] = [];
-  for (const name of users.filter((user) => !isPolluxUser(user))) {
-    const replicates = await mayRun(session, name, ['PSYNC', '?', '-1']);
-    if (!replicates.ok) return replicates;
-    if (replicates.value) open.push(`take replication from user ${name}`);
-  }
+  const replicating = await allowedAmong(
+    users.filter((name) => !isPolluxUser(name)),
+    (name) => mayRun(session, name, ['PSYNC', '?', '-1']),
+  );
+  if (!replicating.ok) return replicating;
+  const open = replicating.value.map((name) => `take replication from user ${name}`);
   const configures = await mayRun(session, 'default', ['CONFIG', 'REWRITE']);
   if (!configures.ok) return configures;
   if (configures.value) open.push('take administrative commands from user default');
@@ -106,28 +112,40 @@ async function openAccounts(
  * Has an unprepared server write its file as it runs now. That proves that the file is writable before anything is
  * changed.
  */
-export async function proveWritable(owner: SteeringSession): Promise<Step<null>> {
+export async function proveWritable(context: ActionContext, owner: SteeringSession): Promise<Step<null>> {
   const users = await owner.askForStrings(['ACL', 'USERS']);
   if (!users.ok) return users;
   // A managed server may be a running master. This would remove its fence from the file.
   if (users.value.includes(KEEPER_USER)) return taken(null);
-  const settings = await readSettings(owner, ['aclfile']);
-  if (!settings.ok) return settings;
-  const commands: Command[] = [['CONFIG', 'REWRITE']];
-  if ((settings.value.get('aclfile') ?? '') !== '') commands.push(['ACL', 'SAVE']);
+  const { settings, target } = context;
+  // Nobody restores saved users if the group is refused. So only the operator's word keeps users out of this file.
+  const write = await planFileWrite(owner, () => savesUsers(target) && target.usersIn !== 'unknown');
+  if (!write.ok) return write;
+  const { commands, leftOut } = write.value;
+  if (namesOf(leftOut).includes(settings.adminUsername ?? 'default'))
+    return writeInOwnersPlace(context, owner, commands);
+  if (leftOut.length > 0) return explainWrite(await owner.transact(commands));
   for (const command of commands) {
     const written = await owner.ask(command);
-    if (!written.ok) return unwritable(written.detail, written);
+    if (!written.ok) return explainWrite(written);
   }
   return taken(null);
 }
 
-function unwritable(detail: string, stopped: Step<Reply>): Step<null> {
-  if (stopped.ok || stopped.reason !== 'refused' || stopped.code !== 'answeredError') {
-    return stopped.ok ? taken(null) : stopped;
-  }
-  const code = detail.includes('without a config file') ? 'noConfigFile' : 'notWritable';
-  return stop('refused', code, detail);
+/** A user that deletes itself cannot finish its transaction. */
+async function writeInOwnersPlace(
+  { settings, target }: ActionContext,
+  owner: SteeringSession,
+  commands: readonly Command[],
+): Promise<Step<null>> {
+  const password = derivePassword(settings.steeringSecret, target, WRITER_USER);
+  const created = await owner.ask(['ACL', 'SETUSER', WRITER_USER, ...writerRules(password)]);
+  if (!created.ok) return created;
+  const writer = await openOwner({ ...settings, owner: { username: WRITER_USER, password } }, target);
+  const written = writer.ok ? await writer.value.transact([DISABLE_WRITER, ...commands]) : writer;
+  await (writer.ok ? writer.value : owner).ask(['ACL', 'DELUSER', WRITER_USER]);
+  if (writer.ok) writer.value.close();
+  return explainWrite(written);
 }
 
 /**
@@ -159,7 +177,8 @@ async function adoptAsOwner(context: ActionContext): Promise<Step<null>> {
     if (!users.ok) return users;
     const foreign = foreignUsers(users.value);
     if (foreign !== null) return foreign;
-    const writable = await proveWritable(owner.value);
+    // Preflight has tried the file. Another try could declare an included user a second time.
+    const writable = savesUsers(context.target) ? taken(null) : await proveWritable(context, owner.value);
     if (!writable.ok) return writable;
     const created = await createKeeper(owner.value, context.settings, context.target);
     return created.ok ? taken(null) : created;
@@ -182,33 +201,10 @@ export function foreignUsers(users: readonly string[]) {
   return stop('refused', 'reservedUserNames', `these users' names are reserved: ${reserved.join(', ')}`);
 }
 
-/**
- * Writes the file of a fenced server. On failure the probe user is deleted, because its presence shows that the file
- * is safe. Closes `session`: its user must not be in memory while the file is written.
- */
+/** Writes the first file of a fenced server, and checks the result. Closes `session`. */
 export async function makeFileSafe(context: ActionContext, session: SteeringSession): Promise<Step<null>> {
-  const { settings } = context;
-  const found = await readSettings(session, ['aclfile']);
-  if (!found.ok) return found;
-  const set = await session.ask(['CONFIG', 'SET', ...MANAGED_SETTINGS.flat()]);
-  if (!set.ok) return set;
-  session.close();
-  const hasAccessFile = (found.value.get('aclfile') ?? '') !== '';
-  const written = await withWriter(settings, context.target, async (writer, users) => {
-    const temporary = users.filter((name) => sessionOrderOf(name) !== null || isGrant(name));
-    const probePassword = derivePassword(settings.steeringSecret, context.target, PROBE_USER);
-    const answer = await writer.transact([
-      ...(temporary.length === 0 ? [] : [['ACL', 'DELUSER', ...temporary]]),
-      ['ACL', 'SETUSER', PROBE_USER, ...probeRules(probePassword)],
-      ['ACL', 'SETUSER', WRITER_USER, 'off', 'resetpass'],
-      ['CONFIG', 'REWRITE'],
-      ...(hasAccessFile ? [['ACL', 'SAVE']] : []),
-    ]);
-    if (!answer.ok) await writer.ask(['ACL', 'DELUSER', PROBE_USER]);
-    return answer;
-  });
-  if (!written.ok) return unwritable(written.detail, written);
-  return verifyPrepared(context);
+  const written = await writeServerFile(context, session, { first: true });
+  return written.ok ? verifyPrepared(context) : written;
 }
 
 /** Reads back by commands what the file was written from. */

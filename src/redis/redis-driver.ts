@@ -9,6 +9,7 @@ import { unreachable } from '../core/primitives/assert.ts';
 import type { ReplicaId } from '../core/primitives/identifiers.ts';
 import type { SteerAction, SteerOutcome, SteerRequest, SteerResult } from '../core/promotion/steering.ts';
 import { SHARED_ACCOUNTS } from '../core/state/groups/accounts.ts';
+import { restoreUsers, withUsersRestored } from './actions/after-restart.ts';
 import { attach, grant } from './actions/attach.ts';
 import { check } from './actions/check.ts';
 import type { ActionContext, Blackhole, DriverSettings } from './actions/context.ts';
@@ -16,7 +17,7 @@ import { pauseWrites, resumeWrites, revoke } from './actions/fence.ts';
 import { inspect, readGrant } from './actions/inspect.ts';
 import { keepTail } from './actions/keep-tail.ts';
 import { promote } from './actions/promote.ts';
-import { release } from './actions/release.ts';
+import { chooseLogins, release } from './actions/release.ts';
 import { type Credentials, type OpenConnection, openConnection } from './connections.ts';
 import { REDIS_LIMITS } from './limits.ts';
 import { failed, stop } from './outcome.ts';
@@ -71,7 +72,7 @@ type Lane = { waiting: number; tail: Promise<unknown> };
 function perform(context: ActionContext, action: SteerAction): Promise<SteerOutcome> {
   switch (action.kind) {
     case 'revoke':
-      return revoke(context, action);
+      return withUsersRestored(context, (restoring) => revoke(restoring, action));
     case 'promote':
       return promote(context, action);
     case 'grant':
@@ -90,7 +91,11 @@ function perform(context: ActionContext, action: SteerAction): Promise<SteerOutc
     case 'keepTail':
       return keepTail(context, action);
     case 'release':
-      return release(context);
+      return release(context, action.order);
+    case 'chooseLogins':
+      return chooseLogins(context, action);
+    case 'restoreUsers':
+      return restoreUsers(context);
     default:
       return unreachable(action);
   }
@@ -146,7 +151,7 @@ function serverOf({ target: { accounts, ...server }, action }: SteerRequest, wal
   const { version = SHARED_ACCOUNTS, fileVersion = SHARED_ACCOUNTS, upstreams = [] } = accounts ?? {};
   const isRequested =
     action.kind === 'inspect' || accounts === undefined || wallMs < (accounts.requestedUntilWallMs ?? 0);
-  return { ...server, version, fileVersion, upstreams, isRequested };
+  return { ...server, version, fileVersion, upstreams, isRequested, usersIn: accounts?.usersIn };
 }
 
 /** `steer` never rejects. The detail of every outcome starts with a stable code. */

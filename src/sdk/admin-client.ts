@@ -123,6 +123,9 @@ const REQUEST_LINES: { readonly [Name in AdminEndpoint]: RequestLine<(typeof END
   topicNearSet: 'change POST /v1/topic-nears',
   allocationPlan: 'read POST /v1/allocation-plans',
   restore: 'change POST /v1/restore',
+  releaseGet: 'read GET /v1/groups/:group/release',
+  releaseRetry: 'change POST /v1/groups/:group/release',
+  releaseForget: 'change DELETE /v1/groups/:group/release',
   upgrade: 'read GET /v1/upgrade',
   upgradeFinish: 'change POST /v1/upgrade/finish',
 };

@@ -1,7 +1,5 @@
-/** `pollux group`: broker groups. `show`, `add` and `adopt` have files of their own. */
+/** `pollux group`: broker groups. `show`, `add`, `adopt` and `release` have files of their own. */
 import { Command } from 'commander';
-import type { GroupDetail } from '../../contract/groups.ts';
-import { splitAddress } from '../../core/primitives/address.ts';
 import { must } from '../../core/primitives/assert.ts';
 import { SETTING_FLAGS, settingRows, settingsIn, withSettings } from '../group-settings.ts';
 import { readCount } from '../option-values.ts';
@@ -10,6 +8,7 @@ import { type Register, subcommands } from '../register.ts';
 import { groupTable } from '../words.ts';
 import { addedOutcome, groupAdd, type Waiting } from './group-add.ts';
 import { groupAdopt } from './group-adopt.ts';
+import { groupRelease } from './group-release.ts';
 import { groupShow } from './group-show.ts';
 
 const groupList = (register: Register): Command =>
@@ -29,65 +28,6 @@ const groupList = (register: Register): Command =>
         ? `\n${paint.warning('this may be old: the node cannot confirm that it is current')}`
         : '';
       return done(answer.value, `${groupTable(paint, groups)}${note}`);
-    },
-  );
-
-/** How Sentinels are told of it; null for a group that no Sentinel could watch. */
-function monitorText({ name, kind, master }: GroupDetail): string | null {
-  if (kind !== 'redis') return null;
-  if (master === null) return 'it has no master that Sentinels could be told of';
-  const { host, port } = splitAddress(master.address);
-  return `on each Sentinel, with the quorum of your choice: SENTINEL MONITOR ${name} ${host} ${port} 2`;
-}
-
-function planText(group: GroupDetail): string {
-  const lines = group.replicas.map(({ id, endpoints, role }) => {
-    const as = role === 'master' ? 'a master' : 'a replica of the master';
-    return `  ${id} (${endpoints.client}): the users of pollux go, default gets its rights back, the file is written as it runs: ${as}`;
-  });
-  const servers = group.watchOnly ? ['  nothing on any server: the group was only watched'] : lines;
-  const warning = isBetweenMasters(group) ? [`  not now: ${BETWEEN_MASTERS}`] : [];
-  return [`release of ${group.cluster}/${group.name} would change`, ...servers, ...warning].join('\n');
-}
-
-const BETWEEN_MASTERS = 'the group is between two masters, and a fenced server stays fenced';
-
-const isBetweenMasters = ({ phase, watchOnly }: GroupDetail): boolean =>
-  phase.kind !== 'active' && !watchOnly;
-
-function releasedText(group: GroupDetail): string {
-  const whatNow = group.watchOnly
-    ? 'nothing was ever changed on its servers'
-    : isBetweenMasters(group)
-      ? `its servers may not be ordinary ones: ${BETWEEN_MASTERS}`
-      : 'within seconds those of its servers that answer are ordinary ones';
-  return `group ${group.cluster}/${group.name} is released: ${whatNow}`;
-}
-
-/**
- * `pollux group release`, or `remove`: gives a group's servers back as ordinary ones, with the command that puts them under
- * Sentinels again.
- */
-const groupRelease = (register: Register): Command =>
-  register<{ readonly plan?: boolean }>(
-    new Command('release')
-      .alias('remove')
-      .description(
-        'give the servers of a group back as ordinary ones; --plan first; refused while topics use it',
-      )
-      .argument('<group>')
-      .option('--plan', 'only say what would change on each server'),
-    async ({ client, cluster, progress }, { positionals: [name], options: { plan } }) => {
-      const group = must(name, 'commander requires the group');
-      const target = { parameters: { group }, query: { cluster } };
-      const shown = await client.call('groupGet', target);
-      if (!shown.ok) return failureOutcome(shown.failure);
-      const monitor = monitorText(shown.value);
-      if (plan)
-        return done(shown.value, `${planText(shown.value)}${monitor === null ? '' : `\nthen ${monitor}`}`);
-      const answer = await progress.during(`releasing ${group}`, client.call('groupRemove', target));
-      if (!answer.ok) return failureOutcome(answer.failure);
-      return done(answer.value, `${releasedText(shown.value)}${monitor === null ? '' : `\n${monitor}`}`);
     },
   );
 

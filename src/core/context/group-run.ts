@@ -125,6 +125,8 @@ export type GroupRun = {
   >;
   /** Old masters whose tail was asked for, with the process that was. */
   readonly tailsTried: Map<ReplicaId, Incarnation>;
+  /** When each restarted process is next asked to restore its saved users. */
+  readonly userRestores: Map<ReplicaId, { readonly incarnation: Incarnation; dueMs: number }>;
   /** What the slow looks at each server found. */
   readonly watches: Map<ReplicaId, ServerWatch>;
   /** Highest offset seen to be held by an acknowledging set in this reign. */
@@ -156,6 +158,7 @@ export const newGroupRun = (nowMs: number): GroupRun => ({
   retryAtMs: new Map(),
   failures: new Map(),
   returns: new Map(),
+  userRestores: new Map(),
   watches: new Map(),
   grantsRead: new Map(),
   tailsTried: new Map(),

@@ -18,11 +18,13 @@ import type { CoordinatorEffect } from './effects.ts';
 
 /** After this long without a result an action counts as failed; it may still arrive, and every action is idempotent. */
 const STEER_TIMEOUT_MS = 3_000;
-/** What an old master held beyond the cut may take longer to read. */
-const TAIL_TIMEOUT_MS = 12_000;
+/** An old master's tail may take longer to read. Preparing or releasing a server takes dozens of round trips. */
+const LONG_TIMEOUT_MS = 12_000;
 
 const timeoutMsOf = (action: SteerAction): number =>
-  action.kind === 'keepTail' ? TAIL_TIMEOUT_MS : STEER_TIMEOUT_MS;
+  action.kind === 'keepTail' || action.kind === 'release' || (action.kind === 'revoke' && action.prepare)
+    ? LONG_TIMEOUT_MS
+    : STEER_TIMEOUT_MS;
 
 /** Servers whose path is remembered; forgetting one only costs it a new number. */
 const PATHS_KEPT = LIMITS.groups * LIMITS.replicasPerGroup;

@@ -31,6 +31,7 @@ import { type BrokerGroup, CAPABILITIES, type MetadataState } from '../state/sta
 import { shortfallText, toBeNamed, worstCaseBytes } from './detection/records.ts';
 import { fence, reachableReads } from './detection/suspicion.ts';
 import { openMove, planMove } from './planned-move.ts';
+import { accountsForPreflight, leftBehind, proveFilesInTurn, withRecords } from './server-files.ts';
 
 /** A plan that is not fit as a refusal: the first finding gives the code and the field, the sentence holds all of them. */
 export function refusalOfPlan(declaration: GroupDeclaration, { problems }: GroupPlan) {
@@ -102,9 +103,12 @@ function planGroup(
     master: master.replica,
     servers,
     problems,
-    warnings: inspected.flatMap(({ replica, inspection }) =>
-      (inspection.warnings ?? []).map((warning) => ({ replica, ...warning })),
-    ),
+    warnings: [
+      ...leftBehind(state, declaration),
+      ...inspected.flatMap(({ replica, inspection }) =>
+        (inspection.warnings ?? []).map((warning) => ({ replica, ...warning })),
+      ),
+    ],
     survives: survives(
       {
         replicas: declaration.replicas.map(({ id, site }) => ({ replica: id, site })),
@@ -316,7 +320,11 @@ function lookAndCommit(
       reply(refused('replicaInOtherGroup', why, { field: 'replicas' }));
       return;
     }
-    context.emit({ kind: 'propose', asker, command: commandOf(plan.master, currentInstant()) });
+    context.emit({
+      kind: 'propose',
+      asker,
+      command: withRecords(commandOf(plan.master, currentInstant()), plan),
+    });
   };
   if (declaration.kind === 'http') {
     const plan = planWith(new Map());
@@ -327,12 +335,18 @@ function lookAndCommit(
   inspectAll(context, declaration, false, currentInstant, (outcomes) => {
     const plan = planWith(outcomes);
     const show = (shown: GroupPlan): void => reply(accepted({ kind: 'plan', plan: shown }));
+    const prove = (then: (proven: GroupPlan) => void): void =>
+      proveFilesInTurn(
+        declaration,
+        { master: plan.master, outcomes },
+        (part, proven) => inspectAll(context, part, true, currentInstant, proven),
+        (proven) => then(planWith(proven)),
+      );
     if (planOnly && !(proveWritable && isFitBesideSentinels(plan))) show(plan);
-    else if (planOnly)
-      inspectAll(context, declaration, true, currentInstant, (proven) => show(planWith(proven)));
+    else if (planOnly) prove(show);
     else if (!plan.fit) commit(plan);
     // Files are written to only once everything that can be seen by looking is in order.
-    else inspectAll(context, declaration, true, currentInstant, (proven) => commit(planWith(proven)));
+    else prove(commit);
   });
 }
 
@@ -363,7 +377,8 @@ function inspectAll(
     const [via = null, ...further] = paths;
     const now = currentInstant();
     const at = { term: context.leadership.term, nowMs: now.monotonicMs, via, phaseKey: 'undeclared' };
-    const where = { ref: { group: key, replica: id }, address, broker: declaration.kind };
+    const accounts = accountsForPreflight(context.state(), declaration, id);
+    const where = { ref: { group: key, replica: id }, address, broker: declaration.kind, accounts };
     const action = { kind: 'inspect', proveWritable } as const;
     const next = (outcome: SteerOutcome): void => {
       const unreachable = outcome.kind === 'failed' && outcome.reason === 'unreachable';

@@ -1,21 +1,29 @@
 /**
- * Giving the servers of a removed group back as ordinary ones: once the removal is applied, each server once, as soon
- * as no other action is out on it. Every node notes them for a while, for the node that proposed the removal need not
- * be the one that leads when it is committed. Best effort: where a server cannot be reached its operator has a line to
- * read.
+ * Gives back the servers of a removed group that leaves no release in the state (`redis-releases.ts`): self-registering
+ * brokers, and Redis servers while the tier's upgrade is unfinished. Each server is tried once, and a failure is logged.
+ * Every node notes them for a while, because another node may lead when the removal is committed.
  */
 
 import type { Context } from '../context/context.ts';
+import type { GroupKey } from '../primitives/identifiers.ts';
 import type { Instant } from '../primitives/instant.ts';
 import { LIMITS } from '../primitives/limits.ts';
+import type { Command } from '../state/command.ts';
 import { accountsOf } from '../state/groups/accounts.ts';
-import { addressesOf } from '../state/groups/declare.ts';
+import { AS_FOUND_LEVEL } from '../state/groups/as-found.ts';
 import type { BrokerGroup, Replica } from '../state/state.ts';
+import { isDeclaredAgain } from './redis-releases.ts';
 
 /** Longer than it takes to elect another leader; a server that was given back already loses nothing by it. */
 const NOTED_FOR_MS = 15_000;
 
 type Release = { readonly group: BrokerGroup; readonly server: Replica; readonly untilMs: number };
+
+export const removalOf = (context: Context, key: GroupKey, now: Instant): Command => ({
+  type: 'group.remove',
+  key,
+  ...(context.state().featureLevel < AS_FOUND_LEVEL ? {} : { releasedWallMs: now.wallMs }),
+});
 
 export type Releases = ReturnType<typeof createReleases>;
 
@@ -42,21 +50,8 @@ export function createReleases(context: Context) {
     return effect !== null;
   };
 
-  /**
-   * Declared again meanwhile, under whatever name: it is not ours to give back any more. A group of the same name may
-   * be watch-only, or spell the address differently.
-   */
-  const isDeclared = ({ group, server }: Release): boolean => {
-    const { groups } = context.state();
-    if (groups.has(group.key)) return true;
-    const addresses = addressesOf(server.endpoints);
-    const isIt = ({ endpoints }: Replica): boolean =>
-      addressesOf(endpoints).some((address) => addresses.includes(address));
-    return [...groups.values()].some(({ replicas }) => replicas.some(isIt));
-  };
-
   const isOver = (release: Release, now: Instant): boolean => {
-    if (!isDeclared(release)) return issue(release, now);
+    if (!isDeclaredAgain(context.state(), release.group.key, release.server)) return issue(release, now);
     fails(release, 'declared again meanwhile');
     return true;
   };
@@ -71,8 +66,7 @@ export function createReleases(context: Context) {
   return {
     /** To be called before evidence of the group is dropped: it says through which node a server is reached. */
     removed(group: BrokerGroup, now: Instant): void {
-      // Nothing was changed on its servers.
-      if (group.watchOnly) return;
+      if (group.watchOnly || context.state().releases.get(group.key)?.group === group) return;
       const untilMs = now.monotonicMs + NOTED_FOR_MS;
       waiting.push(...group.replicas.map((server) => ({ group, server, untilMs })));
       const tooMany = waiting.length - LIMITS.releasesWaiting;

@@ -6,6 +6,7 @@ import type { ClientRequest } from '../context/requests.ts';
 import { proposeForClient } from '../context/rules.ts';
 import { addGroup, failover, switchover, takeGroup } from '../groups/declare.ts';
 import { assess } from '../groups/detection/suspicion.ts';
+import { removalOf } from '../groups/releases.ts';
 import type { DrillDriver } from '../groups/site-moves/site-moves.ts';
 import { unreachable } from '../primitives/assert.ts';
 import type { Instant } from '../primitives/instant.ts';
@@ -50,7 +51,7 @@ export function handleRequest(parts: RequestParts, asker: Asker, request: Client
       return;
     case 'removeGroup':
       // The declaration goes first; then the servers are given back as ordinary ones where they can be reached.
-      context.emit({ kind: 'propose', command: { type: 'group.remove', key: request.group }, asker });
+      context.emit({ kind: 'propose', command: removalOf(context, request.group, now), asker });
       return;
     case 'assess':
       context.emit({ kind: 'reply', asker, reply: assess(context, request.group, now) });

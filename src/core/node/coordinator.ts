@@ -19,7 +19,9 @@ import { activeSteered, superviseActive } from '../groups/active.ts';
 import { ServerConfirmations } from '../groups/detection/confirmation.ts';
 import { driveFencing, fencingSteered } from '../groups/fencing.ts';
 import { drivePromoting, promotingSteered } from '../groups/promoting.ts';
+import { RedisReleases } from '../groups/redis-releases.ts';
 import { createReleases, type Releases } from '../groups/releases.ts';
+import { noteBoot, noticeLostGrants, restoreUsersAfterRestart } from '../groups/server-files.ts';
 import { ReturnWatch } from '../groups/site-moves/return-watch.ts';
 import { DrillDriver } from '../groups/site-moves/site-moves.ts';
 import { superviseWatched } from '../groups/watch-only/watch-only.ts';
@@ -83,6 +85,7 @@ export class Coordinator {
   readonly #confirmations: ServerConfirmations;
   readonly #relay: Relay<string, RelayedAction>;
   readonly #releases: Releases;
+  readonly #redisReleases: RedisReleases;
   readonly #drills: DrillDriver;
   readonly #brokerSets: BrokerSets;
   readonly #expiringStops: ExpiringStops;
@@ -105,6 +108,7 @@ export class Coordinator {
     });
     this.#relay = new Relay(this.#context);
     this.#releases = createReleases(this.#context);
+    this.#redisReleases = new RedisReleases(this.#context);
     this.#drills = new DrillDriver(this.#context, new ReturnWatch(this.#context));
     this.#brokerSets = new BrokerSets(this.#context);
     this.#expiringStops = createExpiringStops(this.#context);
@@ -136,6 +140,7 @@ export class Coordinator {
     if (!this.#watched) this.#watchAll(now);
     for (const done of this.#context.dispatcher.expire(now.monotonicMs)) this.#steeredBy(done, now);
     this.#releases.proceed(now);
+    this.#redisReleases.tick(now);
     this.#drills.tick(now);
     this.#brokerSets.tick(now);
     this.#expiringStops.proceed(now);
@@ -159,6 +164,7 @@ export class Coordinator {
     context.dispatcher.abandonAll('leadership moved');
     this.#relay.clear();
     this.#confirmations.clear();
+    this.#redisReleases.clear();
     this.#drills.clear();
     this.#brokerSets.clear();
     this.#expiringStops.clear();
@@ -198,6 +204,7 @@ export class Coordinator {
       if (result.ok) this.#announce(command.type, key, group, index);
       if (group !== null) this.#reconcile(group, now);
     }
+    this.#redisReleases.applied(command, now);
     this.#drills.applied(command, now);
     this.#brokerSets.applied(command, result, index, now);
     return context.takeEffects();
@@ -226,6 +233,7 @@ export class Coordinator {
     const group = findGroup(context.state(), observation.ref.group);
     if (group === null) return [];
     const { outcome, ref } = observation;
+    noticeLostGrants(context, group, observation);
     context.evidenceStore.record(observation, now);
     if (outcome.kind === 'answered') {
       const run = context.runs.get(group.key);
@@ -333,6 +341,8 @@ export class Coordinator {
     const group = findGroup(context.state(), done.ref.group);
     if (group === null) return;
     const run = this.#runOf(group, now);
+    noteBoot(context, group, run, done, now);
+    if (done.action.kind === 'restoreUsers') return;
     // What was done in an earlier phase proves nothing in this one; it is asked for again where it is needed.
     if (done.phaseKey !== run.phaseKey) {
       this.#reconcile(group, now);
@@ -363,6 +373,7 @@ export class Coordinator {
       superviseWatched(context, this.#confirmations, group, run, now);
       return;
     }
+    restoreUsersAfterRestart(context, group, run, now);
     switch (group.phase.kind) {
       case 'active':
         superviseActive(context, this.#confirmations, group, run, now);

@@ -10,6 +10,8 @@
 import type { ReplicaRef, ServerReport } from '../detection/evidence.ts';
 import type { Epoch, Incarnation, Lineage, ReplicaId, Term } from '../primitives/identifiers.ts';
 import type { ServerAccounts } from '../state/groups/accounts.ts';
+import type { ServerAsFound } from '../state/groups/as-found.ts';
+import type { FileAction, FileOutcome, ReleaseOrder } from '../state/groups/file-steering.ts';
 import type { KeptTail } from '../state/state.ts';
 
 /** Where an action goes: everything that the driver needs to know of the server. */
@@ -93,7 +95,8 @@ export type SteerAction =
       readonly epoch: Epoch;
     }
   /** Give the server back as an ordinary one (group removed): grants gone, users of pollux gone. */
-  | { readonly kind: 'release' };
+  | { readonly kind: 'release'; readonly order?: ReleaseOrder | undefined }
+  | FileAction;
 
 /** What preflight found on one server. */
 export type Inspection = {
@@ -103,6 +106,8 @@ export type Inspection = {
   readonly configFile: string | null;
   /** The file already boots it fenced and holds the standing users. */
   readonly prepared: boolean;
+  /** For its release; only of a server that pollux has not changed yet. */
+  readonly asFound?: ServerAsFound | undefined;
   readonly keys: bigint;
   readonly persistence: 'none' | 'rdb' | 'aof' | 'both';
   readonly watchedBySentinel: boolean;
@@ -135,11 +140,11 @@ export type ServerCheck = {
 };
 
 export type SteerOutcome =
-  | {
+  | (FileOutcome & {
       readonly kind: 'done';
       readonly report: ServerReport | null;
       readonly syncSetVersion?: number | undefined;
-    }
+    })
   | { readonly kind: 'inspected'; readonly inspection: Inspection }
   | { readonly kind: 'checked'; readonly check: ServerCheck }
   | { readonly kind: 'tailKept'; readonly tail: KeptTail }

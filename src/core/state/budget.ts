@@ -20,6 +20,7 @@ const FRAME_BYTES = 8 * 1024;
 /** Null for single values of a few bytes. */
 const SHARE_OF: Readonly<Record<FieldName, StateShare | null>> = {
   groups: 'groupBytes',
+  releases: 'groupBytes',
   drills: 'groupBytes',
   drillMoves: 'groupBytes',
   evacuatedFrom: 'groupBytes',

@@ -7,6 +7,7 @@
 import { z } from 'zod';
 import { epoch, type Term, term } from '../primitives/identifiers.ts';
 import { LIMITS } from '../primitives/limits.ts';
+import { AS_FOUND_LEVEL, asFoundShape, sealedLoginSchema } from './groups/as-found.ts';
 import { type GroupSettings, groupSettingsShape } from './groups/settings.ts';
 import { BROKER_SET_FIELDS } from './rocketmq/broker-set-snapshot.ts';
 import { closedIdcSchema, drillMoveSchema, drillSchema, returnRuleSchema } from './site-moves/drill-state.ts';
@@ -264,6 +265,7 @@ const brokerGroupSchema = z.strictObject({
   reigns: z.array(reignSchema),
   /** Only of a group that came from the backup of another tier. */
   restored: restoredReignsSchema.optional(),
+  ...asFoundShape,
   /** Promotions aborted since the newest reign, oldest first; bounded. */
   givenUp: z.array(abortedPromotionSchema),
   /** Highest offset on the newest lineage known to be held by an acknowledging set. */
@@ -275,6 +277,17 @@ const brokerGroupSchema = z.strictObject({
   cooldown: z.strictObject({ recordId: recordIdSchema, sinceWallMs: wallMsSchema }).nullable(),
 });
 export type BrokerGroup = Replicated<typeof brokerGroupSchema>;
+
+/** A removed group whose servers are being given back (`groups/releases.ts`). */
+const releaseSchema = z.strictObject({
+  group: brokerGroupSchema,
+  /** When the operator last asked for it. */
+  requestedWallMs: wallMsSchema,
+  /** For each replica in turn, a replication login that the master accepts; null until the master was asked. */
+  logins: z.array(sealedLoginSchema).nullable(),
+  givenBack: z.array(z.strictObject({ replica: replicaIdSchema, notes: z.array(detailSchema) })),
+});
+export type Release = Replicated<typeof releaseSchema>;
 
 // Topics and consumer groups.
 
@@ -445,6 +458,10 @@ export const STATE_FIELDS = {
   /** Id of the data directory with which each node takes part; nothing for one that never did. */
   joined: pairs(nodeNameSchema, recordIdSchema),
   groups: valuesBy(brokerGroupSchema, ({ key }) => key, { reservedBytes: LIMITS.groupReservedBytes }),
+  releases: fromLevel(
+    AS_FOUND_LEVEL,
+    valuesBy(releaseSchema, ({ group }) => group.key),
+  ),
   /** Key: `cluster/topic`. */
   topics: valuesBy(topicSchema, clusterKey),
   /** Key: `cluster/consumerGroup`. */

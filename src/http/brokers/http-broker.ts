@@ -13,6 +13,7 @@ import type { TimerPort } from '../../core/node/ports.ts';
 import type { Epoch, Incarnation, ReplicaId } from '../../core/primitives/identifiers.ts';
 import { LIMITS } from '../../core/primitives/limits.ts';
 import type { SteerAction, SteerOutcome } from '../../core/promotion/steering.ts';
+import type { FileAction } from '../../core/state/groups/file-steering.ts';
 
 type Failed = Extract<SteerOutcome, { kind: 'failed' }>;
 
@@ -59,6 +60,8 @@ function contradiction(action: SteerAction, report: ServerReport): string | null
     case 'check':
     case 'keepTail':
     case 'release':
+    case 'restoreUsers':
+    case 'chooseLogins':
       return null;
     default:
       return action satisfies never;
@@ -104,7 +107,7 @@ type OrderContext = {
 
 /** The state that an action orders, or a sentence why this kind of broker cannot take the order. */
 function orderedState(
-  action: Exclude<SteerAction, { kind: 'inspect' | 'check' | 'keepTail' | 'release' }>,
+  action: Exclude<SteerAction, FileAction | { kind: 'inspect' | 'check' | 'keepTail' | 'release' }>,
   context: OrderContext,
 ): OrderedState | string {
   switch (action.kind) {
@@ -152,7 +155,7 @@ const HEARD_WITHIN_DETECTION = 1 / 3;
 
 type Orders = { readonly id: OrdersId; readonly incarnation: Incarnation; readonly state: OrderedState };
 
-type OrderAction = Exclude<SteerAction, { kind: 'inspect' | 'check' | 'keepTail' | 'release' }>;
+type OrderAction = Exclude<SteerAction, FileAction | { kind: 'inspect' | 'check' | 'keepTail' | 'release' }>;
 
 type UnderWay = {
   readonly id: OrdersId;

@@ -27,6 +27,7 @@ import { accepted, type Result, refused } from '../../core/primitives/refusal.ts
 import type { Inspection } from '../../core/promotion/steering.ts';
 import { publishedWaitCount, timeFenceOf } from '../../core/promotion/write-rule.ts';
 import { type WriteTerms, writeTermsOf } from '../../core/routing/route.ts';
+import { checkUsersIn } from '../../core/state/groups/releases.ts';
 import { changeOf, settingsOf } from '../../core/state/groups/settings.ts';
 import { activeSyncSet, isAutomaticStopped, masterOf } from '../../core/state/queries.ts';
 import type { BrokerGroup, GroupPhase, MetadataState, Replica } from '../../core/state/state.ts';
@@ -222,7 +223,11 @@ function phaseView(phase: GroupPhase): GroupPhaseAnswer {
 
 type InspectionAnswer = NonNullable<GroupPlanAnswer['servers'][number]['inspection']>;
 
-const inspectionView = ({ warnings: _inThePlan, ...inspection }: Inspection): InspectionAnswer => ({
+const inspectionView = ({
+  warnings: _inThePlan,
+  asFound: _forTheRelease,
+  ...inspection
+}: Inspection): InspectionAnswer => ({
   ...inspection,
   report: reportView(inspection.report),
   keys: inspection.keys.toString(),
@@ -268,6 +273,8 @@ export const groupGet = serve(ENDPOINTS.groupGet, ({ parameters, query, ports: {
 export const groupAdd = serveBody(ENDPOINTS.groupAdd, async ({ query, body, by, ports }) => {
   const declaration = declarationOf(query.cluster, body);
   if (!declaration.ok) return declaration;
+  const known = checkUsersIn(ports.face.state(), body.usersIn);
+  if (!known.ok) return known;
   const reply = await ports.face.submit({
     type: 'addGroup',
     declaration: declaration.value,

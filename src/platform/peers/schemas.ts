@@ -33,6 +33,12 @@ import type {
 import type { RaftMessage } from '../../core/raft/types.ts';
 import type { Command } from '../../core/state/command.ts';
 import { checkCommand } from '../../core/state/command-codec.ts';
+import { serverAsFoundSchema, usersInSchema } from '../../core/state/groups/as-found.ts';
+import {
+  FILE_ACTION_SCHEMAS,
+  fileOutcomeSchema,
+  releaseOrderSchema,
+} from '../../core/state/groups/file-steering.ts';
 import { drillKindSchema } from '../../core/state/site-moves/drill-state.ts';
 import {
   accountsVersionSchema,
@@ -250,12 +256,14 @@ const actionSchema = z.discriminatedUnion('kind', [
     cut: z.bigint(),
     epoch: epochSchema,
   }),
-  z.looseObject({ kind: z.literal('release') }),
+  z.looseObject({ kind: z.literal('release'), order: releaseOrderSchema.optional() }),
+  ...FILE_ACTION_SCHEMAS,
 ]) satisfies z.ZodType<SteerAction>;
 
 const accountsSchema = z.looseObject({
   version: accountsVersionSchema,
   fileVersion: accountsVersionSchema,
+  usersIn: usersInSchema.or(z.literal('unknown')).optional(),
   requestedUntilWallMs: z.number().nullable(),
   upstreams: z
     .array(z.looseObject({ replica: replicaIdSchema, address: addressSchema }))
@@ -275,6 +283,7 @@ const inspectionSchema = z.looseObject({
   version: z.string(),
   configFile: z.string().nullable(),
   prepared: z.boolean(),
+  asFound: serverAsFoundSchema.optional(),
   keys: z.bigint(),
   persistence: z.enum(['none', 'rdb', 'aof', 'both']),
   watchedBySentinel: z.boolean(),
@@ -303,6 +312,7 @@ const serverCheckSchema = z.looseObject({
 const steerOutcomeSchema = z.discriminatedUnion('kind', [
   z.looseObject({
     kind: z.literal('done'),
+    ...fileOutcomeSchema.shape,
     report: reportSchema.nullable(),
     syncSetVersion: countSchema.optional(),
   }),

@@ -20,16 +20,14 @@ import {
   parseAccessEntry,
   probeRules,
   restrictedRules,
-  sessionOrderOf,
   takesPassword,
-  WRITER_USER,
 } from '../access-rules.ts';
-import { type Command, parseAddress } from '../connections.ts';
-import { MIN_REPLICAS_OUT_OF_REACH } from '../limits.ts';
+import type { Command } from '../connections.ts';
 import { FENCED_SETTINGS, MANAGED_SETTINGS, setCommand, timeFenceSettings } from '../managed-settings.ts';
 import { failed, type Step, type Stop, stop, taken } from '../outcome.ts';
 import { keptCommands, mayRun, readSettings } from '../prepare.ts';
-import { accountCommands, type SteeringSession, upstreamLogin, withWriter } from '../steering-session.ts';
+import { writeServerFile } from '../server-file.ts';
+import type { SteeringSession } from '../steering-session.ts';
 import { type ActionContext, expectIncarnation, grantChange, killStrangers } from './context.ts';
 import { watchedBySentinel } from './inspect.ts';
 
@@ -47,45 +45,6 @@ async function countFileWrites(session: SteeringSession): Promise<Step<number>> 
     Number(/\bcalls=(\d+)/.exec(fields.value.get(name) ?? '')?.[1] ?? 0),
   );
   return taken(calls.reduce((sum, count) => sum + count, 0));
-}
-
-/**
- * Writes the file of a slave again, in the state that preparing left it in. Within one transaction the server follows
- * nobody, writes its file, and follows its master again, so a partial resync is enough. Closes `session`: its user
- * must not be in memory while the file is written.
- */
-async function writeFileAgain(
-  context: ActionContext,
-  session: SteeringSession,
-  followed: string,
-): Promise<Step<null>> {
-  const master = parseAddress(followed);
-  if (master === null) return stop('mismatch', 'badAddress', `${followed} is not host:port`);
-  const found = await readSettings(session, ['aclfile']);
-  if (!found.ok) return found;
-  session.close();
-  const { settings } = context;
-  const { host, port } = settings.blackhole;
-  const written = await withWriter(settings, context.target, async (writer, users) => {
-    const temporary = users.filter((name) => sessionOrderOf(name) !== null || isGrant(name));
-    return writer.transact([
-      ...(temporary.length === 0 ? [] : [['ACL', 'DELUSER', ...temporary]]),
-      ...accountCommands(settings, context.target, [KEEPER_USER, PROBE_USER]),
-      ['ACL', 'SETUSER', WRITER_USER, 'off', 'resetpass'],
-      setCommand([
-        ...MANAGED_SETTINGS,
-        ['min-replicas-to-write', MIN_REPLICAS_OUT_OF_REACH],
-        ['masteruser', ''],
-        ['masterauth', ''],
-      ]),
-      ['REPLICAOF', host, String(port)],
-      ['CONFIG', 'REWRITE'],
-      ...((found.value.get('aclfile') ?? '') === '' ? [] : [['ACL', 'SAVE']]),
-      upstreamLogin(settings, context.target, followed),
-      ['REPLICAOF', master.host, String(master.port)],
-    ]);
-  });
-  return written.ok ? taken(null) : written;
 }
 
 type Check = Extract<SteerAction, { kind: 'check' }>;
@@ -212,7 +171,7 @@ async function grantDeviations(
       what: 'users that replicate or produce',
       expected: wanted.join(', '),
       found: found.join(', ') || 'none',
-      advice: PUT_RIGHT,
+      advice: found.length === 0 ? 'ACL LOAD deletes them; change users with ACL SETUSER instead' : PUT_RIGHT,
       mend: [...removals, ...additions],
     });
   }
@@ -339,7 +298,7 @@ async function writeFile(
   session: SteeringSession,
   follows: string,
 ): Promise<Step<number>> {
-  const written = await writeFileAgain(context, session, follows);
+  const written = await writeServerFile(context, session, { followed: follows });
   if (!written.ok) return written;
   const opened = await context.session();
   return opened.ok ? countFileWrites(opened.value) : opened;

@@ -6,6 +6,7 @@
 import type { Inspection, SteerOutcome } from '../../core/promotion/steering.ts';
 import { SHARED_ACCOUNTS } from '../../core/state/groups/accounts.ts';
 import { syncSetVersionOf } from '../access-rules.ts';
+import { withAsFound } from '../as-found.ts';
 import { countKeys, type InfoFields, majorVersion, serverReport } from '../info-report.ts';
 import { failed, type Step, stop, taken } from '../outcome.ts';
 import { foreignUsers, type Preparation, proveWritable, readPreparation, readSettings } from '../prepare.ts';
@@ -169,14 +170,18 @@ async function look(context: ActionContext, session: SteeringSession): Promise<S
 }
 
 /** A server that cannot keep its fence over a restart must not join a group, so this is checked first. */
-async function withWritableFile(session: SteeringSession, inspection: Inspection): Promise<Step<Inspection>> {
+async function withWritableFile(
+  context: ActionContext,
+  session: SteeringSession,
+  inspection: Inspection,
+): Promise<Step<Inspection>> {
   // Sentinels have servers write their files, too.
   const others = inspection.problems.filter(({ code }) => code !== 'watchedBySentinel');
   if (inspection.prepared || others.length > 0) return taken(inspection);
-  const written = await proveWritable(session);
+  const written = await proveWritable(context, session);
   if (written.ok) return taken(inspection);
   if (written.code !== 'notWritable' && written.code !== 'noConfigFile') return written;
-  const message = `The configuration file ${inspection.configFile ?? ''} cannot be written: ${written.detail}; a fence could not survive a restart.`;
+  const message = `The configuration file ${inspection.configFile ?? ''} cannot be written, so a fence could not survive a restart: ${written.detail}`;
   return taken({ ...inspection, problems: [...inspection.problems, { code: written.code, message }] });
 }
 
@@ -199,9 +204,10 @@ export async function inspect(context: ActionContext, mayWrite: boolean): Promis
   if (!opened.ok) return withProcess(context, opened);
   const { session, owned } = opened.value;
   try {
-    const looked = await look(context, session);
+    const seen = await look(context, session);
+    const looked = seen.ok ? await withAsFound(context, session, seen.value) : seen;
     const inspection =
-      looked.ok && owned && mayWrite ? await withWritableFile(session, looked.value) : looked;
+      looked.ok && owned && mayWrite ? await withWritableFile(context, session, looked.value) : looked;
     return inspection.ok ? { kind: 'inspected', inspection: inspection.value } : failed(inspection);
   } finally {
     if (owned) session.close();

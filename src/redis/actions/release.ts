@@ -1,103 +1,276 @@
 /**
- * Releases a server to its operator. `default` gets all commands back, and the users of pollux are deleted. A server
- * that follows the blackhole keeps following it, because a release never makes a master.
+ * Gives a server back to its operator: the commands that pollux took from its users, its settings, and a login for its
+ * master. Passwords, keys and channels of users are never touched, so changes to them stay.
  *
- * The server writes its file as it then runs, so a restart keeps its role. If that fails, the operator is told. Until
- * `CONFIG REWRITE` is run, which `default` may do again, a restart boots the server fenced.
+ * The server then writes its file without the users of pollux. If that fails the keeper stays, for another try.
  */
-import type { SteerOutcome } from '../../core/promotion/steering.ts';
-import { isGrant, isPolluxUser, KEEPER_USER } from '../access-rules.ts';
-import type { Command } from '../connections.ts';
-import { done, failed, type Step, stop, taken } from '../outcome.ts';
-import { readSettings } from '../prepare.ts';
-import { openOwner, type SteeringSession } from '../steering-session.ts';
-import type { ActionContext } from './context.ts';
 
-/** A replica goes on following its master as `default`, with the applications' password. */
-async function openUp(context: ActionContext, session: SteeringSession): Promise<Step<unknown>> {
-  const users = await session.askForStrings(['ACL', 'USERS']);
-  if (!users.ok) return users;
-  const grants = users.value.filter(isGrant);
-  const { applicationPassword } = context.settings;
-  return session.transact([
-    ['ACL', 'SETUSER', 'default', '+@all'],
-    ...(grants.length === 0 ? [] : [['ACL', 'DELUSER', ...grants]]),
-    [
-      'CONFIG',
-      'SET',
-      'min-replicas-to-write',
-      '0',
-      'masteruser',
-      '',
-      'masterauth',
-      applicationPassword ?? '',
-    ],
+import type { SteerOutcome } from '../../core/promotion/steering.ts';
+import type { IncludedUsers, ServerAsFound } from '../../core/state/groups/as-found.ts';
+import type { FileAction, ReleaseOrder } from '../../core/state/groups/file-steering.ts';
+import {
+  type AccessEntry,
+  isGrant,
+  isPolluxUser,
+  KEEPER_USER,
+  replicationRules,
+  sessionOrderOf,
+  syncSetVersionOf,
+  WRITER_USER,
+} from '../access-rules.ts';
+import {
+  type CommandRules,
+  commandRulesOf,
+  mayReplicate,
+  readCategories,
+  rulesGivenBack,
+} from '../command-rules.ts';
+import { type Command, parseAddress } from '../connections.ts';
+import { countKeys } from '../info-report.ts';
+import { setCommand } from '../managed-settings.ts';
+import { failed, type Step, stop, taken } from '../outcome.ts';
+import { readSettings } from '../prepare.ts';
+import {
+  FALLBACK_USER,
+  fallbackLogin,
+  NO_LOGIN,
+  openLogin,
+  type ReplicationLogin,
+  sealLogin,
+  workingLogin,
+} from '../replication-login.ts';
+import {
+  createUsers,
+  DISABLE_WRITER,
+  deleteUsers,
+  explainWrite,
+  namesOf,
+  planFileWrite,
+  readUsers,
+  restoreSavedUsers,
+} from '../server-file.ts';
+import { openOwner, reportFrom, type SteeringSession, withWriter } from '../steering-session.ts';
+import { type ActionContext, blackholeAddress } from './context.ts';
+
+/** A leader sends no order while the tier's upgrade is unfinished. */
+const WITHOUT_ORDER: ReleaseOrder = {
+  asFound: null,
+  login: null,
+  includedUsers: [],
+  role: { kind: 'unchanged' },
+};
+
+const NOTES = {
+  fallback: `No known login may replicate, so the slaves log in as the new user ${FALLBACK_USER}. Give them your own masteruser and masterauth, then delete that user.`,
+  fenced:
+    'It follows nobody, because it may hold data that no other server has. Check its data, then run REPLICAOF and CONFIG REWRITE there.',
+  writerLine: `Its file keeps the line of the disabled user ${WRITER_USER}. You can delete that line.`,
+  noKeeper:
+    'It takes no login of pollux, so nothing was changed. It was given back before, was never prepared, or has another file.',
+} as const;
+
+type Accounts = {
+  readonly grants: readonly string[];
+  /** The operator's users, each with its rules after the release. */
+  readonly users: readonly (AccessEntry & { readonly givenBack: CommandRules })[];
+  /** A login that this server will accept from a slave. */
+  loginFor(former: readonly ReplicationLogin[]): ReplicationLogin;
+};
+
+async function readAccounts(
+  { settings, group }: ActionContext,
+  session: SteeringSession,
+  asFound: ServerAsFound | null,
+): Promise<Step<Accounts>> {
+  const [all, current] = await Promise.all([readUsers(session), readSettings(session, ['requirepass'])]);
+  if (!all.ok) return all;
+  if (!current.ok) return current;
+  const recorded = new Map(asFound?.users.map(({ name, commands }) => [name, commands?.split(' ')]));
+  const own = all.value.filter(({ name }) => !isPolluxUser(name));
+  const rules = own.flatMap((user) => [...commandRulesOf(user), ...(recorded.get(user.name) ?? [])]);
+  const categories = await readCategories(session, rules);
+  if (!categories.ok) return categories;
+  const users = own.map((user) => ({
+    ...user,
+    givenBack: rulesGivenBack(user, recorded.get(user.name) ?? null, categories.value),
+  }));
+  const replicating = users.filter(({ givenBack }) => mayReplicate(givenBack));
+  const known = [current.value.get('requirepass'), settings.applicationPassword, settings.owner?.password];
+  const passwords = known.flatMap((password) => password || []);
+  return taken({
+    grants: namesOf(all.value).filter(isGrant),
+    users,
+    loginFor: (former) =>
+      workingLogin(replicating, former, passwords) ?? fallbackLogin(settings.steeringSecret, group),
+  });
+}
+
+export async function chooseLogins(
+  context: ActionContext,
+  { asFound, formerLogins }: Extract<FileAction, { kind: 'chooseLogins' }>,
+): Promise<SteerOutcome> {
+  const session = await context.session();
+  const accounts = session.ok ? await readAccounts(context, session.value, asFound) : session;
+  if (!accounts.ok) return failed(accounts);
+  const { steeringSecret } = context.settings;
+  const former = formerLogins.map((sealed) => openLogin(steeringSecret, sealed));
+  const others = former.filter((login) => login !== null);
+  const logins = former.map((own) =>
+    sealLogin(steeringSecret, accounts.value.loginFor([own ?? NO_LOGIN, ...others])),
+  );
+  return { kind: 'done', report: null, logins };
+}
+
+/** Whom the server follows before and after its release; null for a master. */
+type RoleChange = { readonly before: string | null; readonly after: string | null };
+
+/** A release overwrites no data that may be the only copy, and leaves no second master writable. */
+async function planRole(
+  context: ActionContext,
+  session: SteeringSession,
+  { role }: ReleaseOrder,
+  { grants }: Accounts,
+): Promise<Step<RoleChange>> {
+  const fields = await session.reportFields();
+  if (!fields.ok) return fields;
+  const report = reportFrom(fields.value);
+  if (!report.ok) return report;
+  const { follows, incarnation, lineage } = report.value;
+  const before = follows?.address ?? null;
+  if (role.kind === 'unchanged') return taken({ before, after: before });
+  if (role.kind === 'asFound')
+    return taken({ before, after: incarnation === role.incarnation ? role.follows : before });
+  if (before === null) {
+    // A master without producers was made by hand, on purpose.
+    const isDeposed = grants.some((name) => syncSetVersionOf(name) !== null);
+    return taken({ before, after: isDeposed ? blackholeAddress(context.settings.blackhole) : null });
+  }
+  const losesNothing = lineage === role.lineage || countKeys(fields.value) === 0n;
+  return taken({ before, after: losesNothing ? role.masterAddress : before });
+}
+
+function roleCommands({ before, after }: RoleChange): readonly Command[] {
+  if (after === before) return [];
+  if (after === null) return [['REPLICAOF', 'NO', 'ONE']];
+  const master = parseAddress(after);
+  return master === null ? [] : [['REPLICAOF', master.host, String(master.port)]];
+}
+
+function loginOf(
+  { settings }: ActionContext,
+  order: ReleaseOrder,
+  accounts: Accounts,
+  role: RoleChange,
+): ReplicationLogin {
+  const ordered = openLogin(settings.steeringSecret, order.login);
+  // A master needs a login only to create the user that its slaves were given.
+  if (role.after === null && order.asFound?.login === null && ordered?.user !== FALLBACK_USER)
+    return NO_LOGIN;
+  return ordered ?? accounts.loginFor([]);
+}
+
+/** Returns the notes for the operator. */
+async function giveBackInMemory(
+  context: ActionContext,
+  session: SteeringSession,
+  order: ReleaseOrder,
+): Promise<Step<readonly string[]>> {
+  const accounts = await readAccounts(context, session, order.asFound);
+  if (!accounts.ok) return accounts;
+  const role = await planRole(context, session, order, accounts.value);
+  if (!role.ok) return role;
+  const login = loginOf(context, order, accounts.value, role.value);
+  const isFallback = login.user === FALLBACK_USER;
+  const changed = accounts.value.users.filter(
+    (user) => user.givenBack.join() !== commandRulesOf(user).join(),
+  );
+  const given = await session.transact([
+    ...changed.map(({ name, givenBack }) => ['ACL', 'SETUSER', name, '-@all', ...givenBack]),
+    ...createUsers(isFallback ? [{ name: FALLBACK_USER, rules: replicationRules(login.password) }] : []),
+    ...deleteUsers(accounts.value.grants),
+    setCommand([
+      ...(order.asFound?.settings ?? [['min-replicas-to-write', '0']]),
+      ['masteruser', login.user],
+      ['masterauth', login.password],
+    ]),
+    ...roleCommands(role.value),
     ['CLIENT', 'UNPAUSE'],
   ]);
+  if (!given.ok) return given;
+  const isFenced = role.value.after === blackholeAddress(context.settings.blackhole);
+  return taken([...(isFallback ? [NOTES.fallback] : []), ...(isFenced ? [NOTES.fenced] : [])]);
 }
 
-async function rewriteFile(owner: SteeringSession): Promise<Step<unknown>> {
-  const settings = await readSettings(owner, ['aclfile']);
-  if (!settings.ok) return settings;
-  const commands: Command[] = [['CONFIG', 'REWRITE']];
-  if ((settings.value.get('aclfile') ?? '') !== '') commands.push(['ACL', 'SAVE']);
-  return owner.transact(commands);
-}
-
-/** Uses the operator's account, because the users of pollux cannot delete themselves and carry on. */
-async function removeUsers(owner: SteeringSession): Promise<Step<null>> {
-  const users = await owner.askForStrings(['ACL', 'USERS']);
+/** Deletes the users of pollux and writes the file. Returns the notes for the operator. */
+async function writeLastFile(
+  { settings, target }: ActionContext,
+  session: SteeringSession,
+  included: IncludedUsers,
+): Promise<Step<readonly string[]>> {
+  const isIncluded = (name: string): boolean =>
+    included === 'all' ? name !== FALLBACK_USER : included.includes(name);
+  const write = await planFileWrite(session, isIncluded);
+  if (!write.ok) return write;
+  const users = await readUsers(session);
   if (!users.ok) return users;
-  const ours = users.value.filter(isPolluxUser);
-  if (ours.length === 0) return taken(null);
-  const deleted = await owner.ask(['ACL', 'DELUSER', ...ours]);
-  return deleted.ok ? taken(null) : deleted;
-}
-
-/** A server without the keeper was released before, unless it belongs to another secret. */
-async function isReleased(owner: SteeringSession): Promise<Step<null>> {
-  const users = await owner.askForStrings(['ACL', 'USERS']);
-  if (!users.ok) return users;
-  return users.value.includes(KEEPER_USER)
-    ? stop('refused', 'otherSecret', 'the server is managed with another steering secret')
-    : taken(null);
-}
-
-async function letGo(
-  context: ActionContext,
-  owner: SteeringSession,
-  wasManaged: boolean,
-): Promise<SteerOutcome> {
-  if (!wasManaged) {
-    const released = await isReleased(owner);
-    if (!released.ok) return failed(released);
+  session.close();
+  const ours = users.value.filter(({ name }) => isPolluxUser(name) && name !== WRITER_USER);
+  const writeAs = async (writer: SteeringSession, first: readonly Command[]): Promise<Step<null>> => {
+    const written = explainWrite(
+      await writer.transact([...first, ...deleteUsers(namesOf(ours)), ...write.value.commands]),
+    );
+    if (!written.ok && written.code === 'notWritable')
+      await writer.transact(createUsers(ours.filter(({ name }) => sessionOrderOf(name) === null)));
+    return written;
+  };
+  // Whoever writes gets into the file. So only the operator's account leaves no line of pollux there.
+  if (!namesOf(write.value.leftOut).includes(settings.adminUsername ?? 'default')) {
+    const owner = await openOwner(settings, { ...target, isRequested: true });
+    const written = owner.ok ? await writeAs(owner.value, []).finally(() => owner.value.close()) : owner;
+    if (written.ok) return taken([]);
+    if (written.code !== 'wrongPassword' && written.code !== 'missingPermission') return written;
   }
-  const removed = await removeUsers(owner);
-  if (!removed.ok) return failed(removed);
-  const report = await owner.report();
+  return withWriter(settings, target, async (writer) => {
+    const written = await writeAs(writer, [DISABLE_WRITER]);
+    await writer.ask(['ACL', 'DELUSER', WRITER_USER]);
+    return written.ok ? taken([NOTES.writerLine]) : written;
+  });
+}
+
+/** The address may belong to another server by now, so the operator's login does not go there. */
+async function withoutKeeper({ settings, target }: ActionContext): Promise<SteerOutcome> {
+  const opened = await openOwner(settings, { ...target, isRequested: false });
+  if (!opened.ok)
+    return opened.reason === 'refused'
+      ? { kind: 'done', report: null, notes: [NOTES.noKeeper] }
+      : failed(opened);
+  const [users, report] = await Promise.all([
+    opened.value.askForStrings(['ACL', 'USERS']),
+    opened.value.report(),
+  ]);
+  opened.value.close();
+  if (users.ok && users.value.includes(KEEPER_USER))
+    return failed(stop('refused', 'otherSecret', 'the server is managed with another steering secret'));
+  return { kind: 'done', report: report.ok ? report.value : null, notes: [NOTES.noKeeper] };
+}
+
+export async function release(context: ActionContext, order = WITHOUT_ORDER): Promise<SteerOutcome> {
+  const opened = await context.session();
+  if (!opened.ok) return opened.code === 'notPrepared' ? withoutKeeper(context) : failed(opened);
+  const session = opened.value;
+  const before = await session.report();
+  if (!before.ok) return failed(before);
+  // Its role depends on the data that it holds.
+  if (before.value.loading && order !== WITHOUT_ORDER)
+    return failed(stop('refused', 'loading', 'the server is loading its data set'));
+  const shownByRestart = await restoreSavedUsers(session);
+  if (!shownByRestart.ok) return failed(shownByRestart);
+  const given = await giveBackInMemory(context, session, order);
+  if (!given.ok) return failed(given);
+  const report = await session.report();
   if (!report.ok) return failed(report);
-  if (wasManaged) {
-    const written = await rewriteFile(owner);
-    if (!written.ok) return failed(written);
-  }
-  return context.target.isCurrent()
-    ? done(report.value)
-    : failed(stop('superseded', 'superseded', 'newer term'));
-}
-
-export async function release(context: ActionContext): Promise<SteerOutcome> {
-  const session = await context.session();
-  if (!session.ok && session.code !== 'notPrepared') return failed(session);
-  if (session.ok) {
-    const opened = await openUp(context, session.value);
-    if (!opened.ok) return failed(opened);
-  }
-  // What does not know the keeper is released already, or is another server. Neither needs the operator's login.
-  const owner = await openOwner(context.settings, { ...context.target, isRequested: session.ok });
-  if (!owner.ok) return failed(owner);
-  try {
-    return await letGo(context, owner.value, session.ok);
-  } finally {
-    owner.value.close();
-  }
+  const written = await writeLastFile(context, session, shownByRestart.value ?? order.includedUsers);
+  return written.ok
+    ? { kind: 'done', report: report.value, notes: [...given.value, ...written.value] }
+    : failed(written);
 }

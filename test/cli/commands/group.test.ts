@@ -4,12 +4,18 @@ import { json } from '../../sdk/fake-node.ts';
 import { detail } from '../fixtures.ts';
 import { runAgainst } from '../run-against.ts';
 
+/** A node of an older release, which has no plan of a release. */
+const olderNode = ({ method, url }: { readonly method: string; readonly url: URL }) =>
+  url.pathname.endsWith('/release')
+    ? json({ error: { code: 'unknownPath', message: 'no such path' } }, 404)
+    : json(method === 'GET' ? detail : { kind: 'committed', index: 9 });
+
 test('pollux group release --plan says what changes on each server, and how Sentinels are told, and asks for nothing', async () => {
-  const said = await runAgainst(() => json(detail), ['group', 'release', 'orders-a', '--plan']);
+  const said = await runAgainst(olderNode, ['group', 'release', 'orders-a', '--plan']);
   assert.equal(said.exit, 0, said.stderr);
   assert.deepEqual(
     said.requests.map(({ method }) => method),
-    ['GET'],
+    ['GET', 'GET'],
   );
   assert.match(said.stdout, /the file is written as it runs: a master/);
   assert.match(said.stdout, /SENTINEL MONITOR orders-a \S+ \d+ 2/);
@@ -39,15 +45,12 @@ test('what no Sentinel could watch is not told to one, and a fenced server is no
 
 test('without --plan the group is removed, by either name', async () => {
   for (const word of ['release', 'remove']) {
-    const said = await runAgainst(
-      ({ method }) => json(method === 'GET' ? detail : { kind: 'committed', index: 9 }),
-      ['group', word, 'orders-a'],
-    );
+    const said = await runAgainst(olderNode, ['group', word, 'orders-a']);
     assert.equal(said.exit, 0, said.stderr);
     assert.match(said.stdout, /within seconds those of its servers that answer are ordinary ones/);
     assert.deepEqual(
       said.requests.map(({ method, url }) => `${method} ${url.pathname}`),
-      ['GET /v1/groups/orders-a', 'DELETE /v1/groups/orders-a'],
+      ['GET /v1/groups/orders-a', 'DELETE /v1/groups/orders-a', 'GET /v1/groups/orders-a/release'],
     );
   }
 });

@@ -64,7 +64,7 @@ test('a file that cannot be written is found before the group is declared', () =
   };
   const reply = tier.ask(addRequest());
   assert.equal(codeOf(reply), 'brokerRefused');
-  assert.equal(looks, 6);
+  assert.equal(looks, 4, 'three looks, and no write after the first has failed');
   untouched(tier);
 });
 

@@ -108,6 +108,21 @@ const everyCommand: { readonly [Type in Command['type']]: Extract<Command, { typ
     replica: replicaId('orders-1'),
     version: 2,
   },
+  'group.noteIncludes': {
+    type: 'group.noteIncludes',
+    key: ORDERS,
+    replica: replicaId('orders-1'),
+    users: ['shop'],
+  },
+  'release.noteLogins': { type: 'release.noteLogins', key: ORDERS, logins: ['v1.sealed'] },
+  'release.noteServer': {
+    type: 'release.noteServer',
+    key: ORDERS,
+    replica: replicaId('orders-1'),
+    notes: [],
+  },
+  'release.retry': { type: 'release.retry', key: ORDERS, wallMs: 1 },
+  'release.forget': { type: 'release.forget', key: ORDERS },
   'group.fence': fence(2, {
     evidence: [
       {

@@ -192,8 +192,8 @@ const SERVERS: readonly Omit<Mutant, 'profile'>[] = [
   },
   {
     name: 'leave-the-file-as-it-was',
-    file: 'src/redis/prepare.ts',
-    find: "      ['CONFIG', 'REWRITE'],\n",
+    file: 'src/redis/server-file.ts',
+    find: '      ...write.value.commands,\n',
     replace: '',
   },
   {
@@ -210,8 +210,8 @@ const SERVERS: readonly Omit<Mutant, 'profile'>[] = [
   },
   {
     name: 'persist-a-grant',
-    file: 'src/redis/prepare.ts',
-    find: "      ...(temporary.length === 0 ? [] : [['ACL', 'DELUSER', ...temporary]]),\n",
+    file: 'src/redis/server-file.ts',
+    find: '      ...deleteUsers(users.filter((name) => sessionOrderOf(name) !== null || isGrant(name))),\n',
     replace: '',
   },
 ];

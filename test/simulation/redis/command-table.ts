@@ -44,6 +44,7 @@ const TABLE: Readonly<Record<string, CommandFacts>> = {
   'acl|users': { words: 2, exact: true, categories: ADMIN, whileLoading: true },
   'acl|list': { words: 2, exact: true, categories: ADMIN, whileLoading: true },
   'acl|getuser': { words: 3, exact: true, categories: ADMIN, whileLoading: true },
+  'acl|cat': { words: 2, categories: ['slow'], whileLoading: true },
   'acl|dryrun': { words: 4, categories: ADMIN },
   'acl|save': { words: 2, exact: true, categories: ADMIN, whileLoading: true },
   'acl|whoami': { words: 2, exact: true, categories: ['slow'], whileLoading: true },
@@ -76,6 +77,9 @@ export function fullName(words: readonly string[]): string {
 export const factsOf = (command: string): CommandFacts | null => TABLE[command] ?? null;
 
 export const categoriesOf = (command: string): readonly string[] => TABLE[command]?.categories ?? [];
+
+export const commandsOf = (category: string): readonly string[] =>
+  Object.keys(TABLE).filter((command) => categoriesOf(command).includes(category));
 
 /** Null when the number of words fits. */
 export function wrongNumberOfWords(command: string, words: readonly string[]): string | null {

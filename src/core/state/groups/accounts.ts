@@ -18,7 +18,9 @@ import {
 } from '../state.ts';
 import { groupKeySchema, type Replicated, replicaIdSchema } from '../state-parts.ts';
 import { findRecord } from '../tier/history.ts';
+import { AS_FOUND_LEVEL, type UsersIn } from './as-found.ts';
 import { refuseUnknownReplica, requireGroup } from './group-changes.ts';
+import { usersInOf } from './releases.ts';
 
 export type AccountsVersion = Replicated<typeof accountsVersionSchema>;
 export const SHARED_ACCOUNTS = 1;
@@ -34,6 +36,8 @@ export type ServerAccounts = {
   readonly version: AccountsVersion;
   /** The version that it may boot with. */
   readonly fileVersion: AccountsVersion;
+  /** Where the operator's users are declared. It is left out until the tier's upgrade is finished. */
+  readonly usersIn?: UsersIn | 'unknown' | undefined;
   /** Until when the operator's own login may be sent to it; null outside of an adoption. */
   readonly requestedUntilWallMs: number | null;
   /** The servers that it may follow. Each takes another password from it. */
@@ -73,6 +77,7 @@ export function accountsOf(state: MetadataState, group: BrokerGroup | null, id: 
   return {
     version,
     fileVersion: fileVersionOf(replica),
+    ...(state.featureLevel < AS_FOUND_LEVEL ? {} : { usersIn: usersInOf(group, id) }),
     requestedUntilWallMs: requestedUntil(state, group),
     upstreams: group.replicas.map((other) => ({ replica: other.id, address: other.endpoints.replication })),
   };

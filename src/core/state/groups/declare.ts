@@ -35,7 +35,9 @@ import {
 } from '../state-parts.ts';
 import { addChange, addRecord, changeRecord, findRecord, historyStep } from '../tier/history.ts';
 import { beingAdopted } from './accounts.ts';
+import { AS_FOUND_LEVEL, asFoundShape } from './as-found.ts';
 import { refuseUnknownReplica, requireGroup } from './group-changes.ts';
+import { beginRelease, recordsAtAdoption } from './releases.ts';
 import { changeText, groupChangeShape, settingsAfter } from './settings.ts';
 
 /** Declares a broker group. It starts fenced for its first epoch (adoption), with the history record of that. */
@@ -45,6 +47,7 @@ const groupAddSchema = z.strictObject({
   capabilities: capabilitiesSchema,
   ...groupDeclarationShape,
   restored: restoredReignsSchema.optional(),
+  ...asFoundShape,
   recordId: recordIdSchema,
   by: textSchema,
   wallMs: wallMsSchema,
@@ -234,7 +237,7 @@ export function groupAdd(store: MutableMetadata, command: GroupAdd): Result<null
     epoch: store.restoredEpoch,
     phase: { kind: 'fencing', epoch: first, reason, recordId, preferred: preferredMaster, unsafe: false },
   };
-  store.groups.set(key, group);
+  store.groups.set(key, { ...group, ...recordsAtAdoption(store, group) });
   addRecord(store, {
     id: recordId,
     group: key,
@@ -260,10 +263,12 @@ export function groupAdd(store: MutableMetadata, command: GroupAdd): Result<null
 const groupRemoveSchema = z.strictObject({
   type: z.literal('group.remove'),
   key: groupKeySchema,
+  /** With it, Redis servers are remembered until they are given back. */
+  releasedWallMs: wallMsSchema.optional(),
 });
 type GroupRemove = Replicated<typeof groupRemoveSchema>;
 
-export function groupRemove(store: MutableMetadata, { key }: GroupRemove): Result<null> {
+export function groupRemove(store: MutableMetadata, { key, releasedWallMs }: GroupRemove): Result<null> {
   const found = requireGroup(store, key);
   if (!found.ok) return found;
   for (const topic of store.topics.values()) {
@@ -279,6 +284,7 @@ export function groupRemove(store: MutableMetadata, { key }: GroupRemove): Resul
   }
   store.stops = store.stops.filter(({ scope }) => scope.kind !== 'group' || scope.group !== key);
   store.groups.delete(key);
+  if (releasedWallMs !== undefined) beginRelease(store, found.value, releasedWallMs);
   store.evacuatedFrom.delete(key);
   store.returnRules.delete(key);
   if (store.drillMoves.has(key)) setMove(store, key, null);
@@ -317,6 +323,7 @@ function groupSet(store: MutableMetadata, command: GroupSet): Result<null> {
 const groupTakeSchema = z.strictObject({
   type: z.literal('group.take'),
   key: groupKeySchema,
+  asFound: asFoundShape.asFound,
   preferredMaster: replicaIdSchema.nullable(),
   recordId: recordIdSchema,
   by: textSchema,
@@ -356,6 +363,7 @@ export function groupTake(store: MutableMetadata, command: GroupTake): Result<nu
     changeRecord(store, group.phase.recordId, (record) => ({ ...record, outcome: 'superseded' }));
   store.groups.set(group.key, {
     ...group,
+    ...recordsAtAdoption(store, group, command.asFound),
     watchOnly: false,
     replicas: group.replicas.map((replica) => beingAdopted(store, replica)),
     ...unreigned,
@@ -383,8 +391,10 @@ export function groupTake(store: MutableMetadata, command: GroupTake): Result<nu
 }
 
 export const DECLARATION_COMMANDS = [
-  groupCommandRule(groupAddSchema, groupAdd, 'phase', { fields: { restored: 2 } }),
-  groupCommandRule(groupRemoveSchema, groupRemove, 'routes'),
-  groupCommandRule(groupSetSchema, groupSet, 'routes'),
-  groupCommandRule(groupTakeSchema, groupTake, 'phase'),
+  groupCommandRule(groupAddSchema, groupAdd, 'phase', {
+    fields: { restored: 2, usersIn: AS_FOUND_LEVEL, asFound: AS_FOUND_LEVEL, includes: AS_FOUND_LEVEL },
+  }),
+  groupCommandRule(groupRemoveSchema, groupRemove, 'routes', { fields: { releasedWallMs: AS_FOUND_LEVEL } }),
+  groupCommandRule(groupSetSchema, groupSet, 'routes', { fields: { usersIn: AS_FOUND_LEVEL } }),
+  groupCommandRule(groupTakeSchema, groupTake, 'phase', { fields: { asFound: AS_FOUND_LEVEL } }),
 ] as const;

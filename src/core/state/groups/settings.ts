@@ -1,11 +1,12 @@
 /**
  * What the owner of a broker group decides about it: declared with the group, and changed while it runs. Whatever carries
  * the settings (commands, the group itself, requests, peers' messages) takes them from here. A setting that is added
- * later gets a `.default()` in both shapes, because older logs and snapshots lack it.
+ * later is `.optional()` in both shapes, because older logs and snapshots lack it.
  */
 import { z } from 'zod';
 import { LIMITS } from '../../primitives/limits.ts';
 import { detectionMsSchema, onShortageSchema, type Replicated } from '../state-parts.ts';
+import { usersInSchema } from './as-found.ts';
 
 const writePolicySchema = z.enum(['async', 'any-one', 'majority', 'cross-idc', 'all']);
 
@@ -21,6 +22,7 @@ export const groupSettingsShape = {
   detectionMs: detectionMsSchema,
   /** How long the group is left alone after an automatic failover; 0: not at all. */
   cooldownMs: cooldownMsSchema,
+  usersIn: usersInSchema.optional(),
 };
 
 /** The same in a change; null leaves a setting as it is. */
@@ -30,6 +32,7 @@ export const groupChangeShape = {
   timeFenceSeconds: timeFenceSecondsSchema.nullable(),
   detectionMs: detectionMsSchema.nullable(),
   cooldownMs: cooldownMsSchema.nullable(),
+  usersIn: usersInSchema.optional(),
 } satisfies Record<keyof typeof groupSettingsShape, z.ZodType>;
 
 const groupSettingsSchema = z.strictObject(groupSettingsShape);
@@ -40,24 +43,31 @@ type GroupChange = Replicated<typeof groupChangeSchema>;
 
 const names = groupSettingsSchema.keyof().options;
 
+/** An optional setting without a value is left out, so that older releases can read the result. */
+const eachSetting = (valueFor: (name: keyof GroupSettings) => unknown): object =>
+  Object.fromEntries(names.map((name) => [name, valueFor(name)]).filter(([, value]) => value !== undefined));
+
 /** The settings out of a value that holds more than them. */
 export const settingsOf = (from: GroupSettings): GroupSettings =>
-  Object.fromEntries(names.map((name) => [name, from[name]])) as GroupSettings;
+  eachSetting((name) => from[name]) as GroupSettings;
 
 /** A change of the settings that are named. */
 export const changeOf = (
   wanted: {
     readonly [Name in keyof GroupSettings]?: GroupSettings[Name] | undefined;
   },
-): GroupChange => Object.fromEntries(names.map((name) => [name, wanted[name] ?? null])) as GroupChange;
+): GroupChange =>
+  eachSetting(
+    (name) => wanted[name] ?? (groupChangeShape[name] instanceof z.ZodOptional ? undefined : null),
+  ) as GroupChange;
 
 /** The settings once the change is made. */
 export const settingsAfter = (settings: GroupSettings, change: GroupChange): GroupSettings =>
-  Object.fromEntries(names.map((name) => [name, change[name] ?? settings[name]])) as GroupSettings;
+  eachSetting((name) => change[name] ?? settings[name]) as GroupSettings;
 
 /** In words, from what to what. */
 export const changeText = (settings: GroupSettings, change: GroupChange): string =>
   names
-    .filter((name) => change[name] !== null)
-    .map((name) => `${name} ${settings[name]} -> ${change[name]}`)
+    .filter((name) => (change[name] ?? null) !== null)
+    .map((name) => `${name} ${settings[name] ?? 'unset'} -> ${change[name]}`)
     .join(', ');

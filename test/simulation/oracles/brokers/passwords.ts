@@ -2,9 +2,10 @@
 import type { BrokerTier } from '../../brokers/broker-tier.ts';
 import type { User } from '../../redis/access-list.ts';
 
+/** A saved copy has the password of the operator's user, which pollux does not choose. */
 const hashesOf = (users: readonly User[]): readonly string[] =>
   users
-    .filter(({ name }) => /^(pollux|ns|repl)-/.test(name))
+    .filter(({ name }) => /^(pollux|ns|repl)-/.test(name) && !name.startsWith('pollux-saved:'))
     .flatMap((user) => user.description().filter((word) => word.startsWith('#')));
 
 /** What is wrong, a line each. */

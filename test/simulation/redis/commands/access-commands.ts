@@ -1,6 +1,6 @@
 /** `ACL`: users are created, changed and deleted; a deleted user's connections are gone at once. */
 import type { Command } from '../../../../src/redis/connections.ts';
-import { fullName, wrongNumberOfWords } from '../command-table.ts';
+import { commandsOf, fullName, wrongNumberOfWords } from '../command-table.ts';
 import { type AnyReply, ErrorReply, OK } from '../reply.ts';
 import type { ServerProcess } from '../server-process.ts';
 import type { Session } from '../session.ts';
@@ -28,6 +28,8 @@ export function runAccessCommand(
       return access.all().map((one) => one.description().join(' '));
     case 'acl|whoami':
       return session.user?.name ?? null;
+    case 'acl|cat':
+      return commandsOf(command[2] ?? '');
     case 'acl|dryrun':
       return dryRun(process, user, rules);
     default:

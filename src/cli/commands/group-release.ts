@@ -1,0 +1,176 @@
+/** `pollux group release`, or `remove`: gives a group's servers back, and says how Sentinels can watch them again. */
+import { setTimeout as pause } from 'node:timers/promises';
+import { Command, Option } from 'commander';
+import type { GroupDetail } from '../../contract/groups.ts';
+import type { ReleaseAnswer } from '../../contract/releases.ts';
+import { splitAddress } from '../../core/primitives/address.ts';
+import { must } from '../../core/primitives/assert.ts';
+import { done, failureOutcome, type Outcome } from '../outcome.ts';
+import type { Invocation, Register } from '../register.ts';
+import { lineList } from '../terminal.ts';
+
+const POLL_MS = 200;
+/** Long enough for every node to try a silent master and a silent slave. */
+const WAIT_MS = 30_000;
+
+type Target = {
+  readonly parameters: { readonly group: string };
+  readonly query: { readonly cluster: string };
+};
+
+const nameOf = ({ parameters, query }: Target): string => `${query.cluster}/${parameters.group}`;
+
+/** How Sentinels are told of it; nothing for a group that no Sentinel could watch. */
+function monitorLines({ name, kind, master }: GroupDetail): string[] {
+  if (kind !== 'redis') return [];
+  if (master === null) return ['it has no master that Sentinels could be told of'];
+  const { host, port } = splitAddress(master.address);
+  return [`on each Sentinel, with the quorum of your choice: SENTINEL MONITOR ${name} ${host} ${port} 2`];
+}
+
+const BETWEEN_MASTERS = 'the group is between two masters, and a fenced server stays fenced';
+
+/** Redis servers whose adoption never ended get their former roles back. */
+const isBetweenMasters = ({ phase, watchOnly, master }: GroupDetail): boolean =>
+  phase.kind !== 'active' && !watchOnly && master !== null;
+
+/** Each warning once, under the servers that it is about. */
+function warningLines({ servers }: ReleaseAnswer): string[] {
+  const byServers = new Map<string, string[]>();
+  for (const warning of new Set(servers.flatMap(({ warnings }) => warnings))) {
+    const about = servers.filter(({ warnings }) => warnings.includes(warning));
+    const ids = about.map(({ replica }) => replica).join(', ');
+    byServers.set(ids, [...(byServers.get(ids) ?? []), `  ${warning}`]);
+  }
+  return [...byServers].flatMap(([ids, lines]) => [`note on ${ids}:`, ...lines]);
+}
+
+const plannedLines = (release: ReleaseAnswer): string[] => [
+  ...release.servers
+    .filter((server) => !server.done)
+    .flatMap(({ replica, address, changes }) => [
+      `  ${replica} (${address})`,
+      ...changes.map((line) => `    ${line}`),
+    ]),
+  'passwords, users and settings that you changed meanwhile stay',
+  ...warningLines(release),
+];
+
+/** For a group of which the node has no plan. */
+function outlineOf(group: GroupDetail): string[] {
+  if (group.watchOnly) return ['  nothing on any server: the group was only watched'];
+  return group.replicas.map(({ id, endpoints, role }) => {
+    const as = role === 'master' ? 'a master' : 'a replica of the master';
+    return `  ${id} (${endpoints.client}): the users of pollux go, default gets its rights back, the file is written as it runs: ${as}`;
+  });
+}
+
+function outlookOf(group: GroupDetail): string {
+  if (group.watchOnly) return 'nothing was ever changed on its servers';
+  return group.phase.kind === 'active'
+    ? 'within seconds those of its servers that answer are ordinary ones'
+    : `its servers may not be ordinary ones: ${BETWEEN_MASTERS}`;
+}
+
+function resultLines(target: Target, release: ReleaseAnswer): string[] {
+  const { servers } = release;
+  const left = servers.filter((server) => !server.done);
+  return [
+    `group ${nameOf(target)} is released: ${servers.length - left.length} of ${servers.length} servers are given back`,
+    ...left.map(
+      ({ replica, address, problem }) =>
+        `  ${problem ?? `${replica} (${address}) is not given back yet; 'pollux status' names it if that fails`}`,
+    ),
+    ...warningLines(release),
+  ];
+}
+
+/** Null if the tier keeps no release of the group, or the node runs an older version. */
+async function readRelease({ client }: Invocation, target: Target): Promise<ReleaseAnswer | null> {
+  const answer = await client.call('releaseGet', target);
+  return answer.ok ? answer.value : null;
+}
+
+/** Waits until each server is given back or has a problem. */
+async function followRelease(invocation: Invocation, target: Target): Promise<ReleaseAnswer | null> {
+  const deadlineMs = performance.now() + WAIT_MS;
+  for (;;) {
+    await pause(POLL_MS);
+    const release = await readRelease(invocation, target);
+    if (release === null || performance.now() >= deadlineMs) return release;
+    if (release.servers.every((server) => server.done || server.problem !== null)) return release;
+  }
+}
+
+const hasManagedServers = ({ kind, watchOnly }: GroupDetail): boolean => kind === 'redis' && !watchOnly;
+
+async function showPlan(invocation: Invocation, target: Target, group: GroupDetail): Promise<Outcome> {
+  const release = hasManagedServers(group) ? await readRelease(invocation, target) : null;
+  const lines = [
+    `release of ${nameOf(target)} would change`,
+    ...(release === null ? outlineOf(group) : plannedLines(release)),
+    ...(isBetweenMasters(group) ? [`  not now: ${BETWEEN_MASTERS}`] : []),
+    ...monitorLines(group).map((line) => `then ${line}`),
+  ];
+  return done({ ...group, ...(release === null ? {} : { release }) }, lineList(lines));
+}
+
+/** `group` is null if it was removed before, and some of its servers are left. */
+async function giveBack(invocation: Invocation, target: Target, group: GroupDetail | null): Promise<Outcome> {
+  const { client, progress } = invocation;
+  const asked = client.call(group === null ? 'releaseRetry' : 'groupRemove', target);
+  const answer = await progress.during(`releasing ${target.parameters.group}`, asked);
+  if (!answer.ok) return failureOutcome(answer.failure);
+  const release =
+    group === null || hasManagedServers(group)
+      ? await progress.during('giving its servers back', followRelease(invocation, target))
+      : null;
+  const monitor = group === null ? [] : monitorLines(group);
+  if (release !== null)
+    return done({ ...answer.value, release }, lineList([...resultLines(target, release), ...monitor]));
+  const outlook = group === null ? "'pollux status' names the servers that are left" : outlookOf(group);
+  return done(answer.value, lineList([`group ${nameOf(target)} is released: ${outlook}`, ...monitor]));
+}
+
+async function forgetServers({ client }: Invocation, target: Target): Promise<Outcome> {
+  const answer = await client.call('releaseForget', target);
+  if (!answer.ok) return failureOutcome(answer.failure);
+  return done(answer.value, `the servers that the release of ${nameOf(target)} has left are forgotten`);
+}
+
+export const groupRelease = (register: Register): Command =>
+  register<{ readonly plan?: boolean; readonly forget?: boolean }>(
+    new Command('release')
+      .alias('remove')
+      .description(
+        'give the servers of a group back as ordinary ones; --plan first; refused while topics use it',
+      )
+      .argument('<group>')
+      .option('--plan', 'only say what would change on each server')
+      .addOption(
+        new Option('--forget', 'after a release: forget the servers that are gone for good').conflicts(
+          'plan',
+        ),
+      ),
+    async (invocation, { positionals: [name], options: { plan, forget } }) => {
+      const { client, cluster } = invocation;
+      const target = {
+        parameters: { group: must(name, 'commander requires the group') },
+        query: { cluster },
+      };
+      if (forget) return forgetServers(invocation, target);
+      const shown = await client.call('groupGet', target);
+      if (shown.ok) return (plan ? showPlan : giveBack)(invocation, target, shown.value);
+      const { failure } = shown;
+      const isRemoved = failure.kind === 'refused' && failure.refusal.code === 'unknownGroup';
+      const release = isRemoved ? await readRelease(invocation, target) : null;
+      if (release === null) return failureOutcome(failure);
+      if (release.servers.every((server) => server.done))
+        return done({ release }, lineList(resultLines(target, release)));
+      if (!plan) return giveBack(invocation, target, null);
+      return done(
+        { release },
+        lineList([`release of ${nameOf(target)} would still change`, ...plannedLines(release)]),
+      );
+    },
+  );

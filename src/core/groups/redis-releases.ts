@@ -1,0 +1,212 @@
+/**
+ * Carries out the releases in the replicated state. The master first names the replication logins that it will accept.
+ * The slaves take them while their links are still up. The master goes last, so the slaves reconnect at once.
+ *
+ * A release sends the operator's passwords, and an address may belong to somebody else later. So servers are tried only
+ * for a short time after the operator's request. An alert names each server that is left.
+ */
+import type { Context } from '../context/context.ts';
+import { commandFor } from '../primitives/command-line.ts';
+import type { GroupKey, NodeName, ReplicaId } from '../primitives/identifiers.ts';
+import type { Instant } from '../primitives/instant.ts';
+import type { SteerAction, SteerOutcome } from '../promotion/steering.ts';
+import type { Command } from '../state/command.ts';
+import { accountsOf } from '../state/groups/accounts.ts';
+import { addressesOf } from '../state/groups/declare.ts';
+import { NOT_RELEASED, recordFor, releaseOrder } from '../state/groups/release-plan.ts';
+import { asFoundOf, notGivenBack } from '../state/groups/releases.ts';
+import { masterOf } from '../state/queries.ts';
+import type { BrokerGroup, MetadataState, Release, Replica } from '../state/state.ts';
+
+/** A release counts as the operator's request for this long. A finished one is shown for the same time. */
+const REQUEST_MS = 120_000;
+/** Between two tries at one server, and between two proposals of one result. */
+const RETRY_MS = 2_000;
+/** Between two passes over all releases. */
+const PASS_INTERVAL_MS = 100;
+
+type Failure = Extract<SteerOutcome, { kind: 'failed' }>;
+
+/** One action on one server, until its result is committed. */
+type Task = { tries: number; dueMs: number; failure: Failure | null; result: Command | null };
+
+/** What this leader knows of a release since the operator last asked for it. */
+type Run = {
+  readonly requestedWallMs: number;
+  readonly logins: Task;
+  readonly servers: Map<ReplicaId, Task>;
+  readonly end: Task;
+};
+
+type Work = {
+  readonly server: Replica;
+  readonly action: SteerAction;
+  readonly resultOf: (outcome: Extract<SteerOutcome, { kind: 'done' }>) => Command;
+};
+
+const newTask = (): Task => ({ tries: 0, dueMs: Number.NEGATIVE_INFINITY, failure: null, result: null });
+
+/** A group of the same name may be watch-only, or spell the address differently. */
+export function isDeclaredAgain({ groups }: MetadataState, key: GroupKey, server: Replica): boolean {
+  if (groups.has(key)) return true;
+  const addresses = addressesOf(server.endpoints);
+  const isIt = ({ endpoints }: Replica): boolean =>
+    addressesOf(endpoints).some((address) => addresses.includes(address));
+  return [...groups.values()].some(({ replicas }) => replicas.some(isIt));
+}
+
+/** A refusal needs the operator, and each further try could cut clients off. Loading ends by itself. */
+const needsOperator = (failure: Failure | null): boolean =>
+  failure?.reason === 'refused' && !failure.detail.startsWith('loading');
+
+const alertOf = (group: GroupKey, replica: ReplicaId) =>
+  ({ group, code: 'deviation', replica, cause: NOT_RELEASED }) as const;
+
+const alertText = (group: BrokerGroup, { id, endpoints }: Replica, failure: Failure | null): string =>
+  `${id} (${endpoints.client}) is not given back, and still boots fenced${failure === null ? '' : `: ${failure.detail}`}. ` +
+  `Once the server is ready, run: ${commandFor(group, 'group release')}. If it is gone for good, add --forget`;
+
+export class RedisReleases {
+  readonly #context: Context;
+  /** At most one for each release in the state. */
+  readonly #runs = new Map<GroupKey, Run>();
+  #passedMs = Number.NEGATIVE_INFINITY;
+
+  constructor(context: Context) {
+    this.#context = context;
+  }
+
+  clear(): void {
+    this.#runs.clear();
+  }
+
+  tick(now: Instant): void {
+    if (now.monotonicMs - this.#passedMs < PASS_INTERVAL_MS) return;
+    this.#passedMs = now.monotonicMs;
+    for (const key of this.#context.state().releases.keys()) this.#proceed(key, now);
+  }
+
+  applied(command: Command, now: Instant): void {
+    if (command.type === 'release.forget') this.#dropRun(command.key, now);
+    if (command.type === 'release.noteServer')
+      this.#context.setAlert(alertOf(command.key, command.replica), null, now);
+    if (
+      command.type === 'group.remove' ||
+      command.type === 'release.noteLogins' ||
+      command.type === 'release.noteServer'
+    )
+      this.#proceed(command.key, now);
+  }
+
+  #dropRun(key: GroupKey, now: Instant): void {
+    for (const id of this.#runs.get(key)?.servers.keys() ?? [])
+      this.#context.setAlert(alertOf(key, id), null, now);
+    this.#runs.delete(key);
+  }
+
+  #runOf({ group, requestedWallMs }: Release, now: Instant): Run {
+    const known = this.#runs.get(group.key);
+    if (known?.requestedWallMs === requestedWallMs) return known;
+    this.#dropRun(group.key, now);
+    const run = { requestedWallMs, logins: newTask(), servers: new Map(), end: newTask() };
+    this.#runs.set(group.key, run);
+    return run;
+  }
+
+  #proceed(key: GroupKey, now: Instant): void {
+    const context = this.#context;
+    const release = context.state().releases.get(key);
+    if (release === undefined || !context.leads(now)) return;
+    const { group } = release;
+    const run = this.#runOf(release, now);
+    const left = notGivenBack(release);
+    const isRequested = now.wallMs < release.requestedWallMs + REQUEST_MS;
+    if (left.length === 0) {
+      if (!isRequested) this.#propose(run.end, { type: 'release.forget', key }, now);
+      return;
+    }
+    if (isRequested && this.#awaitsLogins(release, run.logins, now)) return;
+    const awaitsSlaves = left.some(({ id }) => id !== group.master && !run.servers.get(id)?.failure);
+    for (const server of left) {
+      const task = run.servers.get(server.id) ?? newTask();
+      run.servers.set(server.id, task);
+      if (task.failure !== null || !isRequested)
+        context.setAlert(alertOf(key, server.id), alertText(group, server, task.failure), now);
+      if (isRequested && server.id === group.master && awaitsSlaves) continue;
+      this.#giveBack(release, server, task, isRequested, now);
+    }
+  }
+
+  /** Without an answer of the master, the slaves get the logins that they were found with. */
+  #awaitsLogins(release: Release, task: Task, now: Instant): boolean {
+    const { group, logins, givenBack } = release;
+    const { key, replicas } = group;
+    const server = masterOf(group);
+    if (server === null || logins !== null || givenBack.length > 0 || task.failure !== null) return false;
+    if (replicas.length === 1 || isDeclaredAgain(this.#context.state(), key, server)) return false;
+    const formerLogins = replicas.map(({ id }) => asFoundOf(group, id)?.login ?? null);
+    const work: Work = {
+      server,
+      action: { kind: 'chooseLogins', asFound: recordFor(group, server.id), formerLogins },
+      resultOf: (outcome) => ({ type: 'release.noteLogins', key, logins: outcome.logins ?? [] }),
+    };
+    if (task.result === null) this.#steer(group, task, work, now);
+    else this.#propose(task, task.result, now);
+    return true;
+  }
+
+  #giveBack(release: Release, server: Replica, task: Task, isRequested: boolean, now: Instant): void {
+    if (now.monotonicMs < task.dueMs) return;
+    const { group } = release;
+    const resultOf = ({ notes = [] }: { readonly notes?: readonly string[] | undefined }): Command => {
+      const fields = { group: group.key, replica: server.id, notes };
+      this.#context.log(notes.length === 0 ? 'info' : 'warn', 'release.serverDone', fields);
+      return { type: 'release.noteServer', key: group.key, replica: server.id, notes };
+    };
+    if (task.result === null && isDeclaredAgain(this.#context.state(), group.key, server))
+      task.result = resultOf({ notes: ['It was not given back: it or its group was declared again.'] });
+    if (task.result !== null) this.#propose(task, task.result, now);
+    else if (!isRequested || needsOperator(task.failure)) task.dueMs = now.monotonicMs + RETRY_MS;
+    else {
+      const action = { kind: 'release', order: releaseOrder(release, server.id) } as const;
+      this.#steer(group, task, { server, action, resultOf }, now);
+    }
+  }
+
+  #propose(task: Task, command: Command, now: Instant): void {
+    if (now.monotonicMs < task.dueMs) return;
+    task.dueMs = now.monotonicMs + RETRY_MS;
+    this.#context.emit({ kind: 'propose', command, asker: null });
+  }
+
+  /** Nobody probes the servers of a removed group, so each node that is heard gets a turn at reaching them. */
+  #paths(now: Instant): readonly (NodeName | null)[] {
+    const { self, voters } = this.#context.options;
+    const others = voters.map(({ node }) => node).filter((node) => node !== self);
+    return [null, ...others.filter((node) => this.#context.hears(node, now))];
+  }
+
+  #steer(group: BrokerGroup, task: Task, { server, action, resultOf }: Work, now: Instant): void {
+    const context = this.#context;
+    const paths = this.#paths(now);
+    const where = {
+      ref: { group: group.key, replica: server.id },
+      address: server.endpoints.client,
+      broker: group.kind,
+      accounts: accountsOf(context.state(), group, server.id),
+    };
+    const via = paths[task.tries % paths.length] ?? null;
+    const at = { term: context.leadership.term, nowMs: now.monotonicMs, via, phaseKey: 'removed' };
+    const effect = context.dispatcher.issue(where, action, at, (outcome) => {
+      task.tries += 1;
+      if (outcome.kind === 'done') {
+        task.result = resultOf(outcome);
+        this.#propose(task, task.result, now);
+      } else if (outcome.kind === 'failed' && (outcome.reason === 'refused' || task.tries >= paths.length)) {
+        task.failure = outcome;
+        task.dueMs = now.monotonicMs + RETRY_MS;
+      }
+    });
+    if (effect !== null) context.emit(effect);
+  }
+}

@@ -1,0 +1,163 @@
+/**
+ * What the leader does about the files of Redis servers. No command shows a file. The leader learns about one when the
+ * server writes it, boots from it, or loads its users from it.
+ */
+import type { Context } from '../context/context.ts';
+import type { GroupRun } from '../context/group-run.ts';
+import type { GroupDeclaration, GroupPlan, PlanFinding } from '../context/requests.ts';
+import type { SteerDone } from '../context/steering-dispatcher.ts';
+import type { Observation } from '../detection/evidence.ts';
+import { commandFor } from '../primitives/command-line.ts';
+import { groupKey, type ReplicaId } from '../primitives/identifiers.ts';
+import type { Instant } from '../primitives/instant.ts';
+import type { SteerOutcome } from '../promotion/steering.ts';
+import type { Command } from '../state/command.ts';
+import { accountsOf, type ServerAccounts } from '../state/groups/accounts.ts';
+import { AS_FOUND_LEVEL } from '../state/groups/as-found.ts';
+import { asFoundOf, isSameServer, notGivenBack } from '../state/groups/releases.ts';
+import { findReplica } from '../state/queries.ts';
+import type { BrokerGroup, MetadataState } from '../state/state.ts';
+
+/** A restarted server is usually revoked at once, which restores its users. After this time they are restored alone. */
+const RESTORE_AFTER_MS = 200;
+const RESTORE_RETRY_MS = 5_000;
+
+type Outcomes = ReadonlyMap<ReplicaId, SteerOutcome>;
+
+export function accountsForPreflight(
+  state: MetadataState,
+  { usersIn }: GroupDeclaration,
+  id: ReplicaId,
+): ServerAccounts {
+  const accounts = accountsOf(state, null, id);
+  return state.featureLevel < AS_FOUND_LEVEL ? accounts : { ...accounts, usersIn: usersIn ?? 'unknown' };
+}
+
+/** The record is committed with the adoption, so it exists before any server is changed. */
+export function withRecords(command: Command, { servers }: GroupPlan): Command {
+  const asFound = servers.flatMap(({ inspection }) => inspection?.asFound ?? []);
+  const adopts = command.type === 'group.add' || command.type === 'group.take';
+  return adopts && asFound.length > 0 ? { ...command, asFound } : command;
+}
+
+/** Declaring a group's name again ends its release. */
+export function leftBehind(state: MetadataState, declaration: GroupDeclaration): PlanFinding[] {
+  const release = state.releases.get(groupKey(declaration.cluster, declaration.name));
+  return (release === undefined ? [] : notGivenBack(release))
+    .filter((server) => !declaration.replicas.some((declared) => isSameServer(declared, server)))
+    .map(({ endpoints }) => ({
+      replica: null,
+      code: 'notReleased',
+      message: `${endpoints.client} of the former group was never given back, and pollux will forget it. If it still exists, first run: ${commandFor(declaration, 'group release')}`,
+    }));
+}
+
+const hasPassed = (outcome: SteerOutcome | undefined): boolean =>
+  outcome?.kind === 'inspected' &&
+  outcome.inspection.problems.every(({ code }) => code === 'watchedBySentinel');
+
+/** The refusal has to name the files that now declare the users, because no adoption follows to take them out. */
+function namingWritten(outcome: SteerOutcome, written: readonly ReplicaId[]): SteerOutcome {
+  if (written.length === 0) return outcome;
+  const message = `${written.join(', ')} had passed the test with CONFIG REWRITE. If an included file declares their users, delete those users from their main files before a restart`;
+  if (outcome.kind === 'failed') return { ...outcome, detail: `${outcome.detail}. ${message}` };
+  if (outcome.kind !== 'inspected') return outcome;
+  const problems = [...outcome.inspection.problems, { code: 'filesWritten', message }];
+  return { ...outcome, inspection: { ...outcome.inspection, problems } };
+}
+
+/**
+ * Only writing a file shows that it can be written. So the servers write one at a time, the master last, and the first
+ * failure ends it. `prove` inspects the servers of the declaration that it is given.
+ */
+export function proveFilesInTurn(
+  declaration: GroupDeclaration,
+  looked: { readonly master: ReplicaId | null; readonly outcomes: Outcomes },
+  prove: (part: GroupDeclaration, proven: (outcomes: Outcomes) => void) => void,
+  finish: (outcomes: Outcomes) => void,
+): void {
+  const outcomes = new Map(looked.outcomes);
+  const withUsers: ReplicaId[] = [];
+  const next = ([server, ...others]: GroupDeclaration['replicas']): void => {
+    if (server === undefined) {
+      finish(outcomes);
+      return;
+    }
+    prove({ ...declaration, replicas: [server] }, (proven) => {
+      for (const [id, outcome] of proven) {
+        outcomes.set(id, hasPassed(outcome) ? outcome : namingWritten(outcome, withUsers));
+        const mayInclude = outcome.kind === 'inspected' && outcome.inspection.asFound?.mayIncludeUsers;
+        if (mayInclude === true && declaration.usersIn === undefined) withUsers.push(id);
+      }
+      next(hasPassed(proven.get(server.id)) ? others : []);
+    });
+  };
+  const rank = ({ id }: { readonly id: ReplicaId }): number => Number(id === looked.master);
+  next(declaration.replicas.toSorted((one, other) => rank(one) - rank(other)));
+}
+
+/**
+ * `ACL LOAD` deletes the grants, which are in no file, and so cuts off all slaves at once. A master that loses its last
+ * slave is therefore checked now, and a member is told again who may follow it. Call this before the observation is recorded.
+ */
+export function noticeLostGrants(context: Context, group: BrokerGroup, { ref, outcome }: Observation): void {
+  if (group.kind !== 'redis' || outcome.kind !== 'answered' || outcome.report.connectedSlaves > 0) return;
+  if ((context.evidenceStore.of(ref)?.answered?.report.connectedSlaves ?? 0) === 0) return;
+  const run = context.runs.get(group.key);
+  run?.chainGrants.delete(ref.replica);
+  const watch = run?.watches.get(ref.replica);
+  if (watch !== undefined && ref.replica === group.master) watch.dueMs = 0;
+}
+
+/** Nobody revokes a server that loads its data, or whose group stands still. Its operator still has to log in. */
+export function restoreUsersAfterRestart(
+  context: Context,
+  group: BrokerGroup,
+  run: GroupRun,
+  now: Instant,
+): void {
+  if (group.kind !== 'redis' || context.state().featureLevel < AS_FOUND_LEVEL) return;
+  for (const { id, incarnation: committed } of group.replicas) {
+    if (committed === null || asFoundOf(group, id)?.mayIncludeUsers === false) continue;
+    const incarnation = context.freshReport(group, id, now)?.incarnation ?? committed;
+    if (incarnation === committed || incarnation === run.fenced.get(id)) continue;
+    const known = run.userRestores.get(id);
+    if (known?.incarnation !== incarnation)
+      run.userRestores.set(id, { incarnation, dueMs: now.monotonicMs + RESTORE_AFTER_MS });
+    else if (now.monotonicMs >= known.dueMs && context.steer(group, run, id, { kind: 'restoreUsers' }, now))
+      known.dueMs = now.monotonicMs + RESTORE_RETRY_MS;
+  }
+}
+
+/** Takes in what an action found out about how the server booted. That stays true in every phase. */
+export function noteBoot(
+  context: Context,
+  group: BrokerGroup,
+  run: GroupRun,
+  { ref, action, outcome }: SteerDone,
+  now: Instant,
+): void {
+  const server = findReplica(group, ref.replica);
+  if (outcome.kind !== 'done' || outcome.report === null || server === null) return;
+  const { includedUsers: users, wasUnfenced } = outcome;
+  const { incarnation } = outcome.report;
+  if (action.kind === 'restoreUsers')
+    run.userRestores.set(server.id, { incarnation, dueMs: Number.POSITIVE_INFINITY });
+  if (users !== undefined) {
+    const command = { type: 'group.noteIncludes', key: group.key, replica: server.id, users } as const;
+    context.emit({ kind: 'propose', command, asker: null });
+  }
+  const isKnownProcess = [server.incarnation ?? incarnation, run.fenced.get(server.id)].includes(incarnation);
+  if (wasUnfenced === undefined || isKnownProcess) return;
+  const message =
+    `${server.id} (${server.endpoints.client}) booted without its fence, and pollux has fenced it. ` +
+    'An included file or a command-line argument overrides replicaof, or somebody changed its file. ' +
+    'Remove that replicaof, and restart the server while it is a slave';
+  const subject = {
+    group: group.key,
+    code: 'deviation',
+    replica: server.id,
+    cause: 'bootsUnfenced',
+  } as const;
+  context.setAlert(subject, wasUnfenced ? message : null, now);
+}

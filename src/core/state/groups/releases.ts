@@ -1,0 +1,167 @@
+/**
+ * A removed group of Redis servers stays in the state as a release, until each server is given back or the operator
+ * forgets it. So any leader can go on with it, and a server that is away keeps its record.
+ */
+import { z } from 'zod';
+import type { GroupKey, ReplicaId } from '../../primitives/identifiers.ts';
+import { LIMITS } from '../../primitives/limits.ts';
+import { accepted, type Result, refused } from '../../primitives/refusal.ts';
+import { commandRule, groupCommandRule } from '../command-rule.ts';
+import { findReplica } from '../queries.ts';
+import type { BrokerGroup, MetadataState, MutableMetadata, Release, Replica } from '../state.ts';
+import {
+  detailSchema,
+  groupKeySchema,
+  type Replicated,
+  replicaIdSchema,
+  wallMsSchema,
+} from '../state-parts.ts';
+import {
+  AS_FOUND_LEVEL,
+  type IncludedUsers,
+  includedUsersSchema,
+  type ServerAsFound,
+  sealedLoginSchema,
+  type UsersIn,
+} from './as-found.ts';
+import { refuseUnknownReplica, requireGroup } from './group-changes.ts';
+
+export const asFoundOf = (group: BrokerGroup, id: ReplicaId): ServerAsFound | null =>
+  group.asFound?.find(({ replica }) => replica === id) ?? null;
+
+/** What the operator said, or else what the server showed. Null if neither is known. */
+export function includedUsersOf(group: BrokerGroup, id: ReplicaId): IncludedUsers | null {
+  if (group.usersIn !== undefined) return group.usersIn === 'main-file' ? [] : 'all';
+  const shown = group.includes?.find(({ replica }) => replica === id);
+  if (shown !== undefined) return shown.users;
+  return asFoundOf(group, id)?.mayIncludeUsers === false ? [] : null;
+}
+
+export function usersInOf(group: BrokerGroup, id: ReplicaId): UsersIn | 'unknown' {
+  const included = includedUsersOf(group, id);
+  return group.usersIn ?? (included !== 'all' && included?.length === 0 ? 'main-file' : 'unknown');
+}
+
+/** A leader of an older release would ignore the setting in a declaration. */
+export const checkUsersIn = (state: MetadataState, usersIn: UsersIn | undefined): Result<null> =>
+  usersIn === undefined || state.featureLevel >= AS_FOUND_LEVEL
+    ? accepted(null)
+    : refused('upgradeUnfinished', 'Run `pollux upgrade finish` before you say where users are declared.', {
+        field: 'usersIn',
+      });
+
+export const notGivenBack = ({ group, givenBack }: Release): readonly Replica[] =>
+  group.replicas.filter(({ id }) => !givenBack.some(({ replica }) => replica === id));
+
+export const isSameServer = (one: Pick<Replica, 'endpoints'>, other: Pick<Replica, 'endpoints'>): boolean =>
+  one.endpoints.client.toLowerCase() === other.endpoints.client.toLowerCase();
+
+/** A server that is declared again before it was given back shows only pollux's changes. It keeps its first record. */
+export function recordsAtAdoption(
+  store: MetadataState,
+  { replicas, asFound: earlier = [] }: BrokerGroup,
+  fresh: readonly ServerAsFound[] = [],
+): Pick<BrokerGroup, 'asFound'> {
+  const inherited = (replica: Replica): ServerAsFound[] => {
+    for (const { group } of store.releases.values()) {
+      const former = group.replicas.find((other) => isSameServer(other, replica));
+      const record = former === undefined ? null : asFoundOf(group, former.id);
+      if (record !== null) return [{ ...record, replica: replica.id, incarnation: null }];
+    }
+    return [];
+  };
+  const known = [...fresh, ...earlier];
+  const asFound = replicas.flatMap(
+    (one) => known.find(({ replica }) => replica === one.id) ?? inherited(one),
+  );
+  return asFound.length === 0 ? {} : { asFound };
+}
+
+export function beginRelease(store: MutableMetadata, group: BrokerGroup, requestedWallMs: number): void {
+  if (group.kind === 'redis' && !group.watchOnly)
+    store.releases.set(group.key, { group, requestedWallMs, logins: null, givenBack: [] });
+}
+
+const noteIncludesSchema = z.strictObject({
+  type: z.literal('group.noteIncludes'),
+  key: groupKeySchema,
+  replica: replicaIdSchema,
+  users: includedUsersSchema,
+});
+
+function noteIncludes(
+  store: MutableMetadata,
+  { key, replica, users }: Replicated<typeof noteIncludesSchema>,
+): Result<null> {
+  const found = requireGroup(store, key);
+  if (!found.ok) return found;
+  const group = found.value;
+  if (findReplica(group, replica) === null) return refuseUnknownReplica(group, replica, 'replica');
+  const others = (group.includes ?? []).filter((one) => one.replica !== replica);
+  store.groups.set(key, { ...group, includes: [...others, { replica, users }] });
+  return accepted(null);
+}
+
+/** `change` returns null to end the release. */
+function changeRelease(
+  store: MutableMetadata,
+  key: GroupKey,
+  change: (release: Release) => Release | null,
+): Result<null> {
+  const release = store.releases.get(key);
+  if (release === undefined)
+    return refused('unknownGroup', `No server of ${key} waits to be given back.`, { field: 'group' });
+  const changed = change(release);
+  if (changed === null) store.releases.delete(key);
+  else store.releases.set(key, changed);
+  return accepted(null);
+}
+
+const noteLoginsSchema = z.strictObject({
+  type: z.literal('release.noteLogins'),
+  key: groupKeySchema,
+  logins: z.array(sealedLoginSchema).max(LIMITS.replicasPerGroup),
+});
+
+const noteServerSchema = z.strictObject({
+  type: z.literal('release.noteServer'),
+  key: groupKeySchema,
+  replica: replicaIdSchema,
+  notes: z.array(detailSchema),
+});
+
+const noteServer = (store: MutableMetadata, { key, replica, notes }: Replicated<typeof noteServerSchema>) =>
+  changeRelease(store, key, (release) =>
+    notGivenBack(release).some(({ id }) => id === replica)
+      ? { ...release, givenBack: [...release.givenBack, { replica, notes }] }
+      : release,
+  );
+
+const retrySchema = z.strictObject({
+  type: z.literal('release.retry'),
+  key: groupKeySchema,
+  wallMs: wallMsSchema,
+});
+
+const forgetSchema = z.strictObject({ type: z.literal('release.forget'), key: groupKeySchema });
+
+const LEVELS = { command: AS_FOUND_LEVEL };
+
+export const RELEASE_COMMANDS = [
+  groupCommandRule(noteIncludesSchema, noteIncludes, 'nothing', LEVELS),
+  commandRule(
+    noteLoginsSchema,
+    (store, { key, logins }) => changeRelease(store, key, (release) => ({ ...release, logins })),
+    'nothing',
+    LEVELS,
+  ),
+  commandRule(noteServerSchema, noteServer, 'nothing', LEVELS),
+  commandRule(
+    retrySchema,
+    (store, { key, wallMs }) =>
+      changeRelease(store, key, (release) => ({ ...release, requestedWallMs: wallMs })),
+    'nothing',
+    LEVELS,
+  ),
+  commandRule(forgetSchema, (store, { key }) => changeRelease(store, key, () => null), 'nothing', LEVELS),
+] as const;

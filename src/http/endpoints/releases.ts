@@ -1,0 +1,53 @@
+/** The release of a group of Redis servers: its plan, its progress, and the servers that it has left. */
+import { ENDPOINTS } from '../../contract/endpoints.ts';
+import { accepted } from '../../core/primitives/refusal.ts';
+import { AS_FOUND_LEVEL } from '../../core/state/groups/as-found.ts';
+import { NOT_RELEASED, planRelease } from '../../core/state/groups/release-plan.ts';
+import { keyOf, propose, requireGroup, serve } from '../endpoint.ts';
+
+const DURING_UPGRADE =
+  'Until `pollux upgrade finish`, each server is tried once and keeps its role. Only the log names one that is away.';
+
+export const releaseGet = serve(ENDPOINTS.releaseGet, ({ parameters, query, ports: { face } }) => {
+  const key = keyOf(query, parameters.group);
+  const declared = requireGroup(face.state(), key);
+  const release = declared.ok ? undefined : face.state().releases.get(key);
+  const found = release === undefined ? declared : accepted(release.group);
+  if (!found.ok) return found;
+  const group = found.value;
+  // An older alert is about the tries before the operator asked again.
+  const sinceWallMs = release?.requestedWallMs ?? Number.POSITIVE_INFINITY;
+  const alerts = face
+    .alerts()
+    .filter(
+      (alert) => alert.group === key && alert.cause === NOT_RELEASED && alert.sinceWallMs >= sinceWallMs,
+    );
+  const changed = group.kind === 'redis' && !group.watchOnly ? group.replicas : [];
+  const servers = changed.map(({ id, endpoints }) => {
+    const { changes, warnings } = planRelease(group, id, release !== undefined);
+    if (face.state().featureLevel < AS_FOUND_LEVEL) warnings.push(DURING_UPGRADE);
+    const givenBack = release?.givenBack.find(({ replica }) => replica === id);
+    const alert = givenBack === undefined ? alerts.find(({ replica }) => replica === id) : undefined;
+    return {
+      replica: id,
+      address: endpoints.client,
+      changes,
+      warnings: [...(givenBack?.notes ?? []), ...warnings],
+      done: givenBack !== undefined,
+      problem: alert?.message ?? null,
+    };
+  });
+  return accepted({ begun: release !== undefined, servers });
+});
+
+export const releaseRetry = serve(ENDPOINTS.releaseRetry, ({ parameters, query, ports }) =>
+  propose(ports, {
+    type: 'release.retry',
+    key: keyOf(query, parameters.group),
+    wallMs: ports.clock.now().wallMs,
+  }),
+);
+
+export const releaseForget = serve(ENDPOINTS.releaseForget, ({ parameters, query, ports }) =>
+  propose(ports, { type: 'release.forget', key: keyOf(query, parameters.group) }),
+);

@@ -1,0 +1,69 @@
+/** Restores the saved users of a server that has restarted, and tells the leader how the server booted. */
+import type { ServerReport } from '../../core/detection/evidence.ts';
+import type { SteerOutcome } from '../../core/promotion/steering.ts';
+import { isGrant, isReplicationUser, isSavedUser } from '../access-rules.ts';
+import { done, failed } from '../outcome.ts';
+import { readSettings } from '../prepare.ts';
+import { restoreSavedUsers, writeServerFile } from '../server-file.ts';
+import type { SteeringSession } from '../steering-session.ts';
+import { type ActionContext, blackholeAddress } from './context.ts';
+
+async function restore(context: ActionContext, report: ServerReport): Promise<SteerOutcome> {
+  const session = await context.session();
+  if (!session.ok) return failed(session);
+  const restored = await restoreSavedUsers(session.value);
+  if (!restored.ok) return failed(restored);
+  const includedUsers = restored.value;
+  if (includedUsers === null) return done(report);
+  const { settings, target } = context;
+  const isFenced = report.follows?.address === blackholeAddress(settings.blackhole);
+  const hasNoIncludes = includedUsers !== 'all' && includedUsers.length === 0;
+  if (isFenced && hasNoIncludes && (target.usersIn === 'unknown' || target.usersIn === 'main-file')) {
+    // From now on the users boot under their own names. If this fails, the file keeps the copies, which is safe.
+    await writeServerFile({ ...context, target: { ...target, usersIn: 'main-file' } }, session.value, {});
+  }
+  return { kind: 'done', report, includedUsers };
+}
+
+export async function restoreUsers(context: ActionContext): Promise<SteerOutcome> {
+  const session = await context.session();
+  const report = session.ok ? await session.value.report() : session;
+  return report.ok ? restore(context, report.value) : failed(report);
+}
+
+type Boot = { readonly hasSavedUsers: boolean; readonly wasUnfenced: boolean };
+
+async function readBoot({ settings }: ActionContext, session: SteeringSession): Promise<Boot | null> {
+  const [users, found] = await Promise.all([
+    session.askForStrings(['ACL', 'USERS']),
+    readSettings(session, ['replicaof', 'masteruser']),
+  ]);
+  if (!users.ok || !found.ok) return null;
+  const isFenced = found.value.get('replicaof') === `${settings.blackhole.host} ${settings.blackhole.port}`;
+  const isSteered = users.value.some(isGrant) || isReplicationUser(found.value.get('masteruser') ?? '');
+  return { hasSavedUsers: users.value.some(isSavedUser), wasUnfenced: !isFenced && !isSteered };
+}
+
+/**
+ * Every restarted server is revoked before it is attached or promoted, so its users are restored here at the latest.
+ * The questions travel with the first command of `revoke`, and cost a failover no round trip.
+ */
+export async function withUsersRestored(
+  context: ActionContext,
+  revoke: (context: ActionContext) => Promise<SteerOutcome>,
+): Promise<SteerOutcome> {
+  if (context.target.usersIn === undefined) return revoke(context);
+  let asked: Promise<Boot | null> | undefined;
+  const outcome = await revoke({
+    ...context,
+    session: async () => {
+      const session = await context.session();
+      asked ??= session.ok ? readBoot(context, session.value) : Promise.resolve(null);
+      return session;
+    },
+  });
+  const boot = await asked;
+  if (!boot || outcome.kind !== 'done' || outcome.report === null) return outcome;
+  const restored = boot.hasSavedUsers ? await restore(context, outcome.report) : outcome;
+  return restored.kind === 'done' ? { ...outcome, ...restored, wasUnfenced: boot.wasUnfenced } : restored;
+}

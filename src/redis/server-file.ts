@@ -1,0 +1,174 @@
+/**
+ * Has a server write its files. Nothing else in pollux sends `CONFIG REWRITE`.
+ *
+ * That command puts every user in memory into the main file, and Redis does not start with a user that an included file
+ * declares too. No command shows where a user is declared. So a user that may be included is deleted for the moment of
+ * writing, and the file gets a saved copy under a reserved name. After a restart the copy restores a user that is missing.
+ */
+import { type IncludedUsers, includedUsersSchema } from '../core/state/groups/as-found.ts';
+import {
+  type AccessEntry,
+  closeOtherAccounts,
+  isGrant,
+  isPolluxUser,
+  isSavedUser,
+  KEEPER_USER,
+  PROBE_USER,
+  parseAccessEntry,
+  SAVED_USER_PREFIX,
+  sessionOrderOf,
+  WRITER_USER,
+} from './access-rules.ts';
+import type { ActionContext } from './actions/context.ts';
+import { type Command, parseAddress } from './connections.ts';
+import { MIN_REPLICAS_OUT_OF_REACH } from './limits.ts';
+import { MANAGED_SETTINGS, setCommand } from './managed-settings.ts';
+import { type Step, stop, taken } from './outcome.ts';
+import { accountCommands, type SteeringSession, upstreamLogin, withWriter } from './steering-session.ts';
+
+/** The line that the writer leaves in the file opens nothing. */
+export const DISABLE_WRITER: Command = ['ACL', 'SETUSER', WRITER_USER, 'off', 'resetpass'];
+
+export const deleteUsers = (names: readonly string[]): readonly Command[] =>
+  names.length === 0 ? [] : [['ACL', 'DELUSER', ...names]];
+
+export const createUsers = (users: readonly AccessEntry[]): readonly Command[] =>
+  users.map(({ name, rules }) => ['ACL', 'SETUSER', name, ...rules]);
+
+export const namesOf = (users: readonly AccessEntry[]): readonly string[] => users.map(({ name }) => name);
+
+/** `default` cannot be deleted, so the main file always gets it. */
+export const isNamedUser = ({ name }: AccessEntry): boolean => name !== 'default' && !isPolluxUser(name);
+
+const savedCopyOf = ({ name, rules }: AccessEntry): AccessEntry => ({
+  name: SAVED_USER_PREFIX + name,
+  rules,
+});
+
+export async function readUsers(session: SteeringSession): Promise<Step<readonly AccessEntry[]>> {
+  const lines = await session.askForStrings(['ACL', 'LIST']);
+  return lines.ok ? taken(lines.value.flatMap((line) => parseAccessEntry(line) ?? [])) : lines;
+}
+
+/** Replaces the saved copies by their users. Returns the users that existed already; null if there was no copy. */
+export async function restoreSavedUsers(session: SteeringSession): Promise<Step<IncludedUsers | null>> {
+  const users = await readUsers(session);
+  if (!users.ok) return users;
+  const copies = users.value.filter(({ name }) => isSavedUser(name));
+  if (copies.length === 0) return taken(null);
+  const included = namesOf(users.value.filter(isNamedUser));
+  const missing = copies
+    .map(({ name, rules }) => ({ name: name.slice(SAVED_USER_PREFIX.length), rules }))
+    .filter((user) => isNamedUser(user) && !included.includes(user.name));
+  // One transaction: a restored user beside a copy would count as included at the next try.
+  const restored = await session.transact([
+    ...createUsers(missing),
+    ...closeOtherAccounts(included),
+    ...deleteUsers(namesOf(copies)),
+  ]);
+  return restored.ok ? taken(includedUsersSchema.safeParse(included).data ?? 'all') : restored;
+}
+
+export type FileWrite = {
+  /** For one transaction. They leave all users in memory as they were. */
+  readonly commands: readonly Command[];
+  /** The connections of these users end. */
+  readonly leftOut: readonly AccessEntry[];
+};
+
+/** The commands that write the server's files without the users for which `isIncluded` holds. */
+export async function planFileWrite(
+  session: SteeringSession,
+  isIncluded: (name: string) => boolean,
+): Promise<Step<FileWrite>> {
+  const [setting, users] = await Promise.all([
+    session.askForStrings(['CONFIG', 'GET', 'aclfile']),
+    readUsers(session),
+  ]);
+  if (!setting.ok) return setting;
+  if (!users.ok) return users;
+  const rewrite = ['CONFIG', 'REWRITE'];
+  const [, accessFile = ''] = setting.value;
+  if (accessFile !== '') return taken({ commands: [rewrite, ['ACL', 'SAVE']], leftOut: [] });
+  const leftOut = users.value.filter((user) => isNamedUser(user) && isIncluded(user.name));
+  if (leftOut.length === 0) return taken({ commands: [rewrite], leftOut });
+  // A transaction goes on after an error. So the server has to accept each user's rules before that user is deleted.
+  const copies = leftOut.map(savedCopyOf);
+  const tried = await session.transact([...createUsers(copies), ...deleteUsers(namesOf(copies))]);
+  if (!tried.ok) return tried;
+  return taken({ commands: [...deleteUsers(namesOf(leftOut)), rewrite, ...createUsers(leftOut)], leftOut });
+}
+
+const WRITE_ADVICE: readonly (readonly [error: RegExp, advice: string])[] = [
+  [/^ACL SAVE/, 'Redis has to replace its aclfile: put that file into a directory that Redis may write'],
+  [/resource busy/i, 'Redis cannot replace a file that is mounted by itself: mount its directory instead'],
+  [/read-only file system/i, 'Copy the file to a writable volume before Redis starts'],
+  [/permission denied|not permitted/i, 'The user that runs Redis has to write the file and its directory'],
+];
+
+/** Gives an error answer to a write its own code, and says what helps. */
+export function explainWrite(written: Step<unknown>): Step<null> {
+  if (written.ok) return taken(null);
+  const { code, detail } = written;
+  if (code !== 'answeredError') return written;
+  if (detail.includes('without a config file')) return stop('refused', 'noConfigFile', detail);
+  const advice = WRITE_ADVICE.find(([error]) => error.test(detail))?.[1];
+  return stop('refused', 'notWritable', advice === undefined ? detail : `${detail}. ${advice}`);
+}
+
+/**
+ * Writes the file of a managed server that is no master, so that it boots fenced. A slave of `followed` follows nobody
+ * only within one transaction, so a partial resync is enough. Closes `session`: its user must not get into the file.
+ *
+ * Without `followed` the server has to be fenced already. The probe user shows that the file is safe. A failed write of
+ * the `first` file therefore deletes it.
+ */
+export async function writeServerFile(
+  { settings, target }: ActionContext,
+  session: SteeringSession,
+  { followed, first = false }: { readonly followed?: string; readonly first?: boolean },
+): Promise<Step<null>> {
+  const followAgain: Command[] = [];
+  if (followed !== undefined) {
+    const master = parseAddress(followed);
+    if (master === null) return stop('mismatch', 'badAddress', `${followed} is not host:port`);
+    followAgain.push(upstreamLogin(settings, target, followed), [
+      'REPLICAOF',
+      master.host,
+      String(master.port),
+    ]);
+  }
+  const restored = await restoreSavedUsers(session);
+  if (!restored.ok) return restored;
+  const write = await planFileWrite(session, () => savesUsers(target));
+  if (!write.ok) return write;
+  session.close();
+  const copies = write.value.leftOut.map(savedCopyOf);
+  const written = await withWriter(settings, target, async (writer, users) => {
+    const answer = await writer.transact([
+      ...deleteUsers(users.filter((name) => sessionOrderOf(name) !== null || isGrant(name))),
+      ...accountCommands(settings, target, [KEEPER_USER, PROBE_USER]),
+      DISABLE_WRITER,
+      setCommand([
+        ...MANAGED_SETTINGS,
+        ['min-replicas-to-write', MIN_REPLICAS_OUT_OF_REACH],
+        ['masteruser', ''],
+        ['masterauth', ''],
+      ]),
+      ...(followed === undefined
+        ? []
+        : [['REPLICAOF', settings.blackhole.host, String(settings.blackhole.port)]]),
+      ...createUsers(copies),
+      ...write.value.commands,
+      ...deleteUsers(namesOf(copies)),
+      ...followAgain,
+    ]);
+    if (!answer.ok && first) await writer.ask(['ACL', 'DELUSER', PROBE_USER]);
+    return answer;
+  });
+  return explainWrite(written);
+}
+
+/** `usersIn` is missing during an upgrade. Nodes of an older release would not restore saved users. */
+export const savesUsers = ({ usersIn }: ActionContext['target']): boolean =>
+  usersIn !== undefined && usersIn !== 'main-file';
