@@ -114,3 +114,17 @@ test('a broker set that came early learns of its other brokers, unless it electe
   );
   assert.deepEqual(restore(night, newTier().accept(applyId(1), elect(1, 0))), ['refused broker set']);
 });
+
+test('a new tier knows how the servers were found, and names those that a release has left', () => {
+  const raise = { type: 'tier.raiseLevel', level: 3 } as const;
+  const asFound = addGroup().replicas.map(({ id }) => ({
+    ...{ replica: id, incarnation: null, follows: null, wasFenced: false, mayIncludeUsers: false },
+    ...{ settings: [], users: [], login: 'v1.sealed' },
+  }));
+  const lost = new Ledger().accept(bootstrap, raise, { ...addGroup(), asFound });
+  const tier = founded().accept(raise);
+  restore(backupOf(lost), tier);
+  assert.deepEqual(tier.store.groups.get(ORDERS)?.asFound, asFound);
+  lost.accept({ type: 'group.remove', key: ORDERS, releasedWallMs: 1 });
+  assert.deepEqual(restore(backupOf(lost), founded().accept(raise)), ['skip release']);
+});

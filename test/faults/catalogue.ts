@@ -2,6 +2,7 @@
 import { CLOCK_FAULTS } from './catalogue/clocks.ts';
 import { CRASHES } from './catalogue/crashes.ts';
 import { DISKS } from './catalogue/disks.ts';
+import { FILES } from './catalogue/files.ts';
 import { NODES } from './catalogue/nodes.ts';
 import { OPERATORS } from './catalogue/operators.ts';
 import { PARTITIONS } from './catalogue/partitions.ts';
@@ -16,6 +17,7 @@ export const FAMILIES: Readonly<Record<string, readonly Fault[]>> = {
   disks: DISKS,
   clocks: CLOCK_FAULTS,
   operators: OPERATORS,
+  files: FILES,
   crashes: CRASHES,
 };
 

@@ -150,6 +150,7 @@ test('a fenced group is brought up by hand with pollux gone, and given back to p
       SERVERS: servers.map(({ redis }) => redis.address).join(' '),
     });
     shell('account');
+    shell('users');
     const masterAddress = highestOf(shell('look'));
     const master = of(masterAddress);
     shell('choose', { MASTER: masterAddress });

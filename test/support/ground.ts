@@ -16,7 +16,7 @@ export type Idc = (typeof IDCS)[number];
 /** Sites of a group's servers, the first master's first. */
 export type Layout = readonly { readonly group: string; readonly sites: readonly Idc[] }[];
 
-const QUEUES_PER_GROUP = 4;
+export const QUEUES_PER_GROUP = 4;
 /**
  * What is killed refuses connections, which is noticed at once. This is for servers that a busy machine leaves waiting: no
  * test that kills something wants them to be missed.

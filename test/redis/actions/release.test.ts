@@ -1,7 +1,17 @@
 import assert from 'node:assert/strict';
-import { test } from 'node:test';
+import { type TestContext, test } from 'node:test';
+import { lineage } from '../../../src/core/primitives/identifiers.ts';
+import type { ReleaseOrder } from '../../../src/core/state/groups/file-steering.ts';
 import { isPolluxUser } from '../../../src/redis/access-rules.ts';
-import { eventually, managedGroup, steerDone } from '../../support/redis-group.ts';
+import {
+  createTestDriver,
+  eventually,
+  managedGroup,
+  serverFor,
+  steer,
+  steerDone,
+  targetOf,
+} from '../../support/redis-group.ts';
 
 test('released servers are ordinary: no users of pollux, default may do everything, replication goes on', async (t) => {
   const { driver, master, slaves, masterTarget, slaveTargets } = await managedGroup(t, { slaves: 1 });
@@ -44,4 +54,121 @@ test('released servers are ordinary: no users of pollux, default may do everythi
     roles[1] ?? '',
     new RegExp(`role:slave\r?\nmaster_host:127.0.0.1\r?\nmaster_port:${master.port}`),
   );
+});
+
+const ADMIN = { username: 'operator', password: 'any' };
+const OPERATOR = 'user operator on nopass ~* &* +@all';
+
+/** One server, recorded and prepared. */
+async function adopted(t: TestContext, config: readonly string[]) {
+  const server = await serverFor(t, { config: [OPERATOR, ...config] });
+  const driver = createTestDriver(t, { admin: ADMIN });
+  const accounts = {
+    version: 2,
+    fileVersion: 2,
+    requestedUntilWallMs: Number.MAX_VALUE,
+    upstreams: [],
+    usersIn: 'main-file',
+  } as const;
+  const target = { ...targetOf(server, 'a'), accounts };
+  const ask = (name: string, ...words: string[]) => server.client(ADMIN).call(name, ...words);
+  await ask('SET', 'key', 'value');
+  const looked = await steer(driver, target, { kind: 'inspect' });
+  const asFound = looked.kind === 'inspected' ? looked.inspection.asFound : undefined;
+  assert.ok(asFound);
+  await steerDone(driver, target, { kind: 'revoke', killClients: false, prepare: true });
+  const order: ReleaseOrder = { asFound, login: null, includedUsers: [], role: { kind: 'unchanged' } };
+  return {
+    ...{ server, driver, target, asFound, ask },
+    release: (change: Partial<ReleaseOrder> = {}) =>
+      steerDone(driver, target, { kind: 'release', order: { ...order, ...change } }),
+    may: async (user: string, line: string) =>
+      (await ask('ACL', 'DRYRUN', user, ...line.split(' '))) === 'OK',
+  };
+}
+
+test('rights, passwords and users that the operator changed meanwhile stay', async (t) => {
+  const { ask, may, release, server } = await adopted(t, [
+    'user default on nopass ~* &* +@all -shutdown',
+    'user demoted on >old ~* +@all',
+  ]);
+  await ask('ACL', 'SETUSER', 'default', '-flushall');
+  await ask('ACL', 'SETUSER', 'demoted', '<old', '>new', '-@admin');
+  await ask('ACL', 'SETUSER', 'newcomer', 'on', '+ping');
+  await release();
+  await server.kill();
+  await server.start();
+  for (const line of ['CONFIG GET save', 'PSYNC ? -1', 'ACL CAT'])
+    assert.ok(await may('default', line), line);
+  for (const line of ['FLUSHALL', 'SHUTDOWN']) assert.ok(!(await may('default', line)), line);
+  assert.ok(!(await may('demoted', 'PSYNC ? -1')));
+  assert.ok(await may('newcomer', 'PING'));
+  assert.equal(await ask('AUTH', 'demoted', 'new'), 'OK');
+});
+
+test('without a record, a restricted default is not widened', async (t) => {
+  for (const [rules, administrates] of [
+    ['+get +ping', false],
+    ['+@all -@dangerous', false],
+    ['+@all -flushall', true],
+  ] as const) {
+    const { may, release } = await adopted(t, [`user default on nopass ~* ${rules}`]);
+    await release({ asFound: null });
+    assert.equal(await may('default', 'CONFIG GET save'), administrates, rules);
+    assert.equal(await may('default', 'FLUSHALL'), false, rules);
+    assert.ok(await may('operator', 'PSYNC ? -1'));
+  }
+});
+
+test('slaves go on replicating where no known login may', async (t) => {
+  const group = await managedGroup(t, {
+    slaves: 1,
+    driver: { admin: ADMIN },
+    config: [OPERATOR, 'user default off'],
+  });
+  for (const target of [...group.slaveTargets, group.masterTarget])
+    await steerDone(group.driver, target, { kind: 'release' });
+  const master = group.master.client(ADMIN);
+  await eventually(
+    () => master.call('CLIENT', 'LIST', 'TYPE', 'replica').then(String),
+    (list) => list.includes('user=released-replica'),
+  );
+});
+
+test('a replication password that was changed meanwhile replaces the recorded one', async (t) => {
+  const { ask, asFound, driver, release, target } = await adopted(t, [
+    'requirepass former',
+    'masterauth former',
+  ]);
+  assert.doesNotMatch(JSON.stringify(asFound), /former|#[0-9a-f]{64}/);
+  await ask('CONFIG', 'SET', 'requirepass', 'current');
+  const chosen = await steer(driver, target, {
+    kind: 'chooseLogins',
+    asFound,
+    formerLogins: [asFound.login],
+  });
+  await release({ login: (chosen.kind === 'done' && chosen.logins?.[0]) || null });
+  assert.match(JSON.stringify(await ask('CONFIG', 'GET', 'masterauth')), /"current"/);
+});
+
+test('a server with data of another lineage follows nobody', async (t) => {
+  const [{ release }, master] = await Promise.all([adopted(t, []), serverFor(t)]);
+  const report = await release({
+    role: { kind: 'slave', masterAddress: master.address, lineage: lineage('another') },
+  });
+  assert.equal(report.follows?.address, '127.0.0.1:1');
+});
+
+test('an unfinished adoption makes a master again only of the process that was one', async (t) => {
+  for (const restarts of [false, true]) {
+    const {
+      asFound: { incarnation, follows },
+      release,
+      server,
+    } = await adopted(t, []);
+    assert.ok(incarnation);
+    if (restarts) await server.kill().then(() => server.start());
+    const { role } = await release({ role: { kind: 'asFound', follows, incarnation } });
+    assert.equal(role, restarts ? 'slave' : 'master');
+  }
 });
