@@ -31,6 +31,7 @@ import {
   historyRecordSchema,
 } from './history.ts';
 import { passwordEndpoints } from './passwords.ts';
+import { releaseEndpoints } from './releases.ts';
 import { routeAnswerSchema, routeQuerySchema } from './routes.ts';
 import {
   clusterQuerySchema,
@@ -413,6 +414,7 @@ export const ENDPOINTS = {
   ...topicEndpoints,
   ...brokerSetEndpoints,
   ...backupEndpoints,
+  ...releaseEndpoints,
   ...upgradeEndpoints,
 };
 

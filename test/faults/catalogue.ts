@@ -2,6 +2,7 @@
 import { CLOCK_FAULTS } from './catalogue/clocks.ts';
 import { CRASHES } from './catalogue/crashes.ts';
 import { DISKS } from './catalogue/disks.ts';
+import { FILES } from './catalogue/files.ts';
 import { NODES } from './catalogue/nodes.ts';
 import { OPERATORS } from './catalogue/operators.ts';
 import { PARTITIONS } from './catalogue/partitions.ts';
@@ -20,6 +21,7 @@ export const FAMILIES: Readonly<Record<string, readonly Fault[]>> = {
   clocks: CLOCK_FAULTS,
   operators: OPERATORS,
   users: USERS,
+  files: FILES,
   crashes: CRASHES,
 };
 

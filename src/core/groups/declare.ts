@@ -44,6 +44,7 @@ import { shortfallText, toBeNamed, worstCaseBytes } from './detection/records.ts
 import { fence, reachableReads } from './detection/suspicion.ts';
 import { openMove, planMove } from './planned-move.ts';
 import { withFirstUsers } from './users-watch.ts';
+import { accountsForPreflight, leftBehind, proveFilesInTurn, withRecords } from './server-files.ts';
 
 /** A plan that is not fit as a refusal: the first finding gives the code and the field, the sentence holds all of them. */
 export function refusalOfPlan(
@@ -121,11 +122,12 @@ function planGroup(
     master: master.replica,
     servers: withChanges(servers, compared.changes),
     problems,
-    warnings: inspected
-      .flatMap(({ replica, inspection }) =>
+    warnings: [
+      ...leftBehind(state, declaration),
+      ...inspected.flatMap(({ replica, inspection }) =>
         (inspection.warnings ?? []).map((warning) => ({ replica, ...warning })),
-      )
-      .concat(compared.warnings),
+      ),
+...compared.warnings],
     survives: survives(
       {
         replicas: declaration.replicas.map(({ id, site }) => ({ replica: id, site })),
@@ -319,6 +321,8 @@ export function takeGroup(
   );
 }
 
+type Outcomes = ReadonlyMap<ReplicaId, SteerOutcome>;
+
 type Adoption = {
   readonly asker: Asker;
   readonly declaration: GroupDeclaration;
@@ -364,7 +368,7 @@ function lookAndCommit(
     context.emit({
       kind: 'propose',
       asker,
-      command: withFirstUsers(context, plan, commandOf(plan.master, currentInstant())),
+      command: withFirstUsers(context, plan, withRecords(commandOf(plan.master, currentInstant()), plan)),
     });
     // The master may die before the first look at it.
     const notes = context.state().featureLevel < SERVER_NOTES_LEVEL ? null : firstNotes(key, plan);
@@ -376,12 +380,12 @@ function lookAndCommit(
     else commit(plan);
     return;
   }
-  const look = (round: Round, next: (plan: GroupPlan) => void): void => {
+  const look = (round: Round, next: (plan: GroupPlan, outcomes: Outcomes) => void, inspect = (done: (outcomes: Outcomes) => void) => inspectAll(context, declaration, round, currentInstant, done)): void => {
     const startedMs = currentInstant().monotonicMs;
-    inspectAll(context, declaration, round, currentInstant, (outcomes) => {
+inspect((outcomes) => {
       const tookMs = currentInstant().monotonicMs - startedMs;
       // After the carry, whatever still differs counts.
-      next(planWith(outcomes, { alignSettings: alignSettings && round.carries === undefined, tookMs }));
+      next(planWith(outcomes, { alignSettings: alignSettings && round.carries === undefined, tookMs }), outcomes);
     });
   };
   const finish = planOnly ? (plan: GroupPlan) => reply(accepted({ kind: 'plan', plan })) : commit;
@@ -396,9 +400,11 @@ function lookAndCommit(
       );
   };
   // Files are written to only once everything that can be seen by looking is in order.
-  look({ proveWritable: false }, (plan) =>
-    mayChange(plan) ? look({ proveWritable: true }, align) : finish(plan),
-  );
+  look({ proveWritable: false }, (plan, outcomes) => {
+ const round = { proveWritable: true };
+ if (!mayChange(plan)) finish(plan);
+ else look(round, align, (done) => proveFilesInTurn(declaration, { master: plan.master, outcomes }, (part, proven) => inspectAll(context, part, round, currentInstant, proven), done));
+});
 }
 
 /** One look at all servers. */
@@ -433,7 +439,8 @@ function inspectAll(
     const [via = null, ...further] = paths;
     const now = currentInstant();
     const at = { term: context.leadership.term, nowMs: now.monotonicMs, via, phaseKey: 'undeclared' };
-    const where = { ref: { group: key, replica: id }, address, broker: declaration.kind };
+    const accounts = accountsForPreflight(context.state(), declaration, id);
+    const where = { ref: { group: key, replica: id }, address, broker: declaration.kind, accounts };
     const carry = carries?.get(id);
     const action = { kind: 'inspect', proveWritable, ...(carry && { carry }) } as const;
     const next = (outcome: SteerOutcome): void => {

@@ -14,6 +14,7 @@ import { DECLARATION_COMMANDS } from './groups/declare.ts';
 import { FAILOVER_COMMANDS } from './groups/failover.ts';
 import { OBSERVATION_COMMANDS } from './groups/observe.ts';
 import { SERVER_NOTES_COMMANDS } from './groups/server-notes.ts';
+import { RELEASE_COMMANDS } from './groups/releases.ts';
 import { SYNC_SET_COMMANDS } from './groups/sync-set.ts';
 import { USER_COMMANDS } from './groups/users.ts';
 import { BROKER_SET_COMMANDS } from './rocketmq/broker-set-command.ts';
@@ -32,6 +33,7 @@ const [first, ...others] = [
   ...TIER_COMMANDS,
   ...TOKEN_COMMANDS,
   ...DECLARATION_COMMANDS,
+  ...RELEASE_COMMANDS,
   ...FAILOVER_COMMANDS,
   ...OBSERVATION_COMMANDS,
   ...SYNC_SET_COMMANDS,

@@ -8,6 +8,7 @@ import { z } from 'zod';
 import { epoch, type Term, term } from '../primitives/identifiers.ts';
 import { LIMITS } from '../primitives/limits.ts';
 import { memoryLimitSchema, pendingAlignmentSchema, serverNotesSchema } from './groups/server-notes-state.ts';
+import { AS_FOUND_LEVEL, asFoundShape, sealedLoginSchema } from './groups/as-found.ts';
 import { type GroupSettings, groupSettingsShape } from './groups/settings.ts';
 import { userRecordSchema } from './groups/user-record.ts';
 import { BROKER_SET_FIELDS } from './rocketmq/broker-set-snapshot.ts';
@@ -272,6 +273,7 @@ const brokerGroupSchema = z.strictObject({
   restored: restoredReignsSchema.optional(),
   /** The operator's ACL users; left out until they were read. */
   users: userRecordSchema.optional(),
+  ...asFoundShape,
   /** Promotions aborted since the newest reign, oldest first; bounded. */
   givenUp: z.array(abortedPromotionSchema),
   /** Highest offset on the newest lineage known to be held by an acknowledging set. */
@@ -283,6 +285,17 @@ const brokerGroupSchema = z.strictObject({
   cooldown: z.strictObject({ recordId: recordIdSchema, sinceWallMs: wallMsSchema }).nullable(),
 });
 export type BrokerGroup = Replicated<typeof brokerGroupSchema>;
+
+/** A removed group whose servers are being given back (`groups/releases.ts`). */
+const releaseSchema = z.strictObject({
+  group: brokerGroupSchema,
+  /** When the operator last asked for it. */
+  requestedWallMs: wallMsSchema,
+  /** For each replica in turn, a replication login that the master accepts; null until the master was asked. */
+  logins: z.array(sealedLoginSchema).nullable(),
+  givenBack: z.array(z.strictObject({ replica: replicaIdSchema, notes: z.array(detailSchema) })),
+});
+export type Release = Replicated<typeof releaseSchema>;
 
 // Topics and consumer groups.
 
@@ -453,6 +466,10 @@ export const STATE_FIELDS = {
   /** Id of the data directory with which each node takes part; nothing for one that never did. */
   joined: pairs(nodeNameSchema, recordIdSchema),
   groups: valuesBy(brokerGroupSchema, ({ key }) => key, { reservedBytes: LIMITS.groupReservedBytes }),
+  releases: fromLevel(
+    AS_FOUND_LEVEL,
+    valuesBy(releaseSchema, ({ group }) => group.key),
+  ),
   /** Key: `cluster/topic`. */
   topics: valuesBy(topicSchema, clusterKey),
   /** Key: `cluster/consumerGroup`. */

@@ -185,6 +185,8 @@ export class HttpBrokers implements DriverPort {
         broker.release();
         return { kind: 'done', report: broker.report };
       case 'align':
+      case 'restoreUsers':
+      case 'chooseLogins':
       case 'check':
       case 'keepTail':
         return { kind: 'failed', reason: 'refused', detail: 'only Redis servers are asked for this' };

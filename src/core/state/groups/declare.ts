@@ -35,7 +35,9 @@ import {
 } from '../state-parts.ts';
 import { addChange, addRecord, changeRecord, findRecord, historyStep } from '../tier/history.ts';
 import { beingAdopted } from './accounts.ts';
+import { AS_FOUND_LEVEL, asFoundShape } from './as-found.ts';
 import { refuseUnknownReplica, requireGroup } from './group-changes.ts';
+import { beginRelease, recordsAtAdoption } from './releases.ts';
 import { changeText, groupChangeShape, settingsAfter } from './settings.ts';
 import { USERS_LEVEL, userRecordSchema } from './user-record.ts';
 
@@ -47,6 +49,7 @@ const groupAddSchema = z.strictObject({
   ...groupDeclarationShape,
   restored: restoredReignsSchema.optional(),
   users: userRecordSchema.optional(),
+  ...asFoundShape,
   recordId: recordIdSchema,
   by: textSchema,
   wallMs: wallMsSchema,
@@ -236,7 +239,7 @@ export function groupAdd(store: MutableMetadata, command: GroupAdd): Result<null
     epoch: store.restoredEpoch,
     phase: { kind: 'fencing', epoch: first, reason, recordId, preferred: preferredMaster, unsafe: false },
   };
-  store.groups.set(key, group);
+  store.groups.set(key, { ...group, ...recordsAtAdoption(store, group) });
   addRecord(store, {
     id: recordId,
     group: key,
@@ -262,10 +265,12 @@ export function groupAdd(store: MutableMetadata, command: GroupAdd): Result<null
 const groupRemoveSchema = z.strictObject({
   type: z.literal('group.remove'),
   key: groupKeySchema,
+  /** With it, Redis servers are remembered until they are given back. */
+  releasedWallMs: wallMsSchema.optional(),
 });
 type GroupRemove = Replicated<typeof groupRemoveSchema>;
 
-export function groupRemove(store: MutableMetadata, { key }: GroupRemove): Result<null> {
+export function groupRemove(store: MutableMetadata, { key, releasedWallMs }: GroupRemove): Result<null> {
   const found = requireGroup(store, key);
   if (!found.ok) return found;
   for (const topic of store.topics.values()) {
@@ -281,6 +286,7 @@ export function groupRemove(store: MutableMetadata, { key }: GroupRemove): Resul
   }
   store.stops = store.stops.filter(({ scope }) => scope.kind !== 'group' || scope.group !== key);
   store.groups.delete(key);
+  if (releasedWallMs !== undefined) beginRelease(store, found.value, releasedWallMs);
   store.evacuatedFrom.delete(key);
   store.returnRules.delete(key);
   if (store.drillMoves.has(key)) setMove(store, key, null);
@@ -319,6 +325,7 @@ function groupSet(store: MutableMetadata, command: GroupSet): Result<null> {
 const groupTakeSchema = z.strictObject({
   type: z.literal('group.take'),
   key: groupKeySchema,
+  asFound: asFoundShape.asFound,
   preferredMaster: replicaIdSchema.nullable(),
   users: userRecordSchema.optional(),
   recordId: recordIdSchema,
@@ -359,6 +366,7 @@ export function groupTake(store: MutableMetadata, command: GroupTake): Result<nu
     changeRecord(store, group.phase.recordId, (record) => ({ ...record, outcome: 'superseded' }));
   store.groups.set(group.key, {
     ...group,
+    ...recordsAtAdoption(store, group, command.asFound),
     watchOnly: false,
     ...(command.users === undefined ? {} : { users: command.users }),
     replicas: group.replicas.map((replica) => beingAdopted(store, replica)),
@@ -387,8 +395,10 @@ export function groupTake(store: MutableMetadata, command: GroupTake): Result<nu
 }
 
 export const DECLARATION_COMMANDS = [
-  groupCommandRule(groupAddSchema, groupAdd, 'phase', { fields: { restored: 2, users: USERS_LEVEL } }),
-  groupCommandRule(groupRemoveSchema, groupRemove, 'routes'),
-  groupCommandRule(groupSetSchema, groupSet, 'routes'),
-  groupCommandRule(groupTakeSchema, groupTake, 'phase', { fields: { users: USERS_LEVEL } }),
+  groupCommandRule(groupAddSchema, groupAdd, 'phase', {
+    fields: { restored: 2, usersIn: AS_FOUND_LEVEL, users: USERS_LEVEL, asFound: AS_FOUND_LEVEL, includes: AS_FOUND_LEVEL },
+  }),
+  groupCommandRule(groupRemoveSchema, groupRemove, 'routes', { fields: { releasedWallMs: AS_FOUND_LEVEL } }),
+  groupCommandRule(groupSetSchema, groupSet, 'routes', { fields: { usersIn: AS_FOUND_LEVEL } }),
+  groupCommandRule(groupTakeSchema, groupTake, 'phase', { fields: { users: USERS_LEVEL, asFound: AS_FOUND_LEVEL } }),
 ] as const;
