@@ -67,6 +67,7 @@ const mayImport = {
     ...core('primitives'),
     '^src/contract/',
     '^src/sdk/admin-client',
+    '^src/redis/template-lines',
     '^src/backup/',
     ...npm('commander', 'cli-table3', 'picocolors'),
     node,

@@ -29,6 +29,7 @@ import {
   historyQuerySchema,
   historyRecordSchema,
 } from './history.ts';
+import { replicaTakeEndpoints } from './replica-take.ts';
 import { routeAnswerSchema, routeQuerySchema } from './routes.ts';
 import {
   clusterQuerySchema,
@@ -397,6 +398,7 @@ export const ENDPOINTS = {
   ...tokenEndpoints,
   ...groupEndpoints,
   ...adoptionEndpoints,
+  ...replicaTakeEndpoints,
   ...drillEndpoints,
   ...topicEndpoints,
   ...brokerSetEndpoints,

@@ -26,6 +26,7 @@ import {
   groupList,
   groupRemove,
   groupTake,
+  replicaTake,
   switchover,
 } from './endpoints/groups.ts';
 import { heartbeat } from './endpoints/heartbeat.ts';
@@ -76,6 +77,7 @@ export const SERVED_ENDPOINTS: Readonly<Record<Exclude<EndpointName, 'route' | '
   groupGet,
   groupChange,
   groupTake,
+  replicaTake,
   groupAcknowledge,
   groupRemove,
   sentinelMasters,

@@ -108,6 +108,8 @@ export const configurationSchema = z
             keyFile: z.string().optional(),
           })
           .optional(),
+        /** Sends these logins unasked to a declared address whose server has lost pollux's users. */
+        trustAddresses: z.boolean().optional(),
         /** The login of real Sentinels, where they have one; needed only to take their masters over. */
         sentinels: z
           .strictObject({ username: z.string().min(1).default('default'), password: secret })

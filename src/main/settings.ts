@@ -32,6 +32,7 @@ export function redisSettingsOf(
       applicationPassword === undefined ? null : secret(applicationPassword, 'redis.applicationPassword'),
     tls: certificatesOf(configuration),
     probeIntervalMs: section.probeIntervalMs,
+    trustAddresses: section.trustAddresses === true,
   };
 }
 

@@ -39,6 +39,10 @@ export const PROBE_USER = 'pollux-probe';
  * persists every existing user. The line that stays in the file has no password and is off.
  */
 export const WRITER_USER = 'pollux-writer';
+/** Looks at a server for a moment, beside the session that steers it. */
+export const VISITOR_USER = 'pollux-visitor';
+/** With a tier's id, the name of the disabled user that marks its servers. */
+export const TIER_MARK_PREFIX = 'pollux-tier-';
 
 /** Orders sessions: the later term steers, and within a term the session on the path that the leader used last. */
 export type SessionOrder = { readonly term: Term; readonly path: number };
@@ -71,6 +75,8 @@ export const isPolluxUser = (userName: string): boolean =>
   userName === KEEPER_USER ||
   userName === PROBE_USER ||
   userName === WRITER_USER ||
+  userName === VISITOR_USER ||
+  userName.startsWith(TIER_MARK_PREFIX) ||
   sessionOrderOf(userName) !== null ||
   isGrant(userName);
 
@@ -171,6 +177,9 @@ export const steeringRules = (password: string): readonly string[] =>
     '+client|list',
     '+client|pause',
     '+client|unpause',
+    '+function|list',
+    '+function|load',
+    '+function|delete',
     '+replicaof',
     '+multi',
     '+exec',

@@ -31,6 +31,8 @@ export type StopCode =
   | 'missingPermission'
   | 'notPrepared'
   | 'otherSecret'
+  | 'otherTier'
+  | 'severalServers'
   | 'reservedUserNames'
   | 'notADataServer'
   | 'noConfigFile'

@@ -24,6 +24,7 @@ import type { Connection, ConnectionSettings, Credentials, OpenConnection } from
 import { parseInfo, REPORT_COMMAND, serverReport } from './info-report.ts';
 import { type CallFailure, isAuthenticationError } from './outcome.ts';
 import { ownerLogin } from './steering-session.ts';
+import { nameProbe } from './tier-mark.ts';
 
 export type ProberSettings = {
   readonly steeringSecret: string;
@@ -38,6 +39,8 @@ export type Prober = {
   watch(targets: readonly WatchTarget[]): void;
   onObservation(handler: (observation: Observation) => void): void;
   probeFresh(target: SteerTarget, timeoutMs: number): Promise<Observation>;
+  /** The path of the file that the replica's last process was started from; null if this node never saw one. */
+  lastConfigFile(ref: ReplicaRef): string | null;
   close(): void;
 };
 
@@ -47,10 +50,11 @@ type ProberPorts = {
   readonly openConnection: OpenConnection;
 };
 type Login = NonNullable<Credentials>;
-type Probed = { readonly outcome: ProbeOutcome; readonly connection: Connection | null };
+type Asked = { readonly outcome: ProbeOutcome; readonly configFile?: string | undefined };
+type Probed = Asked & { readonly connection: Connection | null };
 type Watcher = {
   /** Its accounts change while the connection stays. */
-  readonly current: { target: WatchTarget };
+  readonly current: { target: WatchTarget; configFile: string | null };
   readonly group: GroupKey;
   readonly replica: ReplicaId;
   /** Asks out of turn, unless the last answer already said that the server has lost its master. */
@@ -60,6 +64,9 @@ type Watcher = {
 
 /** When the rest of a group is asked after a connection died. Slaves may notice a moment later than this node. */
 const LOOKS_AFTER_MS = [1, 10, 30, 70] as const;
+
+/** Longer than any question takes, so that it is a question which finds a server silent. */
+const NAMING_TIMEOUT_MS = 30_000;
 
 function outcomeOf(failure: CallFailure, elapsedMs: number): ProbeOutcome {
   switch (failure.kind) {
@@ -74,15 +81,16 @@ function outcomeOf(failure: CallFailure, elapsedMs: number): ProbeOutcome {
   }
 }
 
-async function ask(connection: Connection, timeoutMs: number, clock: ClockPort): Promise<ProbeOutcome> {
+async function ask(connection: Connection, timeoutMs: number, clock: ClockPort): Promise<Asked> {
   const askedMs = clock.now().monotonicMs;
   const answer = await connection.call(REPORT_COMMAND, timeoutMs);
   const answerMs = clock.now().monotonicMs - askedMs;
-  if (!answer.ok) return outcomeOf(answer, answerMs);
-  const report = serverReport(parseInfo(String(answer.value)));
+  if (!answer.ok) return { outcome: outcomeOf(answer, answerMs) };
+  const fields = parseInfo(String(answer.value));
+  const report = serverReport(fields);
   return report === null
-    ? { kind: 'answeredError', answerMs, error: 'INFO is not that of a master or a slave' }
-    : { kind: 'answered', answerMs, report };
+    ? { outcome: { kind: 'answeredError', answerMs, error: 'INFO is not that of a master or a slave' } }
+    : { outcome: { kind: 'answered', answerMs, report }, configFile: fields.get('config_file') };
 }
 
 /**
@@ -104,6 +112,14 @@ function movingToProbeUser(connection: Connection, { username, password }: Login
     },
   };
 }
+
+/** Once a group is adopted, only a server that knows this replica's passwords gives evidence. */
+const needsOwnLogin = ({ accounts }: SteerTarget): boolean =>
+  accounts?.tier !== undefined && accounts.tier.claim !== 'adoption';
+
+/** A server of the group answers a login with no other error than that it is full. Other programs and old servers do. */
+const isStrangeLoginError = (error: string): boolean =>
+  error.startsWith('AUTH') && !error.includes('max number of clients');
 
 /**
  * The logins to try, in order. A server may refuse them all just to hear them. So none of them
@@ -128,7 +144,7 @@ function loginsFor(
   return [
     login(PROBE_USER, version),
     ...(other === version ? [] : [login(PROBE_USER, other)]),
-    ownerLogin(settings, wallMs < (requestedUntilWallMs ?? 0)),
+    ...(needsOwnLogin(target) ? [] : [ownerLogin(settings, wallMs < (requestedUntilWallMs ?? 0))]),
     login(KEEPER_USER, OWN_ACCOUNTS),
   ];
 }
@@ -152,20 +168,40 @@ async function probeOnNewConnection(
   const elapsedMs = (): number => ports.clock.now().monotonicMs - started.monotonicMs;
   for (const credentials of logins) {
     const leftMs = Math.max(1, Math.round(timeoutMs - elapsedMs()));
-    const { outcome, connection } = await probeAs(ports, { address, tls, credentials, timeoutMs: leftMs });
+    const login = { address, tls, credentials, timeoutMs: leftMs };
+    const { outcome, connection, configFile } = await probeAs(ports, login, target);
     if (
       outcome.kind === 'answeredError' &&
       (isAuthenticationError(outcome.error) || outcome.error.includes('NOPERM'))
     )
       continue;
+    if (outcome.kind === 'answeredError' && needsOwnLogin(target) && isStrangeLoginError(outcome.error))
+      return { outcome: { kind: 'refused', error: `${LOCKED_OUT} (${outcome.error})` }, connection };
     if (outcome.kind === 'silent') return { outcome: { ...outcome, waitedMs: elapsedMs() }, connection };
     const isBorrowed = connection !== null && credentials?.username !== PROBE_USER;
-    return { outcome, connection: isBorrowed ? movingToProbeUser(connection, logins[0]) : connection };
+    return {
+      outcome,
+      configFile,
+      connection: isBorrowed ? movingToProbeUser(connection, logins[0]) : connection,
+    };
   }
   return { outcome: { kind: 'refused', error: `${LOCKED_OUT} (WRONGPASS)` }, connection: null };
 }
 
-async function probeAs(ports: ProberPorts, settings: ConnectionSettings): Promise<Probed> {
+const namedConnections = new WeakSet<Connection>();
+
+/** The name goes out before the first question, so that a tier never mistakes its own probe for that of another. */
+function nameAfterTier(connection: Connection, { accounts }: SteerTarget): void {
+  if (accounts?.tier === undefined || namedConnections.has(connection)) return;
+  namedConnections.add(connection);
+  void connection.call(nameProbe(accounts.tier.id), NAMING_TIMEOUT_MS);
+}
+
+async function probeAs(
+  ports: ProberPorts,
+  settings: ConnectionSettings,
+  managed?: SteerTarget,
+): Promise<Probed> {
   const { timeoutMs } = settings;
   const { clock } = ports;
   const startedMs = clock.now().monotonicMs;
@@ -173,8 +209,10 @@ async function probeAs(ports: ProberPorts, settings: ConnectionSettings): Promis
   const opened = await ports.openConnection(settings);
   if (!opened.ok) return { outcome: outcomeOf(opened, elapsedMs()), connection: null };
   const connection = opened.value;
-  const outcome = await ask(connection, Math.max(1, timeoutMs - elapsedMs()), clock);
-  if (outcome.kind === 'answered') return { outcome, connection };
+  if (managed !== undefined && settings.credentials?.username === PROBE_USER)
+    nameAfterTier(connection, managed);
+  const { outcome, configFile } = await ask(connection, Math.max(1, timeoutMs - elapsedMs()), clock);
+  if (outcome.kind === 'answered') return { outcome, connection, configFile };
   connection.close();
   // A connection that ended before its first answer was never established, because the server refused it.
   return outcome.kind === 'disconnected'
@@ -190,7 +228,7 @@ function watchServer(
   onLost: () => void,
 ): Watcher {
   const ref: ReplicaRef = { group: target.group, replica: target.replica };
-  const current = { target };
+  const current: Watcher['current'] = { target, configFile: null };
   let connection: Connection | null = null;
   let hasLostMaster = false;
   let asking = false;
@@ -216,7 +254,9 @@ function watchServer(
   };
 
   const probeEstablished = async (established: Connection): Promise<void> => {
-    const outcome = await ask(established, settings.probeTimeoutMs, ports.clock);
+    // The connection may be older than the feature level that brings its name.
+    if (!target.watchOnly) nameAfterTier(established, current.target);
+    const { outcome } = await ask(established, settings.probeTimeoutMs, ports.clock);
     // The end of the connection is observed once, where it is noticed.
     if (stopped || outcome.kind === 'disconnected') return;
     if (!established.isOpen() && connection === established) connection = null;
@@ -230,6 +270,7 @@ function watchServer(
       return;
     }
     connection = probed.connection;
+    current.configFile = probed.configFile ?? current.configFile;
     seen(true, probed.outcome);
     if (connection !== null) connection.onLost(lost(connection));
   };
@@ -325,6 +366,7 @@ export function createProber(settings: ProberSettings, ports: ProberPorts): Prob
       const ref = { group: target.group, replica: target.replica };
       return { ref, fresh: true, outcome: probed.outcome };
     },
+    lastConfigFile: (ref) => watchers.get(keyOf(ref))?.current.configFile ?? null,
     close: () => {
       for (const [key, watcher] of watchers) forget(key, watcher);
     },

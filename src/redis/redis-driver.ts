@@ -7,20 +7,29 @@ import type { ConnectionOptions } from 'node:tls';
 import type { ClockPort, DriverPort, TailPort, TimerPort } from '../core/node/ports.ts';
 import { unreachable } from '../core/primitives/assert.ts';
 import type { ReplicaId } from '../core/primitives/identifiers.ts';
-import type { SteerAction, SteerOutcome, SteerRequest, SteerResult } from '../core/promotion/steering.ts';
+import {
+  BLACKHOLE,
+  type SteerAction,
+  type SteerOutcome,
+  type SteerRequest,
+  type SteerResult,
+} from '../core/promotion/steering.ts';
 import { SHARED_ACCOUNTS } from '../core/state/groups/accounts.ts';
 import { attach, grant } from './actions/attach.ts';
 import { check } from './actions/check.ts';
 import type { ActionContext, Blackhole, DriverSettings } from './actions/context.ts';
 import { pauseWrites, resumeWrites, revoke } from './actions/fence.ts';
+import { checkWithAddress, identify, vetAddress } from './actions/identify.ts';
 import { inspect, readGrant } from './actions/inspect.ts';
 import { keepTail } from './actions/keep-tail.ts';
 import { promote } from './actions/promote.ts';
 import { release } from './actions/release.ts';
+import { take } from './actions/take.ts';
 import { type Credentials, type OpenConnection, openConnection } from './connections.ts';
+import { markData, unmarkData } from './data-mark.ts';
 import { REDIS_LIMITS } from './limits.ts';
-import { failed, stop } from './outcome.ts';
-import { createProber } from './prober.ts';
+import { failed, type Step, stop } from './outcome.ts';
+import { createProber, type Prober } from './prober.ts';
 import { type ReadStream, readStream } from './replication-stream.ts';
 import { openSession, type SessionTarget, type SteeringSession } from './steering-session.ts';
 
@@ -32,6 +41,8 @@ export type RedisDriverOptions = {
   /** Password of `default` and of the producers' users; null if applications need none. */
   readonly applicationPassword: string | null;
   readonly tls: ConnectionOptions | null;
+  /** The operator's login may go to a declared address unasked, also without TLS. */
+  readonly trustAddresses?: boolean;
   readonly probeIntervalMs?: number;
   readonly probeTimeoutMs?: number;
   /** An address that refuses connections. A fenced server follows it. */
@@ -58,7 +69,7 @@ export type RedisDriverPorts = {
 const DEFAULTS = {
   probeIntervalMs: 100,
   probeTimeoutMs: 500,
-  blackhole: { host: '127.0.0.1', port: 1 },
+  blackhole: BLACKHOLE,
 } as const;
 
 type HeldSession = {
@@ -68,8 +79,12 @@ type HeldSession = {
 };
 type Lane = { waiting: number; tail: Promise<unknown> };
 
-function perform(context: ActionContext, action: SteerAction): Promise<SteerOutcome> {
+function perform(context: ActionContext, action: SteerAction, prober: Prober): Promise<SteerOutcome> {
   switch (action.kind) {
+    case 'identify':
+      return identify(context, prober.lastConfigFile(context));
+    case 'take':
+      return take(context, action);
     case 'revoke':
       return revoke(context, action);
     case 'promote':
@@ -96,6 +111,42 @@ function perform(context: ActionContext, action: SteerAction): Promise<SteerOutc
   }
 }
 
+const isPreflight = (action: SteerAction): boolean => action.kind === 'inspect' && action.readGrant !== true;
+
+/** Performs an action together with what it has to do about the server's address and the mark in its data. */
+async function performWithIdentity(
+  context: ActionContext,
+  action: SteerAction,
+  prober: Prober,
+): Promise<SteerOutcome> {
+  const act = () => perform(context, action, prober);
+  if (isPreflight(action)) return vetAddress(context, await act());
+  if (action.kind === 'release') await unmarkData(context);
+  const outcome = await (action.kind === 'check' ? checkWithAddress(context, act) : act());
+  const isOnMaster =
+    (action.kind === 'grant' && action.producer !== null) ||
+    (action.kind === 'check' && action.master !== null);
+  if (isOnMaster && outcome.kind !== 'failed') await markData(context);
+  return outcome;
+}
+
+/** A visitor's session is opened when it is first needed, and ends with its action. */
+async function performAsVisitor(
+  context: ActionContext,
+  action: SteerAction,
+  prober: Prober,
+): Promise<SteerOutcome> {
+  const visit: { opening?: Promise<Step<SteeringSession>> } = {};
+  const session = () => {
+    visit.opening ??= openSession(context.settings, context.target);
+    return visit.opening;
+  };
+  const outcome = await performWithIdentity({ ...context, session }, action, prober);
+  const opened = await visit.opening;
+  if (opened?.ok === true) opened.value.close();
+  return outcome;
+}
+
 /** Open steering connections, one for each server. A session of another term, path, replica or version is never reused. */
 function createSessionHolder(settings: DriverSettings, timers: TimerPort) {
   const held = new Map<string, HeldSession>();
@@ -112,7 +163,14 @@ function createSessionHolder(settings: DriverSettings, timers: TimerPort) {
     take: async (target: SessionTarget) => {
       const key = target.address;
       const entry = held.get(key);
-      const identity = [target.term, target.path, target.group, target.replica, target.version].join(' ');
+      const identity = [
+        target.term,
+        target.path,
+        target.group,
+        target.replica,
+        target.version,
+        target.tier?.id,
+      ].join(' ');
       if (entry?.identity === identity && entry.session.isOpen()) {
         entry.stopIdling();
         entry.stopIdling = startIdling(key);
@@ -134,6 +192,7 @@ function settingsFrom(options: RedisDriverOptions): DriverSettings & { readonly 
   return {
     steeringSecret: options.steeringSecret,
     tls: options.tls,
+    trustAddresses: options.trustAddresses ?? false,
     owner: admin ?? application,
     adminUsername: admin?.username ?? null,
     applicationPassword,
@@ -145,8 +204,29 @@ function settingsFrom(options: RedisDriverOptions): DriverSettings & { readonly 
 function serverOf({ target: { accounts, ...server }, action }: SteerRequest, wallMs: number) {
   const { version = SHARED_ACCOUNTS, fileVersion = SHARED_ACCOUNTS, upstreams = [] } = accounts ?? {};
   const isRequested =
-    action.kind === 'inspect' || accounts === undefined || wallMs < (accounts.requestedUntilWallMs ?? 0);
-  return { ...server, version, fileVersion, upstreams, isRequested };
+    action.kind === 'inspect' ||
+    ('isRequested' in action && action.isRequested) ||
+    accounts === undefined ||
+    wallMs < (accounts.requestedUntilWallMs ?? 0);
+  const known = { ...server, version, fileVersion, upstreams, isRequested };
+  if (accounts?.tier === undefined) return { ...known, isVisit: false };
+  const tier = action.kind === 'take' ? ({ ...accounts.tier, claim: 'adoption' } as const) : accounts.tier;
+  return { ...known, tier, isVisit: action.kind === 'identify' || isPreflight(action) };
+}
+
+function logOutcome(
+  logger: DriverLogger,
+  request: SteerRequest,
+  outcome: SteerOutcome,
+  tookMs: number,
+): void {
+  const { group, replica, address } = request.target;
+  const fields = { group, replica, address, action: request.action.kind, term: request.term, tookMs };
+  // A stranger is asked again and again for as long as it stays. Its alert is logged once.
+  if (request.action.kind === 'identify') return;
+  if (outcome.kind === 'failed')
+    logger.warn({ ...fields, reason: outcome.reason, detail: outcome.detail }, 'steering failed');
+  else logger.info(fields, 'steered');
 }
 
 /** `steer` never rejects. The detail of every outcome starts with a stable code. */
@@ -185,20 +265,11 @@ export function createRedisDriver(options: RedisDriverOptions, ports: RedisDrive
     const session = () => sessions.take(target);
     const startedMs = clock.now().monotonicMs;
     const { group } = request.target;
+    const { action } = request;
     const context = { settings, target, group, replica, timers, session, ...streams };
-    const outcome = await perform(context, request.action);
+    const outcome = await (target.isVisit ? performAsVisitor : performWithIdentity)(context, action, prober);
     const tookMs = clock.now().monotonicMs - startedMs;
-    const fields = {
-      group,
-      replica,
-      address: target.address,
-      action: request.action.kind,
-      term: request.term,
-      tookMs,
-    };
-    if (outcome.kind === 'failed')
-      ports.logger.warn({ ...fields, reason: outcome.reason, detail: outcome.detail }, 'steering failed');
-    else ports.logger.info(fields, 'steered');
+    logOutcome(ports.logger, request, outcome, tookMs);
     return outcome;
   };
 

@@ -26,6 +26,7 @@ import {
   sessionOrderOf,
   steeringRules,
   steeringUser,
+  VISITOR_USER,
   WRITER_USER,
   writerRules,
 } from './access-rules.ts';
@@ -33,6 +34,7 @@ import type { Command, Connection, Credentials, OpenConnection, Reply } from './
 import { type InfoFields, parseInfo, REPORT_SECTIONS, serverReport } from './info-report.ts';
 import { REDIS_LIMITS } from './limits.ts';
 import { type Step, stop, stopFrom, taken } from './outcome.ts';
+import { otherTierMarks, refuseLivingTier, tierMark, tierOfMark } from './tier-mark.ts';
 
 const stringsSchema = z.array(z.string());
 
@@ -54,6 +56,8 @@ export type SessionSettings = {
   readonly tls: ConnectionOptions | null;
   /** The account for servers that are not prepared yet. */
   readonly owner: Credentials;
+  /** The operator allows that account to go to any declared address. */
+  readonly trustAddresses?: boolean;
 };
 
 /** The server, the path to it, and whether the session's term is still the newest that this node knows. */
@@ -62,6 +66,8 @@ export type SessionTarget = SessionOrder &
   Omit<ServerAccounts, 'requestedUntilWallMs'> & {
     /** An operator has asked for this action, so the operator's own login may go out. */
     readonly isRequested: boolean;
+    /** The action only looks at a server that another tier may steer, so it leaves that tier's session alone. */
+    readonly isVisit?: boolean;
     readonly address: string;
     readonly openConnection: OpenConnection;
     isCurrent(): boolean;
@@ -139,13 +145,25 @@ const derived = (settings: SessionSettings, target: SessionTarget, username: str
   password: derivePassword(settings.steeringSecret, target, username),
 });
 
-/** The operator's account opens other servers too. It goes out during a request, or behind a verified certificate. */
-export const ownerLogin = ({ owner, tls }: SessionSettings, isRequested: boolean): Credentials =>
-  isRequested || (tls !== null && tls.rejectUnauthorized !== false) ? owner : null;
+/** The operator's account opens other servers too. It goes out during a request, behind a verified certificate, or by a setting. */
+export const ownerLogin = (
+  { owner, tls, trustAddresses }: SessionSettings,
+  isRequested: boolean,
+): Credentials =>
+  isRequested || trustAddresses === true || (tls !== null && tls.rejectUnauthorized !== false) ? owner : null;
 
 /** Uses the operator's account, or none where it may not go out, for servers without the standing users. */
 export const openOwner = (settings: SessionSettings, target: SessionTarget): Promise<Step<SteeringSession>> =>
   openAs(settings, target, ownerLogin(settings, target.isRequested));
+
+/** The same for a server of unknown origin, whose file may lack the operator's account. */
+export async function openUnprepared(
+  settings: SessionSettings,
+  target: SessionTarget,
+): Promise<Step<SteeringSession>> {
+  const owner = await openOwner(settings, target);
+  return owner.ok || owner.code !== 'wrongPassword' ? owner : openAs(settings, target, null);
+}
 
 /**
  * Sets the login of this server at the one that it follows. It sends that login to whoever listens at `address`, so the
@@ -197,7 +215,7 @@ export const openReplica = (
   username: string,
 ): Promise<Step<SteeringSession>> => openAs(settings, target, derived(settings, target, username));
 
-async function openKeeper(
+export async function openKeeper(
   settings: SessionSettings,
   target: SessionTarget,
   version: AccountsVersion = target.version,
@@ -216,6 +234,65 @@ function knowsNewerSession(users: readonly string[], target: SessionTarget): boo
   return sessions.some((session) => isNewerSession(session, target));
 }
 
+/** A session outside of the order of terms. Its user takes no second login, and is deleted when it closes. */
+async function openVisitor(
+  keeper: SteeringSession,
+  settings: SessionSettings,
+  target: SessionTarget,
+): Promise<Step<SteeringSession>> {
+  const own = derived(settings, target, VISITOR_USER);
+  const leave = ['ACL', 'DELUSER', VISITOR_USER];
+  const [, created] = await Promise.all([
+    keeper.ask(leave),
+    keeper.ask(['ACL', 'SETUSER', VISITOR_USER, ...steeringRules(own.password)]),
+  ]);
+  if (!created.ok) return created;
+  const opened = await openAs(settings, target, own);
+  if (!opened.ok) return opened;
+  const visitor = opened.value;
+  void visitor.ask(['ACL', 'SETUSER', VISITOR_USER, 'off', 'resetpass']);
+  return taken({ ...visitor, close: () => void visitor.ask(leave).then(visitor.close) });
+}
+
+/** The commands that give the server this tier's mark. It changes nothing on the server of a tier that lives. */
+async function markCommands(
+  keeper: SteeringSession,
+  settings: SessionSettings,
+  target: SessionTarget,
+): Promise<Step<readonly Command[]>> {
+  const { tier } = target;
+  if (tier === undefined) return taken([]);
+  const users = await keeper.askForStrings(['ACL', 'USERS']);
+  if (!users.ok) return users;
+  const marks = otherTierMarks(users.value, tier.id);
+  const [otherMark] = marks;
+  if (otherMark === undefined && users.value.includes(tierMark(tier.id))) return taken([]);
+  const mark = ['ACL', 'SETUSER', tierMark(tier.id), 'off'];
+  if (tier.claim === null) {
+    if (otherMark === undefined) return taken([mark]);
+    return stop(
+      'refused',
+      'otherTier',
+      `${target.address} carries the mark of tier ${tierOfMark(otherMark)}`,
+    );
+  }
+  const sessions = users.value.filter((name) => sessionOrderOf(name) !== null);
+  if (sessions.length > 0) {
+    const visitor = await openVisitor(keeper, settings, target);
+    const clients = visitor.ok
+      ? await visitor.value.ask(['CLIENT', 'LIST']).finally(visitor.value.close)
+      : visitor;
+    if (!clients.ok) return clients;
+    const living = refuseLivingTier(String(clients.value), tier.id);
+    if (living !== null) return living;
+  }
+  // A restore promises clients higher epochs than any before. A later term on a server shows that it began too low.
+  if (tier.claim === 'restore' && knowsNewerSession(sessions, target)) return superseded(target);
+  // Terms of different tiers do not compare, so the sessions of the lost tier go with its mark.
+  const former = [...marks, ...sessions];
+  return taken(former.length === 0 ? [mark] : [['ACL', 'DELUSER', ...former], mark]);
+}
+
 /** Creates this session's user, and deletes its earlier connection and all older users. */
 async function takeOver(
   keeper: SteeringSession,
@@ -223,13 +300,15 @@ async function takeOver(
   target: SessionTarget,
 ): Promise<Step<null>> {
   const own = derived(settings, target, steeringUser(target));
-  const [dropped, created] = await Promise.all([
+  const marking = await markCommands(keeper, settings, target);
+  if (!marking.ok) return marking;
+  const [marked, dropped, created, users] = await Promise.all([
+    Promise.all(marking.value.map(keeper.ask)),
     keeper.ask(['ACL', 'DELUSER', own.username]),
     keeper.ask(['ACL', 'SETUSER', own.username, ...steeringRules(own.password)]),
+    keeper.askForStrings(['ACL', 'USERS']),
   ]);
-  if (!dropped.ok) return dropped;
-  if (!created.ok) return created;
-  const users = await keeper.askForStrings(['ACL', 'USERS']);
+  for (const step of [...marked, dropped, created]) if (!step.ok) return step;
   if (!users.ok) return users;
   const others = users.value.filter((name) => name !== own.username && sessionOrderOf(name) !== null);
   if (knowsNewerSession(others, target)) {
@@ -237,6 +316,7 @@ async function takeOver(
     return superseded(target);
   }
   const leftovers = [...others, ...users.value.filter((name) => name === WRITER_USER)];
+  if (users.value.includes(VISITOR_USER)) leftovers.push(VISITOR_USER);
   if (leftovers.length === 0) return taken(null);
   const deleted = await keeper.ask(['ACL', 'DELUSER', ...leftovers]);
   return deleted.ok ? taken(null) : deleted;
@@ -253,6 +333,7 @@ export async function openSession(
   const keeper = isOlder ? await openKeeper(settings, target, target.fileVersion) : current;
   if (!keeper.ok) return keeper;
   try {
+    if (target.isVisit === true) return await openVisitor(keeper.value, settings, target);
     const inPlace = await takeOver(keeper.value, settings, target);
     if (!inPlace.ok) return inPlace;
     const session = await openAs(settings, target, derived(settings, target, steeringUser(target)));

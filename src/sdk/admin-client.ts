@@ -91,6 +91,7 @@ const REQUEST_LINES: { readonly [Name in AdminEndpoint]: RequestLine<(typeof END
   groupChange: 'change PATCH /v1/groups/:group',
   groupRemove: 'change DELETE /v1/groups/:group',
   groupTake: 'change POST /v1/groups/:group/take',
+  replicaTake: 'change POST /v1/groups/:group/replicas/:replica/take',
   groupAcknowledge: 'change POST /v1/groups/:group/acknowledge',
   failover: 'change POST /v1/groups/:group/failover',
   switchover: 'change POST /v1/groups/:group/switchover',

@@ -6,7 +6,7 @@
 import { splitAddress } from '../core/primitives/address.ts';
 import { InvariantError, unreachable } from '../core/primitives/assert.ts';
 import { waitCountForAnyMaster } from '../core/promotion/write-rule.ts';
-import { isCaughtUp, masterOf } from '../core/state/queries.ts';
+import { isCaughtUp, isMasterHidden, masterOf } from '../core/state/queries.ts';
 import type { BrokerGroup, GroupPhase, Replica } from '../core/state/state.ts';
 import { addressOf } from './group-directory.ts';
 import { nodeId, type SentinelPeer, type Sighting } from './ports.ts';
@@ -84,7 +84,7 @@ export function lastMaster(group: BrokerGroup): Replica {
 
 /** A master that this node cannot reach by design does not count as down. */
 export const isMasterDown = ({ group, sighting }: Pick<MasterSeen, 'group' | 'sighting'>): boolean =>
-  group.phase.kind !== 'active' || sighting?.standing === 'suspect';
+  group.phase.kind !== 'active' || isMasterHidden(group) || sighting?.standing === 'suspect';
 
 function failoverState(phase: GroupPhase): string | null {
   switch (phase.kind) {

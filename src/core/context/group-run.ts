@@ -51,6 +51,19 @@ export type ServerWatch = {
   findings: readonly Finding[];
 };
 
+/** What a leader remembers of asking who answers at one address. */
+export type IdentityWatch = {
+  dueMs: number;
+  /** Since the doubt began. */
+  questions: number;
+  proposeDueMs: number;
+  /** The process that was last found to be in order. */
+  managed: Incarnation | null;
+  /** It has refused an action for the mark of another tier. */
+  isDisputed: boolean;
+  alertCause: string | null;
+};
+
 /** What came of a suspicion that moved nothing. */
 export type Noted = {
   readonly outcome: SuspicionOutcome;
@@ -114,6 +127,7 @@ export type GroupRun = {
   readonly attached: Map<ReplicaId, { readonly address: string; readonly atMs: number }>;
   /** Not to be steered again before then, after a failure. */
   readonly retryAtMs: Map<ReplicaId, number>;
+  readonly identities: Map<ReplicaId, IdentityWatch>;
   /** Failures in a row, by server. */
   readonly failures: Map<ReplicaId, number>;
   /** Replicas that were let in under this leader; see `waitsForItsTurn`. */
@@ -154,6 +168,7 @@ export const newGroupRun = (nowMs: number): GroupRun => ({
   chainGrants: new Map(),
   attached: new Map(),
   retryAtMs: new Map(),
+  identities: new Map(),
   failures: new Map(),
   returns: new Map(),
   watches: new Map(),

@@ -178,6 +178,15 @@ export type ClientRequest =
       readonly planOnly: boolean;
       readonly by: string;
     }
+  /** Takes the server at a replica's address. `unsafe` accepts the loss of keys that are not proven to be the group's. */
+  | {
+      readonly type: 'takeReplica';
+      readonly group: GroupKey;
+      readonly replica: ReplicaId;
+      readonly planOnly: boolean;
+      readonly unsafe: boolean;
+      readonly by: string;
+    }
   /** What an evacuation or a return would do; begun by the command drill.begin. */
   | {
       readonly type: 'drillPlan';
@@ -207,6 +216,16 @@ export type ReplyValue =
   /** The state of the node that was asked shows it. `changed` false: everything was as asked already. */
   | { readonly kind: 'applied'; readonly index: number; readonly changed: boolean }
   | { readonly kind: 'plan'; readonly plan: GroupPlan }
+  | {
+      readonly kind: 'replicaPlan';
+      readonly address: string;
+      readonly role: ServerReport['role'];
+      readonly keys: number;
+      readonly finding: string;
+      readonly managed: boolean;
+      readonly needsUnsafe: boolean;
+      readonly taken: boolean;
+    }
   | { readonly kind: 'moveStarted'; readonly recordId: string; readonly epoch: Epoch }
   | {
       readonly kind: 'movePlan';

@@ -281,3 +281,6 @@ export type Testimony = {
 
 /** The error of a refused probe begins with this where the server takes none of pollux's logins. */
 export const LOCKED_OUT = 'it takes no login of pollux';
+
+export const isLockedOut = (outcome: ProbeOutcome): boolean =>
+  outcome.kind === 'refused' && outcome.error.startsWith(LOCKED_OUT);

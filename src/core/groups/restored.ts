@@ -75,6 +75,7 @@ export function grantRead(
     outcome.reason === 'superseded'
       ? 'Another tier has a later term: stop it, and restore into empty nodes with a higher --epoch'
       : `Check redis.steeringSecret. If the group was released since the backup: ${commandFor(group, 'group release')}`;
-  const message = `${replica} cannot be taken back: ${outcome.detail}. ${advice}`;
+  const hasAdvice = outcome.detail.startsWith('otherTier:');
+  const message = `${replica} cannot be taken back: ${outcome.detail}${hasAdvice ? '' : `. ${advice}`}`;
   context.raise(group.key, 'brokerRefused', message, now, replica);
 }

@@ -9,12 +9,17 @@
 
 import type { Context } from '../context/context.ts';
 import type { GroupRun, ServerWatch } from '../context/group-run.ts';
-import { LOCKED_OUT } from '../detection/evidence.ts';
+import { isLockedOut, LOCKED_OUT } from '../detection/evidence.ts';
 import { commandFor } from '../primitives/command-line.ts';
 import type { Incarnation, ReplicaId } from '../primitives/identifiers.ts';
 import type { Instant } from '../primitives/instant.ts';
 import type { Finding, ServerCheck, SteerAction } from '../promotion/steering.ts';
-import { type AccountsVersion, accountsVersionOf, withOlderFiles } from '../state/groups/accounts.ts';
+import {
+  type AccountsVersion,
+  accountsVersionOf,
+  IDENTITY_LEVEL,
+  withOlderFiles,
+} from '../state/groups/accounts.ts';
 import { activeSyncSet, findReplica } from '../state/queries.ts';
 import type { BrokerGroup } from '../state/state.ts';
 import { addStep, recordOfFailover } from './detection/records.ts';
@@ -79,7 +84,8 @@ function nextFileToRenew(
 export function noteLockedOut(context: Context, group: BrokerGroup, now: Instant): void {
   for (const { id, endpoints } of group.replicas) {
     const outcome = context.evidenceStore.of({ group: group.key, replica: id })?.newest.outcome;
-    if (outcome?.kind === 'refused' && outcome.error.startsWith(LOCKED_OUT)) {
+    // From that level on, `identity/` says who answers there.
+    if (outcome !== undefined && isLockedOut(outcome) && context.state().featureLevel < IDENTITY_LEVEL) {
       const advice =
         'Another server listens there, or its file was replaced: see Passwords in deploy/manage-redis.md';
       context.raise(group.key, 'deviation', `${id} (${endpoints.client}): ${LOCKED_OUT}. ${advice}`, now, id);

@@ -6,6 +6,7 @@ import type { ClientRequest } from '../context/requests.ts';
 import { proposeForClient } from '../context/rules.ts';
 import { addGroup, failover, switchover, takeGroup } from '../groups/declare.ts';
 import { assess } from '../groups/detection/suspicion.ts';
+import { takeReplica } from '../groups/identity/taking.ts';
 import type { DrillDriver } from '../groups/site-moves/site-moves.ts';
 import { unreachable } from '../primitives/assert.ts';
 import type { Instant } from '../primitives/instant.ts';
@@ -35,6 +36,9 @@ export function handleRequest(parts: RequestParts, asker: Asker, request: Client
       return;
     case 'takeGroup':
       takeGroup(context, asker, request, now, newest);
+      return;
+    case 'takeReplica':
+      takeReplica(context, asker, request, newest);
       return;
     case 'failover':
       failover(context, asker, request, now);

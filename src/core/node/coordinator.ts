@@ -18,6 +18,7 @@ import { Relay } from '../detection/vantages.ts';
 import { activeSteered, superviseActive } from '../groups/active.ts';
 import { ServerConfirmations } from '../groups/detection/confirmation.ts';
 import { driveFencing, fencingSteered } from '../groups/fencing.ts';
+import { noteDispute, watchIdentities } from '../groups/identity/identity-watch.ts';
 import { drivePromoting, promotingSteered } from '../groups/promoting.ts';
 import { createReleases, type Releases } from '../groups/releases.ts';
 import { ReturnWatch } from '../groups/site-moves/return-watch.ts';
@@ -32,7 +33,7 @@ import { BrokerSets } from '../rocketmq-sets/broker-sets.ts';
 import type { BrokerHeard } from '../rocketmq-sets/evidence.ts';
 import type { AppliedCommand } from '../state/apply.ts';
 import { type Command, type CommandType, groupOf } from '../state/command.ts';
-import { findGroup } from '../state/queries.ts';
+import { findGroup, isLostToOtherTier } from '../state/queries.ts';
 import type { BrokerGroup, MetadataState } from '../state/state.ts';
 import { handleRequest } from './client-requests.ts';
 import {
@@ -333,6 +334,7 @@ export class Coordinator {
     const group = findGroup(context.state(), done.ref.group);
     if (group === null) return;
     const run = this.#runOf(group, now);
+    noteDispute(run, done);
     // What was done in an earlier phase proves nothing in this one; it is asked for again where it is needed.
     if (done.phaseKey !== run.phaseKey) {
       this.#reconcile(group, now);
@@ -363,6 +365,8 @@ export class Coordinator {
       superviseWatched(context, this.#confirmations, group, run, now);
       return;
     }
+    watchIdentities(context, group, run, now, () => this.#now);
+    if (isLostToOtherTier(group)) return;
     switch (group.phase.kind) {
       case 'active':
         superviseActive(context, this.#confirmations, group, run, now);

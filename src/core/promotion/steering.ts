@@ -11,6 +11,10 @@ import type { ReplicaRef, ServerReport } from '../detection/evidence.ts';
 import type { Epoch, Incarnation, Lineage, ReplicaId, Term } from '../primitives/identifiers.ts';
 import type { ServerAccounts } from '../state/groups/accounts.ts';
 import type { KeptTail } from '../state/state.ts';
+import type { ServerIdentity } from './identity.ts';
+
+/** An address that refuses connections. A fenced Redis server follows it. */
+export const BLACKHOLE = { host: '127.0.0.1', port: 1 } as const;
 
 /** Where an action goes: everything that the driver needs to know of the server. */
 export type SteerTarget = ReplicaRef & {
@@ -61,6 +65,19 @@ export type SteerAction =
     }
   /** Follow `master`, as this replica's own inbound user there. Refused when the server is another incarnation. */
   | { readonly kind: 'attach'; readonly expectedIncarnation: Incarnation; readonly masterAddress: string }
+  /** Look only: whose server is this? With `isRequested` an operator asks, whose login may then be sent. */
+  | { readonly kind: 'identify'; readonly isRequested: boolean }
+  /**
+   * Gives the identified process this replica's users. Unless it `keepsRole`, it is also fenced and prepared. On request the
+   * keepers of `formerNames` are tried, too.
+   */
+  | {
+      readonly kind: 'take';
+      readonly expectedIncarnation: Incarnation;
+      readonly keepsRole: boolean;
+      readonly isRequested: boolean;
+      readonly formerNames: readonly ReplicaRef[];
+    }
   /** Hold back writes for at most `forMs` (planned moves); `resume` ends that. */
   | { readonly kind: 'pauseWrites'; readonly forMs: number }
   | { readonly kind: 'resumeWrites' }
@@ -140,6 +157,7 @@ export type SteerOutcome =
       readonly report: ServerReport | null;
       readonly syncSetVersion?: number | undefined;
     }
+  | { readonly kind: 'identified'; readonly identity: ServerIdentity }
   | { readonly kind: 'inspected'; readonly inspection: Inspection }
   | { readonly kind: 'checked'; readonly check: ServerCheck }
   | { readonly kind: 'tailKept'; readonly tail: KeptTail }

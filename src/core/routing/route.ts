@@ -13,7 +13,7 @@ import type {
   TopicName,
 } from '../primitives/identifiers.ts';
 import { accepted, type Result, refused } from '../primitives/refusal.ts';
-import { acknowledgingCount, activeSyncSet, isCaughtUp } from '../state/queries.ts';
+import { acknowledgingCount, activeSyncSet, isCaughtUp, isMasterHidden } from '../state/queries.ts';
 import type { BrokerGroup, MetadataState, Replica, Topic, TopicQueues, WritePolicy } from '../state/state.ts';
 
 /** How a write to the group is acknowledged: user `w-<syncSetVersion>` and `WAIT waitCount` on one connection. */
@@ -33,7 +33,9 @@ const replicaOf = (group: BrokerGroup, id: ReplicaId | null): Replica | null =>
  * is only watched it is null too: another tool moves its master, and pollux learns of that afterwards.
  */
 export const reigningMaster = (group: BrokerGroup): Replica | null =>
-  group.phase.kind === 'active' && !group.watchOnly ? replicaOf(group, group.master) : null;
+  group.phase.kind === 'active' && !group.watchOnly && !isMasterHidden(group)
+    ? replicaOf(group, group.master)
+    : null;
 
 /**
  * The site that the group's queues belong to: that of its master. During a promotion it is that of the committed candidate, and

@@ -43,6 +43,14 @@ export const findReplica = (group: BrokerGroup, id: ReplicaId): Replica | null =
 export const masterOf = (group: BrokerGroup): Replica | null =>
   group.master === null ? null : findReplica(group, group.master);
 
+/** Another tier steers most of the group's servers, so this one steers none. */
+export const isLostToOtherTier = ({ replicas }: BrokerGroup): boolean =>
+  2 * replicas.filter(({ stranger }) => stranger === 'otherTier').length > replicas.length;
+
+/** No client is told the master's address, because what answers there is not this tier's master. */
+export const isMasterHidden = (group: BrokerGroup): boolean =>
+  masterOf(group)?.stranger !== undefined || isLostToOtherTier(group);
+
 /** The rule that producers use: the newest in force. Null before the first promotion. */
 export const activeSyncSet = (group: BrokerGroup): SyncSet | null => group.syncSets.at(-1) ?? null;
 
@@ -55,7 +63,8 @@ export const acknowledgingCount = ({ members, rule }: Pick<SyncSet, 'members' | 
  * up, and the set before it stays until enough are. A replica that was caught up in that set, and is still a member, counts
  * as caught up meanwhile.
  */
-export function isCaughtUp(group: BrokerGroup, { id, incarnation }: Replica): boolean {
+export function isCaughtUp(group: BrokerGroup, { id, incarnation, stranger }: Replica): boolean {
+  if (stranger !== undefined) return false;
   const epochOfNewest = activeSyncSet(group)?.epoch;
   for (const set of group.syncSets.toReversed()) {
     const member = set.members.find((one) => one.replica === id && one.incarnation === incarnation);

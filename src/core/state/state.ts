@@ -87,7 +87,11 @@ export const declaredReplicaSchema = z.strictObject({
 
 export const accountsVersionSchema = z.literal([1, 2]);
 
+export const strangerKindSchema = z.enum(['otherServer', 'otherTier']);
+
 const replicaSchema = declaredReplicaSchema.extend({
+  /** What answers at its address in its place (`groups/strangers.ts`). */
+  stranger: strangerKindSchema.optional(),
   /** The process that pollux has fenced and taken in; another one of the same id counts for nothing. */
   incarnation: incarnationSchema.nullable(),
   /** Of pollux's accounts in the server's file (`groups/accounts.ts`); 1 where it is left out. */

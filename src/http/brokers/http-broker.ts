@@ -55,6 +55,8 @@ function contradiction(action: SteerAction, report: ServerReport): string | null
     case 'grant':
     case 'pauseWrites':
     case 'resumeWrites':
+    case 'identify':
+    case 'take':
     case 'inspect':
     case 'check':
     case 'keepTail':
@@ -103,10 +105,7 @@ type OrderContext = {
 };
 
 /** The state that an action orders, or a sentence why this kind of broker cannot take the order. */
-function orderedState(
-  action: Exclude<SteerAction, { kind: 'inspect' | 'check' | 'keepTail' | 'release' }>,
-  context: OrderContext,
-): OrderedState | string {
+function orderedState(action: OrderAction, context: OrderContext): OrderedState | string {
   switch (action.kind) {
     case 'revoke':
       return fencedAt(context.epoch);
@@ -152,7 +151,10 @@ const HEARD_WITHIN_DETECTION = 1 / 3;
 
 type Orders = { readonly id: OrdersId; readonly incarnation: Incarnation; readonly state: OrderedState };
 
-type OrderAction = Exclude<SteerAction, { kind: 'inspect' | 'check' | 'keepTail' | 'release' }>;
+type OrderAction = Exclude<
+  SteerAction,
+  { kind: 'identify' | 'take' | 'inspect' | 'check' | 'keepTail' | 'release' }
+>;
 
 type UnderWay = {
   readonly id: OrdersId;

@@ -184,6 +184,8 @@ export class HttpBrokers implements DriverPort {
       case 'release':
         broker.release();
         return { kind: 'done', report: broker.report };
+      case 'identify':
+      case 'take':
       case 'check':
       case 'keepTail':
         return { kind: 'failed', reason: 'refused', detail: 'only Redis servers are asked for this' };

@@ -27,6 +27,8 @@ import { accepted, type Result, refused } from '../../core/primitives/refusal.ts
 import type { Inspection } from '../../core/promotion/steering.ts';
 import { publishedWaitCount, timeFenceOf } from '../../core/promotion/write-rule.ts';
 import { type WriteTerms, writeTermsOf } from '../../core/routing/route.ts';
+import { checkLevels } from '../../core/state/command-rule.ts';
+import { IDENTITY_LEVEL } from '../../core/state/groups/accounts.ts';
 import { changeOf, settingsOf } from '../../core/state/groups/settings.ts';
 import { activeSyncSet, isAutomaticStopped, masterOf } from '../../core/state/queries.ts';
 import type { BrokerGroup, GroupPhase, MetadataState, Replica } from '../../core/state/state.ts';
@@ -366,6 +368,27 @@ export const groupChange = serveBody(
       wallMs: ports.clock.now().wallMs,
     });
     return withFieldNamed(changed, 'key', 'group');
+  },
+);
+
+export const replicaTake = serveBody(
+  ENDPOINTS.replicaTake,
+  async ({ parameters, query, body, by, ports }) => {
+    const { featureLevel } = ports.face.state();
+    const known = checkLevels({ type: 'replica take' }, { command: IDENTITY_LEVEL }, featureLevel);
+    if (!known.ok) return known;
+    const reply = await ports.face.submit({
+      type: 'takeReplica',
+      group: keyOf(query, parameters.group),
+      replica: replicaId(parameters.replica),
+      planOnly: body.plan,
+      unsafe: body.unsafe,
+      by,
+    });
+    if (!reply.ok) return reply;
+    return reply.value.kind === 'replicaPlan'
+      ? accepted(reply.value)
+      : unexpectedReply('takeReplica', reply.value);
   },
 );
 

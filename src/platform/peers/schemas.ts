@@ -230,6 +230,14 @@ const actionSchema = z.discriminatedUnion('kind', [
     expectedIncarnation: incarnationSchema,
     masterAddress: addressSchema,
   }),
+  z.looseObject({ kind: z.literal('identify'), isRequested: z.boolean() }),
+  z.looseObject({
+    kind: z.literal('take'),
+    expectedIncarnation: incarnationSchema,
+    keepsRole: z.boolean(),
+    isRequested: z.boolean(),
+    formerNames: z.array(replicaRefSchema).max(LIMITS.replicasPerGroup),
+  }),
   z.looseObject({ kind: z.literal('pauseWrites'), forMs: millisecondsSchema }),
   z.looseObject({ kind: z.literal('resumeWrites') }),
   z.looseObject({
@@ -257,6 +265,7 @@ const accountsSchema = z.looseObject({
   version: accountsVersionSchema,
   fileVersion: accountsVersionSchema,
   requestedUntilWallMs: z.number().nullable(),
+  tier: z.looseObject({ id: z.string(), claim: z.enum(['adoption', 'restore']).nullable() }).optional(),
   upstreams: z
     .array(z.looseObject({ replica: replicaIdSchema, address: addressSchema }))
     .max(LIMITS.replicasPerGroup),
@@ -300,12 +309,26 @@ const serverCheckSchema = z.looseObject({
   fileWritten: z.boolean(),
 }) satisfies z.ZodType<ServerCheck>;
 
+const identitySchema = z.looseObject({
+  report: reportSchema,
+  keys: countSchema,
+  unsavedChanges: countSchema,
+  keeper: z.enum(['own', 'none', 'other']),
+  otherTier: z.looseObject({ id: z.string(), hasSteered: z.boolean() }).nullable(),
+  dataOf: z.string().nullable(),
+  isFenced: z.boolean(),
+  wasSteered: z.boolean(),
+  hasJustStartedEmpty: z.boolean(),
+  isOneOfSeveral: z.boolean(),
+});
+
 const steerOutcomeSchema = z.discriminatedUnion('kind', [
   z.looseObject({
     kind: z.literal('done'),
     report: reportSchema.nullable(),
     syncSetVersion: countSchema.optional(),
   }),
+  z.looseObject({ kind: z.literal('identified'), identity: identitySchema }),
   z.looseObject({ kind: z.literal('inspected'), inspection: inspectionSchema }),
   z.looseObject({ kind: z.literal('checked'), check: serverCheckSchema }),
   z.looseObject({ kind: z.literal('tailKept'), tail: keptTailSchema }),
@@ -401,6 +424,13 @@ const requestSchema = z.discriminatedUnion('type', [
   }),
   z.looseObject({ type: z.literal('switchover'), ...moveSchema, planOnly: z.boolean() }),
   z.looseObject({
+    type: z.literal('takeReplica'),
+    ...refSchema,
+    planOnly: z.boolean(),
+    unsafe: z.boolean(),
+    by: textSchema,
+  }),
+  z.looseObject({
     type: z.literal('drillPlan'),
     kind: drillKindSchema,
     idc: siteNameSchema,
@@ -430,6 +460,7 @@ const replySchema = z.discriminatedUnion('ok', [
         'current',
         'applied',
         'plan',
+        'replicaPlan',
         'moveStarted',
         'movePlan',
         'drillPlan',

@@ -1,4 +1,6 @@
 /** Subcommands of SENTINEL that only look. */
+
+import { isMasterHidden } from '../../core/state/queries.ts';
 import type { BrokerGroup } from '../../core/state/state.ts';
 import { addressOf, slavesOf } from '../group-directory.ts';
 import { nodeId } from '../ports.ts';
@@ -62,7 +64,7 @@ function answerOf(group: BrokerGroup): Reply {
   const known = answers.get(group);
   if (known !== undefined) return known;
   const { host, port } = addressOf(lastMaster(group));
-  const answer = bulks([host, port]);
+  const answer = isMasterHidden(group) ? NULL_ARRAY : bulks([host, port]);
   answers.set(group, answer);
   return answer;
 }

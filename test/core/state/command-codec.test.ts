@@ -108,6 +108,12 @@ const everyCommand: { readonly [Type in Command['type']]: Extract<Command, { typ
     replica: replicaId('orders-1'),
     version: 2,
   },
+  'group.noteStranger': {
+    type: 'group.noteStranger',
+    key: ORDERS,
+    replica: replicaId('orders-1'),
+    stranger: 'otherTier',
+  },
   'group.fence': fence(2, {
     evidence: [
       {

@@ -16,6 +16,10 @@ const ADMIN = ['admin', 'slow', 'dangerous'] as const;
 const TABLE: Readonly<Record<string, CommandFacts>> = {
   ping: { words: 1, categories: ['fast', 'connection'] },
   auth: { words: 2, categories: ['fast', 'connection'], whileLoading: true },
+  hello: { words: 4, categories: ['fast', 'connection'], whileLoading: true },
+  'function|list': { words: 2, categories: ['slow', 'scripting'] },
+  'function|load': { words: 3, categories: ['write', 'slow', 'scripting'], isWrite: true },
+  'function|delete': { words: 3, categories: ['write', 'slow', 'scripting'], isWrite: true },
   info: { words: 1, categories: ['slow', 'dangerous'], whileLoading: true },
   multi: { words: 1, exact: true, categories: ['fast', 'transaction'], whileLoading: true },
   exec: { words: 1, exact: true, categories: ['slow', 'transaction'], whileLoading: true },

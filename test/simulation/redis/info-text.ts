@@ -1,4 +1,6 @@
 /** `INFO`, in the form in which Redis 7.0 answers it, as far as anybody here reads it. */
+
+import { keyCountOf } from './commands/function-commands.ts';
 import type { ServerProcess } from './server-process.ts';
 
 type Lines = readonly string[];
@@ -10,15 +12,17 @@ function serverLines({ host, runId }: ServerProcess): Lines {
     `redis_version:${host.version}`,
     'redis_mode:standalone',
     `run_id:${runId}`,
+    `uptime_in_seconds:${Math.floor((host.ground.nowMs() - host.lastStart.atMs) / 1_000)}`,
     `tcp_port:${host.port}`,
     `config_file:${host.file === null ? '' : host.configPath}`,
   ];
 }
 
-function persistenceLines({ loading, settings }: ServerProcess): Lines {
+function persistenceLines({ host, loading, settings }: ServerProcess): Lines {
   return [
     `loading:${loading ? 1 : 0}`,
     'async_loading:0',
+    `rdb_last_load_keys_loaded:${keyCountOf(host.lastStart.writes)}`,
     `aof_enabled:${settings.isOn('appendonly') ? 1 : 0}`,
   ];
 }
@@ -66,7 +70,7 @@ function replicationLines(process: ServerProcess): Lines {
 }
 
 function keyspaceLines({ writes }: ServerProcess): Lines {
-  const keys = new Set(writes.map((write) => write.key)).size;
+  const keys = keyCountOf(writes);
   return keys === 0 ? [] : [`db0:keys=${keys},expires=0,avg_ttl=0`];
 }
 

@@ -46,6 +46,10 @@ export class ModelServer {
   laggingUntilMs = 0;
   /** When it last went on after standing still. */
   wentOnMs = Number.NEGATIVE_INFINITY;
+  /** When its process started, and what that loaded from a snapshot. */
+  lastStart: { readonly atMs: number; readonly writes: readonly Write[] } = { atMs: 0, writes: [] };
+  /** A stranger has its address. */
+  isLent = false;
   #stopped = false;
   #waiting: (() => void)[] = [];
   #saved: Saved | null = null;
@@ -94,6 +98,7 @@ export class ModelServer {
     if (logged !== null) process.load([...logged], () => undefined);
     else if (this.#saved !== null && process.settings.text('save') !== '')
       this.#bootFromSnapshot(process, this.#saved);
+    this.lastStart = { atMs: this.ground.nowMs(), writes: logged === null ? [...process.writes] : [] };
     this.journal.started(process);
   }
 
@@ -126,6 +131,19 @@ export class ModelServer {
     this.#waiting = [];
     process.end();
     this.journal.ended(process);
+  }
+
+  /** A stranger runs at this address, from its own file and log of writes, until the returned function is called. */
+  lend(file: ServerFile, writes: readonly Write[]): () => void {
+    this.kill();
+    const own = [this.file, this.#logged, this.#saved, false] as const;
+    [this.file, this.#logged, this.#saved, this.isLent] = [file, writes, null, true];
+    this.start();
+    return () => {
+      this.kill();
+      [this.file, this.#logged, this.#saved, this.isLent] = own;
+      this.start();
+    };
   }
 
   stop(): void {

@@ -241,7 +241,7 @@ export class ServerProcess {
   }
 
   #forbidden(session: Session, name: string): ErrorReply | null {
-    if (name === 'auth' || session.user?.may(name) === true) return null;
+    if (name === 'auth' || name === 'hello' || session.user?.may(name) === true) return null;
     return new ErrorReply(`NOPERM this user has no permissions to run the '${name}' command`);
   }
 

@@ -8,7 +8,7 @@ import { z } from 'zod';
 import type { ReplicaId } from '../../primitives/identifiers.ts';
 import { accepted, type Result } from '../../primitives/refusal.ts';
 import { groupCommandRule } from '../command-rule.ts';
-import { findReplica } from '../queries.ts';
+import { findReplica, isBeingRestored } from '../queries.ts';
 import {
   accountsVersionSchema,
   type BrokerGroup,
@@ -24,9 +24,14 @@ export type AccountsVersion = Replicated<typeof accountsVersionSchema>;
 export const SHARED_ACCOUNTS = 1;
 export const OWN_ACCOUNTS = 2;
 const OWN_ACCOUNTS_LEVEL = 2;
+/** From this level on servers carry marks, and have to prove whose they are. */
+export const IDENTITY_LEVEL = 3;
 
 /** An adoption counts as its operator's request for this long. `group add` waits half of it. */
 const ADOPTION_REQUEST_MS = 120_000;
+
+/** The tier that steers. `claim` says why it may replace the mark of another tier, provided that one is gone. */
+export type SteeringTier = { readonly id: string; readonly claim: 'adoption' | 'restore' | null };
 
 /** What a driver has to know to log in at one server. */
 export type ServerAccounts = {
@@ -38,6 +43,8 @@ export type ServerAccounts = {
   readonly requestedUntilWallMs: number | null;
   /** The servers that it may follow. Each takes another password from it. */
   readonly upstreams: readonly { readonly replica: ReplicaId; readonly address: string }[];
+  /** Left out below {@link IDENTITY_LEVEL}. */
+  readonly tier?: SteeringTier | undefined;
 };
 
 export const accountsVersionOf = ({ featureLevel }: MetadataState): AccountsVersion =>
@@ -64,17 +71,37 @@ function requestedUntil(state: MetadataState, { phase, restored }: BrokerGroup):
   return began === undefined ? null : began.wallMs + ADOPTION_REQUEST_MS;
 }
 
+/** The group's servers may still be unprepared. */
+export const isBeingAdopted = ({ master, phase, restored }: BrokerGroup): boolean =>
+  master === null && phase.kind === 'fencing' && restored === undefined;
+
+function tierOf(
+  { featureLevel, tierId: id }: MetadataState,
+  group: BrokerGroup | null,
+): Pick<ServerAccounts, 'tier'> {
+  if (featureLevel < IDENTITY_LEVEL || id === null) return {};
+  if (group !== null && isBeingRestored(group)) return { tier: { id, claim: 'restore' } };
+  return { tier: { id, claim: group !== null && isBeingAdopted(group) ? 'adoption' : null } };
+}
+
 /** `group` is null for a server that is not declared. */
 export function accountsOf(state: MetadataState, group: BrokerGroup | null, id: ReplicaId): ServerAccounts {
   const version = accountsVersionOf(state);
   const replica = group === null || group.watchOnly ? null : findReplica(group, id);
   if (group === null || replica === null)
-    return { version, fileVersion: version, requestedUntilWallMs: null, upstreams: [] };
+    return {
+      version,
+      fileVersion: version,
+      requestedUntilWallMs: null,
+      upstreams: [],
+      ...tierOf(state, null),
+    };
   return {
     version,
     fileVersion: fileVersionOf(replica),
     requestedUntilWallMs: requestedUntil(state, group),
     upstreams: group.replicas.map((other) => ({ replica: other.id, address: other.endpoints.replication })),
+    ...tierOf(state, group),
   };
 }
 

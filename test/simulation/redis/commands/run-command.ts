@@ -7,6 +7,7 @@ import type { Session } from '../session.ts';
 import { runAccessCommand } from './access-commands.ts';
 import { runClientCommand } from './client-commands.ts';
 import { runConfigCommand } from './config-commands.ts';
+import { keyCountOf, runFunctionCommand } from './function-commands.ts';
 import { runReplicationCommand } from './replication-commands.ts';
 
 export function runCommand(
@@ -20,11 +21,15 @@ export function runCommand(
   const family = name.split('|')[0];
   process.host.journal.executing(process, session, name);
   if (family === 'acl') return runAccessCommand(process, session, name, command);
+  if (family === 'function') return runFunctionCommand(process, name, command);
   if (family === 'client') return runClientCommand(process, session, name, command);
   if (family === 'config') return runConfigCommand(process, name, command);
   switch (name) {
     case 'ping':
       return 'PONG';
+    case 'hello':
+      session.clientName = command.at(-1) ?? '';
+      return ['server', 'redis'];
     case 'auth':
       return authenticate(process, session, command);
     case 'info':
@@ -44,7 +49,7 @@ export function runCommand(
     case 'get':
       return process.writes.findLast((write) => write.key === first)?.value ?? null;
     case 'dbsize':
-      return new Set(process.writes.map((write) => write.key)).size;
+      return keyCountOf(process.writes);
     case 'wait':
       if (process.link.master !== null)
         return new ErrorReply(

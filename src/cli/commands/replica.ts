@@ -1,0 +1,97 @@
+/** `pollux replica`: single servers of a group. */
+import { readFileSync } from 'node:fs';
+import { Command } from 'commander';
+import type { ReplicaPlan } from '../../contract/replica-take.ts';
+import { clusterName, groupKey, groupName, replicaId } from '../../core/primitives/identifiers.ts';
+import { type TemplateLines, templateLines } from '../../redis/template-lines.ts';
+import { usage } from '../connection.ts';
+import { done, failed, failureOutcome } from '../outcome.ts';
+import { type Register, subcommands } from '../register.ts';
+import { facts, lineList } from '../terminal.ts';
+
+function consequenceOf({ managed, taken, needsUnsafe, keys }: ReplicaPlan): string {
+  if (managed) return 'There is nothing to do.';
+  if (taken) return "The server is taken. 'pollux group show' tells when it is in the sync set.";
+  const plan =
+    "Nothing was changed. Taking it fences it, writes its file, and gives it the data of the group's master.";
+  if (needsUnsafe) return `${plan}\nAll its keys would be lost, so that needs --unsafe.`;
+  return keys === 0 ? plan : `${plan}\nWrites that only this server has would be lost.`;
+}
+
+const planText = (plan: ReplicaPlan): string =>
+  `${facts([
+    ['address', plan.address],
+    ['found as', plan.role],
+    ['keys', String(plan.keys)],
+    ['identity', plan.finding],
+  ])}\n\n${consequenceOf(plan)}`;
+
+const replicaTake = (register: Register): Command =>
+  register<{ readonly plan?: true; readonly unsafe?: true }>(
+    new Command('take')
+      .description("take the server at a replica's address into its group; --plan first")
+      .argument('<group>')
+      .argument('<replica>')
+      .option('--plan', 'only say what the server holds and would lose')
+      .option('--unsafe', "accept the loss of keys that are not proven to be the group's"),
+    async ({ client, cluster, progress }, { positionals: [group = '', replica = ''], options }) => {
+      const body = { plan: options.plan === true, unsafe: options.unsafe === true };
+      const answer = await progress.during(
+        `looking at ${replica}`,
+        client.call('replicaTake', { parameters: { group, replica }, query: { cluster }, body }),
+      );
+      return answer.ok ? done(answer.value, planText(answer.value)) : failureOutcome(answer.failure);
+    },
+  );
+
+function secretInFile(file: string): string {
+  try {
+    return readFileSync(file, 'utf8').trim();
+  } catch (error) {
+    throw usage(
+      `--secret-file: cannot read ${file}: ${error instanceof Error ? error.message : String(error)}`,
+    );
+  }
+}
+
+const templateText = (replica: string, { settings, users, defaultRules }: TemplateLines): string =>
+  lineList([
+    `# For ${replica} only. Put these lines last in its redis.conf, and remove any other replicaof.`,
+    ...settings,
+    '# With an aclfile, the users belong into that file. Never put them into an included file.',
+    ...users,
+    '# End your own line for the user default with:',
+    `# ${defaultRules}`,
+  ]);
+
+/** The hashes are made here, so that no answer of a node holds one. */
+const replicaConfig = (register: Register): Command =>
+  register<{ readonly secretFile: string }>(
+    new Command('config')
+      .description('print the lines for a redis.conf that Puppet, Ansible or a ConfigMap writes')
+      .argument('<group>')
+      .argument('<replica>')
+      .requiredOption('--secret-file <file>', "file with the nodes' redis.steeringSecret"),
+    async ({ client, cluster }, { positionals: [group = '', replica = ''], options }) => {
+      const secret = secretInFile(options.secretFile);
+      if (secret === '') return failed('usage', '--secret-file: the file is empty');
+      const shown = await client.call('groupGet', { parameters: { group }, query: { cluster } });
+      if (!shown.ok) return failureOutcome(shown.failure);
+      const ids = shown.value.replicas.map(({ id }) => id);
+      if (!ids.includes(replica)) return failed('usage', `the replicas of ${group} are ${ids.join(', ')}`);
+      const upgrade = await client.call('upgrade', {});
+      if (!upgrade.ok) return failureOutcome(upgrade.failure);
+      if (!upgrade.value.finished)
+        return failed(
+          'usage',
+          "older nodes cannot steer a server with these lines: run 'pollux upgrade finish' first",
+        );
+      const status = await client.call('status', {});
+      if (!status.ok) return failureOutcome(status.failure);
+      const server = { group: groupKey(clusterName(cluster), groupName(group)), replica: replicaId(replica) };
+      const lines = templateLines(secret, status.value.tierId ?? '', server);
+      return done(lines, templateText(replica, lines));
+    },
+  );
+
+export const replica = subcommands(replicaTake, replicaConfig);

@@ -1,0 +1,36 @@
+/** Taking the server that answers at a replica's address. */
+import { z } from 'zod';
+import { type EndpointShape, write } from './endpoint-shapes.ts';
+import { clusterQuerySchema, nameSchema } from './scalars.ts';
+
+const replicaPlanSchema = z.object({
+  kind: z.literal('replicaPlan'),
+  address: z.string(),
+  role: z.enum(['master', 'slave']),
+  keys: z.number(),
+  /** What proves that the server is the group's, or what speaks against it. */
+  finding: z.string(),
+  /** pollux managed it already, so there was nothing to do. */
+  managed: z.boolean(),
+  /** It holds keys that are not proven to be the group's. */
+  needsUnsafe: z.boolean(),
+  taken: z.boolean(),
+});
+export type ReplicaPlan = z.infer<typeof replicaPlanSchema>;
+
+export const replicaTakeEndpoints = {
+  replicaTake: {
+    ...write,
+    parameters: z.strictObject({ group: nameSchema, replica: nameSchema }),
+    query: clusterQuerySchema,
+    path: '/v1/groups/:group/replicas/:replica/take',
+    summary:
+      'Fence and prepare the server at the address of a replica; with "plan": true only say what it holds',
+    body: z.strictObject({
+      plan: z.boolean().default(false),
+      /** Accept the loss of keys that are not proven to be the group's. */
+      unsafe: z.boolean().default(false),
+    }),
+    answer: replicaPlanSchema,
+  },
+} as const satisfies Record<string, EndpointShape>;

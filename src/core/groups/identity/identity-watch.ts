@@ -1,0 +1,182 @@
+/**
+ * The leader asks who answers at an address whenever probes or actions give a reason for doubt. It takes back a server that
+ * proves to be the group's. It leaves any other alone, names it in an alert, and hides it from clients. This runs in every
+ * phase and under every brake, because a server with a file put back takes writes until it is fenced.
+ */
+import type { Context } from '../../context/context.ts';
+import type { GroupRun, IdentityWatch } from '../../context/group-run.ts';
+import type { SteerDone } from '../../context/steering-dispatcher.ts';
+import { isLockedOut, type ReplicaEvidence } from '../../detection/evidence.ts';
+import type { ReplicaId } from '../../primitives/identifiers.ts';
+import { type Instant, pauseMs } from '../../primitives/instant.ts';
+import { judgeIdentity, type ServerIdentity } from '../../promotion/identity.ts';
+import { BLACKHOLE, type SteerOutcome } from '../../promotion/steering.ts';
+import { IDENTITY_LEVEL, isBeingAdopted } from '../../state/groups/accounts.ts';
+import { isBeingRestored, isLostToOtherTier } from '../../state/queries.ts';
+import type { BrokerGroup, Replica } from '../../state/state.ts';
+import { holdingsText, lockedOutText, planAdvice, strangerAdvice, strangerText } from './stranger-texts.ts';
+import { lockedOutPeer, refOf, type Subject, steerSubject, takeServer } from './taking.ts';
+
+/** Pauses between two questions while a doubt lasts. The longest is below the default time fence. */
+const ASK_AGAIN_MS = { first: 100, longest: 2_000 } as const;
+/** A note that was proposed and is not applied by then is proposed again. */
+const PROPOSE_AGAIN_MS = 1_000;
+
+function watchOf(run: GroupRun, id: ReplicaId): IdentityWatch {
+  const watch = run.identities.get(id) ?? {
+    dueMs: 0,
+    questions: 0,
+    proposeDueMs: 0,
+    managed: null,
+    isDisputed: false,
+    alertCause: null,
+  };
+  run.identities.set(id, watch);
+  return watch;
+}
+
+export function watchIdentities(
+  context: Context,
+  group: BrokerGroup,
+  run: GroupRun,
+  now: Instant,
+  newest: () => Instant,
+): void {
+  if (group.kind !== 'redis' || context.state().featureLevel < IDENTITY_LEVEL || isBeingAdopted(group))
+    return;
+  for (const replica of group.replicas) watchReplica({ context, group, replica, now, newest }, run);
+}
+
+/** A server that refuses an action for the mark of another tier still answers probes. */
+export function noteDispute(run: GroupRun, { ref, outcome }: SteerDone): void {
+  if (outcome.kind === 'failed' && outcome.detail.startsWith('otherTier:'))
+    watchOf(run, ref.replica).isDisputed = true;
+}
+
+function watchReplica(subject: Subject, run: GroupRun): void {
+  const { context, group, replica, now } = subject;
+  const ref = refOf(subject);
+  const evidence = context.evidenceStore.of(ref);
+  if (evidence === null) return;
+  const watch = watchOf(run, replica.id);
+  const { outcome } = evidence.newest;
+  if (isLockedOut(outcome) || lockedOutPeer(subject) !== null || answersOddly(subject, run, evidence)) {
+    if (now.monotonicMs < watch.dueMs || context.dispatcher.isBusy(ref)) return;
+    watch.questions += 1;
+    watch.dueMs = now.monotonicMs + pauseMs(ASK_AGAIN_MS, watch.questions);
+    steerSubject(subject, { kind: 'identify', isRequested: false }, (told, after) =>
+      heed(after, watch, told),
+    );
+    return;
+  }
+  watch.questions = 0;
+  watch.dueMs = 0;
+  if (replica.stranger === 'otherTier') return;
+  // A server whose file could not be written answers like any other. Its alert lasts as long as its process.
+  if (watch.alertCause !== 'notTaken' || outcome.kind === 'refused') setAlert(subject, watch, null);
+  if (replica.stranger === undefined) return;
+  const answers =
+    outcome.kind === 'answered' ||
+    (outcome.kind === 'silent' && context.freshReport(group, replica.id, now) !== null);
+  if (answers) noteStranger(subject, watch, null);
+}
+
+/** The server takes the probe's login, but another tier may steer it, or it may have booted without its fence. */
+function answersOddly({ group, replica }: Subject, run: GroupRun, { newest }: ReplicaEvidence): boolean {
+  if (newest.outcome.kind !== 'answered' || isBeingRestored(group)) return false;
+  const watch = watchOf(run, replica.id);
+  if (watch.isDisputed || group.replicas.some(({ stranger }) => stranger === 'otherTier')) return true;
+  const { report, answerMs } = newest.outcome;
+  if (report.incarnation === replica.incarnation) {
+    const reigns = group.phase.kind === 'active' && replica.id === group.master;
+    return reigns && report.role === 'slave' && newest.atMs - answerMs > run.phaseSinceMs;
+  }
+  if (report.loading || [watch.managed, run.fenced.get(replica.id)].includes(report.incarnation))
+    return false;
+  return report.follows?.address !== `${BLACKHOLE.host}:${BLACKHOLE.port}`;
+}
+
+function heed(subject: Subject, watch: IdentityWatch, outcome: SteerOutcome): void {
+  if (outcome.kind === 'identified') heedIdentity(subject, watch, outcome.identity);
+  if (outcome.kind !== 'failed' || outcome.reason !== 'refused') return;
+  const probed = subject.context.evidenceStore.of(refOf(subject))?.newest.outcome;
+  if (probed?.kind === 'answered') return;
+  setAlert(subject, watch, { cause: 'lockedOut', text: lockedOutText(subject.group, subject.replica) });
+  if (isCutOffFromItsGroup(subject)) noteStranger(subject, watch, 'otherServer');
+}
+
+/** A wrong steering secret locks a node out, too. That must not hide a server which goes on working. */
+function isCutOffFromItsGroup(subject: Subject): boolean {
+  const { context, group, replica, now } = subject;
+  if (context.nodesThatReach(refOf(subject), now).length > 0) return false;
+  const others = group.replicas
+    .filter(({ id }) => id !== replica.id)
+    .flatMap(({ id }) => context.freshReport(group, id, now) ?? []);
+  const isFollowed = others.some(
+    ({ follows }) => follows?.linkUp === true && follows.address === replica.endpoints.replication,
+  );
+  return others.length > 0 && !isFollowed;
+}
+
+function heedIdentity(subject: Subject, watch: IdentityWatch, identity: ServerIdentity): void {
+  const { context, group, replica } = subject;
+  const { incarnation } = identity.report;
+  const verdict = judgeIdentity(group, identity, context.state().groups.values());
+  const leftAlone = `${holdingsText(identity)} answers there and is left alone`;
+  if (verdict.kind === 'loading') watch.questions = 0;
+  else if (verdict.kind === 'managed') {
+    watch.managed = incarnation;
+    watch.isDisputed = false;
+    if (watch.alertCause !== 'notTaken') setAlert(subject, watch, null);
+    noteStranger(subject, watch, null);
+  } else if (verdict.kind === 'stranger') {
+    const { cause } = verdict;
+    const text = `${leftAlone}, because ${strangerText(verdict)}. ${strangerAdvice(group, replica, verdict)}`;
+    setAlert(subject, watch, { cause, text });
+    if (cause === 'otherTier') noteStranger(subject, watch, cause);
+    else if (cause !== 'severalServers' && incarnation !== replica.incarnation)
+      noteStranger(subject, watch, 'otherServer');
+  } else if (isBeingRestored(group) || isLostToOtherTier(group)) {
+    const text = `${leftAlone}, because another tier may have released it. ${planAdvice(group, replica)}`;
+    setAlert(subject, watch, { cause: 'notPrepared', text });
+  } else takeBack(subject, watch, identity, verdict.proof);
+}
+
+function takeBack(subject: Subject, watch: IdentityWatch, identity: ServerIdentity, why: string): void {
+  takeServer(subject, { identity, why, request: null }, (outcome, after) => {
+    if (outcome.kind === 'done') setAlert(after, watch, null);
+    if (outcome.kind !== 'failed' || outcome.reason !== 'refused') return;
+    const text = `its file was put back, and it could not be prepared anew (${outcome.detail}). It takes writes after each start until its file has the lines of 'pollux replica config'`;
+    setAlert(after, watch, { cause: 'notTaken', text });
+  });
+}
+
+/** One alert for each address. */
+function setAlert(
+  { context, group, replica, now }: Subject,
+  watch: IdentityWatch,
+  alert: { readonly cause: string; readonly text: string } | null,
+): void {
+  const about = (cause: string) =>
+    ({ group: group.key, code: 'brokerRefused', replica: replica.id, cause }) as const;
+  if (watch.alertCause !== null && watch.alertCause !== alert?.cause)
+    context.setAlert(about(watch.alertCause), null, now);
+  watch.alertCause = alert?.cause ?? null;
+  if (alert !== null)
+    context.setAlert(about(alert.cause), `${replica.id} (${replica.endpoints.client}): ${alert.text}`, now);
+}
+
+/** A failover does not wait for this command, because it decides nothing by it. */
+function noteStranger(
+  { context, group, replica, now }: Subject,
+  watch: IdentityWatch,
+  stranger: NonNullable<Replica['stranger']> | null,
+): void {
+  // What another tier has taken stays that tier's, also after it has released the server.
+  const isNoted =
+    stranger === 'otherServer' ? replica.stranger !== undefined : (replica.stranger ?? null) === stranger;
+  if (isNoted || now.monotonicMs < watch.proposeDueMs) return;
+  watch.proposeDueMs = now.monotonicMs + PROPOSE_AGAIN_MS;
+  const command = { type: 'group.noteStranger', key: group.key, replica: replica.id, stranger } as const;
+  context.emit({ kind: 'propose', command, asker: null });
+}

@@ -1,0 +1,212 @@
+/** Identifies and takes the server at a replica's address: the steps that the leader's watch and `replica take` share. */
+import type { Context } from '../../context/context.ts';
+import type { Asker } from '../../context/effects.ts';
+import type { ClientReply, ClientRequest } from '../../context/requests.ts';
+import { isLockedOut, type ReplicaRef } from '../../detection/evidence.ts';
+import { commandFor } from '../../primitives/command-line.ts';
+import type { Incarnation, NodeName } from '../../primitives/identifiers.ts';
+import type { Instant } from '../../primitives/instant.ts';
+import { accepted, type Result, refused } from '../../primitives/refusal.ts';
+import { type IdentityVerdict, judgeIdentity, type ServerIdentity } from '../../promotion/identity.ts';
+import type { SteerAction, SteerOutcome } from '../../promotion/steering.ts';
+import { isBeingAdopted } from '../../state/groups/accounts.ts';
+import { refuseUnknownReplica, refuseWatchOnly } from '../../state/groups/group-changes.ts';
+import { findGroup, findReplica } from '../../state/queries.ts';
+import type { BrokerGroup, Replica } from '../../state/state.ts';
+import { holdingsText, strangerAdvice, strangerText } from './stranger-texts.ts';
+
+/** A replica as the state has it at `now`. `newest` tells the time when an outcome arrives. */
+export type Subject = {
+  readonly context: Context;
+  readonly group: BrokerGroup;
+  readonly replica: Replica;
+  readonly now: Instant;
+  readonly newest: () => Instant;
+};
+
+export const refOf = ({ group, replica }: Subject): ReplicaRef => ({ group: group.key, replica: replica.id });
+
+/** Nodes tell each other twice a second what they see. */
+const TOLD_WITHIN_MS = 1_500;
+
+/** Another node that the server locks out, where this node gets no answer at all. */
+export function lockedOutPeer(subject: Subject): NodeName | null {
+  const { context, now } = subject;
+  const ref = refOf(subject);
+  if (context.evidenceStore.of(ref)?.newest.outcome.kind !== 'silent') return null;
+  const recent = context.vantages.of(ref).filter(({ seenMs }) => now.monotonicMs - seenMs < TOLD_WITHIN_MS);
+  return recent.find(({ said }) => isLockedOut(said))?.node ?? null;
+}
+
+type OnOutcome = (outcome: SteerOutcome, subject: Subject) => void;
+
+const notDone = (detail: string): SteerOutcome => ({ kind: 'failed', reason: 'superseded', detail });
+
+/** `onOutcome` is called exactly once, whatever phase the group has by then. */
+export function steerSubject(subject: Subject, action: SteerAction, onOutcome: OnOutcome): void {
+  const { context, group, replica, now, newest } = subject;
+  const where = { ref: refOf(subject), address: replica.endpoints.client, broker: group.kind };
+  const via = lockedOutPeer(subject) ?? context.viaFor(group, replica.id, now);
+  const at = { term: context.leadership.term, nowMs: now.monotonicMs, via, phaseKey: 'any' };
+  const finish = (outcome: SteerOutcome): void => {
+    const current = findManaged(context, where.ref);
+    if (current.ok) onOutcome(outcome, { ...subject, ...current.value, now: newest() });
+    else onOutcome(notDone(current.refusal.message), subject);
+  };
+  const effect = context.leads(now) ? context.dispatcher.issue(where, action, at, finish) : null;
+  if (effect !== null) context.emit(effect);
+  else onOutcome(notDone('another action on it is under way, or the leader changes; try again'), subject);
+}
+
+function findManaged(context: Context, ref: ReplicaRef): Result<Pick<Subject, 'group' | 'replica'>> {
+  const group = findGroup(context.state(), ref.group);
+  if (group === null)
+    return refused('unknownGroup', `No broker group ${ref.group} is declared.`, { field: 'group' });
+  if (group.watchOnly) return refuseWatchOnly(group);
+  if (group.kind !== 'redis')
+    return refused('invalidRequest', `${group.key} has no Redis servers.`, { field: 'group' });
+  if (isBeingAdopted(group))
+    return refused('busy', `${group.key} is being adopted, which takes all its servers.`);
+  const replica = findReplica(group, ref.replica);
+  return replica === null
+    ? refuseUnknownReplica(group, ref.replica, 'replica')
+    : accepted({ group, replica });
+}
+
+/** Only a committed fencing ends a reign. So this process gets its users back, and keeps its role. */
+function isReigning({ phase, reigns }: BrokerGroup, process: Incarnation): boolean {
+  if (phase.kind === 'fencing') return false;
+  return process === (phase.kind === 'promoting' ? phase : reigns.at(-1))?.incarnation;
+}
+
+type TakeOrder = {
+  readonly identity: ServerIdentity;
+  readonly why: string;
+  /** Null where nobody asked. */
+  readonly request: { readonly by: string; readonly formerNames: readonly ReplicaRef[] } | null;
+};
+
+/** Fences and prepares the process that was identified. The ordinary rules attach it afterwards. */
+export function takeServer(
+  subject: Subject,
+  { identity, why, request }: TakeOrder,
+  onOutcome: OnOutcome,
+): void {
+  const { incarnation, role } = identity.report;
+  const keepsRole = isReigning(subject.group, incarnation);
+  const action = {
+    kind: 'take',
+    expectedIncarnation: incarnation,
+    keepsRole,
+    isRequested: request !== null,
+    formerNames: request?.formerNames ?? [],
+  } as const;
+  steerSubject(subject, action, (outcome, after) => {
+    const { context, group, replica, now } = after;
+    if (outcome.kind === 'done') {
+      const run = context.run(group.key, now);
+      run.chainGrants.delete(replica.id);
+      run.retryAtMs.delete(replica.id);
+      if (keepsRole) run.granted = null;
+      const hasStrayWrites = role === 'master' && !keepsRole && identity.unsavedChanges > 0;
+      const changes = hasStrayWrites ? ` and ${identity.unsavedChanges} changes since its last snapshot` : '';
+      const detail = `${replica.id} was taken as ${holdingsText(identity)}${changes}; ${why}`;
+      const taken = { by: request?.by ?? 'pollux', detail, wallMs: now.wallMs };
+      context.log('warn', 'replica.taken', { ...refOf(after), by: taken.by, detail });
+      const command = {
+        type: 'group.noteStranger',
+        key: group.key,
+        replica: replica.id,
+        stranger: null,
+        taken,
+      } as const;
+      context.emit({ kind: 'propose', command, asker: null });
+    }
+    onOutcome(outcome, after);
+  });
+}
+
+type TakeReplica = Extract<ClientRequest, { type: 'takeReplica' }>;
+type Reply = (reply: ClientReply) => void;
+
+/** An operator's request, so the operator's login may go to the address. */
+export function takeReplica(
+  context: Context,
+  asker: Asker,
+  request: TakeReplica,
+  newest: () => Instant,
+): void {
+  const reply: Reply = (answer) => context.emit({ kind: 'reply', asker, reply: answer });
+  const found = findManaged(context, request);
+  if (!found.ok) {
+    reply(found);
+    return;
+  }
+  const subject = { context, ...found.value, now: newest(), newest };
+  steerSubject(subject, { kind: 'identify', isRequested: true }, (outcome, after) => {
+    if (outcome.kind === 'identified') takeIdentified(after, request, outcome.identity, reply);
+    else reply(refusalOf(after, outcome));
+  });
+}
+
+function refusalOf({ replica }: Subject, outcome: SteerOutcome): ClientReply {
+  const { reason, detail } =
+    outcome.kind === 'failed' ? outcome : { reason: 'refused', detail: outcome.kind };
+  const message = `${replica.id} (${replica.endpoints.client}) cannot be taken: ${detail}`;
+  if (reason === 'superseded') return refused('busy', message);
+  return refused(reason === 'unreachable' ? 'brokerUnreachable' : 'brokerRefused', message);
+}
+
+function findingOf(verdict: IdentityVerdict): string {
+  if (verdict.kind === 'stranger') return strangerText(verdict);
+  if (verdict.kind === 'proven') return verdict.proof;
+  return verdict.kind === 'managed' ? 'pollux manages it already' : 'it is loading its data';
+}
+
+/** The replicas whose keeper the server may know. */
+function formerNamesOf({ context, group }: Subject, verdict: IdentityVerdict): ReplicaRef[] {
+  const isElsewhere = verdict.kind === 'stranger' && verdict.cause === 'otherGroup';
+  const { key, replicas } = (isElsewhere ? findGroup(context.state(), verdict.group) : null) ?? group;
+  return replicas.map(({ id }) => ({ group: key, replica: id }));
+}
+
+function takeIdentified(
+  subject: Subject,
+  request: TakeReplica,
+  identity: ServerIdentity,
+  reply: Reply,
+): void {
+  const { context, group, replica } = subject;
+  const verdict = judgeIdentity(group, identity, context.state().groups.values());
+  const finding = findingOf(verdict);
+  const plan = {
+    kind: 'replicaPlan',
+    address: replica.endpoints.client,
+    role: identity.report.role,
+    keys: identity.keys,
+    finding,
+    managed: verdict.kind === 'managed',
+    needsUnsafe: verdict.kind === 'stranger' && verdict.cause !== 'otherReplica' && identity.keys > 0,
+    taken: false,
+  } as const;
+  const notTaken = `${replica.id} was not taken: ${finding}.`;
+  if (verdict.kind === 'loading') reply(refused('busy', `${notTaken} Try again when it is done.`));
+  else if (verdict.kind === 'stranger' && verdict.cause === 'severalServers')
+    reply(refused('preflightFailed', `${notTaken} ${strangerAdvice(group, replica, verdict)}.`));
+  else if (request.planOnly || plan.managed) reply(accepted(plan));
+  else if (plan.needsUnsafe && !request.unsafe) {
+    const force = commandFor(group, 'replica take', replica.id, '--unsafe');
+    reply(
+      refused('unprovable', `${notTaken} It is ${holdingsText(identity)}. This accepts their loss: ${force}`),
+    );
+  } else {
+    const order = {
+      identity,
+      why: finding,
+      request: { by: request.by, formerNames: formerNamesOf(subject, verdict) },
+    };
+    takeServer(subject, order, (outcome, after) =>
+      reply(outcome.kind === 'done' ? accepted({ ...plan, taken: true }) : refusalOf(after, outcome)),
+    );
+  }
+}

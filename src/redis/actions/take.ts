@@ -1,0 +1,78 @@
+/**
+ * Takes the process that was identified: it gets this replica's keeper, is fenced, and is prepared anew. The fence comes
+ * before the file, so a server with a read-only file stops taking writes, too.
+ */
+import type { SteerAction, SteerOutcome } from '../../core/promotion/steering.ts';
+import { SHARED_ACCOUNTS } from '../../core/state/groups/accounts.ts';
+import { KEEPER_USER, PROBE_USER } from '../access-rules.ts';
+import { done, failed, type Step } from '../outcome.ts';
+import {
+  accountCommands,
+  createKeeper,
+  openSession,
+  openUnprepared,
+  type SteeringSession,
+} from '../steering-session.ts';
+import { refuseLivingTier } from '../tier-mark.ts';
+import { type ActionContext, expectIncarnation, transactAndReport } from './context.ts';
+import { revoke } from './fence.ts';
+
+type Take = Extract<SteerAction, { kind: 'take' }>;
+
+/** The run id is read on the connection that makes the change, because the next one may reach another server. */
+async function giveKeeper(
+  { settings, target }: ActionContext,
+  action: Take,
+  opened: Step<SteeringSession>,
+): Promise<Step<unknown>> {
+  if (!opened.ok) return opened;
+  const session = opened.value;
+  try {
+    const [same, clients] = await Promise.all([
+      expectIncarnation(session, action.expectedIncarnation),
+      session.ask(['CLIENT', 'LIST']),
+    ]);
+    if (!same.ok) return same;
+    if (!clients.ok) return clients;
+    return (
+      refuseLivingTier(String(clients.value), target.tier?.id ?? '') ??
+      (await createKeeper(session, settings, target))
+    );
+  } finally {
+    session.close();
+  }
+}
+
+/** A server that was prepared under another name obeys only that keeper. Such a login opens another server, so it needs a request. */
+async function gainAccess(context: ActionContext, action: Take): Promise<Step<unknown>> {
+  const { settings, target } = context;
+  const asOwner = await giveKeeper(context, action, await openUnprepared(settings, target));
+  if (asOwner.ok || !action.isRequested || asOwner.code !== 'missingPermission') return asOwner;
+  for (const former of [...action.formerNames, { version: SHARED_ACCOUNTS } as const]) {
+    const visitor = await openSession(settings, { ...target, ...former, isVisit: true });
+    if (visitor.ok || visitor.code !== 'notPrepared') return giveKeeper(context, action, visitor);
+  }
+  const advice = 'Set redis.admin, or start the server from a file without the users of pollux';
+  return { ...asOwner, detail: `${asOwner.detail}. ${advice}` };
+}
+
+export async function take(context: ActionContext, action: Take): Promise<SteerOutcome> {
+  let session = await context.session();
+  if (!session.ok && session.code === 'notPrepared') {
+    const gained = await gainAccess(context, action);
+    session = gained.ok ? await context.session() : gained;
+  }
+  if (!session.ok) return failed(session);
+  const same = await expectIncarnation(session.value, action.expectedIncarnation);
+  if (!same.ok) return failed(same);
+  // A session may have outlived the keeper. A server that is prepared gets its probe user with its file.
+  const users = action.keepsRole ? [KEEPER_USER, PROBE_USER] : [KEEPER_USER];
+  const report = await transactAndReport(
+    session.value,
+    accountCommands(context.settings, context.target, users),
+  );
+  if (!report.ok) return failed(report);
+  return action.keepsRole
+    ? done(report.value)
+    : revoke(context, { kind: 'revoke', killClients: true, prepare: true });
+}

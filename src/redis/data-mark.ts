@@ -1,0 +1,49 @@
+/**
+ * The mark in a group's data: a library with one function that does nothing, whose description names tier and group. A
+ * server that boots from an AOF with its file put back has no other proof of whose data it holds. A library is replicated
+ * and saved as keys are, but `SCAN`, `DBSIZE`, eviction and `FLUSHALL` do not touch it.
+ *
+ * No action fails for the mark. Without it, such a server waits for an operator.
+ */
+import type { ActionContext } from './actions/context.ts';
+import { type Step, taken } from './outcome.ts';
+import type { SteeringSession } from './steering-session.ts';
+
+export const DATA_MARK_LIBRARY = 'pollux_mark';
+
+type DataMark = { readonly tierId: string; readonly group: string };
+
+const libraryOf = ({ tierId, group }: DataMark): string =>
+  `#!lua name=${DATA_MARK_LIBRARY}\n` +
+  `redis.register_function{function_name='${DATA_MARK_LIBRARY}', callback=function() end, flags={'no-writes'}, ` +
+  `description=${JSON.stringify(`group ${group} of tier ${tierId}`)}}`;
+
+export async function readDataMark(session: SteeringSession): Promise<Step<DataMark | null>> {
+  const listed = await session.ask(['FUNCTION', 'LIST', 'LIBRARYNAME', DATA_MARK_LIBRARY]);
+  if (!listed.ok) return listed;
+  const [, group, tierId] =
+    /"group (\S{1,300}) of tier ([^"]{1,300})"/.exec(JSON.stringify(listed.value)) ?? [];
+  return taken(group === undefined || tierId === undefined ? null : { group, tierId });
+}
+
+/** For a master. One that refuses writes now gets the mark with its next grant or check. */
+export async function markData({ target: { tier, group }, session: open }: ActionContext): Promise<void> {
+  if (tier === undefined) return;
+  const session = await open();
+  if (!session.ok) return;
+  const mark = await readDataMark(session.value);
+  if (!mark.ok || (mark.value?.tierId === tier.id && mark.value.group === group)) return;
+  await session.value.ask(['FUNCTION', 'LOAD', 'REPLACE', libraryOf({ tierId: tier.id, group })]);
+}
+
+/** For a server that is being released. Slaves get the deletion from their master. */
+export async function unmarkData(context: ActionContext): Promise<void> {
+  if (context.target.tier === undefined) return;
+  const session = await context.session();
+  if (!session.ok) return;
+  const report = await session.value.report();
+  if (!report.ok || report.value.role !== 'master') return;
+  // Its slaves may be released already, and the time fence would then refuse the deletion.
+  await session.value.ask(['CONFIG', 'SET', 'min-replicas-to-write', '0']);
+  await session.value.ask(['FUNCTION', 'DELETE', DATA_MARK_LIBRARY]);
+}

@@ -1,0 +1,39 @@
+/** Lines for a redis.conf that a tool writes. With them a server boots fenced, and knows pollux without any other login. */
+import type { ReplicaRef } from '../core/detection/evidence.ts';
+import { BLACKHOLE } from '../core/promotion/steering.ts';
+import { OWN_ACCOUNTS } from '../core/state/groups/accounts.ts';
+import {
+  derivePassword,
+  HARMLESS_ADMIN_COMMANDS,
+  KEEPER_USER,
+  keeperRules,
+  PROBE_USER,
+  probeRules,
+  restrictedRules,
+} from './access-rules.ts';
+import { FENCED_SETTINGS, MANAGED_SETTINGS } from './managed-settings.ts';
+import { tierMark } from './tier-mark.ts';
+
+export type TemplateLines = {
+  readonly settings: readonly string[];
+  /** With hashes, never passwords. */
+  readonly users: readonly string[];
+  /** The end of the operator's own line for `default`. */
+  readonly defaultRules: string;
+};
+
+export function templateLines(steeringSecret: string, tierId: string, server: ReplicaRef): TemplateLines {
+  const user = (name: string, rules: typeof keeperRules): string => {
+    const password = derivePassword(steeringSecret, { ...server, version: OWN_ACCOUNTS }, name);
+    return ['user', name, ...rules(password, OWN_ACCOUNTS)].join(' ');
+  };
+  const settings = new Map<string, string>([...FENCED_SETTINGS, ...MANAGED_SETTINGS]);
+  return {
+    settings: [
+      `replicaof ${BLACKHOLE.host} ${BLACKHOLE.port}`,
+      ...[...settings].map((pair) => pair.join(' ')),
+    ],
+    users: [user(KEEPER_USER, keeperRules), user(PROBE_USER, probeRules), `user ${tierMark(tierId)} off`],
+    defaultRules: restrictedRules(HARMLESS_ADMIN_COMMANDS).join(' '),
+  };
+}
