@@ -60,6 +60,15 @@ export type BrokerFault =
       readonly by: 'bind' | 'maxclients';
       readonly forMs: number;
     }
+  /** It restarts with the file that it would have without pollux. */
+  | {
+      readonly kind: 'putFileBack';
+      readonly victim: Victim;
+      readonly downMs: number;
+      readonly hasReplicaOf: boolean;
+    }
+  /** It is killed, and a stranger with data has its address for so long. */
+  | { readonly kind: 'giveAddressAway'; readonly victim: Victim; readonly forMs: number }
   | { readonly kind: 'switchover'; readonly to: Victim | null }
   | { readonly kind: 'failover'; readonly to: Victim | null; readonly unsafe: boolean }
   | { readonly kind: 'setPolicy'; readonly policy: WritePolicy; readonly onShortage: OnShortage }

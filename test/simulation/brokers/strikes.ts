@@ -14,6 +14,7 @@ import type { BrokerFault, Moment, PlannedStrike, Victim } from './broker-plan.t
 import type { BrokerTier, TierGroup } from './broker-tier.ts';
 import { orderByHand, refuseFreshByHand } from './by-hand.ts';
 import { drillCommand } from './drill-command.ts';
+import { strikeIdentity } from './identity-faults.ts';
 
 /** What a cut has held back arrives within this time of its end. */
 const HELD_MS = 500;
@@ -169,6 +170,9 @@ export class Strikes {
         refuseFreshByHand(this.#tier, server, fault.by, fault.forMs);
         return true;
       }
+      case 'putFileBack':
+      case 'giveAddressAway':
+        return strikeIdentity(this.#tier, serverOf(fault.victim), fault);
       case 'switchover':
         return this.#ask({
           type: 'switchover',

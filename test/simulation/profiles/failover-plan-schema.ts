@@ -40,6 +40,13 @@ const brokerFaultSchema = z.discriminatedUnion('kind', [
     by: z.enum(['bind', 'maxclients']),
     forMs: durationMs,
   }),
+  z.strictObject({
+    kind: z.literal('putFileBack'),
+    victim: victimSchema,
+    downMs: durationMs,
+    hasReplicaOf: z.boolean(),
+  }),
+  z.strictObject({ kind: z.literal('giveAddressAway'), victim: victimSchema, forMs: durationMs }),
   z.strictObject({ kind: z.literal('switchover'), to: victimSchema.nullable() }),
   z.strictObject({ kind: z.literal('failover'), to: victimSchema.nullable(), unsafe: z.boolean() }),
   z.strictObject({ kind: z.literal('setPolicy'), policy: policySchema, onShortage: shortageSchema }),

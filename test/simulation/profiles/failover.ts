@@ -36,6 +36,7 @@ import { sharedPasswords } from '../oracles/brokers/passwords.ts';
 import { policyIsKept } from '../oracles/brokers/policy.ts';
 import { queues } from '../oracles/brokers/queues.ts';
 import { steeringSessions } from '../oracles/brokers/steering-sessions.ts';
+import { demandUnproven, strangersLeftAlone } from '../oracles/brokers/strangers.ts';
 import { timeFence } from '../oracles/brokers/time-fence.ts';
 import { consensusOracles } from '../oracles/consensus-oracles.ts';
 import type { Oracle } from '../oracles/oracle.ts';
@@ -73,6 +74,7 @@ export class Life {
       oneWritable(facts),
       committedFirst(facts),
       files(),
+      strangersLeftAlone(),
       steeringSessions(),
       discovery(),
       queues(),
@@ -283,6 +285,7 @@ export class Life {
         const command = { type: 'automatic.resume', scope, by: 'operator', wallMs: 0 } as const;
         this.insist({ type: 'propose', command }, () => undefined);
       }
+      this.#takeWhatWaits(group);
       this.#watchOver(group, 0);
     }
     const before = new Map<GroupKey, number>();
@@ -321,6 +324,28 @@ export class Life {
         this.world.count(unsafe ? 'lossAccepted' : 'movedByHand');
         this.world.note(`the operator moves ${group.key}${unsafe ? ' and accepts the loss' : ''}`);
         this.#move(group, unsafe, null);
+      }
+    });
+  }
+
+  /** An operator takes the servers that nothing proves to be the group's, once every stranger has left. */
+  #takeWhatWaits(group: TierGroup): void {
+    if (!this.plan.faults.some(({ strike }) => 'brokers' in strike && strike.brokers.kind === 'putFileBack'))
+      return;
+    this.world.at(HOPE_MS, () => {
+      for (const { group: key, replica, cause } of this.world.leader()?.loop().alerts() ?? []) {
+        const process = group.byReplica.get(replica ?? '')?.process ?? null;
+        if (cause !== 'unknownData' || replica === null || process === null) continue;
+        demandUnproven(process);
+        const request = {
+          type: 'takeReplica',
+          group: key,
+          replica,
+          planOnly: false,
+          unsafe: true,
+          by: 'operator',
+        } as const;
+        this.insist(request, () => this.world.count('takenByHand'));
       }
     });
   }
@@ -378,6 +403,8 @@ export const failover: Profile = {
     stopServer: 0.25,
     attachByHand: 0.04,
     refuseFresh: 0.03,
+    putFileBack: 0.05,
+    giveAddressAway: 0.03,
     failoverByHand: 0.02,
     switchover: 0.15,
     'switchover accepted': 0.03,
