@@ -2,6 +2,7 @@
 import { CLOCK_FAULTS } from './catalogue/clocks.ts';
 import { CRASHES } from './catalogue/crashes.ts';
 import { DISKS } from './catalogue/disks.ts';
+import { IDENTITIES } from './catalogue/identities.ts';
 import { NODES } from './catalogue/nodes.ts';
 import { OPERATORS } from './catalogue/operators.ts';
 import { PARTITIONS } from './catalogue/partitions.ts';
@@ -11,6 +12,7 @@ import type { Fault } from './fault.ts';
 
 export const FAMILIES: Readonly<Record<string, readonly Fault[]>> = {
   servers: SERVERS,
+  identities: IDENTITIES,
   nodes: NODES,
   partitions: PARTITIONS,
   disks: DISKS,
