@@ -32,6 +32,7 @@ import {
 } from './history.ts';
 import { passwordEndpoints } from './passwords.ts';
 import { releaseEndpoints } from './releases.ts';
+import { replicaTakeEndpoints } from './replica-take.ts';
 import { routeAnswerSchema, routeQuerySchema } from './routes.ts';
 import {
   clusterQuerySchema,
@@ -410,6 +411,7 @@ export const ENDPOINTS = {
   ...passwordEndpoints,
   ...groupEndpoints,
   ...adoptionEndpoints,
+  ...replicaTakeEndpoints,
   ...drillEndpoints,
   ...topicEndpoints,
   ...brokerSetEndpoints,

@@ -27,6 +27,7 @@ import {
   groupList,
   groupRemove,
   groupTake,
+  replicaTake,
   switchover,
 } from './endpoints/groups.ts';
 import { heartbeat } from './endpoints/heartbeat.ts';
@@ -83,6 +84,7 @@ export const SERVED_ENDPOINTS: Readonly<Record<Exclude<EndpointName, 'route' | '
   groupGet,
   groupChange,
   groupTake,
+  replicaTake,
   groupAcknowledge,
   groupRemove,
   sentinelMasters,

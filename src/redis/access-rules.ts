@@ -42,6 +42,10 @@ export const WRITER_USER = 'pollux-writer';
 /** Begins the name under which a file holds a user that an included file may declare too (`server-file.ts`). */
 export const SAVED_USER_PREFIX = 'pollux-saved:';
 export const isSavedUser = (userName: string): boolean => userName.startsWith(SAVED_USER_PREFIX);
+/** Looks at a server for a moment, beside the session that steers it. */
+export const VISITOR_USER = 'pollux-visitor';
+/** With a tier's id, the name of the disabled user that marks its servers. */
+export const TIER_MARK_PREFIX = 'pollux-tier-';
 
 /** Orders sessions: the later term steers, and within a term the session on the path that the leader used last. */
 export type SessionOrder = { readonly term: Term; readonly path: number };
@@ -74,6 +78,8 @@ export const isPolluxUser = (userName: string): boolean =>
   userName === KEEPER_USER ||
   userName === PROBE_USER ||
   userName === WRITER_USER ||
+  userName === VISITOR_USER ||
+  userName.startsWith(TIER_MARK_PREFIX) ||
   sessionOrderOf(userName) !== null ||
   isSavedUser(userName) ||
   isGrant(userName);
@@ -176,6 +182,9 @@ export const steeringRules = (password: string): readonly string[] =>
     '+client|list',
     '+client|pause',
     '+client|unpause',
+    '+function|list',
+    '+function|load',
+    '+function|delete',
     '+replicaof',
     '+multi',
     '+exec',

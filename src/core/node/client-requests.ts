@@ -8,6 +8,7 @@ import { alignGroup } from '../groups/alignment/align.ts';
 import { addGroup, failover, switchover, takeGroup } from '../groups/declare.ts';
 import { assess } from '../groups/detection/suspicion.ts';
 import { removalOf } from '../groups/releases.ts';
+import { takeReplica } from '../groups/identity/taking.ts';
 import type { DrillDriver } from '../groups/site-moves/site-moves.ts';
 import { unreachable } from '../primitives/assert.ts';
 import type { Instant } from '../primitives/instant.ts';
@@ -40,6 +41,9 @@ export function handleRequest(parts: RequestParts, asker: Asker, request: Client
       return;
     case 'alignGroup':
       alignGroup(context, asker, request, newest);
+      return;
+    case 'takeReplica':
+      takeReplica(context, asker, request, newest);
       return;
     case 'failover':
       failover(context, asker, request, now);

@@ -18,6 +18,7 @@ import { Relay } from '../detection/vantages.ts';
 import { activeSteered, superviseActive } from '../groups/active.ts';
 import { ServerConfirmations } from '../groups/detection/confirmation.ts';
 import { driveFencing, fencingSteered } from '../groups/fencing.ts';
+import { noteDispute, watchIdentities } from '../groups/identity/identity-watch.ts';
 import { drivePromoting, promotingSteered } from '../groups/promoting.ts';
 import { RedisReleases } from '../groups/redis-releases.ts';
 import { createReleases, type Releases } from '../groups/releases.ts';
@@ -34,7 +35,7 @@ import { BrokerSets } from '../rocketmq-sets/broker-sets.ts';
 import type { BrokerHeard } from '../rocketmq-sets/evidence.ts';
 import type { AppliedCommand } from '../state/apply.ts';
 import { type Command, type CommandType, groupOf } from '../state/command.ts';
-import { findGroup } from '../state/queries.ts';
+import { findGroup, isLostToOtherTier } from '../state/queries.ts';
 import type { BrokerGroup, MetadataState } from '../state/state.ts';
 import { handleRequest } from './client-requests.ts';
 import {
@@ -343,6 +344,7 @@ export class Coordinator {
     const run = this.#runOf(group, now);
     noteBoot(context, group, run, done, now);
     if (done.action.kind === 'restoreUsers') return;
+    noteDispute(run, done);
     // What was done in an earlier phase proves nothing in this one; it is asked for again where it is needed.
     if (done.phaseKey !== run.phaseKey) {
       this.#reconcile(group, now);
@@ -374,6 +376,8 @@ export class Coordinator {
       return;
     }
     restoreUsersAfterRestart(context, group, run, now);
+    watchIdentities(context, group, run, now, () => this.#now);
+    if (isLostToOtherTier(group)) return;
     switch (group.phase.kind) {
       case 'active':
         superviseActive(context, this.#confirmations, group, run, now);

@@ -15,6 +15,10 @@ import type { ServerAsFound } from '../state/groups/as-found.ts';
 import type { FileAction, FileOutcome, ReleaseOrder } from '../state/groups/file-steering.ts';
 import type { KeptTail } from '../state/state.ts';
 import type { Carry, ServerProfile } from './server-profile.ts';
+import type { ServerIdentity } from './identity.ts';
+
+/** An address that refuses connections. A fenced Redis server follows it. */
+export const BLACKHOLE = { host: '127.0.0.1', port: 1 } as const;
 
 /** Where an action goes: everything that the driver needs to know of the server. */
 export type SteerTarget = ReplicaRef & {
@@ -69,6 +73,19 @@ export type SteerAction =
     }
   /** Follow `master`, as this replica's own inbound user there. Refused when the server is another incarnation. */
   | { readonly kind: 'attach'; readonly expectedIncarnation: Incarnation; readonly masterAddress: string }
+  /** Look only: whose server is this? With `isRequested` an operator asks, whose login may then be sent. */
+  | { readonly kind: 'identify'; readonly isRequested: boolean }
+  /**
+   * Gives the identified process this replica's users. Unless it `keepsRole`, it is also fenced and prepared. On request the
+   * keepers of `formerNames` are tried, too.
+   */
+  | {
+      readonly kind: 'take';
+      readonly expectedIncarnation: Incarnation;
+      readonly keepsRole: boolean;
+      readonly isRequested: boolean;
+      readonly formerNames: readonly ReplicaRef[];
+    }
   /** Hold back writes for at most `forMs` (planned moves); `resume` ends that. */
   | { readonly kind: 'pauseWrites'; readonly forMs: number }
   | { readonly kind: 'resumeWrites' }
@@ -172,6 +189,7 @@ export type SteerOutcome =
       /** The settings that a promotion has changed. */
       readonly inherited?: SettingValues | undefined;
     })
+  | { readonly kind: 'identified'; readonly identity: ServerIdentity }
   | { readonly kind: 'inspected'; readonly inspection: Inspection }
   | { readonly kind: 'profiled'; readonly profile: ServerProfile }
   | { readonly kind: 'checked'; readonly check: ServerCheck }

@@ -15,6 +15,7 @@ import { FAILOVER_COMMANDS } from './groups/failover.ts';
 import { OBSERVATION_COMMANDS } from './groups/observe.ts';
 import { SERVER_NOTES_COMMANDS } from './groups/server-notes.ts';
 import { RELEASE_COMMANDS } from './groups/releases.ts';
+import { STRANGER_COMMANDS } from './groups/strangers.ts';
 import { SYNC_SET_COMMANDS } from './groups/sync-set.ts';
 import { USER_COMMANDS } from './groups/users.ts';
 import { BROKER_SET_COMMANDS } from './rocketmq/broker-set-command.ts';
@@ -40,6 +41,7 @@ const [first, ...others] = [
   ...USER_COMMANDS,
   ...SERVER_NOTES_COMMANDS,
   ...ACCOUNTS_COMMANDS,
+  ...STRANGER_COMMANDS,
   ...HISTORY_COMMANDS,
   ...STOP_COMMANDS,
   ...TOPIC_COMMANDS,

@@ -56,6 +56,8 @@ function contradiction(action: SteerAction, report: ServerReport): string | null
     case 'grant':
     case 'pauseWrites':
     case 'resumeWrites':
+    case 'identify':
+    case 'take':
     case 'inspect':
     case 'align':
     case 'check':
@@ -107,10 +109,7 @@ type OrderContext = {
 };
 
 /** The state that an action orders, or a sentence why this kind of broker cannot take the order. */
-function orderedState(
-  action: Exclude<SteerAction, FileAction | { kind: 'inspect' | 'align' | 'check' | 'keepTail' | 'release' }>,
-  context: OrderContext,
-): OrderedState | string {
+function orderedState(action: OrderAction, context: OrderContext): OrderedState | string {
   switch (action.kind) {
     case 'revoke':
       return fencedAt(context.epoch);
@@ -156,7 +155,7 @@ const HEARD_WITHIN_DETECTION = 1 / 3;
 
 type Orders = { readonly id: OrdersId; readonly incarnation: Incarnation; readonly state: OrderedState };
 
-type OrderAction = Exclude<SteerAction, FileAction | { kind: 'inspect' | 'align' | 'check' | 'keepTail' | 'release' }>;
+type OrderAction = Exclude<SteerAction, FileAction | { kind: 'identify' | 'take' | 'inspect' | 'align' | 'check' | 'keepTail' | 'release' }>;
 
 type UnderWay = {
   readonly id: OrdersId;

@@ -187,6 +187,8 @@ export class HttpBrokers implements DriverPort {
       case 'align':
       case 'restoreUsers':
       case 'chooseLogins':
+      case 'identify':
+      case 'take':
       case 'check':
       case 'keepTail':
         return { kind: 'failed', reason: 'refused', detail: 'only Redis servers are asked for this' };

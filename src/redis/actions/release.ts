@@ -50,6 +50,7 @@ import {
   restoreSavedUsers,
 } from '../server-file.ts';
 import { openOwner, reportFrom, type SteeringSession, withWriter } from '../steering-session.ts';
+import { changedPassword, settleUsersForRelease } from '../users/changed-logins.ts';
 import { type ActionContext, blackholeAddress } from './context.ts';
 
 /** A leader sends no order while the tier's upgrade is unfinished. */
@@ -78,10 +79,11 @@ type Accounts = {
 };
 
 async function readAccounts(
-  { settings, group }: ActionContext,
+  context: ActionContext,
   session: SteeringSession,
   asFound: ServerAsFound | null,
 ): Promise<Step<Accounts>> {
+ const { settings, group } = context;
   const [all, current] = await Promise.all([readUsers(session), readSettings(session, ['requirepass'])]);
   if (!all.ok) return all;
   if (!current.ok) return current;
@@ -95,7 +97,7 @@ async function readAccounts(
     givenBack: rulesGivenBack(user, recorded.get(user.name) ?? null, categories.value),
   }));
   const replicating = users.filter(({ givenBack }) => mayReplicate(givenBack));
-  const known = [current.value.get('requirepass'), settings.applicationPassword, settings.owner?.password];
+  const known = [...own.map(({ name }) => changedPassword(context, name)), current.value.get('requirepass'), settings.applicationPassword, settings.owner?.password];
   const passwords = known.flatMap((password) => password || []);
   return taken({
     grants: namesOf(all.value).filter(isGrant),
@@ -265,6 +267,8 @@ export async function release(context: ActionContext, order = WITHOUT_ORDER): Pr
     return failed(stop('refused', 'loading', 'the server is loading its data set'));
   const shownByRestart = await restoreSavedUsers(session);
   if (!shownByRestart.ok) return failed(shownByRestart);
+  const settled = await settleUsersForRelease(context, session);
+ if (!settled.ok) return failed(settled);
   const given = await giveBackInMemory(context, session, order);
   if (!given.ok) return failed(given);
   const report = await session.report();

@@ -14,7 +14,7 @@ import { openPassword, readAccessList, userAmong } from './server-users.ts';
 const changeOf = ({ target }: ActionContext, name: string) =>
   recordOf(target).users.find((user) => user.name === name)?.change ?? null;
 
-function changedPassword(context: ActionContext, name: string): string | null {
+export function changedPassword(context: ActionContext, name: string): string | null {
   const change = changeOf(context, name);
   return change === null ? null : openPassword(context, change.password);
 }

@@ -156,6 +156,12 @@ const everyCommand: { readonly [Type in Command['type']]: Extract<Command, { typ
   },
   'release.retry': { type: 'release.retry', key: ORDERS, wallMs: 1 },
   'release.forget': { type: 'release.forget', key: ORDERS },
+  'group.noteStranger': {
+    type: 'group.noteStranger',
+    key: ORDERS,
+    replica: replicaId('orders-1'),
+    stranger: 'otherTier',
+  },
   'group.fence': fence(2, {
     evidence: [
       {

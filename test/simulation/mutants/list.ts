@@ -3,6 +3,7 @@
 import { CLOCK_MUTANTS } from './clock-mutants.ts';
 import { CONSENSUS_MUTANTS } from './consensus-mutants.ts';
 import { FAILOVER_MUTANTS } from './failover-mutants.ts';
+import { IDENTITY_MUTANTS } from './identity-mutants.ts';
 import type { Mutant } from './mutant.ts';
 
-export const MUTANTS: readonly Mutant[] = [...CONSENSUS_MUTANTS, ...FAILOVER_MUTANTS, ...CLOCK_MUTANTS];
+export const MUTANTS: readonly Mutant[] = [...CONSENSUS_MUTANTS, ...FAILOVER_MUTANTS, ...CLOCK_MUTANTS, ...IDENTITY_MUTANTS];
