@@ -80,7 +80,8 @@ export function reignsOf(group: BrokerGroup): RestoredReigns {
   const withSharedAccounts = group.replicas
     .filter((replica) => fileVersionOf(replica) === SHARED_ACCOUNTS)
     .map(({ id }) => id);
-  return { rank, lineages: group.reigns.map(({ lineage }) => lineage), withSharedAccounts };
+  const retained = group.retained === undefined ? {} : { retained: group.retained.replicas };
+  return { rank, lineages: group.reigns.map(({ lineage }) => lineage), withSharedAccounts, ...retained };
 }
 
 /** The servers of a group that this tier released belong to their owner again. */

@@ -46,7 +46,9 @@ export const reportedSchema = z.object({
   ...report,
   follows: z.object(follows).nullable(),
   /** What a Redis server without a master holds; `lastSave` is null where it has not saved since its start. */
-  holds: z.object({ keys: z.number(), lastSave: z.string().nullable() }).optional(),
+  holds: z
+    .object({ keys: z.number(), lastSave: z.string().nullable(), backlogBytes: z.number().optional() })
+    .optional(),
 });
 
 export const probeOutcomeSchema = z.discriminatedUnion('kind', [

@@ -43,14 +43,15 @@ function follows(fields: InfoFields): ServerReport['follows'] {
 
 /**
  * A slave's offset is what it has processed of its master's stream. Its own counter keeps the old value while a full
- * resync runs. A slave that never synchronised claims 1 although it holds nothing; only then its own counter is
- * right.
+ * resync runs. A slave that never synchronised claims 1 although it has no place in any stream. Its own
+ * counter is 0 then, but for Redis 8 after a start from an append-only file: that counts on under a new id.
  */
 function offsetOf(fields: InfoFields, role: ServerReport['role']): bigint | null {
   const own = integerField(fields, 'master_repl_offset');
   if (role === 'master') return own;
   const processed = integerField(fields, 'slave_repl_offset');
   if (processed === null || own === null || hasBacklog(fields)) return processed;
+  if (processed === 1n) return 0n;
   if (own < processed) return own;
   return processed;
 }
@@ -85,7 +86,30 @@ function holdings(fields: InfoFields, report: ServerReport): Pick<ServerReport, 
   const saves = integerField(fields, 'rdb_saves') ?? 0n;
   const savedAt = new Date(Number(integerField(fields, 'rdb_last_save_time')) * 1_000);
   const isKnown = saves > 0n && !Number.isNaN(savedAt.getTime());
-  return { holds: { keys: Number(countKeys(fields)), lastSave: isKnown ? savedAt.toISOString() : null } };
+  const backlogBytes = Number(fields.get('repl_backlog_histlen'));
+  const backlog = Number.isSafeInteger(backlogBytes) && backlogBytes > 0 ? { backlogBytes } : {};
+  return {
+    holds: { keys: Number(countKeys(fields)), lastSave: isKnown ? savedAt.toISOString() : null, ...backlog },
+  };
+}
+
+/** Left out where a number is missing or impossible: these numbers get into the log. */
+function disk(fields: InfoFields): Pick<ServerReport, 'disk'> {
+  const count = (name: string): number => Number(fields.get(name));
+  const keys = Number(countKeys(fields));
+  const unsavedChanges = count('rdb_changes_since_last_save');
+  const appendOnlyFile = isSet(fields, 'aof_enabled')
+    ? {
+        // The offset counts what still waits in the buffer, too.
+        bytes: count('aof_current_size') + count('aof_buffer_length'),
+        baseBytes: count('aof_base_size'),
+        isRewriting: isSet(fields, 'aof_rewrite_in_progress') || isSet(fields, 'aof_rewrite_scheduled'),
+      }
+    : null;
+  const counts = [keys, unsavedChanges, appendOnlyFile?.bytes ?? 0, appendOnlyFile?.baseBytes ?? 0];
+  return counts.every((one) => Number.isSafeInteger(one) && one >= 0)
+    ? { disk: { keys, unsavedChanges, appendOnlyFile } }
+    : {};
 }
 
 /**
@@ -113,14 +137,14 @@ export function serverReport(fields: InfoFields): ServerReport | null {
     connectedSlaves: Number(integerField(fields, 'connected_slaves') ?? 0n),
     epoch: null,
   };
-  return isSound(report) ? { ...report, ...holdings(fields, report) } : null;
+  return isSound(report) ? { ...report, ...holdings(fields, report), ...disk(fields) } : null;
 }
 
 /** Keys over all databases. A field of the keyspace section looks like `db0:keys=2,expires=0,avg_ttl=0`. */
 export function countKeys(fields: InfoFields): bigint {
   let keys = 0n;
   for (const [name, value] of fields) {
-    const match = /^db\d+$/.test(name) ? /^keys=(\d+)/.exec(value) : null;
+    const match = name.startsWith('db') && /^db\d+$/.test(name) ? /^keys=(\d+)/.exec(value) : null;
     if (match?.[1] !== undefined) keys += BigInt(match[1]);
   }
   return keys;

@@ -12,6 +12,7 @@ import type { SteeringProgress } from '../promotion/change-view.ts';
 import type { Finding } from '../promotion/steering.ts';
 import type { CommandType } from '../state/command.ts';
 import type { AccountsVersion } from '../state/groups/accounts.ts';
+import type { Checkpoint } from '../state/groups/restart-state.ts';
 import type { BrokerGroup, HistoryCandidate, SuspicionOutcome } from '../state/state.ts';
 import type { HistoryEvidence } from '../state/state-parts.ts';
 import type { Asker } from './effects.ts';
@@ -129,6 +130,10 @@ export type GroupRun = {
   readonly watches: Map<ReplicaId, ServerWatch>;
   /** Highest offset seen to be held by an acknowledging set in this reign. */
   floor: bigint;
+  /** The newest checkpoint, the reports that it was made of, and when one may be committed again. */
+  readonly checkpoint: { seen: Checkpoint | null; reports: readonly ServerReport[]; dueMs: number };
+  /** Alerts of retained servers are up. */
+  showsRetained: boolean;
   move: PlannedMove | null;
   /** Why the last planned move of this reign ended before FENCING was proposed. */
   abortedMove: string | null;
@@ -160,6 +165,8 @@ export const newGroupRun = (nowMs: number): GroupRun => ({
   grantsRead: new Map(),
   tailsTried: new Map(),
   floor: 0n,
+  checkpoint: { seen: null, reports: [], dueMs: nowMs },
+  showsRetained: false,
   move: null,
   abortedMove: null,
   note: null,

@@ -143,6 +143,26 @@ export type DrillPlanRow = {
   readonly waitsFor: string | null;
 };
 
+/** What a forced failover would do now. `contract/forced-failover.ts` explains the fields. */
+export type FailoverPlan = {
+  readonly kind: 'failoverPlan';
+  readonly chosen: ReplicaId | null;
+  readonly detail: string;
+  readonly retained: readonly ReplicaId[];
+  readonly blocked: boolean;
+  readonly servers: readonly (Place & {
+    readonly membership: string;
+    readonly holds: {
+      readonly restarted: boolean;
+      readonly offset: string;
+      readonly keys: number | null;
+      readonly appendOnlyBytes: number | null;
+      readonly lastSave: string | null;
+    } | null;
+    readonly cost: string;
+  })[];
+};
+
 export type ClientRequest =
   /** One command, judged by its own rule when it is applied. `untilApplied`: answered once it is applied here, too. */
   | { readonly type: 'propose'; readonly command: Command; readonly untilApplied?: boolean | undefined }
@@ -169,6 +189,12 @@ export type ClientRequest =
       readonly by: string;
       /** Why; kept in the history. */
       readonly note?: string | undefined;
+    }
+  | {
+      readonly type: 'failoverPlan';
+      readonly group: GroupKey;
+      readonly to: ReplicaId | null;
+      readonly unsafe: boolean;
     }
   /** Planned zero-loss move; `planOnly` says what would happen. */
   | {
@@ -215,6 +241,7 @@ export type ReplyValue =
       readonly lagBytes: bigint;
       readonly steps: readonly string[];
     }
+  | FailoverPlan
   | { readonly kind: 'drillPlan'; readonly rows: readonly DrillPlanRow[]; readonly leftOff: number }
   /** `detail` says what is missing; it means nothing where the promotion is provable. */
   | { readonly kind: 'assessment'; readonly provable: boolean; readonly detail: string }

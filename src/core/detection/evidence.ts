@@ -38,6 +38,21 @@ export type ServerReport = {
   readonly epoch: number | null;
   /** A slave without a link to a master, where it says so and is not loading: for people who choose between servers. */
   readonly holds?: Holdings | undefined;
+  /** Redis only: what its disk is measured by after a restart. */
+  readonly disk?: Disk | undefined;
+};
+
+export type AppendOnlyFile = {
+  readonly bytes: number;
+  readonly baseBytes: number;
+  readonly isRewriting: boolean;
+};
+
+type Disk = {
+  readonly keys: number;
+  /** Changes since the last snapshot. */
+  readonly unsavedChanges: number;
+  readonly appendOnlyFile: AppendOnlyFile | null;
 };
 
 /** No bigint among them: nodes of an earlier release show them as plain JSON. */
@@ -45,6 +60,8 @@ type Holdings = {
   readonly keys: number;
   /** In ISO 8601; null: not since the server was started. */
   readonly lastSave: string | null;
+  /** How much of its stream it still keeps; left out where that is nothing. */
+  readonly backlogBytes?: number | undefined;
 };
 
 export type ProbeOutcome =

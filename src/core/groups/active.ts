@@ -17,11 +17,13 @@ import { continuationOf } from '../promotion/history-place.ts';
 import { planChange } from '../promotion/sync-set-change.ts';
 import { activeSyncSet, findReplica, masterOf } from '../state/queries.ts';
 import type { BrokerGroup } from '../state/state.ts';
+import { keepCheckpoint } from './checkpoints.ts';
 import type { ServerConfirmations } from './detection/confirmation.ts';
 import { addStep, noteFencedReturn, recordOfFailover } from './detection/records.ts';
 import { noteFloor, reachableReads, reigningIncarnation, suspectMaster } from './detection/suspicion.ts';
 import { keepsTail, tailSteered } from './old-master-tail.ts';
 import { driveMove, expireMove, moveSteered } from './planned-move.ts';
+import { tendRetained } from './retained.ts';
 import { fileAttempted, noteLockedOut, serverChecked, watchServers } from './settings-watch.ts';
 
 /** Evidence shows within this time whom a replica follows after it was told. */
@@ -39,6 +41,8 @@ export function superviseActive(
   now: Instant,
 ): void {
   noteFloor(context, group, run);
+  keepCheckpoint(context, group, run, now);
+  tendRetained(context, group, run, now);
   expireMove(context, group, run, now);
   noteLockedOut(context, group, now);
   if (context.awaitsProposal(run, now)) return;

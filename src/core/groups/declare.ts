@@ -18,7 +18,7 @@ import {
 } from '../primitives/identifiers.ts';
 import type { Instant } from '../primitives/instant.ts';
 import { accepted, type RefusalCode, refused } from '../primitives/refusal.ts';
-import { predictSet, survives } from '../promotion/predict.ts';
+import { survives } from '../promotion/predict.ts';
 import type { Inspection, SteerOutcome } from '../promotion/steering.ts';
 import { waitCountForAnyMaster } from '../promotion/write-rule.ts';
 import type { Command } from '../state/command.ts';
@@ -28,8 +28,8 @@ import { refuseWatchOnly } from '../state/groups/group-changes.ts';
 import { settingsOf } from '../state/groups/settings.ts';
 import { findGroup, findReplica, isBeingRestored } from '../state/queries.ts';
 import { type BrokerGroup, CAPABILITIES, type MetadataState } from '../state/state.ts';
-import { shortfallText, toBeNamed, worstCaseBytes } from './detection/records.ts';
-import { fence, reachableReads } from './detection/suspicion.ts';
+import { fence } from './detection/suspicion.ts';
+import { checkLoss } from './forced-failover.ts';
 import { openMove, planMove } from './planned-move.ts';
 
 /** A plan that is not fit as a refusal: the first finding gives the code and the field, the sentence holds all of them. */
@@ -455,17 +455,10 @@ export function failover(context: Context, asker: Asker, request: Failover, now:
     reply(refuseUnderWay(context, group));
     return;
   }
-  const reads = reachableReads(context, group, run, now, null);
-  const prediction = predictSet(group, reads);
-  if (!prediction.provable) {
-    const equals = request.to === null ? toBeNamed(prediction, reads).map(({ replica }) => replica) : [];
-    if (!request.unsafe || equals.length > 0) {
-      const worst = worstCaseBytes(context, group, run, prediction.bestOffset);
-      const why = shortfallText(group, { ...prediction, worstCaseBytes: worst }, reads);
-      const named = equals.length > 0 ? { field: 'to', expected: equals.join(', ') } : {};
-      reply(refused('unprovable', `Nothing was done: ${why}`, named));
-      return;
-    }
+  const loss = checkLoss(context, group, run, request, now);
+  if (!loss.ok) {
+    reply(loss);
+    return;
   }
   const { to: preferred, unsafe, by, note } = request;
   const recordId = fence(

@@ -12,16 +12,22 @@ import { commandFor } from '../primitives/command-line.ts';
 import type { ReplicaId } from '../primitives/identifiers.ts';
 import type { Instant } from '../primitives/instant.ts';
 import { chooseCandidate } from '../promotion/candidates.ts';
+import { nextCheckpoint } from '../promotion/checkpoint.ts';
 import type { Choice } from '../promotion/choice.ts';
 import type { ServerRead } from '../promotion/coverage.ts';
 import { planReign } from '../promotion/new-reign.ts';
+import { nextSyncSetVersion } from '../state/groups/group-changes.ts';
 import { awaitsRestoredMaster, isBeingRestored } from '../state/queries.ts';
 import { isTakenBack } from '../state/site-moves/drill-queries.ts';
 import type { BrokerGroup, GroupPhase } from '../state/state.ts';
 import { findRecord } from '../state/tier/history.ts';
 import { closedSites } from '../state/tier/stops.ts';
-import { addStep, shortfallText, worstCaseBytes } from './detection/records.ts';
+import { asLastSeen, keepCheckpoint, knowsRestarts } from './checkpoints.ts';
+import { addStep } from './detection/records.ts';
+import { shortfallText, whyUnread, worstCaseBytes } from './detection/shortfall.ts';
+import { reachableReads } from './detection/suspicion.ts';
 import { grantRead, seekRestoredMaster } from './restored.ts';
+import { showRetained } from './retained.ts';
 
 /** Servers that have not answered by then are not waited for where a choice is possible without them. */
 const COLLECTION_MS = 1_000;
@@ -46,6 +52,8 @@ export function driveFencing(
     return;
   }
   collect(context, group, phase, run, now);
+  keepCheckpoint(context, group, run, now);
+  showRetained(context, group, run, now);
   if (!context.awaitsProposal(run, now)) choose(context, group, phase, run, now);
 }
 
@@ -108,9 +116,10 @@ function choose(context: Context, group: BrokerGroup, phase: Fencing, run: Group
   }));
   const wished = isTakenBack(context.state(), group) ? { ...phase, preferred: group.master } : phase;
   const choice = chooseCandidate({
-    group:
-      run.floor > group.floor ? { ...group, phase: wished, floor: run.floor } : { ...group, phase: wished },
+    group: { ...asLastSeen(group, run), phase: wished },
     reads,
+    canRetain: knowsRestarts(context),
+    whyUnread: (id) => whyUnread(context, group, id, now),
     avoided: new Set(context.state().idcStates.keys()),
     closedSites: closedSites(context.state(), phase.reason),
     collectionOver:
@@ -125,8 +134,7 @@ function choose(context: Context, group: BrokerGroup, phase: Fencing, run: Group
     return;
   }
   if (choice.kind === 'unprovable') {
-    const worst = worstCaseBytes(context, group, run, choice.bestOffset);
-    const detail = shortfallText(group, { ...choice, worstCaseBytes: worst }, reads);
+    const detail = shortfallText(context, group, run, choice, reachableReads(context, group, run, now, null));
     if (!context.raise(group.key, 'unprovable', detail, now)) return;
     const record = findRecord(context.state(), phase.recordId);
     addStep(context, record, { step: 'unprovable', detail, measuredLossBytes: null }, now);
@@ -151,9 +159,13 @@ function predictedLossBytes(
   switch (choice.ground) {
     case 'proven':
       return 0n;
+    case 'restarted':
+      return null;
     case 'async':
-    case 'unsafe':
       return worstCaseBytes(context, group, run, choice.cut);
+    case 'unsafe':
+      // The offset of a server without a place counts something else.
+      return choice.cutEpoch === null ? null : worstCaseBytes(context, group, run, choice.cut);
     default:
       return unreachable(choice.ground);
   }
@@ -181,6 +193,10 @@ function promote(
   now: Instant,
 ): void {
   const reign = planReign(group, choice, reads);
+  const next = { epoch: phase.epoch, syncSetVersion: nextSyncSetVersion(group), master: choice.candidate };
+  const checkpoint = knowsRestarts(context)
+    ? nextCheckpoint(asLastSeen(group, run).checkpoint, next, reads)
+    : undefined;
   context.log('warn', 'failover.promoting', {
     group: group.key,
     epoch: phase.epoch,
@@ -207,6 +223,9 @@ function promote(
       candidates: choice.candidates,
       predictedLossBytes: predictedLossBytes(context, group, run, choice),
       incarnations: reign.incarnations,
+      ...(choice.ground === 'restarted' ? { restarted: true } : {}),
+      ...(checkpoint === undefined ? {} : { checkpoint }),
+      ...(choice.retained.length === 0 ? {} : { retained: choice.retained }),
       wallMs: now.wallMs,
     },
     now,

@@ -156,7 +156,7 @@ function activate(
       key: group.key,
       epoch: phase.epoch,
       lineage: report.lineage,
-      reinstated: phase.candidate === group.master,
+      reinstated: phase.candidate === group.master && phase.incarnation === group.reigns.at(-1)?.incarnation,
       wallMs: now.wallMs,
     },
     now,

@@ -29,7 +29,7 @@ export function seekRestoredMaster(context: Context, group: BrokerGroup, run: Gr
   const force = commandFor(group, 'failover', '--unsafe', '--to SERVER', '--reason "why"');
   const message =
     `The group was restored, and its master is not known: ${found.detail}. Seen: ${seen}. ` +
-    `Bring back what is missing, or name the server whose data is kept; the others are emptied: ${force}`;
+    `Bring back what is missing, or name the server whose data the group goes on with: ${force}`;
   context.raise(group.key, 'unprovable', message, now);
 }
 

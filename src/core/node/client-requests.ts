@@ -6,6 +6,7 @@ import type { ClientRequest } from '../context/requests.ts';
 import { proposeForClient } from '../context/rules.ts';
 import { addGroup, failover, switchover, takeGroup } from '../groups/declare.ts';
 import { assess } from '../groups/detection/suspicion.ts';
+import { planFailover } from '../groups/forced-failover.ts';
 import type { DrillDriver } from '../groups/site-moves/site-moves.ts';
 import { unreachable } from '../primitives/assert.ts';
 import type { Instant } from '../primitives/instant.ts';
@@ -38,6 +39,9 @@ export function handleRequest(parts: RequestParts, asker: Asker, request: Client
       return;
     case 'failover':
       failover(context, asker, request, now);
+      return;
+    case 'failoverPlan':
+      context.emit({ kind: 'reply', asker, reply: planFailover(context, request, now) });
       return;
     case 'switchover': {
       switchover(context, asker, request, now);

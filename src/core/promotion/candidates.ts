@@ -9,8 +9,9 @@
 
 import { assert, must } from '../primitives/assert.ts';
 import { epoch, type ReplicaId, type SiteName } from '../primitives/identifiers.ts';
+import { retainedOf } from '../state/groups/restarts.ts';
 import type { BrokerGroup, HistoryCandidate, Replica } from '../state/state.ts';
-import type { CandidateInput, Choice, Fencing, Ground } from './choice.ts';
+import { type CandidateInput, type Choice, type Fencing, type Ground, isSilent } from './choice.ts';
 import {
   type CountedRead,
   type Coverage,
@@ -21,6 +22,17 @@ import {
   type ServerRead,
 } from './coverage.ts';
 import { comparePlaces, holdsBeginning, lastTakenInBy, type Place, sharedUpTo } from './history-place.ts';
+import {
+  byRank,
+  isAtRest,
+  isEmpty,
+  keysOf,
+  leadOf,
+  leastLoss,
+  mayHoldMoreThan,
+  reasonToName,
+} from './holdings.ts';
+import { judgeRestart } from './restart.ts';
 
 /** Whether `other` may hold what `furthest` lacks, for all that its offset says. */
 function mayHoldMore({ report: other }: ServerRead, { report: furthest }: ServerRead): boolean {
@@ -34,8 +46,8 @@ function mayHoldMore({ report: other }: ServerRead, { report: furthest }: Server
  * most. None where one server is ahead, or where there is no choice.
  *
  * A server that boots from its append-only file begins a stream of its own at offset 0, however much it holds. So after a
- * power cut the server that has everything may look like the one that has nothing. All servers but the chosen one are
- * emptied, so only a person may choose.
+ * power cut the server that has everything may look like the one that has nothing. A tier that cannot retain servers
+ * empties all but the chosen one, so only a person may choose there.
  */
 export function notToldApart(reads: readonly ServerRead[]): readonly ServerRead[] {
   const [furthest, ...others] = reads
@@ -62,7 +74,7 @@ const furtherFirst = (one: Fit, other: Fit): number => {
   return one.replica.id < other.replica.id ? -1 : 1;
 };
 
-function pick(fits: readonly Fit[], phase: Fencing): Pick {
+function pick(group: BrokerGroup, fits: readonly Fit[], phase: Fencing): Pick {
   if (phase.preferred !== null) {
     const named = fits.find((fit) => fit.replica.id === phase.preferred) ?? null;
     if (named === null) return { fit: null, shortfall: `${phase.preferred}, the first master, was not read` };
@@ -72,6 +84,12 @@ function pick(fits: readonly Fit[], phase: Fencing): Pick {
       return { fit: named, shortfall: `${phase.preferred} was restarted while it was being adopted` };
     }
     if (!isComplete(named)) return { fit: null, shortfall: `${phase.preferred} was in a full resync` };
+    // Preflight refuses this, so the first master has lost its data since, or the other server has taken writes.
+    const other = fits.find(
+      ({ read }) => read.report.lineage !== named.read.report.lineage && (keysOf(read) ?? 0) > 0,
+    );
+    if (committed === null && other !== undefined && isEmpty(group, named.read))
+      return { fit: named, shortfall: `${phase.preferred} is empty, and ${other.replica.id} holds data` };
     const ahead = fits.find(
       (fit) =>
         fit.read.report.lineage === named.read.report.lineage &&
@@ -105,14 +123,20 @@ function chooseFirstMaster(input: CandidateInput, phase: Fencing): Choice {
     const read = reads.findLast((one) => one.replica === replica.id);
     if (read !== undefined && !read.report.loading) fits.push({ replica, read });
   }
-  const picked = pick(fits, phase);
+  const picked = pick(group, fits, phase);
   const missing = group.replicas
     .filter((replica) => !fits.some((fit) => fit.replica.id === replica.id))
     .map((replica) => replica.id);
-  const shortfall = missing.length > 0 ? `not read: ${missing.join(', ')}` : picked.shortfall;
-  const isChosen = phase.preferred !== null || notToldApart(reads).length === 0;
-  const settled = shortfall === null || (phase.unsafe && collectionOver && isChosen);
-  const chosen = settled ? picked.fit : null;
+  // Nothing proves the choice of an operator who names a master for servers with different histories.
+  const overruled =
+    phase.unsafe && input.canRetain === true && picked.fit !== null
+      ? mayHoldMoreThan(group, picked.fit.read, reads)
+      : [];
+  const doubt = overruled.length > 0 ? `${overruled.join(', ')} may hold more` : null;
+  const shortfall = missing.length > 0 ? `not read: ${missing.join(', ')}` : (picked.shortfall ?? doubt);
+  const forced = phase.unsafe && collectionOver ? bestUnproven(input, phase, null) : null;
+  const chosen =
+    shortfall === null ? picked.fit : (fits.filter(isComplete).find(({ read }) => read === forced) ?? null);
   const candidates: HistoryCandidate[] = fits.map(({ replica, read }) => ({
     replica: replica.id,
     site: replica.site,
@@ -127,6 +151,7 @@ function chooseFirstMaster(input: CandidateInput, phase: Fencing): Choice {
     return { kind, missing, bestOffset: null, detail, candidates };
   }
   const { report } = chosen.read;
+  const ground = shortfall === null ? 'proven' : 'unsafe';
   return {
     kind: 'promote',
     candidate: chosen.replica.id,
@@ -136,7 +161,8 @@ function chooseFirstMaster(input: CandidateInput, phase: Fencing): Choice {
     cutEpoch: null,
     branches: [],
     reinstated: false,
-    ground: shortfall === null ? 'proven' : 'unsafe',
+    ground,
+    retained: retainedAfter(input, chosen.read, ground),
     detail: shortfall === null ? 'first master' : `an operator accepted the loss: ${shortfall}`,
     candidates,
   };
@@ -234,9 +260,7 @@ function byMerit(input: CandidateInput, phase: Fencing, counted: readonly Counte
   return (one: CountedRead, other: CountedRead): number => {
     const place = comparePlaces(other.place, one.place);
     if (place !== 0) return place;
-    const otherRank = rank(other);
-    const difference = rank(one).map((value, index) => value - (otherRank[index] ?? 0));
-    return difference.find((value) => value !== 0) ?? (one.replica < other.replica ? -1 : 1);
+    return byRank(rank)(one, other);
   };
 }
 
@@ -328,37 +352,46 @@ const notRead = (replica: ReplicaId, site: SiteName): HistoryCandidate => ({
 });
 
 /**
- * The best server left once an operator has accepted the loss: first one that counts, then the one that was named, then the one
- * with the highest offset. All others are emptied. So no other server replaces the one that was named, and none is chosen where
- * offsets do not tell which holds most.
+ * The server to promote once an operator has accepted the loss: the one that was named, else the least loss. A tier that
+ * cannot retain the others takes one that counts first, and none where offsets do not tell which holds most.
  */
-function bestUnproven(phase: Fencing, judged: Judged, reads: readonly ServerRead[]): ServerRead | null {
-  const best = judged.best;
-  if (best !== null) return best;
-  const usable = reads.filter((read) => !read.report.loading && read.report.follows?.syncing !== true);
-  if (phase.preferred !== null) return usable.find((read) => read.replica === phase.preferred) ?? null;
-  if (notToldApart(reads).length > 0) return null;
-  const byOffset = [...usable].sort((one, other) =>
-    one.report.offset === other.report.offset
-      ? one.replica < other.replica
-        ? -1
-        : 1
-      : one.report.offset > other.report.offset
-        ? -1
-        : 1,
-  );
-  return byOffset[0] ?? null;
+function bestUnproven(
+  { group, reads, canRetain = false }: CandidateInput,
+  phase: Fencing,
+  counted: CountedRead | null,
+): ServerRead | null {
+  if (!canRetain && counted !== null) return counted;
+  if (phase.preferred !== null)
+    return reads.filter(isAtRest).find((read) => read.replica === phase.preferred) ?? null;
+  if (!canRetain && notToldApart(reads).length > 0) return null;
+  const best = leastLoss(group, reads);
+  return best === null || reasonToName(group, best, reads) !== null ? null : best;
+}
+
+/** A retained server stays so while it may hold more than the master. An accepted loss retains every such server. */
+function retainedAfter(
+  { group, reads, canRetain }: CandidateInput,
+  chosen: ServerRead,
+  ground: Ground,
+  further: readonly ReplicaId[] = [],
+): ReplicaId[] {
+  if (canRetain !== true) return [];
+  const isForced = group.phase.kind === 'fencing' && group.phase.unsafe;
+  const acceptsLoss = ground === 'unsafe' || (ground === 'async' && isForced);
+  const named = [...retainedOf(group), ...further];
+  return mayHoldMoreThan(group, chosen, reads).filter((id) => acceptsLoss || named.includes(id));
 }
 
 function decline(input: CandidateInput, judged: Judged): Choice {
-  const { group, reads } = input;
+  const { group, reads, whyUnread = isSilent } = input;
   const { coverage } = judged;
   const best = judged.best;
   const missing = [...new Set(coverage.uncovered.flatMap((set) => missingOf(set, coverage)))];
   const master = group.master;
   const askable = master !== null && !reads.some((read) => read.replica === master) ? [master] : [];
   const lost = new Set(coverage.excluded.map((one) => one.replica));
-  const hopeful = [...missing, ...askable].some((replica) => !lost.has(replica));
+  const isForced = group.phase.kind === 'fencing' && group.phase.unsafe;
+  const hopeful = isForced || [...missing, ...askable].some((replica) => !lost.has(replica));
   return {
     kind: (hopeful || judged.shortfall === null) && !input.collectionOver ? 'wait' : 'unprovable',
     missing: [...new Set([...missing, ...askable])],
@@ -366,33 +399,45 @@ function decline(input: CandidateInput, judged: Judged): Choice {
     detail: [
       judged.shortfall ?? 'not all servers were read',
       ...coverage.excluded.map((one) => `${one.replica}: ${one.why}`),
-      ...unreadOf(group, reads).map(({ id }) => `${id}: does not answer`),
+      ...unreadOf(group, reads).map(({ id }) => `${id}: ${whyUnread(id)}`),
     ].join('; '),
     candidates: candidateRows(group, reads, coverage, null),
   };
 }
 
 /** Whoever holds everything stands in an IDC that an operator keeps automatic promotion out of. */
-function keepOut({ group, reads }: CandidateInput, { coverage }: Judged, best: CountedRead): Choice {
+function keepOut({ group, reads }: CandidateInput, { coverage }: Judged, best: ServerRead): Choice {
   const { site } = replicaOf(group, best.replica);
   return {
     kind: 'closed',
     missing: [],
-    bestOffset: best.place.offset,
+    bestOffset: best.report.offset,
     detail: `${best.replica} holds everything and stands in ${site}, where automatic action is stopped`,
     candidates: candidateRows(group, reads, coverage, null),
   };
 }
 
-function promote(input: CandidateInput, judged: Judged, read: ServerRead, ground: Ground): Choice {
+function reasonFor({ shortfall, coverage }: Judged, ground: Ground): string {
+  if (ground === 'restarted') return 'the servers are back with their disks, and none holds more';
+  if (ground === 'unsafe') return `an operator accepted the loss: ${shortfall ?? ''}`;
+  return `best offset of ${coverage.counted.length} that count`;
+}
+
+function promote(
+  input: CandidateInput,
+  judged: Judged,
+  read: ServerRead,
+  ground: Ground,
+  toRetain: readonly ReplicaId[] = [],
+): Choice {
   const { group, reads } = input;
   const { report, replica } = read;
   const reinstated = goesOn(group, read);
+  const isClosed = input.closedSites?.has(replicaOf(group, replica).site) === true;
+  if (isClosed && !reinstated && ground !== 'unsafe') return keepOut(input, judged, read);
   const detail = reinstated
     ? 'the old master is still the same process and holds everything'
-    : ground === 'unsafe'
-      ? `an operator accepted the loss: ${judged.shortfall ?? ''}`
-      : `best offset of ${judged.coverage.counted.length} that count`;
+    : reasonFor(judged, ground);
   const { counted, branches } = judged.coverage;
   return {
     kind: 'promote',
@@ -404,9 +449,30 @@ function promote(input: CandidateInput, judged: Judged, read: ServerRead, ground
     branches: [...branches].map(([lineage, epoch]) => ({ epoch, lineage })),
     reinstated,
     ground,
+    retained: retainedAfter(input, read, ground, toRetain),
     detail,
     candidates: candidateRows(group, reads, judged.coverage, replica),
   };
+}
+
+/** The promotion that the disks of restarted servers allow; null where they allow none, or an operator named another server. */
+function resume(input: CandidateInput, phase: Fencing, judged: Judged): Choice | null {
+  const { group, reads } = input;
+  const restart = judgeRestart(group, reads);
+  if (restart?.kind !== 'resume') return null;
+  const { read, retained } = restart;
+  if (phase.unsafe && (phase.preferred ?? read.replica) !== read.replica) return null;
+  // Under `async` a running slave would do. It gives way only to a restarted server that holds more.
+  if (judged.best !== null && judged.shortfall === null) {
+    if (goesOn(group, read) || (leadOf(group, read, judged.best)?.bytes ?? 0) <= 0) return null;
+  }
+  return promote(input, judged, read, 'restarted', retained);
+}
+
+/** Where nothing else allows a promotion, only an operator who accepts the loss does. */
+function force(input: CandidateInput, phase: Fencing, judged: Judged): Choice {
+  const read = phase.unsafe && input.collectionOver ? bestUnproven(input, phase, judged.best) : null;
+  return read === null ? decline(input, judged) : promote(input, judged, read, 'unsafe');
 }
 
 /** A proof is no reason to hurry past the servers that a better choice hangs on. */
@@ -428,25 +494,31 @@ function waitsForMore(input: CandidateInput, phase: Fencing, best: CountedRead, 
  * Before the first reign all declared replicas must have been read.
  */
 export function chooseCandidate(given: CandidateInput): Choice {
-  const { group, collectionOver } = given;
+  const { group } = given;
   const phase = group.phase;
   assert(phase.kind === 'fencing', `${group.key} is ${phase.kind}: candidates are chosen while fencing`);
   // One that still answers as a master was not revoked.
   const input = { ...given, reads: given.reads.filter((read) => read.report.role === 'slave') };
   if (group.reigns.length === 0) return chooseFirstMaster(input, phase);
   const judged = judge(input, phase);
+  // An operator takes an earlier choice back. No proof may put the present master in the place of the named server.
+  if (phase.unsafe && phase.preferred !== null && retainedOf(group).includes(phase.preferred)) {
+    const overruled = {
+      ...judged,
+      shortfall: `${phase.preferred} is retained, and lacks what was written since`,
+    };
+    return force(input, phase, overruled);
+  }
   if (judged.best !== null && judged.shortfall === null) {
     const ground = group.syncSets.some((set) => !promisesNothing(set)) ? 'proven' : 'async';
-    if (!waitsForMore(input, phase, judged.best, ground)) {
-      const { site } = replicaOf(group, judged.best.replica);
-      return input.closedSites?.has(site) === true && !goesOn(group, judged.best)
-        ? keepOut(input, judged, judged.best)
-        : promote(input, judged, judged.best, ground);
-    }
+    if (!waitsForMore(input, phase, judged.best, ground))
+      return (
+        (ground === 'async' ? resume(input, phase, judged) : null) ??
+        promote(input, judged, judged.best, ground)
+      );
+  } else {
+    const resumed = resume(input, phase, judged);
+    if (resumed !== null) return resumed;
   }
-  if (phase.unsafe && collectionOver) {
-    const read = bestUnproven(phase, judged, input.reads);
-    if (read !== null) return promote(input, judged, read, 'unsafe');
-  }
-  return decline(input, judged);
+  return force(input, phase, judged);
 }

@@ -4,6 +4,10 @@ import type { Epoch, Incarnation, Lineage, ReplicaId, SiteName } from '../primit
 import type { BrokerGroup, GroupPhase, HistoryCandidate } from '../state/state.ts';
 import type { ServerRead } from './coverage.ts';
 
+/** Why a server has given no report, as the rest of a sentence about it. */
+export type WhyUnread = (replica: ReplicaId) => string;
+export const isSilent: WhyUnread = () => 'does not answer';
+
 export type CandidateInput = {
   /** In phase `fencing`; its reason, preference and unsafe flag steer the choice. */
   readonly group: BrokerGroup;
@@ -15,10 +19,16 @@ export type CandidateInput = {
   readonly closedSites?: ReadonlySet<SiteName>;
   /** Every server that can be reached was read, or the time for that is over: wait for no better choice. */
   readonly collectionOver: boolean;
+  /** The tier can retain servers. Until an upgrade is finished, all but the chosen one are overwritten. */
+  readonly canRetain?: boolean;
+  readonly whyUnread?: WhyUnread;
 };
 
-/** `proven`: holds every acknowledged write. `async`: nothing was promised. `unsafe`: an operator accepted loss. */
-export type Ground = 'proven' | 'async' | 'unsafe';
+/**
+ * `proven`: holds every acknowledged write. `async`: nothing was promised. `restarted`: holds what the disks of restarted
+ * servers hold. `unsafe`: an operator accepted loss.
+ */
+export type Ground = 'proven' | 'async' | 'restarted' | 'unsafe';
 
 export type Choice =
   | {
@@ -35,6 +45,8 @@ export type Choice =
       /** The old master itself goes on. */
       readonly reinstated: boolean;
       readonly ground: Ground;
+      /** Servers that must not follow it, because they may hold what it lacks. */
+      readonly retained: readonly ReplicaId[];
       readonly detail: string;
       readonly candidates: readonly HistoryCandidate[];
     }

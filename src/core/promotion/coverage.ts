@@ -121,7 +121,7 @@ function count(group: GroupHistory, branches: Branches, reads: readonly ServerRe
   if (read.wasSyncing === true || report.follows?.syncing === true) return exclude('it was in a full resync');
   if (holdsNothingKnown(group, reads, report)) {
     return exclude(
-      'it holds no known part of the stream: never synchronised, or a full resync was cut short',
+      'it holds no known part of the stream: restarted, never synchronised, or a full resync was cut short',
     );
   }
   const reigned =
@@ -130,7 +130,14 @@ function count(group: GroupHistory, branches: Branches, reads: readonly ServerRe
   const process = { replica, incarnation: report.incarnation };
   const tried = group.givenUp.findLast((promotion) => isCandidateOf(promotion, process)) ?? null;
   if (reigned === null && tried === null && !isMember(group, read)) {
-    return exclude('it is not a member of a sync set in force, or not the process that was committed as one');
+    const isNamed =
+      group.reigns.at(-1)?.master === replica ||
+      group.syncSets.some(({ members }) => members.some((member) => member.replica === replica));
+    return exclude(
+      isNamed
+        ? 'it was restarted, so it is not the process that was committed'
+        : 'it is not a member of a sync set in force',
+    );
   }
   const placed = placeInHistory(report, group, branches);
   if (placed.place === null) return exclude(placed.why);

@@ -43,7 +43,8 @@ export const lastTakenInBy = (
 /** The bound is the first byte that is not shared for some servers and the last that is for others. */
 function branchedOff({ replica, report }: Named, from: AbortedPromotion): boolean {
   const { incarnation, secondLineage, secondOffset, offset } = report;
-  if (secondLineage === null) return isCandidateOf(from, { replica, incarnation }) && offset === from.cut;
+  const began = offset === from.cut ? offset : offset - BigInt(report.holds?.backlogBytes ?? 0);
+  if (secondLineage === null) return isCandidateOf(from, { replica, incarnation }) && began === from.cut;
   return secondLineage === from.cutLineage && secondOffset <= from.cut + 1n;
 }
 
@@ -63,7 +64,7 @@ function lineagesBefore({ reigns, givenUp }: GroupHistory): ReadonlySet<Lineage>
  * `cutLineage` of the last promotion that took it in names the lineage which that promotion began.
  *
  * Its second lineage has to agree. A candidate without a backlog has no second lineage, as Redis forgets it when the stream
- * of the new master begins; such a candidate has to stand exactly at the cut.
+ * of the new master begins; such a candidate has to stand exactly at the cut, or its backlog has to begin there.
  *
  * A lineage counts for nothing where two promotions would have begun it, or where one promotion would have begun several:
  * then somebody has steered a server by hand.

@@ -38,6 +38,7 @@ export function planReign(
   const followers = [...new Map(reads.map((read) => [read.replica, read])).values()].filter(
     ({ replica, report, wasSyncing }) =>
       replica !== choice.candidate &&
+      !choice.retained.includes(replica) &&
       report.role === 'slave' &&
       !report.loading &&
       wasSyncing !== true &&

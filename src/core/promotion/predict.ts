@@ -5,6 +5,7 @@ import { acknowledgingCount } from '../state/queries.ts';
 import type { BrokerGroup, HistoryCandidate, SyncSet, WritePolicy } from '../state/state.ts';
 import type { OnShortage } from '../state/state-parts.ts';
 import { candidateRows } from './candidates.ts';
+import { isSilent, type WhyUnread } from './choice.ts';
 import {
   coverageOf,
   covers,
@@ -41,9 +42,13 @@ type Prediction =
  * alone, because its master may come back by itself, and a fenced one would not.
  *
  * `reachable`: the newest report of every server that answered some node within the detection time; without the
- * suspected master, unless it answers as the same process. Offsets may still grow, so the floor is not asked for.
+ * suspected master, unless it answers as another process. Offsets may still grow, so the floor is not asked for.
  */
-export function predictSet(group: BrokerGroup, reachable: readonly ServerRead[]): Prediction {
+export function predictSet(
+  group: BrokerGroup,
+  reachable: readonly ServerRead[],
+  whyUnread: WhyUnread = isSilent,
+): Prediction {
   const nothingPromised = group.syncSets.every(promisesNothing);
   const coverage = coverageOf(group, reachable);
   const candidates = candidateRows(group, reachable, coverage, null);
@@ -75,9 +80,9 @@ export function predictSet(group: BrokerGroup, reachable: readonly ServerRead[])
   const excluded = coverage.excluded.map((one) => `${one.replica}: ${one.why}`);
   const silent = group.replicas
     .filter(({ id }) => !reachable.some((read) => read.replica === id))
-    .map(({ id }) => `${id}: does not answer`);
+    .map(({ id }) => `${id}: ${whyUnread(id)}`);
   const shortfall =
-    uncovered === undefined ? 'no server that counts answers' : describeUncovered(uncovered, coverage);
+    uncovered === undefined ? 'no server counts for a proof' : describeUncovered(uncovered, coverage);
   const missing = group.replicas
     .map((replica) => replica.id)
     .filter((id) => !coverage.counted.some((read) => read.replica === id));

@@ -49,6 +49,7 @@ function outsiders(view: ChangeView): Outsider[] {
   const { group, input, last, leaving } = view;
   const found: Outsider[] = [];
   for (const replica of group.replicas) {
+    if (group.retained?.replicas.includes(replica.id) === true) continue;
     const { report, reachable } = stateOf(input, replica.id);
     if (replica.id === group.master || !reachable || report === null || report.loading) continue;
     const member = last.members.find((one) => one.replica === replica.id);

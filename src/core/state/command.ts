@@ -13,6 +13,7 @@ import { ACCOUNTS_COMMANDS } from './groups/accounts.ts';
 import { DECLARATION_COMMANDS } from './groups/declare.ts';
 import { FAILOVER_COMMANDS } from './groups/failover.ts';
 import { OBSERVATION_COMMANDS } from './groups/observe.ts';
+import { RESTART_COMMANDS } from './groups/restarts.ts';
 import { SYNC_SET_COMMANDS } from './groups/sync-set.ts';
 import { BROKER_SET_COMMANDS } from './rocketmq/broker-set-command.ts';
 import { DRILL_COMMANDS } from './site-moves/drills.ts';
@@ -31,6 +32,7 @@ const [first, ...others] = [
   ...TOKEN_COMMANDS,
   ...DECLARATION_COMMANDS,
   ...FAILOVER_COMMANDS,
+  ...RESTART_COMMANDS,
   ...OBSERVATION_COMMANDS,
   ...SYNC_SET_COMMANDS,
   ...ACCOUNTS_COMMANDS,

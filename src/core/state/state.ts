@@ -7,6 +7,7 @@
 import { z } from 'zod';
 import { epoch, type Term, term } from '../primitives/identifiers.ts';
 import { LIMITS } from '../primitives/limits.ts';
+import { checkpointSchema, replicaListSchema, retainedSchema } from './groups/restart-state.ts';
 import { type GroupSettings, groupSettingsShape } from './groups/settings.ts';
 import { BROKER_SET_FIELDS } from './rocketmq/broker-set-snapshot.ts';
 import { closedIdcSchema, drillMoveSchema, drillSchema, returnRuleSchema } from './site-moves/drill-state.ts';
@@ -245,6 +246,7 @@ export const restoredReignsSchema = z.strictObject({
   lineages: z.array(lineageSchema).max(LIMITS.reignsPerGroup),
   /** The servers whose files still held the passwords of 793f217. */
   withSharedAccounts: z.array(replicaIdSchema).max(LIMITS.replicasPerGroup).optional(),
+  retained: replicaListSchema.optional(),
 });
 export type RestoredReigns = Replicated<typeof restoredReignsSchema>;
 
@@ -268,6 +270,8 @@ const brokerGroupSchema = z.strictObject({
   givenUp: z.array(abortedPromotionSchema),
   /** Highest offset on the newest lineage known to be held by an acknowledging set. */
   floor: offsetSchema,
+  checkpoint: checkpointSchema.optional(),
+  retained: retainedSchema.optional(),
   /**
    * The group failed over automatically: for its `cooldownMs` it is left alone. Null before the first time, and once an
    * operator has acknowledged it or moved the master.

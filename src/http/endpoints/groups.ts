@@ -89,7 +89,7 @@ const reportedLines = (group: BrokerGroup): ProtectionLine[] => [
 ];
 
 /** Offsets are decimal text: JSON numbers would lose digits. */
-const reportView = (report: ServerReport): ServerReportAnswer => ({
+const reportView = ({ disk: _inFailoverPlans, ...report }: ServerReport): ServerReportAnswer => ({
   ...report,
   secondOffset: report.secondOffset.toString(),
   offset: report.offset.toString(),

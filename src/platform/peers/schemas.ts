@@ -186,7 +186,18 @@ const reportSchema = z.looseObject({
   connectedSlaves: countSchema,
   epoch: z.number().nullable(),
   /** Nodes of 793f217 send none. */
-  holds: z.looseObject({ keys: z.number(), lastSave: z.string().nullable() }).optional(),
+  holds: z
+    .looseObject({ keys: z.number(), lastSave: z.string().nullable(), backlogBytes: countSchema.optional() })
+    .optional(),
+  disk: z
+    .looseObject({
+      keys: countSchema,
+      unsavedChanges: countSchema,
+      appendOnlyFile: z
+        .looseObject({ bytes: countSchema, baseBytes: countSchema, isRewriting: z.boolean() })
+        .nullable(),
+    })
+    .optional(),
 }) satisfies z.ZodType<ServerReport>;
 
 const outcomeSchema = z.discriminatedUnion('kind', [
@@ -399,6 +410,12 @@ const requestSchema = z.discriminatedUnion('type', [
     unsafe: z.boolean(),
     note: textSchema.optional(),
   }),
+  z.looseObject({
+    type: z.literal('failoverPlan'),
+    group: groupKeySchema,
+    to: replicaIdSchema.nullable(),
+    unsafe: z.boolean(),
+  }),
   z.looseObject({ type: z.literal('switchover'), ...moveSchema, planOnly: z.boolean() }),
   z.looseObject({
     type: z.literal('drillPlan'),
@@ -432,6 +449,7 @@ const replySchema = z.discriminatedUnion('ok', [
         'plan',
         'moveStarted',
         'movePlan',
+        'failoverPlan',
         'drillPlan',
         'assessment',
         'orders',

@@ -42,7 +42,7 @@ describe('predict', () => {
   test('not provable says what is missing and who does not count', () => {
     const prediction = predictSet(group(), [read(B1, 10n), read(B2, 10n, { incarnation: processOf(B2, 2) })]);
     assert.ok(!prediction.provable);
-    assert.match(prediction.detail, /2 must be read; not read: a2, b2; b2: it is not a member/);
+    assert.match(prediction.detail, /2 must be read; not read: a2, b2; b2: it was restarted/);
     assert.match(prediction.detail, /m: does not answer; a2: does not answer$/);
     assert.equal(prediction.bestOffset, 10n);
     assert.deepEqual(prediction.missing, ['m', A2, B2]);

@@ -102,6 +102,28 @@ const everyCommand: { readonly [Type in Command['type']]: Extract<Command, { typ
     wallMs: 6,
   },
   'group.acknowledge': { type: 'group.acknowledge', key: ORDERS, by: 'operator', note: '', wallMs: 7 },
+  'group.noteCheckpoint': {
+    type: 'group.noteCheckpoint',
+    key: ORDERS,
+    checkpoint: {
+      epoch: epoch(1),
+      syncSetVersion: 1,
+      master: replicaId('orders-1'),
+      lineage: lineage('L1'),
+      offset: 7n,
+      keys: 1,
+      unsavedChanges: 1,
+      files: [],
+    },
+  },
+  'group.releaseReplica': {
+    type: 'group.releaseReplica',
+    key: ORDERS,
+    epoch: epoch(2),
+    replica: replicaId('orders-1'),
+    by: 'ann',
+    wallMs: 1,
+  },
   'group.noteAccounts': {
     type: 'group.noteAccounts',
     key: ORDERS,

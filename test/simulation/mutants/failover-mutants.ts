@@ -255,7 +255,7 @@ const ONCE_THERE: readonly Omit<Mutant, 'profile'>[] = [
   {
     name: 'know-no-candidate-without-a-backlog',
     file: 'src/core/promotion/history-place.ts',
-    find: 'if (secondLineage === null) return isCandidateOf(from, { replica, incarnation }) && offset === from.cut;',
+    find: 'if (secondLineage === null) return isCandidateOf(from, { replica, incarnation }) && began === from.cut;',
     replace: 'if (isCandidateOf(from, { replica, incarnation }) && offset < 0n) return false;',
     scenario: 'candidate-without-a-backlog',
   },

@@ -1,7 +1,6 @@
 /**
- * What the history and operators are told of a group's failovers: suspicions that moved nothing, what came after a move,
- * and why no promotion could be proven lossless. One doubt has one record, with lines that become rarer the longer it
- * lasts.
+ * What the history and operators are told of a group's failovers: suspicions that moved nothing, and what came after a
+ * move. One doubt has one record, with lines that become rarer the longer it lasts.
  */
 
 import type { Context } from '../../context/context.ts';
@@ -12,8 +11,6 @@ import { commandFor } from '../../primitives/command-line.ts';
 import type { ReplicaId } from '../../primitives/identifiers.ts';
 import type { Instant } from '../../primitives/instant.ts';
 import { LIMITS } from '../../primitives/limits.ts';
-import { notToldApart } from '../../promotion/candidates.ts';
-import type { ServerRead } from '../../promotion/coverage.ts';
 import type { BrokerGroup, HistoryRecord } from '../../state/state.ts';
 import { findMove, findNote, historyStep, wasLeftAlone } from '../../state/tier/history.ts';
 
@@ -208,80 +205,4 @@ export function addStep(
     command: { type: 'history.addStep', recordId: record.id, ...line, wallMs: now.wallMs },
     asker: null,
   });
-}
-
-/*
- * What operators are told where no promotion can be proven lossless: the same words in alerts, refusals and the history.
- * Which servers are missing and why they do not count, what may be lost at worst, and the command that accepts it.
- */
-
-/**
- * Bytes between the best server that could be promoted and the furthest that is known: the floor, which was
- * acknowledged, or the place where the reigning master was seen last. Null where nobody could be promoted at all.
- */
-export function worstCaseBytes(
-  context: Context,
-  group: BrokerGroup,
-  run: GroupRun,
-  bestOffset: bigint | null,
-): bigint | null {
-  if (bestOffset === null) return null;
-  const reign = group.reigns.at(-1);
-  const seen =
-    reign === undefined
-      ? undefined
-      : context.evidenceStore.of({ group: group.key, replica: reign.master })?.answered?.report;
-  const isReigning = seen?.incarnation === reign?.incarnation && seen?.lineage === reign?.lineage;
-  const known = [group.floor, run.floor, seen !== undefined && isReigning ? seen.offset : 0n];
-  const furthest = known.reduce((one, other) => (one > other ? one : other));
-  return furthest > bestOffset ? furthest - bestOffset : 0n;
-}
-
-type Shortfall = {
-  /** What the proof lacks, and why servers that answer do not count. */
-  readonly detail: string;
-  readonly missing: readonly ReplicaId[];
-  /** Of the best server that counts; null where none does. */
-  readonly bestOffset: bigint | null;
-  readonly worstCaseBytes: bigint | null;
-};
-
-/** Servers of which an operator who accepts the loss has to name one; none where the choice is clear. */
-export const toBeNamed = (
-  { bestOffset }: Pick<Shortfall, 'bestOffset'>,
-  reads: readonly ServerRead[],
-): readonly ServerRead[] => (bestOffset === null ? notToldApart(reads) : []);
-
-/** What a person can choose by, for one server. */
-function holdingsText(group: BrokerGroup, { replica, report }: ServerRead): string {
-  const isMember = group.syncSets.at(-1)?.members.some((member) => member.replica === replica) === true;
-  const standing = replica === group.master ? 'last master' : `${isMember ? '' : 'not '}in the last sync set`;
-  const { holds, loading } = report;
-  if (loading) return `${replica} (${standing}) is still loading its data`;
-  if (holds === undefined) return `${replica} (${standing}) does not say how many keys it holds`;
-  const saved = holds.lastSave === null ? 'not saved since its start' : `last saved ${holds.lastSave}`;
-  return `${replica} (${standing}) holds ${holds.keys} keys, ${saved}`;
-}
-
-/** `reads`: the servers that answer. */
-export function shortfallText(
-  group: BrokerGroup,
-  shortfall: Shortfall,
-  reads: readonly ServerRead[],
-): string {
-  const { detail, missing, worstCaseBytes } = shortfall;
-  const worst =
-    worstCaseBytes === null
-      ? 'unknown, as no server that could be promoted was read'
-      : `${worstCaseBytes} bytes by what was seen last, and what was written since`;
-  const known = `${detail}. Missing: ${missing.join(', ') || 'nothing'}; worst case ${worst}.`;
-  const force = (...to: readonly string[]): string =>
-    commandFor(group, 'failover', '--unsafe', ...to, '--reason "why the loss is accepted"');
-  const equals = toBeNamed(shortfall, reads);
-  if (equals.length > 0) {
-    const held = equals.map((read) => holdingsText(group, read)).join('; ');
-    return `${known} Offsets do not tell who holds most: ${held}. Name the server whose data is kept, the others are emptied: ${force('--to SERVER')}`;
-  }
-  const back = missing.length === 0 ? 'a member' : missing.join(' or ');
-  return `${known} Bring ${back} back, or accept the loss: ${force()}`;
 }

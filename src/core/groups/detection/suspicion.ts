@@ -25,21 +25,16 @@ import { accepted, refused } from '../../primitives/refusal.ts';
 import type { ServerRead } from '../../promotion/coverage.ts';
 import { acknowledgedOffset } from '../../promotion/new-reign.ts';
 import { predictSet } from '../../promotion/predict.ts';
+import { judgeRestart } from '../../promotion/restart.ts';
 import { findGroup, highestEpoch, isAutomaticStopped, masterOf } from '../../state/queries.ts';
 import type { BrokerGroup, FencingReason, Replica } from '../../state/state.ts';
 import type { HistoryEvidence } from '../../state/state-parts.ts';
 import { LEFT_ALONE, type LeftAlone } from '../../state/tier/history.ts';
+import { asLastSeen } from '../checkpoints.ts';
 import { shadowFailover } from '../watch-only/shadow-failover.ts';
 import { type ServerConfirmations, vantageOf } from './confirmation.ts';
-import {
-  endUndecided,
-  noteAnswersAgain,
-  noteSuspicion,
-  noteUndecided,
-  raiseHeld,
-  shortfallText,
-  worstCaseBytes,
-} from './records.ts';
+import { endUndecided, noteAnswersAgain, noteSuspicion, noteUndecided, raiseHeld } from './records.ts';
+import { shortfallText, whyUnread, worstCaseBytes } from './shortfall.ts';
 
 /**
  * Pauses between rounds that find nobody dead. The first is short: the other nodes may just not have asked the slaves yet
@@ -169,6 +164,7 @@ function leaveAlone(
 ): void {
   const confirmed = must(run.confirmed, 'a death is confirmed');
   lowerDoubts(context, group.key, outcome);
+  context.lower(group.key, 'held');
   context.raise(group.key, outcome, message, now);
   if (confirmed.noted === outcome) return;
   run.confirmed = { ...confirmed, noted: outcome };
@@ -189,7 +185,6 @@ function predictPromotion(
   confirmed: NonNullable<GroupRun['confirmed']>,
   now: Instant,
 ): void {
-  const reads = reachableReads(context, group, run, now, master.id);
   const reason = reasonFor(context, group, master);
   const waitFor = (left: Left): void => {
     leaveAlone(context, group, run, master, left, now);
@@ -197,19 +192,25 @@ function predictPromotion(
     run.nextRoundMs = now.monotonicMs + group.detectionMs;
   };
   if (group.watchOnly) {
-    waitFor(shadowFailover(context, group, run, reason, reads));
+    waitFor(shadowFailover(context, group, run, reason, reachableReads(context, group, run, now, master.id)));
     return;
   }
-  const prediction = predictSet(group, reads);
+  // The master may be back as another process, with everything on its disk.
+  const answering = reachableReads(context, group, run, now, null).filter(
+    ({ replica, report }) =>
+      replica !== master.id || report.loading || report.incarnation !== reigningIncarnation(group),
+  );
+  const prediction = predictSet(group, answering, (id) => whyUnread(context, group, id, now));
+  const restart = prediction.provable ? null : judgeRestart(asLastSeen(group, run), answering);
+  const resuming = restart?.kind === 'resume' ? [restart.read.replica] : [];
   const { candidates } = prediction;
   const stop = isAutomaticStopped(context.state(), group);
   const stopped = stop === null ? null : stopBrake(group, master.id, stop);
-  if (stopped === null && !prediction.provable) {
+  if (stopped === null && !prediction.provable && resuming.length === 0) {
     const worst = worstCaseBytes(context, group, run, prediction.bestOffset);
-    // Its master may be back as another process, with everything on its disk.
-    const answering = reachableReads(context, group, run, now, null);
-    const why = shortfallText(group, { ...prediction, worstCaseBytes: worst }, answering);
-    const message = `Master ${master.id} is dead and no promotion could be proven lossless: ${why}`;
+    const why = shortfallText(context, group, run, prediction, answering);
+    const fate = answering.some(({ replica }) => replica === master.id) ? 'was restarted' : 'is dead';
+    const message = `Master ${master.id} ${fate} and no promotion could be proven lossless: ${why}`;
     const left = { outcome: 'unprovable', message, candidates, predictedLossBytes: worst } as const;
     leaveAlone(context, group, run, master, left, now);
     if (isOutdated(confirmed, now)) run.confirmed = null;
@@ -217,7 +218,7 @@ function predictPromotion(
   }
   const brake =
     stopped ??
-    (prediction.provable ? closedBrake(context.state(), group, prediction.furthest, reason) : null) ??
+    closedBrake(context.state(), group, prediction.provable ? prediction.furthest : resuming, reason) ??
     cooldownBrake(group, run, confirmed, now);
   if (brake !== null) {
     waitFor({ ...brake, candidates, predictedLossBytes: null });

@@ -11,7 +11,7 @@ import type { ServerRead } from '../../promotion/coverage.ts';
 import { highestEpoch } from '../../state/queries.ts';
 import type { BrokerGroup, FencingReason } from '../../state/state.ts';
 import { closedSites } from '../../state/tier/stops.ts';
-import { worstCaseBytes } from '../detection/records.ts';
+import { worstCaseBytes } from '../detection/shortfall.ts';
 
 export type ShadowFailover = Pick<Noted, 'candidates' | 'predictedLossBytes'> & {
   readonly outcome: 'wouldHave';

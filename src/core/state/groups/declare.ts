@@ -36,6 +36,7 @@ import {
 import { addChange, addRecord, changeRecord, findRecord, historyStep } from '../tier/history.ts';
 import { beingAdopted } from './accounts.ts';
 import { refuseUnknownReplica, requireGroup } from './group-changes.ts';
+import { RESTARTS_LEVEL } from './restart-state.ts';
 import { changeText, groupChangeShape, settingsAfter } from './settings.ts';
 
 /** Declares a broker group. It starts fenced for its first epoch (adoption), with the history record of that. */
@@ -383,7 +384,9 @@ export function groupTake(store: MutableMetadata, command: GroupTake): Result<nu
 }
 
 export const DECLARATION_COMMANDS = [
-  groupCommandRule(groupAddSchema, groupAdd, 'phase', { fields: { restored: 2 } }),
+  groupCommandRule(groupAddSchema, groupAdd, 'phase', {
+    fields: { restored: 2, 'restored.retained': RESTARTS_LEVEL },
+  }),
   groupCommandRule(groupRemoveSchema, groupRemove, 'routes'),
   groupCommandRule(groupSetSchema, groupSet, 'routes'),
   groupCommandRule(groupTakeSchema, groupTake, 'phase'),

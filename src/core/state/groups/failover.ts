@@ -63,6 +63,8 @@ import {
   rulesThatStay,
   withIncarnations,
 } from './group-changes.ts';
+import { checkpointSchema, RESTARTS_LEVEL, replicaListSchema } from './restart-state.ts';
+import { withRetained } from './restarts.ts';
 
 type Promoting = Extract<GroupPhase, { kind: 'promoting' }>;
 type Branch = { readonly epoch: number; readonly lineage: AbortedPromotion['lineage'] };
@@ -272,6 +274,12 @@ const groupPromoteSchema = z.strictObject({
   /** Acknowledged bytes that this choice may lose, by what is known; null where nobody can say. */
   predictedLossBytes: offsetSchema.nullable(),
   incarnations: z.array(replicaIncarnationSchema),
+  /** The choice rests on the disks of restarted servers, and on no proof. */
+  restarted: z.literal(true).optional(),
+  /** What the candidate held when it was read. */
+  checkpoint: checkpointSchema.optional(),
+  /** All servers that are retained from now on. */
+  retained: replicaListSchema.optional(),
   wallMs: wallMsSchema,
 });
 type GroupPromote = Replicated<typeof groupPromoteSchema>;
@@ -283,6 +291,8 @@ type Fencing = Extract<GroupPhase, { kind: 'fencing' }>;
  * promised; an unsafe fence is an operator's word that the loss is accepted.
  */
 function checkFloor(group: BrokerGroup, phase: Fencing, command: GroupPromote): Result<null> {
+  // The floor counts pings too, which no snapshot has to hold. The checkpoint stands in for it.
+  if (command.restarted === true) return accepted(null);
   const rule = activeSyncSet(group)?.rule;
   const promised = rule !== undefined && (rule.kind === 'allOf' || rule.k > 0);
   const comparable = group.reigns.at(-1)?.lineage === command.cutLineage;
@@ -371,6 +381,13 @@ function checkPromotion(
   return replicas;
 }
 
+const promotionText = ({ candidate, cut, restarted, retained = [] }: GroupPromote): string =>
+  [
+    `${candidate} at offset ${cut}`,
+    ...(restarted === true ? ['chosen by the disks of restarted servers, without a proof'] : []),
+    ...(retained.length > 0 ? [`retained: ${retained.join(', ')}`] : []),
+  ].join('; ');
+
 function groupPromote(store: MutableMetadata, command: GroupPromote): Result<null> {
   const found = requireGroup(store, command.key);
   if (!found.ok) return found;
@@ -384,10 +401,10 @@ function groupPromote(store: MutableMetadata, command: GroupPromote): Result<nul
   if (!checked.ok) return checked;
   const open = checkOpen(store, group, phase, command);
   if (!open.ok) return open;
-  // Failed promotions fill the list. An unsafe one drops the oldest rule, or no command could ever end this.
+  // Failed promotions fill the list. One without a proof drops the oldest rule, or no command could ever end this.
   const rules = rulesThatStay(group);
   const full = rules.length >= LIMITS.rulesInForce;
-  if (full && !phase.unsafe) return refuseRulesInForce(group);
+  if (full && !phase.unsafe && command.restarted !== true) return refuseRulesInForce(group);
   const { candidate, incarnation, cut, cutLineage, cutEpoch, members, rule, degraded, wallMs } = command;
   const syncSet: SyncSet = {
     version: nextSyncSetVersion(group),
@@ -398,14 +415,16 @@ function groupPromote(store: MutableMetadata, command: GroupPromote): Result<nul
     degraded,
   };
   const { epoch, reason, recordId } = phase;
+  const { checkpoint, retained = [] } = command;
   store.groups.set(group.key, {
-    ...group,
+    ...withRetained(group, { replicas: retained, cutLineage, cut }),
+    ...(checkpoint === undefined ? {} : { checkpoint }),
     replicas: checked.value,
     givenUp: withBranches(group.givenUp, command.branches),
     phase: { kind: 'promoting', epoch, reason, recordId, candidate, incarnation, cut, cutLineage, cutEpoch },
     syncSets: [...rules.slice(full ? 1 : 0), syncSet],
   });
-  const step = historyStep('promoting', wallMs, `${candidate} at offset ${cut}`);
+  const step = historyStep('promoting', wallMs, promotionText(command));
   changeRecord(store, recordId, (record) => ({
     ...withStep(record, step),
     to: candidate,
@@ -480,6 +499,8 @@ function groupActivate(store: MutableMetadata, command: GroupActivate): Result<n
 
 export const FAILOVER_COMMANDS = [
   groupCommandRule(groupFenceSchema, groupFence, 'phase'),
-  groupCommandRule(groupPromoteSchema, groupPromote, 'phase'),
+  groupCommandRule(groupPromoteSchema, groupPromote, 'phase', {
+    fields: { restarted: RESTARTS_LEVEL, checkpoint: RESTARTS_LEVEL, retained: RESTARTS_LEVEL },
+  }),
   groupCommandRule(groupActivateSchema, groupActivate, 'phase'),
 ] as const;

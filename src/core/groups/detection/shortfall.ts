@@ -1,0 +1,137 @@
+/**
+ * What operators are told where no promotion can be proven lossless: the same words in alerts, refusals and the history.
+ * They say why servers do not count, what each holds, what may be lost at worst, and which command accepts that.
+ */
+import type { Context } from '../../context/context.ts';
+import type { GroupRun } from '../../context/group-run.ts';
+import { LOCKED_OUT } from '../../detection/evidence.ts';
+import { commandFor } from '../../primitives/command-line.ts';
+import type { ReplicaId } from '../../primitives/identifiers.ts';
+import type { Instant } from '../../primitives/instant.ts';
+import { notToldApart } from '../../promotion/candidates.ts';
+import { isSilent } from '../../promotion/choice.ts';
+import type { ServerRead } from '../../promotion/coverage.ts';
+import { keysOf, leastLoss, membershipOf, reasonToName } from '../../promotion/holdings.ts';
+import { judgeRestart } from '../../promotion/restart.ts';
+import type { BrokerGroup } from '../../state/state.ts';
+import { asLastSeen, knowsRestarts } from '../checkpoints.ts';
+
+/** Why a choice has no report of this server, as the rest of a sentence about it. */
+export function whyUnread(context: Context, group: BrokerGroup, replica: ReplicaId, now: Instant): string {
+  const outcome = context.evidenceStore.of({ group: group.key, replica })?.newest.outcome;
+  if (outcome?.kind === 'answeredError') return 'answers probes with an error';
+  if (outcome?.kind === 'refused' && outcome.error.startsWith(LOCKED_OUT))
+    return `answers, but ${LOCKED_OUT}`;
+  const report =
+    outcome?.kind === 'refused' || outcome?.kind === 'disconnected'
+      ? null
+      : context.freshReport(group, replica, now);
+  if (report === null) return isSilent(replica);
+  return report.loading ? 'is loading its data' : 'answers, but is not fenced yet';
+}
+
+/**
+ * Bytes between the best server that could be promoted and the furthest that is known: the floor, which was
+ * acknowledged, or the place where the reigning master was seen last. Null where nobody could be promoted at all.
+ */
+export function worstCaseBytes(
+  context: Context,
+  group: BrokerGroup,
+  run: GroupRun,
+  bestOffset: bigint | null,
+): bigint | null {
+  if (bestOffset === null) return null;
+  const reign = group.reigns.at(-1);
+  const seen =
+    reign === undefined
+      ? undefined
+      : context.evidenceStore.of({ group: group.key, replica: reign.master })?.answered?.report;
+  const isReigning = seen?.incarnation === reign?.incarnation && seen?.lineage === reign?.lineage;
+  const known = [group.floor, run.floor, seen !== undefined && isReigning ? seen.offset : 0n];
+  const furthest = known.reduce((one, other) => (one > other ? one : other));
+  return furthest > bestOffset ? furthest - bestOffset : 0n;
+}
+
+type Shortfall = {
+  /** What the proof lacks, and why servers that answer do not count. */
+  readonly detail: string;
+  readonly missing: readonly ReplicaId[];
+  /** Of the best server that counts; null where none does. */
+  readonly bestOffset: bigint | null;
+};
+
+/** Servers of which an operator who accepts the loss has to name one; null where the choice is clear. */
+export function toBeNamed(
+  context: Context,
+  group: BrokerGroup,
+  { bestOffset }: Pick<Shortfall, 'bestOffset'>,
+  reads: readonly ServerRead[],
+): { readonly why: string; readonly among: readonly ServerRead[] } | null {
+  if (!knowsRestarts(context)) {
+    if (bestOffset !== null) return null;
+    const among = notToldApart(reads);
+    if (among.length > 0) return { why: 'Offsets do not tell who holds most', among };
+  }
+  const best = leastLoss(group, reads);
+  const why = best === null ? null : reasonToName(group, best, reads);
+  return why === null ? null : { why, among: reads };
+}
+
+/** What a person can choose by, for one server. */
+function holdingsText(group: BrokerGroup, read: ServerRead): string {
+  const { replica, report } = read;
+  const server = `${replica} (${membershipOf(group, replica)})`;
+  const keys = keysOf(read);
+  if (report.loading) return `${server} is still loading its data`;
+  if (keys === null) return `${server} does not say how many keys it holds`;
+  if (report.holds === undefined) return `${server} holds ${keys} keys`;
+  const { lastSave } = report.holds;
+  return `${server} holds ${keys} keys, ${lastSave === null ? 'not saved since its start' : `last saved ${lastSave}`}`;
+}
+
+function restartText(group: BrokerGroup, reads: readonly ServerRead[]): string[] {
+  const restart = judgeRestart(group, reads);
+  if (restart?.kind === 'doubt') return [`The disks do not settle it: ${restart.detail}.`];
+  if (restart?.kind !== 'wait') return [];
+  return [`The group goes on by itself once it finds all data on ${restart.awaited.join(' and ')}.`];
+}
+
+/** `reads`: the servers that answer. */
+export function shortfallText(
+  context: Context,
+  committed: BrokerGroup,
+  run: GroupRun,
+  shortfall: Shortfall,
+  reads: readonly ServerRead[],
+): string {
+  const group = asLastSeen(committed, run);
+  const worstBytes = worstCaseBytes(context, group, run, shortfall.bestOffset);
+  const worst =
+    worstBytes === null
+      ? 'unknown, as no server counts for a proof'
+      : `${worstBytes} bytes by what was seen last, and what was written since`;
+  const silent = shortfall.missing.filter((id) => !reads.some(({ replica }) => replica === id));
+  const unread =
+    group.phase.kind === 'fencing' ? shortfall.missing.filter((id) => !run.reads.has(id)) : silent;
+  const known = [
+    `${shortfall.detail}. Missing: ${unread.join(', ') || 'nothing'}; worst case ${worst}.`,
+    ...restartText(group, reads),
+  ].join(' ');
+  const force = (...to: readonly string[]): string =>
+    commandFor(group, 'failover', '--unsafe', ...to, '--reason "why the loss is accepted"');
+  const held = (servers: readonly ServerRead[]): string =>
+    servers.map((read) => holdingsText(group, read)).join('; ');
+  const equals = toBeNamed(context, group, shortfall, reads);
+  if (equals !== null) {
+    const name = knowsRestarts(context)
+      ? 'Wait for that, or name the new master'
+      : 'Name the server whose data is kept, the others are emptied';
+    return `${known} ${equals.why}: ${held(equals.among)}. ${name}: ${force('--to SERVER')}`;
+  }
+  const plan = commandFor(group, 'failover', '--unsafe', '--plan');
+  const choices =
+    knowsRestarts(context) && reads.length > 0 ? ` ${held(reads)}. '${plan}' compares them.` : '';
+  const accept =
+    silent.length === 0 ? 'To accept the loss' : `Bring ${silent.join(' or ')} back, or accept the loss`;
+  return `${known}${choices} ${accept}: ${force()}`;
+}

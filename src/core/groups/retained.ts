@@ -1,0 +1,81 @@
+/**
+ * Servers that may hold the only copy of writes which the master lacks. Each stays fenced and follows nobody, and an alert
+ * names it. An operator releases it. The leader does so only once the server shows that it has nothing to lose.
+ */
+import type { Context } from '../context/context.ts';
+import type { GroupRun } from '../context/group-run.ts';
+import { commandFor } from '../primitives/command-line.ts';
+import type { ReplicaId } from '../primitives/identifiers.ts';
+import type { Instant } from '../primitives/instant.ts';
+import type { ServerRead } from '../promotion/coverage.ts';
+import { isEmpty, keysOf } from '../promotion/holdings.ts';
+import { retainedOf } from '../state/groups/restarts.ts';
+import { acknowledgingCount, activeSyncSet } from '../state/queries.ts';
+import type { BrokerGroup, Replica } from '../state/state.ts';
+import { whyUnread } from './detection/shortfall.ts';
+import { keepsTail } from './old-master-tail.ts';
+
+function alertText(context: Context, group: BrokerGroup, { id, endpoints }: Replica, now: Instant): string {
+  const report = context.freshReport(group, id, now);
+  const keys = report === null || report.loading ? null : keysOf({ replica: id, report });
+  const answer = keys === null ? 'answers' : `holds ${keys} keys`;
+  const set = activeSyncSet(group);
+  const isBlocked = set !== null && acknowledgingCount(set) > set.members.length;
+  const degrade = commandFor(group, 'group set', '--on-shortage degrade');
+  return [
+    `${id} (${endpoints.client}) is retained: it may hold writes that the master lacks, so it is attached to nobody.`,
+    `It ${report === null ? whyUnread(context, group, id, now) : answer}.`,
+    ...(isBlocked
+      ? [`Too few slaves are left to acknowledge any write; '${degrade}' lets writes go on meanwhile.`]
+      : []),
+    `Copy what you need from it, then let it be overwritten: ${commandFor(group, 'replica release', id)}`,
+  ].join(' ');
+}
+
+/** One alert for each retained server. */
+export function showRetained(context: Context, group: BrokerGroup, run: GroupRun, now: Instant): void {
+  const retained = retainedOf(group);
+  if (retained.length === 0 && !run.showsRetained) return;
+  run.showsRetained = retained.length > 0;
+  for (const replica of group.replicas) {
+    const message = retained.includes(replica.id) ? alertText(context, group, replica, now) : null;
+    context.setAlert(
+      { group: group.key, code: 'deviation', replica: replica.id, cause: 'retained' },
+      message,
+      now,
+    );
+  }
+}
+
+const isFenced = (group: BrokerGroup, run: GroupRun, { replica, report }: ServerRead): boolean =>
+  run.fenced.get(replica) === report.incarnation &&
+  report.role === 'slave' &&
+  !group.replicas.some(({ endpoints }) => endpoints.replication === report.follows?.address);
+
+function hasNothingToLose(group: BrokerGroup, read: ServerRead): boolean {
+  const { lineage, offset } = read.report;
+  return isEmpty(group, read) || (lineage === group.retained?.cutLineage && offset <= group.retained.cut);
+}
+
+function tend(context: Context, group: BrokerGroup, run: GroupRun, replica: ReplicaId, now: Instant): void {
+  const report = context.freshReport(group, replica, now);
+  if (report === null || report.loading) return;
+  if (!isFenced(group, run, { replica, report })) {
+    if (!keepsTail(context, group, run, replica, now))
+      context.steer(group, run, replica, { kind: 'revoke', killClients: true, prepare: false }, now);
+    return;
+  }
+  if (!hasNothingToLose(group, { replica, report }) || context.awaitsProposal(run, now)) return;
+  const { key, epoch } = group;
+  context.propose(
+    run,
+    { type: 'group.releaseReplica', key, epoch, replica, by: 'pollux', wallMs: now.wallMs },
+    now,
+  );
+}
+
+/** Of a running group: a retained server that returns is fenced, because it may still be a master with clients. */
+export function tendRetained(context: Context, group: BrokerGroup, run: GroupRun, now: Instant): void {
+  showRetained(context, group, run, now);
+  for (const replica of retainedOf(group)) tend(context, group, run, replica, now);
+}

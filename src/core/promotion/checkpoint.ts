@@ -1,0 +1,142 @@
+/**
+ * Makes checkpoints of running servers, and measures a restarted server against one. A snapshot names its place in the
+ * stream. An append-only file does not, but between two rewrites it only grows, by the same bytes on every server.
+ */
+import type { AppendOnlyFile, ServerReport } from '../detection/evidence.ts';
+import type { ByteRange, Checkpoint, SeenFile } from '../state/groups/restart-state.ts';
+import type { ServerRead } from './coverage.ts';
+
+/** Each server writes a `SELECT` of its own after a start or a rewrite. Files with the same writes may differ by that. */
+export const SELECT_BYTES = 24;
+/** A server that began without a file shows a base of 0 bytes, and about 90 after its restart. */
+export const EMPTY_BASE_BYTES = 128;
+
+export const seenFileOf = (
+  checkpoint: Checkpoint | undefined,
+  { replica }: ServerRead,
+): SeenFile | undefined => checkpoint?.files.find((file) => file.replica === replica);
+
+/**
+ * A running server counts the writes that came during a rewrite as part of the base; a restarted one does not. Where
+ * nobody watched the rewrite, they are taken to be half of it at most.
+ */
+function baseOf(before: SeenFile | undefined, { baseBytes }: AppendOnlyFile, offset: bigint): ByteRange {
+  if (before?.base.most === baseBytes) return before.base;
+  const wasWatched = before !== undefined && offset >= before.offsetBeforeRewrite;
+  const meanwhile = wasWatched ? Number(offset - before.offsetBeforeRewrite) : Math.floor(baseBytes / 2);
+  return { least: Math.max(0, baseBytes - meanwhile), most: baseBytes };
+}
+
+/**
+ * Two servers are seldom seen at the same offset, and any part of the stream between them may be pings. So one look gives
+ * a range, and further looks narrow it.
+ */
+function surplusOf(
+  known: ByteRange | null,
+  file: AppendOnlyFile,
+  offset: bigint,
+  master: ServerReport,
+): ByteRange | null {
+  const masterFile = master.disk?.appendOnlyFile ?? null;
+  if (masterFile === null) return null;
+  const lagBytes = Number(master.offset - offset);
+  const least = file.bytes - masterFile.bytes + Math.min(0, lagBytes);
+  const most = least + Math.abs(lagBytes);
+  if (!Number.isSafeInteger(least) || !Number.isSafeInteger(most)) return null;
+  if (known === null || known.least > most || known.most < least) return { least, most };
+  return { least: Math.max(least, known.least), most: Math.min(most, known.most) };
+}
+
+function seeFile(
+  before: SeenFile | undefined,
+  { replica, report }: ServerRead,
+  master: ServerRead,
+): SeenFile[] {
+  const file = report.disk?.appendOnlyFile ?? null;
+  if (file === null) return [];
+  const base = baseOf(before, file, report.offset);
+  const known = base === before?.base ? before.surplus : null;
+  // After a full resync a slave's file still has the former data, until its rewrite is over.
+  const isComparable = !file.isRewriting || replica === master.replica;
+  return [
+    {
+      replica,
+      bytes: file.bytes,
+      base,
+      offsetBeforeRewrite: file.isRewriting ? (before?.offsetBeforeRewrite ?? 0n) : report.offset,
+      surplus: isComparable ? surplusOf(known, file, report.offset, master.report) : known,
+    },
+  ];
+}
+
+function seeFiles(
+  before: Checkpoint | undefined,
+  isSameReign: boolean,
+  master: ServerRead,
+  reads: readonly ServerRead[],
+): SeenFile[] {
+  const isSameMasterFile =
+    isSameReign && seenFileOf(before, master)?.base.most === master.report.disk?.appendOnlyFile?.baseBytes;
+  const known = (before?.files ?? []).map((file) => (isSameMasterFile ? file : { ...file, surplus: null }));
+  const onStream = reads.filter(
+    ({ report }) =>
+      report.lineage === master.report.lineage && !report.loading && report.follows?.syncing !== true,
+  );
+  const away = known.filter((file) => !onStream.some(({ replica }) => replica === file.replica));
+  const seen = onStream.flatMap((read) =>
+    seeFile(
+      known.find(({ replica }) => replica === read.replica),
+      read,
+      master,
+    ),
+  );
+  return [...seen, ...away];
+}
+
+/** The checkpoint after one more look at the servers. Undefined where the master is not among them, or tells nothing of its disk. */
+export function nextCheckpoint(
+  before: Checkpoint | undefined,
+  reign: Pick<Checkpoint, 'epoch' | 'syncSetVersion' | 'master'>,
+  reads: readonly ServerRead[],
+): Checkpoint | undefined {
+  const master = reads.find(({ replica }) => replica === reign.master);
+  if (master?.report.disk === undefined) return undefined;
+  const { keys, unsavedChanges, appendOnlyFile } = master.report.disk;
+  const isSameReign = before?.epoch === reign.epoch;
+  // Reports that other nodes pass on may be older than the last one.
+  if (isSameReign && master.report.offset < before.offset) return before;
+  const isUnchanged =
+    isSameReign &&
+    keys === before.keys &&
+    (unsavedChanges === 0 || unsavedChanges === before.unsavedChanges) &&
+    appendOnlyFile?.bytes === seenFileOf(before, master)?.bytes;
+  const { lineage, offset } = isUnchanged ? before : master.report;
+  return {
+    ...reign,
+    lineage,
+    offset,
+    keys,
+    unsavedChanges,
+    files: seeFiles(before, isSameReign, master, reads),
+  };
+}
+
+/** Bytes that the server's file has gained since the checkpoint; negative where it lost some. Null where it is another file. */
+export function fileGrowth(checkpoint: Checkpoint | undefined, read: ServerRead): number | null {
+  const seen = seenFileOf(checkpoint, read);
+  const file = read.report.disk?.appendOnlyFile ?? null;
+  if (seen === undefined || file === null) return null;
+  const { bytes, baseBytes } = file;
+  if (seen.base.most === 0) return baseBytes <= EMPTY_BASE_BYTES ? bytes - baseBytes - seen.bytes : null;
+  return baseBytes >= seen.base.least - SELECT_BYTES && baseBytes <= seen.base.most
+    ? bytes - seen.bytes
+    : null;
+}
+
+/** How long the master's file was when it held what this server holds now; null where that is unknown. */
+export function filePosition(checkpoint: Checkpoint | undefined, read: ServerRead): ByteRange | null {
+  const seen = seenFileOf(checkpoint, read);
+  const growth = fileGrowth(checkpoint, read);
+  if (seen === undefined || seen.surplus === null || growth === null) return null;
+  return { least: seen.bytes + growth - seen.surplus.most, most: seen.bytes + growth - seen.surplus.least };
+}
