@@ -94,6 +94,7 @@ const COMMANDS: Readonly<Record<string, readonly Entry[]>> = {
       'broker groups: one master and its slaves each',
       async () => (await import('./commands/group.ts')).group,
     ],
+    ['replica', 'single servers of a group', async () => (await import('./commands/replica.ts')).replica],
     [
       'broker-set',
       'RocketMQ broker sets: one master and its slaves each',

@@ -12,6 +12,7 @@ import { brokerSetEndpoints } from './broker-set-endpoints.ts';
 import { drillEndpoints } from './drills.ts';
 import { bare, type EndpointShape, none, ofCluster, read, remove, write } from './endpoint-shapes.ts';
 import { tierEventSchema } from './events.ts';
+import { forcedFailoverEndpoints } from './forced-failover.ts';
 import {
   acknowledgeRequestSchema,
   groupAddAnswerSchema,
@@ -396,6 +397,7 @@ export const ENDPOINTS = {
   ...tierEndpoints,
   ...tokenEndpoints,
   ...groupEndpoints,
+  ...forcedFailoverEndpoints,
   ...adoptionEndpoints,
   ...drillEndpoints,
   ...topicEndpoints,

@@ -17,6 +17,7 @@ import {
   topicNearList,
   topicNearSet,
 } from './endpoints/broker-sets.ts';
+import { failoverPlan, replicaRelease } from './endpoints/forced-failover.ts';
 import {
   failover,
   groupAcknowledge,
@@ -81,6 +82,8 @@ export const SERVED_ENDPOINTS: Readonly<Record<Exclude<EndpointName, 'route' | '
   sentinelMasters,
   groupAdopt,
   failover,
+  failoverPlan,
+  replicaRelease,
   switchover,
   heartbeat,
   drillList,

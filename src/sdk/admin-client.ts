@@ -93,6 +93,8 @@ const REQUEST_LINES: { readonly [Name in AdminEndpoint]: RequestLine<(typeof END
   groupTake: 'change POST /v1/groups/:group/take',
   groupAcknowledge: 'change POST /v1/groups/:group/acknowledge',
   failover: 'change POST /v1/groups/:group/failover',
+  failoverPlan: 'read POST /v1/groups/:group/failover-plan',
+  replicaRelease: 'change POST /v1/groups/:group/replicas/:replica/release',
   switchover: 'change POST /v1/groups/:group/switchover',
   heartbeat: 'change POST /v1/brokers/heartbeat',
   sentinelMasters: 'read POST /v1/sentinels/masters',

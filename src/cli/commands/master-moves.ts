@@ -1,6 +1,7 @@
 /** `pollux failover`, `switchover` and `acknowledge`: the master of one group. */
 import { setTimeout as pause } from 'node:timers/promises';
 import type { MovePlan } from '../../contract/endpoints.ts';
+import type { FailoverPlanAnswer } from '../../contract/forced-failover.ts';
 import type { HistoryRecordAnswer } from '../../contract/history.ts';
 import { must } from '../../core/primitives/assert.ts';
 import type { AdminFailure } from '../../sdk/admin-client.ts';
@@ -8,6 +9,7 @@ import { readCount } from '../option-values.ts';
 import { done, EXIT, failureOutcome, neverShown, type Outcome } from '../outcome.ts';
 import type { Complete, Invocation } from '../register.ts';
 import { facts } from '../terminal.ts';
+import { failoverPlanText } from './forced-failover.ts';
 import { recordText } from './history.ts';
 
 const POLL_MS = 200;
@@ -92,34 +94,53 @@ async function lastRecord(
 type FailoverOptions = Following & {
   readonly to?: string;
   readonly unsafe?: boolean;
+  readonly plan?: boolean;
   readonly reason?: string;
 };
+
+function planOutcome(invocation: Invocation, group: string, plan: FailoverPlanAnswer): Outcome {
+  const shown = failoverPlanText(invocation, group, plan);
+  if (plan.chosen !== null) return done(plan, `${shown}\n\nNothing was changed.`);
+  return {
+    exit: EXIT.refused,
+    json: plan,
+    shown,
+    text: 'pollux: nobody would be promoted; nothing was changed',
+  };
+}
 
 /** `pollux failover`: moves a master by force; without `--unsafe` only where no acknowledged write can be lost. */
 export const failover: Complete = (command, register) =>
   register<FailoverOptions>(
     command
       .argument('<group>')
-      .option('--to <replica>', 'the new master, if it holds everything (default: the most synchronised)')
+      .option(
+        '--to <replica>',
+        'the new master, if it holds everything or nothing can be proven (default: the least loss)',
+      )
       .option('--unsafe', 'accept the loss of acknowledged writes that cannot be proven to be held')
+      .option('--plan', 'only say what each server holds, and what each choice costs')
       .option('--reason <text>', 'why; kept in the history')
       .option('--no-wait', 'do not follow the move to its end')
       .option('--wait-seconds <seconds>', 'how long to follow it', readCount(1), 60),
     async (invocation, { positionals: [name], options }) => {
       const { client, cluster, progress } = invocation;
       const group = must(name, 'commander requires the group');
-      const { to, unsafe = false, reason, ...following } = options;
+      const { to, unsafe = false, plan = false, reason, ...following } = options;
+      const wish = { unsafe, ...(to === undefined ? {} : { to }) };
+      const request = { parameters: { group }, query: { cluster }, body: wish };
+      if (plan || unsafe) {
+        const planned = await progress.during(`looking at ${group}`, client.call('failoverPlan', request));
+        if (plan)
+          return planned.ok ? planOutcome(invocation, group, planned.value) : failureOutcome(planned.failure);
+        // An older tier has no plans, and fails over all the same.
+        const lines = planned.ok ? `${failoverPlanText(invocation, group, planned.value)}\n`.split('\n') : [];
+        for (const line of lines) progress.note(line);
+      }
+      const body = { ...wish, ...(reason === undefined ? {} : { reason }) };
       const answer = await progress.during(
         `failing over ${group}`,
-        client.call('failover', {
-          parameters: { group },
-          query: { cluster },
-          body: {
-            unsafe,
-            ...(to === undefined ? {} : { to }),
-            ...(reason === undefined ? {} : { reason }),
-          },
-        }),
+        client.call('failover', { ...request, body }),
       );
       if (!answer.ok) return failureOutcome(answer.failure);
       return followMove(invocation, answer.value, following);

@@ -1,0 +1,67 @@
+/** The table that `pollux failover` shows with `--plan` or `--unsafe`, and `pollux replica release`. */
+import { Command } from 'commander';
+import type { FailoverPlanAnswer } from '../../contract/forced-failover.ts';
+import { commandFor } from '../../core/primitives/command-line.ts';
+import { clusterName, groupName } from '../../core/primitives/identifiers.ts';
+import { done, failureOutcome } from '../outcome.ts';
+import type { Invocation, Register } from '../register.ts';
+import { facts, table } from '../terminal.ts';
+import { countText, yesNo } from '../words.ts';
+
+const HEADINGS = ['SERVER', 'SITE', 'MEMBERSHIP', 'RESTARTED', 'OFFSET', 'KEYS', 'AOF BYTES', 'LAST SAVE'];
+
+const rowOf = ({ replica, site, membership, holds }: FailoverPlanAnswer['servers'][number]): string[] => [
+  replica,
+  site,
+  membership,
+  holds === null ? '' : yesNo(holds.restarted),
+  holds?.offset ?? '',
+  countText(holds?.keys ?? null),
+  countText(holds?.appendOnlyBytes ?? null),
+  holds?.lastSave ?? '',
+];
+
+export function failoverPlanText(
+  { paint, cluster }: Invocation,
+  name: string,
+  plan: FailoverPlanAnswer,
+): string {
+  const { servers, chosen, detail, retained, blocked } = plan;
+  const group = { cluster: clusterName(cluster), name: groupName(name) };
+  const degrade = commandFor(group, 'group set', '--on-shortage degrade');
+  return [
+    table(paint, HEADINGS, servers.map(rowOf)),
+    table(
+      paint,
+      ['CHOICE', 'COSTS'],
+      servers.map(({ replica, cost }) => [replica, cost]),
+    ),
+    facts([
+      ['new master', `${chosen ?? 'none'} (${detail})`],
+      ...retained.map(
+        (id) =>
+          ['retained', `${id} keeps its data until '${commandFor(group, 'replica release', id)}'`] as const,
+      ),
+      ...(blocked ? [['writes', `wait until enough slaves follow, or until '${degrade}'`] as const] : []),
+    ]),
+  ].join('\n\n');
+}
+
+export const replicaRelease = (register: Register): Command =>
+  register(
+    new Command('release')
+      .description('let a retained server follow the master again; its own data is overwritten')
+      .argument('<group>')
+      .argument('<replica>'),
+    async ({ client, cluster, progress }, { positionals: [group = '', replica = ''] }) => {
+      const answer = await progress.during(
+        `releasing ${replica}`,
+        client.call('replicaRelease', { parameters: { group, replica }, query: { cluster } }),
+      );
+      if (!answer.ok) return failureOutcome(answer.failure);
+      return done(
+        answer.value,
+        `${replica} is released: it takes the master's data, and then joins the sync set`,
+      );
+    },
+  );

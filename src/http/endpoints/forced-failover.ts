@@ -1,0 +1,53 @@
+/** The plan of a forced failover, and the release of a server that such a failover has retained. */
+import { ENDPOINTS } from '../../contract/endpoints.ts';
+import { replicaId } from '../../core/primitives/identifiers.ts';
+import { accepted } from '../../core/primitives/refusal.ts';
+import { checkLevels } from '../../core/state/command-rule.ts';
+import { RESTARTS_LEVEL } from '../../core/state/groups/restart-state.ts';
+import { highestEpoch } from '../../core/state/queries.ts';
+import {
+  keyOf,
+  propose,
+  requireGroup,
+  serve,
+  serveBody,
+  unexpectedReply,
+  withFieldNamed,
+} from '../endpoint.ts';
+
+export const failoverPlan = serveBody(
+  ENDPOINTS.failoverPlan,
+  async ({ parameters, query, body, ports: { face } }) => {
+    // A leader of an older release does not know the request.
+    const known = checkLevels(
+      { type: 'failover plans' },
+      { command: RESTARTS_LEVEL },
+      face.state().featureLevel,
+    );
+    if (!known.ok) return known;
+    const reply = await face.submit({
+      type: 'failoverPlan',
+      group: keyOf(query, parameters.group),
+      to: body.to === undefined ? null : replicaId(body.to),
+      unsafe: body.unsafe,
+    });
+    if (!reply.ok) return withFieldNamed(reply, 'key', 'group');
+    const plan = reply.value;
+    if (plan.kind !== 'failoverPlan') return unexpectedReply('failoverPlan', plan);
+    return accepted({ ...plan, retained: [...plan.retained], servers: [...plan.servers] });
+  },
+);
+
+export const replicaRelease = serve(ENDPOINTS.replicaRelease, async ({ parameters, query, by, ports }) => {
+  const key = keyOf(query, parameters.group);
+  const group = requireGroup(ports.face.state(), key);
+  if (!group.ok) return group;
+  return await propose(ports, {
+    type: 'group.releaseReplica',
+    key,
+    epoch: highestEpoch(group.value),
+    replica: replicaId(parameters.replica),
+    by,
+    wallMs: ports.clock.now().wallMs,
+  });
+});
