@@ -6,6 +6,7 @@ import type { WritePolicy } from '../../../src/core/state/state.ts';
 import type { OnShortage } from '../../../src/core/state/state-parts.ts';
 import type { Traffic } from '../redis/network.ts';
 import type { Fault } from '../world/faults.ts';
+import type { PowerCut } from './power-cuts.ts';
 
 export type ServerPlan = { readonly id: string; readonly site: string };
 
@@ -73,6 +74,7 @@ export type BrokerFault =
   | { readonly kind: 'setTimeFence'; readonly timeFenceSeconds: number }
   | { readonly kind: 'setTimes'; readonly detectionMs: number; readonly cooldownMs: number }
   | { readonly kind: 'acknowledge' }
+  | PowerCut
   | { readonly kind: 'evacuate'; readonly idc: string; readonly parallel: number }
   | { readonly kind: 'returnTo'; readonly idc: string; readonly healthyMs: number }
   | { readonly kind: 'abortDrill'; readonly idc: string }

@@ -22,6 +22,11 @@ export class ServerRecords {
     return this.#acknowledged.get(group) ?? new Map();
   }
 
+  /** It reached no disk before the power failed, or an operator has released the server that held it. */
+  giveUpWrite(group: GroupKey, id: string): void {
+    this.#acknowledged.get(group)?.delete(id);
+  }
+
   /** An operator accepted that whatever was acknowledged so far may be lost. */
   giveUp(group: GroupKey): void {
     this.#acknowledged.delete(group);

@@ -14,6 +14,7 @@ import type { BrokerFault, Moment, PlannedStrike, Victim } from './broker-plan.t
 import type { BrokerTier, TierGroup } from './broker-tier.ts';
 import { orderByHand, refuseFreshByHand } from './by-hand.ts';
 import { drillCommand } from './drill-command.ts';
+import { cutPower } from './power-cuts.ts';
 
 /** What a cut has held back arrives within this time of its end. */
 const HELD_MS = 500;
@@ -133,6 +134,9 @@ export class Strikes {
         world.at(fault.forMs, () => server.continue());
         return true;
       }
+      case 'powerCut':
+        cutPower(world, group.servers, fault);
+        return true;
       case 'lagReplica': {
         const server = serverOf(fault.victim);
         if (server === null) return false;

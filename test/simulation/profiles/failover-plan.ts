@@ -12,6 +12,7 @@ import type {
   ServerPlan,
   Victim,
 } from '../brokers/broker-plan.ts';
+import { drawPowerCut } from '../brokers/power-cuts.ts';
 import type { Fault } from '../world/faults.ts';
 import type { Weather } from '../world/network.ts';
 import type { TierTiming } from '../world/node-options.ts';
@@ -343,6 +344,8 @@ export function drawFailoverPlan(seed: number): FailoverPlan {
         timeFenceSeconds: fences.pick([1, 2, 3]),
       }),
     );
+  const power = new Dice(streamsOf(seed)('power cuts'));
+  if (power.chance(0.15)) strikes.push(at(power.between(0, FAULTS_MS / 2), drawPowerCut(power)));
   const hands = new Dice(streamsOf(seed)('hands'));
   strikes.push(...drawOperatorActions(hands, FAULTS_MS - 2_500, hasPromise));
   strikes.push(...drawDrills(new Dice(streamsOf(seed)('drills')), FAULTS_MS - 4_000));

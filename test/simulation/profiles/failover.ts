@@ -29,6 +29,7 @@ import { discovery } from '../oracles/brokers/discovery.ts';
 import { drills } from '../oracles/brokers/drills.ts';
 import { files } from '../oracles/brokers/files.ts';
 import { isHopeless } from '../oracles/brokers/hopeless.ts';
+import { lastCopies, writesOn } from '../oracles/brokers/last-copies.ts';
 import { nobodyNeedlessly } from '../oracles/brokers/needless.ts';
 import { noLoss } from '../oracles/brokers/no-loss.ts';
 import { oneWritable } from '../oracles/brokers/one-writable.ts';
@@ -52,6 +53,7 @@ const WHOLE_AGAIN_MS = 80_000;
 /** An operator waits so long before the loss of what cannot be proven is accepted. */
 const HOPE_MS = 12_000;
 const LOOK_MS = 100;
+const RELEASE_EVERY_MS = 3_000;
 
 export class Life {
   readonly plan: FailoverPlan;
@@ -70,6 +72,7 @@ export class Life {
     const facts: Case = { tier: () => this.tier, committed: this.committed, records: this.records };
     const oracles: readonly BrokerOracle[] = [
       noLoss(facts),
+      lastCopies(facts, plan.faults.length === 1 && plan.upgrade === 'first'),
       oneWritable(facts),
       committedFirst(facts),
       files(),
@@ -283,6 +286,7 @@ export class Life {
         const command = { type: 'automatic.resume', scope, by: 'operator', wallMs: 0 } as const;
         this.insist({ type: 'propose', command }, () => undefined);
       }
+      this.#releaseRetained(group);
       this.#watchOver(group, 0);
     }
     const before = new Map<GroupKey, number>();
@@ -342,6 +346,33 @@ export class Life {
     });
   }
 
+  /** An operator releases the servers that alerts name as retained, and so gives up the older writes that they hold. */
+  #releaseRetained(group: TierGroup): void {
+    this.world.at(RELEASE_EVERY_MS, () => {
+      this.#releaseRetained(group);
+      const { key, byReplica } = group;
+      const [leader, committed] = [this.world.leader(), this.committed.of(key)];
+      const replica = leader
+        ?.loop()
+        .alerts()
+        .find((alert) => alert.group === key && alert.cause === 'retained')?.replica;
+      if (replica == null || committed === null) return;
+      for (const id of writesOn([must(byReplica.get(replica), 'a server of the group')]))
+        if ((this.records.of(key).get(id)?.version ?? 0) < committed.givenUpBelow)
+          this.records.giveUpWrite(key, id);
+      this.world.count('serverReleased');
+      const command = {
+        type: 'group.releaseReplica',
+        key,
+        epoch: committed.now.epoch,
+        replica,
+        by: 'operator',
+        wallMs: 0,
+      } as const;
+      leader?.request({ type: 'propose', command }, () => undefined);
+    });
+  }
+
   #demandHopeless(group: TierGroup): void {
     const committed = must(this.committed.of(group.key), 'the group was declared');
     if (!isHopeless(committed, group))
@@ -398,6 +429,7 @@ export const failover: Profile = {
     abortDrill: 0.04,
     groupsMoved: 0.1,
     lossAccepted: 0.06,
+    powerCut: 0.05,
     leaders: 1.6,
     crash: 0.12,
     pause: 0.2,

@@ -1,4 +1,6 @@
 /** `INFO`, in the form in which Redis 7.0 answers it, as far as anybody here reads it. */
+
+import { wireWords } from './replication-stream.ts';
 import type { ServerProcess } from './server-process.ts';
 
 type Lines = readonly string[];
@@ -21,6 +23,22 @@ function persistenceLines({ loading, settings }: ServerProcess): Lines {
     'async_loading:0',
     `aof_enabled:${settings.isOn('appendonly') ? 1 : 0}`,
   ];
+}
+
+const EMPTY_BASE_BYTES = 89;
+
+/** The base of an append-only file is a snapshot, which is denser than the commands behind it. */
+function diskLines(process: ServerProcess): Lines {
+  const { host, writes, settings } = process;
+  const unsaved = `rdb_changes_since_last_save:${host.unsavedWrites(process)}`;
+  if (!settings.isOn('appendonly')) return [unsaved];
+  const baseBytes = writes
+    .slice(0, host.baseWrites)
+    .reduce((sum, { key, value }) => sum + key.length + value.length, EMPTY_BASE_BYTES);
+  const bytes = writes
+    .slice(host.baseWrites)
+    .reduce((sum, { key, value }) => sum + wireWords('SET', key, value).length, baseBytes);
+  return [unsaved, `aof_current_size:${bytes}`, `aof_base_size:${baseBytes}`, 'aof_buffer_length:0'];
 }
 
 function masterLines({ link, stream }: ServerProcess, now: number): Lines {
@@ -76,7 +94,7 @@ const SECTIONS: readonly (readonly [
   lines: (process: ServerProcess) => Lines,
 ])[] = [
   ['server', 'Server', serverLines],
-  ['persistence', 'Persistence', persistenceLines],
+  ['persistence', 'Persistence', (process) => [...persistenceLines(process), ...diskLines(process)]],
   ['replication', 'Replication', replicationLines],
   ['keyspace', 'Keyspace', keyspaceLines],
 ];

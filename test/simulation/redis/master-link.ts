@@ -205,6 +205,8 @@ export class MasterLink {
     stream.freeBacklog();
     this.#process.load([], () => {
       this.#process.writes = [...snapshot.writes];
+      this.#process.host.baseWrites = snapshot.writes.length;
+      this.#process.syncedWrites = snapshot.writes.length;
       stream.adopt(snapshot.replicationId, snapshot.offset);
       this.knowsItsPlace = true;
       this.state = 'connected';

@@ -28,6 +28,12 @@ export type ModelServerOptions = {
 
 type Saved = { readonly writes: readonly Write[]; readonly replicationId: string; readonly offset: bigint };
 
+type Disk = {
+  readonly saved: Saved | null;
+  readonly logged: readonly Write[] | null;
+  readonly baseWrites: number;
+};
+
 export class ModelServer {
   readonly ground: Ground;
   readonly network: Network;
@@ -51,6 +57,11 @@ export class ModelServer {
   #saved: Saved | null = null;
   /** The log of writes as the system keeps it over the end of a process. */
   #logged: readonly Write[] | null = null;
+  /** How many of these writes the last rewrite has put into the base of the log. */
+  baseWrites = 0;
+  /** Redis 8 counts on from its last offset after a start from its log, under a new id. */
+  keepsOffset = false;
+  #lastOffset = 0n;
 
   constructor(
     options: ModelServerOptions,
@@ -91,6 +102,7 @@ export class ModelServer {
     const process = new ServerProcess(this, this.file ?? this.#arguments);
     this.#process = process;
     const logged = process.settings.isOn('appendonly') ? this.#logged : null;
+    if (logged !== null && this.keepsOffset) process.stream.offset = this.#lastOffset;
     if (logged !== null) process.load([...logged], () => undefined);
     else if (this.#saved !== null && process.settings.text('save') !== '')
       this.#bootFromSnapshot(process, this.#saved);
@@ -117,10 +129,29 @@ export class ModelServer {
     this.#saved = { writes: [...writes], replicationId: stream.replicationId, offset: stream.offset };
   }
 
+  /** Of a running server, the log has every write. */
+  copyDisk(): Disk {
+    const logged =
+      this.#process?.settings.isOn('appendonly') === true ? [...this.#process.writes] : this.#logged;
+    return { saved: this.#saved, logged, baseWrites: this.baseWrites };
+  }
+
+  putDisk({ saved, logged, baseWrites }: Disk): void {
+    this.#saved = saved;
+    this.#logged = logged;
+    this.baseWrites = baseWrites;
+  }
+
+  /** Writes since the last snapshot. */
+  unsavedWrites({ writes }: ServerProcess): number {
+    return Math.abs(writes.length - (this.#saved?.writes.length ?? 0));
+  }
+
   kill(): void {
     const process = this.#process;
     if (process === null) return;
     this.#logged = process.settings.isOn('appendonly') ? [...process.writes] : null;
+    this.#lastOffset = process.stream.offset;
     this.#process = null;
     this.#stopped = false;
     this.#waiting = [];

@@ -34,6 +34,8 @@ export class ServerProcess {
   readonly sessions = new Map<number, Session>();
   writes: Write[] = [];
   loading = false;
+  /** How many writes an append-only file has on its disk, if it is synced every second. */
+  syncedWrites = 0;
   /** Every connection that the system took for this process. */
   readonly #ends = new Set<End<ServerMessage, ClientMessage>>();
   readonly #timers = new Set<() => void>();
@@ -111,6 +113,7 @@ export class ServerProcess {
     this.#seconds += 1;
     this.after(CRON_MS, () => this.#cron());
     if (this.loading) return;
+    this.syncedWrites = this.writes.length;
     if (this.settings.text('save') !== '' && this.#seconds % SNAPSHOT_SECONDS === 0) this.host.saved(this);
     this.link.cron();
     this.feeds.cron(this.#seconds);
@@ -120,6 +123,7 @@ export class ServerProcess {
   load(writes: Write[], then: () => void): void {
     this.loading = true;
     this.writes = writes;
+    this.syncedWrites = writes.length;
     this.after(this.pace.loadMs(), () => {
       this.loading = false;
       then();
