@@ -6,11 +6,13 @@ import { NODES } from './catalogue/nodes.ts';
 import { OPERATORS } from './catalogue/operators.ts';
 import { PARTITIONS } from './catalogue/partitions.ts';
 import { PLANTED } from './catalogue/planted.ts';
+import { RESTARTS } from './catalogue/restarts.ts';
 import { SERVERS } from './catalogue/servers.ts';
 import type { Fault } from './fault.ts';
 
 export const FAMILIES: Readonly<Record<string, readonly Fault[]>> = {
   servers: SERVERS,
+  restarts: RESTARTS,
   nodes: NODES,
   partitions: PARTITIONS,
   disks: DISKS,
