@@ -129,7 +129,8 @@ export const failover: Complete = (command, register) =>
       const { to, unsafe = false, plan = false, reason, ...following } = options;
       const wish = { unsafe, ...(to === undefined ? {} : { to }) };
       const request = { parameters: { group }, query: { cluster }, body: wish };
-      if (plan || unsafe) {
+      // The table is progress, like the steps of the move: `--no-wait` shows neither.
+      if (plan || (unsafe && following.wait)) {
         const planned = await progress.during(`looking at ${group}`, client.call('failoverPlan', request));
         if (plan)
           return planned.ok ? planOutcome(invocation, group, planned.value) : failureOutcome(planned.failure);

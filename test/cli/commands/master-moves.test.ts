@@ -56,7 +56,7 @@ describe('failover', () => {
         [...line, '--to', 'orders-a-2', '--unsafe', '--reason', 'the rack is gone', '--no-wait'],
       );
       assert.equal(said.exit, 0, said.stderr);
-      assert.deepEqual(JSON.parse(said.requests.at(-1)?.body ?? ''), {
+      assert.deepEqual(JSON.parse(said.requests[0]?.body ?? ''), {
         to: 'orders-a-2',
         unsafe: true,
         reason: 'the rack is gone',
