@@ -13,6 +13,7 @@ import { brokerSetEndpoints } from './broker-set-endpoints.ts';
 import { drillEndpoints } from './drills.ts';
 import { bare, type EndpointShape, none, ofCluster, read, remove, write } from './endpoint-shapes.ts';
 import { tierEventSchema } from './events.ts';
+import { forcedFailoverEndpoints } from './forced-failover.ts';
 import {
   acknowledgeRequestSchema,
   groupAddAnswerSchema,
@@ -410,6 +411,7 @@ export const ENDPOINTS = {
   ...tokenEndpoints,
   ...passwordEndpoints,
   ...groupEndpoints,
+  ...forcedFailoverEndpoints,
   ...adoptionEndpoints,
   ...replicaTakeEndpoints,
   ...drillEndpoints,

@@ -8,6 +8,7 @@ import { NODES } from './catalogue/nodes.ts';
 import { OPERATORS } from './catalogue/operators.ts';
 import { PARTITIONS } from './catalogue/partitions.ts';
 import { PLANTED } from './catalogue/planted.ts';
+import { RESTARTS } from './catalogue/restarts.ts';
 import { SERVERS } from './catalogue/servers.ts';
 import { SETTINGS } from './catalogue/settings.ts';
 import { USERS } from './catalogue/users.ts';
@@ -17,6 +18,7 @@ export const FAMILIES: Readonly<Record<string, readonly Fault[]>> = {
   servers: SERVERS,
   settings: SETTINGS,
   identities: IDENTITIES,
+  restarts: RESTARTS,
   nodes: NODES,
   partitions: PARTITIONS,
   disks: DISKS,

@@ -8,6 +8,7 @@ import { usage } from '../connection.ts';
 import { done, failed, failureOutcome } from '../outcome.ts';
 import { type Register, subcommands } from '../register.ts';
 import { facts, lineList } from '../terminal.ts';
+import { replicaRelease } from './forced-failover.ts';
 
 function consequenceOf({ managed, taken, needsUnsafe, keys }: ReplicaPlan): string {
   if (managed) return 'There is nothing to do.';
@@ -94,4 +95,4 @@ const replicaConfig = (register: Register): Command =>
     },
   );
 
-export const replica = subcommands(replicaTake, replicaConfig);
+export const replica = subcommands(replicaTake, replicaRelease, replicaConfig);

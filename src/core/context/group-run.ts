@@ -14,6 +14,7 @@ import type { Finding } from '../promotion/steering.ts';
 import type { CommandType } from '../state/command.ts';
 import type { AccountsVersion } from '../state/groups/accounts.ts';
 import type { ServerNotes } from '../state/groups/server-notes-state.ts';
+import type { Checkpoint } from '../state/groups/restart-state.ts';
 import type { BrokerGroup, HistoryCandidate, SuspicionOutcome } from '../state/state.ts';
 import type { HistoryEvidence } from '../state/state-parts.ts';
 import type { Asker } from './effects.ts';
@@ -168,6 +169,10 @@ export type GroupRun = {
   readonly comparison: Comparison;
   /** Highest offset seen to be held by an acknowledging set in this reign. */
   floor: bigint;
+  /** The newest checkpoint, the reports that it was made of, and when one may be committed again. */
+  readonly checkpoint: { seen: Checkpoint | null; reports: readonly ServerReport[]; dueMs: number };
+  /** Alerts of retained servers are up. */
+  showsRetained: boolean;
   move: PlannedMove | null;
   /** Why the last planned move of this reign ended before FENCING was proposed. */
   abortedMove: string | null;
@@ -211,6 +216,8 @@ export const newGroupRun = (nowMs: number): GroupRun => ({
   tailsTried: new Map(),
   users: newUsersRun(),
   floor: 0n,
+  checkpoint: { seen: null, reports: [], dueMs: nowMs },
+  showsRetained: false,
   move: null,
   abortedMove: null,
   note: null,

@@ -11,18 +11,24 @@ import { unreachable } from '../primitives/assert.ts';
 import { commandFor } from '../primitives/command-line.ts';
 import type { ReplicaId } from '../primitives/identifiers.ts';
 import type { Instant } from '../primitives/instant.ts';
+import { nextCheckpoint } from '../promotion/checkpoint.ts';
 import type { Choice } from '../promotion/choice.ts';
 import type { ServerRead } from '../promotion/coverage.ts';
 import { chooseEligible } from '../promotion/eligibility.ts';
 import { planReign } from '../promotion/new-reign.ts';
+import { nextSyncSetVersion } from '../state/groups/group-changes.ts';
 import { awaitsRestoredMaster, isBeingRestored } from '../state/queries.ts';
 import { isTakenBack } from '../state/site-moves/drill-queries.ts';
 import type { BrokerGroup, GroupPhase } from '../state/state.ts';
 import { findRecord } from '../state/tier/history.ts';
 import { closedSites } from '../state/tier/stops.ts';
 import { eligibilityNow } from './alignment/succession.ts';
-import { addStep, shortfallText, worstCaseBytes } from './detection/records.ts';
+import { asLastSeen, keepCheckpoint, knowsRestarts } from './checkpoints.ts';
+import { addStep } from './detection/records.ts';
+import { shortfallText, whyUnread, worstCaseBytes } from './detection/shortfall.ts';
+import { reachableReads } from './detection/suspicion.ts';
 import { grantRead, seekRestoredMaster } from './restored.ts';
+import { showRetained } from './retained.ts';
 
 /** Servers that have not answered by then are not waited for where a choice is possible without them. */
 const COLLECTION_MS = 1_000;
@@ -47,6 +53,8 @@ export function driveFencing(
     return;
   }
   collect(context, group, phase, run, now);
+  keepCheckpoint(context, group, run, now);
+  showRetained(context, group, run, now);
   if (!context.awaitsProposal(run, now)) choose(context, group, phase, run, now);
 }
 
@@ -109,10 +117,11 @@ function choose(context: Context, group: BrokerGroup, phase: Fencing, run: Group
   }));
   const wished = isTakenBack(context.state(), group) ? { ...phase, preferred: group.master } : phase;
   const choice = chooseEligible({
-    group:
-      run.floor > group.floor ? { ...group, phase: wished, floor: run.floor } : { ...group, phase: wished },
+    group: { ...asLastSeen(group, run), phase: wished },
     reads,
     eligibility: eligibilityNow(context, group, now, reads, run.phaseSinceMs),
+    canRetain: knowsRestarts(context),
+    whyUnread: (id) => whyUnread(context, group, id, now),
     avoided: new Set(context.state().idcStates.keys()),
     closedSites: closedSites(context.state(), phase.reason),
     collectionOver:
@@ -127,8 +136,7 @@ function choose(context: Context, group: BrokerGroup, phase: Fencing, run: Group
     return;
   }
   if (choice.kind === 'unprovable') {
-    const worst = worstCaseBytes(context, group, run, choice.bestOffset);
-    const detail = shortfallText(group, { ...choice, worstCaseBytes: worst }, reads);
+    const detail = shortfallText(context, group, run, choice, reachableReads(context, group, run, now, null));
     if (!context.raise(group.key, 'unprovable', detail, now)) return;
     const record = findRecord(context.state(), phase.recordId);
     addStep(context, record, { step: 'unprovable', detail, measuredLossBytes: null }, now);
@@ -157,9 +165,13 @@ function predictedLossBytes(
   switch (choice.ground) {
     case 'proven':
       return 0n;
+    case 'restarted':
+      return null;
     case 'async':
-    case 'unsafe':
       return worstCaseBytes(context, group, run, choice.cut);
+    case 'unsafe':
+      // The offset of a server without a place counts something else.
+      return choice.cutEpoch === null ? null : worstCaseBytes(context, group, run, choice.cut);
     default:
       return unreachable(choice.ground);
   }
@@ -187,6 +199,10 @@ function promote(
   now: Instant,
 ): void {
   const reign = planReign(group, choice, reads);
+  const next = { epoch: phase.epoch, syncSetVersion: nextSyncSetVersion(group), master: choice.candidate };
+  const checkpoint = knowsRestarts(context)
+    ? nextCheckpoint(asLastSeen(group, run).checkpoint, next, reads)
+    : undefined;
   context.log('warn', 'failover.promoting', {
     group: group.key,
     epoch: phase.epoch,
@@ -213,6 +229,9 @@ function promote(
       candidates: choice.candidates,
       predictedLossBytes: predictedLossBytes(context, group, run, choice),
       incarnations: reign.incarnations,
+      ...(choice.ground === 'restarted' ? { restarted: true } : {}),
+      ...(checkpoint === undefined ? {} : { checkpoint }),
+      ...(choice.retained.length === 0 ? {} : { retained: choice.retained }),
       wallMs: now.wallMs,
     },
     now,

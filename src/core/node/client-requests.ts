@@ -9,6 +9,7 @@ import { addGroup, failover, switchover, takeGroup } from '../groups/declare.ts'
 import { assess } from '../groups/detection/suspicion.ts';
 import { removalOf } from '../groups/releases.ts';
 import { takeReplica } from '../groups/identity/taking.ts';
+import { planFailover } from '../groups/forced-failover.ts';
 import type { DrillDriver } from '../groups/site-moves/site-moves.ts';
 import { unreachable } from '../primitives/assert.ts';
 import type { Instant } from '../primitives/instant.ts';
@@ -47,6 +48,9 @@ export function handleRequest(parts: RequestParts, asker: Asker, request: Client
       return;
     case 'failover':
       failover(context, asker, request, now);
+      return;
+    case 'failoverPlan':
+      context.emit({ kind: 'reply', asker, reply: planFailover(context, request, now) });
       return;
     case 'switchover': {
       switchover(context, asker, request, now);

@@ -16,6 +16,7 @@ import { OBSERVATION_COMMANDS } from './groups/observe.ts';
 import { SERVER_NOTES_COMMANDS } from './groups/server-notes.ts';
 import { RELEASE_COMMANDS } from './groups/releases.ts';
 import { STRANGER_COMMANDS } from './groups/strangers.ts';
+import { RESTART_COMMANDS } from './groups/restarts.ts';
 import { SYNC_SET_COMMANDS } from './groups/sync-set.ts';
 import { USER_COMMANDS } from './groups/users.ts';
 import { BROKER_SET_COMMANDS } from './rocketmq/broker-set-command.ts';
@@ -36,6 +37,7 @@ const [first, ...others] = [
   ...DECLARATION_COMMANDS,
   ...RELEASE_COMMANDS,
   ...FAILOVER_COMMANDS,
+  ...RESTART_COMMANDS,
   ...OBSERVATION_COMMANDS,
   ...SYNC_SET_COMMANDS,
   ...USER_COMMANDS,

@@ -92,7 +92,7 @@ const reportedLines = (group: BrokerGroup): ProtectionLine[] => [
 ];
 
 /** Offsets are decimal text: JSON numbers would lose digits. */
-const reportView = ({ traits: _forTheLeader, ...report }: ServerReport): ServerReportAnswer => ({
+const reportView = ({ disk: _inFailoverPlans, traits: _forTheLeader, ...report }: ServerReport): ServerReportAnswer => ({
   ...report,
   secondOffset: report.secondOffset.toString(),
   offset: report.offset.toString(),

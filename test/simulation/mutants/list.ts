@@ -5,5 +5,6 @@ import { CONSENSUS_MUTANTS } from './consensus-mutants.ts';
 import { FAILOVER_MUTANTS } from './failover-mutants.ts';
 import { IDENTITY_MUTANTS } from './identity-mutants.ts';
 import type { Mutant } from './mutant.ts';
+import { RESTART_MUTANTS } from './restart-mutants.ts';
 
-export const MUTANTS: readonly Mutant[] = [...CONSENSUS_MUTANTS, ...FAILOVER_MUTANTS, ...CLOCK_MUTANTS, ...IDENTITY_MUTANTS];
+export const MUTANTS: readonly Mutant[] = [...CONSENSUS_MUTANTS, ...FAILOVER_MUTANTS, ...CLOCK_MUTANTS, ...IDENTITY_MUTANTS, ...RESTART_MUTANTS];

@@ -13,7 +13,7 @@ import { highestEpoch } from '../../state/queries.ts';
 import type { BrokerGroup, FencingReason } from '../../state/state.ts';
 import { closedSites } from '../../state/tier/stops.ts';
 import { eligibilityNow } from '../alignment/succession.ts';
-import { worstCaseBytes } from '../detection/records.ts';
+import { worstCaseBytes } from '../detection/shortfall.ts';
 
 export type ShadowFailover = Pick<Noted, 'candidates' | 'predictedLossBytes'> & {
   readonly outcome: 'wouldHave';

@@ -38,6 +38,7 @@ import { beingAdopted } from './accounts.ts';
 import { AS_FOUND_LEVEL, asFoundShape } from './as-found.ts';
 import { refuseUnknownReplica, requireGroup } from './group-changes.ts';
 import { beginRelease, recordsAtAdoption } from './releases.ts';
+import { RESTARTS_LEVEL } from './restart-state.ts';
 import { changeText, groupChangeShape, settingsAfter } from './settings.ts';
 import { USERS_LEVEL, userRecordSchema } from './user-record.ts';
 
@@ -396,7 +397,7 @@ export function groupTake(store: MutableMetadata, command: GroupTake): Result<nu
 
 export const DECLARATION_COMMANDS = [
   groupCommandRule(groupAddSchema, groupAdd, 'phase', {
-    fields: { restored: 2, usersIn: AS_FOUND_LEVEL, users: USERS_LEVEL, asFound: AS_FOUND_LEVEL, includes: AS_FOUND_LEVEL },
+    fields: { restored: 2, 'restored.retained': RESTARTS_LEVEL, usersIn: AS_FOUND_LEVEL, users: USERS_LEVEL, asFound: AS_FOUND_LEVEL, includes: AS_FOUND_LEVEL },
   }),
   groupCommandRule(groupRemoveSchema, groupRemove, 'routes', { fields: { releasedWallMs: AS_FOUND_LEVEL } }),
   groupCommandRule(groupSetSchema, groupSet, 'routes', { fields: { usersIn: AS_FOUND_LEVEL } }),
