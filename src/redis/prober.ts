@@ -45,6 +45,8 @@ type ProberPorts = {
   readonly clock: ClockPort;
   readonly timers: TimerPort;
   readonly openConnection: OpenConnection;
+  /** A watcher has opened a new connection. What ended its former one, a firewall say, may have hit others too. */
+  readonly onReconnected?: (address: string) => void;
 };
 type Login = NonNullable<Credentials>;
 type Probed = { readonly outcome: ProbeOutcome; readonly connection: Connection | null };
@@ -230,6 +232,7 @@ function watchServer(
       return;
     }
     connection = probed.connection;
+    if (connection !== null) ports.onReconnected?.(target.address);
     seen(true, probed.outcome);
     if (connection !== null) connection.onLost(lost(connection));
   };

@@ -17,6 +17,7 @@ import { inspect, readGrant } from './actions/inspect.ts';
 import { keepTail } from './actions/keep-tail.ts';
 import { promote } from './actions/promote.ts';
 import { release } from './actions/release.ts';
+import { upkeep } from './actions/upkeep.ts';
 import { type Credentials, type OpenConnection, openConnection } from './connections.ts';
 import { REDIS_LIMITS } from './limits.ts';
 import { failed, stop } from './outcome.ts';
@@ -78,6 +79,8 @@ function perform(context: ActionContext, action: SteerAction): Promise<SteerOutc
       return grant(context, action);
     case 'attach':
       return attach(context, action);
+    case 'upkeep':
+      return upkeep(context, action.task);
     case 'pauseWrites':
       return pauseWrites(context, action.forMs);
     case 'resumeWrites':
@@ -109,6 +112,8 @@ function createSessionHolder(settings: DriverSettings, timers: TimerPort) {
   const startIdling = (key: string): (() => void) => timers.after(REDIS_LIMITS.handIdleMs, () => drop(key));
   return {
     close: () => [...held.keys()].forEach(drop),
+    /** A session that does not answer closes itself, so that the next action does not wait for it. */
+    test: (address: string): void => void held.get(address)?.session.ask(['PING']),
     take: async (target: SessionTarget) => {
       const key = target.address;
       const entry = held.get(key);
@@ -165,7 +170,7 @@ export function createRedisDriver(options: RedisDriverOptions, ports: RedisDrive
       probeIntervalMs: options.probeIntervalMs ?? DEFAULTS.probeIntervalMs,
       probeTimeoutMs: options.probeTimeoutMs ?? DEFAULTS.probeTimeoutMs,
     },
-    { clock, timers, ...listeners },
+    { clock, timers, ...listeners, onReconnected: sessions.test },
   );
 
   const run = async (request: SteerRequest): Promise<SteerOutcome> => {

@@ -15,6 +15,7 @@ import type { AccountsVersion } from '../state/groups/accounts.ts';
 import type { BrokerGroup, HistoryCandidate, SuspicionOutcome } from '../state/state.ts';
 import type { HistoryEvidence } from '../state/state-parts.ts';
 import type { Asker } from './effects.ts';
+import { newUpkeepRun, type UpkeepRun } from './upkeep-run.ts';
 
 /** A server that may be dead, and the process that is asked about. */
 export type Suspect = { readonly ref: ReplicaRef; readonly incarnation: Incarnation };
@@ -118,6 +119,7 @@ export type GroupRun = {
   readonly failures: Map<ReplicaId, number>;
   /** Replicas that were let in under this leader; see `waitsForItsTurn`. */
   readonly returns: Map<ReplicaId, Return>;
+  readonly upkeep: UpkeepRun;
   /** What the running masters of a restored group were granted by the lost tier. */
   readonly grantsRead: Map<
     ReplicaId,
@@ -156,6 +158,7 @@ export const newGroupRun = (nowMs: number): GroupRun => ({
   retryAtMs: new Map(),
   failures: new Map(),
   returns: new Map(),
+  upkeep: newUpkeepRun(),
   watches: new Map(),
   grantsRead: new Map(),
   tailsTried: new Map(),

@@ -24,6 +24,9 @@ const TAIL_TIMEOUT_MS = 12_000;
 const timeoutMsOf = (action: SteerAction): number =>
   action.kind === 'keepTail' ? TAIL_TIMEOUT_MS : STEER_TIMEOUT_MS;
 
+/** No other action waits for the result of these. */
+const givesWay = ({ kind }: SteerAction): boolean => kind === 'check' || kind === 'upkeep';
+
 /** Servers whose path is remembered; forgetting one only costs it a new number. */
 const PATHS_KEPT = LIMITS.groups * LIMITS.replicasPerGroup;
 
@@ -113,7 +116,7 @@ export function createSteeringDispatcher({ takeId, isWatchOnly, accountsOf }: St
   const makeWay = (ref: ReplicaRef, action: SteerAction, via: NodeName | null): boolean => {
     const steerId = busy.get(replicaKey(ref)) ?? -1;
     const entry = outstanding.get(steerId);
-    if (entry?.action.kind === 'check' && action.kind !== 'check' && entry.via === via)
+    if (entry !== undefined && givesWay(entry.action) && !givesWay(action) && entry.via === via)
       forget(steerId, entry);
     return !busy.has(replicaKey(ref));
   };
@@ -122,7 +125,7 @@ export function createSteeringDispatcher({ takeId, isWatchOnly, accountsOf }: St
     /** Whether an action is out for the server; a look at it keeps nobody from anything. */
     isBusy: (ref: ReplicaRef): boolean => {
       const entry = outstanding.get(busy.get(replicaKey(ref)) ?? -1);
-      return entry !== undefined && entry.action.kind !== 'check';
+      return entry !== undefined && !givesWay(entry.action);
     },
 
     /** Builds the effect for one action; null while another one is out for the same server. */

@@ -36,6 +36,13 @@ export function silentLinkForMs({ follows }: ServerReport): number {
   return (follows.lastReceivedSecondsAgo - 1) * 1_000;
 }
 
+/** Whether a slave gets the stream of its upstream. A link that brings nothing is down, whatever it says. */
+export const isReceiving = (report: ServerReport): boolean =>
+  report.follows?.linkUp === true &&
+  !report.follows.syncing &&
+  !report.loading &&
+  silentLinkForMs(report) === 0;
+
 type FollowerEvidence = { readonly replica: ReplicaId; readonly evidence: ReplicaEvidence | null };
 
 /** What the window of a receipt follows from. */

@@ -8,11 +8,11 @@ import type { Context } from '../context/context.ts';
 import type { GroupRun } from '../context/group-run.ts';
 import type { SteerDone } from '../context/steering-dispatcher.ts';
 import type { ServerReport } from '../detection/evidence.ts';
-import { silentLinkForMs } from '../detection/suspicion.ts';
+import { isReceiving } from '../detection/suspicion.ts';
 import { must, unreachable } from '../primitives/assert.ts';
 import type { Incarnation, ReplicaId } from '../primitives/identifiers.ts';
 import type { Instant } from '../primitives/instant.ts';
-import type { ChangeStep, ReplicaState } from '../promotion/change-view.ts';
+import { type ChangeStep, isMember, type ReplicaState } from '../promotion/change-view.ts';
 import { continuationOf } from '../promotion/history-place.ts';
 import { planChange } from '../promotion/sync-set-change.ts';
 import { activeSyncSet, findReplica, masterOf } from '../state/queries.ts';
@@ -23,6 +23,9 @@ import { noteFloor, reachableReads, reigningIncarnation, suspectMaster } from '.
 import { keepsTail, tailSteered } from './old-master-tail.ts';
 import { driveMove, expireMove, moveSteered } from './planned-move.ts';
 import { fileAttempted, noteLockedOut, serverChecked, watchServers } from './settings-watch.ts';
+import { absencesText, noteAbsences } from './upkeep/absences.ts';
+import { repairLinks } from './upkeep/link-repair.ts';
+import { hasUpkeep } from './upkeep/tasks.ts';
 
 /** Evidence shows within this time whom a replica follows after it was told. */
 const ATTACH_SHOWS_MS = 500;
@@ -30,6 +33,8 @@ const ATTACH_SHOWS_MS = 500;
 const REATTACH_MS = 2_000;
 /** A member that is away for shorter than this is waited for, whatever the detection time. */
 const REMOVE_AFTER_AT_LEAST_MS = 2_000;
+/** A member whose link fell silent gets this long to connect again, before the master goes on without it. */
+const RECONNECT_GRACE_MS = 600;
 
 export function superviseActive(
   context: Context,
@@ -39,13 +44,15 @@ export function superviseActive(
   now: Instant,
 ): void {
   noteFloor(context, group, run);
+  noteAbsences(context, group, run, now);
   expireMove(context, group, run, now);
   noteLockedOut(context, group, now);
   if (context.awaitsProposal(run, now)) return;
   if (suspectMaster(context, confirmations, group, run, now)) return;
   if (noteLineage(context, group, run, now)) return;
   if (driveMove(context, group, run, now)) return;
-  noteShortage(context, group, now);
+  noteShortage(context, group, run, now);
+  repairLinks(context, group, run, now);
   // Writes are acknowledged again once enough members follow: they are all told in one go, not one after the other.
   for (let members = group.replicas.length; members > 0; members -= 1) {
     const step = nextStep(context, group, run, now);
@@ -132,29 +139,26 @@ function awayForMs(
   now: Instant,
 ): number {
   const master = must(masterOf(group), 'an active group has a master');
-  const follows = report?.follows ?? null;
-  const linked =
-    follows?.linkUp === true &&
-    !follows.syncing &&
-    follows.address === master.endpoints.replication &&
-    report?.loading === false;
-  const silentMs = report === null ? 0 : silentLinkForMs(report);
-  if (linked && silentMs === 0) return 0;
+  if (report?.follows?.address === master.endpoints.replication && isReceiving(report)) return 0;
+  const silence = run.upkeep.absences.get(id)?.silence ?? null;
+  const mayReconnect = silence !== null && report !== null && hasUpkeep(context, group);
+  if (mayReconnect && now.monotonicMs - silence.noticedMs < RECONNECT_GRACE_MS) return 1;
   const watchingMs = context.watchingSinceMs.get(group.key) ?? now.monotonicMs;
   const seenLinkedMs = context.evidenceStore.of({ group: group.key, replica: id })?.linkedAtMs ?? 0;
   // A link that is up and brings nothing was one until its last byte.
-  const linkedMs = silentMs === 0 ? seenLinkedMs : now.monotonicMs - silentMs;
+  const linkedMs = silence?.sinceMs ?? seenLinkedMs;
   // At least one: not linked now is away, however briefly.
   return Math.max(1, now.monotonicMs - Math.max(linkedMs, run.phaseSinceMs, watchingMs));
 }
 
-function noteShortage(context: Context, group: BrokerGroup, now: Instant): void {
+function noteShortage(context: Context, group: BrokerGroup, run: GroupRun, now: Instant): void {
   const syncSet = activeSyncSet(group);
   if (syncSet?.degraded === true) {
+    const others = syncSet.members.length === 0 ? 'alone' : `and ${syncSet.members.length} more`;
     context.raise(
       group.key,
       'degraded',
-      `${group.policy} cannot be met: writes are acknowledged by the master and ${syncSet.members.length} more until members return`,
+      `${group.policy} cannot be met: writes are acknowledged by the master ${others}. ${absencesText(run, now)}`,
       now,
     );
   } else context.lower(group.key, 'degraded');
@@ -169,7 +173,7 @@ function perform(context: Context, group: BrokerGroup, run: GroupRun, step: Chan
       watchServers(context, group, run, now);
       return;
     case 'hold':
-      context.raise(group.key, step.code, step.detail, now);
+      context.raise(group.key, step.code, `${step.detail}. ${absencesText(run, now)}`, now);
       if (step.reattach !== null)
         reattach(context, group, run, step.reattach, master.endpoints.replication, now);
       else watchServers(context, group, run, now);
@@ -217,20 +221,14 @@ function perform(context: Context, group: BrokerGroup, run: GroupRun, step: Chan
   }
 }
 
-const isMember = (
-  group: BrokerGroup,
-  one: { readonly replica: ReplicaId; readonly incarnation: Incarnation },
-): boolean =>
-  activeSyncSet(group)?.members.some(
-    ({ replica, incarnation }) => replica === one.replica && incarnation === one.incarnation,
-  ) === true;
-
-const mayCatchUp = (context: Context, group: BrokerGroup, replica: ReplicaId, now: Instant): boolean =>
-  context.resyncs.admits(
-    { group: group.key, replica },
-    (ref) => context.evidenceStore.of(ref),
-    now.monotonicMs,
-  );
+function mayCatchUp(context: Context, group: BrokerGroup, replica: ReplicaId, now: Instant): boolean {
+  const ref = { group: group.key, replica };
+  if (context.resyncs.admits(ref, (one) => context.evidenceStore.of(one), now.monotonicMs)) return true;
+  // The others of the group wait behind this one.
+  for (const absence of context.run(group.key, now).upkeep.absences.values())
+    absence.queuedMs = now.monotonicMs;
+  return false;
+}
 
 /** Step 9: a server follows the master of the reign. */
 function reattach(

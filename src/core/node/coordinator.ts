@@ -22,6 +22,7 @@ import { drivePromoting, promotingSteered } from '../groups/promoting.ts';
 import { createReleases, type Releases } from '../groups/releases.ts';
 import { ReturnWatch } from '../groups/site-moves/return-watch.ts';
 import { DrillDriver } from '../groups/site-moves/site-moves.ts';
+import { forgetAbsences } from '../groups/upkeep/absences.ts';
 import { superviseWatched } from '../groups/watch-only/watch-only.ts';
 import { unreachable } from '../primitives/assert.ts';
 import { type GroupKey, type NodeName, term } from '../primitives/identifiers.ts';
@@ -363,6 +364,7 @@ export class Coordinator {
       superviseWatched(context, this.#confirmations, group, run, now);
       return;
     }
+    if (group.phase.kind !== 'active') forgetAbsences(context, group, run, now);
     switch (group.phase.kind) {
       case 'active':
         superviseActive(context, this.#confirmations, group, run, now);

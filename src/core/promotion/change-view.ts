@@ -4,7 +4,7 @@ import type { ServerReport } from '../detection/evidence.ts';
 import type { Incarnation, ReplicaId, SiteName } from '../primitives/identifiers.ts';
 import { LIMITS } from '../primitives/limits.ts';
 import { rulesThatStay } from '../state/groups/group-changes.ts';
-import { acknowledgingCount } from '../state/queries.ts';
+import { acknowledgingCount, activeSyncSet } from '../state/queries.ts';
 import type { BrokerGroup, Reign, Replica, SyncRule, SyncSet, SyncSetMember } from '../state/state.ts';
 import type { TimeFence } from './steering.ts';
 import { ruleFor, type WriteRule } from './write-rule.ts';
@@ -124,6 +124,15 @@ export type ChangeView = {
 
 export const replicaById = (group: BrokerGroup, id: ReplicaId): Replica | undefined =>
   group.replicas.find((replica) => replica.id === id);
+
+/** Whether this process is in the newest sync set. */
+export const isMember = (
+  group: BrokerGroup,
+  one: { readonly replica: ReplicaId; readonly incarnation: Incarnation },
+): boolean =>
+  activeSyncSet(group)?.members.some(
+    ({ replica, incarnation }) => replica === one.replica && incarnation === one.incarnation,
+  ) === true;
 
 export const stateOf = (input: ChangeInput, id: ReplicaId): ReplicaState =>
   input.replicas.get(id) ?? { report: null, askedMs: null, reachable: false, awayForMs: 0 };

@@ -11,6 +11,7 @@ import type { ReplicaRef, ServerReport } from '../detection/evidence.ts';
 import type { Epoch, Incarnation, Lineage, ReplicaId, Term } from '../primitives/identifiers.ts';
 import type { ServerAccounts } from '../state/groups/accounts.ts';
 import type { KeptTail } from '../state/state.ts';
+import type { UpkeepAction, UpkeepOutcome } from './upkeep.ts';
 
 /** Where an action goes: everything that the driver needs to know of the server. */
 export type SteerTarget = ReplicaRef & {
@@ -29,6 +30,7 @@ export type TimeFence = { readonly minimumSlaves: number; readonly maximumLagSec
 export type ProducerGrant = { readonly syncSetVersion: number; readonly timeFence: TimeFence | null };
 
 export type SteerAction =
+  | UpkeepAction
   /**
    * Stops every acknowledgement that this server could give or help to give: inbound replication users deleted,
    * producers' users deleted, it follows nobody (Redis: the blackhole), clients that wrote are cut off when
@@ -135,6 +137,7 @@ export type ServerCheck = {
 };
 
 export type SteerOutcome =
+  | UpkeepOutcome
   | {
       readonly kind: 'done';
       readonly report: ServerReport | null;

@@ -9,6 +9,7 @@
  */
 
 import type { ServerReport } from '../detection/evidence.ts';
+import { isReceiving } from '../detection/suspicion.ts';
 import type { ReplicaId } from '../primitives/identifiers.ts';
 import { acknowledgingCount } from '../state/queries.ts';
 import type { BrokerGroup, SyncRule, SyncSet, SyncSetMember } from '../state/state.ts';
@@ -74,20 +75,16 @@ function upstreams(view: ChangeView, outsider: Outsider): ReplicaId[] {
 const followsAddress = (report: ServerReport, address: string | null): boolean =>
   address !== null && report.follows?.address === address;
 
-/** Only a grant of this tier lets a server's link come up, so one that follows a member with its link up is fenced. */
+/** Only a grant of this tier lets a server's link come up, so one that receives from a member is fenced. */
 function isFenced(view: ChangeView, { id, report }: Outsider): boolean {
   if (report.role === 'master') return false;
   if (view.input.progress.fenced.get(id) === report.incarnation) return true;
   const known = [view.master.id, ...view.last.members.map((member) => member.replica)];
-  return (
-    report.follows?.linkUp === true &&
-    known.some((upstream) => followsAddress(report, addressOf(view, upstream)))
-  );
+  return isReceiving(report) && known.some((upstream) => followsAddress(report, addressOf(view, upstream)));
 }
 
 function hasCaughtUp(view: ChangeView, report: ServerReport): boolean {
-  const { follows } = report;
-  if (follows === null || !follows.linkUp || follows.syncing) return false;
+  if (!isReceiving(report)) return false;
   return (
     report.lineage === view.reign.lineage && view.masterReport.offset - report.offset <= CATCH_UP_LAG_BYTES
   );

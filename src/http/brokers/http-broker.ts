@@ -56,6 +56,7 @@ function contradiction(action: SteerAction, report: ServerReport): string | null
     case 'pauseWrites':
     case 'resumeWrites':
     case 'inspect':
+    case 'upkeep':
     case 'check':
     case 'keepTail':
     case 'release':
@@ -104,7 +105,7 @@ type OrderContext = {
 
 /** The state that an action orders, or a sentence why this kind of broker cannot take the order. */
 function orderedState(
-  action: Exclude<SteerAction, { kind: 'inspect' | 'check' | 'keepTail' | 'release' }>,
+  action: Exclude<SteerAction, { kind: 'inspect' | 'check' | 'keepTail' | 'release' | 'upkeep' }>,
   context: OrderContext,
 ): OrderedState | string {
   switch (action.kind) {
@@ -152,7 +153,7 @@ const HEARD_WITHIN_DETECTION = 1 / 3;
 
 type Orders = { readonly id: OrdersId; readonly incarnation: Incarnation; readonly state: OrderedState };
 
-type OrderAction = Exclude<SteerAction, { kind: 'inspect' | 'check' | 'keepTail' | 'release' }>;
+type OrderAction = Exclude<SteerAction, { kind: 'inspect' | 'check' | 'keepTail' | 'release' | 'upkeep' }>;
 
 type UnderWay = {
   readonly id: OrdersId;

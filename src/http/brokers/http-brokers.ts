@@ -184,6 +184,7 @@ export class HttpBrokers implements DriverPort {
       case 'release':
         broker.release();
         return { kind: 'done', report: broker.report };
+      case 'upkeep':
       case 'check':
       case 'keepTail':
         return { kind: 'failed', reason: 'refused', detail: 'only Redis servers are asked for this' };

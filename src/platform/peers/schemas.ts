@@ -30,6 +30,7 @@ import type {
   SteerOutcome,
   SteerRequest,
 } from '../../core/promotion/steering.ts';
+import { upkeepActionSchema, upkeepOutcomeSchemas } from '../../core/promotion/upkeep.ts';
 import type { RaftMessage } from '../../core/raft/types.ts';
 import type { Command } from '../../core/state/command.ts';
 import { checkCommand } from '../../core/state/command-codec.ts';
@@ -210,6 +211,7 @@ const producerSchema = z.looseObject({
 const membersSchema = z.array(replicaIdSchema).max(LIMITS.replicasPerGroup);
 
 const actionSchema = z.discriminatedUnion('kind', [
+  upkeepActionSchema,
   z.looseObject({ kind: z.literal('revoke'), killClients: z.boolean(), prepare: z.boolean() }),
   z.looseObject({
     kind: z.literal('promote'),
@@ -301,6 +303,7 @@ const serverCheckSchema = z.looseObject({
 }) satisfies z.ZodType<ServerCheck>;
 
 const steerOutcomeSchema = z.discriminatedUnion('kind', [
+  ...upkeepOutcomeSchemas,
   z.looseObject({
     kind: z.literal('done'),
     report: reportSchema.nullable(),

@@ -14,6 +14,7 @@ import {
   replicationRules,
   replicationUser,
 } from '../access-rules.ts';
+import { killCommand, listClients } from '../client-list.ts';
 import type { Command } from '../connections.ts';
 import { type Step, stop, taken } from '../outcome.ts';
 import type { ReadStream } from '../replication-stream.ts';
@@ -42,6 +43,11 @@ export type ActionContext = {
 };
 
 export const blackholeAddress = ({ host, port }: Blackhole): string => `${host}:${port}`;
+
+export const pause = (timers: TimerPort, delayMs: number): Promise<void> =>
+  new Promise((resolve) => {
+    timers.after(delayMs, resolve);
+  });
 
 /** The server's report, if it is still the process that the leader means. */
 export async function expectIncarnation(
@@ -119,14 +125,8 @@ export async function killStrangers(
   session: SteeringSession,
   members: readonly ReplicaId[],
 ): Promise<Step<readonly Command[]>> {
-  const list = await session.ask(['CLIENT', 'LIST', 'TYPE', 'replica']);
-  if (!list.ok) return list;
+  const replicas = await listClients(session, 'replica');
+  if (!replicas.ok) return replicas;
   const inbound = members.map(replicationUser);
-  const commands: Command[] = [];
-  for (const line of String(list.value).split('\n')) {
-    const id = /\bid=(\d+)/.exec(line)?.[1];
-    const user = /\buser=(\S+)/.exec(line)?.[1] ?? '';
-    if (id !== undefined && !inbound.includes(user)) commands.push(['CLIENT', 'KILL', 'ID', id]);
-  }
-  return taken(commands);
+  return taken(replicas.value.filter(({ user }) => !inbound.includes(user)).map(killCommand));
 }

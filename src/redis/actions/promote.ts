@@ -20,6 +20,7 @@ import {
   expectIncarnation,
   grantChange,
   killStrangers,
+  pause,
   verifyGrants,
 } from './context.ts';
 
@@ -49,11 +50,6 @@ async function openStream(
   }
   return stop('mismatch', 'notVerified', 'the server did not start a replication stream');
 }
-
-const pause = (timers: TimerPort, delayMs: number): Promise<void> =>
-  new Promise((resolve) => {
-    timers.after(delayMs, resolve);
-  });
 
 const configSet = (settings: ReadonlyMap<string, string>): Command => [
   'CONFIG',

@@ -1,0 +1,155 @@
+/**
+ * Names each slave that does not acknowledge, in an alert of its own. That also holds while the policy is met, because
+ * the group then survives less than its plan said.
+ */
+
+import type { Context } from '../../context/context.ts';
+import type { GroupRun } from '../../context/group-run.ts';
+import type { Absence } from '../../context/upkeep-run.ts';
+import { LOCKED_OUT, type ServerReport } from '../../detection/evidence.ts';
+import { isReceiving, silentLinkForMs } from '../../detection/suspicion.ts';
+import type { ReplicaId } from '../../primitives/identifiers.ts';
+import type { Instant } from '../../primitives/instant.ts';
+import { isMember } from '../../promotion/change-view.ts';
+import { activeSyncSet } from '../../state/queries.ts';
+import type { BrokerGroup, Replica } from '../../state/state.ts';
+import {
+  ABSENCE_SUMMARIES,
+  type Diagnosis,
+  diagnoseDetached,
+  diagnoseLink,
+  diagnoseProbe,
+} from './absence-causes.ts';
+import { canFeed, NO_FINDINGS, upstreamOf } from './link-repair.ts';
+
+/** A quick restart raises no alert. */
+const ALERT_AFTER_MS = 5_000;
+const REWORD_EVERY_MS = 1_000;
+/** A slave that is absent again within this time continues its absence, so that a link which flaps is diagnosed. */
+const STABLE_AFTER_MS = 2_000;
+
+/** Causes that say little. They give way to any other alert about the same server. */
+const VAGUE_CAUSES: readonly Diagnosis['cause'][] = [
+  'notAttached',
+  'answersError',
+  'snapshotNotLoaded',
+  'linkDown',
+];
+
+const acknowledges = (group: BrokerGroup, replica: ReplicaId, report: ServerReport | null): boolean =>
+  report !== null &&
+  isReceiving(report) &&
+  upstreamOf(group, report)?.id === group.master &&
+  isMember(group, { replica, incarnation: report.incarnation });
+
+const newAbsence = (nowMs: number): Absence => ({
+  seenMs: nowMs,
+  silence: null,
+  repair: null,
+  queuedMs: null,
+  shown: null,
+  alertDueMs: nowMs + ALERT_AFTER_MS,
+});
+
+/** Begins and ends the absences of an active group, and keeps their alerts true. */
+export function noteAbsences(context: Context, group: BrokerGroup, run: GroupRun, now: Instant): void {
+  const { absences } = run.upkeep;
+  const nowMs = now.monotonicMs;
+  for (const slave of group.replicas) {
+    if (slave.id === group.master) continue;
+    const report = context.freshReport(group, slave.id, now);
+    const isPresent = acknowledges(group, slave.id, report);
+    if (isPresent && !absences.has(slave.id)) continue;
+    const absence = absences.get(slave.id) ?? newAbsence(nowMs);
+    absences.set(slave.id, absence);
+    if (report !== null) noteSilence(absence, report, nowMs);
+    if (isPresent) {
+      lower(context, group, slave.id, absence, now);
+      if (nowMs - absence.seenMs >= STABLE_AFTER_MS) absences.delete(slave.id);
+      continue;
+    }
+    absence.seenMs = nowMs;
+    if (nowMs >= absence.alertDueMs) reword(context, group, slave, absence, now);
+  }
+}
+
+function noteSilence(absence: Absence, report: ServerReport, nowMs: number): void {
+  const silentMs = silentLinkForMs(report);
+  if (silentMs > 0) absence.silence ??= { sinceMs: nowMs - silentMs, noticedMs: nowMs };
+  else if (isReceiving(report)) absence.silence = null;
+}
+
+/** Null where the cause is not this server's, or has an alert of its own. */
+function diagnose(
+  context: Context,
+  group: BrokerGroup,
+  id: ReplicaId,
+  absence: Absence,
+  now: Instant,
+): Diagnosis | null {
+  const report = context.freshReport(group, id, now);
+  if (report === null) {
+    const outcome = context.evidenceStore.of({ group: group.key, replica: id })?.newest.outcome ?? null;
+    return outcome?.kind === 'refused' && outcome.error.startsWith(LOCKED_OUT)
+      ? null
+      : diagnoseProbe(outcome);
+  }
+  const upstream = upstreamOf(group, report);
+  const source = upstream?.id ?? group.master;
+  if (source === null || !canFeed(context.freshReport(group, source, now))) return null;
+  if (upstream === null)
+    return diagnoseDetached(report, now.monotonicMs - (absence.queuedMs ?? -Infinity) < REWORD_EVERY_MS);
+  const findings = absence.repair?.upstream === upstream.id ? absence.repair.findings : NO_FINDINGS;
+  return diagnoseLink(group, report, upstream, findings);
+}
+
+const hasOtherAlert = (context: Context, { key }: BrokerGroup, id: ReplicaId): boolean =>
+  context.alerts
+    .list()
+    .some(
+      ({ group, replica, cause = '' }) => group === key && replica === id && !(cause in ABSENCE_SUMMARIES),
+    );
+
+function reword(context: Context, group: BrokerGroup, slave: Replica, absence: Absence, now: Instant): void {
+  const { id, endpoints } = slave;
+  absence.alertDueMs = now.monotonicMs + REWORD_EVERY_MS;
+  const diagnosis = diagnose(context, group, id, absence, now);
+  if (diagnosis === null || (VAGUE_CAUSES.includes(diagnosis.cause) && hasOtherAlert(context, group, id))) {
+    lower(context, group, id, absence, now);
+    return;
+  }
+  const { cause, advice } = diagnosis;
+  if (absence.shown?.cause !== cause) lower(context, group, id, absence, now);
+  const summary = ABSENCE_SUMMARIES[cause];
+  absence.shown = { cause, summary };
+  const isKept = activeSyncSet(group)?.members.some(({ replica }) => replica === id) === true;
+  const standing = isKept ? 'acknowledges nothing' : 'is outside of the sync set';
+  const message = `${id} (${endpoints.client}) ${standing}: it ${summary}. ${advice}`;
+  context.setAlert({ group: group.key, code: 'deviation', replica: id, cause }, message, now);
+}
+
+function lower(
+  context: Context,
+  group: BrokerGroup,
+  replica: ReplicaId,
+  absence: Absence,
+  now: Instant,
+): void {
+  if (absence.shown === null) return;
+  context.setAlert({ group: group.key, code: 'deviation', replica, cause: absence.shown.cause }, null, now);
+  absence.shown = null;
+}
+
+/** Between two reigns no slave has a link, and the alerts of the failover say who is missing. */
+export function forgetAbsences(context: Context, group: BrokerGroup, run: GroupRun, now: Instant): void {
+  for (const [id, absence] of run.upkeep.absences) lower(context, group, id, absence, now);
+  run.upkeep.absences.clear();
+}
+
+/** Who is missing and why, for the alerts about the whole group. */
+export function absencesText({ upkeep }: GroupRun, now: Instant): string {
+  const lines = [...upkeep.absences]
+    .filter(([, { seenMs }]) => seenMs === now.monotonicMs)
+    .map(([id, { shown }]) => `${id} ${shown?.summary ?? 'is missing'}`);
+  return lines.length > 0 ? lines.join('; ') : 'No server of the group is missing';
+}

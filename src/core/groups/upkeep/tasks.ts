@@ -1,0 +1,38 @@
+/** How a task of upkeep is issued, and how often. */
+
+import type { Context } from '../../context/context.ts';
+import type { Instant } from '../../primitives/instant.ts';
+import type { SteerOutcome } from '../../promotion/steering.ts';
+import { UPKEEP_LEVEL, type UpkeepTask } from '../../promotion/upkeep.ts';
+import type { BrokerGroup, Replica } from '../../state/state.ts';
+
+/** A tier with many groups repeats a task less often, so that it stays within this rate. */
+const GROUPS_PER_SECOND = 100;
+
+export const pacedMs = (context: Context, wantedMs: number): number =>
+  Math.max(wantedMs, (context.state().groups.size * 1_000) / GROUPS_PER_SECOND);
+
+export const hasUpkeep = (context: Context, group: BrokerGroup): boolean =>
+  group.kind === 'redis' && !group.watchOnly && context.state().featureLevel >= UPKEEP_LEVEL;
+
+export type UpkeepOrder = {
+  readonly server: Replica;
+  readonly task: UpkeepTask;
+  /** It is never called if a more urgent action takes the task's place. */
+  readonly onOutcome: (outcome: SteerOutcome) => void;
+};
+
+/** False if nothing was issued: the leader has no lease, or another action is out for that server. */
+export function issueUpkeep(context: Context, group: BrokerGroup, order: UpkeepOrder, now: Instant): boolean {
+  if (!context.leads(now)) return false;
+  const { server, task, onOutcome } = order;
+  const via = context.viaFor(group, server.id, now);
+  const effect = context.dispatcher.issue(
+    { ref: { group: group.key, replica: server.id }, address: server.endpoints.client, broker: group.kind },
+    { kind: 'upkeep', task },
+    { term: context.leadership.term, nowMs: now.monotonicMs, via, phaseKey: 'upkeep' },
+    onOutcome,
+  );
+  if (effect !== null) context.emit(effect);
+  return effect !== null;
+}

@@ -1,0 +1,174 @@
+/** Reads and repairs the link between a slave and its upstream. Nothing here grants anything. */
+
+import { isReceiving } from '../../core/detection/suspicion.ts';
+import type { ReplicaId } from '../../core/primitives/identifiers.ts';
+import type { SteerOutcome } from '../../core/promotion/steering.ts';
+import type { LinkEnd, UpkeepTask } from '../../core/promotion/upkeep.ts';
+import {
+  derivePassword,
+  isPolluxUser,
+  parseAccessEntry,
+  replicationUser,
+  takesPassword,
+} from '../access-rules.ts';
+import { type ClientEntry, killCommand, listClients, replicasIn } from '../client-list.ts';
+import { parseAddress } from '../connections.ts';
+import { integerField } from '../info-report.ts';
+import { setCommand } from '../managed-settings.ts';
+import { done, failed, type Step, stop, taken } from '../outcome.ts';
+import { readSettings } from '../prepare.ts';
+import { type SteeringSession, upstreamLogin } from '../steering-session.ts';
+import { type ActionContext, expectIncarnation, pause } from './context.ts';
+
+/** A full server gets this many further places. Clients that were turned away rush in too, so a few would not do. */
+const FURTHER_PLACES = 1_000;
+/** A slave tries to connect once a second. The places stay open for a little longer than that. */
+const ROOM_OPEN = { checks: 12, intervalMs: 100 } as const;
+
+/** 0 for anything that is no count, so that peers can parse the outcome. */
+const countOf = (text: string | undefined): number => (/^\d{1,15}$/.test(text ?? '') ? Number(text) : 0);
+
+async function connectionsOf(
+  session: SteeringSession,
+  slave: ReplicaId,
+): Promise<Step<readonly ClientEntry[]>> {
+  const replicas = await listClients(session, 'replica');
+  return replicas.ok ? taken(replicas.value.filter(({ user }) => user === replicationUser(slave))) : replicas;
+}
+
+function loginOf(
+  { settings, target }: ActionContext,
+  accessList: readonly string[],
+  slave: ReplicaId,
+): LinkEnd['login'] {
+  const name = replicationUser(slave);
+  const entry = accessList.map(parseAccessEntry).find((one) => one?.name === name) ?? null;
+  if (entry === null) return 'missing';
+  return takesPassword(entry, derivePassword(settings.steeringSecret, target, name)) ? 'valid' : 'changed';
+}
+
+function outputLimitOf(setting = ''): LinkEnd['outputLimit'] {
+  const [, hard, soft, seconds] = /(?:slave|replica) (\d+) (\d+) (\d+)/.exec(setting) ?? [];
+  return { hardBytes: countOf(hard), softBytes: countOf(soft), softSeconds: countOf(seconds) };
+}
+
+export async function readLink(
+  context: ActionContext,
+  session: SteeringSession,
+  slave: ReplicaId,
+): Promise<SteerOutcome> {
+  const [info, settings, connections, accessList] = await Promise.all([
+    session.info(['clients', 'persistence', 'stats', 'replication']),
+    readSettings(session, ['repl-timeout', 'maxclients', 'client-output-buffer-limit']),
+    connectionsOf(session, slave),
+    session.askForStrings(['ACL', 'LIST']),
+  ]);
+  if (!info.ok) return failed(info);
+  if (!settings.ok) return failed(settings);
+  if (!connections.ok) return failed(connections);
+  if (!accessList.ok) return failed(accessList);
+  const count = (name: string): number => countOf(info.value.get(name));
+  const end: LinkEnd = {
+    timeoutSeconds: countOf(settings.value.get('repl-timeout')),
+    cannotSave: info.value.get('rdb_last_bgsave_status') === 'err',
+    receivedBytes: count('total_net_repl_input_bytes'),
+    snapshotIdleSeconds:
+      count('loading') + count('async_loading') > 0 ? 0 : count('master_sync_last_io_seconds_ago'),
+    login: loginOf(context, accessList.value, slave),
+    connectionId: connections.value.at(-1)?.id ?? null,
+    servesSnapshot: replicasIn(info.value).some(({ state }) => state !== 'online'),
+    fullResyncs: count('sync_full'),
+    offset: integerField(info.value, 'master_repl_offset') ?? 0n,
+    clients: count('connected_clients') + count('connected_slaves'),
+    maxClients: countOf(settings.value.get('maxclients')),
+    rejectedConnections: count('rejected_connections'),
+    backlogBytes: count('repl_backlog_size'),
+    outputLimit: outputLimitOf(settings.value.get('client-output-buffer-limit')),
+  };
+  return { kind: 'linkRead', end };
+}
+
+export async function dropLink(session: SteeringSession, slave: ReplicaId): Promise<SteerOutcome> {
+  const connections = await connectionsOf(session, slave);
+  if (!connections.ok) return failed(connections);
+  const dropped = await session.transact(connections.value.map(killCommand));
+  return dropped.ok ? done(null) : failed(dropped);
+}
+
+/**
+ * Redis ignores an order to follow the server that it follows already. So the slave follows nobody first, in the same
+ * transaction. That ends a link, a handshake and a transfer alike, and keeps its place for a partial resync.
+ */
+export async function reconnect(
+  { settings, target }: ActionContext,
+  session: SteeringSession,
+  { expectedIncarnation, upstreamAddress }: UpkeepTask<'reconnect'>,
+): Promise<SteerOutcome> {
+  const report = await expectIncarnation(session, expectedIncarnation);
+  if (!report.ok) return failed(report);
+  const upstream = parseAddress(upstreamAddress);
+  // A server that was fenced meanwhile has to stay fenced.
+  if (upstream === null || report.value.follows?.address !== upstreamAddress)
+    return failed(stop('mismatch', 'notVerified', `it does not follow ${upstreamAddress}`));
+  if (isReceiving(report.value) || report.value.loading) return done(null);
+  const ordered = await session.transact([
+    ['REPLICAOF', settings.blackhole.host, String(settings.blackhole.port)],
+    upstreamLogin(settings, target, upstreamAddress),
+    ['REPLICAOF', upstream.host, String(upstream.port)],
+  ]);
+  return ordered.ok ? done(null) : failed(ordered);
+}
+
+async function waitForSlave(
+  { timers }: ActionContext,
+  session: SteeringSession,
+  slave: ReplicaId,
+): Promise<void> {
+  for (let check = 0; check < ROOM_OPEN.checks; check += 1) {
+    await pause(timers, ROOM_OPEN.intervalMs);
+    const connections = await connectionsOf(session, slave);
+    if (!connections.ok || connections.value.length > 0) return;
+  }
+}
+
+/** Ends the newest connections beyond the limit, but none that stood before the limit was raised. */
+async function endSurplus(
+  session: SteeringSession,
+  limit: number,
+  before: readonly ClientEntry[],
+): Promise<Step<unknown>> {
+  const clients = await listClients(session);
+  if (!clients.ok) return clients;
+  const newestId = before.reduce((newest, { id }) => Math.max(newest, id), 0);
+  const newcomers = clients.value.filter(
+    ({ id, user, flags }) => id > newestId && !isPolluxUser(user) && !/[MS]/.test(flags),
+  );
+  const surplus = newcomers.reverse().slice(0, Math.max(0, clients.value.length - limit));
+  return session.transact(surplus.map(killCommand));
+}
+
+/**
+ * Raises `maxclients` until the slave has connected, and sets it back. Freeing a place instead would cost an application
+ * its connection, and another client would take the place first.
+ */
+export async function makeRoom(
+  context: ActionContext,
+  session: SteeringSession,
+  slave: ReplicaId,
+): Promise<SteerOutcome> {
+  const [settings, before] = await Promise.all([readSettings(session, ['maxclients']), listClients(session)]);
+  if (!settings.ok) return failed(settings);
+  if (!before.ok) return failed(before);
+  const limit = countOf(settings.value.get('maxclients'));
+  const setLimit = (value: number) => session.ask(setCommand([['maxclients', String(value)]]));
+  const raised = await setLimit(limit + FURTHER_PLACES);
+  if (!raised.ok) return failed(raised);
+  await waitForSlave(context, session, slave);
+  const current = await readSettings(session, ['maxclients']);
+  if (!current.ok) return failed(current);
+  // A limit that an operator has set meanwhile stays.
+  if (countOf(current.value.get('maxclients')) !== limit + FURTHER_PLACES) return done(null);
+  const lowered = await setLimit(limit);
+  const ended = lowered.ok ? await endSurplus(session, limit, before.value) : lowered;
+  return ended.ok ? done(null) : failed(ended);
+}

@@ -1,0 +1,52 @@
+/** The connections of a server, as `CLIENT LIST` and `INFO replication` show them. */
+import type { InfoFields } from './info-report.ts';
+import { type Step, taken } from './outcome.ts';
+import type { SteeringSession } from './steering-session.ts';
+
+export type ClientEntry = {
+  /** A later connection has a greater id. */
+  readonly id: number;
+  readonly user: string;
+  /** `N` for an ordinary client, `S` for a replica, `M` for the server's own link to its master. */
+  readonly flags: string;
+  /** The server's end of the connection. */
+  readonly localAddress: string;
+};
+
+/** The value of `name=value` among words that `separator` divides; empty if it is missing. */
+const valueIn = (line: string, separator: string, name: string): string =>
+  line.split(`${separator}${name}=`, 2)[1]?.split(separator, 1)[0] ?? '';
+
+/** All connections, or those of one type. */
+export async function listClients(
+  session: SteeringSession,
+  type?: 'replica' | 'master',
+): Promise<Step<readonly ClientEntry[]>> {
+  const list = await session.ask(['CLIENT', 'LIST', ...(type === undefined ? [] : ['TYPE', type])]);
+  if (!list.ok) return list;
+  const lines = String(list.value)
+    .split('\n')
+    .filter((line) => /^id=\d{1,15} /.test(line));
+  return taken(
+    lines.map((line) => ({
+      id: Number(valueIn(` ${line}`, ' ', 'id')),
+      user: valueIn(line, ' ', 'user'),
+      flags: valueIn(line, ' ', 'flags'),
+      localAddress: valueIn(line, ' ', 'laddr'),
+    })),
+  );
+}
+
+export const killCommand = ({ id }: ClientEntry): readonly string[] => ['CLIENT', 'KILL', 'ID', String(id)];
+
+type ReplicaEntry = { readonly host: string; readonly port: string; readonly state: string };
+
+/** The replicas of a server, as they announce themselves. */
+export const replicasIn = (fields: InfoFields): readonly ReplicaEntry[] =>
+  [...fields]
+    .filter(([name]) => /^slave\d+$/.test(name))
+    .map(([, line]) => ({
+      host: valueIn(`,${line}`, ',', 'ip'),
+      port: valueIn(line, ',', 'port'),
+      state: valueIn(line, ',', 'state'),
+    }));
