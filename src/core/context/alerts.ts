@@ -57,6 +57,7 @@ export function createAlertBoard() {
       alerts.clear();
       for (const alert of shown) alerts.set(keyOf(alert), alert);
     },
+    some: (matches: (alert: AlertView) => boolean): boolean => [...alerts.values()].some(matches),
     clear: (): void => alerts.clear(),
     list: (): AlertView[] => [...alerts.values()].sort((left, right) => right.sinceWallMs - left.sinceWallMs),
   };

@@ -9,7 +9,7 @@
  */
 
 import type { ServerReport } from '../detection/evidence.ts';
-import { isReceiving } from '../detection/suspicion.ts';
+import { isReceiving, silentLinkForMs } from '../detection/suspicion.ts';
 import type { ReplicaId } from '../primitives/identifiers.ts';
 import { acknowledgingCount } from '../state/queries.ts';
 import type { BrokerGroup, SyncRule, SyncSet, SyncSetMember } from '../state/state.ts';
@@ -80,7 +80,11 @@ function isFenced(view: ChangeView, { id, report }: Outsider): boolean {
   if (report.role === 'master') return false;
   if (view.input.progress.fenced.get(id) === report.incarnation) return true;
   const known = [view.master.id, ...view.last.members.map((member) => member.replica)];
-  return isReceiving(report) && known.some((upstream) => followsAddress(report, addressOf(view, upstream)));
+  return (
+    report.follows?.linkUp === true &&
+    silentLinkForMs(report) === 0 &&
+    known.some((upstream) => followsAddress(report, addressOf(view, upstream)))
+  );
 }
 
 function hasCaughtUp(view: ChangeView, report: ServerReport): boolean {

@@ -484,6 +484,11 @@ describe('returning', () => {
     assert.equal(plan(returning, [[A2, otherLineage], gone]).kind, 'none');
   });
 
+  test('one whose link says up and brings nothing has not caught up', () => {
+    const silent = back({ follows: following(B1, { lastReceivedSecondsAgo: 5 }) });
+    assert.equal(plan(returning, [[A2, silent], gone], fenced(A2, 2)).kind, 'none');
+  });
+
   test('one that follows a member without effect, because another was let in there meanwhile, is let in again', () => {
     const change = { syncSets: [syncSet([B1], 1)] };
     const shutOut = { follows: following(B1, { linkUp: false }) };

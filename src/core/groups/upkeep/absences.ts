@@ -20,7 +20,8 @@ import {
   diagnoseLink,
   diagnoseProbe,
 } from './absence-causes.ts';
-import { canFeed, NO_FINDINGS, upstreamOf } from './link-repair.ts';
+import { canFeed, NO_FINDINGS, reportBeforeStandstill, upstreamOf } from './link-repair.ts';
+import { pacedMs } from './tasks.ts';
 
 /** A quick restart raises no alert. */
 const ALERT_AFTER_MS = 5_000;
@@ -28,13 +29,8 @@ const REWORD_EVERY_MS = 1_000;
 /** A slave that is absent again within this time continues its absence, so that a link which flaps is diagnosed. */
 const STABLE_AFTER_MS = 2_000;
 
-/** Causes that say little. They give way to any other alert about the same server. */
-const VAGUE_CAUSES: readonly Diagnosis['cause'][] = [
-  'notAttached',
-  'answersError',
-  'snapshotNotLoaded',
-  'linkDown',
-];
+/** The causes of other alerts that keep a server out of the sync set. So does every `brokerRefused`. */
+const EXPLAINING_CAUSES: readonly string[] = ['retained', 'cannotLoadSnapshot'];
 
 const acknowledges = (group: BrokerGroup, replica: ReplicaId, report: ServerReport | null): boolean =>
   report !== null &&
@@ -87,7 +83,10 @@ function diagnose(
   absence: Absence,
   now: Instant,
 ): Diagnosis | null {
-  const report = context.freshReport(group, id, now);
+  const hasResynced = (absence.repair?.findings.resyncs ?? null) !== null;
+  const report =
+    context.freshReport(group, id, now) ??
+    (hasResynced ? reportBeforeStandstill(context, group, id, now) : null);
   if (report === null) {
     const outcome = context.evidenceStore.of({ group: group.key, replica: id })?.newest.outcome ?? null;
     return outcome?.kind === 'refused' && outcome.error.startsWith(LOCKED_OUT)
@@ -103,18 +102,17 @@ function diagnose(
   return diagnoseLink(group, report, upstream, findings);
 }
 
-const hasOtherAlert = (context: Context, { key }: BrokerGroup, id: ReplicaId): boolean =>
-  context.alerts
-    .list()
-    .some(
-      ({ group, replica, cause = '' }) => group === key && replica === id && !(cause in ABSENCE_SUMMARIES),
-    );
+const isExplained = (context: Context, { key }: BrokerGroup, id: ReplicaId): boolean =>
+  context.alerts.some(
+    ({ group, replica, code, cause = '' }) =>
+      group === key && replica === id && (code === 'brokerRefused' || EXPLAINING_CAUSES.includes(cause)),
+  );
 
 function reword(context: Context, group: BrokerGroup, slave: Replica, absence: Absence, now: Instant): void {
   const { id, endpoints } = slave;
-  absence.alertDueMs = now.monotonicMs + REWORD_EVERY_MS;
+  absence.alertDueMs = now.monotonicMs + pacedMs(context, REWORD_EVERY_MS);
   const diagnosis = diagnose(context, group, id, absence, now);
-  if (diagnosis === null || (VAGUE_CAUSES.includes(diagnosis.cause) && hasOtherAlert(context, group, id))) {
+  if (diagnosis === null || (diagnosis.cause !== 'noAnswer' && isExplained(context, group, id))) {
     lower(context, group, id, absence, now);
     return;
   }

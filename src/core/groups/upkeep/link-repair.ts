@@ -27,6 +27,9 @@ const HANDSHAKE_MS = 5_000;
 /** A snapshot that brings no byte for this long is begun anew. The time doubles, so that a slow one gets through. */
 const SNAPSHOT_STALL_MS = { first: 10_000, longest: 3_600_000 } as const;
 
+/** A slave that cannot create the file for a snapshot stands still for 5 s at each attempt. */
+const STANDSTILL_MS = 8_000;
+
 export const NO_FINDINGS: LinkFindings = {
   slave: null,
   upstream: null,
@@ -53,10 +56,22 @@ function isGranted(group: BrokerGroup, run: GroupRun, slave: ReplicaId, upstream
 }
 
 /** A server that stood still sent and read no pings. Its links recover by themselves with the next one. */
-function hasJustResumed(context: Context, group: BrokerGroup, replica: ReplicaId, now: Instant): boolean {
+function wasJustSilent(context: Context, group: BrokerGroup, replica: ReplicaId, now: Instant): boolean {
   if (context.viaFor(group, replica, now) !== null) return false;
   const silentAtMs = context.evidenceStore.of({ group: group.key, replica })?.silentAtMs ?? null;
   return silentAtMs !== null && now.monotonicMs - silentAtMs < pingShowsMs(context.options.probeIntervalMs);
+}
+
+/** The last report of a server that has been silent for a few seconds only. */
+export function reportBeforeStandstill(
+  context: Context,
+  group: BrokerGroup,
+  replica: ReplicaId,
+  now: Instant,
+): ServerReport | null {
+  const evidence = context.evidenceStore.of({ group: group.key, replica });
+  if (evidence?.newest.outcome.kind !== 'silent' || evidence.answered === null) return null;
+  return now.monotonicMs - evidence.answered.atMs < STANDSTILL_MS ? evidence.answered.report : null;
 }
 
 type Link = {
@@ -66,6 +81,8 @@ type Link = {
   readonly report: ServerReport;
   readonly upstream: Replica;
   readonly repair: LinkRepair;
+  /** The slave stands still, or did a moment ago. Only its upstream is read then, and nothing is repaired. */
+  readonly standsStill: boolean;
 };
 
 /** Takes the next step for each link of the group that needs one. */
@@ -73,18 +90,20 @@ export function repairLinks(context: Context, group: BrokerGroup, run: GroupRun,
   if (run.upkeep.absences.size === 0 || !hasUpkeep(context, group)) return;
   for (const slave of group.replicas) {
     const absence = run.upkeep.absences.get(slave.id);
-    const report = context.freshReport(group, slave.id, now);
+    const report =
+      context.freshReport(group, slave.id, now) ?? reportBeforeStandstill(context, group, slave.id, now);
     const upstream = upstreamOf(group, report);
     if (absence === undefined || report === null || upstream === null) continue;
     const repair = trackLink(absence, report, upstream.id, now.monotonicMs);
     if (now.monotonicMs < repair.dueMs || isReceiving(report) || report.loading) continue;
     if (!canFeed(context.freshReport(group, upstream.id, now))) continue;
-    if ([slave, upstream].some(({ id }) => hasJustResumed(context, group, id, now))) continue;
+    const standsStill = wasJustSilent(context, group, slave.id, now);
+    if (wasJustSilent(context, group, upstream.id, now) || (standsStill && report.follows?.linkUp)) continue;
     const { incarnation } = report;
     const isKnown =
       run.fenced.get(slave.id) === incarnation || isMember(group, { replica: slave.id, incarnation });
     if (isKnown && isGranted(group, run, slave.id, upstream.id))
-      takeStep(context, { group, run, slave, report, upstream, repair }, now);
+      takeStep(context, { group, run, slave, report, upstream, repair, standsStill }, now);
   }
 }
 
@@ -118,7 +137,8 @@ function trackLink(absence: Absence, report: ServerReport, upstream: ReplicaId, 
 function takeStep(context: Context, link: Link, now: Instant): void {
   const { repair, group } = link;
   // A silent link needs no reading, and writes may be waiting for it.
-  const step = repair.step ?? (silentLinkForMs(link.report) > 0 ? 'dropLink' : 'readSlave');
+  const first = silentLinkForMs(link.report) > 0 ? 'dropLink' : 'readSlave';
+  const step = link.standsStill ? 'readUpstream' : (repair.step ?? first);
   const { server, task, next } = orderFor(step, link, now.monotonicMs);
   const onOutcome = (outcome: SteerOutcome): void => {
     repair.step = next(outcome);
@@ -222,14 +242,18 @@ function upstreamRead(link: Link, outcome: SteerOutcome, nowMs: number): Step {
   const { repair, run } = link;
   if (outcome.kind !== 'linkRead') return noteError(repair, outcome);
   const reading = { ...outcome.end, atMs: nowMs };
-  const sameUpstream = [...run.upkeep.absences.values()].filter(
-    (one) => one.repair?.upstream === repair.upstream,
+  const anotherResyncs = [...run.upkeep.absences.values()].some(
+    ({ repair: other }) =>
+      other !== repair &&
+      other?.upstream === repair.upstream &&
+      (other.sawSnapshot || reading.servesSnapshot),
   );
-  repair.findings = withReading(repair.findings, reading, repair.sawSnapshot || sameUpstream.length === 1);
+  repair.findings = withReading(repair.findings, reading, repair.sawSnapshot || !anotherResyncs);
   repair.sawSnapshot = false;
   const awaitsSnapshot = reading.connectionId !== null && reading.servesSnapshot;
-  if (awaitsSnapshot || repair.findings.resyncs?.last === reading) repair.progressMs = nowMs;
-  return remedyFor(link, reading, nowMs);
+  if (link.standsStill || awaitsSnapshot || repair.findings.resyncs?.last === reading)
+    repair.progressMs = nowMs;
+  return link.standsStill ? null : remedyFor(link, reading, nowMs);
 }
 
 function remedyFor({ group, run, repair }: Link, upstream: LinkReading, nowMs: number): Step {
