@@ -117,6 +117,23 @@ function* groups(sides: Sides): Generator<Item> {
   }
 }
 
+function* readers(sides: Sides): Generator<Item> {
+  const isSameTier = sides.saved.tierId === sides.held.tierId;
+  for (const key of sides.saved.groups.keys()) {
+    yield* itemsOf(
+      'reader',
+      sides,
+      (state) => new Map(state.groups.get(key)?.readers?.map((one) => [`${key}/${one.name}`, one])),
+      (reader) => ({
+        // Its password may have been withdrawn on purpose.
+        add: isSameTier
+          ? 'it was changed or removed; `pollux reader add` sets it'
+          : { type: 'reader.set', key, reader, ...sides.author },
+      }),
+    );
+  }
+}
+
 const policyOf = ({ policy, onShortage, detectionMs }: BrokerSet) => ({ policy, onShortage, detectionMs });
 
 function* brokerSets({ saved, held, author }: Sides): Generator<Item> {
@@ -320,7 +337,7 @@ export function planRestore(backup: Backup, tier: Backup, options: RestoreOption
   const items =
     options.topics.length > 0
       ? [...topics(sides)].filter(({ name }) => options.topics.includes(name))
-      : [groups, brokerSets, brakes, topics, configuration].flatMap((of) => [...of(sides)]);
+      : [groups, readers, brokerSets, brakes, topics, configuration].flatMap((of) => [...of(sides)]);
   const steps = items
     .filter(({ saved, held }) => !isDeepStrictEqual(saved, held))
     .map((item) => stepFor(item, tier.state, options));

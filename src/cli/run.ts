@@ -100,6 +100,11 @@ const COMMANDS: Readonly<Record<string, readonly Entry[]>> = {
       async () => (await import('./commands/broker-set.ts')).brokerSet,
     ],
     [
+      'reader',
+      'replicas, backups and exporters that are no members',
+      async () => (await import('./commands/reader.ts')).reader,
+    ],
+    [
       'topic',
       'topics, and how many queues of each a group carries',
       async () => (await import('./commands/topic.ts')).topic,

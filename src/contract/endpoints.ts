@@ -29,6 +29,7 @@ import {
   historyQuerySchema,
   historyRecordSchema,
 } from './history.ts';
+import { readerEndpoints } from './readers.ts';
 import { routeAnswerSchema, routeQuerySchema } from './routes.ts';
 import {
   clusterQuerySchema,
@@ -398,6 +399,7 @@ export const ENDPOINTS = {
   ...groupEndpoints,
   ...adoptionEndpoints,
   ...drillEndpoints,
+  ...readerEndpoints,
   ...topicEndpoints,
   ...brokerSetEndpoints,
   ...backupEndpoints,

@@ -31,6 +31,7 @@ import {
 import { heartbeat } from './endpoints/heartbeat.ts';
 import { changeList, historyGet, historyList, tailGet } from './endpoints/history.ts';
 import { keyValueGet, keyValueList, keyValueRemove, keyValueSet } from './endpoints/key-values.ts';
+import { readerAdd, readerList, readerRemove } from './endpoints/readers.ts';
 import {
   drillAbort,
   drillBegin,
@@ -83,6 +84,9 @@ export const SERVED_ENDPOINTS: Readonly<Record<Exclude<EndpointName, 'route' | '
   failover,
   switchover,
   heartbeat,
+  readerList,
+  readerAdd,
+  readerRemove,
   drillList,
   drillGet,
   drillBegin,

@@ -45,6 +45,8 @@ export type HttpListenerPorts = {
   readonly sentinels: SentinelPort;
   /** IDC of a client's IP address by the node's table of ranges; null where none fits. */
   readonly idcOfAddress: (address: string) => SiteName | null;
+  /** Encrypts a text under the steering secret; missing on a node without one. */
+  readonly seal?: ((purpose: string, text: string) => string) | undefined;
   /** What the other nodes said of their programs. */
   readonly peers: () => ReadonlyMap<NodeName, PeerRelease>;
   /** Body of `/metrics`, with its content type. */

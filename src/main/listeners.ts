@@ -11,6 +11,8 @@ import { collectLessOften } from '../platform/garbage-collection.ts';
 import { createLogThrottle } from '../platform/log-throttle.ts';
 import type { Logger } from '../platform/logger.ts';
 import type { TcpTransport } from '../platform/peers/transport.ts';
+import type { RedisDriverOptions } from '../redis/redis-driver.ts';
+import { sealText } from '../redis/sealed-text.ts';
 import { createSentinelClient } from '../redis/sentinel-client.ts';
 import { createRocketmqListener, type RocketmqListener } from '../rocketmq/listener/listener.ts';
 import {
@@ -26,6 +28,7 @@ import type { SecretReader } from './operator-token.ts';
 import type { Runtime } from './runtime.ts';
 import {
   addressTableOf,
+  redisSettingsOf,
   type SentinelSettings,
   sentinelClientSettingsOf,
   sentinelSettingsOf,
@@ -79,7 +82,7 @@ export function openListeners(configuration: Configuration, ports: ListenersPort
     idcOfAddress: (address) => idcOfAddress(addresses, address),
   };
   const httpUrls = new Map(configuration.nodes.map(({ name, http: url }) => [nodeName(name), url]));
-  const http = httpListenerOf(ports, undeclared, httpUrls);
+  const http = httpListenerOf(ports, undeclared, httpUrls, redisSettingsOf(configuration, ports.secret));
   const settings = sentinelSettingsOf(configuration, ports.secret);
   const sentinel = settings === null ? null : sentinelListenerOf(settings, ports, undeclared);
   const rocketmqSettings = rocketmqSettingsOf(configuration);
@@ -111,6 +114,7 @@ function httpListenerOf(
   ports: ListenersPorts,
   undeclared: Undeclared,
   httpUrls: HttpListenerPorts['httpUrls'],
+  settings: RedisDriverOptions | null,
 ): HttpListener {
   const { runtime, clock, logger, metrics, tails, transport, guards } = ports;
   const face = runtime.face();
@@ -126,6 +130,7 @@ function httpListenerOf(
     peers: () => transport.peers(),
     metrics: () => metrics.text(),
     tails: (file) => tails.read(file),
+    seal: settings === null ? undefined : (purpose, text) => sealText(settings.steeringSecret, purpose, text),
     onBug: (error, request) => logger.error({ err: error, ...request }, 'a request met a bug'),
   });
 }

@@ -8,6 +8,7 @@ import { createHash, createHmac } from 'node:crypto';
 import type { ReplicaRef } from '../core/detection/evidence.ts';
 import { type ReplicaId, type Term, term } from '../core/primitives/identifiers.ts';
 import { type AccountsVersion, SHARED_ACCOUNTS } from '../core/state/groups/accounts.ts';
+import { EXPORTER_USER_PREFIX, READER_USER_PREFIX } from '../core/state/groups/readers.ts';
 
 /** The accounts of one version on one server. */
 export type AccountScope = ReplicaRef & { readonly version: AccountsVersion };
@@ -64,14 +65,18 @@ export const isNewerSession = (one: SessionOrder, other: SessionOrder): boolean 
   one.term === other.term ? one.path > other.path : one.term > other.term;
 
 export const isReplicationUser = (userName: string): boolean => userName.startsWith('repl-');
+export const isReaderUser = (userName: string): boolean => userName.startsWith(READER_USER_PREFIX);
+export const isExporterUser = (userName: string): boolean => userName.startsWith(EXPORTER_USER_PREFIX);
 const isProducerUser = (userName: string): boolean => /^w-\d+$/.test(userName);
 /** Users that replicate from this server or write to it. Deleting them stops acknowledgements. */
-export const isGrant = (userName: string): boolean => isReplicationUser(userName) || isProducerUser(userName);
+export const isGrant = (userName: string): boolean =>
+  isReplicationUser(userName) || isProducerUser(userName) || isReaderUser(userName);
 export const isPolluxUser = (userName: string): boolean =>
   userName === KEEPER_USER ||
   userName === PROBE_USER ||
   userName === WRITER_USER ||
   sessionOrderOf(userName) !== null ||
+  isExporterUser(userName) ||
   isGrant(userName);
 
 /** Commands that change who replicates from whom, or that undo a fence. Most of them are in `@admin`. */

@@ -7,6 +7,7 @@ export type ClientEntry = {
   /** A later connection has a greater id. */
   readonly id: number;
   readonly user: string;
+  readonly name: string;
   /** `N` for an ordinary client, `S` for a replica, `M` for the server's own link to its master. */
   readonly flags: string;
   /** The server's end of the connection. */
@@ -17,10 +18,10 @@ export type ClientEntry = {
 const valueIn = (line: string, separator: string, name: string): string =>
   line.split(`${separator}${name}=`, 2)[1]?.split(separator, 1)[0] ?? '';
 
-/** All connections, or those of one type. */
+/** All connections, or those of replicas. */
 export async function listClients(
   session: SteeringSession,
-  type?: 'replica' | 'master',
+  type?: 'replica',
 ): Promise<Step<readonly ClientEntry[]>> {
   const list = await session.ask(['CLIENT', 'LIST', ...(type === undefined ? [] : ['TYPE', type])]);
   if (!list.ok) return list;
@@ -31,6 +32,7 @@ export async function listClients(
     lines.map((line) => ({
       id: Number(valueIn(` ${line}`, ' ', 'id')),
       user: valueIn(line, ' ', 'user'),
+      name: valueIn(line, ' ', 'name'),
       flags: valueIn(line, ' ', 'flags'),
       localAddress: valueIn(line, ' ', 'laddr'),
     })),

@@ -119,7 +119,7 @@ function sessionOn(connection: Connection, target: SessionTarget): SteeringSessi
   };
 }
 
-async function openAs(
+export async function openAs(
   settings: SessionSettings,
   target: SessionTarget,
   credentials: Credentials,

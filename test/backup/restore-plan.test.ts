@@ -114,3 +114,19 @@ test('a broker set that came early learns of its other brokers, unless it electe
   );
   assert.deepEqual(restore(night, newTier().accept(applyId(1), elect(1, 0))), ['refused broker set']);
 });
+
+test('a new tier gets the readers back; the same tier revives none that was removed', () => {
+  const level = { type: 'tier.raiseLevel', level: 3 } as const;
+  const reader = {
+    name: 'backup',
+    role: 'stream',
+    address: null,
+    sealedPassword: 'v1.a',
+    sealedOrigin: null,
+  } as const;
+  const tier = reigning().accept(level, { type: 'reader.set', key: ORDERS, reader, ...author });
+  const backup = backupOf(tier);
+  assert.deepEqual(restore(backup, founded().accept(level)), ['add group', 'add reader']);
+  tier.accept({ type: 'reader.remove', key: ORDERS, name: 'backup', ...author });
+  assert.deepEqual(restore(backup, tier), ['skip reader']);
+});

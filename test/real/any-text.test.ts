@@ -60,6 +60,7 @@ const [GROUP, BROKER_SET, HTTP_GROUP] = ['__proto__', 'toString', 'valueOf'];
 const NOT_SHOWN: readonly RegExp[] = [
   // Secrets, and only ASCII.
   /^token\w+\.body\.token$/,
+  /^readerAdd\.body\.password$/,
   // No Sentinel runs here. Owner and labels go the way of `groupAdd`.
   /^groupAdopt\./,
   // Kept only where it ends a cool-down, and then as the reason of a stop is.

@@ -23,7 +23,7 @@ const withTokenSource = (command: Command): Command =>
     .addOption(new Option('--from <file>', 'take the token that this file holds').conflicts('out'));
 
 /** Never overwrites: the file may hold the only token that works. */
-function makeTokenFile(file: string): string {
+export function makeTokenFile(file: string): string {
   const made = randomBytes(LIMITS.madeTokenBytes).toString('base64url');
   let descriptor: number | null = null;
   try {

@@ -25,7 +25,8 @@ const timeoutMsOf = (action: SteerAction): number =>
   action.kind === 'keepTail' ? TAIL_TIMEOUT_MS : STEER_TIMEOUT_MS;
 
 /** No other action waits for the result of these. */
-const givesWay = ({ kind }: SteerAction): boolean => kind === 'check' || kind === 'upkeep';
+const givesWay = (action: SteerAction): boolean =>
+  action.kind === 'check' || (action.kind === 'upkeep' && action.task.kind !== 'releaseReader');
 
 /** Servers whose path is remembered; forgetting one only costs it a new number. */
 const PATHS_KEPT = LIMITS.groups * LIMITS.replicasPerGroup;

@@ -1,7 +1,9 @@
 /** What a leader remembers for the upkeep of one group (`core/groups/upkeep`). It is forgotten with the term. */
 
 import type { Incarnation, ReplicaId } from '../primitives/identifiers.ts';
+import type { SteerOutcome } from '../promotion/steering.ts';
 import type { LinkEnd } from '../promotion/upkeep.ts';
+import type { Reader } from '../state/state.ts';
 
 export type LinkReading = LinkEnd & { readonly atMs: number };
 
@@ -53,8 +55,36 @@ export type Absence = {
   alertDueMs: number;
 };
 
+/** The last order to one server to set the users of readers. */
+type Admission = {
+  /** The reign, the process and its membership at that time. */
+  readonly key: string;
+  readonly readers: readonly Reader[];
+  dueMs: number;
+  refusal: string | null;
+};
+
+export type ReaderWatch = {
+  readonly reader: Reader;
+  /** When nothing was last known to be wrong with it. */
+  wellMs: number;
+  /** Of an outside replica: its next look is due then, or as soon as the slaves that can feed it change. */
+  dueMs: number;
+  sourcesKey: string;
+  outcome: SteerOutcome | null;
+  /** The upstream to which it gets no link. */
+  stuck: { readonly address: string; readonly sinceMs: number } | null;
+};
+
 export type UpkeepRun = {
+  readonly admissions: Map<ReplicaId, Admission>;
+  /** By the reader's user. */
+  readonly readers: Map<ReplicaId, ReaderWatch>;
   readonly absences: Map<ReplicaId, Absence>;
 };
 
-export const newUpkeepRun = (): UpkeepRun => ({ absences: new Map() });
+export const newUpkeepRun = (): UpkeepRun => ({
+  absences: new Map(),
+  admissions: new Map(),
+  readers: new Map(),
+});

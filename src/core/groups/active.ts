@@ -25,6 +25,7 @@ import { driveMove, expireMove, moveSteered } from './planned-move.ts';
 import { fileAttempted, noteLockedOut, serverChecked, watchServers } from './settings-watch.ts';
 import { absencesText, noteAbsences } from './upkeep/absences.ts';
 import { repairLinks } from './upkeep/link-repair.ts';
+import { serveReaders } from './upkeep/readers.ts';
 import { hasUpkeep } from './upkeep/tasks.ts';
 
 /** Evidence shows within this time whom a replica follows after it was told. */
@@ -57,8 +58,9 @@ export function superviseActive(
   for (let members = group.replicas.length; members > 0; members -= 1) {
     const step = nextStep(context, group, run, now);
     perform(context, group, run, step, now);
-    if (step.kind !== 'attach') return;
+    if (step.kind !== 'attach') break;
   }
+  serveReaders(context, group, run, now);
 }
 
 function nextStep(context: Context, group: BrokerGroup, run: GroupRun, now: Instant): ChangeStep {

@@ -31,6 +31,7 @@ import { type BrokerGroup, CAPABILITIES, type MetadataState } from '../state/sta
 import { shortfallText, toBeNamed, worstCaseBytes } from './detection/records.ts';
 import { fence, reachableReads } from './detection/suspicion.ts';
 import { openMove, planMove } from './planned-move.ts';
+import { readerCommands, withReaders } from './upkeep/reader-plan.ts';
 
 /** A plan that is not fit as a refusal: the first finding gives the code and the field, the sentence holds all of them. */
 export function refusalOfPlan(declaration: GroupDeclaration, { problems }: GroupPlan) {
@@ -303,7 +304,11 @@ function lookAndCommit(
     return;
   }
   const planWith = (outcomes: ReadonlyMap<ReplicaId, SteerOutcome>): GroupPlan =>
-    planGroup(context.state(), declaration, outcomes, (group, id) => context.seenIncarnation(group, id));
+    withReaders(
+      context.state(),
+      declaration,
+      planGroup(context.state(), declaration, outcomes, (group, id) => context.seenIncarnation(group, id)),
+    );
   const commit = (plan: GroupPlan): void => {
     if (!plan.fit) {
       reply(refusalOfPlan(declaration, plan));
@@ -317,6 +322,8 @@ function lookAndCommit(
       return;
     }
     context.emit({ kind: 'propose', asker, command: commandOf(plan.master, currentInstant()) });
+    for (const command of readerCommands(context.state(), declaration, plan, now.wallMs))
+      context.emit({ kind: 'propose', asker: null, command });
   };
   if (declaration.kind === 'http') {
     const plan = planWith(new Map());

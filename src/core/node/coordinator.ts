@@ -23,6 +23,7 @@ import { createReleases, type Releases } from '../groups/releases.ts';
 import { ReturnWatch } from '../groups/site-moves/return-watch.ts';
 import { DrillDriver } from '../groups/site-moves/site-moves.ts';
 import { forgetAbsences } from '../groups/upkeep/absences.ts';
+import { releaseReaders } from '../groups/upkeep/readers.ts';
 import { superviseWatched } from '../groups/watch-only/watch-only.ts';
 import { unreachable } from '../primitives/assert.ts';
 import { type GroupKey, type NodeName, term } from '../primitives/identifiers.ts';
@@ -196,6 +197,7 @@ export class Coordinator {
       if (run?.proposedType === command.type) run.proposedAtMs = null;
       const group = findGroup(context.state(), key);
       if (removed !== null) this.#releases.removed(removed, now);
+      if (removed !== null) releaseReaders(context, removed, now);
       if (result.ok) this.#announce(command.type, key, group, index);
       if (group !== null) this.#reconcile(group, now);
     }

@@ -96,6 +96,10 @@ export const LIMITS = {
   /** Actions that a node carries out for the leader and whose results it still awaits. */
   actionsRelayed: 4_096,
   replicasPerGroup: 9,
+  /** Readers of one group, the name of one, and each of its sealed texts. */
+  readersPerGroup: 32,
+  readerNameCharacters: 64,
+  sealedReaderCharacters: 2_048,
   /** RocketMQ: brokers that one set may have. */
   brokersPerSet: 32,
   /** RocketMQ brokers that a node keeps evidence of, and those in one message to another node. */

@@ -11,7 +11,7 @@ import type { ReplicaRef, ServerReport } from '../detection/evidence.ts';
 import type { Epoch, Incarnation, Lineage, ReplicaId, Term } from '../primitives/identifiers.ts';
 import type { ServerAccounts } from '../state/groups/accounts.ts';
 import type { KeptTail } from '../state/state.ts';
-import type { UpkeepAction, UpkeepOutcome } from './upkeep.ts';
+import type { Audience, UpkeepAction, UpkeepOutcome } from './upkeep.ts';
 
 /** Where an action goes: everything that the driver needs to know of the server. */
 export type SteerTarget = ReplicaRef & {
@@ -106,6 +106,7 @@ export type Inspection = {
   /** The file already boots it fenced and holds the standing users. */
   readonly prepared: boolean;
   readonly keys: bigint;
+  readonly audience?: Audience | undefined;
   readonly persistence: 'none' | 'rdb' | 'aof' | 'both';
   readonly watchedBySentinel: boolean;
   /** Stable codes with a sentence each: why it can't be adopted. Empty when it is fit. */

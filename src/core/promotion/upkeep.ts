@@ -1,12 +1,14 @@
 /**
- * Upkeep: work on Redis servers that no proof depends on, such as repairing a link. It changes nobody's right to
+ * Upkeep: work on Redis servers that no proof depends on, such as repairing a link or serving a reader. It changes nobody's right to
  * acknowledge, so a failover never waits for its result. Peers parse these values with the same schemas.
  */
 import { z } from 'zod';
+import { readerSchema } from '../state/state.ts';
 import {
   addressSchema,
   countSchema,
   incarnationSchema,
+  lineageSchema,
   type Replicated,
   replicaIdSchema,
 } from '../state/state-parts.ts';
@@ -27,6 +29,18 @@ const taskSchema = z.discriminatedUnion('kind', [
     expectedIncarnation: incarnationSchema,
     upstreamAddress: addressSchema,
   }),
+  /** The users of readers become exactly these. A master takes only exporters. */
+  z.object({ kind: z.literal('admitReaders'), readers: z.array(readerSchema) }),
+  /** On an outside replica: follows one of `sources`, if its upstream or its lineage shows that it is the group's. */
+  z.object({
+    kind: z.literal('pointReader'),
+    reader: readerSchema,
+    sources: z.array(z.object({ replica: replicaIdSchema, address: addressSchema })),
+    groupAddresses: z.array(addressSchema),
+    lineages: z.array(lineageSchema),
+  }),
+  /** On an outside replica: follows the master with its former login. */
+  z.object({ kind: z.literal('releaseReader'), reader: readerSchema, masterAddress: addressSchema }),
 ]);
 
 export const upkeepActionSchema = z.object({ kind: z.literal('upkeep'), task: taskSchema });
@@ -63,5 +77,21 @@ const linkEndSchema = z.object({
 /** What a server tells about its end of one slave's link. Probes leave this out, to stay cheap. */
 export type LinkEnd = Replicated<typeof linkEndSchema>;
 
-export const upkeepOutcomeSchemas = [z.object({ kind: z.literal('linkRead'), end: linkEndSchema })] as const;
+export const upkeepOutcomeSchemas = [
+  z.object({ kind: z.literal('linkRead'), end: linkEndSchema }),
+  /** An outside replica was met for the first time, and is unchanged. */
+  z.object({ kind: z.literal('originRead'), sealedOrigin: readerSchema.shape.sealedOrigin.unwrap() }),
+] as const;
 export type UpkeepOutcome = Replicated<(typeof upkeepOutcomeSchemas)[number]>;
+
+export const audienceSchema = z.object({
+  /** The address under which its own upstream lists it; null if that is unknown. */
+  announcedAs: addressSchema.nullable(),
+  /** Its replicas, as they announce themselves. */
+  followers: z.array(addressSchema),
+  isBackedUp: z.boolean(),
+  isMonitored: z.boolean(),
+});
+
+/** Who reads from a server, as far as preflight can tell. */
+export type Audience = Replicated<typeof audienceSchema>;

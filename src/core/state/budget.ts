@@ -62,6 +62,8 @@ const ADDING: ReadonlySet<CommandType> = new Set([
   'group.add',
   'topic.add',
   'consumerGroup.add',
+  'reader.set',
+  'reader.noteOrigin',
   'automatic.stop',
   'keyValue.set',
   'naming.putKeyValue',

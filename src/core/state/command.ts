@@ -13,6 +13,7 @@ import { ACCOUNTS_COMMANDS } from './groups/accounts.ts';
 import { DECLARATION_COMMANDS } from './groups/declare.ts';
 import { FAILOVER_COMMANDS } from './groups/failover.ts';
 import { OBSERVATION_COMMANDS } from './groups/observe.ts';
+import { READER_COMMANDS } from './groups/readers.ts';
 import { SYNC_SET_COMMANDS } from './groups/sync-set.ts';
 import { BROKER_SET_COMMANDS } from './rocketmq/broker-set-command.ts';
 import { DRILL_COMMANDS } from './site-moves/drills.ts';
@@ -32,6 +33,7 @@ const [first, ...others] = [
   ...DECLARATION_COMMANDS,
   ...FAILOVER_COMMANDS,
   ...OBSERVATION_COMMANDS,
+  ...READER_COMMANDS,
   ...SYNC_SET_COMMANDS,
   ...ACCOUNTS_COMMANDS,
   ...HISTORY_COMMANDS,

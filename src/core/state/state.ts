@@ -5,7 +5,7 @@
  * Each value has one schema. Its type is inferred from that, and a snapshot is read with it. `STATE_FIELDS` is the whole.
  */
 import { z } from 'zod';
-import { epoch, type Term, term } from '../primitives/identifiers.ts';
+import { epoch, NAME_PATTERN, type Term, term } from '../primitives/identifiers.ts';
 import { LIMITS } from '../primitives/limits.ts';
 import { type GroupSettings, groupSettingsShape } from './groups/settings.ts';
 import { BROKER_SET_FIELDS } from './rocketmq/broker-set-snapshot.ts';
@@ -248,11 +248,27 @@ export const restoredReignsSchema = z.strictObject({
 });
 export type RestoredReigns = Replicated<typeof restoredReignsSchema>;
 
+/** A program that reads from a Redis group and is no member (`groups/readers.ts`). */
+export const readerSchema = z.strictObject({
+  name: z.string().max(LIMITS.readerNameCharacters).regex(NAME_PATTERN),
+  /** pollux points a `replica` to a slave. A `stream` connects to a slave by itself. An `exporter` does not replicate. */
+  role: z.enum(['replica', 'stream', 'exporter']),
+  /** Of a replica. */
+  address: addressSchema.nullable(),
+  /** Of its user; for a replica, of pollux's login there. Sealed under the steering secret. */
+  sealedPassword: z.string().max(LIMITS.sealedReaderCharacters).nullable(),
+  /** Whom a replica followed, and with which login, before pollux pointed it. */
+  sealedOrigin: z.string().max(LIMITS.sealedReaderCharacters).nullable(),
+});
+export type Reader = Replicated<typeof readerSchema>;
+
 const brokerGroupSchema = z.strictObject({
   key: groupKeySchema,
   capabilities: capabilitiesSchema,
   ...declaredShape,
   replicas: z.array(replicaSchema),
+  /** Left out if it never had one. An empty list has the leader delete the users of former readers. */
+  readers: z.array(readerSchema).optional(),
   /** Reign that is active, or was last; the tier's `restoredEpoch` before the first. A fencing phase names the next. */
   epoch: epochSchema,
   /** Null before the first reign. While fencing or promoting it is the master of the reign that ends. */

@@ -46,6 +46,7 @@ const STEP_TYPES = [
   'naming.putKeyValue',
   'naming.setTopicNear',
   'return.setRule',
+  'reader.set',
   'automatic.stop',
 ] as const satisfies readonly CommandType[];
 type Step = Extract<Command, { type: (typeof STEP_TYPES)[number] | 'group.add' }>;

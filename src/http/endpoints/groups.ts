@@ -222,7 +222,11 @@ function phaseView(phase: GroupPhase): GroupPhaseAnswer {
 
 type InspectionAnswer = NonNullable<GroupPlanAnswer['servers'][number]['inspection']>;
 
-const inspectionView = ({ warnings: _inThePlan, ...inspection }: Inspection): InspectionAnswer => ({
+const inspectionView = ({
+  warnings: _inThePlan,
+  audience: _inTheWarnings,
+  ...inspection
+}: Inspection): InspectionAnswer => ({
   ...inspection,
   report: reportView(inspection.report),
   keys: inspection.keys.toString(),

@@ -30,7 +30,7 @@ import type {
   SteerOutcome,
   SteerRequest,
 } from '../../core/promotion/steering.ts';
-import { upkeepActionSchema, upkeepOutcomeSchemas } from '../../core/promotion/upkeep.ts';
+import { audienceSchema, upkeepActionSchema, upkeepOutcomeSchemas } from '../../core/promotion/upkeep.ts';
 import type { RaftMessage } from '../../core/raft/types.ts';
 import type { Command } from '../../core/state/command.ts';
 import { checkCommand } from '../../core/state/command-codec.ts';
@@ -278,6 +278,7 @@ const inspectionSchema = z.looseObject({
   configFile: z.string().nullable(),
   prepared: z.boolean(),
   keys: z.bigint(),
+  audience: audienceSchema.optional(),
   persistence: z.enum(['none', 'rdb', 'aof', 'both']),
   watchedBySentinel: z.boolean(),
   problems: z.array(z.looseObject({ code: z.string(), message: z.string() })),

@@ -9,6 +9,7 @@ import {
   closeOtherAccounts,
   derivePassword,
   isGrant,
+  isReaderUser,
   producerRules,
   producerUser,
   replicationRules,
@@ -71,6 +72,10 @@ export async function transactAndReport(
   return ordered.ok ? report : ordered;
 }
 
+/** The users that a grant replaces. One without producers goes to a slave, whose readers stay. */
+const isReplaced = (name: string, producer: ProducerGrant | null): boolean =>
+  isGrant(name) && !(producer === null && isReaderUser(name));
+
 /** Grants to remove and grants to set. */
 export type GrantChange = { readonly removals: readonly Command[]; readonly additions: readonly Command[] };
 
@@ -86,7 +91,9 @@ export function grantChange(
 ): GrantChange {
   const inbound = members.map(replicationUser);
   const writer = producer === null ? null : producerUser(producer.syncSetVersion);
-  const stale = users.filter((name) => isGrant(name) && !inbound.includes(name) && name !== writer);
+  const stale = users.filter(
+    (name) => isReplaced(name, producer) && !inbound.includes(name) && name !== writer,
+  );
   return {
     removals: [...closeOtherAccounts(users), ...(stale.length === 0 ? [] : [['ACL', 'DELUSER', ...stale]])],
     additions: [
@@ -111,7 +118,7 @@ export async function verifyGrants(
   if (!users.ok) return users;
   const wanted = members.map(replicationUser);
   if (producer !== null) wanted.push(producerUser(producer.syncSetVersion));
-  const found = users.value.filter(isGrant).sort();
+  const found = users.value.filter((name) => isReplaced(name, producer)).sort();
   const asked = [...new Set(wanted)].sort();
   return found.join(' ') === asked.join(' ')
     ? taken(null)
@@ -120,6 +127,7 @@ export async function verifyGrants(
 
 /**
  * Connections that replicate from this server as anybody but `members`, such as a replica that was attached by hand.
+ * The connections of readers are left out: they end with their users.
  */
 export async function killStrangers(
   session: SteeringSession,
@@ -128,5 +136,7 @@ export async function killStrangers(
   const replicas = await listClients(session, 'replica');
   if (!replicas.ok) return replicas;
   const inbound = members.map(replicationUser);
-  return taken(replicas.value.filter(({ user }) => !inbound.includes(user)).map(killCommand));
+  return taken(
+    replicas.value.filter(({ user }) => !inbound.includes(user) && !isReaderUser(user)).map(killCommand),
+  );
 }

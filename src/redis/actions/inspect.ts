@@ -11,6 +11,7 @@ import { failed, type Step, stop, taken } from '../outcome.ts';
 import { foreignUsers, type Preparation, proveWritable, readPreparation, readSettings } from '../prepare.ts';
 import { openOwner, openSession, type SteeringSession } from '../steering-session.ts';
 import { type ActionContext, blackholeAddress } from './context.ts';
+import { readAudience } from './readers.ts';
 
 type Problem = Inspection['problems'][number];
 
@@ -144,6 +145,8 @@ async function look(context: ActionContext, session: SteeringSession): Promise<S
   if (foreign !== null) problems.push({ code: foreign.code, message: foreign.detail });
   const settings = await readSettings(session, ['save', 'appendonly', 'aclfile']);
   if (!settings.ok) return settings;
+  const audience = await readAudience(session);
+  if (!audience.ok) return audience;
   const watched = await watchedBySentinel(session);
   if (!watched.ok) return watched;
   if (watched.value) {
@@ -161,6 +164,7 @@ async function look(context: ActionContext, session: SteeringSession): Promise<S
   return taken({
     ...known,
     prepared: preparation.value.prepared,
+    audience: audience.value,
     persistence: persistenceOf(settings.value),
     watchedBySentinel: watched.value,
     problems,

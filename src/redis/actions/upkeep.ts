@@ -6,8 +6,12 @@ import type { UpkeepTask } from '../../core/promotion/upkeep.ts';
 import { failed } from '../outcome.ts';
 import type { ActionContext } from './context.ts';
 import { dropLink, makeRoom, readLink, reconnect } from './links.ts';
+import { admitReaders, pointReader, releaseReader } from './readers.ts';
 
 export async function upkeep(context: ActionContext, task: UpkeepTask): Promise<SteerOutcome> {
+  // An outside replica has no steering session.
+  if (task.kind === 'pointReader') return pointReader(context, task);
+  if (task.kind === 'releaseReader') return releaseReader(context, task);
   const session = await context.session();
   if (!session.ok) return failed(session);
   switch (task.kind) {
@@ -19,6 +23,8 @@ export async function upkeep(context: ActionContext, task: UpkeepTask): Promise<
       return makeRoom(context, session.value, task.slave);
     case 'reconnect':
       return reconnect(context, session.value, task);
+    case 'admitReaders':
+      return admitReaders(context, session.value, task.readers);
     default:
       return unreachable(task);
   }

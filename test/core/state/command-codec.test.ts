@@ -182,6 +182,26 @@ const everyCommand: { readonly [Type in Command['type']]: Extract<Command, { typ
   },
   'history.note': note(1, { predictedLossBytes: 2n ** 62n }),
   'topic.add': addTopic('created', { labels: { '+message.type': 'FIFO' } }),
+  'reader.set': {
+    type: 'reader.set',
+    key: ORDERS,
+    reader: {
+      name: 'reports',
+      role: 'replica',
+      address: 'reports:6379',
+      sealedPassword: 'v1.a',
+      sealedOrigin: null,
+    },
+    by: 'alice',
+    wallMs: 1,
+  },
+  'reader.remove': { type: 'reader.remove', key: ORDERS, name: 'reports', by: 'alice', wallMs: 1 },
+  'reader.noteOrigin': {
+    type: 'reader.noteOrigin',
+    key: ORDERS,
+    address: 'reports:6379',
+    sealedOrigin: 'v1.b',
+  },
   'topic.remove': { type: 'topic.remove', cluster: MAIN, name: topicName('%RETRY%billing') },
   'consumerGroup.add': {
     type: 'consumerGroup.add',

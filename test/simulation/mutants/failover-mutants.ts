@@ -163,8 +163,8 @@ const SERVERS: readonly Omit<Mutant, 'profile'>[] = [
   {
     name: 'leave-producers-of-an-older-version',
     file: 'src/redis/actions/context.ts',
-    find: 'isGrant(name) && !inbound.includes(name) && name !== writer',
-    replace: "isGrant(name) && !inbound.includes(name) && !name.startsWith('w-')",
+    find: '!inbound.includes(name) && name !== writer',
+    replace: "!inbound.includes(name) && !name.startsWith('w-')",
   },
   {
     name: 'promote-any-process',

@@ -17,6 +17,8 @@ export const hasUpkeep = (context: Context, group: BrokerGroup): boolean =>
 
 export type UpkeepOrder = {
   readonly server: Replica;
+  /** The task goes to this outside replica instead, through a node that reaches `server`. */
+  readonly outside?: { readonly id: Replica['id']; readonly address: string };
   readonly task: UpkeepTask;
   /** It is never called if a more urgent action takes the task's place. */
   readonly onOutcome: (outcome: SteerOutcome) => void;
@@ -26,9 +28,10 @@ export type UpkeepOrder = {
 export function issueUpkeep(context: Context, group: BrokerGroup, order: UpkeepOrder, now: Instant): boolean {
   if (!context.leads(now)) return false;
   const { server, task, onOutcome } = order;
+  const { id, address } = order.outside ?? { id: server.id, address: server.endpoints.client };
   const via = context.viaFor(group, server.id, now);
   const effect = context.dispatcher.issue(
-    { ref: { group: group.key, replica: server.id }, address: server.endpoints.client, broker: group.kind },
+    { ref: { group: group.key, replica: id }, address, broker: group.kind },
     { kind: 'upkeep', task },
     { term: context.leadership.term, nowMs: now.monotonicMs, via, phaseKey: 'upkeep' },
     onOutcome,

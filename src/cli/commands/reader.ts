@@ -1,0 +1,131 @@
+/** `pollux reader`: accounts for replicas, backups and exporters that are no members. A password is never printed. */
+import { Command, Option } from 'commander';
+import type { AnswerOf } from '../../contract/endpoints.ts';
+import { must } from '../../core/primitives/assert.ts';
+import { tokenInFile, usage } from '../connection.ts';
+import { done, failureOutcome, type Outcome } from '../outcome.ts';
+import { type CommandLine, type Invocation, type Register, subcommands } from '../register.ts';
+import { oneLine, table } from '../terminal.ts';
+import { makeTokenFile } from './token.ts';
+
+type Options = {
+  readonly replica?: string;
+  readonly stream?: boolean;
+  readonly exporter?: boolean;
+  readonly out?: string;
+  readonly from?: string;
+};
+
+function roleOf({ replica, stream, exporter, out, from }: Options): 'replica' | 'stream' | 'exporter' {
+  if (out === '-') throw usage('--out: name a file; a password is never printed');
+  if (replica !== undefined) return 'replica';
+  if (!stream && !exporter) throw usage('say what reads: --replica HOST:PORT, --stream or --exporter');
+  if ((out ?? from) === undefined)
+    throw usage('name a file: --out FILE gets a new password, --from FILE holds one that you made');
+  return stream ? 'stream' : 'exporter';
+}
+
+function passwordOf({ out, from }: Options): string | null {
+  if (out !== undefined) return makeTokenFile(out);
+  return from === undefined ? null : tokenInFile(from, '--from');
+}
+
+function addedText(options: Options, { user, pointer }: AnswerOf<'readerAdd'>): string {
+  const file = options.out ?? options.from;
+  const login = `it logs in as ${user}, with the password in ${file}`;
+  if (options.exporter) return `${login}, on every server`;
+  if (options.stream) return `${login}, on the slaves that 'pollux reader list' shows`;
+  const kept = `pollux keeps ${options.replica} attached to a slave`;
+  if (file === undefined) return kept;
+  return [
+    kept,
+    `  next: create this user there, also in its file, with the password in ${file}:`,
+    `  ACL SETUSER ${pointer.name} on >PASSWORD ${pointer.rights}`,
+  ].join('\n');
+}
+
+async function addReader(
+  { client, cluster, progress }: Invocation,
+  { positionals, options }: CommandLine<Options>,
+): Promise<Outcome> {
+  const group = must(positionals[0], 'commander requires the group');
+  const name = must(positionals[1], 'commander requires the name');
+  const body = {
+    name,
+    role: roleOf(options),
+    address: options.replica ?? null,
+    password: passwordOf(options),
+  };
+  const answer = await progress.during(
+    `adding ${name}`,
+    client.call('readerAdd', { parameters: { group }, query: { cluster }, body }),
+  );
+  if (answer.ok) return done(answer.value, `reader ${name} is added; ${addedText(options, answer.value)}`);
+  const outcome = failureOutcome(answer.failure);
+  const { out } = options;
+  return out === undefined
+    ? outcome
+    : { ...outcome, text: `${outcome.text}\n  ${out} is kept: try again with --from ${out}` };
+}
+
+const readerAdd = (register: Register): Command =>
+  register<Options>(
+    new Command('add')
+      .description('give a reader an account; replaces the reader of that name')
+      .argument('<group>')
+      .argument('<name>')
+      .option('--replica <host:port>', 'a Redis server that pollux keeps attached to a slave')
+      .addOption(
+        new Option('--stream', 'a backup or change capture, which connects to a slave').conflicts('replica'),
+      )
+      .addOption(new Option('--exporter', 'reads metrics from every server').conflicts(['replica', 'stream']))
+      .option('--out <file>', 'make the password, and write it to this new file')
+      .addOption(new Option('--from <file>', 'take the password that this file holds').conflicts('out')),
+    addReader,
+  );
+
+const readerList = (register: Register): Command =>
+  register(
+    new Command('list')
+      .description('the readers of a group, and the slaves that feed them')
+      .argument('<group>'),
+    async ({ client, cluster, paint, progress }, { positionals }) => {
+      const group = must(positionals[0], 'commander requires the group');
+      const answer = await progress.during(
+        'asking for the readers',
+        client.call('readerList', { parameters: { group }, query: { cluster } }),
+      );
+      if (!answer.ok) return failureOutcome(answer.failure);
+      const { readers, sources } = answer.value;
+      if (readers.length === 0)
+        return done(answer.value, `${group} has no readers; 'pollux reader add' adds one`);
+      const rows = readers.map(({ name, role, user, address }) => [name, role, user, address ?? '-']);
+      const lines = [
+        table(paint, ['NAME', 'ROLE', 'USER', 'ADDRESS'], rows),
+        '',
+        oneLine(`slaves to replicate from: ${sources.join(', ') || 'none at the moment'}`),
+        ...readers.flatMap(({ alert }) => (alert === null ? [] : [`${paint.bad('!')} ${oneLine(alert)}`])),
+      ];
+      return done(answer.value, lines.join('\n'));
+    },
+  );
+
+const readerRemove = (register: Register): Command =>
+  register(
+    new Command('remove')
+      .description('delete its account, and end its connections')
+      .argument('<group>')
+      .argument('<name>'),
+    async ({ client, cluster, progress }, { positionals }) => {
+      const group = must(positionals[0], 'commander requires the group');
+      const name = must(positionals[1], 'commander requires the name');
+      const answer = await progress.during(
+        `removing ${name}`,
+        client.call('readerRemove', { parameters: { group, name }, query: { cluster } }),
+      );
+      if (!answer.ok) return failureOutcome(answer.failure);
+      return done(answer.value, `reader ${name} is removed; each server that answers deletes its user now`);
+    },
+  );
+
+export const reader = subcommands(readerAdd, readerList, readerRemove);

@@ -1,0 +1,75 @@
+/** Readers: programs that read from a Redis group without being members. No answer holds a password. */
+import { z } from 'zod';
+import { LIMITS } from '../core/primitives/limits.ts';
+import { type EndpointShape, read, remove, write } from './endpoint-shapes.ts';
+import {
+  addressSchema,
+  clusterQuerySchema,
+  committedSchema,
+  knownNameSchema,
+  nameSchema,
+} from './scalars.ts';
+
+const readerNameSchema = nameSchema.max(LIMITS.readerNameCharacters);
+
+const readerDeclarationSchema = z.strictObject({
+  name: readerNameSchema,
+  /** `replica`: a Redis server that pollux points to a slave. `stream`: a backup or change capture. */
+  role: z.enum(['replica', 'stream', 'exporter']),
+  /** Of a replica. */
+  address: addressSchema.nullable().default(null),
+  /**
+   * Of the reader's user. For a replica it is that of the user `pollux` there, and null if it asks for none. The endpoint
+   * judges it, because the refusal of a schema repeats the value.
+   */
+  password: z.string().nullable().default(null),
+});
+
+const readerListAnswerSchema = z.object({
+  readers: z.array(
+    z.object({
+      name: knownNameSchema,
+      role: z.string(),
+      /** Its user on the servers of the group. */
+      user: z.string(),
+      address: z.string().nullable(),
+      /** The alert that stands for it. */
+      alert: z.string().nullable(),
+    }),
+  ),
+  /** The addresses of the slaves that readers may replicate from. */
+  sources: z.array(z.string()),
+});
+
+const ofGroup = { parameters: z.strictObject({ group: nameSchema }), query: clusterQuerySchema } as const;
+
+export const readerEndpoints = {
+  readerList: {
+    ...read,
+    ...ofGroup,
+    path: '/v1/groups/:group/readers',
+    summary: 'The readers of a group, and the slaves that they may replicate from',
+    answer: readerListAnswerSchema,
+  },
+  readerAdd: {
+    ...write,
+    ...ofGroup,
+    path: '/v1/groups/:group/readers',
+    summary: 'Give a replica, a backup or an exporter an account; replaces the reader of that name',
+    body: readerDeclarationSchema,
+    answer: committedSchema.extend({
+      user: z.string(),
+      /** The user that a replica with a password needs for pollux. */
+      pointer: z.object({ name: z.string(), rights: z.string() }),
+    }),
+    successStatus: 201,
+  },
+  readerRemove: {
+    ...remove,
+    parameters: z.strictObject({ group: nameSchema, name: readerNameSchema }),
+    query: clusterQuerySchema,
+    path: '/v1/groups/:group/readers/:name',
+    summary: 'Delete the account of a reader, and end its connections',
+    answer: committedSchema,
+  },
+} as const satisfies Record<string, EndpointShape>;

@@ -1,0 +1,145 @@
+/** Readers of a group are declared and removed. They belong to the group, and go with it. */
+import { z } from 'zod';
+import { commandFor } from '../../primitives/command-line.ts';
+import { type ReplicaId, replicaId } from '../../primitives/identifiers.ts';
+import { LIMITS } from '../../primitives/limits.ts';
+import { accepted, type Result, refused } from '../../primitives/refusal.ts';
+import { groupCommandRule } from '../command-rule.ts';
+import {
+  type BrokerGroup,
+  type MetadataState,
+  type MutableMetadata,
+  type Reader,
+  readerSchema,
+} from '../state.ts';
+import { addressSchema, groupKeySchema, type Replicated, textSchema, wallMsSchema } from '../state-parts.ts';
+import { addChange } from '../tier/history.ts';
+import { addressesOf } from './declare.ts';
+import { requireGroup } from './group-changes.ts';
+
+export const READERS_LEVEL = 3;
+
+/** Users with the first prefix may replicate. So a name alone tells which users a fence has to delete. */
+export const READER_USER_PREFIX = 'pollux-reader-';
+export const EXPORTER_USER_PREFIX = 'pollux-exporter-';
+
+/** The reader's user on the group's servers. In alerts and actions it stands in place of a replica's id. */
+export const readerUser = ({ name, role }: Pick<Reader, 'name' | 'role'>): ReplicaId =>
+  replicaId(`${role === 'exporter' ? EXPORTER_USER_PREFIX : READER_USER_PREFIX}${name}`);
+
+/** The user on an outside replica as which pollux points it to a slave, and the rights that it needs. */
+export const POINTER_USER = {
+  name: 'pollux',
+  rights: '+info +config|get +config|set +replicaof +multi +exec',
+} as const;
+
+/** What the passwords of a group's readers are sealed for. */
+export const readerPurpose = (key: BrokerGroup['key']): string => `readers of ${key}`;
+
+const authorShape = { by: textSchema, wallMs: wallMsSchema };
+
+/** Adds a reader, or replaces the one of that name. */
+const readerSetSchema = z.strictObject({
+  type: z.literal('reader.set'),
+  key: groupKeySchema,
+  reader: readerSchema,
+  ...authorShape,
+});
+
+/** Two that point one server would take turns for ever. */
+function checkAddress(
+  store: MetadataState,
+  group: BrokerGroup,
+  { name, role, address }: Reader,
+): Result<null> {
+  const field = { field: 'reader.address' };
+  if ((role === 'replica') !== (address !== null))
+    return refused('invalidRequest', 'A reader has an address exactly if its role is replica.', field);
+  if (address === null) return accepted(null);
+  const wanted = address.toLowerCase();
+  for (const { key, replicas, readers = [] } of store.groups.values()) {
+    const member = replicas.find(({ endpoints }) => addressesOf(endpoints).includes(wanted));
+    if (member !== undefined)
+      return refused('replicaInOtherGroup', `${address} is replica ${member.id} of ${key}.`, field);
+    const other = readers.find((one) => one.address?.toLowerCase() === wanted);
+    if (other !== undefined && (key !== group.key || other.name !== name))
+      return refused(
+        'duplicateName',
+        `${address} is reader ${other.name} of ${key}; use that name, or remove it first.`,
+        field,
+      );
+  }
+  return accepted(null);
+}
+
+function setReader(store: MutableMetadata, command: Replicated<typeof readerSetSchema>): Result<null> {
+  const { key, reader, by, wallMs } = command;
+  const found = requireGroup(store, key);
+  if (!found.ok) return found;
+  const group = found.value;
+  if (group.kind !== 'redis')
+    return refused('invalidRequest', 'Only groups of Redis servers have readers.', { field: 'key' });
+  const checked = checkAddress(store, group, reader);
+  if (!checked.ok) return checked;
+  const others = (group.readers ?? []).filter(({ name }) => name !== reader.name);
+  if (others.length >= LIMITS.readersPerGroup)
+    return refused(
+      'limitReached',
+      `A group has at most ${LIMITS.readersPerGroup} readers; programs can share one.`,
+    );
+  const sameServer = group.readers?.find(({ address }) => address !== null && address === reader.address);
+  const sealedOrigin = reader.sealedOrigin ?? sameServer?.sealedOrigin ?? null;
+  store.groups.set(key, { ...group, readers: [...others, { ...reader, sealedOrigin }] });
+  const detail = `reader ${reader.name} set (${reader.role})`;
+  addChange(store, { scope: { kind: 'group', group: key }, change: 'groupSet', by, detail, wallMs });
+  return accepted(null);
+}
+
+const readerRemoveSchema = z.strictObject({
+  type: z.literal('reader.remove'),
+  key: groupKeySchema,
+  name: readerSchema.shape.name,
+  ...authorShape,
+});
+
+function removeReader(store: MutableMetadata, command: Replicated<typeof readerRemoveSchema>): Result<null> {
+  const { key, name, by, wallMs } = command;
+  const found = requireGroup(store, key);
+  if (!found.ok) return found;
+  const { readers = [] } = found.value;
+  if (!readers.some((one) => one.name === name)) {
+    const list = commandFor(found.value, 'reader list');
+    return refused('unknownReplica', `${key} has no reader ${name}; \`${list}\` shows all.`, {
+      field: 'name',
+    });
+  }
+  store.groups.set(key, { ...found.value, readers: readers.filter((one) => one.name !== name) });
+  const detail = `reader ${name} removed`;
+  addChange(store, { scope: { kind: 'group', group: key }, change: 'groupSet', by, detail, wallMs });
+  return accepted(null);
+}
+
+/** It is committed before an outside replica is changed, so that a release can put back what it had. */
+const noteOriginSchema = z.strictObject({
+  type: z.literal('reader.noteOrigin'),
+  key: groupKeySchema,
+  address: addressSchema,
+  sealedOrigin: readerSchema.shape.sealedOrigin.unwrap(),
+});
+
+function noteOrigin(store: MutableMetadata, command: Replicated<typeof noteOriginSchema>): Result<null> {
+  const { key, address, sealedOrigin } = command;
+  const found = requireGroup(store, key);
+  if (!found.ok) return found;
+  const readers = (found.value.readers ?? []).map((one) =>
+    one.address === address && one.sealedOrigin === null ? { ...one, sealedOrigin } : one,
+  );
+  store.groups.set(key, { ...found.value, readers });
+  return accepted(null);
+}
+
+export const READER_COMMANDS = [
+  groupCommandRule(readerSetSchema, setReader, 'nothing', { command: READERS_LEVEL }),
+  groupCommandRule(readerRemoveSchema, removeReader, 'nothing', { command: READERS_LEVEL }),
+  groupCommandRule(noteOriginSchema, noteOrigin, 'nothing', { command: READERS_LEVEL }),
+] as const;

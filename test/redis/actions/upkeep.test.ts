@@ -1,0 +1,112 @@
+/** The guards of upkeep, against real servers. `test/real` has the whole course of links and readers. */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { must } from '../../../src/core/primitives/assert.ts';
+import { epoch } from '../../../src/core/primitives/identifiers.ts';
+import type { UpkeepTask } from '../../../src/core/promotion/upkeep.ts';
+import { readerPurpose } from '../../../src/core/state/groups/readers.ts';
+import type { Reader } from '../../../src/core/state/state.ts';
+import { sealText } from '../../../src/redis/sealed-text.ts';
+import {
+  createTestDriver,
+  eventually,
+  GROUP,
+  managedGroup,
+  reportOf,
+  STEERING_SECRET,
+  serverFor,
+  steer,
+  steerDone,
+  targetOf,
+} from '../../support/redis-group.ts';
+
+const upkeep = (task: UpkeepTask) => ({ kind: 'upkeep', task }) as const;
+const sealed = (text: string): string => sealText(STEERING_SECRET, readerPurpose(GROUP), text);
+const REVOKE = { kind: 'revoke', killClients: false, prepare: false } as const;
+const BACKUP: Reader = {
+  name: 'backup',
+  role: 'stream',
+  address: null,
+  sealedPassword: sealed('secret'),
+  sealedOrigin: null,
+};
+
+test('a reader stays at a slave through a grant, and has no user on any master', async (t) => {
+  const { driver, master, masterTarget, slaves, slaveTargets } = await managedGroup(t, { slaves: 1 });
+  const [slave, target] = [must(slaves[0], 'a slave'), must(slaveTargets[0], 'a slave')];
+  const admit = upkeep({ kind: 'admitReaders', readers: [BACKUP] });
+  for (const server of [masterTarget, target])
+    assert.equal((await steer(driver, server, admit)).kind, 'done');
+  await assert.rejects(master.client().auth('pollux-reader-backup', 'secret'), /WRONGPASS/);
+  await serverFor(t, {
+    config: [`replicaof 127.0.0.1 ${slave.port}`, 'masteruser pollux-reader-backup', 'masterauth secret'],
+  });
+  const { incarnation } = await reportOf(driver, target, ({ connectedSlaves }) => connectedSlaves === 1);
+  const terms = { expectedIncarnation: incarnation, members: [] };
+  assert.ok(
+    (await steerDone(driver, target, { kind: 'grant', ...terms, producer: null })).connectedSlaves > 0,
+  );
+  await steerDone(driver, target, REVOKE);
+  await steer(driver, target, admit);
+  const producer = { syncSetVersion: 2, timeFence: null };
+  await steerDone(driver, target, {
+    kind: 'promote',
+    ...terms,
+    epoch: epoch(2),
+    minimumOffset: 0n,
+    producer,
+  });
+  await assert.rejects(slave.client().auth('pollux-reader-backup', 'secret'), /WRONGPASS/);
+});
+
+test("a stranger at a reader's address is left alone", async (t) => {
+  const [driver, stranger] = [createTestDriver(t), await serverFor(t)];
+  const [other, target, client] = [await serverFor(t), targetOf(stranger, 'reader'), stranger.client()];
+  const reader: Reader = {
+    ...BACKUP,
+    role: 'replica',
+    sealedPassword: null,
+    sealedOrigin: sealed('address=former:1'),
+  };
+  const point = upkeep({
+    kind: 'pointReader',
+    reader,
+    sources: [targetOf(other, 'r1')],
+    groupAddresses: [],
+    lineages: [],
+  });
+  assert.match(JSON.stringify(await steer(driver, target, point)), /it is a master/);
+  await client.replicaof('127.0.0.1', other.port);
+  assert.match(JSON.stringify(await steer(driver, target, point)), /holds no data of this group/);
+  await client.config('SET', 'masteruser', 'repl-other');
+  assert.match(JSON.stringify(await steer(driver, target, point)), /member of a managed group/);
+});
+
+test('a slave connects again with its login and without a snapshot, but not once it is fenced', async (t) => {
+  const config = ['user admin on >secret +@all'];
+  const { driver, master, masterTarget, slaves, slaveTargets } = await managedGroup(t, { slaves: 1, config });
+  const target = must(slaveTargets[0], 'a slave');
+  const slave = target.replica;
+  await slaves[0]?.client({ username: 'admin', password: 'secret' }).config('SET', 'masterauth', 'wrong');
+  await steer(driver, masterTarget, upkeep({ kind: 'dropLink', slave }));
+  const { incarnation } = await reportOf(driver, target, ({ follows }) => follows?.linkUp === false);
+  const read = async () => {
+    const outcome = await steer(driver, masterTarget, upkeep({ kind: 'readLink', slave }));
+    assert.ok(outcome.kind === 'linkRead');
+    return outcome.end;
+  };
+  const before = await read();
+  const reconnect = upkeep({
+    kind: 'reconnect',
+    expectedIncarnation: incarnation,
+    upstreamAddress: master.address,
+  });
+  await steer(driver, target, reconnect);
+  const after = await eventually(read, ({ connectionId }) => connectionId !== null);
+  assert.deepEqual(
+    [before.connectionId, after.login, after.fullResyncs],
+    [null, 'valid', before.fullResyncs],
+  );
+  await steerDone(driver, target, REVOKE);
+  assert.equal((await steer(driver, target, reconnect)).kind, 'failed');
+});
