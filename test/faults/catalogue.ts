@@ -2,6 +2,7 @@
 import { CLOCK_FAULTS } from './catalogue/clocks.ts';
 import { CRASHES } from './catalogue/crashes.ts';
 import { DISKS } from './catalogue/disks.ts';
+import { LINKS } from './catalogue/links.ts';
 import { NODES } from './catalogue/nodes.ts';
 import { OPERATORS } from './catalogue/operators.ts';
 import { PARTITIONS } from './catalogue/partitions.ts';
@@ -13,6 +14,7 @@ export const FAMILIES: Readonly<Record<string, readonly Fault[]>> = {
   servers: SERVERS,
   nodes: NODES,
   partitions: PARTITIONS,
+  links: LINKS,
   disks: DISKS,
   clocks: CLOCK_FAULTS,
   operators: OPERATORS,

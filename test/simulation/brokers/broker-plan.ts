@@ -43,6 +43,7 @@ export type BrokerFault =
       readonly bothWays: boolean;
       readonly forMs: number;
     }
+  | { readonly kind: 'forgetConnections' }
   /** A command that an operator sends to the server, as its administrator. */
   | { readonly kind: 'attachByHand'; readonly victim: Victim; readonly to: Victim }
   /** `FAILOVER TO`, which pollux never sends: the server steps down by itself, without anybody's commit. */

@@ -14,6 +14,7 @@ import type { BrokerFault, Moment, PlannedStrike, Victim } from './broker-plan.t
 import type { BrokerTier, TierGroup } from './broker-tier.ts';
 import { orderByHand, refuseFreshByHand } from './by-hand.ts';
 import { drillCommand } from './drill-command.ts';
+import { forgetConnections } from './firewall.ts';
 
 /** What a cut has held back arrives within this time of its end. */
 const HELD_MS = 500;
@@ -149,6 +150,9 @@ export class Strikes {
         });
         return true;
       }
+      case 'forgetConnections':
+        forgetConnections(this.#tier);
+        return true;
       case 'attachByHand': {
         const [server, master] = [serverOf(fault.victim), serverOf(fault.to)];
         if (server === null || master === null || server === master) return false;

@@ -26,6 +26,7 @@ const brokerFaultSchema = z.discriminatedUnion('kind', [
     bothWays: z.boolean(),
     forMs: durationMs,
   }),
+  z.strictObject({ kind: z.literal('forgetConnections') }),
   z.strictObject({ kind: z.literal('attachByHand'), victim: victimSchema, to: victimSchema }),
   z.strictObject({
     kind: z.literal('failoverByHand'),

@@ -12,6 +12,7 @@ import type {
   ServerPlan,
   Victim,
 } from '../brokers/broker-plan.ts';
+import { drawForgetting } from '../brokers/firewall.ts';
 import type { Fault } from '../world/faults.ts';
 import type { Weather } from '../world/network.ts';
 import type { TierTiming } from '../world/node-options.ts';
@@ -343,6 +344,8 @@ export function drawFailoverPlan(seed: number): FailoverPlan {
         timeFenceSeconds: fences.pick([1, 2, 3]),
       }),
     );
+  // Links are repaired only in a tier whose upgrade is finished.
+  if (seed % 4 === 1) strikes.push(...drawForgetting(new Dice(streamsOf(seed)('firewall')), FAULTS_MS));
   const hands = new Dice(streamsOf(seed)('hands'));
   strikes.push(...drawOperatorActions(hands, FAULTS_MS - 2_500, hasPromise));
   strikes.push(...drawDrills(new Dice(streamsOf(seed)('drills')), FAULTS_MS - 4_000));

@@ -36,6 +36,7 @@ function masterLines({ link, stream }: ServerProcess, now: number): Lines {
     `master_link_status:${isUp ? 'up' : 'down'}`,
     `master_last_io_seconds_ago:${link.lastHeardSecondsAgo()}`,
     `master_sync_in_progress:${link.state === 'transfer' || link.state === 'loading' ? 1 : 0}`,
+    ...(link.state === 'transfer' ? [`master_sync_last_io_seconds_ago:${link.waitingSeconds()}`] : []),
     `slave_read_repl_offset:${processed}`,
     `slave_repl_offset:${processed}`,
     ...(isUp ? [] : [`master_link_down_since_seconds:${downSeconds}`]),

@@ -36,6 +36,11 @@ export class MasterLink {
     return this.state === 'connected' ? Math.floor((this.#process.nowMs() - this.#lastHeardMs) / 1_000) : -1;
   }
 
+  /** Since anything came over its connection, in whatever state; 0 without one. */
+  waitingSeconds(): number {
+    return this.#wire === null ? 0 : Math.floor((this.#process.nowMs() - this.#lastHeardMs) / 1_000);
+  }
+
   follow(master: MasterAddress): void {
     const wasMaster = this.master === null;
     this.#hangUp();

@@ -35,12 +35,14 @@ const keyOf = ({ from, to, traffic }: Path): string => `${from}>${to} ${traffic}
 class Pipe {
   readonly path: Path;
   readonly #network: Network;
+  readonly #firewallRestarts: number;
   #lastMs = 0;
   #held: (() => void)[] = [];
 
   constructor(network: Network, path: Path) {
     this.#network = network;
     this.path = path;
+    this.#firewallRestarts = network.firewallRestarts;
   }
 
   send(deliver: () => void): void {
@@ -51,6 +53,7 @@ class Pipe {
   }
 
   #arrive(deliver: () => void): void {
+    if (this.#firewallRestarts !== this.#network.firewallRestarts && this.path.traffic !== 'clients') return;
     if (this.#held.length === 0 && !this.#network.isCut(this.path)) {
       deliver();
       return;
@@ -128,6 +131,8 @@ export class Network {
   readonly ground: Ground;
   /** Only then are segments lost and sent again. */
   isRough = false;
+  /** Connections of nodes and slaves that are older than the last restart carry nothing. */
+  firewallRestarts = 0;
   readonly #options: NetworkOptions;
   readonly #cuts = new Map<string, number>();
   readonly #holding = new Set<Pipe>();
