@@ -18,7 +18,7 @@ const mayImport = {
   'src/core/state': [...core('primitives'), ...npm('zod')],
   'src/core/detection': core('primitives', 'state'),
   'src/core/routing': core('primitives', 'state'),
-  'src/core/promotion': [...core('primitives', 'state', 'detection'), ...npm('zod')],
+  'src/core/promotion': core('primitives', 'state', 'detection'),
   'src/core/context': core('primitives', 'state', 'detection', 'promotion'),
   'src/core/groups': core('primitives', 'state', 'detection', 'promotion', 'context'),
   'src/core/rocketmq-sets': core('primitives', 'state', 'detection', 'context'),

@@ -1,97 +1,85 @@
 /**
- * Upkeep: work on Redis servers that no proof depends on, such as repairing a link or serving a reader. It changes nobody's right to
- * acknowledge, so a failover never waits for its result. Peers parse these values with the same schemas.
+ * Upkeep: work on Redis servers that no proof depends on, such as repairing a link or serving a reader. It changes
+ * nobody's right to acknowledge, so the leader drops its result when a failover needs the server.
  */
-import { z } from 'zod';
-import { readerSchema } from '../state/state.ts';
-import {
-  addressSchema,
-  countSchema,
-  incarnationSchema,
-  lineageSchema,
-  type Replicated,
-  replicaIdSchema,
-} from '../state/state-parts.ts';
+import type { Incarnation, Lineage, ReplicaId } from '../primitives/identifiers.ts';
+import type { Reader } from '../state/state.ts';
 
 /** Nodes of lower feature levels do not know the action. */
 export const UPKEEP_LEVEL = 3;
 
-const taskSchema = z.discriminatedUnion('kind', [
+type Task =
   /** Reads one end of the link of `slave`: the slave itself, or the server that it follows. */
-  z.object({ kind: z.literal('readLink'), slave: replicaIdSchema }),
+  | { readonly kind: 'readLink'; readonly slave: ReplicaId }
   /** On an upstream: ends the connections of `slave`. */
-  z.object({ kind: z.literal('dropLink'), slave: replicaIdSchema }),
+  | { readonly kind: 'dropLink'; readonly slave: ReplicaId }
   /** On an upstream at `maxclients`: lets `slave` in. */
-  z.object({ kind: z.literal('makeRoom'), slave: replicaIdSchema }),
+  | { readonly kind: 'makeRoom'; readonly slave: ReplicaId }
   /** On a slave: connects again, if it still follows that address and receives nothing. */
-  z.object({
-    kind: z.literal('reconnect'),
-    expectedIncarnation: incarnationSchema,
-    upstreamAddress: addressSchema,
-  }),
+  | {
+      readonly kind: 'reconnect';
+      readonly expectedIncarnation: Incarnation;
+      readonly upstreamAddress: string;
+    }
   /** The users of readers become exactly these. A master takes only exporters. */
-  z.object({ kind: z.literal('admitReaders'), readers: z.array(readerSchema) }),
+  | { readonly kind: 'admitReaders'; readonly readers: readonly Reader[] }
   /** On an outside replica: follows one of `sources`, if its upstream or its lineage shows that it is the group's. */
-  z.object({
-    kind: z.literal('pointReader'),
-    reader: readerSchema,
-    sources: z.array(z.object({ replica: replicaIdSchema, address: addressSchema })),
-    groupAddresses: z.array(addressSchema),
-    lineages: z.array(lineageSchema),
-  }),
+  | {
+      readonly kind: 'pointReader';
+      readonly reader: Reader;
+      readonly sources: readonly { readonly replica: ReplicaId; readonly address: string }[];
+      readonly groupAddresses: readonly string[];
+      readonly lineages: readonly Lineage[];
+    }
   /** On an outside replica: follows the master with its former login. */
-  z.object({ kind: z.literal('releaseReader'), reader: readerSchema, masterAddress: addressSchema }),
-]);
+  | { readonly kind: 'releaseReader'; readonly reader: Reader; readonly masterAddress: string };
 
-export const upkeepActionSchema = z.object({ kind: z.literal('upkeep'), task: taskSchema });
-export type UpkeepAction = Replicated<typeof upkeepActionSchema>;
-export type UpkeepTask<Kind = string> = Extract<UpkeepAction['task'], { readonly kind: Kind }>;
+export type UpkeepTask<Kind = string> = Extract<Task, { readonly kind: Kind }>;
+export type UpkeepAction = { readonly kind: 'upkeep'; readonly task: Task };
 
-const linkEndSchema = z.object({
-  timeoutSeconds: countSchema,
+export type UpkeepOutcome =
+  | { readonly kind: 'linkRead'; readonly end: LinkEnd }
+  /** An outside replica was met for the first time, and is unchanged. */
+  | { readonly kind: 'originRead'; readonly sealedOrigin: string };
+
+/** What a server tells about its end of one slave's link. Probes leave this out, to stay cheap. */
+export type LinkEnd = {
+  readonly timeoutSeconds: number;
   /** Its last attempt to save a snapshot failed. */
-  cannotSave: z.boolean(),
+  readonly cannotSave: boolean;
 
   // As a slave.
-  receivedBytes: countSchema,
+  readonly receivedBytes: number;
   /** Since the last byte of a snapshot that is under way; 0 without one. */
-  snapshotIdleSeconds: countSchema,
+  readonly snapshotIdleSeconds: number;
 
   // As an upstream.
   /** The slave's user. `changed`: it is off, or has another password. */
-  login: z.enum(['valid', 'missing', 'changed']),
+  readonly login: 'valid' | 'missing' | 'changed';
   /** Of the slave's newest connection; null if it has none. */
-  connectionId: countSchema.nullable(),
+  readonly connectionId: number | null;
   /** Some replica waits for a snapshot, or gets one. */
-  servesSnapshot: z.boolean(),
-  fullResyncs: countSchema,
-  offset: z.bigint(),
-  clients: countSchema,
-  maxClients: countSchema,
-  rejectedConnections: countSchema,
-  backlogBytes: countSchema,
+  readonly servesSnapshot: boolean;
+  readonly fullResyncs: number;
+  readonly offset: bigint;
+  readonly clients: number;
+  readonly maxClients: number;
+  readonly rejectedConnections: number;
+  readonly backlogBytes: number;
   /** `client-output-buffer-limit replica`; 0 bytes mean no limit. */
-  outputLimit: z.object({ hardBytes: countSchema, softBytes: countSchema, softSeconds: countSchema }),
-});
-
-/** What a server tells about its end of one slave's link. Probes leave this out, to stay cheap. */
-export type LinkEnd = Replicated<typeof linkEndSchema>;
-
-export const upkeepOutcomeSchemas = [
-  z.object({ kind: z.literal('linkRead'), end: linkEndSchema }),
-  /** An outside replica was met for the first time, and is unchanged. */
-  z.object({ kind: z.literal('originRead'), sealedOrigin: readerSchema.shape.sealedOrigin.unwrap() }),
-] as const;
-export type UpkeepOutcome = Replicated<(typeof upkeepOutcomeSchemas)[number]>;
-
-export const audienceSchema = z.object({
-  /** The address under which its own upstream lists it; null if that is unknown. */
-  announcedAs: addressSchema.nullable(),
-  /** Its replicas, as they announce themselves. */
-  followers: z.array(addressSchema),
-  isBackedUp: z.boolean(),
-  isMonitored: z.boolean(),
-});
+  readonly outputLimit: {
+    readonly hardBytes: number;
+    readonly softBytes: number;
+    readonly softSeconds: number;
+  };
+};
 
 /** Who reads from a server, as far as preflight can tell. */
-export type Audience = Replicated<typeof audienceSchema>;
+export type Audience = {
+  /** The address under which its own upstream lists it; null if that is unknown. */
+  readonly announcedAs: string | null;
+  /** Its replicas, as they announce themselves. */
+  readonly followers: readonly string[];
+  readonly isBackedUp: boolean;
+  readonly isMonitored: boolean;
+};

@@ -30,7 +30,6 @@ import type {
   SteerOutcome,
   SteerRequest,
 } from '../../core/promotion/steering.ts';
-import { audienceSchema, upkeepActionSchema, upkeepOutcomeSchemas } from '../../core/promotion/upkeep.ts';
 import type { RaftMessage } from '../../core/raft/types.ts';
 import type { Command } from '../../core/state/command.ts';
 import { checkCommand } from '../../core/state/command-codec.ts';
@@ -54,6 +53,7 @@ import {
   siteNameSchema,
   textSchema,
 } from '../../core/state/state-parts.ts';
+import { audienceSchema, upkeepActionSchema, upkeepOutcomeSchemas } from './upkeep-schemas.ts';
 
 const termSchema: z.ZodType<Term> = countSchema.transform((value) => term(value));
 const millisecondsSchema = z.number().min(0);

@@ -109,7 +109,7 @@ function removeReader(store: MutableMetadata, command: Replicated<typeof readerR
   const { readers = [] } = found.value;
   if (!readers.some((one) => one.name === name)) {
     const list = commandFor(found.value, 'reader list');
-    return refused('unknownReplica', `${key} has no reader ${name}; \`${list}\` shows all.`, {
+    return refused('invalidRequest', `${key} has no reader ${name}; \`${list}\` shows all.`, {
       field: 'name',
     });
   }
