@@ -32,6 +32,7 @@ import {
   historyRecordSchema,
 } from './history.ts';
 import { passwordEndpoints } from './passwords.ts';
+import { readerEndpoints } from './readers.ts';
 import { releaseEndpoints } from './releases.ts';
 import { replicaTakeEndpoints } from './replica-take.ts';
 import { routeAnswerSchema, routeQuerySchema } from './routes.ts';
@@ -415,6 +416,7 @@ export const ENDPOINTS = {
   ...adoptionEndpoints,
   ...replicaTakeEndpoints,
   ...drillEndpoints,
+  ...readerEndpoints,
   ...topicEndpoints,
   ...brokerSetEndpoints,
   ...backupEndpoints,

@@ -35,6 +35,7 @@ import { heartbeat } from './endpoints/heartbeat.ts';
 import { changeList, historyGet, historyList, tailGet } from './endpoints/history.ts';
 import { keyValueGet, keyValueList, keyValueRemove, keyValueSet } from './endpoints/key-values.ts';
 import { passwordChange, passwordFinish, passwordList } from './endpoints/passwords.ts';
+import { readerAdd, readerList, readerRemove } from './endpoints/readers.ts';
 import { releaseForget, releaseGet, releaseRetry } from './endpoints/releases.ts';
 import {
   drillAbort,
@@ -95,6 +96,9 @@ export const SERVED_ENDPOINTS: Readonly<Record<Exclude<EndpointName, 'route' | '
   replicaRelease,
   switchover,
   heartbeat,
+  readerList,
+  readerAdd,
+  readerRemove,
   drillList,
   drillGet,
   drillBegin,

@@ -11,7 +11,8 @@ import { collectLessOften } from '../platform/garbage-collection.ts';
 import { createLogThrottle } from '../platform/log-throttle.ts';
 import type { Logger } from '../platform/logger.ts';
 import type { TcpTransport } from '../platform/peers/transport.ts';
-import type { RedisDriverOptions } from '../redis/redis-driver.ts';
+import type { RedisDriverOptions, RedisDriverOptions } from '../redis/redis-driver.ts';
+import { sealText } from '../redis/sealed-text.ts';
 import { createSentinelClient } from '../redis/sentinel-client.ts';
 import { sealPassword } from '../redis/users/server-users.ts';
 import { createRocketmqListener, type RocketmqListener } from '../rocketmq/listener/listener.ts';
@@ -131,6 +132,7 @@ function httpListenerOf(
     peers: () => transport.peers(),
     metrics: () => metrics.text(),
     tails: (file) => tails.read(file),
+    seal: settings === null ? undefined : (purpose, text) => sealText(settings.steeringSecret, purpose, text),
     onBug: (error, request) => logger.error({ err: error, ...request }, 'a request met a bug'),
   });
 }

@@ -48,6 +48,8 @@ type ProberPorts = {
   readonly clock: ClockPort;
   readonly timers: TimerPort;
   readonly openConnection: OpenConnection;
+  /** A watcher has opened a new connection. What ended its former one, a firewall say, may have hit others too. */
+  readonly onReconnected?: (address: string) => void;
 };
 type Login = NonNullable<Credentials>;
 type Asked = { readonly outcome: ProbeOutcome; readonly configFile?: string | undefined };
@@ -271,6 +273,7 @@ function watchServer(
     }
     connection = probed.connection;
     current.configFile = probed.configFile ?? current.configFile;
+    if (connection !== null) ports.onReconnected?.(target.address);
     seen(true, probed.outcome);
     if (connection !== null) connection.onLost(lost(connection));
   };

@@ -15,8 +15,8 @@ import {
   type SteerResult,
 } from '../core/promotion/steering.ts';
 import { SHARED_ACCOUNTS } from '../core/state/groups/accounts.ts';
-import { align } from './actions/align.ts';
 import { restoreUsers, withUsersRestored } from './actions/after-restart.ts';
+import { align } from './actions/align.ts';
 import { attach, grant } from './actions/attach.ts';
 import { check } from './actions/check.ts';
 import type { ActionContext, Blackhole, DriverSettings } from './actions/context.ts';
@@ -27,6 +27,7 @@ import { keepTail } from './actions/keep-tail.ts';
 import { promote } from './actions/promote.ts';
 import { chooseLogins, release } from './actions/release.ts';
 import { take } from './actions/take.ts';
+import { upkeep } from './actions/upkeep.ts';
 import { type Credentials, type OpenConnection, openConnection } from './connections.ts';
 import { markData, unmarkData } from './data-mark.ts';
 import { REDIS_LIMITS } from './limits.ts';
@@ -96,6 +97,8 @@ function perform(context: ActionContext, action: SteerAction, prober: Prober): P
       return grant(context, action);
     case 'attach':
       return attach(context, action);
+    case 'upkeep':
+      return upkeep(context, action.task);
     case 'pauseWrites':
       return pauseWrites(context, action.forMs);
     case 'resumeWrites':
@@ -169,6 +172,8 @@ function createSessionHolder(settings: DriverSettings, timers: TimerPort) {
   const startIdling = (key: string): (() => void) => timers.after(REDIS_LIMITS.handIdleMs, () => drop(key));
   return {
     close: () => [...held.keys()].forEach(drop),
+    /** A session that does not answer closes itself, so that the next action does not wait for it. */
+    test: (address: string): void => void held.get(address)?.session.ask(['PING']),
     take: async (target: SessionTarget) => {
       const key = target.address;
       const entry = held.get(key);
@@ -217,7 +222,15 @@ function serverOf({ target: { accounts, ...server }, action }: SteerRequest, wal
     ('isRequested' in action && action.isRequested) ||
     accounts === undefined ||
     wallMs < (accounts.requestedUntilWallMs ?? 0);
-  const known = { ...server, version, fileVersion, upstreams, isRequested, users: accounts?.users, usersIn: accounts?.usersIn };
+  const known = {
+    ...server,
+    version,
+    fileVersion,
+    upstreams,
+    isRequested,
+    users: accounts?.users,
+    usersIn: accounts?.usersIn,
+  };
   if (accounts?.tier === undefined) return { ...known, isVisit: false };
   const tier = action.kind === 'take' ? ({ ...accounts.tier, claim: 'adoption' } as const) : accounts.tier;
   return { ...known, tier, isVisit: action.kind === 'identify' || isPreflight(action) };
@@ -254,7 +267,7 @@ export function createRedisDriver(options: RedisDriverOptions, ports: RedisDrive
       probeIntervalMs: options.probeIntervalMs ?? DEFAULTS.probeIntervalMs,
       probeTimeoutMs: options.probeTimeoutMs ?? DEFAULTS.probeTimeoutMs,
     },
-    { clock, timers, ...listeners },
+    { clock, timers, ...listeners, onReconnected: sessions.test },
   );
 
   const run = async (request: SteerRequest): Promise<SteerOutcome> => {

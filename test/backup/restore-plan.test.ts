@@ -128,3 +128,19 @@ test('a new tier knows how the servers were found, and names those that a releas
   lost.accept({ type: 'group.remove', key: ORDERS, releasedWallMs: 1 });
   assert.deepEqual(restore(backupOf(lost), founded().accept(raise)), ['skip release']);
 });
+
+test('a new tier gets the readers back; the same tier revives none that was removed', () => {
+  const level = { type: 'tier.raiseLevel', level: 3 } as const;
+  const reader = {
+    name: 'backup',
+    role: 'stream',
+    address: null,
+    sealedPassword: 'v1.a',
+    sealedOrigin: null,
+  } as const;
+  const tier = reigning().accept(level, { type: 'reader.set', key: ORDERS, reader, ...author });
+  const backup = backupOf(tier);
+  assert.deepEqual(restore(backup, founded().accept(level)), ['add group', 'add reader']);
+  tier.accept({ type: 'reader.remove', key: ORDERS, name: 'backup', ...author });
+  assert.deepEqual(restore(backup, tier), ['skip reader']);
+});

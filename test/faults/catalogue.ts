@@ -4,6 +4,7 @@ import { CRASHES } from './catalogue/crashes.ts';
 import { DISKS } from './catalogue/disks.ts';
 import { FILES } from './catalogue/files.ts';
 import { IDENTITIES } from './catalogue/identities.ts';
+import { LINKS } from './catalogue/links.ts';
 import { NODES } from './catalogue/nodes.ts';
 import { OPERATORS } from './catalogue/operators.ts';
 import { PARTITIONS } from './catalogue/partitions.ts';
@@ -21,6 +22,7 @@ export const FAMILIES: Readonly<Record<string, readonly Fault[]>> = {
   restarts: RESTARTS,
   nodes: NODES,
   partitions: PARTITIONS,
+  links: LINKS,
   disks: DISKS,
   clocks: CLOCK_FAULTS,
   operators: OPERATORS,

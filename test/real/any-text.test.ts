@@ -62,6 +62,7 @@ const NOT_SHOWN: readonly RegExp[] = [
   /^token\w+\.body\.token$/,
   // A secret, and a name that the servers have to know already.
   /^password\w+\.body\.(password|user)$/,
+  /^readerAdd\.body\.password$/,
   // No Sentinel runs here. Owner and labels go the way of `groupAdd`.
   /^groupAdopt\./,
   // Kept only where it ends a cool-down, and then as the reason of a stop is.

@@ -13,11 +13,12 @@ import type { ServerProfile } from '../promotion/server-profile.ts';
 import type { Finding } from '../promotion/steering.ts';
 import type { CommandType } from '../state/command.ts';
 import type { AccountsVersion } from '../state/groups/accounts.ts';
-import type { ServerNotes } from '../state/groups/server-notes-state.ts';
 import type { Checkpoint } from '../state/groups/restart-state.ts';
+import type { ServerNotes } from '../state/groups/server-notes-state.ts';
 import type { BrokerGroup, HistoryCandidate, SuspicionOutcome } from '../state/state.ts';
 import type { HistoryEvidence } from '../state/state-parts.ts';
 import type { Asker } from './effects.ts';
+import { newUpkeepRun, type UpkeepRun } from './upkeep-run.ts';
 import { newUsersRun, type UsersRun } from './users-run.ts';
 
 /** A server that may be dead, and the process that is asked about. */
@@ -154,6 +155,7 @@ export type GroupRun = {
   readonly failures: Map<ReplicaId, number>;
   /** Replicas that were let in under this leader; see `waitsForItsTurn`. */
   readonly returns: Map<ReplicaId, Return>;
+  readonly upkeep: UpkeepRun;
   /** What the running masters of a restored group were granted by the lost tier. */
   readonly grantsRead: Map<
     ReplicaId,
@@ -202,6 +204,7 @@ export const newGroupRun = (nowMs: number): GroupRun => ({
   failures: new Map(),
   returns: new Map(),
   userRestores: new Map(),
+  upkeep: newUpkeepRun(),
   watches: new Map(),
   comparison: {
     epoch: 0,

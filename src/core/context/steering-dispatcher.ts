@@ -26,6 +26,10 @@ const timeoutMsOf = (action: SteerAction): number =>
     ? LONG_TIMEOUT_MS
     : STEER_TIMEOUT_MS;
 
+/** No other action waits for the result of these. */
+const givesWay = (action: SteerAction): boolean =>
+  action.kind === 'check' || (action.kind === 'upkeep' && action.task.kind !== 'releaseReader');
+
 /** Servers whose path is remembered; forgetting one only costs it a new number. */
 const PATHS_KEPT = LIMITS.groups * LIMITS.replicasPerGroup;
 
@@ -115,7 +119,7 @@ export function createSteeringDispatcher({ takeId, isWatchOnly, accountsOf }: St
   const makeWay = (ref: ReplicaRef, action: SteerAction, via: NodeName | null): boolean => {
     const steerId = busy.get(replicaKey(ref)) ?? -1;
     const entry = outstanding.get(steerId);
-    if (entry?.action.kind === 'check' && action.kind !== 'check' && entry.via === via)
+    if (entry !== undefined && givesWay(entry.action) && !givesWay(action) && entry.via === via)
       forget(steerId, entry);
     return !busy.has(replicaKey(ref));
   };
@@ -124,7 +128,7 @@ export function createSteeringDispatcher({ takeId, isWatchOnly, accountsOf }: St
     /** Whether an action is out for the server; a look at it keeps nobody from anything. */
     isBusy: (ref: ReplicaRef): boolean => {
       const entry = outstanding.get(busy.get(replicaKey(ref)) ?? -1);
-      return entry !== undefined && entry.action.kind !== 'check';
+      return entry !== undefined && !givesWay(entry.action);
     },
 
     /** Builds the effect for one action; null while another one is out for the same server. */

@@ -43,8 +43,9 @@ import { barOnFailover, overrulesPriority } from './alignment/succession.ts';
 import { fence } from './detection/suspicion.ts';
 import { checkLoss } from './forced-failover.ts';
 import { openMove, planMove } from './planned-move.ts';
-import { withFirstUsers } from './users-watch.ts';
 import { accountsForPreflight, leftBehind, proveFilesInTurn, withRecords } from './server-files.ts';
+import { readerCommands, withReaders } from './upkeep/reader-plan.ts';
+import { withFirstUsers } from './users-watch.ts';
 
 /** A plan that is not fit as a refusal: the first finding gives the code and the field, the sentence holds all of them. */
 export function refusalOfPlan(
@@ -127,7 +128,8 @@ function planGroup(
       ...inspected.flatMap(({ replica, inspection }) =>
         (inspection.warnings ?? []).map((warning) => ({ replica, ...warning })),
       ),
-...compared.warnings],
+      ...compared.warnings,
+    ],
     survives: survives(
       {
         replicas: declaration.replicas.map(({ id, site }) => ({ replica: id, site })),
@@ -346,12 +348,16 @@ function lookAndCommit(
     return;
   }
   const planWith = (outcomes: ReadonlyMap<ReplicaId, SteerOutcome>, terms: ComparisonTerms): GroupPlan =>
-    planGroup(
+    withReaders(
       context.state(),
       declaration,
-      outcomes,
-      (group, id) => context.seenIncarnation(group, id),
-      terms,
+      planGroup(
+        context.state(),
+        declaration,
+        outcomes,
+        (group, id) => context.seenIncarnation(group, id),
+        terms,
+      ),
     );
   const commit = (plan: GroupPlan): void => {
     if (!plan.fit) {
@@ -373,6 +379,8 @@ function lookAndCommit(
     // The master may die before the first look at it.
     const notes = context.state().featureLevel < SERVER_NOTES_LEVEL ? null : firstNotes(key, plan);
     if (notes !== null) context.emit({ kind: 'propose', asker: null, command: notes });
+    for (const command of readerCommands(context.state(), declaration, plan, now.wallMs))
+      context.emit({ kind: 'propose', asker: null, command });
   };
   if (declaration.kind === 'http') {
     const plan = planWith(new Map(), { alignSettings, tookMs: 0 });
@@ -380,12 +388,20 @@ function lookAndCommit(
     else commit(plan);
     return;
   }
-  const look = (round: Round, next: (plan: GroupPlan, outcomes: Outcomes) => void, inspect = (done: (outcomes: Outcomes) => void) => inspectAll(context, declaration, round, currentInstant, done)): void => {
+  const look = (
+    round: Round,
+    next: (plan: GroupPlan, outcomes: Outcomes) => void,
+    inspect = (done: (outcomes: Outcomes) => void) =>
+      inspectAll(context, declaration, round, currentInstant, done),
+  ): void => {
     const startedMs = currentInstant().monotonicMs;
-inspect((outcomes) => {
+    inspect((outcomes) => {
       const tookMs = currentInstant().monotonicMs - startedMs;
       // After the carry, whatever still differs counts.
-      next(planWith(outcomes, { alignSettings: alignSettings && round.carries === undefined, tookMs }), outcomes);
+      next(
+        planWith(outcomes, { alignSettings: alignSettings && round.carries === undefined, tookMs }),
+        outcomes,
+      );
     });
   };
   const finish = planOnly ? (plan: GroupPlan) => reply(accepted({ kind: 'plan', plan })) : commit;
@@ -401,10 +417,18 @@ inspect((outcomes) => {
   };
   // Files are written to only once everything that can be seen by looking is in order.
   look({ proveWritable: false }, (plan, outcomes) => {
- const round = { proveWritable: true };
- if (!mayChange(plan)) finish(plan);
- else look(round, align, (done) => proveFilesInTurn(declaration, { master: plan.master, outcomes }, (part, proven) => inspectAll(context, part, round, currentInstant, proven), done));
-});
+    const round = { proveWritable: true };
+    if (!mayChange(plan)) finish(plan);
+    else
+      look(round, align, (done) =>
+        proveFilesInTurn(
+          declaration,
+          { master: plan.master, outcomes },
+          (part, proven) => inspectAll(context, part, round, currentInstant, proven),
+          done,
+        ),
+      );
+  });
 }
 
 /** One look at all servers. */

@@ -25,6 +25,8 @@ import { createReleases, type Releases } from '../groups/releases.ts';
 import { noteBoot, noticeLostGrants, restoreUsersAfterRestart } from '../groups/server-files.ts';
 import { ReturnWatch } from '../groups/site-moves/return-watch.ts';
 import { DrillDriver } from '../groups/site-moves/site-moves.ts';
+import { forgetAbsences } from '../groups/upkeep/absences.ts';
+import { releaseReaders } from '../groups/upkeep/readers.ts';
 import { superviseWatched } from '../groups/watch-only/watch-only.ts';
 import { unreachable } from '../primitives/assert.ts';
 import { type GroupKey, type NodeName, term } from '../primitives/identifiers.ts';
@@ -202,6 +204,7 @@ export class Coordinator {
       if (run?.proposedType === command.type) run.proposedAtMs = null;
       const group = findGroup(context.state(), key);
       if (removed !== null) this.#releases.removed(removed, now);
+      if (removed !== null) releaseReaders(context, removed, now);
       if (result.ok) this.#announce(command.type, key, group, index);
       if (group !== null) this.#reconcile(group, now);
     }
@@ -378,6 +381,7 @@ export class Coordinator {
     restoreUsersAfterRestart(context, group, run, now);
     watchIdentities(context, group, run, now, () => this.#now);
     if (isLostToOtherTier(group)) return;
+    if (group.phase.kind !== 'active') forgetAbsences(context, group, run, now);
     switch (group.phase.kind) {
       case 'active':
         superviseActive(context, this.#confirmations, group, run, now);

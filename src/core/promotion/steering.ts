@@ -10,12 +10,13 @@
 import type { ReplicaRef, ServerReport } from '../detection/evidence.ts';
 import type { Epoch, Incarnation, Lineage, ReplicaId, Term } from '../primitives/identifiers.ts';
 import type { ServerAccounts } from '../state/groups/accounts.ts';
-import type { MemoryLimit, SettingValues } from '../state/groups/server-notes-state.ts';
 import type { ServerAsFound } from '../state/groups/as-found.ts';
 import type { FileAction, FileOutcome, ReleaseOrder } from '../state/groups/file-steering.ts';
+import type { MemoryLimit, SettingValues } from '../state/groups/server-notes-state.ts';
 import type { KeptTail } from '../state/state.ts';
-import type { Carry, ServerProfile } from './server-profile.ts';
 import type { ServerIdentity } from './identity.ts';
+import type { Carry, ServerProfile } from './server-profile.ts';
+import type { Audience, UpkeepAction, UpkeepOutcome } from './upkeep.ts';
 
 /** An address that refuses connections. A fenced Redis server follows it. */
 export const BLACKHOLE = { host: '127.0.0.1', port: 1 } as const;
@@ -40,6 +41,7 @@ export type ProducerGrant = { readonly syncSetVersion: number; readonly timeFenc
 export type Inheritance = { readonly missed: SettingValues; readonly memoryLimit: MemoryLimit | null };
 
 export type SteerAction =
+  | UpkeepAction
   /**
    * Stops every acknowledgement that this server could give or help to give: inbound replication users deleted,
    * producers' users deleted, it follows nobody (Redis: the blackhole), clients that wrote are cut off when
@@ -148,6 +150,7 @@ export type Inspection = {
   /** For its release; only of a server that pollux has not changed yet. */
   readonly asFound?: ServerAsFound | undefined;
   readonly keys: bigint;
+  readonly audience?: Audience | undefined;
   readonly persistence: 'none' | 'rdb' | 'aof' | 'both';
   readonly watchedBySentinel: boolean;
   /** Stable codes with a sentence each: why it can't be adopted. Empty when it is fit. */
@@ -182,6 +185,7 @@ export type ServerCheck = {
 };
 
 export type SteerOutcome =
+  | UpkeepOutcome
   | (FileOutcome & {
       readonly kind: 'done';
       readonly report: ServerReport | null;

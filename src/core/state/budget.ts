@@ -65,6 +65,8 @@ const ADDING: ReadonlySet<CommandType> = new Set([
   'group.align',
   'topic.add',
   'consumerGroup.add',
+  'reader.set',
+  'reader.noteOrigin',
   'automatic.stop',
   'keyValue.set',
   'naming.putKeyValue',

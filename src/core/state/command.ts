@@ -13,10 +13,11 @@ import { ACCOUNTS_COMMANDS } from './groups/accounts.ts';
 import { DECLARATION_COMMANDS } from './groups/declare.ts';
 import { FAILOVER_COMMANDS } from './groups/failover.ts';
 import { OBSERVATION_COMMANDS } from './groups/observe.ts';
-import { SERVER_NOTES_COMMANDS } from './groups/server-notes.ts';
+import { READER_COMMANDS } from './groups/readers.ts';
 import { RELEASE_COMMANDS } from './groups/releases.ts';
-import { STRANGER_COMMANDS } from './groups/strangers.ts';
 import { RESTART_COMMANDS } from './groups/restarts.ts';
+import { SERVER_NOTES_COMMANDS } from './groups/server-notes.ts';
+import { STRANGER_COMMANDS } from './groups/strangers.ts';
 import { SYNC_SET_COMMANDS } from './groups/sync-set.ts';
 import { USER_COMMANDS } from './groups/users.ts';
 import { BROKER_SET_COMMANDS } from './rocketmq/broker-set-command.ts';
@@ -39,6 +40,7 @@ const [first, ...others] = [
   ...FAILOVER_COMMANDS,
   ...RESTART_COMMANDS,
   ...OBSERVATION_COMMANDS,
+  ...READER_COMMANDS,
   ...SYNC_SET_COMMANDS,
   ...USER_COMMANDS,
   ...SERVER_NOTES_COMMANDS,

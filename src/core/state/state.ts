@@ -5,11 +5,11 @@
  * Each value has one schema. Its type is inferred from that, and a snapshot is read with it. `STATE_FIELDS` is the whole.
  */
 import { z } from 'zod';
-import { epoch, type Term, term } from '../primitives/identifiers.ts';
+import { epoch, NAME_PATTERN, type Term, term } from '../primitives/identifiers.ts';
 import { LIMITS } from '../primitives/limits.ts';
-import { memoryLimitSchema, pendingAlignmentSchema, serverNotesSchema } from './groups/server-notes-state.ts';
 import { AS_FOUND_LEVEL, asFoundShape, sealedLoginSchema } from './groups/as-found.ts';
 import { checkpointSchema, replicaListSchema, retainedSchema } from './groups/restart-state.ts';
+import { memoryLimitSchema, pendingAlignmentSchema, serverNotesSchema } from './groups/server-notes-state.ts';
 import { type GroupSettings, groupSettingsShape } from './groups/settings.ts';
 import { userRecordSchema } from './groups/user-record.ts';
 import { BROKER_SET_FIELDS } from './rocketmq/broker-set-snapshot.ts';
@@ -259,6 +259,20 @@ export const restoredReignsSchema = z.strictObject({
 });
 export type RestoredReigns = Replicated<typeof restoredReignsSchema>;
 
+/** A program that reads from a Redis group and is no member (`groups/readers.ts`). */
+export const readerSchema = z.strictObject({
+  name: z.string().max(LIMITS.readerNameCharacters).regex(NAME_PATTERN),
+  /** pollux points a `replica` to a slave. A `stream` connects to a slave by itself. An `exporter` does not replicate. */
+  role: z.enum(['replica', 'stream', 'exporter']),
+  /** Of a replica. */
+  address: addressSchema.nullable(),
+  /** Of its user; for a replica, of pollux's login there. Sealed under the steering secret. */
+  sealedPassword: z.string().max(LIMITS.sealedReaderCharacters).nullable(),
+  /** Whom a replica followed, and with which login, before pollux pointed it. */
+  sealedOrigin: z.string().max(LIMITS.sealedReaderCharacters).nullable(),
+});
+export type Reader = Replicated<typeof readerSchema>;
+
 const brokerGroupSchema = z.strictObject({
   key: groupKeySchema,
   capabilities: capabilitiesSchema,
@@ -266,6 +280,8 @@ const brokerGroupSchema = z.strictObject({
   replicas: z.array(replicaSchema),
   /** As it was last seen on the master. No successor is promoted with less. */
   memoryLimit: memoryLimitSchema.optional(),
+  /** Left out if it never had one. An empty list has the leader delete the users of former readers. */
+  readers: z.array(readerSchema).optional(),
   /** Reign that is active, or was last; the tier's `restoredEpoch` before the first. A fencing phase names the next. */
   epoch: epochSchema,
   /** Null before the first reign. While fencing or promoting it is the master of the reign that ends. */

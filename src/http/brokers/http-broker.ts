@@ -60,6 +60,7 @@ function contradiction(action: SteerAction, report: ServerReport): string | null
     case 'take':
     case 'inspect':
     case 'align':
+    case 'upkeep':
     case 'check':
     case 'keepTail':
     case 'release':
@@ -155,7 +156,11 @@ const HEARD_WITHIN_DETECTION = 1 / 3;
 
 type Orders = { readonly id: OrdersId; readonly incarnation: Incarnation; readonly state: OrderedState };
 
-type OrderAction = Exclude<SteerAction, FileAction | { kind: 'identify' | 'take' | 'inspect' | 'align' | 'check' | 'keepTail' | 'release' }>;
+type OrderAction = Exclude<
+  SteerAction,
+  | FileAction
+  | { kind: 'identify' | 'take' | 'inspect' | 'align' | 'check' | 'keepTail' | 'release' | 'upkeep' }
+>;
 
 type UnderWay = {
   readonly id: OrdersId;

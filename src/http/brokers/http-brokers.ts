@@ -189,6 +189,7 @@ export class HttpBrokers implements DriverPort {
       case 'chooseLogins':
       case 'identify':
       case 'take':
+      case 'upkeep':
       case 'check':
       case 'keepTail':
         return { kind: 'failed', reason: 'refused', detail: 'only Redis servers are asked for this' };

@@ -27,9 +27,9 @@ import { accepted, type Result, refused } from '../../core/primitives/refusal.ts
 import type { Inspection } from '../../core/promotion/steering.ts';
 import { publishedWaitCount, timeFenceOf } from '../../core/promotion/write-rule.ts';
 import { type WriteTerms, writeTermsOf } from '../../core/routing/route.ts';
-import { checkUsersIn } from '../../core/state/groups/releases.ts';
 import { checkLevels } from '../../core/state/command-rule.ts';
 import { IDENTITY_LEVEL } from '../../core/state/groups/accounts.ts';
+import { checkUsersIn } from '../../core/state/groups/releases.ts';
 import { changeOf, settingsOf } from '../../core/state/groups/settings.ts';
 import { activeSyncSet, isAutomaticStopped, masterOf } from '../../core/state/queries.ts';
 import type { BrokerGroup, GroupPhase, MetadataState, Replica } from '../../core/state/state.ts';
@@ -92,7 +92,11 @@ const reportedLines = (group: BrokerGroup): ProtectionLine[] => [
 ];
 
 /** Offsets are decimal text: JSON numbers would lose digits. */
-const reportView = ({ disk: _inFailoverPlans, traits: _forTheLeader, ...report }: ServerReport): ServerReportAnswer => ({
+const reportView = ({
+  disk: _inFailoverPlans,
+  traits: _forTheLeader,
+  ...report
+}: ServerReport): ServerReportAnswer => ({
   ...report,
   secondOffset: report.secondOffset.toString(),
   offset: report.offset.toString(),
@@ -234,6 +238,7 @@ type InspectionAnswer = NonNullable<GroupPlanAnswer['servers'][number]['inspecti
 const inspectionView = ({
   warnings: _inThePlan,
   profile: _compared,
+  audience: _inTheWarnings,
   asFound: _forTheRelease,
   ...inspection
 }: Inspection): InspectionAnswer => ({

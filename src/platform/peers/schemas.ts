@@ -34,14 +34,14 @@ import type {
 import type { RaftMessage } from '../../core/raft/types.ts';
 import type { Command } from '../../core/state/command.ts';
 import { checkCommand } from '../../core/state/command-codec.ts';
-import { memoryLimitSchema, settingValuesSchema } from '../../core/state/groups/server-notes-state.ts';
-import { serverUsersSchema, userRecordSchema } from '../../core/state/groups/user-record.ts';
 import { serverAsFoundSchema, usersInSchema } from '../../core/state/groups/as-found.ts';
 import {
   FILE_ACTION_SCHEMAS,
   fileOutcomeSchema,
   releaseOrderSchema,
 } from '../../core/state/groups/file-steering.ts';
+import { memoryLimitSchema, settingValuesSchema } from '../../core/state/groups/server-notes-state.ts';
+import { serverUsersSchema, userRecordSchema } from '../../core/state/groups/user-record.ts';
 import { drillKindSchema } from '../../core/state/site-moves/drill-state.ts';
 import {
   accountsVersionSchema,
@@ -62,6 +62,7 @@ import {
   siteNameSchema,
   textSchema,
 } from '../../core/state/state-parts.ts';
+import { audienceSchema, upkeepActionSchema, upkeepOutcomeSchemas } from './upkeep-schemas.ts';
 
 const termSchema: z.ZodType<Term> = countSchema.transform((value) => term(value));
 const millisecondsSchema = z.number().min(0);
@@ -255,6 +256,7 @@ const profileSchema = z.looseObject({
 }) satisfies z.ZodType<ServerProfile>;
 
 const actionSchema = z.discriminatedUnion('kind', [
+  upkeepActionSchema,
   z.looseObject({ kind: z.literal('revoke'), killClients: z.boolean(), prepare: z.boolean() }),
   z.looseObject({
     kind: z.literal('promote'),
@@ -346,6 +348,7 @@ const inspectionSchema = z.looseObject({
   prepared: z.boolean(),
   asFound: serverAsFoundSchema.optional(),
   keys: z.bigint(),
+  audience: audienceSchema.optional(),
   persistence: z.enum(['none', 'rdb', 'aof', 'both']),
   watchedBySentinel: z.boolean(),
   problems: z.array(z.looseObject({ code: z.string(), message: z.string() })),
@@ -386,6 +389,7 @@ const identitySchema = z.looseObject({
 });
 
 const steerOutcomeSchema = z.discriminatedUnion('kind', [
+  ...upkeepOutcomeSchemas,
   z.looseObject({
     kind: z.literal('done'),
     ...fileOutcomeSchema.shape,

@@ -9,11 +9,13 @@ import {
   closeOtherAccounts,
   derivePassword,
   isGrant,
+  isReaderUser,
   producerRules,
   producerUser,
   replicationRules,
   replicationUser,
 } from '../access-rules.ts';
+import { killCommand, listClients } from '../client-list.ts';
 import type { Command } from '../connections.ts';
 import { type Step, stop, taken } from '../outcome.ts';
 import type { ReadStream } from '../replication-stream.ts';
@@ -44,6 +46,11 @@ export type ActionContext = {
 
 export const blackholeAddress = ({ host, port }: Blackhole): string => `${host}:${port}`;
 
+export const pause = (timers: TimerPort, delayMs: number): Promise<void> =>
+  new Promise((resolve) => {
+    timers.after(delayMs, resolve);
+  });
+
 /** The server's report, if it is still the process that the leader means. */
 export async function expectIncarnation(
   session: SteeringSession,
@@ -66,6 +73,10 @@ export async function transactAndReport(
   return ordered.ok ? report : ordered;
 }
 
+/** The users that a grant replaces. One without producers goes to a slave, whose readers stay. */
+const isReplaced = (name: string, producer: ProducerGrant | null): boolean =>
+  isGrant(name) && !(producer === null && isReaderUser(name));
+
 /** Grants to remove and grants to set. */
 export type GrantChange = { readonly removals: readonly Command[]; readonly additions: readonly Command[] };
 
@@ -81,7 +92,9 @@ export function grantChange(
 ): GrantChange {
   const inbound = members.map(replicationUser);
   const writer = producer === null ? null : producerUser(producer.syncSetVersion);
-  const stale = users.filter((name) => isGrant(name) && !inbound.includes(name) && name !== writer);
+  const stale = users.filter(
+    (name) => isReplaced(name, producer) && !inbound.includes(name) && name !== writer,
+  );
   return {
     removals: [...closeOtherAccounts(users), ...(stale.length === 0 ? [] : [['ACL', 'DELUSER', ...stale]])],
     additions: [
@@ -106,7 +119,7 @@ export async function verifyGrants(
   if (!users.ok) return users;
   const wanted = members.map(replicationUser);
   if (producer !== null) wanted.push(producerUser(producer.syncSetVersion));
-  const found = users.value.filter(isGrant).sort();
+  const found = users.value.filter((name) => isReplaced(name, producer)).sort();
   const asked = [...new Set(wanted)].sort();
   return found.join(' ') === asked.join(' ')
     ? taken(null)
@@ -115,19 +128,16 @@ export async function verifyGrants(
 
 /**
  * Connections that replicate from this server as anybody but `members`, such as a replica that was attached by hand.
+ * The connections of readers are left out: they end with their users.
  */
 export async function killStrangers(
   session: SteeringSession,
   members: readonly ReplicaId[],
 ): Promise<Step<readonly Command[]>> {
-  const list = await session.ask(['CLIENT', 'LIST', 'TYPE', 'replica']);
-  if (!list.ok) return list;
+  const replicas = await listClients(session, 'replica');
+  if (!replicas.ok) return replicas;
   const inbound = members.map(replicationUser);
-  const commands: Command[] = [];
-  for (const line of String(list.value).split('\n')) {
-    const id = /\bid=(\d+)/.exec(line)?.[1];
-    const user = /\buser=(\S+)/.exec(line)?.[1] ?? '';
-    if (id !== undefined && !inbound.includes(user)) commands.push(['CLIENT', 'KILL', 'ID', id]);
-  }
-  return taken(commands);
+  return taken(
+    replicas.value.filter(({ user }) => !inbound.includes(user) && !isReaderUser(user)).map(killCommand),
+  );
 }

@@ -14,6 +14,7 @@ import { foreignUsers, type Preparation, proveWritable, readPreparation, readSet
 import { openOwner, openSession, type SteeringSession } from '../steering-session.ts';
 import { applyCarry, readProfile } from './align.ts';
 import { type ActionContext, blackholeAddress } from './context.ts';
+import { readAudience } from './readers.ts';
 
 type Problem = Inspection['problems'][number];
 
@@ -149,6 +150,8 @@ async function look(context: ActionContext, session: SteeringSession): Promise<S
   if (!settings.ok) return settings;
   const profile = await readProfile(context, session);
   if (!profile.ok) return profile;
+  const audience = await readAudience(session);
+  if (!audience.ok) return audience;
   const watched = await watchedBySentinel(session);
   if (!watched.ok) return watched;
   if (watched.value) {
@@ -167,6 +170,7 @@ async function look(context: ActionContext, session: SteeringSession): Promise<S
     ...known,
     profile: profile.value,
     prepared: preparation.value.prepared,
+    audience: audience.value,
     persistence: persistenceOf(settings.value),
     watchedBySentinel: watched.value,
     problems,

@@ -83,7 +83,7 @@ async function readAccounts(
   session: SteeringSession,
   asFound: ServerAsFound | null,
 ): Promise<Step<Accounts>> {
- const { settings, group } = context;
+  const { settings, group } = context;
   const [all, current] = await Promise.all([readUsers(session), readSettings(session, ['requirepass'])]);
   if (!all.ok) return all;
   if (!current.ok) return current;
@@ -97,7 +97,12 @@ async function readAccounts(
     givenBack: rulesGivenBack(user, recorded.get(user.name) ?? null, categories.value),
   }));
   const replicating = users.filter(({ givenBack }) => mayReplicate(givenBack));
-  const known = [...own.map(({ name }) => changedPassword(context, name)), current.value.get('requirepass'), settings.applicationPassword, settings.owner?.password];
+  const known = [
+    ...own.map(({ name }) => changedPassword(context, name)),
+    current.value.get('requirepass'),
+    settings.applicationPassword,
+    settings.owner?.password,
+  ];
   const passwords = known.flatMap((password) => password || []);
   return taken({
     grants: namesOf(all.value).filter(isGrant),
@@ -268,7 +273,7 @@ export async function release(context: ActionContext, order = WITHOUT_ORDER): Pr
   const shownByRestart = await restoreSavedUsers(session);
   if (!shownByRestart.ok) return failed(shownByRestart);
   const settled = await settleUsersForRelease(context, session);
- if (!settled.ok) return failed(settled);
+  if (!settled.ok) return failed(settled);
   const given = await giveBackInMemory(context, session, order);
   if (!given.ok) return failed(given);
   const report = await session.report();

@@ -12,6 +12,7 @@ import type {
   ServerPlan,
   Victim,
 } from '../brokers/broker-plan.ts';
+import { drawForgetting } from '../brokers/firewall.ts';
 import { drawIdentityFaults } from '../brokers/identity-faults.ts';
 import { drawPowerCut } from '../brokers/power-cuts.ts';
 import type { Fault } from '../world/faults.ts';
@@ -349,6 +350,8 @@ export function drawFailoverPlan(seed: number): FailoverPlan {
   if (seed % 4 === 1) strikes.push(...drawIdentityFaults(new Dice(streamsOf(seed)('identities')), FAULTS_MS));
   const power = new Dice(streamsOf(seed)('power cuts'));
   if (power.chance(0.15)) strikes.push(at(power.between(0, FAULTS_MS / 2), drawPowerCut(power)));
+  // Links are repaired only in a tier whose upgrade is finished.
+  if (seed % 4 === 1) strikes.push(...drawForgetting(new Dice(streamsOf(seed)('firewall')), FAULTS_MS));
   const hands = new Dice(streamsOf(seed)('hands'));
   strikes.push(...drawOperatorActions(hands, FAULTS_MS - 2_500, hasPromise));
   strikes.push(...drawDrills(new Dice(streamsOf(seed)('drills')), FAULTS_MS - 4_000));

@@ -193,7 +193,9 @@ function predictPromotion(
     run.nextRoundMs = now.monotonicMs + group.detectionMs;
   };
   if (group.watchOnly) {
-    waitFor(shadowFailover(context, group, run, reason, reachableReads(context, group, run, now, master.id), now));
+    waitFor(
+      shadowFailover(context, group, run, reason, reachableReads(context, group, run, now, master.id), now),
+    );
     return;
   }
   // The master may be back as another process, with everything on its disk.

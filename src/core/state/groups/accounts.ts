@@ -20,8 +20,8 @@ import { groupKeySchema, type Replicated, replicaIdSchema } from '../state-parts
 import { findRecord } from '../tier/history.ts';
 import { AS_FOUND_LEVEL, type UsersIn } from './as-found.ts';
 import { refuseUnknownReplica, requireGroup } from './group-changes.ts';
-import type { UserRecord } from './user-record.ts';
 import { usersInOf } from './releases.ts';
+import type { UserRecord } from './user-record.ts';
 
 export type AccountsVersion = Replicated<typeof accountsVersionSchema>;
 export const SHARED_ACCOUNTS = 1;

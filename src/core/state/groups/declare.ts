@@ -397,9 +397,18 @@ export function groupTake(store: MutableMetadata, command: GroupTake): Result<nu
 
 export const DECLARATION_COMMANDS = [
   groupCommandRule(groupAddSchema, groupAdd, 'phase', {
-    fields: { restored: 2, 'restored.retained': RESTARTS_LEVEL, usersIn: AS_FOUND_LEVEL, users: USERS_LEVEL, asFound: AS_FOUND_LEVEL, includes: AS_FOUND_LEVEL },
+    fields: {
+      restored: 2,
+      'restored.retained': RESTARTS_LEVEL,
+      usersIn: AS_FOUND_LEVEL,
+      users: USERS_LEVEL,
+      asFound: AS_FOUND_LEVEL,
+      includes: AS_FOUND_LEVEL,
+    },
   }),
   groupCommandRule(groupRemoveSchema, groupRemove, 'routes', { fields: { releasedWallMs: AS_FOUND_LEVEL } }),
   groupCommandRule(groupSetSchema, groupSet, 'routes', { fields: { usersIn: AS_FOUND_LEVEL } }),
-  groupCommandRule(groupTakeSchema, groupTake, 'phase', { fields: { users: USERS_LEVEL, asFound: AS_FOUND_LEVEL } }),
+  groupCommandRule(groupTakeSchema, groupTake, 'phase', {
+    fields: { users: USERS_LEVEL, asFound: AS_FOUND_LEVEL },
+  }),
 ] as const;
