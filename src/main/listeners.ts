@@ -11,7 +11,7 @@ import { collectLessOften } from '../platform/garbage-collection.ts';
 import { createLogThrottle } from '../platform/log-throttle.ts';
 import type { Logger } from '../platform/logger.ts';
 import type { TcpTransport } from '../platform/peers/transport.ts';
-import type { RedisDriverOptions, RedisDriverOptions } from '../redis/redis-driver.ts';
+import type { RedisDriverOptions } from '../redis/redis-driver.ts';
 import { sealText } from '../redis/sealed-text.ts';
 import { createSentinelClient } from '../redis/sentinel-client.ts';
 import { sealPassword } from '../redis/users/server-users.ts';

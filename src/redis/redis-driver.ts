@@ -88,7 +88,7 @@ function perform(context: ActionContext, action: SteerAction, prober: Prober): P
     case 'identify':
       return identify(context, prober.lastConfigFile(context));
     case 'take':
-      return take(context, action);
+      return withUsersRestored(context, (restoring) => take(restoring, action));
     case 'revoke':
       return withUsersRestored(context, (restoring) => revoke(restoring, action));
     case 'promote':

@@ -18,7 +18,7 @@ import {
 } from '../primitives/identifiers.ts';
 import type { Instant } from '../primitives/instant.ts';
 import { accepted, type RefusalCode, refused } from '../primitives/refusal.ts';
-import { survives } from '../promotion/predict.ts';
+import { predictSet, survives } from '../promotion/predict.ts';
 import type { Carry } from '../promotion/server-profile.ts';
 import type { SteerOutcome } from '../promotion/steering.ts';
 import { waitCountForAnyMaster } from '../promotion/write-rule.ts';
@@ -40,7 +40,7 @@ import {
   withChanges,
 } from './alignment/preflight.ts';
 import { barOnFailover, overrulesPriority } from './alignment/succession.ts';
-import { fence } from './detection/suspicion.ts';
+import { fence, reachableReads } from './detection/suspicion.ts';
 import { checkLoss } from './forced-failover.ts';
 import { openMove, planMove } from './planned-move.ts';
 import { accountsForPreflight, leftBehind, proveFilesInTurn, withRecords } from './server-files.ts';
@@ -132,6 +132,7 @@ function planGroup(
     ],
     survives: survives(
       {
+        nodeSites: [...state.members.values()].map(({ site }) => site),
         replicas: declaration.replicas.map(({ id, site }) => ({ replica: id, site })),
         master:
           master.replica ?? must(declaration.replicas[0], 'a declaration names at least one replica').id,
@@ -336,98 +337,79 @@ type Adoption = {
   readonly commandOf: (master: ReplicaId | null, at: Instant) => Command;
 };
 
+function commitPlan(
+  context: Context,
+  { asker, declaration, commandOf }: Adoption,
+  plan: GroupPlan,
+  now: Instant,
+): void {
+  const reply = (answer: ClientReply): void => context.emit({ kind: 'reply', asker, reply: answer });
+  if (!plan.fit) {
+    reply(refusalOfPlan(declaration, plan));
+    return;
+  }
+  const key = groupKey(declaration.cluster, declaration.name);
+  const rival = claimServers(context, plan, key, now);
+  if (rival !== null) {
+    const why = `A server of these is being declared as one of ${rival}; nothing was changed.`;
+    reply(refused('replicaInOtherGroup', why, { field: 'replicas' }));
+    return;
+  }
+  const adoption = withFirstUsers(context, plan, withRecords(commandOf(plan.master, now), plan));
+  context.emit({ kind: 'propose', asker, command: adoption });
+  // The master may die before the first look at it.
+  const notes = context.state().featureLevel < SERVER_NOTES_LEVEL ? null : firstNotes(key, plan);
+  if (notes !== null) context.emit({ kind: 'propose', asker: null, command: notes });
+  for (const command of readerCommands(context.state(), declaration, plan, now.wallMs))
+    context.emit({ kind: 'propose', asker: null, command });
+}
+
+/** Preflight has up to three rounds: look, prove that files can be written, align. Each needs a fit plan from the one before. */
 function lookAndCommit(
   context: Context,
-  { asker, declaration, planOnly, proveWritable, alignSettings, commandOf }: Adoption,
+  adoption: Adoption,
   now: Instant,
   currentInstant: () => Instant,
 ): void {
+  const { asker, declaration, planOnly, proveWritable, alignSettings } = adoption;
   const reply = (answer: ClientReply): void => context.emit({ kind: 'reply', asker, reply: answer });
   if (!context.leads(now)) {
     reply(refused('noLeader', 'This leader cannot confirm its lease at the moment; try again shortly.'));
     return;
   }
-  const planWith = (outcomes: ReadonlyMap<ReplicaId, SteerOutcome>, terms: ComparisonTerms): GroupPlan =>
-    withReaders(
-      context.state(),
-      declaration,
-      planGroup(
-        context.state(),
-        declaration,
-        outcomes,
-        (group, id) => context.seenIncarnation(group, id),
-        terms,
-      ),
-    );
-  const commit = (plan: GroupPlan): void => {
-    if (!plan.fit) {
-      reply(refusalOfPlan(declaration, plan));
-      return;
-    }
-    const key = groupKey(declaration.cluster, declaration.name);
-    const rival = claimServers(context, plan, key, currentInstant());
-    if (rival !== null) {
-      const why = `A server of these is being declared as one of ${rival}; nothing was changed.`;
-      reply(refused('replicaInOtherGroup', why, { field: 'replicas' }));
-      return;
-    }
-    context.emit({
-      kind: 'propose',
-      asker,
-      command: withFirstUsers(context, plan, withRecords(commandOf(plan.master, currentInstant()), plan)),
-    });
-    // The master may die before the first look at it.
-    const notes = context.state().featureLevel < SERVER_NOTES_LEVEL ? null : firstNotes(key, plan);
-    if (notes !== null) context.emit({ kind: 'propose', asker: null, command: notes });
-    for (const command of readerCommands(context.state(), declaration, plan, now.wallMs))
-      context.emit({ kind: 'propose', asker: null, command });
+  const planWith = (outcomes: Outcomes, willAlign = alignSettings): GroupPlan => {
+    const state = context.state();
+    const terms = { alignSettings: willAlign, tookMs: currentInstant().monotonicMs - now.monotonicMs };
+    const seen = (group: GroupKey, id: ReplicaId) => context.seenIncarnation(group, id);
+    return withReaders(state, declaration, planGroup(state, declaration, outcomes, seen, terms));
   };
+  const finish = (plan: GroupPlan): void =>
+    planOnly
+      ? reply(accepted({ kind: 'plan', plan }))
+      : commitPlan(context, adoption, plan, currentInstant());
   if (declaration.kind === 'http') {
-    const plan = planWith(new Map(), { alignSettings, tookMs: 0 });
-    if (planOnly) reply(accepted({ kind: 'plan', plan }));
-    else commit(plan);
+    finish(planWith(new Map()));
     return;
   }
-  const look = (
-    round: Round,
-    next: (plan: GroupPlan, outcomes: Outcomes) => void,
-    inspect = (done: (outcomes: Outcomes) => void) =>
-      inspectAll(context, declaration, round, currentInstant, done),
-  ): void => {
-    const startedMs = currentInstant().monotonicMs;
-    inspect((outcomes) => {
-      const tookMs = currentInstant().monotonicMs - startedMs;
-      // After the carry, whatever still differs counts.
-      next(
-        planWith(outcomes, { alignSettings: alignSettings && round.carries === undefined, tookMs }),
-        outcomes,
-      );
-    });
-  };
-  const finish = planOnly ? (plan: GroupPlan) => reply(accepted({ kind: 'plan', plan })) : commit;
   const mayChange = (plan: GroupPlan): boolean =>
     planOnly ? proveWritable && isFitBesideSentinels(plan) : plan.fit;
-  const align = (proven: GroupPlan): void => {
-    const carries = alignSettings && mayChange(proven) ? carriesOf(proven) : new Map();
-    if (carries.size === 0) finish(proven);
-    else
-      look({ proveWritable: false, carries }, (plan) =>
-        mayChange(plan) ? finish(plan) : reply(refusalOfPlan(declaration, plan, PARTLY_ALIGNED)),
-      );
+  const aligned = (outcomes: Outcomes): void => {
+    const plan = planWith(outcomes, false);
+    if (mayChange(plan)) finish(plan);
+    else reply(refusalOfPlan(declaration, plan, PARTLY_ALIGNED));
   };
-  // Files are written to only once everything that can be seen by looking is in order.
-  look({ proveWritable: false }, (plan, outcomes) => {
-    const round = { proveWritable: true };
-    if (!mayChange(plan)) finish(plan);
-    else
-      look(round, align, (done) =>
-        proveFilesInTurn(
-          declaration,
-          { master: plan.master, outcomes },
-          (part, proven) => inspectAll(context, part, round, currentInstant, proven),
-          done,
-        ),
-      );
+  const proven = (outcomes: Outcomes): void => {
+    const plan = planWith(outcomes);
+    const carries = alignSettings && mayChange(plan) ? carriesOf(plan) : new Map();
+    if (carries.size === 0) finish(plan);
+    else inspectAll(context, declaration, { proveWritable: false, carries }, currentInstant, aligned);
+  };
+  const prove = (part: GroupDeclaration, done: (outcomes: Outcomes) => void): void =>
+    inspectAll(context, part, { proveWritable: true }, currentInstant, done);
+  inspectAll(context, declaration, { proveWritable: false }, currentInstant, (outcomes) => {
+    const plan = planWith(outcomes);
+    if (mayChange(plan)) proveFilesInTurn(declaration, { master: plan.master, outcomes }, prove, proven);
+    else finish(plan);
   });
 }
 
@@ -565,6 +547,7 @@ export function failover(context: Context, asker: Asker, request: Failover, now:
     reply(loss);
     return;
   }
+  const prediction = predictSet(group, reachableReads(context, group, run, now, null));
   const barred = prediction.provable ? barOnFailover(context, group, request, prediction.members, now) : null;
   if (barred !== null) {
     reply(refused('unprovable', `Nothing was done: ${barred}`));

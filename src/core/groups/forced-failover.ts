@@ -5,9 +5,8 @@ import type { ClientReply, ClientRequest, FailoverPlan } from '../context/reques
 import type { ReplicaId } from '../primitives/identifiers.ts';
 import type { Instant } from '../primitives/instant.ts';
 import { accepted, type Result, refused } from '../primitives/refusal.ts';
-import { chooseCandidate } from '../promotion/candidates.ts';
-import type { Choice } from '../promotion/choice.ts';
 import type { ServerRead } from '../promotion/coverage.ts';
+import { chooseEligible } from '../promotion/eligibility.ts';
 import {
   checkpointOf,
   doubtAboutDisk,
@@ -26,6 +25,7 @@ import { refuseUnknownReplica, refuseWatchOnly, requireGroup } from '../state/gr
 import { retainedOf } from '../state/groups/restarts.ts';
 import { findReplica, highestEpoch, isBeingRestored } from '../state/queries.ts';
 import type { BrokerGroup } from '../state/state.ts';
+import { eligibilityNow } from './alignment/succession.ts';
 import { asLastSeen, knowsRestarts } from './checkpoints.ts';
 import { shortfallText, toBeNamed, whyUnread } from './detection/shortfall.ts';
 import { reachableReads } from './detection/suspicion.ts';
@@ -72,7 +72,8 @@ function foresee(
   group: BrokerGroup,
   reads: readonly ServerRead[],
   { to, unsafe }: Wish,
-): Choice {
+  now: Instant,
+): ReturnType<typeof chooseEligible> {
   const phase = {
     kind: 'fencing',
     epoch: highestEpoch(group),
@@ -81,7 +82,8 @@ function foresee(
     preferred: to,
     unsafe,
   } as const;
-  return chooseCandidate({
+  return chooseEligible({
+    eligibility: eligibilityNow(context, group, now, reads, now.monotonicMs),
     // The floor may be newer than these reports.
     group: { ...group, phase, givenUp: abortedWith(group), floor: 0n },
     reads: reads.map((read) => ({ ...read, report: { ...read.report, role: 'slave' } })),
@@ -129,10 +131,11 @@ function outcomeOf(
   group: BrokerGroup,
   reads: readonly ServerRead[],
   wish: Wish,
+  now: Instant,
 ): Omit<FailoverPlan, 'kind' | 'servers'> {
   const nobody = (detail: string) => ({ chosen: null, detail, retained: [], blocked: false });
   if (isBeingRestored(group) && wish.to === null) return nobody('a restored group needs --unsafe and --to');
-  const choice = foresee(context, group, reads, wish);
+  const choice = foresee(context, group, reads, wish, now);
   if (choice.kind === 'promote') {
     const { candidate, ground, retained } = choice;
     const followers = reads.filter(({ replica }) => !retained.includes(replica));
@@ -143,6 +146,7 @@ function outcomeOf(
       blocked: wouldBlock(group, candidate, followers),
     };
   }
+  if (choice.kind === 'barred') return nobody(choice.detail);
   if (!wish.unsafe) return nobody('no promotion can be proven lossless; --unsafe accepts the loss');
   if (wish.to !== null) return nobody(`${wish.to} cannot be chosen now`);
   const equals = toBeNamed(context, group, choice, reads);
@@ -179,5 +183,5 @@ export function planFailover(
     };
     return { ...server, holds, cost: costOf(group, read, reads) };
   });
-  return accepted({ kind: 'failoverPlan', servers, ...outcomeOf(context, group, reads, request) });
+  return accepted({ kind: 'failoverPlan', servers, ...outcomeOf(context, group, reads, request, now) });
 }

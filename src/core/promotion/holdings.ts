@@ -139,6 +139,7 @@ export function leastLoss(group: BrokerGroup, reads: readonly ServerRead[]): Ser
     Number(wasAway(group, read)),
     Number(doubtAboutDisk(group, read, reads) !== null),
     -(keysOf(read) ?? 0),
+    Number(read.report.traits?.priority === 0),
     Number(!counted.some(({ replica }) => replica === read.replica)),
     Number(read.replica !== group.master),
     -Number(read.report.offset),

@@ -109,6 +109,8 @@ type Layout = {
   readonly master: ReplicaId;
   /** Slaves that acknowledge and are not promoted. */
   readonly barred?: ReadonlySet<ReplicaId>;
+  /** The site of each node of the tier. Without it the tier is taken to survive every failure. */
+  readonly nodeSites?: readonly SiteName[];
 };
 
 type Case = { readonly layout: Layout; readonly policy: WritePolicy; readonly onShortage: OnShortage };
@@ -216,6 +218,21 @@ function worst(cases: readonly Judged[]): Judged | undefined {
   return [...cases].sort((one, other) => SEVERITY.indexOf(other.outcome) - SEVERITY.indexOf(one.outcome))[0];
 }
 
+/** Servers that could go on still need a tier that can act: a majority of its nodes, and two sites to confirm a death. */
+function withTier({ nodeSites }: Layout, judged: Judged, lostSite: SiteName | null = null): Judged {
+  if (nodeSites === undefined || judged.outcome === 'stop' || judged.outcome === 'loss') return judged;
+  const left = nodeSites.filter((site) => site !== lostSite);
+  if (left.length * 2 <= nodeSites.length) {
+    const detail = `${left.length} of ${nodeSites.length} nodes of pollux are left, which is no majority: nobody is promoted, and the sync set cannot change`;
+    return { outcome: 'stop', detail };
+  }
+  if (judged.outcome !== 'zeroLoss' || new Set(left).size > 1) return judged;
+  return {
+    outcome: 'stop',
+    detail: 'the nodes of one site cannot confirm a death; `pollux failover` promotes without loss',
+  };
+}
+
 /**
  * Which failures a declared layout survives under a policy: a row for the master, for the master and the worst of its slaves,
  * and for each IDC that hosts a replica. The arithmetic is that of a real failover, so the table shown before a group is
@@ -224,13 +241,15 @@ function worst(cases: readonly Judged[]): Judged | undefined {
 export function survives(layout: Layout, policy: WritePolicy, onShortage: OnShortage): SurvivalRow[] {
   const given: Case = { layout, policy, onShortage };
   const slaves = layout.replicas.filter((one) => one.replica !== layout.master);
-  const rows: SurvivalRow[] = [{ failure: 'master', ...judgeFailure(given, new Set([layout.master])) }];
+  const rows: SurvivalRow[] = [
+    { failure: 'master', ...withTier(layout, judgeFailure(given, new Set([layout.master]))) },
+  ];
   const pairs = slaves.map((slave) => judgeFailure(given, new Set([layout.master, slave.replica])));
   const pair = worst(pairs);
-  if (pair !== undefined) rows.push({ failure: 'master and one slave', ...pair });
+  if (pair !== undefined) rows.push({ failure: 'master and one slave', ...withTier(layout, pair) });
   for (const site of [...new Set(layout.replicas.map((one) => one.site))].sort()) {
     const lost = new Set(layout.replicas.filter((one) => one.site === site).map((one) => one.replica));
-    rows.push({ failure: `IDC ${site}`, ...judgeFailure(given, lost) });
+    rows.push({ failure: `IDC ${site}`, ...withTier(layout, judgeFailure(given, lost), site) });
   }
   return rows;
 }

@@ -148,3 +148,18 @@ describe('survival', () => {
     assert.equal(rowOf(degraded, 'IDC idc-a').outcome, 'stop');
   });
 });
+
+describe('the table of survival counts the nodes of the tier', () => {
+  const replicas = ['a', 'b'].map((site) => ({ replica: replicaId(site), site: siteName(site) }));
+  const outcomesWith = (...sites: string[]) =>
+    survives({ replicas, master: replicaId('a'), nodeSites: sites.map(siteName) }, 'cross-idc', 'degrade')
+      .filter(({ failure }) => failure === 'master' || failure === 'IDC a')
+      .map(({ outcome }) => outcome);
+
+  it('promises a failover out of an IDC only with a third site', () => {
+    assert.deepEqual(outcomesWith('a', 'b', 'w'), ['zeroLoss', 'zeroLoss']);
+    assert.deepEqual(outcomesWith('a', 'a', 'b'), ['zeroLoss', 'stop']);
+    assert.deepEqual(outcomesWith('a', 'b', 'b'), ['zeroLoss', 'stop']);
+    assert.deepEqual(outcomesWith('w'), ['stop', 'stop']);
+  });
+});

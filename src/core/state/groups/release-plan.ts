@@ -1,4 +1,5 @@
 /** What a release gives back to each Redis server: as an order for the driver, and in words for the operator. */
+
 import { commandFor } from '../../primitives/command-line.ts';
 import type { ReplicaId } from '../../primitives/identifiers.ts';
 import { masterOf } from '../queries.ts';
@@ -6,6 +7,7 @@ import type { BrokerGroup, Release } from '../state.ts';
 import type { IncludedUsers, ServerAsFound } from './as-found.ts';
 import type { ReleaseOrder } from './file-steering.ts';
 import { asFoundOf, includedUsersOf } from './releases.ts';
+import { retainedOf } from './restarts.ts';
 
 /** The cause of the alert about a server that a release has left. */
 export const NOT_RELEASED = 'notReleased';
@@ -19,6 +21,7 @@ export function recordFor(group: BrokerGroup, id: ReplicaId): ServerAsFound | nu
 }
 
 function roleOf(group: BrokerGroup, id: ReplicaId): ReleaseOrder['role'] {
+  if (retainedOf(group).includes(id)) return { kind: 'unchanged' };
   const { phase, reigns, restored } = group;
   const master = masterOf(group);
   const reign = reigns.at(-1);
