@@ -13,7 +13,8 @@ usage: deploy/test.sh [--all]
                      cores. Installs npm packages and Debian's redis-server, openssl, iproute2 and nftables.
   --all              everything, as continuous integration does: more random cases, every test with real processes,
                      faults, benchmarks, and clients and brokers of other people at both listeners. About 17 minutes.
-                     Installs also strace, systemd, libfaketime, python3-redis, a JDK and Maven.
+                     Installs also strace, systemd, libfaketime, python3-redis, a JDK and Maven. Unpacks Valkey 8
+                     from Debian's backports into a temporary folder, unless VALKEY_SERVER names one.
 
 Each run says which step it is at, and ends with 'everything passed', or with what failed and status 1.
 END
@@ -65,6 +66,12 @@ interop() {
   [ "$status" = 0 ] || [ "$status" = 3 ]
 }
 
+# Every test file that starts Redis servers, once more.
+on_valkey() {
+  local -x REDIS_SERVER=$VALKEY_SERVER
+  tests unit --with-servers && tests real --with-servers
+}
+
 need_node
 need_packages
 need_redis
@@ -79,16 +86,24 @@ if ! $all; then
   exit 0
 fi
 
-steps=5
+steps=6
 need_tool strace strace
 need_tool systemd-analyze systemd
 need_file '/usr/lib/*/faketime/libfaketime.so.1' libfaketime
 need_file '/usr/lib/python3/dist-packages/redis/__init__.py' python3-redis
 need_tool javac default-jdk-headless
 need_tool mvn maven
+if [ -z "${VALKEY_SERVER:-}" ]; then
+  unpacked=$(mktemp -d)
+  trap 'rm -rf "$unpacked"' EXIT
+  chmod 755 "$unpacked"
+  step 'unpack Valkey 8' unpack_valkey "$unpacked"
+  VALKEY_SERVER=$unpacked/usr/bin/valkey-server
+fi
 next 'build, style, imports, unused code' compile_and_check
 next 'unit tests' tests unit
 next 'tests with real processes' tests real
+next 'the same tests on Valkey' on_valkey
 next 'clients at the Sentinel listener' interop sentinel
 next 'brokers and clients at the RocketMQ listener' interop rocketmq --ci
 say 'everything passed'

@@ -1,5 +1,5 @@
 /**
- * Runs the tests of one group: `node --import tsx test/run.ts unit|real [--short] [--root DIRECTORY] [FILE...]`. Run from
+ * Runs the tests of one group: `node --import tsx test/run.ts unit|real [--short] [--with-servers] [--root DIRECTORY] [FILE...]`. Run from
  * `dist` it runs what was compiled of the same files, for to compile each by itself costs a third of all unit tests' time.
  *
  * The list of files is explicit, and a run in which nothing was executed fails: the runner of Node alone calls an
@@ -7,7 +7,7 @@
  * (test/real/) starts processes. Most of those wait for most of their time, and two files run at once; those that
  * measure, or need all processors themselves, come after the others and one after the other.
  */
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { availableParallelism, tmpdir } from 'node:os';
 import path from 'node:path';
 import { run } from 'node:test';
@@ -16,7 +16,13 @@ import { pathToFileURL } from 'node:url';
 import { parseArgs } from 'node:util';
 import { Progress } from './runner/progress.ts';
 import { RunTally } from './runner/run-tally.ts';
-import { batchesOf, groupOfTestFile, isInShortRun, needsTheMachineAlone } from './runner/test-group.ts';
+import {
+  batchesOf,
+  groupOfTestFile,
+  isInShortRun,
+  needsTheMachineAlone,
+  startsServers,
+} from './runner/test-group.ts';
 import { repositoryRoot, walkFiles } from './support/repository.ts';
 import { SHORT_RUN } from './support/run-length.ts';
 
@@ -27,6 +33,7 @@ const PROCESS_TIMEOUT_MS = 1_800_000;
 const { values, positionals } = parseArgs({
   options: {
     root: { type: 'string', default: repositoryRoot },
+    'with-servers': { type: 'boolean', default: false },
     short: { type: 'boolean', default: false },
   },
   allowPositionals: true,
@@ -34,13 +41,16 @@ const { values, positionals } = parseArgs({
 const [group, ...chosen] = positionals;
 if (group !== 'unit' && group !== 'real') {
   process.stderr.write(
-    'usage: node --import tsx test/run.ts unit|real [--short] [--root DIRECTORY] [FILE...]\n',
+    'usage: node --import tsx test/run.ts unit|real [--short] [--with-servers] [--root DIRECTORY] [FILE...]\n',
   );
   process.exit(2);
 }
 
 const found = (await walkFiles(values.root, 'test')).filter(
-  (file) => groupOfTestFile(file) === group && (!values.short || isInShortRun(file)),
+  (file) =>
+    groupOfTestFile(file) === group &&
+    (!values.short || isInShortRun(file)) &&
+    (!values['with-servers'] || startsServers(file, readFileSync(path.join(values.root, file), 'utf8'))),
 );
 const wanted = chosen.map((file) => path.relative(values.root, path.resolve(file)));
 const unknown = wanted.filter((file) => !found.includes(file));

@@ -63,3 +63,8 @@ export function batchesOf(files: readonly string[], group: TestGroup): readonly 
 
 /** Whether no other test file may run beside this one. */
 export const needsTheMachineAlone = (file: string): boolean => ALONE.has(file);
+
+/** Whether a test file starts Redis servers, by its path and its text. These run once more on Valkey. */
+export const startsServers = (file: string, text: string): boolean =>
+  /^test\/(redis\/|real\/faults\.)/.test(file) ||
+  /support\/(redis-server|redis-group|ground)\.ts'/.test(text);
