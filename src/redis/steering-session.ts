@@ -22,6 +22,7 @@ import {
   probeRules,
   replicationRules,
   replicationUser,
+  SAVED_USER_PREFIX,
   type SessionOrder,
   sessionOrderOf,
   steeringRules,
@@ -162,7 +163,14 @@ export async function openUnprepared(
   target: SessionTarget,
 ): Promise<Step<SteeringSession>> {
   const owner = await openOwner(settings, target);
-  return owner.ok || owner.code !== 'wrongPassword' ? owner : openAs(settings, target, null);
+  if (owner.ok || owner.code !== 'wrongPassword') return owner;
+  // Nobody has restored the saved users of a server that booted at another address.
+  const login = ownerLogin(settings, target.isRequested);
+  const saved =
+    login === null || login.username === 'default'
+      ? owner
+      : await openAs(settings, target, { ...login, username: SAVED_USER_PREFIX + login.username });
+  return saved.ok || saved.code !== 'wrongPassword' ? saved : openAs(settings, target, null);
 }
 
 /**

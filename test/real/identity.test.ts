@@ -178,7 +178,7 @@ describe('one tier', { concurrency: 4 }, () => {
     await namesNoMaster('orders');
     assert.match(await pollux('replica take orders orders-1 --plan'), /keys: +1\n.*needs --unsafe/s);
     assert.match(await pollux('replica take orders orders-1'), /was not taken/);
-    assert.deepEqual(await ask(orders[0], 'KEYS', '*'), ['billing']);
+    assert.deepEqual(await orders[0].client().keys('*'), ['billing']);
     await pollux('failover orders');
     await pollux('replica take orders orders-1 --unsafe');
     await becomesWhole('orders', orders);
@@ -189,7 +189,7 @@ describe('one tier', { concurrency: 4 }, () => {
     const servers = await groupFor(t, 'swapped', AOF);
     const [, one, other] = servers;
     const moved = (server: RedisServer, port: number) =>
-      atPort(server, port).replace(/^user admin .*/m, `${ADMIN_LINE} -acl`);
+      atPort(server, port).replace(/^user \S*admin .*/m, '$& -acl');
     await other.kill();
     await restartWith(one, moved(one, other.port));
     await restartWith(other, moved(other, one.port));
@@ -264,7 +264,7 @@ test('a second tier is refused while the first lives, follows it once it is gone
   );
   const sessions = async () => String(await ask(master, 'CLIENT', 'LIST')).match(/^id=\d+(?=.* user=ns-)/gm);
   // Without an administrator's rights the plan has to go through the keeper.
-  await ask(master, 'ACL', 'SETUSER', 'admin', '-config');
+  for (const server of servers) await ask(server, 'ACL', 'SETUSER', 'admin', '-config');
   const [sessionsBefore, firstFile] = [await sessions(), slave.fileText()];
   assert.match(await pollux(`${line} --plan`, second), /another tier manages this server/);
   assert.match(await pollux(line, second), /another tier manages this server/);

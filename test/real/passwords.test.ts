@@ -152,7 +152,7 @@ it('a user of the master alone refuses the group, or is carried over', async (t)
   await slave.kill();
   await slave.start();
   const shop = { username: 'shop', password: NEW };
-  assert.equal(await callAs(slave, shop, 'GET log'), null);
+  await eventually('the user is back', async () => (await callAs(slave, shop, 'GET log')) === null);
   await assert.rejects(callAs(slave, shop, 'GET other'), /NOPERM/);
 
   const unknown = await pollux('password change carried --user nobody --from-env NEW');

@@ -217,7 +217,10 @@ async function survivesAclLoad(t: TestContext): Promise<void> {
   await replicates(servers[0], 2);
   // Redis 7.0 ends the connection that asks.
   await ask(servers[0], 'ACL', 'LOAD').catch(() => undefined);
-  await alerts(/loaded-1 .*ACL LOAD/);
+  // A grant may come before the check that would raise an alert.
+  await eventually('the grants are back', async () =>
+    String(await ask(servers[0], 'ACL', 'USERS')).includes('repl-'),
+  );
   await replicates(servers[0], 2);
   await pollux('group', 'release', 'loaded');
   await restart(...servers);

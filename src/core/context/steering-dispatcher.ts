@@ -22,7 +22,11 @@ const STEER_TIMEOUT_MS = 3_000;
 const LONG_TIMEOUT_MS = 12_000;
 
 const timeoutMsOf = (action: SteerAction): number =>
-  action.kind === 'keepTail' || action.kind === 'release' || (action.kind === 'revoke' && action.prepare)
+  action.kind === 'keepTail' ||
+  action.kind === 'release' ||
+  action.kind === 'take' ||
+  (action.kind === 'inspect' && action.proveWritable === true) ||
+  (action.kind === 'revoke' && action.prepare)
     ? LONG_TIMEOUT_MS
     : STEER_TIMEOUT_MS;
 

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
-import { epoch } from '../../../src/core/primitives/identifiers.ts';
+import { epoch, replicaId, siteName } from '../../../src/core/primitives/identifiers.ts';
 import { chooseCandidate } from '../../../src/core/promotion/candidates.ts';
 import { predictSet, type SurvivalRow, survives } from '../../../src/core/promotion/predict.ts';
 import type { WritePolicy } from '../../../src/core/state/state.ts';
@@ -156,7 +156,7 @@ describe('the table of survival counts the nodes of the tier', () => {
       .filter(({ failure }) => failure === 'master' || failure === 'IDC a')
       .map(({ outcome }) => outcome);
 
-  it('promises a failover out of an IDC only with a third site', () => {
+  test('promises a failover out of an IDC only with a third site', () => {
     assert.deepEqual(outcomesWith('a', 'b', 'w'), ['zeroLoss', 'zeroLoss']);
     assert.deepEqual(outcomesWith('a', 'a', 'b'), ['zeroLoss', 'stop']);
     assert.deepEqual(outcomesWith('a', 'b', 'b'), ['zeroLoss', 'stop']);

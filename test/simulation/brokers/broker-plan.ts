@@ -18,6 +18,8 @@ export type GroupPlan = {
   readonly timeFenceSeconds: number;
   readonly detectionMs: number;
   readonly cooldownMs: number;
+  /** Of its servers; 7.0 without it. */
+  readonly version?: string | undefined;
   readonly persistence: 'none' | 'rdb' | 'aof';
   /** Fresh servers with prepared files, or a master with replicas that has run without pollux. */
   readonly beginning: 'prepared' | 'running';

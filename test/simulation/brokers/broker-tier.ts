@@ -117,7 +117,7 @@ export class BrokerTier {
     plan.servers.forEach(({ id, site }, index) => {
       const port = firstPort + index;
       const server = new ModelServer(
-        { port, place: site, pace, fileText: this.#fileText(plan, port) },
+        { port, place: site, pace, version: plan.version, fileText: this.#fileText(plan, port) },
         { ground: this.ground, network: this.network, journal: this.#journal, servers: this.servers },
       );
       byReplica.set(id, server);

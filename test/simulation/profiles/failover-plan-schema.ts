@@ -106,6 +106,7 @@ const groupSchema = z.strictObject({
   detectionMs: durationMs,
   /** Written down before there were cool-downs: none. */
   cooldownMs: durationMs.default(0),
+  version: z.string().optional(),
   persistence: z.enum(['none', 'rdb', 'aof']),
   beginning: z.enum(['prepared', 'running']),
 });

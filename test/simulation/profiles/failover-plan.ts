@@ -75,6 +75,7 @@ function drawGroup(dice: Dice, fences: Dice, name: string): GroupPlan {
     timeFenceSeconds: fences.pick(TIME_FENCES),
     detectionMs: drawDetectionMs(dice),
     cooldownMs: drawCooldownMs(dice),
+    version: fences.pick(['7.0.15', '7.2.4', '8.0.6']),
     persistence: dice.pick(['none', 'none', 'rdb', 'rdb', 'aof'] as const),
     beginning: dice.chance(0.3) ? 'running' : 'prepared',
   };

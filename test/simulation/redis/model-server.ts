@@ -70,7 +70,7 @@ export class ModelServer {
   /** How many of these writes the last rewrite has put into the base of the log. */
   baseWrites = 0;
   /** Redis 8 counts on from its last offset after a start from its log, under a new id. */
-  keepsOffset = false;
+  keepsOffset: boolean;
   #lastOffset = 0n;
 
   constructor(
@@ -86,6 +86,7 @@ export class ModelServer {
     this.pace = options.pace;
     this.version = options.version ?? '7.0.15';
     this.waitsForOwnWrites = isAtLeast(this.version, '7.2');
+    this.keepsOffset = isAtLeast(this.version, '8');
     this.configPath = `/etc/redis/${options.port}.conf`;
     this.#arguments = parseServerFile(options.fileText);
     this.file = options.hasFile === false ? null : this.#arguments;
