@@ -187,7 +187,7 @@ async function judge({ name, servers, killed, row }: Declared): Promise<void> {
 }
 
 for (const { name, idc, trials } of ROUNDS) {
-  describe(`killed: ${name}`, () => {
+  describe(`killed: ${name}`, { concurrency: true }, () => {
     let groups: readonly Declared[] = [];
     const node = () => tier.nodes.find(({ site }) => site === idc);
     before(async () => {

@@ -15,7 +15,7 @@ import type { Instant } from '../primitives/instant.ts';
 import { type ChangeStep, isMember, type ReplicaState } from '../promotion/change-view.ts';
 import { continuationOf } from '../promotion/history-place.ts';
 import { planChange } from '../promotion/sync-set-change.ts';
-import { activeSyncSet, findReplica, masterOf } from '../state/queries.ts';
+import { acknowledgingCount, activeSyncSet, findReplica, masterOf } from '../state/queries.ts';
 import type { BrokerGroup } from '../state/state.ts';
 import { compareServers } from './alignment/drift.ts';
 import { keepCheckpoint } from './checkpoints.ts';
@@ -172,8 +172,21 @@ function noteShortage(context: Context, group: BrokerGroup, run: GroupRun, now: 
   } else context.lower(group.key, 'degraded');
 }
 
+/** Why no write is acknowledged. A reign may begin with too few members, and then no change of its sync set is held. */
+function shortageOf(group: BrokerGroup, run: GroupRun, step: ChangeStep, now: Instant): string | null {
+  if (step.kind === 'hold') return `${step.detail}. ${absencesText(run, now)}`;
+  const set = activeSyncSet(group);
+  if (set === null || acknowledgingCount(set) <= set.members.length) return null;
+  if (now.monotonicMs - run.phaseSinceMs < REMOVE_AFTER_AT_LEAST_MS) return null;
+  return `${group.policy} cannot be met: no write is acknowledged. ${absencesText(run, now)}`;
+}
+
 function perform(context: Context, group: BrokerGroup, run: GroupRun, step: ChangeStep, now: Instant): void {
-  if (step.kind !== 'hold') context.lower(group.key, 'shortage');
+  context.setAlert(
+    { group: group.key, code: 'shortage', replica: null },
+    shortageOf(group, run, step, now),
+    now,
+  );
   const { key, epoch } = group;
   const master = must(masterOf(group), 'an active group has a master');
   switch (step.kind) {
@@ -181,7 +194,6 @@ function perform(context: Context, group: BrokerGroup, run: GroupRun, step: Chan
       watchServers(context, group, run, now);
       return;
     case 'hold':
-      context.raise(group.key, step.code, `${step.detail}. ${absencesText(run, now)}`, now);
       if (step.reattach !== null)
         reattach(context, group, run, step.reattach, master.endpoints.replication, now);
       else watchServers(context, group, run, now);

@@ -78,7 +78,10 @@ test('every compared setting is found to differ, and is carried over unless it n
   });
   const { settings } = await pictureOf(slave);
   const config = UNUSUAL.filter((line) => nameIn(line) in settings);
-  const [model, before] = [await profileOf(await serverFor(t, { config })), await profileOf(slave)];
+  const [model, before] = [
+    await profileOf(await serverFor(t, { config: [OBSERVER, ...config] })),
+    await profileOf(slave),
+  ];
   const differences = differencesOf(model, before).filter(({ code }) => code === 'settingDiffers');
   assert.deepEqual(
     differences.map(({ what }) => what),
