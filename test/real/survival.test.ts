@@ -166,6 +166,8 @@ async function judge({ name, servers, killed, row }: Declared): Promise<void> {
     return;
   }
   const left = servers.filter((_, at) => !killed.includes(at));
+  // The row of a pair is that of the worst slave. Another one may leave the policy met.
+  const mayBeBetter = !left.every(({ id }) => row.detail.includes(id));
   const isMet = row.detail.endsWith('the policy is still met');
   const group = await groupWhen(
     name,
@@ -173,7 +175,7 @@ async function judge({ name, servers, killed, row }: Declared): Promise<void> {
     (one) =>
       one.phase.kind === 'active' &&
       left.some(({ id }) => id === one.master?.replica) &&
-      (isMet ? countOf(one) < left.length : alerts(one, 'degraded', 'shortage')),
+      (isMet ? countOf(one) < left.length : mayBeBetter || alerts(one, 'degraded', 'shortage')),
   );
   const master = must(
     left.find(({ id }) => id === group.master?.replica),
@@ -197,8 +199,9 @@ for (const { name, idc, trials } of ROUNDS) {
     });
     after(async () => {
       await node()?.start();
-      for (const group of groups)
-        await tier.call('DELETE', `/v1/groups/${group.name}`, undefined, await tier.leader());
+      const leader = await tier.leader();
+      for (const path of groups.flatMap((group) => [group.name, `${group.name}/release`]))
+        await tier.call('DELETE', `/v1/groups/${path}`, undefined, leader);
       await Promise.all(groups.flatMap(({ servers }) => servers.map(({ redis }) => redis.stop())));
     });
     for (const [at, { layout, policy }] of trials.entries())

@@ -127,8 +127,10 @@ function ruleUnder(given: Case, masterSite: SiteName, members: readonly PlacedRe
   return ruleFor({ policy, onShortage, masterSite, declaredSlaves: layout.replicas.length - 1, members });
 }
 
+const STILL_MET = 'the policy is still met';
+
 function afterwards(given: Case, rule: WriteRule, members: number): string {
-  if (!rule.short) return 'the policy is still met';
+  if (!rule.short) return STILL_MET;
   if (given.onShortage === 'block')
     return 'the policy cannot be met then: nothing is acknowledged until members return';
   const held = members === 0 ? 'the master alone' : `the master and ${members} more`;
@@ -215,7 +217,9 @@ function judgeFailure(given: Case, lost: ReadonlySet<ReplicaId>): Judged {
 }
 
 function worst(cases: readonly Judged[]): Judged | undefined {
-  return [...cases].sort((one, other) => SEVERITY.indexOf(other.outcome) - SEVERITY.indexOf(one.outcome))[0];
+  const severity = ({ outcome, detail }: Judged): number =>
+    2 * SEVERITY.indexOf(outcome) + Number(!detail.endsWith(STILL_MET));
+  return [...cases].sort((one, other) => severity(other) - severity(one))[0];
 }
 
 /** Servers that could go on still need a tier that can act: a majority of its nodes, and two sites to confirm a death. */

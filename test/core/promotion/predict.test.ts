@@ -163,3 +163,12 @@ describe('the table of survival counts the nodes of the tier', () => {
     assert.deepEqual(outcomesWith('w'), ['stop', 'stop']);
   });
 });
+
+test('of two slaves whose loss costs no data, the table names the one that stops the writes', () => {
+  const replicas = ['a', 'b', 'b', 'a'].map((site, at) => ({
+    replica: replicaId(`r${at}`),
+    site: siteName(site),
+  }));
+  const [, pair] = survives({ replicas, master: replicaId('r0') }, 'cross-idc', 'block');
+  assert.match(pair?.detail ?? '', /r1, r2 can be: .* cannot be met/);
+});
