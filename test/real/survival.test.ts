@@ -21,6 +21,7 @@ const LAYOUTS: Readonly<Record<string, readonly Idc[]>> = {
 const POLICIES = ['cross-idc', 'majority', 'any-one', 'all'] as const;
 const ADMINISTRATOR = { username: 'administrator', password: 'for-tests-only' };
 const WRITES = 20;
+const GROUPS_AT_ONCE = 4;
 
 type Trial = {
   readonly layout: string;
@@ -188,14 +189,25 @@ async function judge({ name, servers, killed, row }: Declared): Promise<void> {
   assert.ok((await master.wait(countOf(group), ANSWER_TIMEOUT_MS)) >= countOf(group));
 }
 
+/** On a busy machine more preflights at once would all run into their timeouts. */
+async function fewAtOnce<Item, Value>(
+  items: readonly Item[],
+  work: (item: Item) => Promise<Value>,
+): Promise<Value[]> {
+  const values: Value[] = [];
+  for (let from = 0; from < items.length; from += GROUPS_AT_ONCE)
+    values.push(...(await Promise.all(items.slice(from, from + GROUPS_AT_ONCE).map(work))));
+  return values;
+}
+
 for (const { name, idc, trials } of ROUNDS) {
   describe(`killed: ${name}`, { concurrency: true }, () => {
     let groups: readonly Declared[] = [];
     const node = () => tier.nodes.find(({ site }) => site === idc);
     before(async () => {
-      groups = await Promise.all(trials.map(declare));
+      groups = await fewAtOnce(trials, declare);
       await node()?.kill();
-      await Promise.all(groups.map(writeAndKill));
+      await fewAtOnce(groups, writeAndKill);
     });
     after(async () => {
       await node()?.start();
