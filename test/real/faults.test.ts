@@ -8,6 +8,7 @@ import { once } from 'node:events';
 import path from 'node:path';
 import { test } from 'node:test';
 import { promisify } from 'node:util';
+import { FAMILIES } from '../faults/catalogue.ts';
 import { repositoryRoot } from '../support/repository.ts';
 import { whyNoSites } from '../support/sites.ts';
 
@@ -25,6 +26,16 @@ async function shard(): Promise<number> {
   return 1 + (commit % SHARDS);
 }
 
+/** The faults of nodes and networks ask nothing else of another server. */
+const SERVER_FAMILIES = ['servers', 'settings', 'identities', 'restarts', 'links', 'users', 'files'];
+
+function selection(position: number): readonly string[] {
+  if (process.env['REDIS_SERVER'] === undefined) return ['--shard', `${position}/${SHARDS}`, '--ever-failed'];
+  return SERVER_FAMILIES.flatMap((family) => FAMILIES[family] ?? assert.fail(family))
+    .filter((_, place) => place % SHARDS === position - 1)
+    .flatMap(({ name }) => ['--only', name]);
+}
+
 const why = await whyNoSites();
 const inIntegration = process.env['CI'] !== undefined;
 if (why !== null) process.stdout.write(`LEFT OUT: faults on real processes, because ${why}\n`);
@@ -34,15 +45,13 @@ const named = why === null ? '' : ' (LEFT OUT, see above)';
 test(`faults on real processes: no acknowledged write is lost, every group comes back${named}`, async () => {
   if (why !== null && !inIntegration) return;
   assert.equal(why, null, 'continuous integration has to be where faults can be tried');
-  const position = `${await shard()}/${SHARDS}`;
-  process.stdout.write(`faults: shard ${position}, and those that failed once\n`);
-  const child = spawn(
-    process.execPath,
-    [ENTRY, '--shard', position, '--ever-failed', '--lanes', String(LANES)],
-    { stdio: ['ignore', 'inherit', 'inherit'] },
-  );
+  const chosen = selection(await shard());
+  process.stdout.write(`faults: ${chosen.join(' ')}\n`);
+  const child = spawn(process.execPath, [ENTRY, ...chosen, '--lanes', String(LANES)], {
+    stdio: ['ignore', 'inherit', 'inherit'],
+  });
   const [code] = await once(child, 'exit');
-  assert.equal(code, 0, `rows that are not green: npm run -s faults -- --shard ${position}`);
+  assert.equal(code, 0, `rows that are not green: npm run -s faults -- ${chosen.join(' ')}`);
 });
 
 test(`a loss and an outage that are planted are called so${named}`, async () => {

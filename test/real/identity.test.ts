@@ -45,7 +45,7 @@ async function pollux(line: string, of = tier): Promise<string> {
   const env = { POLLUX_NODES: of.urls.join(','), POLLUX_TOKEN: of.token };
   return eventually(`pollux ${line} finds the leader free`, async () => {
     const { stdout, stderr } = await runLine(line.split(' '), { env });
-    return /\b(busy|brokerUnreachable|not?Leader)\b/.test(stderr) ? null : stdout + stderr;
+    return /\b(busy|timedOut|brokerUnreachable|not?Leader)\b/.test(stderr) ? null : stdout + stderr;
   });
 }
 

@@ -152,7 +152,7 @@ async function writeAndKill({ name, servers, killed }: Declared): Promise<void> 
     await master.call('CLIENT', 'KILL', 'USER', `repl-${id}`);
   }
   await master.rpush('orders', ...Array(WRITES).keys());
-  assert.equal(await master.wait(count, ANSWER_TIMEOUT_MS), count);
+  assert.ok((await master.wait(count, ANSWER_TIMEOUT_MS)) >= count);
   master.disconnect();
   await Promise.all(killed.map((at) => servers[at]?.redis.kill()));
   for (const { redis } of behind) redis.signal('SIGCONT');
