@@ -19,7 +19,11 @@ const SHOWN_RULES_CHARACTERS = 120;
 const LOCKED_OUT = 'after a failover to it, applications of that user cannot log in';
 
 const wordsOf = ({ rules }: ServerUser): readonly string[] => rules.split(' ');
-const canLogIn = (user: ServerUser): boolean => wordsOf(user).includes('on') && user.passwords.length > 0;
+/** Slaves log in as users of pollux, so nobody misses a user that could only replicate. */
+const onlyReplicates = (user: ServerUser): boolean =>
+  wordsOf(user).every((word) => !word.includes('+') || /^\+(psync|sync|replconf|ping)$/.test(word));
+const servesApplications = (user: ServerUser): boolean =>
+  wordsOf(user).includes('on') && user.passwords.length > 0 && !onlyReplicates(user);
 
 /** The rules that only `user` has. */
 function ownRules(user: ServerUser, other: ServerUser): string {
@@ -39,10 +43,11 @@ function differencesOfUser(wanted: ServerUser, found: ServerUser) {
       code,
       what: `user ${name}`,
       message: `user ${name} ${text}`,
-      cost: canLogIn(wanted) || canLogIn(found) ? 'behaviour' : 'none',
-      locksOut: takesAway && canLogIn(wanted),
+      cost: servesApplications(wanted) || servesApplications(found) ? 'behaviour' : 'none',
+      locksOut: takesAway && servesApplications(wanted),
       remedy,
     }) as const;
+  if (found.rights === NO_USER && onlyReplicates(wanted)) return [];
   if (found.rights === NO_USER) return [stated('userMissing', `is missing here: ${LOCKED_OUT}`, true)];
   if (wanted.rights === NO_USER) {
     const remedy = `create it on the master too, or run ACL DELUSER ${name} here`;
