@@ -19,9 +19,9 @@ import { RunTally } from './runner/run-tally.ts';
 import {
   batchesOf,
   groupOfTestFile,
+  isAboutServers,
   isInShortRun,
   needsTheMachineAlone,
-  startsServers,
 } from './runner/test-group.ts';
 import { repositoryRoot, walkFiles } from './support/repository.ts';
 import { SHORT_RUN } from './support/run-length.ts';
@@ -50,7 +50,7 @@ const found = (await walkFiles(values.root, 'test')).filter(
   (file) =>
     groupOfTestFile(file) === group &&
     (!values.short || isInShortRun(file)) &&
-    (!values['with-servers'] || startsServers(file, readFileSync(path.join(values.root, file), 'utf8'))),
+    (!values['with-servers'] || isAboutServers(file, readFileSync(path.join(values.root, file), 'utf8'))),
 );
 const wanted = chosen.map((file) => path.relative(values.root, path.resolve(file)));
 const unknown = wanted.filter((file) => !found.includes(file));

@@ -64,7 +64,10 @@ export function batchesOf(files: readonly string[], group: TestGroup): readonly 
 /** Whether no other test file may run beside this one. */
 export const needsTheMachineAlone = (file: string): boolean => ALONE.has(file);
 
-/** Whether a test file starts Redis servers, by its path and its text. These run once more on Valkey. */
-export const startsServers = (file: string, text: string): boolean =>
+/** These take long, and have servers only so that a group exists. */
+const NOT_ABOUT_SERVERS = /^test\/real\/(package|any-text|refused-requests|http-brokers|stalled-node)\./;
+
+/** Whether a test file is about Redis servers, by its path and its text. These run once more on Valkey. */
+export const isAboutServers = (file: string, text: string): boolean =>
   /^test\/(redis\/|real\/faults\.)/.test(file) ||
-  /support\/(redis-server|redis-group|ground)\.ts'/.test(text);
+  (/support\/(redis-server|redis-group|ground)\.ts'/.test(text) && !NOT_ABOUT_SERVERS.test(file));
