@@ -151,7 +151,14 @@ export async function startRedis(options: RedisServerOptions = {}): Promise<Redi
     isRunning: () => child.exitCode === null && child.signalCode === null,
     fileText: () => readFileSync(configFile, 'utf8'),
     client: (clientOptions = {}) => {
-      const client = new Redis({ host: machine.address, port, retryStrategy: () => 50, ...clientOptions });
+      // From 7.2 on `CLIENT SETINFO` would show in the statistics and the ACL log that tests read.
+      const client = new Redis({
+        host: machine.address,
+        port,
+        disableClientInfo: true,
+        retryStrategy: () => 50,
+        ...clientOptions,
+      });
       client.on('error', () => undefined);
       clients.push(client);
       return client;
