@@ -43,7 +43,7 @@ test('a plain server is fit; looking changes nothing and says what adopting it w
   assert.equal(inspection.keys, 2n);
   assert.equal(inspection.persistence, 'none');
   assert.equal(inspection.configFile, server.configFile);
-  assert.match(inspection.version, /^7\./);
+  assert.match(inspection.version, /^(Valkey )?\d+\.\d+\.\d+$/);
   const changes = inspection.changes.join(', ');
   assert.match(changes, /create user pollux-keeper.*take replication from user default/);
   assert.match(changes, /repl-backlog-ttl 0 \(is 3600\).*replicaof 127.0.0.1 1/);
