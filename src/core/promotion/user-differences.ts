@@ -20,8 +20,10 @@ const LOCKED_OUT = 'after a failover to it, applications of that user cannot log
 
 const wordsOf = ({ rules }: ServerUser): readonly string[] => rules.split(' ');
 /** Slaves log in as users of pollux, so nobody misses a user that could only replicate. */
-const onlyReplicates = (user: ServerUser): boolean =>
-  wordsOf(user).every((word) => !word.includes('+') || /^\+(psync|sync|replconf|ping)$/.test(word));
+function onlyReplicates(user: ServerUser): boolean {
+  const allowed = wordsOf(user).filter((word) => word.includes('+'));
+  return allowed.length > 0 && allowed.every((word) => /^\+(psync|sync|replconf|ping)$/.test(word));
+}
 const servesApplications = (user: ServerUser): boolean =>
   wordsOf(user).includes('on') && user.passwords.length > 0 && !onlyReplicates(user);
 
