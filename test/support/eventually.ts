@@ -1,8 +1,9 @@
 /**
  * The limit of a wait for something that never comes. A wait ends by what happens, so a test that passes never sees the
- * limit, however busy the machine is. Only a test that judges time itself names another one.
+ * limit, however busy the machine is. Only a test that judges time itself names another one. `TEST_PATIENCE_MS` shortens
+ * it for somebody who works on a failing test.
  */
-export const PATIENCE_MS = 120_000;
+export const PATIENCE_MS = Number(process.env['TEST_PATIENCE_MS'] ?? 120_000);
 /** The limit of one request. It is shorter, so that a wait can repeat one that hangs. */
 export const ANSWER_TIMEOUT_MS = PATIENCE_MS / 4;
 
