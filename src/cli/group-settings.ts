@@ -15,7 +15,7 @@ type Setting<Value> = {
   readonly text: (value: Value) => string;
 };
 
-type Values = Required<GroupSettings>;
+type Values = { [Name in keyof Required<GroupSettings>]: NonNullable<GroupSettings[Name]> };
 
 const SETTINGS: { readonly [Name in keyof Values]: Setting<Values[Name]> } = {
   policy: {
@@ -47,6 +47,14 @@ const SETTINGS: { readonly [Name in keyof Values]: Setting<Values[Name]> } = {
   detectionMs: {
     title: 'detection',
     option: () => new Option('--detection-ms <ms>', 'silence that raises suspicion').argParser(readCount(1)),
+    text: durationText,
+  },
+  patienceMs: {
+    title: 'patience',
+    option: () =>
+      new Option('--patience-ms <ms>', 'how long a master may be busy before it is moved').argParser(
+        readCount(1),
+      ),
     text: durationText,
   },
   cooldownMs: {

@@ -49,6 +49,8 @@ const settingsShape = {
     .meta({ description: 'seconds without its slaves after which a master stops; 0: it does not' }),
   /** Silence that raises suspicion. */
   detectionMs: detectionMsSchema,
+  /** How long a master may be busy: its host accepts connections, and the server does not answer. */
+  patienceMs: z.int().min(LIMITS.shortestDetectionMs).max(LIMITS.longestPatienceMs).optional(),
   /** How long the group is left alone after an automatic failover, unless that is acknowledged; 0: not at all. */
   cooldownMs: z.int().min(0).max(LIMITS.longestCooldownMs),
   /** Where the servers' users are declared. Without it pollux writes files that are valid either way. */
@@ -67,6 +69,7 @@ export const groupDeclarationSchema = z.strictObject({
   onShortage: settingsShape.onShortage.default(GROUP_DEFAULTS.onShortage),
   timeFenceSeconds: settingsShape.timeFenceSeconds.default(GROUP_DEFAULTS.timeFenceSeconds),
   detectionMs: settingsShape.detectionMs.default(GROUP_DEFAULTS.detectionMs),
+  patienceMs: settingsShape.patienceMs,
   cooldownMs: settingsShape.cooldownMs.default(GROUP_DEFAULTS.cooldownMs),
   usersIn: settingsShape.usersIn,
   owner: noteSchema.default(''),

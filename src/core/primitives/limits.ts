@@ -267,6 +267,7 @@ export const LIMITS = {
   /** Shortest and longest silence before suspicion that a group may ask for. */
   shortestDetectionMs: 100,
   longestDetectionMs: 60_000,
+  longestPatienceMs: 3_600_000,
   /** A detection time holds so many probes at least, or one late answer would be a suspicion. */
   probesPerDetection: 2,
   /** Longest time for which automatic action may be stopped before it goes on by itself. */

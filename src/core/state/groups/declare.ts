@@ -39,7 +39,7 @@ import { AS_FOUND_LEVEL, asFoundShape } from './as-found.ts';
 import { refuseUnknownReplica, requireGroup } from './group-changes.ts';
 import { beginRelease, recordsAtAdoption } from './releases.ts';
 import { RESTARTS_LEVEL } from './restart-state.ts';
-import { changeText, groupChangeShape, settingsAfter } from './settings.ts';
+import { changeText, groupChangeShape, PATIENCE_LEVEL, settingsAfter } from './settings.ts';
 import { USERS_LEVEL, userRecordSchema } from './user-record.ts';
 
 /** Declares a broker group. It starts fenced for its first epoch (adoption), with the history record of that. */
@@ -401,13 +401,16 @@ export const DECLARATION_COMMANDS = [
       restored: 2,
       'restored.retained': RESTARTS_LEVEL,
       usersIn: AS_FOUND_LEVEL,
+      patienceMs: PATIENCE_LEVEL,
       users: USERS_LEVEL,
       asFound: AS_FOUND_LEVEL,
       includes: AS_FOUND_LEVEL,
     },
   }),
   groupCommandRule(groupRemoveSchema, groupRemove, 'routes', { fields: { releasedWallMs: AS_FOUND_LEVEL } }),
-  groupCommandRule(groupSetSchema, groupSet, 'routes', { fields: { usersIn: AS_FOUND_LEVEL } }),
+  groupCommandRule(groupSetSchema, groupSet, 'routes', {
+    fields: { usersIn: AS_FOUND_LEVEL, patienceMs: PATIENCE_LEVEL },
+  }),
   groupCommandRule(groupTakeSchema, groupTake, 'phase', {
     fields: { users: USERS_LEVEL, asFound: AS_FOUND_LEVEL },
   }),

@@ -12,6 +12,10 @@ const writePolicySchema = z.enum(['async', 'any-one', 'majority', 'cross-idc', '
 
 const timeFenceSecondsSchema = z.int().min(0).max(LIMITS.timeFenceSeconds);
 const cooldownMsSchema = z.int().min(0).max(LIMITS.longestCooldownMs);
+const patienceMsSchema = z.int().min(LIMITS.shortestDetectionMs).max(LIMITS.longestPatienceMs);
+
+/** The feature level from which a group can have `patienceMs`. */
+export const PATIENCE_LEVEL = 4;
 
 export const groupSettingsShape = {
   policy: writePolicySchema,
@@ -20,6 +24,8 @@ export const groupSettingsShape = {
   timeFenceSeconds: timeFenceSecondsSchema,
   /** Silence after which the master is suspected. */
   detectionMs: detectionMsSchema,
+  /** How long a master may be busy: its host accepts connections, and the server does not answer. */
+  patienceMs: patienceMsSchema.optional(),
   /** How long the group is left alone after an automatic failover; 0: not at all. */
   cooldownMs: cooldownMsSchema,
   usersIn: usersInSchema.optional(),
@@ -31,6 +37,7 @@ export const groupChangeShape = {
   onShortage: onShortageSchema.nullable(),
   timeFenceSeconds: timeFenceSecondsSchema.nullable(),
   detectionMs: detectionMsSchema.nullable(),
+  patienceMs: patienceMsSchema.optional(),
   cooldownMs: cooldownMsSchema.nullable(),
   usersIn: usersInSchema.optional(),
 } satisfies Record<keyof typeof groupSettingsShape, z.ZodType>;
