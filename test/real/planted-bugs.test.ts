@@ -42,6 +42,7 @@ for (const name of QUICK) {
   });
 }
 
+// simulation/scenarios.test.ts replays each scenario without its bug.
 for (const mutant of MUTANTS) {
   const { name, scenario } = mutant;
   if (scenario === undefined) continue;
@@ -50,9 +51,10 @@ for (const mutant of MUTANTS) {
     const uproot = copy.plant(mutant);
     const found = await huntInScenario(copy.directory, scenario);
     uproot();
-    assert.ok(found.caught, found.caught ? '' : found.why);
-    const asItIs = await huntInScenario(copy.directory, scenario);
-    assert.deepEqual(asItIs, { caught: false, seeds: 1, why: 'no violation' });
+    assert.ok(
+      found.caught,
+      found.caught ? '' : `${found.why}; try: npm run -s sim:mutants -- --reseed --only ${name}`,
+    );
   });
 }
 
@@ -66,4 +68,7 @@ test('a change that breaks nothing is not called a bug', async () => {
   };
   const found = await huntFor(harmless);
   assert.deepEqual(found, { caught: false, seeds: LIVES, why: 'no violation' });
+  assert.ok(copy !== null);
+  const replayed = await huntInScenario(copy.directory, 'master-that-dies');
+  assert.deepEqual(replayed, { caught: false, seeds: 1, why: 'no violation' });
 });

@@ -54,6 +54,9 @@ async function lives(directory: string, line: readonly string[]): Promise<Hunt> 
 export const hunt = (directory: string, profile: string, seeds: number, first = 1): Promise<Hunt> =>
   lives(directory, ['--profile', profile, '--seeds', String(seeds), '--first', String(first), '--stop']);
 
+export const scenarioFile = (scenario: string): string =>
+  path.join(repositoryRoot, 'test', 'scenarios', `${scenario}.json`);
+
 /** One run: that of a kept scenario. */
 export const huntInScenario = (directory: string, scenario: string): Promise<Hunt> =>
-  lives(directory, ['--replay', path.join(repositoryRoot, 'test', 'scenarios', `${scenario}.json`)]);
+  lives(directory, ['--replay', scenarioFile(scenario)]);

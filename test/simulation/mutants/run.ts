@@ -10,10 +10,12 @@ import { type Hunt, hunt, huntInScenario } from './hunt.ts';
 import { MUTANTS } from './list.ts';
 import { DEFAULT_SEEDS, type Mutant } from './mutant.ts';
 import { PlantedCopy } from './plant.ts';
+import { reseed } from './reseed.ts';
 
 const USAGE = `usage: npm run -s sim:mutants [-- OPTIONS]
   --only NAME    this one, or all of this profile (may be repeated)
   --shard I/N    every Nth one, beginning with the Ith
+  --reseed       first give another seed to each kept scenario that no longer shows its bug
   --list         say which there are
   --json         one object as the last line
 `;
@@ -34,6 +36,7 @@ function parseCall() {
       options: {
         only: { type: 'string', multiple: true, default: [] },
         shard: { type: 'string', default: '1/1' },
+        reseed: { type: 'boolean', default: false },
         list: { type: 'boolean', default: false },
         json: { type: 'boolean', default: false },
       },
@@ -126,6 +129,9 @@ async function main(): Promise<boolean> {
   }
   const copy = new PlantedCopy(repositoryRoot);
   try {
+    if (call.reseed)
+      for (const scenario of new Set(mutants.flatMap((mutant) => mutant.scenario ?? [])))
+        await reseed(copy, scenario);
     const { control, rows } = await huntAll(copy, mutants);
     const survivors = rows.filter((row) => !row.hunt.caught).map(({ name }) => name);
     // A control that did not run at all proves nothing either.
