@@ -4,7 +4,7 @@
  *
  * The list of files is explicit, and a run in which nothing was executed fails: the runner of Node alone calls an
  * empty run, and a file without tests, a success. `unit` is everything that is quick and in one process; `real`
- * (test/real/) starts processes. Most of those wait for most of their time, and two files run at once; those that
+ * (test/real/) starts processes. Most of those wait for most of their time, so several files run at once; those that
  * measure, or need all processors themselves, come after the others and one after the other.
  */
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
@@ -25,8 +25,10 @@ import {
 } from './runner/test-group.ts';
 import { repositoryRoot, walkFiles } from './support/repository.ts';
 import { SHORT_RUN } from './support/run-length.ts';
+import { type Lanes, sideBySide } from './support/side-by-side.ts';
 
-const REAL_FILES_AT_ONCE = 2;
+const REAL_FILES_AT_ONCE: Lanes = { least: 2, most: 6 };
+const UNIT_BATCHES_AT_ONCE: Lanes = { least: availableParallelism(), most: availableParallelism() + 2 };
 /** For a process that hangs; each wait within a test has a limit of its own that is shorter. */
 const PROCESS_TIMEOUT_MS = 1_800_000;
 
@@ -105,22 +107,13 @@ async function runBatch(batch: readonly string[]): Promise<void> {
   else for await (const chunk of events.compose(new spec())) process.stdout.write(String(chunk));
 }
 
-/** Each lane takes the next batch once its own is over: the runner of Node reports in the order of the files. */
-async function runAll(some: readonly (readonly string[])[], lanes: number): Promise<void> {
-  const waiting = [...some];
-  const lane = async (): Promise<void> => {
-    for (let batch = waiting.shift(); batch !== undefined; batch = waiting.shift()) await runBatch(batch);
-  };
-  await Promise.all(Array.from({ length: lanes }, lane));
-}
-
 const isAlone = (batch: readonly string[]): boolean => batch.some(needsTheMachineAlone);
-const lanes = group === 'real' ? REAL_FILES_AT_ONCE : availableParallelism();
-await runAll(
+await sideBySide(
   batches.filter((batch) => !isAlone(batch)),
-  lanes,
+  group === 'real' ? REAL_FILES_AT_ONCE : UNIT_BATCHES_AT_ONCE,
+  runBatch,
 );
-await runAll(batches.filter(isAlone), 1);
+for (const batch of batches.filter(isAlone)) await runBatch(batch);
 
 // Source maps name the file of the source tree, whichever is run.
 const verdict = tally.verdict(files.map((file) => path.join(values.root, file)));
