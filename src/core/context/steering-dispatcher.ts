@@ -77,6 +77,7 @@ function createPaths() {
       }
       return number;
     },
+    viaOf: (server: string): NodeName | null => paths.get(server)?.via ?? null,
     clear(): void {
       paths.clear();
       unknown = 0;
@@ -134,6 +135,9 @@ export function createSteeringDispatcher({ takeId, isWatchOnly, accountsOf }: St
       const entry = outstanding.get(busy.get(replicaKey(ref)) ?? -1);
       return entry !== undefined && !givesWay(entry.action);
     },
+
+    /** The node that the last action on this server went through; null for this one. */
+    lastVia: (ref: ReplicaRef): NodeName | null => paths.viaOf(replicaKey(ref)),
 
     /** Builds the effect for one action; null while another one is out for the same server. */
     issue(

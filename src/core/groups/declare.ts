@@ -464,7 +464,11 @@ function inspectAll(
   const others = voters
     .map(({ node }) => node)
     .filter((node) => node !== self && context.hears(node, currentInstant()));
-  for (const { id, endpoints } of declaration.replicas) look(id, endpoints.client, [null, ...others]);
+  for (const { id, endpoints } of declaration.replicas) {
+    // Files are written in turn, so a path that is known to fail would cost a timeout for each server.
+    const first = proveWritable ? context.dispatcher.lastVia({ group: key, replica: id }) : null;
+    look(id, endpoints.client, [...new Set([first, null, ...others])]);
+  }
 }
 
 function groupAddCommand(
