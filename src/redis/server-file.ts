@@ -145,8 +145,9 @@ export async function writeServerFile(
   session.close();
   const copies = write.value.leftOut.map(savedCopyOf);
   const written = await withWriter(settings, target, async (writer, users) => {
+    const sessions = users.filter((name) => sessionOrderOf(name) !== null);
     const answer = await writer.transact([
-      ...deleteUsers(users.filter((name) => sessionOrderOf(name) !== null || isGrant(name))),
+      ...deleteUsers([...sessions, ...users.filter(isGrant)]),
       ...accountCommands(settings, target, [KEEPER_USER, PROBE_USER]),
       DISABLE_WRITER,
       setCommand([
@@ -161,6 +162,8 @@ export async function writeServerFile(
       ...createUsers(copies),
       ...write.value.commands,
       ...deleteUsers(namesOf(copies)),
+      // A deposed leader gives way only while it sees the name of a newer session.
+      ...createUsers(sessions.map((name) => ({ name, rules: ['off'] }))),
       ...followAgain,
     ]);
     if (!answer.ok && first) await writer.ask(['ACL', 'DELUSER', PROBE_USER]);

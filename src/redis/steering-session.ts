@@ -312,7 +312,8 @@ async function takeOver(
   if (!marking.ok) return marking;
   const [marked, dropped, created, users] = await Promise.all([
     Promise.all(marking.value.map(keeper.ask)),
-    keeper.ask(['ACL', 'DELUSER', own.username]),
+    // A writer that has looked already would put the new user into the file.
+    keeper.ask(['ACL', 'DELUSER', own.username, WRITER_USER]),
     keeper.ask(['ACL', 'SETUSER', own.username, ...steeringRules(own.password)]),
     keeper.askForStrings(['ACL', 'USERS']),
   ]);

@@ -45,6 +45,17 @@ test('saved users survive a second preparation, and come back with the fence aft
   assert.match(server.fileText(), /^user shop .*\(~cart:\* .*\+set\)/m);
 });
 
+test('a deposed leader stays out after its successor has written the file', async (t) => {
+  const { server, driver, target } = await serverWith(t, 'unknown', [SHOP]);
+  await steerDone(driver, target, PREPARE);
+  await server.kill();
+  await server.start();
+  await steerDone(createTestDriver(t), target, { kind: 'restoreUsers' }, 2);
+  assert.match(server.fileText(), /^user shop /m);
+  const late = await steer(createTestDriver(t), target, { ...PREPARE, prepare: false }, 1);
+  assert.equal(late.kind === 'failed' && late.reason, 'superseded');
+});
+
 test('the break-glass page restores saved users without pollux', async (t) => {
   const server = await serverFor(t, { config: [SHOP.replace('shop', 'pollux-saved:shop')] });
   const page = readFileSync(join(repositoryRoot, 'deploy/redis/break-glass.md'), 'utf8');

@@ -211,7 +211,7 @@ const SERVERS: readonly Omit<Mutant, 'profile'>[] = [
   {
     name: 'persist-a-grant',
     file: 'src/redis/server-file.ts',
-    find: '      ...deleteUsers(users.filter((name) => sessionOrderOf(name) !== null || isGrant(name))),\n',
+    find: '      ...deleteUsers([...sessions, ...users.filter(isGrant)]),\n',
     replace: '',
   },
 ];
