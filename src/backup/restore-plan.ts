@@ -126,6 +126,20 @@ function* groups(sides: Sides): Generator<Item> {
   }
 }
 
+/** The lost tier may have finished or given up a change of servers, so a restore names it and does not go on with it. */
+function* serverChanges({ saved, held }: Sides): Generator<Item> {
+  for (const { key, replicas, pendingServers = [] } of saved.tierId === held.tierId
+    ? []
+    : saved.groups.values()) {
+    const changing = replicas.filter(({ joining, leaving, drainedBy }) => joining ?? leaving ?? drainedBy);
+    const names = [...changing, ...pendingServers.map(({ server }) => server)].map(
+      ({ id, endpoints }) => `${id} (${endpoints.client})`,
+    );
+    const add = `being added, drained or removed: ${names.join(', ')}; see deploy/change-servers.md`;
+    if (names.length > 0) yield { kind: 'change of servers', name: key, saved: names, held: undefined, add };
+  }
+}
+
 function* readers(sides: Sides): Generator<Item> {
   const isSameTier = sides.saved.tierId === sides.held.tierId;
   for (const key of sides.saved.groups.keys()) {
@@ -346,7 +360,9 @@ export function planRestore(backup: Backup, tier: Backup, options: RestoreOption
   const items =
     options.topics.length > 0
       ? [...topics(sides)].filter(({ name }) => options.topics.includes(name))
-      : [groups, readers, brokerSets, brakes, topics, configuration].flatMap((of) => [...of(sides)]);
+      : [groups, serverChanges, readers, brokerSets, brakes, topics, configuration].flatMap((of) => [
+          ...of(sides),
+        ]);
   const steps = items
     .filter(({ saved, held }) => !isDeepStrictEqual(saved, held))
     .map((item) => stepFor(item, tier.state, options));

@@ -116,9 +116,11 @@ const drillListAnswerSchema = z.object({ drills: z.array(drillSummarySchema) });
 
 export const idcSchema = z.object({
   name: knownNameSchema,
-  /** Masters leave a `draining` IDC; a `drained` one has none, and gets one only where nothing else can be proven. */
+  /** Something still needs a `draining` IDC, and nothing a `drained` one. Both get a master only where nothing else can be proven. */
   state: z.enum(['active', 'draining', 'drained']),
   masters: countSchema,
+  /** Once its evacuation is completed: what would notice if it were switched off. */
+  neededBy: z.array(z.object({ message: z.string(), needsOperator: z.boolean() })).optional(),
 });
 
 /** A group is meant within the cluster of the query. */

@@ -46,6 +46,7 @@ import {
   nameSchema,
   noteSchema,
 } from './scalars.ts';
+import { serverChangeEndpoints } from './server-changes.ts';
 import { nodeListAnswerSchema, statusAnswerSchema } from './status.ts';
 import { resumeRequestSchema, stopListAnswerSchema, stopRequestSchema } from './stops.ts';
 import { tailAnswerSchema, tailQuerySchema } from './tails.ts';
@@ -415,6 +416,7 @@ export const ENDPOINTS = {
   ...forcedFailoverEndpoints,
   ...adoptionEndpoints,
   ...replicaTakeEndpoints,
+  ...serverChangeEndpoints,
   ...drillEndpoints,
   ...readerEndpoints,
   ...topicEndpoints,

@@ -225,12 +225,25 @@ export const groupReplicaSchema = z.object({
   evidence: z.array(evidenceSchema),
 });
 
+const serverChangeSchema = z.object({
+  replica: knownNameSchema,
+  address: addressSchema,
+  /** Today: preparing, joining, draining, drained, leaving, releasing or away. */
+  stage: z.string(),
+  message: z.string(),
+  /** It does not go on by itself; the message says what helps. */
+  needsOperator: z.boolean(),
+});
+export type ServerChange = z.infer<typeof serverChangeSchema>;
+
 export const groupDetailSchema = groupSummarySchema.extend({
   ...settingsShape,
   /** These two were released as numbers, and an answer keeps its type. */
   detectionMs: millisecondsSchema,
   cooldownMs: millisecondsSchema,
   replicas: z.array(groupReplicaSchema),
+  /** Servers that are being added, drained or removed; left out if there is none. */
+  serverChanges: z.array(serverChangeSchema).optional(),
   capabilities: z.object({ canRevoke: z.boolean(), syncSetAuthor: z.enum(['pollux', 'master']) }),
   /** Rules in force, oldest first. */
   syncSets: z.array(syncSetSchema),

@@ -37,6 +37,7 @@ import { keyValueGet, keyValueList, keyValueRemove, keyValueSet } from './endpoi
 import { passwordChange, passwordFinish, passwordList } from './endpoints/passwords.ts';
 import { readerAdd, readerList, readerRemove } from './endpoints/readers.ts';
 import { releaseForget, releaseGet, releaseRetry } from './endpoints/releases.ts';
+import { replicaAdd, replicaOrder } from './endpoints/server-changes.ts';
 import {
   drillAbort,
   drillBegin,
@@ -86,6 +87,8 @@ export const SERVED_ENDPOINTS: Readonly<Record<Exclude<EndpointName, 'route' | '
   groupGet,
   groupChange,
   groupTake,
+  replicaAdd,
+  replicaOrder,
   replicaTake,
   groupAcknowledge,
   groupRemove,

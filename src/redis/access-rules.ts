@@ -197,6 +197,7 @@ export const steeringRules = (password: string): readonly string[] =>
     '+info',
     '+ping',
     '+pubsub|numsub',
+    '+wait',
     '&*',
   );
 

@@ -98,6 +98,8 @@ const REQUEST_LINES: { readonly [Name in AdminEndpoint]: RequestLine<(typeof END
   groupRemove: 'change DELETE /v1/groups/:group',
   groupAlign: 'change POST /v1/groups/:group/align',
   groupTake: 'change POST /v1/groups/:group/take',
+  replicaAdd: 'change POST /v1/groups/:group/replicas',
+  replicaOrder: 'change POST /v1/groups/:group/replicas/:replica/orders',
   replicaTake: 'change POST /v1/groups/:group/replicas/:replica/take',
   groupAcknowledge: 'change POST /v1/groups/:group/acknowledge',
   failover: 'change POST /v1/groups/:group/failover',

@@ -26,6 +26,8 @@ export const SDK_LIMITS = {
   /** A master that refuses writes for want of slaves is asked again at once so often, and believed after so long. */
   retriesAtOnce: 3,
   shortForMs: 500,
+  /** The first WAIT on a new connection blocks for at most this long. */
+  firstWaitRoundMs: 40,
   /** A write that comes so long after its last refusal finds out anew whether it has slaves. */
   shortForgottenMs: 2_000,
   /** How long a group that just failed is passed over while another one takes writes. */

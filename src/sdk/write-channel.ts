@@ -69,6 +69,11 @@ export class WriteChannel {
   /** Since when every write was refused for want of slaves; null while the master takes writes. */
   #shortSinceMs: number | null = null;
   #lastShortMs = 0;
+  /**
+   * New terms often mean a slave that is just attaching. It misses the request of a WAIT that began before, and confirms by
+   * itself only once a second. So the first rounds are short, and each is twice as long as the last.
+   */
+  #roundMs: number = SDK_LIMITS.firstWaitRoundMs;
   #wake: (() => void) | null = null;
   readonly #done: Promise<void>;
 
@@ -153,8 +158,10 @@ export class WriteChannel {
     // Nobody asked in between, so nobody knows that it was short of slaves all the time.
     if (nowMs - this.#lastShortMs > SDK_LIMITS.shortForgottenMs) this.#shortSinceMs = null;
     const latestMs = Math.max(...[...batch, ...this.#written].map((write) => write.deadlineMs));
+    const roundMs = Math.min(this.#settings.waitRoundMs, this.#roundMs);
+    this.#roundMs = 2 * roundMs;
     // WAIT takes 0 for "for ever".
-    const waitMs = Math.max(1, Math.min(this.#settings.waitRoundMs, Math.ceil(latestMs - nowMs)));
+    const waitMs = Math.max(1, Math.min(roundMs, Math.ceil(latestMs - nowMs)));
     const session = connection.sessions();
     const pipeline = connection.redis.pipeline();
     for (const { key, fields } of batch) pipeline.call('XADD', key, '*', ...fields);

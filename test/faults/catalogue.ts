@@ -10,6 +10,7 @@ import { OPERATORS } from './catalogue/operators.ts';
 import { PARTITIONS } from './catalogue/partitions.ts';
 import { PLANTED } from './catalogue/planted.ts';
 import { RESTARTS } from './catalogue/restarts.ts';
+import { SERVER_CHANGES } from './catalogue/server-changes.ts';
 import { SERVERS } from './catalogue/servers.ts';
 import { SETTINGS } from './catalogue/settings.ts';
 import { USERS } from './catalogue/users.ts';
@@ -20,6 +21,7 @@ export const FAMILIES: Readonly<Record<string, readonly Fault[]>> = {
   settings: SETTINGS,
   identities: IDENTITIES,
   restarts: RESTARTS,
+  'server-changes': SERVER_CHANGES,
   nodes: NODES,
   partitions: PARTITIONS,
   links: LINKS,

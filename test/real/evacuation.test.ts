@@ -63,7 +63,8 @@ async function drilled(...line: readonly string[]): Promise<{ drill: DrillDetail
   const { drill } = await pollux<{ drill: DrillDetail }>(...line);
   running = false;
   await watch;
-  for (const group of GROUPS)
+  // An evacuation takes the slaves of its IDC out of the sync sets.
+  for (const group of drill.kind === 'return' ? GROUPS : [])
     await eventually(`${group} is whole`, async () => isWhole(await ground.group(group)));
   return { drill, most };
 }

@@ -46,7 +46,7 @@ export function planText(paint: Paint, group: PlannedGroup, plan: GroupPlanAnswe
   ].join('');
 }
 
-function serverTable(paint: Paint, plan: GroupPlanAnswer): string {
+export function serverTable(paint: Paint, plan: GroupPlanAnswer): string {
   return table(
     paint,
     [
@@ -80,7 +80,7 @@ function serverTable(paint: Paint, plan: GroupPlanAnswer): string {
   );
 }
 
-function changeLines(plan: GroupPlanAnswer): string {
+export function changeLines(plan: GroupPlanAnswer): string {
   return plan.servers
     .filter(({ inspection }) => inspection !== null)
     .map(({ replica, inspection }) => {
@@ -99,14 +99,14 @@ function problemLines(paint: Paint, plan: GroupPlanAnswer): string {
   return findingLines(paint.bad('!'), [...plan.problems, ...ofServers]);
 }
 
-function findingLines(mark: string, findings: GroupPlanAnswer['problems']): string {
+export function findingLines(mark: string, findings: GroupPlanAnswer['problems']): string {
   const lines = findings.map(
     ({ replica, code, message }) => `${mark} ${replica ?? 'the group'}: ${message} (${code})`,
   );
   return lineList([...new Set(lines)]);
 }
 
-function survivalTable(paint: Paint, plan: GroupPlanAnswer): string {
+export function survivalTable(paint: Paint, plan: GroupPlanAnswer): string {
   const words = {
     zeroLoss: paint.good('zero loss'),
     writesGoOn: paint.good('writes go on'),

@@ -40,6 +40,7 @@ export function groupText(paint: Paint, group: GroupDetail): string {
   return [
     `${headText(paint, group)}\n`,
     section(paint, 'REPLICAS', replicaTable(paint, group)),
+    section(paint, 'CHANGES OF SERVERS', changeTable(paint, group)),
     section(paint, 'SEEN BY', evidenceTable(paint, group)),
     protectionSection(paint, group.protection),
     alertSection(paint, group.alerts),
@@ -117,6 +118,16 @@ function replicaTable(paint: Paint, group: GroupDetail): string {
       ],
     ),
   );
+}
+
+function changeTable(paint: Paint, { serverChanges }: GroupDetail): string {
+  const rows = serverChanges?.map(({ replica, address, stage, message }) => [
+    replica,
+    address,
+    stage,
+    message,
+  ]);
+  return rows === undefined ? '' : table(paint, ['REPLICA', 'ADDRESS', 'STAGE', 'DETAIL'], rows);
 }
 
 function evidenceTable(paint: Paint, group: GroupDetail): string {

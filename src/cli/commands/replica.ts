@@ -9,6 +9,7 @@ import { done, failed, failureOutcome } from '../outcome.ts';
 import { type Register, subcommands } from '../register.ts';
 import { facts, lineList } from '../terminal.ts';
 import { replicaRelease } from './forced-failover.ts';
+import { serverChangeCommands } from './server-changes.ts';
 
 function consequenceOf({ managed, taken, needsUnsafe, keys }: ReplicaPlan): string {
   if (managed) return 'There is nothing to do.';
@@ -95,4 +96,4 @@ const replicaConfig = (register: Register): Command =>
     },
   );
 
-export const replica = subcommands(replicaTake, replicaRelease, replicaConfig);
+export const replica = subcommands(...serverChangeCommands, replicaTake, replicaRelease, replicaConfig);

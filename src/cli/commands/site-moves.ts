@@ -21,6 +21,7 @@ import { done, EXIT, failed, failureOutcome, neverShown, type Outcome } from '..
 import { type Complete, type Invocation, type Register, subcommands } from '../register.ts';
 import { facts, type Paint, section, table } from '../terminal.ts';
 import { durationText, scopeText, timeText } from '../words.ts';
+import { drainedText, evacuatedOutcome } from './drained-idc.ts';
 
 type Outlook = NonNullable<DrillPlanAnswer['rows'][number]['move']>['after'];
 
@@ -140,7 +141,7 @@ export const idcTable = (paint: Paint, idcs: readonly IdcAnswer[]): string =>
       state === 'active' ? paint.good(state) : paint.warning(state),
       String(masters),
     ]),
-  );
+  ) + idcs.map((idc) => drainedText(paint, idc)).join('');
 
 export const drillLine = (paint: Paint, drill: DrillSummary): string =>
   `${drillName(drill)} by ${drill.by}: ${paintedDrillOutcome(paint, drill.outcome)}, ${countsText(drill)} (${drill.id})`;
@@ -180,6 +181,8 @@ async function followDrill(
     };
   }
   const shown = drillText(invocation.paint, drill);
+  if (drill.outcome === 'completed' && drill.kind === 'evacuation')
+    return evacuatedOutcome(invocation, drill.idc, { started, drill }, shown);
   if (drill.outcome === 'completed') return done({ started, drill }, shown);
   const message =
     drill.outcome === 'aborted'

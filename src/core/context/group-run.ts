@@ -10,12 +10,12 @@ import { unreachable } from '../primitives/assert.ts';
 import type { Incarnation, ReplicaId } from '../primitives/identifiers.ts';
 import type { SteeringProgress } from '../promotion/change-view.ts';
 import type { ServerProfile } from '../promotion/server-profile.ts';
-import type { Finding } from '../promotion/steering.ts';
+import type { Finding, SteerOutcome } from '../promotion/steering.ts';
 import type { CommandType } from '../state/command.ts';
 import type { AccountsVersion } from '../state/groups/accounts.ts';
 import type { Checkpoint } from '../state/groups/restart-state.ts';
 import type { ServerNotes } from '../state/groups/server-notes-state.ts';
-import type { BrokerGroup, HistoryCandidate, SuspicionOutcome } from '../state/state.ts';
+import type { BrokerGroup, HistoryCandidate, PendingServer, SuspicionOutcome } from '../state/state.ts';
 import type { HistoryEvidence } from '../state/state-parts.ts';
 import type { Asker } from './effects.ts';
 import { newUpkeepRun, type UpkeepRun } from './upkeep-run.ts';
@@ -112,6 +112,17 @@ export type Return = {
   readonly untilMs: number;
 };
 
+/** How far this leader is with the task of a pending server. */
+export type PendingRun = {
+  readonly pending: PendingServer;
+  actionsDone: number;
+  failures: number;
+  dueMs: number;
+  outcome: SteerOutcome | null;
+  /** The last error that the server itself answered with. */
+  refusal: string | null;
+};
+
 export type GroupRun = {
   /** Phase and epoch that the fields below belong to. */
   phaseKey: string;
@@ -156,6 +167,7 @@ export type GroupRun = {
   /** Replicas that were let in under this leader; see `waitsForItsTurn`. */
   readonly returns: Map<ReplicaId, Return>;
   readonly upkeep: UpkeepRun;
+  readonly pendingServers: Map<ReplicaId, PendingRun>;
   /** What the running masters of a restored group were granted by the lost tier. */
   readonly grantsRead: Map<
     ReplicaId,
@@ -205,6 +217,7 @@ export const newGroupRun = (nowMs: number): GroupRun => ({
   returns: new Map(),
   userRestores: new Map(),
   upkeep: newUpkeepRun(),
+  pendingServers: new Map(),
   watches: new Map(),
   comparison: {
     epoch: 0,

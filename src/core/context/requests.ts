@@ -17,6 +17,7 @@ import { accepted, type RefusalCode, type Result, refused } from '../primitives/
 import type { SurvivalRow } from '../promotion/predict.ts';
 import type { Inspection } from '../promotion/steering.ts';
 import type { Command } from '../state/command.ts';
+import type { ReplicaAdd, ReplicaOrder } from '../state/groups/server-changes.ts';
 import { SERVER_NOTES_LEVEL, type SettingValues } from '../state/groups/server-notes-state.ts';
 import type { DrillKind } from '../state/site-moves/drill-state.ts';
 
@@ -225,6 +226,24 @@ export type ClientRequest =
       readonly replica: ReplicaId;
       readonly planOnly: boolean;
       readonly unsafe: boolean;
+      readonly by: string;
+    }
+  /** Preflight, then (unless planOnly) commit; the change goes on by itself. */
+  | {
+      readonly type: 'addReplica';
+      readonly group: GroupKey;
+      readonly server: ReplicaAdd['server'];
+      readonly replaces: ReplicaId | null;
+      readonly alignSettings: boolean;
+      readonly planOnly: boolean;
+      readonly by: string;
+    }
+  | {
+      readonly type: 'orderReplica';
+      readonly group: GroupKey;
+      readonly replica: ReplicaId;
+      readonly order: ReplicaOrder['order'];
+      readonly planOnly: boolean;
       readonly by: string;
     }
   /** What an evacuation or a return would do; begun by the command drill.begin. */

@@ -10,6 +10,7 @@ import type { SteerDone } from '../context/steering-dispatcher.ts';
 import type { ServerReport } from '../detection/evidence.ts';
 import { isReceiving } from '../detection/suspicion.ts';
 import { must, unreachable } from '../primitives/assert.ts';
+import { commandFor } from '../primitives/command-line.ts';
 import type { Incarnation, ReplicaId } from '../primitives/identifiers.ts';
 import type { Instant } from '../primitives/instant.ts';
 import { type ChangeStep, isMember, type ReplicaState } from '../promotion/change-view.ts';
@@ -25,6 +26,8 @@ import { noteFloor, reachableReads, reigningIncarnation, suspectMaster } from '.
 import { keepsTail, tailSteered } from './old-master-tail.ts';
 import { driveMove, expireMove, moveSteered } from './planned-move.ts';
 import { tendRetained } from './retained.ts';
+import { tendPendingServers } from './server-changes/pending-servers.ts';
+import { advanceStages, showSetAside } from './server-changes/stages.ts';
 import { fileAttempted, noteLockedOut, serverChecked, watchServers } from './settings-watch.ts';
 import { absencesText, noteAbsences } from './upkeep/absences.ts';
 import { repairLinks } from './upkeep/link-repair.ts';
@@ -50,6 +53,8 @@ export function superviseActive(
   noteFloor(context, group, run);
   keepCheckpoint(context, group, run, now);
   tendRetained(context, group, run, now);
+  tendPendingServers(context, group, run, now);
+  showSetAside(context, group, now);
   noteAbsences(context, group, run, now);
   expireMove(context, group, run, now);
   noteLockedOut(context, group, now);
@@ -58,6 +63,7 @@ export function superviseActive(
   compareServers(context, group, run, now);
   if (noteLineage(context, group, run, now)) return;
   if (driveMove(context, group, run, now)) return;
+  if (advanceStages(context, group, run, now)) return;
   noteShortage(context, group, run, now);
   repairLinks(context, group, run, now);
   // Writes are acknowledged again once enough members follow: they are all told in one go, not one after the other.
@@ -75,13 +81,15 @@ function nextStep(context: Context, group: BrokerGroup, run: GroupRun, now: Inst
   );
   const replicas = new Map<ReplicaId, ReplicaState>();
   for (const { id } of group.replicas) {
-    const fresh = reads.get(id) ?? null;
+    const isDead = isSlaveDead(context, group, id, now);
+    const fresh = isDead ? null : (reads.get(id) ?? null);
     const own = context.evidenceStore.of({ group: group.key, replica: id })?.answered ?? null;
     const report = fresh ?? own?.report ?? null;
     replicas.set(id, {
       report: report === null ? null : asToldToFollow(run, id, report, now),
       askedMs: own !== null && own.report === report ? own.atMs - own.answerMs : null,
       reachable: fresh !== null,
+      isDead,
       awayForMs: awayForMs(context, group, run, id, fresh, now),
     });
   }
@@ -97,6 +105,28 @@ function nextStep(context: Context, group: BrokerGroup, run: GroupRun, now: Inst
     nowMs: now.monotonicMs,
     removeAfterMs: removeAfterMs(group),
   });
+}
+
+/**
+ * Whether a slave has just died, so that nobody waits for it or believes its last report. Its probe's connection has ended,
+ * and a new one was refused. That alone may be a firewall in front of this node, so the master has to have lost as many
+ * links of members. After `removeAfterMs` the ordinary rules take over.
+ */
+function isSlaveDead(context: Context, group: BrokerGroup, id: ReplicaId, now: Instant): boolean {
+  const evidenceOf = (replica: ReplicaId) => context.evidenceStore.of({ group: group.key, replica });
+  const refuses = (replica: ReplicaId): boolean => {
+    const evidence = evidenceOf(replica);
+    if (evidence?.link !== 'down' || evidence.newest.outcome.kind !== 'refused') return false;
+    return now.monotonicMs - (evidence.disconnectedAtMs ?? 0) < removeAfterMs(group);
+  };
+  if (id === group.master || !refuses(id)) return false;
+  const members = (activeSyncSet(group)?.members ?? []).map(({ replica }) => replica);
+  if (!members.includes(id)) return true;
+  const master = evidenceOf(must(group.master, 'an active group has a master'))?.newest.outcome;
+  return (
+    master?.kind === 'answered' &&
+    master.report.connectedSlaves <= members.filter((one) => !refuses(one)).length
+  );
 }
 
 const removeAfterMs = (group: BrokerGroup): number =>
@@ -159,6 +189,16 @@ function awayForMs(
   return Math.max(1, now.monotonicMs - Math.max(linkedMs, run.phaseSinceMs, watchingMs));
 }
 
+function missingText(group: BrokerGroup, run: GroupRun, now: Instant): string {
+  const drained = group.replicas.flatMap(({ id, site, drainedBy }) => {
+    if (drainedBy === undefined || id === group.master) return [];
+    const command =
+      drainedBy === 'operator' ? commandFor(group, 'replica resume', id) : `pollux return ${site}`;
+    return [`${id} is drained until it restarts, or until: ${command}`];
+  });
+  return [absencesText(run, now), ...drained].join('. ');
+}
+
 function noteShortage(context: Context, group: BrokerGroup, run: GroupRun, now: Instant): void {
   const syncSet = activeSyncSet(group);
   if (syncSet?.degraded === true) {
@@ -166,7 +206,7 @@ function noteShortage(context: Context, group: BrokerGroup, run: GroupRun, now: 
     context.raise(
       group.key,
       'degraded',
-      `${group.policy} cannot be met: writes are acknowledged by the master ${others}. ${absencesText(run, now)}`,
+      `${group.policy} cannot be met: writes are acknowledged by the master ${others}. ${missingText(group, run, now)}`,
       now,
     );
   } else context.lower(group.key, 'degraded');
@@ -208,6 +248,7 @@ function perform(context: Context, group: BrokerGroup, run: GroupRun, step: Chan
           expectedIncarnation: reigningIncarnation(group),
           members: step.inbound,
           producer: { syncSetVersion: step.version, timeFence: step.timeFence },
+          ...(step.awaitsJoiner && { awaitsJoiner: true }),
         },
         now,
       );
@@ -216,6 +257,13 @@ function perform(context: Context, group: BrokerGroup, run: GroupRun, step: Chan
       context.propose(
         run,
         { type: 'group.markCaughtUp', key, epoch, version: step.version, replicas: step.replicas },
+        now,
+      );
+      return;
+    case 'markLeaving':
+      context.propose(
+        run,
+        { type: 'group.markLeaving', key, epoch, version: step.version, leaving: step.leaving },
         now,
       );
       return;
@@ -305,6 +353,13 @@ function commit(
   context.log('info', 'syncSet.changing', { group: group.key, version: expectedVersion + 1, detail });
   const joining = incarnations.map(({ replica }) => replica);
   if (step.change === 'add') noteLetIn(run, joining, expectedVersion + 1);
+  for (const id of activeSyncSet(group)?.leaving?.replicas ?? []) {
+    run.returns.delete(id);
+    // It is fenced once more, which ends the connections of its clients and readers.
+    run.fenced.delete(id);
+  }
+  for (const id of leaversOf(group, members))
+    if (isSlaveDead(context, group, id, now)) run.returns.delete(id);
   if (step.change === 'remove') noteRemoved(run, leaversOf(group, members), removeAfterMs(group), now);
   context.propose(
     run,
@@ -339,6 +394,7 @@ export function activeSteered(
 ): void {
   const { action, outcome } = done;
   const { replica } = done.ref;
+  if (findReplica(group, replica) === null) return;
   moveSteered(context, group, run, done, now);
   if (action.kind === 'keepTail') {
     tailSteered(context, group, run, done, now);
@@ -386,6 +442,7 @@ export function activeSteered(
       timeFence,
       offset,
       connectedSlaves,
+      awaitsJoiner: action.awaitsJoiner === true,
     };
     // Somebody who was cut off is connected still: asked again, but not at the speed of the network.
     if (connectedSlaves > action.members.length) context.retryLater(run, replica, now);

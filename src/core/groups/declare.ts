@@ -84,7 +84,7 @@ function codeOf(finding: string | undefined): RefusalCode {
  */
 type Problem = GroupPlan['problems'][number];
 
-function planGroup(
+export function planGroup(
   state: MetadataState,
   declaration: GroupDeclaration,
   outcomes: ReadonlyMap<ReplicaId, SteerOutcome>,
@@ -427,7 +427,7 @@ function claimServers(context: Context, plan: GroupPlan, key: GroupKey, now: Ins
 }
 
 /** Each server is looked at from here, or else through the first other node that reaches it. */
-function inspectAll(
+export function inspectAll(
   context: Context,
   declaration: GroupDeclaration,
   { proveWritable, carries }: Round,

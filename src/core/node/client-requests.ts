@@ -10,6 +10,7 @@ import { assess } from '../groups/detection/suspicion.ts';
 import { planFailover } from '../groups/forced-failover.ts';
 import { takeReplica } from '../groups/identity/taking.ts';
 import { removalOf } from '../groups/releases.ts';
+import { addReplica, orderReplica } from '../groups/server-changes/plans.ts';
 import type { DrillDriver } from '../groups/site-moves/site-moves.ts';
 import { unreachable } from '../primitives/assert.ts';
 import type { Instant } from '../primitives/instant.ts';
@@ -45,6 +46,12 @@ export function handleRequest(parts: RequestParts, asker: Asker, request: Client
       return;
     case 'takeReplica':
       takeReplica(context, asker, request, newest);
+      return;
+    case 'addReplica':
+      addReplica(context, asker, request, newest);
+      return;
+    case 'orderReplica':
+      orderReplica(context, asker, request, now);
       return;
     case 'failover':
       failover(context, asker, request, now);

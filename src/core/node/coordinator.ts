@@ -22,6 +22,7 @@ import { noteDispute, watchIdentities } from '../groups/identity/identity-watch.
 import { drivePromoting, promotingSteered } from '../groups/promoting.ts';
 import { RedisReleases } from '../groups/redis-releases.ts';
 import { createReleases, type Releases } from '../groups/releases.ts';
+import { forgetRemoved } from '../groups/server-changes/stages.ts';
 import { noteBoot, noticeLostGrants, restoreUsersAfterRestart } from '../groups/server-files.ts';
 import { ReturnWatch } from '../groups/site-moves/return-watch.ts';
 import { DrillDriver } from '../groups/site-moves/site-moves.ts';
@@ -43,6 +44,7 @@ import { handleRequest } from './client-requests.ts';
 import {
   announceGroup,
   evidenceRows,
+  isDeclared,
   shareWithOthers,
   successorWithBrokerAccess,
   watchTargets,
@@ -197,7 +199,7 @@ export class Coordinator {
   applied({ command, result, removed }: AppliedCommand, index: number, now: Instant): CoordinatorEffect[] {
     const context = this.#context;
     this.#answerMove(command, result);
-    if (command.type === 'tier.raiseLevel') this.#watched = false;
+    if (command.type === 'tier.raiseLevel' || command.type === 'replica.note') this.#watched = false;
     const key = groupOf(command);
     if (key !== null) {
       const run = context.runs.get(key);
@@ -205,6 +207,8 @@ export class Coordinator {
       const group = findGroup(context.state(), key);
       if (removed !== null) this.#releases.removed(removed, now);
       if (removed !== null) releaseReaders(context, removed, now);
+      if (result.ok && command.type === 'replica.note' && group !== null)
+        forgetRemoved(context, group, command.replica, now);
       if (result.ok) this.#announce(command.type, key, group, index);
       if (group !== null) this.#reconcile(group, now);
     }
@@ -310,7 +314,7 @@ export class Coordinator {
           said: outcome,
           ageMs,
         }));
-        const declared = seen.filter(({ ref }) => findGroup(context.state(), ref.group) !== null);
+        const declared = seen.filter(({ ref }) => isDeclared(context, ref));
         context.vantages.record(from, declared, now);
         break;
       }

@@ -7,7 +7,8 @@ import type { EvidenceRow } from '../context/alerts.ts';
 import type { Context } from '../context/context.ts';
 import type { WatchTarget } from '../context/effects.ts';
 import type { CoordinatorMessage } from '../context/messages.ts';
-import type { ReplicaEvidence } from '../detection/evidence.ts';
+import type { ReplicaEvidence, ReplicaRef } from '../detection/evidence.ts';
+import { successorOutsideDrainedIdc } from '../groups/server-changes/stages.ts';
 import type { NodeName } from '../primitives/identifiers.ts';
 import type { Instant } from '../primitives/instant.ts';
 import { LIMITS } from '../primitives/limits.ts';
@@ -16,7 +17,10 @@ import { accountsOf } from '../state/groups/accounts.ts';
 import { findGroup, masterOf } from '../state/queries.ts';
 import type { BrokerGroup } from '../state/state.ts';
 
-/** Every replica of every group; evidence of groups that are gone is dropped on the way. */
+export const isDeclared = (context: Context, { group, replica }: ReplicaRef): boolean =>
+  findGroup(context.state(), group)?.replicas.some(({ id }) => id === replica) === true;
+
+/** Every replica of every group; evidence of replicas that are gone is dropped on the way. */
 export function watchTargets(context: Context, now: Instant): WatchTarget[] {
   const { groups } = context.state();
   const targets: WatchTarget[] = [];
@@ -38,8 +42,8 @@ export function watchTargets(context: Context, now: Instant): WatchTarget[] {
   for (const key of [...context.watchingSinceMs.keys()])
     if (!groups.has(key)) context.watchingSinceMs.delete(key);
   for (const { ref } of [...context.evidenceStore.entries()])
-    if (!groups.has(ref.group)) context.evidenceStore.forget(ref);
-  context.vantages.keepOnly(({ group }) => groups.has(group));
+    if (!isDeclared(context, ref)) context.evidenceStore.forget(ref);
+  context.vantages.keepOnly((ref) => isDeclared(context, ref));
   return targets;
 }
 
@@ -153,6 +157,8 @@ export function successorWithBrokerAccess(
   if (!context.leadership.leading || now.monotonicMs - context.handedOverMs < AGAIN_AFTER_MS) return null;
   if (now.monotonicMs - context.lookedForSuccessorMs < LOOK_EVERY_MS) return null;
   context.lookedForSuccessorMs = now.monotonicMs;
+  const outside = successorOutsideDrainedIdc(context, now);
+  if (outside !== null) return outside;
   if (brokers.hearsBrokers(now)) return null;
   let successor = brokers.nodeThatHears(now);
   // Spares the walk through all replicas where everybody is as cut off as this node.

@@ -1,13 +1,13 @@
 /** A running group as the rules of its sync set's changes look at it: who is linked, who is away, who may be removed. */
 
 import type { ServerReport } from '../detection/evidence.ts';
-import type { Incarnation, ReplicaId, SiteName } from '../primitives/identifiers.ts';
+import type { Incarnation, ReplicaId } from '../primitives/identifiers.ts';
 import { LIMITS } from '../primitives/limits.ts';
 import { rulesThatStay } from '../state/groups/group-changes.ts';
 import { acknowledgingCount, activeSyncSet } from '../state/queries.ts';
 import type { BrokerGroup, Reign, Replica, SyncRule, SyncSet, SyncSetMember } from '../state/state.ts';
 import type { TimeFence } from './steering.ts';
-import { ruleFor, type WriteRule } from './write-rule.ts';
+import { ruleOfMembers } from './write-rule.ts';
 
 export type ReplicaState = {
   /** Newest report of any vantage; null when there is none. */
@@ -24,6 +24,8 @@ export type ReplicaState = {
    * Counted from the beginning of this leader's watching at most.
    */
   readonly awayForMs: number;
+  /** Its process or its host is known to be gone, so nobody waits for it. */
+  readonly isDead?: boolean;
 };
 
 /** What this leader itself has steered in its term. A new leader starts with nothing, and does it again. */
@@ -37,6 +39,8 @@ export type SteeringProgress = {
     readonly connectedSlaves: number;
     /** Monotonic moment at which the master first confirmed this version to this leader. */
     readonly versionSinceMs: number;
+    /** The master was told to raise its time fence by itself, and has not confirmed that yet. */
+    readonly awaitsJoiner?: boolean;
   } | null;
   /** Replicas revoked and read, with the process that was. */
   readonly fenced: ReadonlyMap<ReplicaId, Incarnation>;
@@ -77,7 +81,14 @@ export type ChangeStep =
       readonly version: number;
       readonly inbound: readonly ReplicaId[];
       readonly timeFence: TimeFence | null;
+      readonly awaitsJoiner?: true;
       readonly detail: string;
+    }
+  /** Commit that members which still acknowledge are about to be cut off. */
+  | {
+      readonly kind: 'markLeaving';
+      readonly version: number;
+      readonly leaving: NonNullable<SyncSet['leaving']>;
     }
   | { readonly kind: 'markCaughtUp'; readonly version: number; readonly replicas: readonly ReplicaId[] }
   | { readonly kind: 'settle'; readonly keepFrom: number }
@@ -107,6 +118,8 @@ export type ChangeStep =
 
 /** Rules that changes leave free, so that the limit never stops a promotion. */
 const RULES_LEFT_FOR_PROMOTIONS = 4;
+/** Of those, a replacement may use this many: rules that wait for a dead member settle only once it is gone. */
+const RULES_FOR_REPLACEMENT = 2;
 
 export type ChangeView = {
   readonly input: ChangeInput;
@@ -136,22 +149,6 @@ export const isMember = (
 
 export const stateOf = (input: ChangeInput, id: ReplicaId): ReplicaState =>
   input.replicas.get(id) ?? { report: null, askedMs: null, reachable: false, awayForMs: 0 };
-
-export function ruleOfMembers(
-  group: BrokerGroup,
-  masterSite: SiteName,
-  members: readonly SyncSetMember[],
-): WriteRule {
-  return ruleFor({
-    policy: group.policy,
-    onShortage: group.onShortage,
-    masterSite,
-    declaredSlaves: group.replicas.length - 1,
-    members: group.replicas
-      .filter((replica) => members.some((member) => member.replica === replica.id))
-      .map((replica) => ({ replica: replica.id, site: replica.site })),
-  });
-}
 
 export const restarted = (input: ChangeInput, member: SyncSetMember): boolean => {
   const { report, reachable } = stateOf(input, member.replica);
@@ -184,6 +181,7 @@ const isResyncing = (input: ChangeInput, master: Replica, member: SyncSetMember)
 
 const isAway = (input: ChangeInput, last: SyncSet, member: SyncSetMember): boolean => {
   if (restarted(input, member)) return true;
+  if (stateOf(input, member.replica).isDead === true) return true;
   const { granted } = input.progress;
   const letInForMs = granted?.version === last.version ? input.nowMs - granted.versionSinceMs : 0;
   return Math.min(stateOf(input, member.replica).awayForMs, letInForMs) >= input.removeAfterMs;
@@ -213,10 +211,11 @@ function splitAway(
   master: Replica,
   last: SyncSet,
 ): { readonly leaving: readonly SyncSetMember[]; readonly kept: readonly SyncSetMember[] } {
-  let rest = last.members;
-  const leaving: SyncSetMember[] = [];
+  const leaving = last.members.filter(({ replica }) => last.leaving?.replicas.includes(replica));
+  let rest = last.members.filter((member) => !leaving.includes(member));
   const kept: SyncSetMember[] = [];
   for (const member of awayMembers(input, master, last)) {
+    if (leaving.includes(member)) continue;
     const without = rest.filter((other) => other.replica !== member.replica);
     if (input.group.onShortage === 'block' && ruleOfMembers(input.group, master.site, without).short) {
       kept.push(member);
@@ -237,7 +236,9 @@ function hasRoomForChange(group: BrokerGroup): boolean {
   const stay = rulesThatStay(group);
   const isBlocked = stay.length < group.syncSets.length && stay.at(-1) !== group.syncSets.at(-1);
   const most = isBlocked ? LIMITS.rulesInForce - 1 : LIMITS.rulesInForce - RULES_LEFT_FOR_PROMOTIONS;
-  return stay.length <= most;
+  const isReplacing =
+    !isBlocked && group.replicas.some(({ joining, leaving }) => (joining ?? leaving) !== undefined);
+  return stay.length <= most + (isReplacing ? RULES_FOR_REPLACEMENT : 0);
 }
 
 /** Null where nothing may be changed: the group does not reign, or its master does not answer as itself. */

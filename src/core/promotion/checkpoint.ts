@@ -3,6 +3,7 @@
  * stream. An append-only file does not, but between two rewrites it only grows, by the same bytes on every server.
  */
 import type { AppendOnlyFile, ServerReport } from '../detection/evidence.ts';
+import { LIMITS } from '../primitives/limits.ts';
 import type { ByteRange, Checkpoint, SeenFile } from '../state/groups/restart-state.ts';
 import type { ServerRead } from './coverage.ts';
 
@@ -90,7 +91,8 @@ function seeFiles(
       master,
     ),
   );
-  return [...seen, ...away];
+  // Some of those that are away may have been removed.
+  return [...seen, ...away].slice(0, LIMITS.replicasPerGroup);
 }
 
 /** The checkpoint after one more look at the servers. Undefined where the master is not among them, or tells nothing of its disk. */

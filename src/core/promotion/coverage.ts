@@ -27,7 +27,7 @@ import {
 /** A server that was read, by the process that answered. */
 type ReadMember = { readonly replica: ReplicaId; readonly incarnation: Incarnation };
 
-type Rules = Pick<SyncSet, 'members' | 'rule'>;
+type Rules = Pick<SyncSet, 'members' | 'rule' | 'leaving'>;
 
 /**
  * How many members must be read so that they meet every acknowledging set: n - k + 1. The quorum arithmetic is here and
@@ -46,9 +46,16 @@ export function countedMembers(set: Pick<SyncSet, 'members'>, read: readonly Rea
   );
 }
 
+/** Whether too few members are left for a master whose time fence no longer counts on those that leave. */
+function coversStaying({ members, leaving }: Rules, read: readonly ReadMember[]): boolean {
+  if (leaving === undefined) return true;
+  const staying = members.filter(({ replica }) => !leaving.replicas.includes(replica));
+  return covers({ members: staying, rule: { kind: 'anyOf', k: leaving.k } }, read);
+}
+
 /** Whether every write acknowledged under this set is held by at least one of `read`. */
 export const covers = (set: Rules, read: readonly ReadMember[]): boolean =>
-  countedMembers(set, read).length >= neededReads(set);
+  countedMembers(set, read).length >= neededReads(set) && coversStaying(set, read);
 
 /** Whether that is so for every rule in force. */
 export const coversAll = (sets: readonly Rules[], read: readonly ReadMember[]): boolean =>

@@ -7,7 +7,7 @@ import { acknowledgingCount } from '../state/queries.ts';
 import type { BrokerGroup, SyncRule, SyncSetMember } from '../state/state.ts';
 import type { Choice } from './choice.ts';
 import { countedMembers, type ServerRead } from './coverage.ts';
-import { ruleFor } from './write-rule.ts';
+import { declaredSlavesOf, ruleFor } from './write-rule.ts';
 
 type ReignPlan = {
   readonly members: readonly SyncSetMember[];
@@ -55,7 +55,7 @@ export function planReign(
     policy: group.policy,
     onShortage: group.onShortage,
     masterSite: siteOf(choice.candidate),
-    declaredSlaves: group.replicas.length - 1,
+    declaredSlaves: declaredSlavesOf(group, [choice.candidate, ...members.map(({ replica }) => replica)]),
     members: members.map(({ replica }) => ({ replica, site: siteOf(replica) })),
   });
   const incarnations = [

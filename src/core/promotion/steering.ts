@@ -72,6 +72,8 @@ export type SteerAction =
       readonly expectedIncarnation: Incarnation;
       readonly members: readonly ReplicaId[];
       readonly producer: ProducerGrant | null;
+      /** The master sets the time fence by itself, once enough slaves are attached or a moment has passed. */
+      readonly awaitsJoiner?: true | undefined;
     }
   /** Follow `master`, as this replica's own inbound user there. Refused when the server is another incarnation. */
   | { readonly kind: 'attach'; readonly expectedIncarnation: Incarnation; readonly masterAddress: string }

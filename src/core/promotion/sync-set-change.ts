@@ -21,11 +21,11 @@ import {
   isLinked,
   replicaById,
   restarted,
-  ruleOfMembers,
   stateOf,
   viewOf,
 } from './change-view.ts';
-import { sameTimeFence, timeFenceOf } from './write-rule.ts';
+import { isSetAside, whyNeeded } from './draining.ts';
+import { ruleOfMembers, sameTimeFence, timeFenceOf } from './write-rule.ts';
 
 /** A follower this close is committed: the last bytes arrive within the grant and the attachment that follow. */
 export const CATCH_UP_LAG_BYTES = 1024n * 1024n;
@@ -80,6 +80,8 @@ const followsAddress = (report: ServerReport, address: string | null): boolean =
 function isFenced(view: ChangeView, { id, report }: Outsider): boolean {
   if (report.role === 'master') return false;
   if (view.input.progress.fenced.get(id) === report.incarnation) return true;
+  // Its fence also sends its clients and readers away.
+  if (isSetAside(view.group, { replica: id, incarnation: report.incarnation })) return false;
   const known = [view.master.id, ...view.last.members.map((member) => member.replica)];
   return (
     report.follows?.linkUp === true &&
@@ -118,10 +120,18 @@ function commitWith(view: ChangeView, joining: readonly Outsider[]): ChangeStep 
   };
 }
 
+/** A process that is set aside joins only while writes are blocked without it. */
+function staysOut({ group, last, kept }: ChangeView, { id, report }: Outsider): boolean {
+  const isBlocked = kept.length > 0 || acknowledgingCount(last) > last.members.length;
+  return !isBlocked && isSetAside(group, { replica: id, incarnation: report.incarnation });
+}
+
 /** Who is attached to the master already, as nobody waits, joins together: the next grant cuts off all others. */
 function joiningWith(view: ChangeView, outsider: Outsider): Outsider[] {
   if (!nobodyWaits(view)) return [outsider];
-  return outsiders(view).filter((one) => isFenced(view, one) && hasCaughtUp(view, one.report));
+  return outsiders(view).filter(
+    (one) => isFenced(view, one) && hasCaughtUp(view, one.report) && !staysOut(view, one),
+  );
 }
 
 /** Who else catches up below this member and must keep its inbound user. */
@@ -156,13 +166,16 @@ function stepFor(view: ChangeView, outsider: Outsider): ChangeStep | null {
   const { notNow } = view.input.progress;
   if (notNow.has(id)) return null;
   if (!isFenced(view, outsider)) return { kind: 'fence', replica: id };
+  // A drained server goes on copying, so that it needs no full resync afterwards.
+  if (staysOut(view, outsider) && replicaById(view.group, id)?.leaving === true) return null;
+  const mayJoin = view.roomForChange && !staysOut(view, outsider);
   if (nobodyWaits(view)) {
     if (!followsAddress(report, view.master.endpoints.replication) || isWaitingLong(view, outsider))
       return { kind: 'attach', replica: id, incarnation };
   } else {
     const candidates = upstreams(view, outsider);
     const [first] = candidates;
-    if (first === undefined) return view.roomForChange ? commitWith(view, [outsider]) : null;
+    if (first === undefined) return mayJoin ? commitWith(view, [outsider]) : null;
     const current = candidates.find((upstream) => followsAddress(report, addressOf(view, upstream)));
     const below = current ?? first;
     if (current === undefined || isShutOut(view, current, outsider)) {
@@ -170,7 +183,7 @@ function stepFor(view: ChangeView, outsider: Outsider): ChangeStep | null {
       return { kind: 'chain', replica: id, incarnation, below, inbound: chainedBelow(view, below, id) };
     }
   }
-  if (!hasCaughtUp(view, report) || !view.roomForChange) return null;
+  if (!hasCaughtUp(view, report) || !mayJoin) return null;
   return commitWith(view, joiningWith(view, outsider));
 }
 
@@ -258,7 +271,29 @@ function grantStep(view: ChangeView): ChangeStep | null {
   if (current && (view.leaving.length === 0 || granted.connectedSlaves <= inbound.length)) return null;
   const leaving = view.leaving.map((member) => member.replica);
   const detail = leaving.length === 0 ? `version ${view.last.version}` : `cut off ${leaving.join(', ')}`;
-  return { kind: 'grant', version: view.last.version, inbound, timeFence, detail };
+  const step = { kind: 'grant', version: view.last.version, inbound, timeFence, detail } as const;
+  return raisesFenceForJoiner(view, step) ? { ...step, awaitsJoiner: true } : step;
+}
+
+/** A joiner may attach only after the grant. A higher time fence would refuse every write until it has. */
+function raisesFenceForJoiner(
+  { input }: ChangeView,
+  { inbound, timeFence }: Extract<ChangeStep, { kind: 'grant' }>,
+): boolean {
+  const { granted } = input.progress;
+  if (granted === null || granted.timeFence === null || timeFence === null) return false;
+  return (
+    timeFence.minimumSlaves > granted.timeFence.minimumSlaves &&
+    inbound.some((id) => !granted.inbound.includes(id))
+  );
+}
+
+/** Once the joiner was told to attach, the same grant is made again, and confirmed in all its parts. */
+function confirmFenceStep({ input }: ChangeView): ChangeStep | null {
+  const { granted } = input.progress;
+  if (granted?.awaitsJoiner !== true) return null;
+  const { version, inbound, timeFence } = granted;
+  return { kind: 'grant', version, inbound, timeFence, detail: `time fence of version ${version}` };
 }
 
 /** Offset up to which older rules may have acknowledged writes; null while producers may still use one of them. */
@@ -331,7 +366,32 @@ function commitOf(
 function removeStep(view: ChangeView): ChangeStep | null {
   if (view.leaving.length === 0 || !view.roomForChange) return null;
   const ids = view.leaving.map((member) => member.replica).join(', ');
-  return commitOf(view, 'remove', staying(view), `${ids} removed: away from the master`);
+  const why = view.last.leaving === undefined ? 'away from the master' : 'taken out of service';
+  return commitOf(view, 'remove', staying(view), `${ids} removed: ${why}`);
+}
+
+/** Members that are set aside leave as far as the others can acknowledge at once, and only while no older rule is in force. */
+function markLeavingStep({ group, input, last, master }: ChangeView): ChangeStep | null {
+  if (group.syncSets.length > 1) return null;
+  let rest = last.members;
+  for (const member of last.members) {
+    const replica = replicaById(group, member.replica);
+    if (replica === undefined || !isSetAside(group, member)) continue;
+    const without = rest.filter((other) => other !== member);
+    const linked = without.filter((other) => isLinked(input, other));
+    if (
+      whyNeeded(group, replica, without) === null &&
+      linked.length >= ruleOfMembers(group, master.site, without).rule.k
+    )
+      rest = without;
+  }
+  if (rest === last.members) return null;
+  const replicas = last.members.filter((member) => !rest.includes(member)).map(({ replica }) => replica);
+  return {
+    kind: 'markLeaving',
+    version: last.version,
+    leaving: { replicas, k: ruleOfMembers(group, master.site, rest).rule.k },
+  };
 }
 
 function ruleStep(view: ChangeView): ChangeStep | null {
@@ -349,11 +409,15 @@ export function planChange(input: ChangeInput): ChangeStep {
     return { kind: 'none', detail: 'no reign, or its master does not answer: nothing is changed' };
   const step =
     grantStep(view) ??
+    // Writers wait for the joiner.
+    (input.progress.granted?.awaitsJoiner === true ? attachStep(view) : null) ??
     markStep(view) ??
     settleStep(view) ??
     attachStep(view) ??
+    confirmFenceStep(view) ??
     removeStep(view) ??
     ruleStep(view) ??
+    markLeavingStep(view) ??
     returningStep(view);
   if (step !== null) return step;
   if (view.kept.length > 0) {

@@ -68,6 +68,36 @@ export function ruleFor(input: WriteRuleInput): WriteRule {
 }
 
 /**
+ * The slaves that `majority` and `all` count. A new replica counts from its first sync set on, and one that an operator
+ * removes until its last. `present` are the master and the members.
+ */
+export function declaredSlavesOf({ replicas }: BrokerGroup, present: readonly (ReplicaId | null)[]): number {
+  const counted = replicas.filter(
+    ({ id, joining, leaving, incarnation }) =>
+      present.includes(id) || (leaving !== true && (joining === undefined || incarnation !== null)),
+  );
+  return counted.length - 1;
+}
+
+/** The rule of the running reign with these members. */
+export function ruleOfMembers(
+  group: BrokerGroup,
+  masterSite: SiteName,
+  members: readonly { readonly replica: ReplicaId }[],
+): WriteRule {
+  const ids = members.map(({ replica }) => replica);
+  return ruleFor({
+    policy: group.policy,
+    onShortage: group.onShortage,
+    masterSite,
+    declaredSlaves: declaredSlavesOf(group, [group.master, ...ids]),
+    members: group.replicas
+      .filter(({ id }) => ids.includes(id))
+      .map(({ id, site }) => ({ replica: id, site })),
+  });
+}
+
+/**
  * The WAIT count of a policy for clients that wait themselves: enough under whichever replica is the master, with all
  * others following it.
  */
@@ -109,14 +139,14 @@ export function publishedWaitCount(group: BrokerGroup): number {
  * The intersection that proves a promotion also makes k sufficient. A promotion needs n - k + 1 revoked members, so at most
  * k - 1 are left that could confirm anything to the old master. Wherever another server may be promoted, the old master
  * therefore stops by itself. A smaller number would leave a cut-off IDC writable through a slave in the same IDC. A larger
- * one would stop a master that nobody can replace. So the number follows the rule. It changes together with the rule's
- * user: at the grant of its version, before a further slave is let in.
+ * one would stop a master that nobody can replace. So the number follows the rule. It changes at the grant of the
+ * rule's version, or at the cut-off of members whose leaving is committed.
  */
 export function timeFenceOf(
   group: Pick<BrokerGroup, 'timeFenceSeconds'>,
-  set: Pick<SyncSet, 'members' | 'rule'>,
+  set: Pick<SyncSet, 'members' | 'rule' | 'leaving'>,
 ): TimeFence | null {
-  const minimumSlaves = acknowledgingCount(set);
+  const minimumSlaves = set.leaving?.k ?? acknowledgingCount(set);
   if (group.timeFenceSeconds === 0 || minimumSlaves === 0) return null;
   return { minimumSlaves, maximumLagSeconds: group.timeFenceSeconds };
 }

@@ -63,6 +63,7 @@ const ADDING: ReadonlySet<CommandType> = new Set([
   'group.add',
   'group.learnUsers',
   'group.align',
+  'replica.add',
   'topic.add',
   'consumerGroup.add',
   'reader.set',

@@ -16,6 +16,7 @@ import { OBSERVATION_COMMANDS } from './groups/observe.ts';
 import { READER_COMMANDS } from './groups/readers.ts';
 import { RELEASE_COMMANDS } from './groups/releases.ts';
 import { RESTART_COMMANDS } from './groups/restarts.ts';
+import { SERVER_CHANGE_COMMANDS } from './groups/server-changes.ts';
 import { SERVER_NOTES_COMMANDS } from './groups/server-notes.ts';
 import { STRANGER_COMMANDS } from './groups/strangers.ts';
 import { SYNC_SET_COMMANDS } from './groups/sync-set.ts';
@@ -42,6 +43,7 @@ const [first, ...others] = [
   ...OBSERVATION_COMMANDS,
   ...READER_COMMANDS,
   ...SYNC_SET_COMMANDS,
+  ...SERVER_CHANGE_COMMANDS,
   ...USER_COMMANDS,
   ...SERVER_NOTES_COMMANDS,
   ...ACCOUNTS_COMMANDS,

@@ -54,6 +54,10 @@ export const isMasterHidden = (group: BrokerGroup): boolean =>
 /** The rule that producers use: the newest in force. Null before the first promotion. */
 export const activeSyncSet = (group: BrokerGroup): SyncSet | null => group.syncSets.at(-1) ?? null;
 
+/** Whether a rule in force counts on the replica. */
+export const isNamedByRules = ({ syncSets }: BrokerGroup, id: ReplicaId): boolean =>
+  syncSets.some(({ members }) => members.some(({ replica }) => replica === id));
+
 /** k: members that acknowledge a write beside the master. More than there are members means that none ever is. */
 export const acknowledgingCount = ({ members, rule }: Pick<SyncSet, 'members' | 'rule'>): number =>
   rule.kind === 'allOf' ? members.length : rule.k;

@@ -9,6 +9,7 @@ import { epoch, NAME_PATTERN, type Term, term } from '../primitives/identifiers.
 import { LIMITS } from '../primitives/limits.ts';
 import { AS_FOUND_LEVEL, asFoundShape, sealedLoginSchema } from './groups/as-found.ts';
 import { checkpointSchema, replicaListSchema, retainedSchema } from './groups/restart-state.ts';
+import { replicaMarksShape, serverTaskSchema } from './groups/server-change-state.ts';
 import { memoryLimitSchema, pendingAlignmentSchema, serverNotesSchema } from './groups/server-notes-state.ts';
 import { type GroupSettings, groupSettingsShape } from './groups/settings.ts';
 import { userRecordSchema } from './groups/user-record.ts';
@@ -102,8 +103,20 @@ const replicaSchema = declaredReplicaSchema.extend({
   accountsVersion: accountsVersionSchema.optional(),
   notes: serverNotesSchema.optional(),
   pendingAlignment: pendingAlignmentSchema.optional(),
+  ...replicaMarksShape,
 });
 export type Replica = Replicated<typeof replicaSchema>;
+
+/** A server that is being added to a group, or was removed from it. Nobody probes it, and no proof counts it. */
+const pendingServerSchema = z.strictObject({
+  server: replicaSchema,
+  requestedWallMs: wallMsSchema,
+  task: serverTaskSchema,
+});
+export type PendingServer = Replicated<typeof pendingServerSchema>;
+
+/** Members that are about to be cut off, and the k of the others. */
+export const leavingMembersSchema = z.strictObject({ replicas: replicaListSchema, k: countSchema });
 
 /**
  * How many members of a sync set acknowledge a write beside the master: any `k`, or all of them. Rules are made as
@@ -136,6 +149,8 @@ const syncSetSchema = z.strictObject({
   author: z.literal('pollux'),
   /** True while the rule is weaker than the policy asks for (`onShortage: degrade`). */
   degraded: z.boolean(),
+  /** The master's time fence may follow this rule already, so a promotion satisfies it too. */
+  leaving: leavingMembersSchema.optional(),
 });
 export type SyncSet = Replicated<typeof syncSetSchema>;
 
@@ -278,6 +293,7 @@ const brokerGroupSchema = z.strictObject({
   capabilities: capabilitiesSchema,
   ...declaredShape,
   replicas: z.array(replicaSchema),
+  pendingServers: z.array(pendingServerSchema).optional(),
   /** As it was last seen on the master. No successor is promoted with less. */
   memoryLimit: memoryLimitSchema.optional(),
   /** Left out if it never had one. An empty list has the leader delete the users of former readers. */

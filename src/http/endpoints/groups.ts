@@ -13,7 +13,7 @@ import type {
   groupDeclarationSchema,
 } from '../../contract/groups.ts';
 import type { AlertView, EvidenceRow } from '../../core/context/alerts.ts';
-import type { ClientReply, GroupDeclaration, GroupPlan } from '../../core/context/requests.ts';
+import type { ClientReply, ClientRequest, GroupDeclaration, GroupPlan } from '../../core/context/requests.ts';
 import type { ProbeOutcome, ServerReport } from '../../core/detection/evidence.ts';
 import { unreachable } from '../../core/primitives/assert.ts';
 import {
@@ -43,6 +43,7 @@ import {
   unexpectedReply,
   withFieldNamed,
 } from '../endpoint.ts';
+import { serverChangesView } from './progress-views.ts';
 
 /** Which clients of a group are protected against loss, and by what. Operators need to know that before an incident. */
 export type ProtectionLine = { readonly client: string; readonly protection: string };
@@ -166,8 +167,12 @@ function groupDetailView(
   return {
     ...groupSummaryView(state, group),
     replicas: group.replicas.map((replica) => replicaView(group, replica, evidence)),
+    ...serverChangesView(group, evidence, seen.alerts),
     capabilities: { ...group.capabilities },
-    syncSets: group.syncSets.map((set) => ({ ...set, members: [...set.members] })),
+    syncSets: group.syncSets.map(({ leaving: _forProofs, ...set }) => ({
+      ...set,
+      members: [...set.members],
+    })),
     waitCountAnyMaster: publishedWaitCount(group),
     floor: group.floor.toString(),
     reigns: group.reigns.map((reign) => ({ ...reign, cut: reign.cut.toString() })),
@@ -329,7 +334,7 @@ export const groupAlign = serveBody(ENDPOINTS.groupAlign, async ({ parameters, q
   return value.kind === 'committed' ? accepted(value) : unexpectedReply('alignGroup', value);
 });
 
-function plannedOrCommitted(type: 'addGroup' | 'takeGroup', reply: ClientReply) {
+export function plannedOrCommitted(type: ClientRequest['type'], reply: ClientReply) {
   if (!reply.ok) return reply;
   switch (reply.value.kind) {
     case 'plan':
@@ -344,21 +349,24 @@ function plannedOrCommitted(type: 'addGroup' | 'takeGroup', reply: ClientReply) 
   }
 }
 
+export const declaredReplicaOf = (
+  { site, endpoints, priority }: z.output<typeof groupDeclarationSchema>['replicas'][number],
+  id: string,
+): GroupDeclaration['replicas'][number] => ({
+  id: replicaId(id),
+  site: siteName(site),
+  endpoints: { ...endpoints, replication: endpoints.replication ?? endpoints.client },
+  priority,
+});
+
 /** Fills in what a declaration leaves out, and refuses contradictions between its fields. */
 function declarationOf(
   cluster: string,
   body: z.output<typeof groupDeclarationSchema>,
 ): Result<GroupDeclaration> {
-  const replicas = body.replicas.map((replica, position) => ({
-    id: replicaId(replica.id ?? `${body.name}-${position + 1}`),
-    site: siteName(replica.site),
-    endpoints: {
-      client: replica.endpoints.client,
-      replication: replica.endpoints.replication ?? replica.endpoints.client,
-      announced: replica.endpoints.announced,
-    },
-    priority: replica.priority,
-  }));
+  const replicas = body.replicas.map((replica, position) =>
+    declaredReplicaOf(replica, replica.id ?? `${body.name}-${position + 1}`),
+  );
   const ids = replicas.map(({ id }) => id);
   const twiceAt = ids.findIndex((id, position) => ids.indexOf(id) !== position);
   if (twiceAt >= 0) {

@@ -12,6 +12,7 @@ import type { BrokerGroup, MetadataState } from '../../core/state/state.ts';
 import { type HttpListenerPorts, serve } from '../endpoint.ts';
 import { brokerSetCounts } from './broker-sets.ts';
 import { alertAnswer, groupSummaryView } from './groups.ts';
+import { withNeeds } from './progress-views.ts';
 import { drillSummaryView } from './site-moves.ts';
 import { stopView } from './stops.ts';
 
@@ -83,7 +84,7 @@ export const status = serve(ENDPOINTS.status, ({ ports }) => {
     stale: !face.isCurrent(),
     nodes: nodesOf(ports),
     sites: [...state.sites.values()],
-    idcs: idcsOf(state),
+    idcs: idcsOf(state).map((idc) => withNeeds(ports, idc)),
     drill: drillSummaryView(state.drills.at(-1) ?? null),
     groups: [...state.groups.values()].map((group) => groupSummaryView(state, group)),
     counts: {

@@ -40,6 +40,7 @@ import {
   fileOutcomeSchema,
   releaseOrderSchema,
 } from '../../core/state/groups/file-steering.ts';
+import { replicaOrderSchema } from '../../core/state/groups/server-changes.ts';
 import { memoryLimitSchema, settingValuesSchema } from '../../core/state/groups/server-notes-state.ts';
 import { serverUsersSchema, userRecordSchema } from '../../core/state/groups/user-record.ts';
 import { drillKindSchema } from '../../core/state/site-moves/drill-state.ts';
@@ -274,6 +275,8 @@ const actionSchema = z.discriminatedUnion('kind', [
     expectedIncarnation: incarnationSchema,
     members: membersSchema,
     producer: producerSchema.nullable(),
+    /** Older nodes ignore it, and set the time fence at once. */
+    awaitsJoiner: z.literal(true).optional(),
   }),
   z.looseObject({
     kind: z.literal('attach'),
@@ -505,6 +508,22 @@ const requestSchema = z.discriminatedUnion('type', [
     ...refSchema,
     planOnly: z.boolean(),
     unsafe: z.boolean(),
+    by: textSchema,
+  }),
+  z.looseObject({
+    type: z.literal('addReplica'),
+    group: groupKeySchema,
+    server: declaredReplicaSchema,
+    replaces: replicaIdSchema.nullable(),
+    alignSettings: z.boolean(),
+    planOnly: z.boolean(),
+    by: textSchema,
+  }),
+  z.looseObject({
+    type: z.literal('orderReplica'),
+    ...refSchema,
+    order: replicaOrderSchema,
+    planOnly: z.boolean(),
     by: textSchema,
   }),
   z.looseObject({

@@ -3,11 +3,11 @@
  * show whether the link comes up, which may take a full resync.
  */
 
-import type { SteerAction, SteerOutcome } from '../../core/promotion/steering.ts';
+import type { SteerAction, SteerOutcome, TimeFence } from '../../core/promotion/steering.ts';
 import { parseAddress } from '../connections.ts';
 import { PING_PERIOD, setCommand, timeFenceSettings } from '../managed-settings.ts';
 import { done, failed, stop } from '../outcome.ts';
-import { upstreamLogin } from '../steering-session.ts';
+import { type SteeringSession, upstreamLogin } from '../steering-session.ts';
 import { renewUsersIfBehind } from '../users/renewal.ts';
 import {
   type ActionContext,
@@ -48,25 +48,44 @@ export async function grant(context: ActionContext, action: Grant): Promise<Stee
   const opened = await context.session();
   if (!opened.ok) return failed(opened);
   const session = opened.value;
-  const expected = await expectIncarnation(session, action.expectedIncarnation);
+  // Writers may be waiting for this grant, so it takes two round trips.
+  const [expected, users, strangers] = await Promise.all([
+    expectIncarnation(session, action.expectedIncarnation),
+    session.askForStrings(['ACL', 'USERS']),
+    killStrangers(session, action.members),
+  ]);
   if (!expected.ok) return failed(expected);
-  const users = await session.askForStrings(['ACL', 'USERS']);
   if (!users.ok) return failed(users);
-  const strangers = await killStrangers(session, action.members);
   if (!strangers.ok) return failed(strangers);
   const { removals, additions } = grantChange(context, users.value, action.members, action.producer);
   // A leader that died during a planned move left the master without pings.
   const settings: (readonly [string, string])[] = [['repl-ping-replica-period', PING_PERIOD.running]];
-  if (action.producer !== null) settings.push(...timeFenceSettings(action.producer.timeFence));
-  const changed = await session.transact([
-    ...removals,
-    ...strangers.value,
-    ...additions,
-    setCommand(settings),
+  const laterFence = action.awaitsJoiner === true ? (action.producer?.timeFence ?? null) : null;
+  if (action.producer !== null && laterFence === null)
+    settings.push(...timeFenceSettings(action.producer.timeFence));
+  const answers = Promise.all([
+    session.transact([...removals, ...strangers.value, ...additions, setCommand(settings)]),
+    verifyGrants(session, action.members, action.producer),
+    session.report(),
   ]);
+  if (laterFence !== null) raiseFenceAfterJoin(session, laterFence);
+  const [changed, granted, report] = await answers;
   if (!changed.ok) return failed(changed);
-  const granted = await verifyGrants(session, action.members, action.producer);
   if (!granted.ok) return failed(granted);
-  const report = await session.report();
-  return report.ok ? done(report.value) : failed(report);
+  // The server closes the links of deleted users only after it has answered what was sent together.
+  const after =
+    report.ok && report.value.connectedSlaves > action.members.length ? await session.report() : report;
+  return after.ok ? done(after.value) : failed(after);
+}
+
+/** A joiner that has caught up attaches within this time. */
+const JOINS_WITHIN_MS = 300;
+
+/**
+ * Both commands wait on the master, so it raises its fence even if it is cut off now. Later actions queue behind them.
+ * Nobody awaits the answers, because the joiner is attached only after this action. The next grant confirms the fence.
+ */
+function raiseFenceAfterJoin(session: SteeringSession, fence: TimeFence): void {
+  void session.ask(['WAIT', String(fence.minimumSlaves), String(JOINS_WITHIN_MS)]);
+  void session.ask(setCommand(timeFenceSettings(fence)));
 }

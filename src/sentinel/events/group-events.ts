@@ -58,6 +58,8 @@ export function eventsOf(change: Change): readonly Publication[] {
     ];
   }
   const told = [...moved(change, before, after, tell), ...rebooted(before, after, name, tell)];
+  for (const added of slaves(after).filter(({ id }) => findReplica(before, id) === null))
+    told.push(tell('+slave', slaveText(name, added, master)));
   if (before.detectionMs !== after.detectionMs) {
     told.push(tell('+set', `${masterText(name, master)} down-after-milliseconds ${after.detectionMs}`));
   }

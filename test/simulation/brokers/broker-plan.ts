@@ -8,7 +8,12 @@ import type { Traffic } from '../redis/network.ts';
 import type { Fault } from '../world/faults.ts';
 import type { PowerCut } from './power-cuts.ts';
 
-export type ServerPlan = { readonly id: string; readonly site: string };
+/** A spare runs beside its group until an operator adds it. */
+export type ServerPlan = {
+  readonly id: string;
+  readonly site: string;
+  readonly isSpare?: boolean | undefined;
+};
 
 export type GroupPlan = {
   readonly name: string;

@@ -81,7 +81,9 @@ export class BrokerTier {
   standIn(world: World): void {
     this.#world = world;
     for (const server of this.servers.values()) server.start();
-    for (const { plan, servers } of this.groups) if (plan.beginning === 'running') this.#attachAll(servers);
+    for (const { plan, servers } of this.groups)
+      if (plan.beginning === 'running')
+        this.#attachAll(servers.filter((_, at) => !plan.servers[at]?.isSpare));
     if (!this.plan.witnessReaches) {
       const { node } = must(world.standings.at(-1), 'the witness stands last');
       for (const site of this.#sites()) this.network.cut(node, site, 'steering');
@@ -114,10 +116,10 @@ export class BrokerTier {
       transferMs: () => 1 + this.ground.random.next() * this.plan.transferMs,
       loadMs: () => 1 + this.ground.random.next() * this.plan.loadMs,
     };
-    plan.servers.forEach(({ id, site }, index) => {
+    plan.servers.forEach(({ id, site, isSpare = false }, index) => {
       const port = firstPort + index;
       const server = new ModelServer(
-        { port, place: site, pace, version: plan.version, fileText: this.#fileText(plan, port) },
+        { port, place: site, pace, version: plan.version, fileText: this.#fileText(plan, port, isSpare) },
         { ground: this.ground, network: this.network, journal: this.#journal, servers: this.servers },
       );
       byReplica.set(id, server);
@@ -130,7 +132,8 @@ export class BrokerTier {
       name,
       kind: 'redis',
       watchOnly: false,
-      replicas: plan.servers.map(({ id, site }, index) => {
+      replicas: plan.servers.flatMap(({ id, site, isSpare }, index) => {
+        if (isSpare) return [];
         const address = `127.0.0.1:${firstPort + index}`;
         const endpoints = { client: address, replication: address, announced: null };
         return { id: replicaId(id), site: siteName(site), endpoints, priority: index + 1 };
@@ -147,7 +150,7 @@ export class BrokerTier {
     return { key: groupKey(cluster, name), plan, servers: [...byReplica.values()], byReplica, declaration };
   }
 
-  #fileText(plan: GroupPlan, port: number): string {
+  #fileText(plan: GroupPlan, port: number, isSpare: boolean): string {
     const extraLines = [
       'repl-diskless-sync-delay 0',
       `repl-backlog-size ${this.plan.backlogBytes}`,
@@ -155,6 +158,8 @@ export class BrokerTier {
       ...(plan.persistence === 'rdb' ? ['save 60 1'] : []),
     ];
     const admin = `user ${ADMIN.username} on >${ADMIN.password} ~* &* +@all`;
+    // Naive writers must not fill it.
+    if (isSpare) return [admin, ...extraLines, 'replicaof 127.0.0.1 1'].join('\n');
     if (plan.beginning === 'running') return [admin, ...extraLines].join('\n');
     return renderServerConfig({
       port,

@@ -99,7 +99,7 @@ const strikeSchema = z.strictObject({
 
 const groupSchema = z.strictObject({
   name: z.string(),
-  servers: z.array(z.strictObject({ id: z.string(), site: z.string() })),
+  servers: z.array(z.strictObject({ id: z.string(), site: z.string(), isSpare: z.boolean().optional() })),
   policy: policySchema,
   onShortage: shortageSchema,
   timeFenceSeconds: count.default(0),

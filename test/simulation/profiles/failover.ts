@@ -215,17 +215,17 @@ export class Life {
   }
 
   /** Reigns as committed, acknowledges under its policy, everybody belongs to it again, and no older rule is left. */
-  isWhole({ key, byReplica, plan }: TierGroup): boolean {
+  isWhole({ key, byReplica }: TierGroup): boolean {
     const now = this.committed.of(key)?.now;
     const set = now?.syncSets.at(-1);
     if (now?.phase.kind !== 'active' || now.master === null || set === undefined) return false;
     const master = byReplica.get(now.master)?.process ?? null;
     if (master === null || master.link.master !== null || master.runId !== now.reigns.at(-1)?.incarnation)
       return false;
-    if (set.degraded || set.members.length !== plan.servers.length - 1 || now.syncSets.length !== 1)
+    if (set.degraded || set.members.length !== now.replicas.length - 1 || now.syncSets.length !== 1)
       return false;
     // What was changed by hand has been put right.
-    if ([...byReplica.values()].some(({ process }) => process?.settings.text('repl-backlog-ttl') !== '0'))
+    if (now.replicas.some(({ id }) => byReplica.get(id)?.process?.settings.text('repl-backlog-ttl') !== '0'))
       return false;
     return set.members.every(({ replica, incarnation }) => {
       const process = byReplica.get(replica)?.process;
@@ -290,6 +290,7 @@ export class Life {
       }
       this.#takeWhatWaits(group);
       this.#releaseRetained(group);
+      this.#resumeDrained(group);
       this.#watchOver(group, 0);
     }
     const before = new Map<GroupKey, number>();
@@ -396,6 +397,22 @@ export class Life {
       } as const;
       leader?.request({ type: 'propose', command }, () => undefined);
     });
+  }
+
+  /** An operator lets the slaves join again that were drained and never restarted. */
+  #resumeDrained(group: TierGroup): void {
+    this.world.at(RELEASE_EVERY_MS, () => this.#resumeDrained(group));
+    for (const { id: replica, drainedBy } of this.committed.of(group.key)?.now.replicas ?? []) {
+      const request = {
+        type: 'orderReplica',
+        group: group.key,
+        replica,
+        order: 'resume',
+        planOnly: false,
+        by: 'operator',
+      } as const;
+      if (drainedBy !== undefined) this.world.leader()?.request(request, () => undefined);
+    }
   }
 
   #demandHopeless(group: TierGroup): void {

@@ -4,11 +4,13 @@ import { streamsOf } from '../world/streams.ts';
 import { consensus } from './consensus.ts';
 import { failover } from './failover.ts';
 import type { Profile } from './profile.ts';
+import { serverChanges } from './server-changes.ts';
 import { serverClocks } from './server-clocks.ts';
 
 const PROFILES: readonly { readonly profile: Profile; readonly weight: number }[] = [
   { profile: consensus, weight: 3 },
-  { profile: failover, weight: 0.875 },
+  { profile: failover, weight: 0.75 },
+  { profile: serverChanges, weight: 0.125 },
   { profile: serverClocks, weight: 0.125 },
 ];
 

@@ -318,6 +318,9 @@ export function planRow(
     'a drill moves groups that have a master',
   );
   const row = { group: group.key, from: { replica: master.id, site: master.site }, waitsFor };
+  // A return first lets the slaves that its evacuation has drained join again.
+  if (!target.ok && waitsFor !== null && group.replicas.some(({ drainedBy }) => drainedBy === 'evacuation'))
+    return { ...row, move: null, problem: null };
   if (!target.ok) {
     const { code, message } = target.refusal;
     return { ...row, move: null, problem: { code, message } };

@@ -11,6 +11,7 @@ import { isReceiving, silentLinkForMs } from '../../detection/suspicion.ts';
 import type { ReplicaId } from '../../primitives/identifiers.ts';
 import type { Instant } from '../../primitives/instant.ts';
 import { isMember } from '../../promotion/change-view.ts';
+import { isSetAside } from '../../promotion/draining.ts';
 import { activeSyncSet } from '../../state/queries.ts';
 import type { BrokerGroup, Replica } from '../../state/state.ts';
 import {
@@ -38,6 +39,10 @@ const acknowledges = (group: BrokerGroup, replica: ReplicaId, report: ServerRepo
   upstreamOf(group, report)?.id === group.master &&
   isMember(group, { replica, incarnation: report.incarnation });
 
+/** A drained server that goes on copying is where its operator wants it. */
+const isDrained = (group: BrokerGroup, replica: ReplicaId, report: ServerReport | null): boolean =>
+  report !== null && isReceiving(report) && isSetAside(group, { replica, incarnation: report.incarnation });
+
 const newAbsence = (nowMs: number): Absence => ({
   seenMs: nowMs,
   silence: null,
@@ -54,7 +59,7 @@ export function noteAbsences(context: Context, group: BrokerGroup, run: GroupRun
   for (const slave of group.replicas) {
     if (slave.id === group.master) continue;
     const report = context.freshReport(group, slave.id, now);
-    const isPresent = acknowledges(group, slave.id, report);
+    const isPresent = acknowledges(group, slave.id, report) || isDrained(group, slave.id, report);
     if (isPresent && !absences.has(slave.id)) continue;
     const absence = absences.get(slave.id) ?? newAbsence(nowMs);
     absences.set(slave.id, absence);

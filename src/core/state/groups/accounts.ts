@@ -31,7 +31,7 @@ const OWN_ACCOUNTS_LEVEL = 2;
 export const IDENTITY_LEVEL = 3;
 
 /** An adoption counts as its operator's request for this long. `group add` waits half of it. */
-const ADOPTION_REQUEST_MS = 120_000;
+export const ADOPTION_REQUEST_MS = 120_000;
 
 /** The tier that steers. `claim` says why it may replace the mark of another tier, provided that one is gone. */
 export type SteeringTier = { readonly id: string; readonly claim: 'adoption' | 'restore' | null };

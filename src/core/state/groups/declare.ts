@@ -72,7 +72,7 @@ export const addressesOf = (endpoints: Endpoints): readonly string[] => {
   return [...new Set([client, replication, announced ?? client].map((address) => address.toLowerCase()))];
 };
 
-function checkSites(store: MetadataState, command: GroupAdd): Result<null> {
+export function checkSites(store: MetadataState, command: Pick<GroupAdd, 'replicas'>): Result<null> {
   const isIdc = (site: Site | undefined): boolean => site?.kind === 'idc';
   for (const [position, replica] of command.replicas.entries()) {
     if (isIdc(store.sites.get(replica.site))) continue;
@@ -115,7 +115,10 @@ function checkDistinct(command: GroupAdd): Result<null> {
 }
 
 /** An id is unique within its cluster; an address names one server wherever it is written. */
-function checkNotTaken(store: MetadataState, command: GroupAdd): Result<null> {
+export function checkNotTaken(
+  store: MetadataState,
+  command: Pick<GroupAdd, 'cluster' | 'replicas'>,
+): Result<null> {
   const positionOfId = new Map(command.replicas.map((replica, position) => [replica.id, position]));
   const positionOfAddress = new Map(
     command.replicas.flatMap(({ endpoints }, position) =>

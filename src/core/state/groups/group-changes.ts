@@ -49,10 +49,11 @@ export function withIncarnations(
     taken.set(replica, incarnation);
   }
   return accepted(
-    group.replicas.map((replica) => ({
-      ...replica,
-      incarnation: taken.get(replica.id) ?? replica.incarnation,
-    })),
+    group.replicas.map((replica) => {
+      const incarnation = taken.get(replica.id) ?? replica.incarnation;
+      const { drainedBy: _endsWithItsProcess, ...rest } = replica;
+      return incarnation === replica.incarnation ? replica : { ...rest, incarnation };
+    }),
   );
 }
 

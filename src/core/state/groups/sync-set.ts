@@ -1,12 +1,14 @@
 /** Sync sets of the running reign, and what is learned of the reign while it runs. */
 import { z } from 'zod';
 import { must } from '../../primitives/assert.ts';
+import type { SiteName } from '../../primitives/identifiers.ts';
 import { LIMITS } from '../../primitives/limits.ts';
 import { accepted, type Result, refused } from '../../primitives/refusal.ts';
 import { groupCommandRule } from '../command-rule.ts';
 import { activeSyncSet } from '../queries.ts';
 import {
   type BrokerGroup,
+  leavingMembersSchema,
   type MutableMetadata,
   type Replica,
   replicaIncarnationSchema,
@@ -39,6 +41,7 @@ import {
   rulesThatStay,
   withIncarnations,
 } from './group-changes.ts';
+import { SERVER_CHANGES_LEVEL } from './server-change-state.ts';
 
 /**
  * A new sync set of the running reign. It joins the rules in force before anyone may acknowledge under it; the older
@@ -189,6 +192,47 @@ function groupMarkCaughtUp(store: MutableMetadata, command: GroupMarkCaughtUp): 
   return accepted(null);
 }
 
+/** Members that still acknowledge are to leave. This is committed before they are cut off, and is never taken back. */
+const groupMarkLeavingSchema = z.strictObject({
+  type: z.literal('group.markLeaving'),
+  key: groupKeySchema,
+  epoch: epochSchema,
+  version: countSchema,
+  leaving: leavingMembersSchema,
+});
+
+function groupMarkLeaving(
+  store: MutableMetadata,
+  { key, epoch, version, leaving }: Replicated<typeof groupMarkLeavingSchema>,
+): Result<null> {
+  const found = requireGroup(store, key);
+  if (!found.ok) return found;
+  const group = found.value;
+  const reign = requireReign(group, epoch);
+  if (!reign.ok) return reign;
+  const last = activeSyncSet(group);
+  if (last?.version !== version || last.leaving !== undefined)
+    return refuseStale(group, `sync set ${version}`, 'the newest one, which nobody leaves yet');
+  store.groups.set(key, { ...group, syncSets: group.syncSets.with(-1, { ...last, leaving }) });
+  return accepted(null);
+}
+
+/** An evacuation ends by draining the slaves of its IDC. Opening the IDC lets them join again. */
+export function setSlavesDrained(store: MutableMetadata, idc: SiteName, isDrained: boolean): void {
+  if (store.featureLevel < SERVER_CHANGES_LEVEL) return;
+  const changes = ({ site, drainedBy }: Replica): boolean =>
+    site === idc && drainedBy === (isDrained ? undefined : 'evacuation');
+  const changed = ({ drainedBy: _before, ...replica }: Replica): Replica =>
+    isDrained ? { ...replica, drainedBy: 'evacuation' } : replica;
+  for (const group of [...store.groups.values()]) {
+    if (group.watchOnly || !group.replicas.some(changes)) continue;
+    store.groups.set(group.key, {
+      ...group,
+      replicas: group.replicas.map((one) => (changes(one) ? changed(one) : one)),
+    });
+  }
+}
+
 /** Raises the offset that an acknowledging set is known to hold. A lower one is old news and changes nothing. */
 const groupRaiseFloorSchema = z.strictObject({
   type: z.literal('group.raiseFloor'),
@@ -250,6 +294,7 @@ export const SYNC_SET_COMMANDS = [
   groupCommandRule(groupChangeSyncSetSchema, groupChangeSyncSet, 'routes'),
   groupCommandRule(groupSettleRulesSchema, groupSettleRules, 'nothing'),
   groupCommandRule(groupMarkCaughtUpSchema, groupMarkCaughtUp, 'routes'),
+  groupCommandRule(groupMarkLeavingSchema, groupMarkLeaving, 'nothing', { command: SERVER_CHANGES_LEVEL }),
   groupCommandRule(groupRaiseFloorSchema, groupRaiseFloor, 'nothing'),
   groupCommandRule(groupNoteLineageSchema, groupNoteLineage, 'nothing'),
 ] as const;

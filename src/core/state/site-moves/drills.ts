@@ -6,6 +6,7 @@ import { LIMITS } from '../../primitives/limits.ts';
 import { accepted, type Result, refused } from '../../primitives/refusal.ts';
 import { commandRule } from '../command-rule.ts';
 import { refuseUnknownReplica, requireGroup } from '../groups/group-changes.ts';
+import { setSlavesDrained } from '../groups/sync-set.ts';
 import { findReplica, masterOf } from '../queries.ts';
 import type { BrokerGroup, MetadataState, MutableMetadata } from '../state.ts';
 import {
@@ -91,6 +92,7 @@ export function endWhenDone(store: MutableMetadata): void {
   if (drill.kind === 'return') return;
   if (ended === 'completed') store.idcStates.set(drill.idc, 'drained');
   if (ended === 'aborted') store.idcStates.delete(drill.idc);
+  if (ended !== 'incomplete') setSlavesDrained(store, drill.idc, ended === 'completed');
 }
 
 /**
@@ -184,6 +186,7 @@ export function drillBegin(store: MutableMetadata, command: DrillBegin): Result<
   store.drillMoves = moves;
   if (kind === 'evacuation') store.idcStates.set(idc, 'draining');
   else store.idcStates.delete(idc);
+  if (kind === 'return') setSlavesDrained(store, idc, false);
   endWhenDone(store);
   return accepted(null);
 }

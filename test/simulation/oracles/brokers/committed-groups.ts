@@ -26,6 +26,8 @@ export type CommittedPromotion = {
 export class CommittedGroup {
   readonly sets = new Map<number, CommittedSet>();
   readonly promotions: CommittedPromotion[] = [];
+  /** By version: the rule of those who stay, where it was committed that members leave. */
+  readonly staying = new Map<number, Pick<CommittedSet, 'members' | 'waitCount'>>();
   /** Sync sets below this version were given up by an operator's word. */
   givenUpBelow = 0;
   now: BrokerGroup;
@@ -38,6 +40,14 @@ export class CommittedGroup {
   takeNote(group: BrokerGroup): void {
     this.now = group;
     for (const set of group.syncSets) {
+      if (set.leaving !== undefined) {
+        const { replicas, k } = set.leaving;
+        const members = set.members.filter(({ replica }) => !replicas.includes(replica));
+        this.staying.set(set.version, {
+          members: new Map(members.map((one) => [one.replica, one.incarnation])),
+          waitCount: k,
+        });
+      }
       if (this.sets.has(set.version)) continue;
       this.sets.set(set.version, {
         version: set.version,

@@ -7,7 +7,10 @@ import type { TierGroup } from '../../brokers/broker-tier.ts';
 import type { ServerProcess } from '../../redis/server-process.ts';
 import type { CommittedGroup } from './committed-groups.ts';
 
-export function isHopeless({ now, sets, promotions }: CommittedGroup, { byReplica }: TierGroup): boolean {
+export function isHopeless(
+  { now, sets, staying, promotions }: CommittedGroup,
+  { byReplica }: TierGroup,
+): boolean {
   const reign = now.reigns.at(-1);
   const running = (replica: string, runId: string): ServerProcess | null => {
     const process = byReplica.get(replica)?.process ?? null;
@@ -41,7 +44,9 @@ export function isHopeless({ now, sets, promotions }: CommittedGroup, { byReplic
   return now.syncSets.some(({ version }) => {
     const set = sets.get(version);
     if (set === undefined || isRuled(set.epoch)) return false;
-    const left = [...set.members].filter(([replica, runId]) => isLeft(replica, runId)).length;
-    return left < set.members.size - set.waitCount + 1;
+    return [set, staying.get(version) ?? set].some(({ members, waitCount }) => {
+      const left = [...members].filter(([replica, runId]) => isLeft(replica, runId)).length;
+      return left < members.size - waitCount + 1;
+    });
   });
 }

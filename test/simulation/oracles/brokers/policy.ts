@@ -43,13 +43,22 @@ function suffices(
   }
 }
 
+/** A server that an operator adds counts once it was a member, and one that an operator removes while it is one. */
+const withCounted = (group: BrokerGroup, master: string, { members }: CommittedSet): BrokerGroup => ({
+  ...group,
+  replicas: group.replicas.filter(
+    ({ id, joining, leaving, incarnation }) =>
+      id === master || members.has(id) || !(leaving || (joining && !incarnation)),
+  ),
+});
+
 export function policyIsKept({ committed }: Case): BrokerOracle {
   const declared = new Map<GroupKey, readonly Declared[]>();
   const counts = { rulesOfPolicies: 0, degradedRules: 0 };
 
   const means = (policy: Policy, group: BrokerGroup, master: string, set: CommittedSet): boolean =>
     choices([...set.members.keys()], set.waitCount).every((slaves) =>
-      suffices(policy, group, master, slaves),
+      suffices(policy, withCounted(group, master, set), master, slaves),
     );
 
   committed.onChange((key, before, group) => {

@@ -12,10 +12,14 @@ const LOOKS_WITHIN_MS = 2_100;
 /** A server that stood still may take writes before it has looked. */
 const LOOKS_AGAIN_WITHIN_MS = 1_100;
 
+/** A member that was just let in has this long to attach. */
+const ATTACHES_WITHIN_MS = 500;
+
 export function timeFence(facts: Case): BrokerOracle {
   /** Longest fence that the group ever had; null once it had none, for an isolated master may not know better. */
   const longest = new Map<GroupKey, number | null>();
   const counts = { writesUnderFence: 0 };
+  const grantedMs = new WeakMap<object, number>();
 
   facts.committed.onChange((key, _before, { now }) => {
     const known = longest.get(key);
@@ -26,6 +30,10 @@ export function timeFence(facts: Case): BrokerOracle {
   return {
     node: { counts },
     server: {
+      userSet(process, _session, user) {
+        const set = standingOf(facts, process).committed?.sets.get(versionIn(user) ?? -1);
+        if (set !== undefined && !grantedMs.has(set)) grantedMs.set(set, process.nowMs());
+      },
       wrote(process) {
         const { key, replica, committed } = standingOf(facts, process);
         const fenceSeconds = longest.get(key) ?? null;
@@ -36,8 +44,14 @@ export function timeFence(facts: Case): BrokerOracle {
         counts.writesUnderFence += 1;
         const withinMs = fenceSeconds * 1_000 + LOOKS_WITHIN_MS;
         const heard = process.feeds.heardWithin(withinMs);
+        const before = committed?.sets.get(set.version - 1);
+        const isJustGranted =
+          before?.epoch === set.epoch && process.nowMs() - (grantedMs.get(set) ?? 0) < ATTACHES_WITHIN_MS;
+        const attaching = isJustGranted
+          ? [...set.members.keys()].filter((id) => !before.members.has(id)).length
+          : 0;
         demand(
-          heard >= set.waitCount,
+          heard + attaching >= (committed?.staying.get(set.version) ?? set).waitCount,
           'a master without its slaves takes no write',
           () =>
             `${replica} wrote under version ${set.version}, which asks for ${set.waitCount}; ${heard} were heard within ${withinMs} ms`,

@@ -1,0 +1,46 @@
+/** Says whether an evacuated IDC can be switched off: at the end of `pollux evacuate`, and in `pollux status`. */
+import { setTimeout as pause } from 'node:timers/promises';
+import type { IdcAnswer } from '../../contract/drills.ts';
+import { done, type Outcome } from '../outcome.ts';
+import type { Invocation } from '../register.ts';
+import { lineList, type Paint } from '../terminal.ts';
+
+const POLL_MS = 200;
+/** Slaves leave their sync sets, and leadership moves, well within this time. */
+const DRAINS_WITHIN_MS = 30_000;
+
+/** Empty for an IDC that is not evacuated. */
+export function drainedText(paint: Paint, { name, neededBy }: IdcAnswer): string {
+  if (neededBy === undefined) return '';
+  if (neededBy.length === 0)
+    return `\n${lineList([paint.good(`${name} is drained, and can be switched off`)])}`;
+  return `\n${lineList([paint.bad(`${name} is NOT drained; do not switch it off yet:`), ...neededBy.map(({ message }) => `  - ${message}`)])}`;
+}
+
+/** The IDC once only an operator can do more for it; null if no node shows it. */
+async function settledIdc({ client }: Invocation, name: string): Promise<IdcAnswer | null> {
+  const deadlineMs = performance.now() + DRAINS_WITHIN_MS;
+  for (;;) {
+    const answer = await client.call('status', {});
+    const idc = answer.ok ? (answer.value.idcs.find((one) => one.name === name) ?? null) : null;
+    const goesOn = idc?.neededBy?.some(({ needsOperator }) => !needsOperator) === true;
+    if (!goesOn || performance.now() >= deadlineMs) return idc;
+    await pause(POLL_MS);
+  }
+}
+
+/** The outcome of a completed evacuation. Its exit code says that all masters were moved. */
+export async function evacuatedOutcome(
+  invocation: Invocation,
+  name: string,
+  json: object,
+  shown: string,
+): Promise<Outcome> {
+  const idc = await invocation.progress.during(
+    `waiting until nothing needs ${name}`,
+    settledIdc(invocation, name),
+  );
+  if (idc?.neededBy === undefined)
+    return done(json, `${shown}\n'pollux status' says whether ${name} is drained`);
+  return done({ ...json, idc }, `${shown}${drainedText(invocation.paint, idc)}`);
+}

@@ -1,0 +1,251 @@
+/** `pollux replica add`, `replace`, `remove`, `drain` and `resume`: each asks for its plan, begins, and follows the change to its end. */
+import { setTimeout as pause } from 'node:timers/promises';
+import { Command } from 'commander';
+import type {
+  GroupAddAnswer,
+  GroupDetail,
+  GroupPlanAnswer,
+  ReplicaDeclaration,
+} from '../../contract/groups.ts';
+import type { AdminAnswer } from '../../sdk/admin-client.ts';
+import { usage } from '../connection.ts';
+import { readCount, readReplica } from '../option-values.ts';
+import { done, EXIT, failed, failureOutcome, type Outcome } from '../outcome.ts';
+import type { Invocation, Register } from '../register.ts';
+import { facts, lineList, type Paint, section } from '../terminal.ts';
+import { changeLines, findingLines, POLL_MS, serverTable, survivalTable, type Waiting } from './group-add.ts';
+
+/** A line whose numbers alone have changed is said again after this time. */
+const REPEAT_MS = 2_000;
+
+type Options = Waiting & { readonly plan?: true; readonly alignSettings?: true; readonly forget?: true };
+
+/** What is to become of one server. */
+type Goal = { readonly order: keyof typeof ORDERS; readonly id: string };
+
+const replicaIn = ({ replicas }: GroupDetail, id: string) => replicas.find((one) => one.id === id);
+const changeIn = ({ serverChanges }: GroupDetail, id: string) =>
+  serverChanges?.find(({ replica }) => replica === id);
+
+const joinedText = (group: GroupDetail, id: string): string | null =>
+  changeIn(group, id) === undefined && replicaIn(group, id)?.caughtUp === true ? 'is in the sync set' : null;
+
+function removedText(group: GroupDetail, id: string): string | null {
+  if (replicaIn(group, id) !== undefined) return null;
+  const change = changeIn(group, id);
+  if (change === undefined) return 'is removed, and pollux no longer manages it';
+  return change.stage === 'away' ? `is removed; ${change.message}` : null;
+}
+
+const JOINS = 'catches up without holding up any write, then joins the sync set';
+const LEAVES = 'leaves the sync set; its clients and readers are cut off, and find another server';
+
+/** The steps of each order, and the words for its end: null until that is reached. */
+const ORDERS = {
+  add: { steps: ['is fenced and prepared', JOINS], end: joinedText },
+  resume: { steps: [JOINS], end: joinedText },
+  remove: {
+    steps: [
+      LEAVES,
+      'gets its rights and settings back if it answers; it keeps its data, read-only, and follows nobody',
+    ],
+    end: removedText,
+  },
+  forget: { steps: ['is forgotten, and stays as it is'], end: removedText },
+  drain: {
+    steps: [LEAVES, 'joins again after its restart'],
+    end: (group: GroupDetail, id: string): string | null => {
+      const change = changeIn(group, id);
+      return change?.stage === 'drained' ? `is drained: ${change.message}` : null;
+    },
+  },
+} as const;
+
+function planText(paint: Paint, name: string, goals: readonly Goal[], plan: GroupPlanAnswer): string {
+  const steps = goals.flatMap(({ order, id }) => ORDERS[order].steps.map((step) => `${id} ${step}`));
+  const head = facts([
+    ['plan for', `${name} (nothing was changed)`],
+    ['fit', plan.fit ? paint.good('yes') : paint.bad('no, see the problems below')],
+  ]);
+  return [
+    `${head}\n`,
+    section(paint, 'STEPS', lineList(steps.map((step, position) => `${position + 1}. ${step}`))),
+    section(paint, 'NEW SERVER', plan.servers.length === 0 ? '' : serverTable(paint, plan)),
+    section(paint, 'WOULD CHANGE', changeLines(plan)),
+    section(paint, 'PROBLEMS', findingLines(paint.bad('!'), plan.problems)),
+    section(paint, 'WARNINGS', findingLines(paint.warning('!'), plan.warnings ?? [])),
+    section(paint, 'SURVIVES AFTERWARDS', survivalTable(paint, plan)),
+  ].join('');
+}
+
+/** Null while the change goes on by itself. */
+function outcomeOf(group: GroupDetail, goals: readonly Goal[]): Outcome | null {
+  const ends = goals.map(({ order, id }) => ({ id, text: ORDERS[order].end(group, id) }));
+  const open = ends.find(({ text }) => text === null);
+  if (open === undefined) return done({ group }, lineList(ends.map(({ id, text }) => `${id} ${text}`)));
+  const change = changeIn(group, open.id);
+  return change?.needsOperator === true ? failed('outcomeUnknown', lineList([change.message])) : null;
+}
+
+/** A node that does not answer for a moment does not end the wait. */
+async function follow(
+  { client, cluster, progress }: Invocation,
+  name: string,
+  goals: readonly Goal[],
+  waitSeconds: number,
+): Promise<Outcome> {
+  const deadlineMs = performance.now() + waitSeconds * 1_000;
+  const said = new Map<string, { readonly line: string; readonly atMs: number }>();
+  const say = (line: string): void => {
+    const words = line.replace(/ \d+/g, '');
+    const last = said.get(words);
+    if (last !== undefined && (last.line === line || performance.now() - last.atMs < REPEAT_MS)) return;
+    said.set(words, { line, atMs: performance.now() });
+    progress.note(line);
+  };
+  for (; performance.now() < deadlineMs; await pause(POLL_MS)) {
+    const answer = await client.call('groupGet', { parameters: { group: name }, query: { cluster } });
+    if (!answer.ok && answer.failure.kind === 'refused' && answer.failure.refusal.code === 'unknownGroup')
+      return failureOutcome(answer.failure);
+    if (!answer.ok || answer.value.stale) continue;
+    const outcome = outcomeOf(answer.value, goals);
+    if (outcome !== null) return outcome;
+    for (const { order, id } of goals) {
+      const change = changeIn(answer.value, id);
+      if (change !== undefined) say(`${id}: ${change.stage}: ${change.message}`);
+      for (const { message } of answer.value.alerts)
+        if (order !== 'remove' && message.startsWith(`${id} (`)) say(message);
+    }
+  }
+  return failed(
+    'outcomeUnknown',
+    `the change was not over after ${waitSeconds} s; it goes on by itself\n  next: 'pollux group show ${name}' says what it waits for`,
+  );
+}
+
+type Change = {
+  readonly group: string;
+  /** Without a plan it asks for one. With that plan it begins the change. */
+  readonly ask: (plan: GroupPlanAnswer | null) => Promise<AdminAnswer<GroupAddAnswer>>;
+  readonly goalsOf: (plan: GroupPlanAnswer) => readonly Goal[];
+};
+
+async function carryOut(
+  invocation: Invocation,
+  { group, ask, goalsOf }: Change,
+  options: Options,
+): Promise<Outcome> {
+  const { cluster, paint, progress } = invocation;
+  const planned = await progress.during('making the plan', ask(null));
+  if (!planned.ok) return failureOutcome(planned.failure);
+  if (planned.value.kind !== 'plan') return failed('outcomeUnknown', 'the node answered without a plan');
+  const { plan } = planned.value;
+  const goals = goalsOf(plan);
+  const shown = planText(paint, `${cluster}/${group}`, goals, plan);
+  if (!plan.fit)
+    return {
+      exit: EXIT.refused,
+      json: planned.value,
+      shown,
+      text: 'pollux: nothing was changed; mend the problems above, then try again',
+    };
+  if (options.plan) return done(planned.value, shown);
+  for (const { message } of plan.warnings ?? []) progress.note(`warning: ${message}`);
+  const begun = await progress.during('beginning the change', ask(plan));
+  if (!begun.ok) return failureOutcome(begun.failure);
+  const goesOn = `the change has begun, and goes on without this command; 'pollux group show ${group}' follows it`;
+  if (!options.wait) return done(begun.value, goesOn);
+  progress.note(goesOn);
+  return progress.during('waiting for its end', follow(invocation, group, goals, options.waitSeconds));
+}
+
+const changeCommand = (name: string, description: string): Command =>
+  new Command(name)
+    .description(description)
+    .argument('<group>')
+    .option('--plan', 'only say what would happen')
+    .option('--no-wait', 'do not follow it to its end')
+    .option('--wait-seconds <seconds>', 'how long to follow it', readCount(1), 3_600);
+
+const withNewServer = (command: Command): Command =>
+  command
+    .argument('<server>', '[ID=]HOST:PORT@SITE[,priority=N][,replication=HOST:PORT][,announced=HOST:PORT]')
+    .option('--align-settings', "give it the master's settings and users, in memory and in its file");
+
+function serverIn(text: string): ReplicaDeclaration {
+  try {
+    return readReplica(text);
+  } catch (error) {
+    throw usage(
+      `the server '${text}' cannot be read: ${error instanceof Error ? error.message : String(error)}`,
+    );
+  }
+}
+
+function add(
+  invocation: Invocation,
+  group: string,
+  text: string,
+  replaces: string | null,
+  options: Options,
+): Promise<Outcome> {
+  const { client, cluster } = invocation;
+  const declared = serverIn(text);
+  const idIn = ({ servers }: GroupPlanAnswer): string => servers[0]?.replica ?? '';
+  const ask: Change['ask'] = (plan) => {
+    const server = plan === null ? declared : { ...declared, id: idIn(plan) };
+    const body = { server, replaces, alignSettings: options.alignSettings === true, plan: plan === null };
+    return client.call('replicaAdd', { parameters: { group }, query: { cluster }, body });
+  };
+  const removal: Goal[] = replaces === null ? [] : [{ order: 'remove', id: replaces }];
+  return carryOut(
+    invocation,
+    { group, ask, goalsOf: (plan) => [{ order: 'add', id: idIn(plan) }, ...removal] },
+    options,
+  );
+}
+
+const replicaAdd = (register: Register): Command =>
+  register<Options>(
+    withNewServer(changeCommand('add', 'add a server to a running group')),
+    (invocation, { positionals: [group = '', server = ''], options }) =>
+      add(invocation, group, server, null, options),
+  );
+
+const replicaReplace = (register: Register): Command =>
+  register<Options>(
+    withNewServer(
+      changeCommand('replace', 'add a server, and remove a slave once the new one has caught up').argument(
+        '<replica>',
+      ),
+    ),
+    (invocation, { positionals: [group = '', replica = '', server = ''], options }) =>
+      add(invocation, group, server, replica, options),
+  );
+
+const replicaOrder =
+  (name: 'remove' | 'drain' | 'resume', description: string) =>
+  (register: Register): Command => {
+    const command = changeCommand(name, description).argument('<replica>');
+    if (name === 'remove')
+      command.option('--forget', 'drop the record of a removed server that was not given back');
+    return register<Options>(command, (invocation, { positionals: [group = '', replica = ''], options }) => {
+      const { client, cluster } = invocation;
+      const order = options.forget ? 'forget' : name;
+      const ask: Change['ask'] = (plan) =>
+        client.call('replicaOrder', {
+          parameters: { group, replica },
+          query: { cluster },
+          body: { order, plan: plan === null },
+        });
+      return carryOut(invocation, { group, ask, goalsOf: () => [{ order, id: replica }] }, options);
+    });
+  };
+
+export const serverChangeCommands = [
+  replicaAdd,
+  replicaReplace,
+  replicaOrder('remove', 'take a slave out of its group, and give it back'),
+  replicaOrder('drain', 'take a slave out of the sync set until its restart, so that no writer notices that'),
+  replicaOrder('resume', 'let a drained slave join again without a restart'),
+] as const;

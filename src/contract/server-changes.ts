@@ -1,0 +1,41 @@
+/** Changing the servers of a running group. */
+import { z } from 'zod';
+import { type EndpointShape, write } from './endpoint-shapes.ts';
+import { groupAddAnswerSchema, replicaDeclarationSchema } from './groups.ts';
+import { clusterQuerySchema, nameSchema } from './scalars.ts';
+
+/** Look only: answer the plan and change nothing. */
+const plan = z.boolean().default(false);
+
+const change = {
+  ...write,
+  query: clusterQuerySchema,
+  answer: groupAddAnswerSchema,
+  successStatus: 202,
+} as const;
+
+export const serverChangeEndpoints = {
+  replicaAdd: {
+    ...change,
+    parameters: z.strictObject({ group: nameSchema }),
+    path: '/v1/groups/:group/replicas',
+    summary:
+      'Add a server to a running group, or replace one by it; "serverChanges" of the group shows the progress',
+    body: z.strictObject({
+      /** Without an id it gets the next free `<group>-<number>`. */
+      server: replicaDeclarationSchema,
+      /** This replica is removed once the new one has caught up. */
+      replaces: nameSchema.nullable().default(null),
+      /** Give it the master's settings and users, in memory and in its file. */
+      alignSettings: z.boolean().default(false),
+      plan,
+    }),
+  },
+  replicaOrder: {
+    ...change,
+    parameters: z.strictObject({ group: nameSchema, replica: nameSchema }),
+    path: '/v1/groups/:group/replicas/:replica/orders',
+    summary: 'Remove a slave, drain it for a restart, resume a drained one, or forget a removed one',
+    body: z.strictObject({ order: z.enum(['remove', 'forget', 'drain', 'resume']), plan }),
+  },
+} as const satisfies Record<string, EndpointShape>;

@@ -1,0 +1,272 @@
+/** What operators ask for: add, replace, remove, drain or resume a server. Each request has a plan, and refusals come first. */
+import type { Context } from '../../context/context.ts';
+import type { Asker } from '../../context/effects.ts';
+import type {
+  ClientReply,
+  ClientRequest,
+  GroupDeclaration,
+  GroupPlan,
+  PlanFinding,
+} from '../../context/requests.ts';
+import { proposeForClient } from '../../context/rules.ts';
+import { must } from '../../primitives/assert.ts';
+import { commandFor } from '../../primitives/command-line.ts';
+import type { GroupKey, ReplicaId } from '../../primitives/identifiers.ts';
+import type { Instant } from '../../primitives/instant.ts';
+import { accepted, type Result, refused } from '../../primitives/refusal.ts';
+import { isSetAside, whyNeeded } from '../../promotion/draining.ts';
+import { survives } from '../../promotion/predict.ts';
+import type { Inspection, SteerOutcome } from '../../promotion/steering.ts';
+import { publishedWaitCount, ruleOfMembers, waitCountForAnyMaster } from '../../promotion/write-rule.ts';
+import { checkCommand } from '../../state/command-codec.ts';
+import { addressesOf } from '../../state/groups/declare.ts';
+import { refuseWatchOnly, requireGroup } from '../../state/groups/group-changes.ts';
+import {
+  afterAdd,
+  afterOrder,
+  type ReplicaAdd,
+  type ReplicaOrder,
+} from '../../state/groups/server-changes.ts';
+import { activeSyncSet, findReplica, masterOf } from '../../state/queries.ts';
+import type { BrokerGroup, Replica } from '../../state/state.ts';
+import { carriesOf } from '../alignment/preflight.ts';
+import { inspectAll, planGroup, refusalOfPlan } from '../declare.ts';
+
+type AddReplica = Extract<ClientRequest, { type: 'addReplica' }>;
+type OrderReplica = Extract<ClientRequest, { type: 'orderReplica' }>;
+type Outcomes = ReadonlyMap<ReplicaId, SteerOutcome>;
+
+function requireManaged(context: Context, key: GroupKey): Result<BrokerGroup> {
+  const found = requireGroup(context.state(), key);
+  if (!found.ok) return found;
+  if (found.value.watchOnly) return refuseWatchOnly(found.value);
+  return found.value.master === null
+    ? refused('busy', `${key} is being adopted. Try again when it has a master.`)
+    : found;
+}
+
+const masterIn = (group: BrokerGroup): Replica =>
+  must(masterOf(group), 'only a group with a master is changed');
+
+const finding = (code: string, message: string): PlanFinding => ({ replica: null, code, message });
+
+const degradedWarning = (
+  { policy }: BrokerGroup,
+  slaves: readonly { readonly replica: ReplicaId }[],
+): PlanFinding =>
+  finding(
+    'degraded',
+    `${policy} will not be met: writes are acknowledged by the master ${slaves.length === 0 ? 'alone, and no failover is automatic' : `and ${slaves.map(({ replica }) => replica).join(', ')}`}`,
+  );
+
+/** What the group promises once it consists of `replicas`. Only the loss of `removed` can stand against that. */
+function planLayout(
+  context: Context,
+  group: BrokerGroup,
+  replicas: readonly Replica[],
+  removed: Replica | null,
+): GroupPlan {
+  const master = masterIn(group);
+  const after = {
+    ...group,
+    replicas: replicas.filter(({ id, leaving }) => id === master.id || (id !== removed?.id && !leaving)),
+  };
+  const placed = after.replicas.map(({ id, site }) => ({ replica: id, site }));
+  const slaves = placed.filter(({ replica }) => replica !== master.id);
+  const why = removed === null ? null : whyNeeded(after, removed, slaves);
+  const [before, waitCount] = [waitCountForAnyMaster(group), waitCountForAnyMaster(after)];
+  const warnings: PlanFinding[] = [];
+  if (ruleOfMembers(after, master.site, slaves).degraded) warnings.push(degradedWarning(group, slaves));
+  if (waitCount !== before)
+    warnings.push(
+      finding(
+        'waitCountChanges',
+        `${group.policy} will ask for up to ${waitCount} acknowledgements instead of ${before}. Programs that send WAIT themselves need the new count`,
+      ),
+    );
+  const nodeSites = [...context.state().members.values()].map(({ site }) => site);
+  return {
+    fit: why === null,
+    master: master.id,
+    servers: [],
+    problems:
+      why === null
+        ? []
+        : [
+            finding(
+              'stillNeeded',
+              `${why}. To keep all copies, replace it by a server in ${removed?.site}: ${commandFor(group, 'replica replace', removed?.id ?? '', `HOST:PORT@${removed?.site}`)}`,
+            ),
+          ],
+    warnings,
+    survives: survives({ nodeSites, replicas: placed, master: master.id }, group.policy, group.onShortage),
+    waitCount,
+  };
+}
+
+/** `ordered` is the group with the order applied. */
+function planOrder(
+  context: Context,
+  group: BrokerGroup,
+  ordered: BrokerGroup,
+  { replica: id, order }: ReplicaOrder,
+): GroupPlan {
+  const replica = findReplica(group, id);
+  const layout = planLayout(context, group, group.replicas, order === 'remove' ? replica : null);
+  const plan = order === 'remove' ? layout : { ...layout, survives: [], warnings: [] };
+  const members = activeSyncSet(group)?.members ?? [];
+  if (!plan.fit || replica === null || order === 'resume' || members.every((one) => one.replica !== id))
+    return plan;
+  const rest = members.filter((member) => !isSetAside(ordered, member));
+  const why = whyNeeded(ordered, replica, rest);
+  if (why !== null) return { ...plan, fit: false, problems: [finding('stillNeeded', why)] };
+  const warnings = (plan.warnings ?? []).filter(({ code }) => code !== 'degraded');
+  if (ruleOfMembers(ordered, masterIn(group).site, rest).degraded)
+    warnings.push(degradedWarning(group, rest));
+  if (order === 'drain' && rest.length < publishedWaitCount(group))
+    warnings.push(
+      finding(
+        'waitCountNotMet',
+        `programs that send WAIT ${publishedWaitCount(group)} themselves get only ${rest.length} until ${id} is back`,
+      ),
+    );
+  return { ...plan, warnings };
+}
+
+export function orderReplica(context: Context, asker: Asker, request: OrderReplica, now: Instant): void {
+  const reply = (answer: ClientReply): void => context.emit({ kind: 'reply', asker, reply: answer });
+  const { group: key, replica, order, by } = request;
+  const command = { type: 'replica.order', key, replica, order, by, wallMs: now.wallMs } as const;
+  const found = requireManaged(context, key);
+  const ordered = found.ok ? afterOrder(found.value, command) : found;
+  if (!ordered.ok) reply(ordered);
+  if (!ordered.ok || !found.ok) return;
+  const plan = planOrder(context, found.value, ordered.value, command);
+  const [problem] = plan.problems;
+  if (request.planOnly) reply(accepted({ kind: 'plan', plan }));
+  else if (problem === undefined) proposeForClient(context, asker, command);
+  else reply(refused('preflightFailed', `Nothing was changed: ${problem.message}`, { field: 'replica' }));
+}
+
+const inspectionOf = ({ servers }: GroupPlan, id: ReplicaId): Inspection | null =>
+  servers.find(({ replica }) => replica === id)?.inspection ?? null;
+
+/** A slave of the group holds nothing of its own, also where it was cut off some reigns ago. */
+function isCopyOf({ replicas, reigns }: BrokerGroup, inspection: Inspection | null): boolean {
+  const followed = inspection?.report.follows?.address.toLowerCase();
+  if (followed === undefined) return false;
+  return (
+    reigns.some(({ lineage }) => lineage === inspection?.report.lineage) ||
+    replicas.some(({ endpoints }) => addressesOf(endpoints).includes(followed))
+  );
+}
+
+/** `pair` is the preflight of an adoption of the master and the new server. Of the master, only its silence matters here. */
+function planAdd(
+  context: Context,
+  group: BrokerGroup,
+  { server, replaces }: AddReplica,
+  pair: GroupPlan,
+): GroupPlan {
+  const replicas = [...group.replicas, { ...server, incarnation: null }];
+  const layout = planLayout(
+    context,
+    group,
+    replicas,
+    replaces === null ? null : findReplica(group, replaces),
+  );
+  const isCopy = isCopyOf(group, inspectionOf(pair, server.id));
+  const isMasterRead = inspectionOf(pair, masterIn(group).id) !== null;
+  const problems = pair.problems
+    .filter(({ replica }) => replica !== group.master || !isMasterRead)
+    .filter(({ code }) => code !== 'holdsOtherData' || !isCopy)
+    .concat(layout.problems);
+  return {
+    ...layout,
+    fit: problems.length === 0,
+    servers: pair.servers.filter(({ replica }) => replica === server.id),
+    problems,
+    warnings: (pair.warnings ?? [])
+      .filter(({ replica }) => replica === server.id)
+      .concat(layout.warnings ?? []),
+  };
+}
+
+/** `pair` is null before preflight. */
+function addCommand(request: AddReplica, pair: GroupPlan | null, { wallMs }: Instant): ReplicaAdd {
+  const { group: key, server, replaces, alignSettings, by } = request;
+  const inspection = pair && inspectionOf(pair, server.id);
+  const preparation = {
+    kind: 'prepare',
+    incarnation: inspection?.report.incarnation ?? null,
+    asFound: inspection?.asFound ?? null,
+    carry: alignSettings && pair !== null ? (carriesOf(pair).get(server.id) ?? null) : null,
+    replaces,
+  } as const;
+  return { type: 'replica.add', key, server, preparation, by, wallMs };
+}
+
+function checkAdd(context: Context, command: ReplicaAdd): Result<BrokerGroup> {
+  const found = requireManaged(context, command.key);
+  if (!found.ok) return found;
+  for (const checked of [checkCommand(command), afterAdd(context.state(), found.value, command)])
+    if (!checked.ok) return checked;
+  return found;
+}
+
+/** Preflight looks at the new server and the master, then proves that the new server can write its file. */
+export function addReplica(context: Context, asker: Asker, request: AddReplica, newest: () => Instant): void {
+  const reply = (answer: ClientReply): void => context.emit({ kind: 'reply', asker, reply: answer });
+  const began = newest();
+  const checked = checkAdd(context, addCommand(request, null, began));
+  if (!checked.ok) {
+    reply(checked);
+    return;
+  }
+  const group = checked.value;
+  const { server, alignSettings } = request;
+  const both: GroupDeclaration = {
+    ...group,
+    replicas: [masterIn(group), server],
+    preferredMaster: group.master,
+  };
+  const judge = (outcomes: Outcomes, whenFit: (pair: GroupPlan) => void): void => {
+    const terms = { alignSettings, tookMs: newest().monotonicMs - began.monotonicMs };
+    const pair = planGroup(
+      context.state(),
+      both,
+      outcomes,
+      (key, id) => context.seenIncarnation(key, id),
+      terms,
+    );
+    const plan = planAdd(context, group, request, pair);
+    if (request.planOnly) reply(accepted({ kind: 'plan', plan }));
+    else if (plan.fit) whenFit(pair);
+    else reply({ ok: false, refusal: { ...refusalOfPlan(both, plan).refusal, field: 'server' } });
+  };
+  const commit = (pair: GroupPlan): void => {
+    const command = addCommand(request, pair, newest());
+    const { incarnation } = command.preparation;
+    const rival = context.claims.claim(
+      group.key,
+      incarnation === null ? [] : [incarnation],
+      newest().monotonicMs,
+    );
+    if (rival === null) proposeForClient(context, asker, command);
+    else
+      reply(
+        refused('replicaInOtherGroup', `That server is being added to ${rival}; nothing was changed.`, {
+          field: 'server',
+        }),
+      );
+  };
+  const prove = (looked: Outcomes): void =>
+    inspectAll(context, { ...both, replicas: [server] }, { proveWritable: true }, newest, (proven) =>
+      judge(new Map([...looked, ...proven]), commit),
+    );
+  if (group.kind === 'http') judge(new Map(), commit);
+  else
+    inspectAll(context, both, { proveWritable: false }, newest, (looked) =>
+      judge(looked, () => prove(looked)),
+    );
+}

@@ -1,0 +1,96 @@
+/** Brings replicas that join, leave or are drained to their next stage, and leadership out of an evacuated IDC. */
+import type { Context } from '../../context/context.ts';
+import type { GroupRun } from '../../context/group-run.ts';
+import { commandFor } from '../../primitives/command-line.ts';
+import type { NodeName, ReplicaId } from '../../primitives/identifiers.ts';
+import type { Instant } from '../../primitives/instant.ts';
+import { needOfReplica } from '../../promotion/draining.ts';
+import { isRemovable } from '../../state/groups/server-changes.ts';
+import { findReplica, isCaughtUp } from '../../state/queries.ts';
+import { activeIdcs, stateOfIdc } from '../../state/site-moves/drill-queries.ts';
+import type { BrokerGroup, Replica } from '../../state/state.ts';
+
+const STAGE_TEXTS = { joined: 'has caught up in the sync set', removed: 'is removed' } as const;
+
+function nextStage(context: Context, group: BrokerGroup, replica: Replica): keyof typeof STAGE_TEXTS | null {
+  if (replica.joining !== undefined)
+    return replica.id === group.master || isCaughtUp(group, replica) ? 'joined' : null;
+  return isRemovable(context.state(), group, replica) ? 'removed' : null;
+}
+
+/** True where a command was proposed. */
+export function advanceStages(context: Context, group: BrokerGroup, run: GroupRun, now: Instant): boolean {
+  for (const replica of group.replicas) {
+    const stage = nextStage(context, group, replica);
+    if (stage === null) continue;
+    const note = { replica: replica.id, stage, requestedWallMs: null, detail: STAGE_TEXTS[stage] };
+    context.propose(
+      run,
+      { type: 'replica.note', key: group.key, ...note, by: 'pollux', wallMs: now.wallMs },
+      now,
+    );
+    return true;
+  }
+  return false;
+}
+
+function setAsideText(group: BrokerGroup, replica: Replica): string | null {
+  const { id, leaving, drainedBy } = replica;
+  if (leaving !== true && drainedBy !== 'operator') return null;
+  const need = needOfReplica(group, replica, null);
+  if (need?.needsOperator === true)
+    return `${id} is not ${leaving ? 'removed' : 'drained'} yet: ${need.message}`;
+  return need !== null || leaving
+    ? null
+    : `${id} is drained, so the group survives less. Restart it, or run: ${commandFor(group, 'replica resume', id)}`;
+}
+
+/** A drain that somebody forgot, or a removal that cannot go on, must not stay unseen. */
+export function showSetAside(context: Context, group: BrokerGroup, now: Instant): void {
+  const lines = group.replicas.flatMap((replica) => setAsideText(group, replica) ?? []);
+  const subject = { group: group.key, code: 'deviation', replica: null, cause: 'outOfService' } as const;
+  context.setAlert(subject, lines.length === 0 ? null : lines.join('. '), now);
+}
+
+/** What was seen of a removed replica says nothing of the next server with its id. */
+export function forgetRemoved(context: Context, group: BrokerGroup, id: ReplicaId, now: Instant): void {
+  if (findReplica(group, id) !== null) return;
+  for (const alert of context.alerts.list())
+    if (alert.group === group.key && alert.replica === id) context.setAlert(alert, null, now);
+  const run = context.runs.get(group.key);
+  if (run === undefined) return;
+  // Every map of these is keyed by replica.
+  const { upkeep, comparison, users } = run;
+  const kept = [
+    ...Object.values(run),
+    ...Object.values(comparison),
+    upkeep.absences,
+    upkeep.admissions,
+    users.looks,
+  ];
+  for (const map of kept) if (map instanceof Map) map.delete(id);
+}
+
+/** The node that should lead instead of one in an evacuated IDC; null where leadership stays. */
+export function successorOutsideDrainedIdc(context: Context, now: Instant): NodeName | null {
+  const state = context.state();
+  const { site, voters } = context.options;
+  if (stateOfIdc(state, site) !== 'drained') return null;
+  // Nothing is committed during a transfer, and writers wait for the commit that follows a cut-off.
+  if (
+    [...state.groups.values()].some(
+      ({ phase, syncSets }) => phase.kind === 'active' && syncSets.at(-1)?.leaving !== undefined,
+    )
+  )
+    return null;
+  // A successor without broker access would hand leadership back.
+  const hasAccess = (node: NodeName): boolean =>
+    state.groups.size === 0 ||
+    [...context.vantages.all()].some((seen) => seen.node === node && seen.said.kind === 'answered');
+  const open = activeIdcs(state);
+  const successor = voters.find(
+    (voter) => open.includes(voter.site) && context.hears(voter.node, now) && hasAccess(voter.node),
+  );
+  if (successor !== undefined) context.handedOverMs = now.monotonicMs;
+  return successor?.node ?? null;
+}

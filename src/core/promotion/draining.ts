@@ -1,0 +1,121 @@
+/** Whether a group can do without some of its slaves, and what still needs a server or an IDC that is to be switched off. */
+import type { ServerReport } from '../detection/evidence.ts';
+import { commandFor } from '../primitives/command-line.ts';
+import type { GroupKey, Incarnation, NodeName, ReplicaId, SiteName } from '../primitives/identifiers.ts';
+import { SERVER_CHANGES_LEVEL } from '../state/groups/server-change-state.ts';
+import { whyIrremovable } from '../state/groups/server-changes.ts';
+import { activeSyncSet, findReplica, isNamedByRules, masterOf } from '../state/queries.ts';
+import type { BrokerGroup, MetadataState, Replica, SyncSetMember } from '../state/state.ts';
+import { ruleOfMembers } from './write-rule.ts';
+
+/** `needsOperator` is false for what ends by itself. */
+export type Need = { readonly message: string; readonly needsOperator: boolean };
+
+export const passingNeed = (message: string): Need => ({ message, needsOperator: false });
+export const lastingNeed = (message: string): Need => ({ message, needsOperator: true });
+
+/** Whether an operator wants this process out of the sync set. */
+export function isSetAside(
+  group: BrokerGroup,
+  process: { readonly replica: ReplicaId; readonly incarnation: Incarnation },
+): boolean {
+  const replica = findReplica(group, process.replica);
+  if (replica === null) return false;
+  return (
+    replica.leaving === true ||
+    (replica.drainedBy !== undefined && replica.incarnation === process.incarnation)
+  );
+}
+
+/** Why these members are not enough once `replica` has left them, with what helps; null if they are. */
+export function whyNeeded(
+  group: BrokerGroup,
+  replica: Replica,
+  rest: readonly Pick<SyncSetMember, 'replica'>[],
+): string | null {
+  const master = masterOf(group);
+  if (group.onShortage === 'block' && master !== null && ruleOfMembers(group, master.site, rest).short) {
+    const degrade = commandFor(group, 'group set', '--on-shortage degrade');
+    return `${group.policy} cannot be met without ${replica.id}, and on shortage the group blocks all writes. To go on with fewer copies, run: ${degrade}`;
+  }
+  const reader = group.readers?.find(({ role }) => role !== 'exporter');
+  if (reader === undefined || rest.length > 0) return null;
+  return `reader ${reader.name} has no other slave than ${replica.id}. Add a replica, or run: ${commandFor(group, 'reader remove', reader.name)}`;
+}
+
+/** What needs a replica that is drained or leaving; null if it can be stopped. `report` is null if it does not answer. */
+export function needOfReplica(
+  group: BrokerGroup,
+  replica: Replica,
+  report: ServerReport | null,
+): Need | null {
+  const { id } = replica;
+  if (group.phase.kind !== 'active') return passingNeed(`the group is ${group.phase.kind}`);
+  const members = activeSyncSet(group)?.members ?? [];
+  const rest = members.filter((member) => member.replica !== id);
+  const why =
+    whyIrremovable(group, id) ?? (rest.length < members.length ? whyNeeded(group, replica, rest) : null);
+  if (why !== null) return lastingNeed(why);
+  if (isNamedByRules(group, id))
+    return passingNeed(`${id} counts for the sync set until the other slaves have caught up`);
+  return (report?.connectedSlaves ?? 0) > 0 ? passingNeed(`${id} still feeds a replica`) : null;
+}
+
+/** What the node that is asked sees beside the replicated state. */
+type Seen = {
+  readonly leader: NodeName | null;
+  readonly isConnected: (node: NodeName) => boolean;
+  readonly reportOf: (group: GroupKey, replica: ReplicaId) => ServerReport | null;
+};
+
+function* needsOfNodes(
+  { members }: MetadataState,
+  idc: SiteName,
+  { leader, isConnected }: Seen,
+): Generator<Need> {
+  const others = [...members.values()].filter(({ site }) => site !== idc).map(({ name }) => name);
+  const missing = others.filter((node) => !isConnected(node));
+  if (2 * (others.length - missing.length) <= members.size) {
+    const remedy = missing.length === 0 ? '' : `. Bring ${missing.join(', ')} back first`;
+    yield lastingNeed(`the nodes have no majority without ${idc}${remedy}`);
+  } else if (leader === null) yield passingNeed('the nodes are electing a leader');
+  else if (!others.includes(leader)) yield passingNeed(`${leader} still leads the nodes`);
+}
+
+function needInIdc(
+  state: MetadataState,
+  group: BrokerGroup,
+  replica: Replica,
+  { reportOf }: Seen,
+): Need | null {
+  const { id, site, drainedBy, leaving } = replica;
+  if (group.watchOnly)
+    return lastingNeed(`pollux only watches ${id}. Take it out with the tool that steers it`);
+  if (id !== group.master && (drainedBy ?? leaving) !== undefined)
+    return needOfReplica(group, replica, reportOf(group.key, id));
+  if (id !== group.master && !isNamedByRules(group, id)) return null;
+  const first = state.featureLevel < SERVER_CHANGES_LEVEL ? 'pollux upgrade finish, then ' : '';
+  return lastingNeed(
+    `${id} is ${id === group.master ? 'the master' : 'in the sync set'}. Run: ${first}pollux evacuate ${site}`,
+  );
+}
+
+/** Everything that would notice if an evacuated IDC were switched off now. */
+export function* needsOfIdc(state: MetadataState, idc: SiteName, seen: Seen): Generator<Need> {
+  yield* needsOfNodes(state, idc, seen);
+  for (const group of state.groups.values()) {
+    for (const replica of group.replicas) {
+      const need = replica.site === idc ? needInIdc(state, group, replica, seen) : null;
+      if (need !== null) yield { ...need, message: `${group.key}: ${need.message}` };
+    }
+  }
+  for (const { key, name, master, syncStateSet, brokers } of state.brokerSets.values()) {
+    for (const id of syncStateSet.filter((member) => brokers.get(member)?.site === idc)) {
+      yield lastingNeed(
+        id === master
+          ? `${key}: RocketMQ broker ${id} is the master. Run: pollux broker-set elect ${name} --to ID`
+          : `${key}: RocketMQ broker ${id} is in the sync state set, which its master keeps. Shut that broker down first`,
+      );
+    }
+  }
+}

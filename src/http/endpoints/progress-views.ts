@@ -1,0 +1,110 @@
+/** How far the changes of a group's servers are, and what still needs an evacuated IDC. */
+import type { IdcAnswer } from '../../contract/drills.ts';
+import type { GroupDetail, ServerChange } from '../../contract/groups.ts';
+import type { AlertView, EvidenceRow } from '../../core/context/alerts.ts';
+import { replicaKey, type ServerReport } from '../../core/detection/evidence.ts';
+import { commandFor } from '../../core/primitives/command-line.ts';
+import { type GroupKey, type ReplicaId, siteName } from '../../core/primitives/identifiers.ts';
+import { lastingNeed, needOfReplica, needsOfIdc, passingNeed } from '../../core/promotion/draining.ts';
+import { pendingOf } from '../../core/state/groups/server-changes.ts';
+import type { BrokerGroup, PendingServer, Replica } from '../../core/state/state.ts';
+import type { HttpListenerPorts } from '../endpoint.ts';
+
+/** Needs of one IDC in an answer. One more line counts the others. */
+const NEEDS_SHOWN = 20;
+
+type ReportOf = (group: GroupKey, replica: ReplicaId) => ServerReport | null;
+type Progress = Omit<ServerChange, 'replica' | 'address'>;
+
+/** The newest report of each server that answers some node. */
+function reportsIn(evidence: readonly EvidenceRow[]): ReportOf {
+  const reports = new Map<string, ServerReport>();
+  for (const row of evidence.toSorted((one, other) => other.ageMs - one.ageMs))
+    if (row.standing === 'alive' && row.outcome.kind === 'answered')
+      reports.set(replicaKey(row), row.outcome.report);
+  return (group, replica) => reports.get(replicaKey({ group, replica })) ?? null;
+}
+
+function catchUpText({ key, master, replicas }: BrokerGroup, id: ReplicaId, reportOf: ReportOf): string {
+  const report = reportOf(key, id);
+  if (report === null) return 'no node has an answer of it';
+  const upstream = replicas.find(({ endpoints }) => endpoints.replication === report.follows?.address)?.id;
+  if (report.loading) return 'it loads a snapshot';
+  if (upstream === undefined) return 'it waits for its turn to copy the data';
+  if (report.follows?.syncing === true) return `it receives a snapshot from ${upstream}`;
+  if (report.follows?.linkUp !== true) return `it waits for a snapshot from ${upstream}`;
+  const lagBytes = ((master && reportOf(key, master)?.offset) ?? 0n) - report.offset;
+  return `it follows ${upstream}, ${lagBytes > 0n ? lagBytes : 0n} bytes behind the master`;
+}
+
+function replicaProgress(group: BrokerGroup, replica: Replica, reportOf: ReportOf): Progress | null {
+  const { id, joining, leaving, drainedBy, incarnation } = replica;
+  if (joining !== undefined) return { stage: 'joining', ...passingNeed(catchUpText(group, id, reportOf)) };
+  if ((leaving ?? drainedBy) === undefined) return null;
+  const report = reportOf(group.key, id);
+  const need = needOfReplica(group, replica, report);
+  if (leaving) return { stage: 'leaving', ...(need ?? passingNeed('it is outside of the sync set')) };
+  if (report !== null && report.incarnation !== incarnation)
+    return { stage: 'joining', ...passingNeed(catchUpText(group, id, reportOf)) };
+  if (need !== null) return { stage: 'draining', ...need };
+  return { stage: 'drained', ...passingNeed('it can be stopped, and joins again after its restart') };
+}
+
+function pendingProgress(
+  group: BrokerGroup,
+  { server, task, requestedWallMs }: PendingServer,
+  alerts: readonly AlertView[],
+): Progress {
+  // An older alert is about the tries before the operator asked again.
+  const alert = alerts.find(
+    (one) => one.group === group.key && one.replica === server.id && one.sinceWallMs >= requestedWallMs,
+  );
+  const unless = (message: string) =>
+    alert === undefined ? passingNeed(message) : lastingNeed(alert.message);
+  if (task.kind === 'prepare')
+    return { stage: 'preparing', ...unless('it gets its users, its fence and its file') };
+  if (!task.isAway) return { stage: 'releasing', ...unless('it is removed, and is being given back') };
+  const remove = commandFor(group, 'replica remove', server.id);
+  return {
+    stage: 'away',
+    ...unless(
+      `it did not answer, and boots fenced. If it returns, '${remove}' gives it back; --forget drops its record`,
+    ),
+  };
+}
+
+export function serverChangesView(
+  group: BrokerGroup,
+  evidence: readonly EvidenceRow[],
+  alerts: readonly AlertView[],
+): Pick<GroupDetail, 'serverChanges'> {
+  const reportOf = reportsIn(evidence);
+  const row = ({ id, endpoints }: Replica, progress: Progress | null): ServerChange[] =>
+    progress === null ? [] : [{ replica: id, address: endpoints.client, ...progress }];
+  const serverChanges = [
+    ...group.replicas.flatMap((replica) => row(replica, replicaProgress(group, replica, reportOf))),
+    ...pendingOf(group).flatMap((pending) => row(pending.server, pendingProgress(group, pending, alerts))),
+  ];
+  return serverChanges.length === 0 ? {} : { serverChanges };
+}
+
+/** An IDC without masters is shown as drained only while nothing else needs it. */
+export function withNeeds({ face, peers }: HttpListenerPorts, idc: IdcAnswer): IdcAnswer {
+  if (idc.state !== 'drained') return idc;
+  const { node: self, leader } = face.status();
+  const needs = [
+    ...(face.isCurrent() ? [] : [passingNeed(`${self} cannot confirm that it is current`)]),
+    ...needsOfIdc(face.state(), siteName(idc.name), {
+      leader,
+      isConnected: (node) => node === self || peers().get(node)?.connected === true,
+      reportOf: reportsIn(face.evidence()),
+    }),
+  ].sort((one, other) => Number(other.needsOperator) - Number(one.needsOperator));
+  const more = needs.splice(NEEDS_SHOWN);
+  if (more.length > 0)
+    needs.push({
+      message: `and ${more.length} more`,
+      needsOperator: more.every((need) => need.needsOperator),
+    });
+  return { ...idc, state: needs.length === 0 ? 'drained' : 'draining', neededBy: needs };
+}

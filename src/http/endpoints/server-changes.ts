@@ -1,0 +1,82 @@
+/** Servers of a running group are added, replaced, removed and drained. */
+import { ENDPOINTS } from '../../contract/endpoints.ts';
+import type { ClientRequest } from '../../core/context/requests.ts';
+import { replicaId } from '../../core/primitives/identifiers.ts';
+import { refused } from '../../core/primitives/refusal.ts';
+import { checkLevels } from '../../core/state/command-rule.ts';
+import { SERVER_CHANGES_LEVEL } from '../../core/state/groups/server-change-state.ts';
+import { pendingOf } from '../../core/state/groups/server-changes.ts';
+import type { BrokerGroup, MetadataState } from '../../core/state/state.ts';
+import { replicaIdSchema } from '../../core/state/state-parts.ts';
+import {
+  type HttpListenerPorts,
+  keyOf,
+  readBarrier,
+  requireGroup,
+  serveBody,
+  withFieldNamed,
+} from '../endpoint.ts';
+import { declaredReplicaOf, plannedOrCommitted } from './groups.ts';
+
+async function submit(
+  ports: HttpListenerPorts,
+  request: Extract<ClientRequest, { type: 'addReplica' | 'orderReplica' }>,
+) {
+  const known = checkLevels(
+    { type: 'changes of replicas' },
+    { command: SERVER_CHANGES_LEVEL },
+    ports.face.state().featureLevel,
+  );
+  if (!known.ok) return known;
+  const reply = await ports.face.submit(request);
+  // The caller follows the change at this node next.
+  if (reply.ok && !request.planOnly) await readBarrier(ports);
+  return plannedOrCommitted(request.type, withFieldNamed(reply, 'key', 'group'));
+}
+
+/** A server that pollux has changed obeys only under the id that it had then. Any other gets a number above those in use. */
+function idFor({ groups }: MetadataState, group: BrokerGroup, address: string): string {
+  const pending = pendingOf(group).map(({ server }) => server);
+  const same = pending.find(({ endpoints }) => endpoints.client.toLowerCase() === address.toLowerCase());
+  if (same !== undefined) return same.id;
+  const prefix = `${group.name}-`;
+  const numbers = [...groups.values()]
+    .flatMap(({ cluster, replicas }) => (cluster === group.cluster ? replicas : []))
+    .concat(pending)
+    .flatMap(({ id }) => (id.startsWith(prefix) ? [Number(id.slice(prefix.length))] : []))
+    .filter(Number.isSafeInteger);
+  return `${prefix}${Math.max(group.replicas.length, ...numbers) + 1}`;
+}
+
+export const replicaAdd = serveBody(ENDPOINTS.replicaAdd, ({ parameters, query, body, by, ports }) => {
+  const state = ports.face.state();
+  const group = requireGroup(state, keyOf(query, parameters.group));
+  if (!group.ok) return group;
+  const id = body.server.id ?? idFor(state, group.value, body.server.endpoints.client);
+  if (!replicaIdSchema.safeParse(id).success)
+    return refused(
+      'invalidRequest',
+      "The group's name is too long to make an id of it. Give the server an id.",
+      { field: 'server.id' },
+    );
+  return submit(ports, {
+    type: 'addReplica',
+    group: group.value.key,
+    server: declaredReplicaOf(body.server, id),
+    replaces: body.replaces === null ? null : replicaId(body.replaces),
+    alignSettings: body.alignSettings,
+    planOnly: body.plan,
+    by,
+  });
+});
+
+export const replicaOrder = serveBody(ENDPOINTS.replicaOrder, ({ parameters, query, body, by, ports }) =>
+  submit(ports, {
+    type: 'orderReplica',
+    group: keyOf(query, parameters.group),
+    replica: replicaId(parameters.replica),
+    order: body.order,
+    planOnly: body.plan,
+    by,
+  }),
+);

@@ -1,0 +1,82 @@
+/** Slaves are restarted and replaced, and an evacuated IDC is switched off. */
+import assert from 'node:assert/strict';
+import { eventually } from '../../support/eventually.ts';
+import { runPollux } from '../../support/pollux-process.ts';
+import { startRedis } from '../../support/redis-server.ts';
+import type { Fault, GroundSpec } from '../fault.ts';
+import { GROUP } from '../fault-ground.ts';
+import type { Scene } from '../scene.ts';
+
+const PLAIN: GroundSpec = { layout: '2+1', policy: 'cross-idc', onShortage: 'degrade', special: 'plain' };
+
+async function pollux({ ground: { tier } }: Scene, line: string): Promise<string> {
+  const ended = await runPollux(line.split(' '), {
+    POLLUX_NODES: tier.urls.join(','),
+    POLLUX_TOKEN: tier.token,
+  });
+  assert.equal(ended.code, 0, ended.stderr + ended.stdout);
+  return ended.stdout;
+}
+
+export const SERVER_CHANGES: readonly Fault[] = [
+  {
+    ...PLAIN,
+    name: 'slaves-drained-and-restarted',
+    what: 'each slave in turn is drained and restarted: it joins again by itself',
+    run: async (scene) => {
+      for (const { id, redis } of await scene.slaves()) {
+        await pollux(scene, `replica drain ${GROUP} ${id}`);
+        await redis.kill();
+        await scene.acknowledges();
+        await redis.start();
+        await scene.whole();
+      }
+    },
+  },
+  {
+    ...PLAIN,
+    name: 'dead-slave-replaced',
+    what: 'the only slave of an IDC dies and is replaced by a new host; later the repaired one replaces that',
+    run: async (scene) => {
+      const { site: home } = await scene.master();
+      const { id, site, redis } = await scene.slaveAt(home === 'idc-a' ? 'idc-b' : 'idc-a');
+      const machine = await scene.ground.sites.host(site, 'spare');
+      const spare = await startRedis({ machine, config: ['repl-diskless-sync-delay 0'] });
+      try {
+        await redis.kill();
+        await pollux(scene, `replica replace ${GROUP} ${id} spare=${spare.address}@${site}`);
+        await scene.whole();
+        await scene.acknowledges();
+        await redis.start();
+        await pollux(scene, `replica replace ${GROUP} spare ${redis.address}@${site}`);
+      } finally {
+        await spare.stop();
+      }
+    },
+  },
+  {
+    ...PLAIN,
+    layout: '2+2',
+    name: 'drained-idc-switched-off',
+    what: 'the IDC of the master and the leader is evacuated, called drained, and ended: no failover follows',
+    run: async (scene) => {
+      const { site } = await scene.master();
+      const node = await scene.leads(site);
+      assert.match(await pollux(scene, `evacuate ${site}`), /is drained, and can be switched off/);
+      const { epoch } = await scene.group();
+      const processes = [
+        node,
+        ...(await scene.slaves()).filter((one) => one.site === site).map(({ redis }) => redis),
+      ];
+      await Promise.all(processes.map((one) => one.kill()));
+      await scene.acknowledges(200);
+      await scene.keepsEpoch(epoch);
+      await Promise.all(processes.map((one) => one.start()));
+      await scene.isCurrent(node);
+      await eventually('its slaves are needed again', async () =>
+        /NOT drained/.test(await pollux(scene, 'status')),
+      );
+      await pollux(scene, `return ${site} --healthy-seconds 0`);
+    },
+  },
+];
