@@ -4,7 +4,7 @@ import { after, before, type TestContext, test } from 'node:test';
 import { setTimeout as pause } from 'node:timers/promises';
 import { eventually } from '../support/eventually.ts';
 import { type Ground, isWhole, prepareGround } from '../support/ground.ts';
-import { runPollux } from '../support/pollux-process.ts';
+import { runLine } from '../cli/run-against.ts';
 import { readBack } from '../support/read-back.ts';
 import { type RedisServer, startRedis } from '../support/redis-server.ts';
 import { startWriteLoad, type WriteLoad } from '../support/write-load.ts';
@@ -40,12 +40,11 @@ async function newServer(...config: readonly string[]): Promise<RedisServer> {
 }
 
 async function pollux(line: string, code = 0): Promise<string> {
-  const ended = await runPollux(line.split(' '), {
+  const ended = await runLine(line.split(' '), { env: {
     POLLUX_NODES: ground.tier.urls.join(','),
     POLLUX_TOKEN: ground.tier.token,
-  });
-  if (process.env['SHOW']) console.log(line, '\n', ended.stderr + ended.stdout);
-  assert.equal(ended.code, code, ended.stderr + ended.stdout);
+  } });
+  assert.equal(ended.exit, code, ended.stderr + ended.stdout);
   return ended.stderr + ended.stdout;
 }
 

@@ -46,6 +46,7 @@ function drillPlanText(paint: Paint, name: string, leavesIdc: string | null, pla
   const head = facts([
     ['plan for', `${name} (nothing was changed)`],
     ['groups', `${plan.rows.length + plan.leftOff}, ${movable} of those shown can be moved now`],
+    ...(leavesIdc === null ? [] : [['afterwards', `the slaves in ${leavesIdc} leave their sync sets, unless that blocks writes`] as const]),
   ]);
   const rows = plan.rows.flatMap(({ cluster, group, from, move }) => {
     if (move === null) return [];

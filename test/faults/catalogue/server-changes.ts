@@ -1,7 +1,7 @@
 /** Slaves are restarted and replaced, and an evacuated IDC is switched off. */
 import assert from 'node:assert/strict';
 import { eventually } from '../../support/eventually.ts';
-import { runPollux } from '../../support/pollux-process.ts';
+import { runLine } from '../../cli/run-against.ts';
 import { startRedis } from '../../support/redis-server.ts';
 import type { Fault, GroundSpec } from '../fault.ts';
 import { GROUP } from '../fault-ground.ts';
@@ -10,11 +10,11 @@ import type { Scene } from '../scene.ts';
 const PLAIN: GroundSpec = { layout: '2+1', policy: 'cross-idc', onShortage: 'degrade', special: 'plain' };
 
 async function pollux({ ground: { tier } }: Scene, line: string): Promise<string> {
-  const ended = await runPollux(line.split(' '), {
+  const ended = await runLine(line.split(' '), { env: {
     POLLUX_NODES: tier.urls.join(','),
     POLLUX_TOKEN: tier.token,
-  });
-  assert.equal(ended.code, 0, ended.stderr + ended.stdout);
+  } });
+  assert.equal(ended.exit, 0, ended.stderr + ended.stdout);
   return ended.stdout;
 }
 

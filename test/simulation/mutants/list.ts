@@ -7,6 +7,7 @@ import { IDENTITY_MUTANTS } from './identity-mutants.ts';
 import { LINK_MUTANTS } from './link-mutants.ts';
 import type { Mutant } from './mutant.ts';
 import { RESTART_MUTANTS } from './restart-mutants.ts';
+import { SERVER_CHANGE_MUTANTS } from './server-change-mutants.ts';
 
 export const MUTANTS: readonly Mutant[] = [
   ...CONSENSUS_MUTANTS,
@@ -14,5 +15,6 @@ export const MUTANTS: readonly Mutant[] = [
   ...CLOCK_MUTANTS,
   ...IDENTITY_MUTANTS,
   ...RESTART_MUTANTS,
+  ...SERVER_CHANGE_MUTANTS,
   ...LINK_MUTANTS,
 ];

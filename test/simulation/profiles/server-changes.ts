@@ -22,9 +22,10 @@ import type { LifeReport, OnNote, Profile } from './profile.ts';
 const SPARE = 'orders-new';
 const ASK_AGAIN_MS = 400;
 const TRIES = 8;
-const WRITE_EVERY_MS = 8;
+const WRITE_EVERY_MS = 3;
 const REFUSED_AT_MOST_MS = 300;
 const RESTART_AFTER_MS = 1_500;
+const CALM_MS = 5_000;
 const ENDS_WITHIN_MS = 60_000;
 
 /** Commands by hand would also reach servers that pollux does not manage, of which nothing is promised. */
@@ -74,6 +75,7 @@ function drawPlan(seed: number): Plan {
       ...(isCalm && calm),
     },
     upgrade: 'first',
+    faultsMs: isCalm ? CALM_MS : base.faultsMs,
     faults: isCalm
       ? []
       : faults.filter(
