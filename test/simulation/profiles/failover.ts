@@ -358,7 +358,17 @@ export class Life {
   #move(group: TierGroup, unsafe: boolean, to: ReplicaId | null): void {
     const request = { type: 'failover', group: group.key, to, unsafe, by: 'operator' } as const;
     const next = (): void => this.#watchOver(group, 0);
-    this.insist(request, next, ({ field }) => {
+    this.insist(request, next, ({ code, field }) => {
+      // A master that was attached by hand to an empty server has taken the data of its slaves with it.
+      if (
+        !unsafe &&
+        code === 'unprovable' &&
+        isHopeless(must(this.committed.of(group.key), 'a group'), group)
+      ) {
+        this.world.count('lossAccepted');
+        this.#move(group, true, null);
+        return true;
+      }
       if (to !== null || field !== 'to') return false;
       const held = [...group.byReplica].map(([id, { process }]) => ({
         id,

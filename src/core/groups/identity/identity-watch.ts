@@ -121,7 +121,9 @@ function isCutOffFromItsGroup(subject: Subject): boolean {
 function heedIdentity(subject: Subject, watch: IdentityWatch, identity: ServerIdentity): void {
   const { context, group, replica } = subject;
   const { incarnation } = identity.report;
-  const verdict = judgeIdentity(group, identity, context.state().groups.values());
+  // The committed process was steered by pollux, even if CONFIG RESETSTAT has erased the trace.
+  const wasSteered = identity.wasSteered || incarnation === replica.incarnation;
+  const verdict = judgeIdentity(group, { ...identity, wasSteered }, context.state().groups.values());
   const leftAlone = `${holdingsText(identity)} answers there and is left alone`;
   if (verdict.kind === 'loading') watch.questions = 0;
   else if (verdict.kind === 'managed') {
