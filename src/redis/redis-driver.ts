@@ -135,8 +135,9 @@ async function performWithIdentity(
   if (isPreflight(action)) return vetAddress(context, await act());
   if (action.kind === 'release') await unmarkData(context);
   const outcome = await (action.kind === 'check' ? checkWithAddress(context, act) : act());
+  // After a grant that awaits a joiner, the session answers nothing until that one is attached.
   const isOnMaster =
-    (action.kind === 'grant' && action.producer !== null) ||
+    (action.kind === 'grant' && action.producer !== null && action.awaitsJoiner !== true) ||
     (action.kind === 'check' && action.master !== null);
   if (isOnMaster && outcome.kind !== 'failed') await markData(context);
   return outcome;

@@ -2,9 +2,9 @@
 import assert from 'node:assert/strict';
 import { after, before, type TestContext, test } from 'node:test';
 import { setTimeout as pause } from 'node:timers/promises';
+import { runLine } from '../cli/run-against.ts';
 import { eventually } from '../support/eventually.ts';
 import { type Ground, isWhole, prepareGround } from '../support/ground.ts';
-import { runLine } from '../cli/run-against.ts';
 import { readBack } from '../support/read-back.ts';
 import { type RedisServer, startRedis } from '../support/redis-server.ts';
 import { startWriteLoad, type WriteLoad } from '../support/write-load.ts';
@@ -40,10 +40,12 @@ async function newServer(...config: readonly string[]): Promise<RedisServer> {
 }
 
 async function pollux(line: string, code = 0): Promise<string> {
-  const ended = await runLine(line.split(' '), { env: {
-    POLLUX_NODES: ground.tier.urls.join(','),
-    POLLUX_TOKEN: ground.tier.token,
-  } });
+  const ended = await runLine(line.split(' '), {
+    env: {
+      POLLUX_NODES: ground.tier.urls.join(','),
+      POLLUX_TOKEN: ground.tier.token,
+    },
+  });
   assert.equal(ended.exit, code, ended.stderr + ended.stdout);
   return ended.stderr + ended.stdout;
 }

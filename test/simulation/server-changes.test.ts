@@ -8,20 +8,37 @@ import { drawFailoverPlan } from './profiles/failover-plan.ts';
 
 async function adopted() {
   const plan = drawFailoverPlan(1);
-  const servers = ['idc-a', 'idc-b', 'idc-b', 'idc-a'].map((site, at) => ({ id: `s${at + 1}`, site, isSpare: at === 3 }));
-  const terms = { servers, policy: 'any-one', onShortage: 'degrade', timeFenceSeconds: 0, persistence: 'none' } as const;
+  const servers = ['idc-a', 'idc-b', 'idc-b', 'idc-a'].map((site, at) => ({
+    id: `s${at + 1}`,
+    site,
+    isSpare: at === 3,
+  }));
+  const terms = {
+    servers,
+    policy: 'any-one',
+    onShortage: 'degrade',
+    timeFenceSeconds: 0,
+    persistence: 'none',
+  } as const;
   const groups = plan.brokers.groups.slice(0, 1).map((one) => ({ ...one, ...terms }));
-  const life = new Life({ ...plan, upgrade: 'first', brokers: { ...plan.brokers, groups, lateShare: 0, transferMs: 1, witnessReaches: true } });
+  const life = new Life({
+    ...plan,
+    upgrade: 'first',
+    brokers: { ...plan.brokers, groups, lateShare: 0, transferMs: 1, witnessReaches: true },
+  });
   const [group] = life.tier.groups;
   const [master, , , spare] = group?.servers ?? [];
   assert.ok(group && master && spare);
   await life.adoptAll();
-  const until = async (isTrue: () => boolean): Promise<void> => assert.ok(await life.world.runUntil(isTrue, 30_000), life.describe(group));
+  const until = async (isTrue: () => boolean): Promise<void> =>
+    assert.ok(await life.world.runUntil(isTrue, 30_000), life.describe(group));
   const common = { group: group.key, planOnly: false, by: 'eve' };
   /** The refusal, or `ok`. */
   const ask = async (request: ClientRequest): Promise<string> => {
     const said: string[] = [];
-    life.world.leader()?.request(request, (reply) => said.push(reply?.ok === false ? reply.refusal.message : 'ok'));
+    life.world
+      .leader()
+      ?.request(request, (reply) => said.push(reply?.ok === false ? reply.refusal.message : 'ok'));
     await until(() => said.length > 0);
     return said.join();
   };
@@ -29,8 +46,14 @@ async function adopted() {
     ...{ life, master, spare, until },
     now: () => life.committed.of(group.key)?.now ?? assert.fail('the group is gone'),
     isWhole: () => life.isWhole(group),
-    alert: (cause: string): string => life.world.leader()?.loop().alerts().find((one) => one.cause === cause)?.message ?? '',
-    order: (order: 'remove' | 'forget' | 'drain' | 'resume', id: string) => ask({ type: 'orderReplica', ...common, order, replica: replicaId(id) }),
+    alert: (cause: string): string =>
+      life.world
+        .leader()
+        ?.loop()
+        .alerts()
+        .find((one) => one.cause === cause)?.message ?? '',
+    order: (order: 'remove' | 'forget' | 'drain' | 'resume', id: string) =>
+      ask({ type: 'orderReplica', ...common, order, replica: replicaId(id) }),
     add: (address: string, site = 'idc-a') => {
       const endpoints = { client: address, replication: address, announced: null };
       const server = { id: replicaId('s4'), site: siteName(site), endpoints, priority: 1 };
@@ -70,7 +93,9 @@ test('a deposed master that was removed while it was cut off is fenced when it r
   network.cut('idc-a', 'idc-b', 'replication');
   await until(() => now().phase.kind === 'active' && now().master !== 's1');
   assert.equal(await order('remove', 's1'), 'ok');
-  await until(() => now().pendingServers?.some(({ task }) => task.kind === 'giveBack' && task.isAway) === true);
+  await until(
+    () => now().pendingServers?.some(({ task }) => task.kind === 'giveBack' && task.isAway) === true,
+  );
   const followedPort = () => master.process?.link.master?.port;
   assert.equal(followedPort(), undefined);
   network.healAll();

@@ -40,7 +40,7 @@ export async function evacuatedOutcome(
     `waiting until nothing needs ${name}`,
     settledIdc(invocation, name),
   );
-  if (idc?.neededBy === undefined)
-    return done(json, `${shown}\n'pollux status' says whether ${name} is drained`);
+  if (idc === null)
+    return done(json, shown);
   return done({ ...json, idc }, `${shown}${drainedText(invocation.paint, idc)}`);
 }

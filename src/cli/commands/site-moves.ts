@@ -46,7 +46,6 @@ function drillPlanText(paint: Paint, name: string, leavesIdc: string | null, pla
   const head = facts([
     ['plan for', `${name} (nothing was changed)`],
     ['groups', `${plan.rows.length + plan.leftOff}, ${movable} of those shown can be moved now`],
-    ...(leavesIdc === null ? [] : [['afterwards', `the slaves in ${leavesIdc} leave their sync sets, unless that blocks writes`] as const]),
   ]);
   const rows = plan.rows.flatMap(({ cluster, group, from, move }) => {
     if (move === null) return [];
@@ -260,7 +259,7 @@ type DrillOptions = Following & {
 export const evacuate: Complete = (command, register) =>
   register<DrillOptions>(
     command
-      .argument('<idc>')
+      .argument('<idc>', 'its masters move out; then its slaves leave their sync sets, unless that blocks writes')
       .option('--plan', 'only say where each master would go, and what its policy could promise there')
       .addOption(
         new Option(

@@ -449,6 +449,7 @@ export function activeSteered(
   }
   if (action.kind === 'revoke') {
     run.chainGrants.delete(replica);
+    if (run.fenced.get(replica) !== outcome.report.incarnation) run.attached.delete(replica);
     // Until a probe shows it fenced, the last answer would have it fenced again and again.
     run.retryAtMs.set(replica, now.monotonicMs + 2 * context.options.probeIntervalMs);
     run.fenced.set(replica, outcome.report.incarnation);

@@ -25,6 +25,7 @@ import {
   keyOf,
   keyParts,
   propose,
+  readBarrier,
   serve,
   serveBody,
   unexpectedReply,
@@ -76,8 +77,10 @@ export const drillList = serve(ENDPOINTS.drillList, ({ ports: { face } }) =>
   }),
 );
 
-export const drillGet = serve(ENDPOINTS.drillGet, ({ parameters: { id }, ports: { face } }) => {
-  const state = face.state();
+export const drillGet = serve(ENDPOINTS.drillGet, async ({ parameters: { id }, ports }) => {
+  // A follower may not have applied a drill that has just begun.
+  if (!ports.face.state().drills.some((one) => one.id === id)) await readBarrier(ports);
+  const state = ports.face.state();
   const drill = state.drills.find((one) => one.id === id);
   return drill === undefined
     ? refused('unknownRecord', `No drill ${id} is kept; \`pollux drill list\` shows all.`, { field: 'id' })

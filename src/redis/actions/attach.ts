@@ -70,6 +70,8 @@ export async function grant(context: ActionContext, action: Grant): Promise<Stee
   ]);
   if (laterFence !== null) raiseFenceAfterJoin(session, laterFence);
   const [changed, granted, report] = await answers;
+  // Nobody was let in, so the fence must not rise. Waiting commands end with their connection.
+  if (!changed.ok && laterFence !== null) session.close();
   if (!changed.ok) return failed(changed);
   if (!granted.ok) return failed(granted);
   // The server closes the links of deleted users only after it has answered what was sent together.

@@ -10,9 +10,14 @@ import type { BrokerGroup, Replica } from '../../../src/core/state/state.ts';
 import { away, changeInput, detached, following } from './change-fixture.ts';
 import { A2, B1, B2, group, memberOf, processOf, SITE_A, SITE_B, subsets, syncSet } from './group-fixture.ts';
 
-const marked = (ids: readonly ReplicaId[], mark: Partial<Replica>) => group().replicas.map((one) => (ids.includes(one.id) ? { ...one, ...mark } : one));
+const marked = (ids: readonly ReplicaId[], mark: Partial<Replica>) =>
+  group().replicas.map((one) => (ids.includes(one.id) ? { ...one, ...mark } : one));
 
-const B_DRAINED = { policy: 'cross-idc', replicas: marked([B1, B2], { drainedBy: 'evacuation' }), syncSets: [syncSet([A2, B1, B2], 2)] } as const;
+const B_DRAINED = {
+  policy: 'cross-idc',
+  replicas: marked([B1, B2], { drainedBy: 'evacuation' }),
+  syncSets: [syncSet([A2, B1, B2], 2)],
+} as const;
 
 test('wherever a promotion is proven while members leave, the old master has too few slaves for its time fence', () => {
   const all = [A2, B1, B2];
@@ -21,7 +26,14 @@ test('wherever a promotion is proven while members leave, the old master has too
     const fence = timeFenceOf({ timeFenceSeconds: 1 }, set)?.minimumSlaves ?? 0;
     for (const revoked of subsets(all)) {
       const left = all.filter((id) => !replicas.includes(id) && !revoked.includes(id));
-      assert.equal(covers(set, revoked.map((id) => memberOf(id))), left.length < fence, `${replicas} leave, ${revoked} are revoked`);
+      assert.equal(
+        covers(
+          set,
+          revoked.map((id) => memberOf(id)),
+        ),
+        left.length < fence,
+        `${replicas} leave, ${revoked} are revoked`,
+      );
     }
   }
 });
@@ -46,7 +58,10 @@ test('a drained server joins again where writes are blocked without it', () => {
 
 test('the policy all waits neither for a new server nor for a removed one, but for any other', () => {
   const countWith = (mark: Partial<Replica>): number =>
-    ruleOfMembers(group({ policy: 'all', onShortage: 'block', replicas: marked([B2], mark) }), SITE_A, [memberOf(A2), memberOf(B1)]).rule.k;
+    ruleOfMembers(group({ policy: 'all', onShortage: 'block', replicas: marked([B2], mark) }), SITE_A, [
+      memberOf(A2),
+      memberOf(B1),
+    ]).rule.k;
   assert.equal(countWith({ joining: { replaces: null }, incarnation: null }), 2);
   assert.equal(countWith({ leaving: true }), 2);
   assert.equal(countWith({ joining: { replaces: null } }), 3);
@@ -56,18 +71,31 @@ test('the policy all waits neither for a new server nor for a removed one, but f
 test('an IDC is needed by the leader, the majority of nodes, a sync set and a reader', () => {
   const needs = (change: Partial<BrokerGroup>, leader = 'a', down = ''): string => {
     const state = createMetadata();
-    for (const [name, site] of [['a', SITE_A], ['b', SITE_B], ['w', siteName('witness')]] as const)
+    for (const [name, site] of [
+      ['a', SITE_A],
+      ['b', SITE_B],
+      ['w', siteName('witness')],
+    ] as const)
       state.members.set(nodeName(name), { name: nodeName(name), site, httpUrl: '' });
     const one = group({ ...B_DRAINED, onShortage: 'degrade', syncSets: [syncSet([A2], 1)], ...change });
     state.groups.set(one.key, one);
-    const seen = { leader: nodeName(leader), isConnected: (node: string) => node !== down, reportOf: () => null };
+    const seen = {
+      leader: nodeName(leader),
+      isConnected: (node: string) => node !== down,
+      reportOf: () => null,
+    };
     return [...needsOfIdc(state, SITE_B, seen)].map(({ message }) => message).join('\n');
   };
   assert.equal(needs({}), '');
   assert.match(needs({}, 'b'), /b still leads/);
   assert.match(needs({}, 'a', 'w'), /no majority without idc-b. Bring w back/);
   assert.match(needs({ syncSets: [syncSet([A2, B1], 2), syncSet([A2], 1)] }), /b1 counts for the sync set/);
-  assert.match(needs({ syncSets: [syncSet([B1], 1)], replicas: group().replicas }), /b1 is in the sync set.*evacuate idc-b/);
-  const readers = [{ name: 'backup', role: 'stream', address: null, sealedPassword: null, sealedOrigin: null }] as const;
+  assert.match(
+    needs({ syncSets: [syncSet([B1], 1)], replicas: group().replicas }),
+    /b1 is in the sync set.*evacuate idc-b/,
+  );
+  const readers = [
+    { name: 'backup', role: 'stream', address: null, sealedPassword: null, sealedOrigin: null },
+  ] as const;
   assert.match(needs({ syncSets: [syncSet([B1], 1)], readers }), /reader backup has no other slave/);
 });

@@ -1,7 +1,7 @@
 /** Slaves are restarted and replaced, and an evacuated IDC is switched off. */
 import assert from 'node:assert/strict';
-import { eventually } from '../../support/eventually.ts';
 import { runLine } from '../../cli/run-against.ts';
+import { eventually } from '../../support/eventually.ts';
 import { startRedis } from '../../support/redis-server.ts';
 import type { Fault, GroundSpec } from '../fault.ts';
 import { GROUP } from '../fault-ground.ts';
@@ -10,10 +10,12 @@ import type { Scene } from '../scene.ts';
 const PLAIN: GroundSpec = { layout: '2+1', policy: 'cross-idc', onShortage: 'degrade', special: 'plain' };
 
 async function pollux({ ground: { tier } }: Scene, line: string): Promise<string> {
-  const ended = await runLine(line.split(' '), { env: {
-    POLLUX_NODES: tier.urls.join(','),
-    POLLUX_TOKEN: tier.token,
-  } });
+  const ended = await runLine(line.split(' '), {
+    env: {
+      POLLUX_NODES: tier.urls.join(','),
+      POLLUX_TOKEN: tier.token,
+    },
+  });
   assert.equal(ended.exit, 0, ended.stderr + ended.stdout);
   return ended.stdout;
 }

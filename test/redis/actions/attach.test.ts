@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
-import { incarnation } from '../../../src/core/primitives/identifiers.ts';
+import { incarnation, replicaId } from '../../../src/core/primitives/identifiers.ts';
 import type { TimeFence } from '../../../src/core/promotion/steering.ts';
 import { grantChange } from '../../../src/redis/actions/context.ts';
 import { eventually, managedGroup, reportOf, steer, steerDone } from '../../support/redis-group.ts';
@@ -169,4 +169,17 @@ describe('grant', () => {
     await naive.set('without a fence', '1');
     process.kill(first.pid(), 'SIGCONT');
   });
+});
+
+test('a master that awaits a joiner raises its time fence by itself, also if nobody comes', async (t) => {
+  const { driver, master, masterTarget, memberIds, promoted } = await managedGroup(t, { slaves: 1 });
+  await steerDone(driver, masterTarget, {
+    kind: 'grant',
+    expectedIncarnation: promoted.incarnation,
+    members: [...memberIds, replicaId('r2')],
+    producer: { syncSetVersion: 2, timeFence: { minimumSlaves: 2, maximumLagSeconds: 3 } },
+    awaitsJoiner: true,
+  });
+  const client = master.client();
+  await eventually(() => client.set('key', '1').catch(String), (answer) => answer.includes('NOREPLICAS'));
 });

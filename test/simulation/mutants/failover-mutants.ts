@@ -80,13 +80,13 @@ const STEPS: readonly Omit<Mutant, 'profile'>[] = [
   {
     name: 'fence-by-one-slave-whatever-the-rule',
     file: 'src/core/promotion/write-rule.ts',
-    find: 'const minimumSlaves = acknowledgingCount(set);',
+    find: 'const minimumSlaves = set.leaving?.k ?? acknowledgingCount(set);',
     replace: 'const minimumSlaves = Math.min(1, acknowledgingCount(set));',
   },
   {
     name: 'leave-the-time-fence-as-it-was-when-the-rule-changes',
     file: 'src/redis/actions/attach.ts',
-    find: 'if (action.producer !== null)',
+    find: 'if (action.producer !== null && laterFence === null)',
     replace: 'if (action.producer !== null && settings.length === 0)',
   },
   {

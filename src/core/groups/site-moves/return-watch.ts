@@ -34,8 +34,8 @@ export function whyNotWell({ group, idc, isLinked, vantages, voters }: HomeView)
   if (syncSet === null || syncSet.degraded) return `the sync set of ${group.key} is degraded`;
   const lagging = syncSet.members.find(({ caughtUp }) => !caughtUp);
   if (lagging !== undefined) return `${lagging.replica} has not caught up`;
-  for (const { id, site } of group.replicas) {
-    if (site !== idc) continue;
+  for (const { id, site, leaving } of group.replicas) {
+    if (site !== idc || leaving) continue;
     if (!syncSet.members.some(({ replica }) => replica === id)) return `${id} is not in the sync set`;
     if (!isLinked(id)) return `${id} does not follow the master`;
     const reached = vantages(id);
