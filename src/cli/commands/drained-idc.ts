@@ -40,7 +40,6 @@ export async function evacuatedOutcome(
     `waiting until nothing needs ${name}`,
     settledIdc(invocation, name),
   );
-  if (idc === null)
-    return done(json, shown);
+  if (idc === null) return done(json, shown);
   return done({ ...json, idc }, `${shown}${drainedText(invocation.paint, idc)}`);
 }

@@ -259,7 +259,10 @@ type DrillOptions = Following & {
 export const evacuate: Complete = (command, register) =>
   register<DrillOptions>(
     command
-      .argument('<idc>', 'its masters move out; then its slaves leave their sync sets, unless that blocks writes')
+      .argument(
+        '<idc>',
+        'its masters move out; then its slaves leave their sync sets, unless that blocks writes',
+      )
       .option('--plan', 'only say where each master would go, and what its policy could promise there')
       .addOption(
         new Option(

@@ -1,6 +1,6 @@
 /** Servers of a running group are added, replaced, removed and drained. */
 import { ENDPOINTS } from '../../contract/endpoints.ts';
-import type { ClientRequest } from '../../core/context/requests.ts';
+import type { ClientReply, ClientRequest } from '../../core/context/requests.ts';
 import { replicaId } from '../../core/primitives/identifiers.ts';
 import { refused } from '../../core/primitives/refusal.ts';
 import { checkLevels } from '../../core/state/command-rule.ts';
@@ -18,6 +18,12 @@ import {
 } from '../endpoint.ts';
 import { declaredReplicaOf, plannedOrCommitted } from './groups.ts';
 
+/** A server is often replaced just after its death, while its group still deals with that. */
+const WHILE_BUSY = { tries: 20, pauseMs: 100 } as const;
+
+const isBusy = (reply: ClientReply): boolean =>
+  !reply.ok && ['busy', 'notActive'].includes(reply.refusal.code);
+
 async function submit(
   ports: HttpListenerPorts,
   request: Extract<ClientRequest, { type: 'addReplica' | 'orderReplica' }>,
@@ -28,7 +34,11 @@ async function submit(
     ports.face.state().featureLevel,
   );
   if (!known.ok) return known;
-  const reply = await ports.face.submit(request);
+  let reply = await ports.face.submit(request);
+  for (let tries = 1; isBusy(reply) && tries < WHILE_BUSY.tries; tries += 1) {
+    await new Promise<void>((resolve) => ports.timers.after(WHILE_BUSY.pauseMs, resolve));
+    reply = await ports.face.submit(request);
+  }
   // The caller follows the change at this node next.
   if (reply.ok && !request.planOnly) await readBarrier(ports);
   return plannedOrCommitted(request.type, withFieldNamed(reply, 'key', 'group'));

@@ -181,5 +181,8 @@ test('a master that awaits a joiner raises its time fence by itself, also if nob
     awaitsJoiner: true,
   });
   const client = master.client();
-  await eventually(() => client.set('key', '1').catch(String), (answer) => answer.includes('NOREPLICAS'));
+  await eventually(
+    () => client.set('key', '1').catch(String),
+    (answer) => answer.includes('NOREPLICAS'),
+  );
 });

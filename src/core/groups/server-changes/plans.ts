@@ -206,19 +206,26 @@ function addCommand(request: AddReplica, pair: GroupPlan | null, { wallMs }: Ins
   return { type: 'replica.add', key, server, preparation, by, wallMs };
 }
 
-function checkAdd(context: Context, command: ReplicaAdd): Result<BrokerGroup> {
+function checkAdd(context: Context, command: ReplicaAdd, now: Instant): Result<BrokerGroup> {
   const found = requireManaged(context, command.key);
   if (!found.ok) return found;
   for (const checked of [checkCommand(command), afterAdd(context.state(), found.value, command)])
     if (!checked.ok) return checked;
-  return found;
+  // A look at the master would hold up the grant that writers wait for.
+  const { key } = command;
+  const isSteered =
+    context.dispatcher.isBusy({ group: key, replica: masterIn(found.value).id }) ||
+    context.awaitsProposal(context.run(key, now), now);
+  return isSteered
+    ? refused('busy', `The master of ${key} is being steered; nothing was changed. Try again.`)
+    : found;
 }
 
 /** Preflight looks at the new server and the master, then proves that the new server can write its file. */
 export function addReplica(context: Context, asker: Asker, request: AddReplica, newest: () => Instant): void {
   const reply = (answer: ClientReply): void => context.emit({ kind: 'reply', asker, reply: answer });
   const began = newest();
-  const checked = checkAdd(context, addCommand(request, null, began));
+  const checked = checkAdd(context, addCommand(request, null, began), began);
   if (!checked.ok) {
     reply(checked);
     return;

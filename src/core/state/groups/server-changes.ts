@@ -236,9 +236,9 @@ export function afterOrder(
 /** Whether nothing in the state needs the replica any more. */
 export function isRemovable(state: MetadataState, group: BrokerGroup, { id, leaving }: Replica): boolean {
   const move = state.drillMoves.get(group.key);
-  const isInMove = (move?.state === 'waiting' || move?.state === 'moving') && [move.from, move.to].includes(id);
-  if (leaving !== true || group.phase.kind !== 'active' || isInMove)
-    return false;
+  const isInMove =
+    (move?.state === 'waiting' || move?.state === 'moving') && [move.from, move.to].includes(id);
+  if (leaving !== true || group.phase.kind !== 'active' || isInMove) return false;
   return whyIrremovable(group, id) === null && !isNamedByRules(group, id);
 }
 
