@@ -9,7 +9,7 @@ import type { BrokerGroup, MetadataState, Replica, SyncSetMember } from '../stat
 import { ruleOfMembers } from './write-rule.ts';
 
 /** `needsOperator` is false for what ends by itself. */
-export type Need = { readonly message: string; readonly needsOperator: boolean };
+type Need = { readonly message: string; readonly needsOperator: boolean };
 
 export const passingNeed = (message: string): Need => ({ message, needsOperator: false });
 export const lastingNeed = (message: string): Need => ({ message, needsOperator: true });

@@ -76,7 +76,7 @@ export type ReplicaNote = Replicated<typeof noteSchema>;
 
 export const pendingOf = (group: BrokerGroup): readonly PendingServer[] => group.pendingServers ?? [];
 
-export const findPending = (group: BrokerGroup, id: ReplicaId): PendingServer | null =>
+const findPending = (group: BrokerGroup, id: ReplicaId): PendingServer | null =>
   pendingOf(group).find(({ server }) => server.id === id) ?? null;
 
 /** Null ends the entry. A full list forgets the server that was removed first. */
