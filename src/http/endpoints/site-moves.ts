@@ -25,7 +25,6 @@ import {
   keyOf,
   keyParts,
   propose,
-  readBarrier,
   serve,
   serveBody,
   unexpectedReply,
@@ -79,7 +78,7 @@ export const drillList = serve(ENDPOINTS.drillList, ({ ports: { face } }) =>
 
 export const drillGet = serve(ENDPOINTS.drillGet, async ({ parameters: { id }, ports }) => {
   // A follower may not have applied a drill that has just begun.
-  if (!ports.face.state().drills.some((one) => one.id === id)) await readBarrier(ports);
+  if (!ports.face.state().drills.some((one) => one.id === id)) await ports.face.submit({ type: 'readBarrier' });
   const state = ports.face.state();
   const drill = state.drills.find((one) => one.id === id);
   return drill === undefined
