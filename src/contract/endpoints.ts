@@ -88,6 +88,8 @@ const movePlanSchema = z.object({
   to: knownNameSchema,
   lagBytes: decimalSchema,
   steps: z.array(z.string()),
+  /** Only while this move is under way, before its fence. */
+  waitsFor: z.string().optional(),
 });
 
 const switchoverAnswerSchema = z.discriminatedUnion('kind', [moveStartedSchema, movePlanSchema]);

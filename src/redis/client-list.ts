@@ -12,6 +12,12 @@ export type ClientEntry = {
   readonly flags: string;
   /** The server's end of the connection. */
   readonly localAddress: string;
+  readonly address: string;
+  /** Its last command. */
+  readonly command: string;
+  /** Since the last byte in either direction. */
+  readonly idleSeconds: number;
+  readonly hasUnsentReplies: boolean;
 };
 
 /** The value of `name=value` among words that `separator` divides; empty if it is missing. */
@@ -35,6 +41,10 @@ export async function listClients(
       name: valueIn(line, ' ', 'name'),
       flags: valueIn(line, ' ', 'flags'),
       localAddress: valueIn(line, ' ', 'laddr'),
+      address: valueIn(line, ' ', 'addr'),
+      command: valueIn(line, ' ', 'cmd'),
+      idleSeconds: Number(valueIn(line, ' ', 'idle')),
+      hasUnsentReplies: valueIn(line, ' ', 'events').includes('w'),
     })),
   );
 }

@@ -20,7 +20,7 @@ import { align } from './actions/align.ts';
 import { attach, grant } from './actions/attach.ts';
 import { check } from './actions/check.ts';
 import type { ActionContext, Blackhole, DriverSettings } from './actions/context.ts';
-import { pauseWrites, resumeWrites, revoke } from './actions/fence.ts';
+import { evenIfFull, pauseWrites, resumeWrites, revoke } from './actions/fence.ts';
 import { checkWithAddress, identify, vetAddress } from './actions/identify.ts';
 import { inspect, readGrant } from './actions/inspect.ts';
 import { keepTail } from './actions/keep-tail.ts';
@@ -131,7 +131,7 @@ async function performWithIdentity(
   action: SteerAction,
   prober: Prober,
 ): Promise<SteerOutcome> {
-  const act = () => perform(context, action, prober);
+  const act = () => evenIfFull(context, (acting) => perform(acting, action, prober));
   if (isPreflight(action)) return vetAddress(context, await act());
   if (action.kind === 'release') await unmarkData(context);
   const outcome = await (action.kind === 'check' ? checkWithAddress(context, act) : act());

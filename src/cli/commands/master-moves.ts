@@ -13,6 +13,8 @@ import { failoverPlanText } from './forced-failover.ts';
 import { recordText } from './history.ts';
 
 const POLL_MS = 200;
+/** Between two questions what a move waits for before its fence. Most moves are over sooner. */
+const ASK_PROGRESS_MS = 700;
 
 type StartedMove = { readonly recordId: string; readonly epoch: number };
 
@@ -39,6 +41,8 @@ async function followToTheEnd(
   timeoutMs: number,
 ): Promise<Outcome> {
   const { paint, progress } = invocation;
+  const { recordId } = started;
+  progress.note(`the move goes on if you leave; 'pollux history show ${recordId}' follows it`);
   const { record, lastFailure } = await progress.during(
     'waiting for the end of the move',
     lastRecord(invocation, started, timeoutMs),
@@ -58,8 +62,8 @@ async function followToTheEnd(
   if (record.outcome === 'completed') return done({ started, record }, shown);
   const message =
     record.outcome === 'reinstated'
-      ? `the old master answered again and was reinstated; ${record.from ?? 'it'} stays the master`
-      : 'another move took the place of this one';
+      ? `the old master was reinstated; ${record.from ?? 'it'} stays the master`
+      : `another move took the place of this one; 'pollux history list --group ${record.group} --cluster ${record.cluster}' shows its end`;
   return {
     exit: EXIT.refused,
     json: { error: { code: record.outcome, message }, started, record },
@@ -67,6 +71,11 @@ async function followToTheEnd(
     text: `pollux: ${message}`,
   };
 }
+
+const waitingText = ({ to }: HistoryRecordAnswer): string =>
+  to === null
+    ? 'waiting: the servers are being fenced and read; the group takes no writes'
+    : `waiting: ${to} is being promoted; the group takes no writes`;
 
 /** The record as it was last seen; null when no node showed it in time, and then with what the last one said. */
 async function lastRecord(
@@ -78,14 +87,24 @@ async function lastRecord(
   let record: HistoryRecordAnswer | null = null;
   let lastFailure: AdminFailure | null = null;
   let shownSteps = 0;
+  let shownWait = '';
   for (;;) {
     const answer = await client.call('historyGet', { parameters: { id: recordId } });
     if (answer.ok) {
       record = answer.value;
       for (const { step, detail } of record.steps.slice(shownSteps)) progress.note(`${step}: ${detail}`);
+      const standsStill = record.outcome === 'running' && record.steps.length === shownSteps;
+      if (standsStill && shownWait !== waitingText(record)) {
+        shownWait = waitingText(record);
+        progress.note(shownWait);
+      }
       shownSteps = Math.max(shownSteps, record.steps.length);
       if (record.outcome !== 'running') return { record, lastFailure };
-    } else lastFailure = answer.failure;
+      lastFailure = null;
+    } else {
+      if (record !== null && lastFailure === null) progress.note('no node shows the move now; asking again');
+      lastFailure = answer.failure;
+    }
     if (performance.now() >= deadline) return { record, lastFailure };
     await pause(POLL_MS);
   }
@@ -148,6 +167,28 @@ export const failover: Complete = (command, register) =>
     },
   );
 
+/** Says what a move waits for, until it is `answered`. It has no record before its fence, but the group's plan shows it. */
+async function followToTheFence(
+  { client, cluster, progress }: Invocation,
+  group: string,
+  answered: AbortSignal,
+): Promise<void> {
+  let shown: string | null = null;
+  while (await pause(ASK_PROGRESS_MS, true, { signal: answered }).catch(() => false)) {
+    const plan = await client.call('switchover', {
+      parameters: { group },
+      query: { cluster },
+      body: { plan: true },
+    });
+    const waitsFor = plan.ok && plan.value.kind === 'movePlan' ? plan.value.waitsFor : undefined;
+    if (answered.aborted || waitsFor === undefined || waitsFor === shown) continue;
+    if (shown === null)
+      progress.note('if you leave, the tier finishes the move or gives it up within seconds');
+    progress.note(`waiting: ${waitsFor}`);
+    shown = waitsFor;
+  }
+}
+
 /** `pollux switchover`: moves a master as planned, without loss. */
 export const switchover: Complete = (command, register) =>
   register<Following & { readonly to?: string; readonly plan?: boolean }>(
@@ -161,14 +202,18 @@ export const switchover: Complete = (command, register) =>
       const { client, cluster, progress } = invocation;
       const group = must(name, 'commander requires the group');
       const { to, plan = false, ...following } = options;
-      const answer = await progress.during(
-        `switching over ${group}`,
-        client.call('switchover', {
-          parameters: { group },
-          query: { cluster },
-          body: { plan, ...(to === undefined ? {} : { to }) },
-        }),
-      );
+      const answered = new AbortController();
+      if (!plan && following.wait) void followToTheFence(invocation, group, answered.signal);
+      const answer = await progress
+        .during(
+          `switching over ${group}`,
+          client.call('switchover', {
+            parameters: { group },
+            query: { cluster },
+            body: { plan, ...(to === undefined ? {} : { to }) },
+          }),
+        )
+        .finally(() => answered.abort());
       if (!answer.ok) return failureOutcome(answer.failure);
       if (answer.value.kind === 'movePlan') {
         return done(answer.value, movePlanText(`${cluster}/${group}`, answer.value));
@@ -177,11 +222,12 @@ export const switchover: Complete = (command, register) =>
     },
   );
 
-function movePlanText(group: string, { from, to, lagBytes, steps }: MovePlan): string {
+function movePlanText(group: string, { from, to, lagBytes, steps, waitsFor }: MovePlan): string {
   const head = facts([
     ['plan for', `${group} (nothing was changed)`],
     ['move', `${from} -> ${to}`],
     ['lag', `${lagBytes} bytes`],
+    ...(waitsFor === undefined ? [] : [['waiting', waitsFor] as const]),
   ]);
   return `${head}\n\n${steps.map((step, index) => `${index + 1}. ${step}`).join('\n')}`;
 }

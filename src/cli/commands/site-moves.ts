@@ -163,6 +163,7 @@ async function followDrill(
   const { drillId } = started;
   const how = `'pollux drill show ${drillId}' follows it`;
   if (!wait) return done(started, `drill ${drillId} is under way; ${how}`);
+  invocation.progress.note(`drill ${drillId} goes on if you leave; ${how}, and --abort ends it`);
   const { drill, lastFailure } = await invocation.progress.during(
     'waiting for the end of the drill',
     lastSeen(invocation, drillId, waitSeconds * 1_000),
@@ -181,16 +182,21 @@ async function followDrill(
   }
   const shown = drillText(invocation.paint, drill);
   if (drill.outcome === 'completed') return done({ started, drill }, shown);
-  const message =
-    drill.outcome === 'aborted'
-      ? `the ${drillName(drill)} was aborted by ${drill.abortedBy}: ${countsText(drill)}`
-      : `the ${drillName(drill)} is incomplete: ${countsText(drill)}; the same command tries the rest again`;
+  const message = `the ${drillName(drill)} ${earlyEndText(drill)}`;
   return {
     exit: EXIT.refused,
     json: { error: { code: drill.outcome, message }, started, drill },
     shown,
     text: `pollux: ${message}`,
   };
+}
+
+function earlyEndText(drill: DrillDetail): string {
+  if (drill.outcome === 'aborted') return `was aborted by ${drill.abortedBy}: ${countsText(drill)}`;
+  const paused = drill.moves.find(({ state }) => state === 'notBegun');
+  return paused === undefined
+    ? `is incomplete: ${countsText(drill)}; the same command tries the rest again`
+    : `is ${paused.detail}; 'pollux status' says what helps, and the same command goes on with the rest`;
 }
 
 /** As it was last seen; null when no node showed it in time, and then with what the last one said. */
@@ -215,7 +221,11 @@ async function lastSeen(
         told.set(key, line);
       }
       if (drill.outcome !== 'running') return { drill, lastFailure };
-    } else lastFailure = answer.failure;
+      lastFailure = null;
+    } else {
+      if (drill !== null && lastFailure === null) progress.note('no node shows the drill now; asking again');
+      lastFailure = answer.failure;
+    }
     if (performance.now() >= deadline) return { drill, lastFailure };
     await pause(POLL_MS);
   }

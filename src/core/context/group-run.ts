@@ -18,6 +18,7 @@ import type { ServerNotes } from '../state/groups/server-notes-state.ts';
 import type { BrokerGroup, HistoryCandidate, SuspicionOutcome } from '../state/state.ts';
 import type { HistoryEvidence } from '../state/state-parts.ts';
 import type { Asker } from './effects.ts';
+import type { ErrorWatch, MoveProgress } from './move-run.ts';
 import { newUpkeepRun, type UpkeepRun } from './upkeep-run.ts';
 import { newUsersRun, type UsersRun } from './users-run.ts';
 
@@ -25,7 +26,7 @@ import { newUsersRun, type UsersRun } from './users-run.ts';
 export type Suspect = { readonly ref: ReplicaRef; readonly incarnation: Incarnation };
 
 /** A planned move of mastership between its request and the commit of FENCING. */
-export type PlannedMove = {
+export type PlannedMove = MoveProgress & {
   readonly to: ReplicaId;
   readonly by: string;
   /** Null: a drill made it, and reads off the group what came of it. */
@@ -178,6 +179,9 @@ export type GroupRun = {
   move: PlannedMove | null;
   /** Why the last planned move of this reign ended before FENCING was proposed. */
   abortedMove: string | null;
+  /** The master may hold writes that no move needs held. */
+  owesResume: boolean;
+  errorWatch: ErrorWatch | null;
   /** What the history says of the doubt about the running reign. */
   note: OpenNote | null;
   /** No quorum found it dead so far; written down once the doubt ends like that, or lasts. */
@@ -223,6 +227,8 @@ export const newGroupRun = (nowMs: number): GroupRun => ({
   showsRetained: false,
   move: null,
   abortedMove: null,
+  owesResume: false,
+  errorWatch: null,
   note: null,
   undecided: null,
 });
@@ -243,6 +249,7 @@ export function enterPhase(run: GroupRun, group: BrokerGroup, nowMs: number): vo
   run.confirmed = null;
   run.emptyRounds = 0;
   run.abortedMove = null;
+  run.owesResume = false;
   run.retryAtMs.clear();
   run.failures.clear();
   run.attached.clear();

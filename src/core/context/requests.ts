@@ -285,6 +285,7 @@ export type ReplyValue =
       readonly to: ReplicaId;
       readonly lagBytes: bigint;
       readonly steps: readonly string[];
+      readonly waitsFor?: string;
     }
   | FailoverPlan
   | { readonly kind: 'drillPlan'; readonly rows: readonly DrillPlanRow[]; readonly leftOff: number }

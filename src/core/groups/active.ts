@@ -339,7 +339,7 @@ export function activeSteered(
 ): void {
   const { action, outcome } = done;
   const { replica } = done.ref;
-  moveSteered(context, group, run, done, now);
+  if (moveSteered(context, group, run, done, now)) return;
   if (action.kind === 'keepTail') {
     tailSteered(context, group, run, done, now);
     return;

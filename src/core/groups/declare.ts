@@ -42,7 +42,7 @@ import {
 import { barOnFailover, overrulesPriority } from './alignment/succession.ts';
 import { fence, reachableReads } from './detection/suspicion.ts';
 import { checkLoss } from './forced-failover.ts';
-import { openMove, planMove } from './planned-move.ts';
+import { openMove, openMovePlan, planMove } from './planned-move.ts';
 import { accountsForPreflight, leftBehind, proveFilesInTurn, withRecords } from './server-files.ts';
 import { readerCommands, withReaders } from './upkeep/reader-plan.ts';
 import { withFirstUsers } from './users-watch.ts';
@@ -573,6 +573,10 @@ export function switchover(context: Context, asker: Asker, request: Switchover, 
     return;
   }
   const run = context.run(group.key, now);
+  if (request.planOnly && run.move !== null) {
+    reply(accepted(openMovePlan(context, group, run.move, now)));
+    return;
+  }
   const plan = planMove(context, group, { to: request.to, into: null }, now);
   if (!plan.ok) {
     reply(plan);
@@ -582,7 +586,7 @@ export function switchover(context: Context, asker: Asker, request: Switchover, 
   if (request.planOnly) {
     const steps = [
       `choose ${to.id}: ${why}`,
-      `hold writes back on ${from.id}`,
+      `hold writes back on ${from.id} once ${to.id} is close, and let its replies leave`,
       `wait until ${to.id} has all of it (${lagBytes} bytes behind now)`,
       `commit epoch ${group.epoch + 1}, fence ${group.replicas.map(({ id }) => id).join(', ')}`,
       `promote ${to.id}, publish the route`,

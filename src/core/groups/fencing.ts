@@ -27,6 +27,7 @@ import { asLastSeen, keepCheckpoint, knowsRestarts } from './checkpoints.ts';
 import { addStep } from './detection/records.ts';
 import { shortfallText, whyUnread, worstCaseBytes } from './detection/shortfall.ts';
 import { reachableReads } from './detection/suspicion.ts';
+import { hasDroppedOut, hasEnded } from './move-readiness.ts';
 import { grantRead, seekRestoredMaster } from './restored.ts';
 import { showRetained } from './retained.ts';
 
@@ -108,6 +109,26 @@ export function fencingSteered(
   }
 }
 
+/**
+ * The servers that a planned move goes on without, also after its promotion has failed. Once the old master is read, it proves
+ * everything. Without it, only a server that has ended is not waited for.
+ */
+function dropouts(
+  context: Context,
+  group: BrokerGroup,
+  phase: Fencing,
+  run: GroupRun,
+  now: Instant,
+): ReplicaId[] {
+  if (now.monotonicMs - run.phaseSinceMs > COLLECTION_MS || group.master === null) return [];
+  if (phase.reason !== 'switchover' && phase.reason !== 'promotionFailed') return [];
+  const ids = group.replicas.map(({ id }) => id);
+  const isMasterRead = run.reads.get(group.master)?.incarnation === group.reigns.at(-1)?.incarnation;
+  return ids.filter(
+    (id) => !run.reads.has(id) && (isMasterRead ? hasDroppedOut : hasEnded)(context, group, id),
+  );
+}
+
 /** Step 6: who holds everything that was acknowledged? */
 function choose(context: Context, group: BrokerGroup, phase: Fencing, run: GroupRun, now: Instant): void {
   const reads: ServerRead[] = [...run.reads].map(([replica, report]) => ({
@@ -115,6 +136,8 @@ function choose(context: Context, group: BrokerGroup, phase: Fencing, run: Group
     report,
     wasSyncing: mayBeCutShort(run, replica, report),
   }));
+  const lost = dropouts(context, group, phase, run, now);
+  const areOthersRead = lost.length > 0 && lost.length + reads.length === group.replicas.length;
   const wished = isTakenBack(context.state(), group) ? { ...phase, preferred: group.master } : phase;
   const choice = chooseEligible({
     group: { ...asLastSeen(group, run), phase: wished },
@@ -125,13 +148,14 @@ function choose(context: Context, group: BrokerGroup, phase: Fencing, run: Group
     avoided: new Set(context.state().idcStates.keys()),
     closedSites: closedSites(context.state(), phase.reason),
     collectionOver:
-      now.monotonicMs - run.phaseSinceMs > COLLECTION_MS && !isBeingRead(context, group, run, now),
+      areOthersRead ||
+      (now.monotonicMs - run.phaseSinceMs > COLLECTION_MS && !isBeingRead(context, group, run, now)),
   });
   if (choice.kind === 'promote') {
     context.lower(group.key, 'unprovable');
     context.lower(group.key, 'automaticStopped');
     const waitedMs = now.monotonicMs - run.phaseSinceMs;
-    if (waitedMs < COMPANY_MS && isBeingRead(context, group, run, now)) return;
+    if (waitedMs < COMPANY_MS && !areOthersRead && isBeingRead(context, group, run, now)) return;
     promote(context, group, phase, run, choice, reads, now);
     return;
   }

@@ -1,12 +1,12 @@
 /**
- * A planned move of one group's mastership without loss: wait until the chosen slave is close, hold writes back on the
- * master, wait until the slave has all of it, then go through the same phases as any failover. Until FENCING is committed
- * it can be aborted without a trace: writes go on. Writes are held for no longer than LIMITS.writesHeldMs.
+ * A planned move of one group's mastership without loss: wait until the chosen slave can catch up quickly, hold writes back
+ * on the master, wait until the slave and the programs have everything, then go through the phases of any failover. Until
+ * FENCING is committed the move can be given up without a trace. `move-readiness.ts` says what it waits for.
  */
 
 import type { Context } from '../context/context.ts';
 import type { GroupRun, PlannedMove } from '../context/group-run.ts';
-import type { PolicyOutlook } from '../context/requests.ts';
+import type { PolicyOutlook, ReplyValue } from '../context/requests.ts';
 import type { SteerDone } from '../context/steering-dispatcher.ts';
 import type { ServerReport } from '../detection/evidence.ts';
 import { must } from '../primitives/assert.ts';
@@ -14,7 +14,7 @@ import { commandFor } from '../primitives/command-line.ts';
 import type { ReplicaId, SiteName } from '../primitives/identifiers.ts';
 import type { Instant } from '../primitives/instant.ts';
 import { LIMITS } from '../primitives/limits.ts';
-import { accepted, type RefusalCode, type Result, refused } from '../primitives/refusal.ts';
+import { accepted, type Result, refused } from '../primitives/refusal.ts';
 import type { Eligibility } from '../promotion/choice.ts';
 import { ruleFor } from '../promotion/write-rule.ts';
 import { refuseWatchOnly } from '../state/groups/group-changes.ts';
@@ -22,12 +22,36 @@ import { activeSyncSet, findReplica, masterOf } from '../state/queries.ts';
 import type { BrokerGroup, MetadataState, Replica } from '../state/state.ts';
 import { eligibilityNow } from './alignment/succession.ts';
 import { fence, reigningIncarnation } from './detection/suspicion.ts';
+import {
+  currentOffset,
+  hasDroppedOut,
+  hasEnded,
+  notePrograms,
+  type Obstacle,
+  obstacleOf,
+  progressText,
+} from './move-readiness.ts';
+import {
+  askForPrograms,
+  errorsRead,
+  needsBaseline,
+  newErrorWatch,
+  readsPrograms,
+  watchErrors,
+} from './program-errors.ts';
 import { LOOK_TIMEOUT_MS, lookNow } from './promoting.ts';
 
-/** The slave must have come close by then. */
-const COME_CLOSE_MS = 2_500;
-/** Between two fresh probes of a slave that catches up; the first one is asked at once. */
+/** Writes have to be held by then, so that whoever asked is answered within the time of a request. */
+const COME_CLOSE_MS = 6_000;
+/** A master that is busy for longer is better not moved now. */
+const MASTER_SILENT_MS = 2_000;
+/** Between two fresh probes of a server that is waited for; the first one is asked at once. */
 const PROBE_EVERY_MS = 5;
+/** A longer wait with flowing writes relies on the periodic probes. */
+const FRESH_PROBES_FOR_MS = 100;
+const READ_PROGRAMS_EVERY_MS = 20;
+/** A hold ends when the slave falls silent. It may have stalled only, so it gets another one. */
+const HOLDS_PER_MOVE = 2;
 
 /** Whether, and to whom, a group could be moved now without loss. */
 export function planMove(
@@ -57,41 +81,143 @@ export const openMove = (order: Pick<PlannedMove, 'to' | 'by' | 'asker'>, now: I
   startedMs: now.monotonicMs,
   held: null,
   probedMs: null,
+  firstOffset: null,
+  isHoldOrdered: false,
+  holds: 0,
+  programs: null,
+  programsDueMs: 0,
+  receivers: null,
+  sentMs: Number.NEGATIVE_INFINITY,
 });
 
-/** Aborts an open move once its time is over, whatever else keeps the group busy. */
-export function expireMove(context: Context, group: BrokerGroup, run: GroupRun, now: Instant): void {
-  const { move } = run;
-  if (move === null) return;
-  const lag = lagOf(context, group, move);
-  const behind = lag === null ? 'does not answer' : `is ${lag} bytes behind`;
-  if (move.held === null) {
-    if (now.monotonicMs - move.startedMs > COME_CLOSE_MS) {
-      const why = `${move.to} ${behind} after ${COME_CLOSE_MS} ms`;
-      abortMove(context, group, run, { code: 'notCaughtUp', why }, now);
-    }
-  } else if (now.monotonicMs - move.held.atMs > LIMITS.catchUpMs) {
-    const why = `${move.to} did not catch up within ${LIMITS.catchUpMs} ms and ${behind}`;
-    abortMove(context, group, run, { code: 'notCaughtUp', why }, now);
-  }
+/** The plan of a group whose move is open: that move, and what it waits for. */
+export function openMovePlan(
+  context: Context,
+  group: BrokerGroup,
+  move: PlannedMove,
+  now: Instant,
+): ReplyValue {
+  const from = masterIdOf(group);
+  const offsetOf = (replica: ReplicaId): bigint =>
+    context.evidenceStore.of({ group: group.key, replica })?.answered?.report.offset ?? 0n;
+  const lag = offsetOf(from) - offsetOf(move.to);
+  const waitsFor = progressText(context, group, move, now);
+  const steps = [`finish the move that ${move.by} has asked for`];
+  return { kind: 'movePlan', from, to: move.to, lagBytes: lag > 0n ? lag : 0n, steps, waitsFor };
 }
 
-/** Carries an open move on by one step. True while it is under way. */
+const masterIdOf = (group: BrokerGroup): ReplicaId => must(group.master, 'an active group has a master');
+
+function reasonToGiveUp(
+  context: Context,
+  group: BrokerGroup,
+  move: PlannedMove,
+  now: Instant,
+): Obstacle | null {
+  if (findReplica(group, move.to) === null)
+    return { code: 'unknownReplica', why: `${move.to} has left the group` };
+  if (hasEnded(context, group, move.to))
+    return { code: 'notCaughtUp', why: `${move.to} refuses connections` };
+  if (!move.isHoldOrdered && move.holds >= HOLDS_PER_MOVE)
+    return { code: 'notCaughtUp', why: `${move.to} fell silent whenever writes were held` };
+  // An order to hold writes has its own time limit.
+  if (move.isHoldOrdered && move.held === null) return null;
+  const master = context.evidenceStore.of({ group: group.key, replica: masterIdOf(group) });
+  if (now.monotonicMs - Math.max(move.startedMs, master?.answered?.atMs ?? 0) > MASTER_SILENT_MS)
+    return { code: 'brokerUnreachable', why: `master ${group.master} has not answered for ${MASTER_SILENT_MS} ms` };
+  const limitMs = move.held === null ? COME_CLOSE_MS : LIMITS.catchUpMs;
+  if (now.monotonicMs - (move.held?.atMs ?? move.startedMs) <= limitMs) return null;
+  const otherWork: Obstacle = { code: 'busy', why: `${group.key} is busy with another change` };
+  const { code, why } = obstacleOf(context, group, move, now) ?? otherWork;
+  return { code, why: `${why} after ${limitMs} ms${move.held === null ? '' : ' of held writes'}` };
+}
+
+/** Ends a move, or its hold, that cannot succeed any more, whatever else keeps the group busy. */
+export function expireMove(context: Context, group: BrokerGroup, run: GroupRun, now: Instant): void {
+  const { move } = run;
+  if (move?.held != null && hasDroppedOut(context, group, move.to)) {
+    move.held = null;
+    move.isHoldOrdered = false;
+    run.owesResume = true;
+  }
+  const reason = move === null ? null : reasonToGiveUp(context, group, move, now);
+  if (reason !== null) abortMove(context, group, run, reason, now);
+  else resumeIfOwed(context, group, run, now);
+}
+
+/** It is asked for until the master confirms it: the order to hold may still be out, or this one may get lost. */
+function resumeIfOwed(context: Context, group: BrokerGroup, run: GroupRun, now: Instant): void {
+  if (run.owesResume) context.steer(group, run, masterIdOf(group), { kind: 'resumeWrites' }, now);
+}
+
+/** Carries an open move on by one step. True while writes are held for it: nothing else is changed then. */
 export function driveMove(context: Context, group: BrokerGroup, run: GroupRun, now: Instant): boolean {
   const { move } = run;
-  if (move === null) return false;
-  const master = must(masterOf(group), 'an active group has a master');
-  const target = must(findReplica(group, move.to), 'who takes over is a replica of its group');
-  if (move.held === null) {
-    const lag = lagOf(context, group, move);
-    if (lag !== null && lag <= CLOSE_BYTES)
-      context.steer(group, run, master.id, { kind: 'pauseWrites', forMs: LIMITS.writesHeldMs }, now);
-    return true;
+  if (move === null) {
+    watchErrors(context, group, run, now);
+    return false;
   }
-  if (!hasCaughtUp(context, group, master, move, move.held.offset)) {
-    askTarget(context, group, target, move, now);
-    return true;
+  if (move.isHoldOrdered && move.held === null) return true;
+  move.firstOffset ??= currentOffset(context, group, move.to, move, now);
+  const obstacle = obstacleOf(context, group, move, now);
+  if (obstacle !== null) {
+    if (obstacle.code !== 'busy') probeAfresh(context, group, move, now);
+    const wantsPrograms = move.receivers?.length !== 0 || needsBaseline(move);
+    if (wantsPrograms && readsPrograms(context, group) && now.monotonicMs >= move.programsDueMs)
+      askForPrograms(context, group, run, true, now);
+  } else if (move.held === null) holdWrites(context, group, run, move, now);
+  else fenceForMove(context, group, run, move, now);
+  return move.isHoldOrdered;
+}
+
+function probeAfresh(context: Context, group: BrokerGroup, move: PlannedMove, now: Instant): void {
+  if (move.held === null && now.monotonicMs - move.startedMs > FRESH_PROBES_FOR_MS) return;
+  const servers = move.held === null ? [masterIdOf(group), move.to] : [move.to];
+  const { probedMs } = move;
+  if (probedMs !== null) {
+    const isOut = (replica: ReplicaId): boolean =>
+      (context.evidenceStore.of({ group: group.key, replica })?.newest.atMs ?? 0) < probedMs;
+    if (now.monotonicMs - probedMs < (servers.some(isOut) ? LOOK_TIMEOUT_MS : PROBE_EVERY_MS)) return;
   }
+  move.probedMs = now.monotonicMs;
+  for (const id of servers) lookNow(context, group, id);
+}
+
+function holdWrites(
+  context: Context,
+  group: BrokerGroup,
+  run: GroupRun,
+  move: PlannedMove,
+  now: Instant,
+): void {
+  // The sync set may have changed while the move waited.
+  const plan = planMove(context, group, { to: move.to, into: null }, now);
+  if (!plan.ok) {
+    abortMove(
+      context,
+      group,
+      run,
+      { code: plan.refusal.code, why: `${move.to} can no longer take over` },
+      now,
+    );
+    return;
+  }
+  const action = { kind: 'pauseWrites', forMs: LIMITS.writesHeldMs } as const;
+  if (run.owesResume || !context.steer(group, run, masterIdOf(group), action, now)) return;
+  move.isHoldOrdered = true;
+  move.holds += 1;
+  move.probedMs = null;
+  move.receivers = null;
+  move.programsDueMs = 0;
+}
+
+function fenceForMove(
+  context: Context,
+  group: BrokerGroup,
+  run: GroupRun,
+  move: PlannedMove,
+  now: Instant,
+): void {
   const order = {
     reason: 'switchover',
     preferred: move.to,
@@ -101,74 +227,47 @@ export function driveMove(context: Context, group: BrokerGroup, run: GroupRun, n
   } as const;
   const recordId = fence(context, group, run, order, now);
   if (move.asker !== null) context.moveAskers.set(recordId, move.asker);
+  if (readsPrograms(context, group)) run.errorWatch = newErrorWatch(group.epoch + 1, move.programs);
   run.move = null;
-  return true;
 }
 
-const reportOf = (context: Context, group: BrokerGroup, replica: ReplicaId) =>
-  context.evidenceStore.of({ group: group.key, replica })?.answered?.report ?? null;
-
-/** By what was seen last; while writes are held, by the master's final place. Null where one was never seen. */
-function lagOf(context: Context, group: BrokerGroup, move: PlannedMove): bigint | null {
-  const place =
-    move.held?.offset ?? reportOf(context, group, must(group.master, 'an active group has a master'))?.offset;
-  const report = reportOf(context, group, move.to);
-  if (place === undefined || report === null) return null;
-  return place > report.offset ? place - report.offset : 0n;
-}
-
-/** The offset that the master had after the pause is final; whoever was seen there on its stream has everything. */
-function hasCaughtUp(
-  context: Context,
-  group: BrokerGroup,
-  master: Replica,
-  move: PlannedMove,
-  offset: bigint,
-): boolean {
-  const report = reportOf(context, group, move.to);
-  return (
-    report !== null &&
-    report.offset >= offset &&
-    report.follows?.linkUp === true &&
-    report.follows.address === master.endpoints.replication
-  );
-}
-
-function askTarget(
-  context: Context,
-  group: BrokerGroup,
-  target: Replica,
-  move: PlannedMove,
-  now: Instant,
-): void {
-  const ref = { group: group.key, replica: target.id };
-  if (move.probedMs !== null) {
-    const seenMs = context.evidenceStore.of(ref)?.newest.atMs ?? Number.NEGATIVE_INFINITY;
-    const sinceMs = now.monotonicMs - move.probedMs;
-    if (seenMs < move.probedMs ? sinceMs < LOOK_TIMEOUT_MS : sinceMs < PROBE_EVERY_MS) return;
-  }
-  move.probedMs = now.monotonicMs;
-  lookNow(context, group, target.id);
-}
-
+/** True where the outcome concerns nothing but moves. */
 export function moveSteered(
   context: Context,
   group: BrokerGroup,
   run: GroupRun,
-  done: SteerDone,
+  { action, outcome }: SteerDone,
+  now: Instant,
+): boolean {
+  const { move } = run;
+  if (action.kind === 'resumeWrites' && (outcome.kind !== 'failed' || outcome.reason === 'refused'))
+    run.owesResume = false;
+  if (action.kind === 'pauseWrites' && move?.isHoldOrdered === true)
+    holdAnswered(context, group, run, move, outcome, now);
+  if (action.kind !== 'upkeep' || action.task.kind !== 'readPrograms') return false;
+  if (move !== null) move.programsDueMs = now.monotonicMs + READ_PROGRAMS_EVERY_MS;
+  if (outcome.kind !== 'programsRead') return true;
+  if (!action.task.withReceivers) errorsRead(context, group, run, outcome, now);
+  else if (move !== null) notePrograms(move, outcome, now);
+  return true;
+}
+
+function holdAnswered(
+  context: Context,
+  group: BrokerGroup,
+  run: GroupRun,
+  move: PlannedMove,
+  outcome: SteerDone['outcome'],
   now: Instant,
 ): void {
-  if (done.action.kind !== 'pauseWrites' || run.move === null) return;
-  const { outcome } = done;
   if (outcome.kind === 'failed') {
     const code = outcome.reason === 'unreachable' ? 'brokerUnreachable' : 'brokerRefused';
     const why = `the master did not hold writes back: ${outcome.detail}`;
     abortMove(context, group, run, { code, why }, now);
-  } else if (outcome.kind !== 'done' || outcome.report === null) return;
-  else if (outcome.report.incarnation !== reigningIncarnation(group)) {
+  } else if (outcome.kind !== 'done' || outcome.report?.incarnation !== reigningIncarnation(group)) {
     const why = 'the master runs as another process';
     abortMove(context, group, run, { code: 'brokerRefused', why }, now);
-  } else run.move.held = { atMs: now.monotonicMs, offset: outcome.report.offset };
+  } else move.held = { atMs: now.monotonicMs, offset: outcome.report.offset };
 }
 
 /** Lets writes go on; whoever asked for the move is told. */
@@ -176,21 +275,21 @@ export function abortMove(
   context: Context,
   group: BrokerGroup,
   run: GroupRun,
-  { code, why }: { readonly code: RefusalCode; readonly why: string },
+  { code, why }: Obstacle,
   now: Instant,
 ): void {
   const { move } = run;
   if (move === null) return;
   run.move = null;
   run.abortedMove = why;
+  run.owesResume ||= move.isHoldOrdered;
   context.log('warn', 'switchover.abandoned', { group: group.key, to: move.to, why });
-  const master = must(group.master, 'an active group has a master');
-  context.steer(group, run, master, { kind: 'resumeWrites' }, now);
+  resumeIfOwed(context, group, run, now);
   if (move.asker === null) return;
   context.emit({
     kind: 'reply',
     asker: move.asker,
-    reply: refused(code, `The move was aborted and writes go on: ${why}. Nothing was changed.`),
+    reply: refused(code, `The move was given up and writes go on: ${why}. Nothing was changed.`),
   });
 }
 
@@ -250,10 +349,7 @@ export type MoveTarget = {
   readonly withoutOldIdc: PolicyOutlook | null;
 };
 
-/**
- * So close a slave has to come before writes are held for it. Nearer than this, who is ahead changes with every probe, and
- * catching up costs nothing that anybody could notice.
- */
+/** A smaller lag does not rank slaves, because who is ahead changes with every probe. */
 export const CLOSE_BYTES = 16n * 1024n * 1024n;
 
 const far = ({ lagBytes }: Candidate): bigint => (lagBytes > CLOSE_BYTES ? lagBytes : 0n);

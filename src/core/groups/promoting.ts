@@ -15,9 +15,11 @@ import { timeFenceOf } from '../promotion/write-rule.ts';
 import { activeSyncSet, findReplica, highestEpoch } from '../state/queries.ts';
 import type { BrokerGroup, GroupPhase } from '../state/state.ts';
 import type { HistoryEvidence } from '../state/state-parts.ts';
+import { findRecord } from '../state/tier/history.ts';
 import { inheritanceFor, noteInherited } from './alignment/succession.ts';
 import type { ServerConfirmations } from './detection/confirmation.ts';
 import { confirmDeath } from './detection/suspicion.ts';
+import { hasDroppedOut } from './move-readiness.ts';
 
 /** After this the periodic probes are relied on again. */
 export const LOOK_TIMEOUT_MS = 100;
@@ -48,6 +50,10 @@ export function drivePromoting(
   now: Instant,
 ): void {
   if (context.awaitsProposal(run, now)) return;
+  if (hasLeftPlannedMove(context, group, phase, now)) {
+    abortPromotion(context, group, run, `${phase.candidate} stopped answering before it took over`, now, []);
+    return;
+  }
   const syncSet = must(activeSyncSet(group), 'a group that promotes has the sync set of its new reign');
   context.steer(
     group,
@@ -65,6 +71,24 @@ export function drivePromoting(
     now,
   );
   watchCandidate(context, confirmations, group, phase, run, now);
+}
+
+/**
+ * The candidate of a planned move needs no verdict, while the old master and all other members of the new reign answer. They
+ * prove the next promotion, whatever has become of this one.
+ */
+function hasLeftPlannedMove(context: Context, group: BrokerGroup, phase: Promoting, now: Instant): boolean {
+  if (!hasDroppedOut(context, group, phase.candidate)) return false;
+  const members = activeSyncSet(group)?.members ?? [];
+  return (
+    findRecord(context.state(), phase.recordId)?.reason === 'switchover' &&
+    members.some(({ replica }) => replica === group.master) &&
+    members.every(
+      ({ replica, incarnation }) =>
+        context.freshReport(group, replica, now)?.incarnation === incarnation &&
+        !hasDroppedOut(context, group, replica),
+    )
+  );
 }
 
 /** A candidate that does not answer for a detection time is asked about like a master; dead means another choice. */

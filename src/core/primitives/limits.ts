@@ -213,6 +213,8 @@ export const LIMITS = {
   writesHeldMs: 2_000,
   /** The slave must have caught up within this part of that time; the rest is for fencing and promoting. */
   catchUpMs: 1_200,
+  /** Connections with unsent replies that a planned move waits for. */
+  receiversPerMove: 1_000,
   /** Notes of suspicions that a leader commits in a second, of all groups together; further ones are only logged. */
   notesPerSecond: 50,
   /** Evidence lines kept with one history record. */

@@ -4,6 +4,7 @@
  */
 import type { Incarnation, Lineage, ReplicaId } from '../primitives/identifiers.ts';
 import type { Reader } from '../state/state.ts';
+import type { ProgramsRead } from './programs.ts';
 
 /** Nodes of lower feature levels do not know the action. */
 export const UPKEEP_LEVEL = 3;
@@ -21,6 +22,8 @@ type Task =
       readonly expectedIncarnation: Incarnation;
       readonly upstreamAddress: string;
     }
+  /** On a master, around a planned move. Listing its connections costs more than the rest. */
+  | { readonly kind: 'readPrograms'; readonly withReceivers: boolean }
   /** The users of readers become exactly these. A master takes only exporters. */
   | { readonly kind: 'admitReaders'; readonly readers: readonly Reader[] }
   /** On an outside replica: follows one of `sources`, if its upstream or its lineage shows that it is the group's. */
@@ -38,6 +41,7 @@ export type UpkeepTask<Kind = string> = Extract<Task, { readonly kind: Kind }>;
 export type UpkeepAction = { readonly kind: 'upkeep'; readonly task: Task };
 
 export type UpkeepOutcome =
+  | ProgramsRead
   | { readonly kind: 'linkRead'; readonly end: LinkEnd }
   /** An outside replica was met for the first time, and is unchanged. */
   | { readonly kind: 'originRead'; readonly sealedOrigin: string };

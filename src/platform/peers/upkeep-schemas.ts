@@ -1,5 +1,6 @@
 /** The tasks and outcomes of upkeep, as they travel between nodes. */
 import { z } from 'zod';
+import { programsReadSchema } from '../../core/promotion/programs.ts';
 import type { Audience, UpkeepAction, UpkeepOutcome } from '../../core/promotion/upkeep.ts';
 import { readerSchema } from '../../core/state/state.ts';
 import {
@@ -19,6 +20,7 @@ const taskSchema = z.discriminatedUnion('kind', [
     expectedIncarnation: incarnationSchema,
     upstreamAddress: addressSchema,
   }),
+  z.looseObject({ kind: z.literal('readPrograms'), withReceivers: z.boolean() }),
   z.looseObject({ kind: z.literal('admitReaders'), readers: z.array(readerSchema) }),
   z.looseObject({
     kind: z.literal('pointReader'),
@@ -53,6 +55,7 @@ const linkEndSchema = z.looseObject({
 });
 
 export const upkeepOutcomeSchemas = [
+  programsReadSchema,
   z.looseObject({ kind: z.literal('linkRead'), end: linkEndSchema }),
   z.looseObject({ kind: z.literal('originRead'), sealedOrigin: readerSchema.shape.sealedOrigin.unwrap() }),
 ] as const satisfies readonly z.ZodType<UpkeepOutcome>[];

@@ -7,7 +7,7 @@ import type { SteerAction, SteerOutcome } from '../../core/promotion/steering.ts
 import { closeOtherAccounts, isGrant, isPolluxUser, restrictedRules } from '../access-rules.ts';
 import type { Command } from '../connections.ts';
 import { FENCED_SETTINGS, PING_PERIOD, setCommand } from '../managed-settings.ts';
-import { done, failed, type Step } from '../outcome.ts';
+import { done, failed, type Step, stop, taken } from '../outcome.ts';
 import { adoptServer, keptCommands, makeFileSafe } from '../prepare.ts';
 import type { SteeringSession } from '../steering-session.ts';
 import { renewUsersIfBehind } from '../users/renewal.ts';
@@ -98,29 +98,76 @@ export async function revoke(context: ActionContext, action: Revoke): Promise<St
   return report.ok ? done(report.value) : failed(report);
 }
 
-/**
- * Holds writes back on a master for a planned move, or lets them go again. The report is read afterwards: from then
- * on the offset stays the same until the pause ends.
- */
-async function orderAndReport(context: ActionContext, commands: readonly Command[]): Promise<SteerOutcome> {
-  const session = await context.session();
-  if (!session.ok) return failed(session);
-  const report = await transactAndReport(session.value, commands);
-  return report.ok ? done(report.value) : failed(report);
-}
-
 const setPingPeriod = (period: string): Command => ['CONFIG', 'SET', 'repl-ping-replica-period', period];
+const pauseCommand = (forMs: number): Command => [
+  'CLIENT',
+  'PAUSE',
+  String(Math.max(1, Math.round(forMs))),
+  'WRITE',
+];
+const UNPAUSE: Command = ['CLIENT', 'UNPAUSE'];
+const RESUME: readonly Command[] = [UNPAUSE, setPingPeriod(PING_PERIOD.running)];
+
+/** Well below the time after which a silent connection is closed. */
+const TAKE_BACK_AFTER_MS = 1_000;
 
 /**
  * Held writes wait; they are neither refused nor lost. The server lets them go by itself after `forMs`. Pings to the
  * slaves are held back as well, because each would move the offset that the chosen slave has to reach. Whatever ends
  * the move resumes them: resume, revoke, promote, or the next leader's grant.
+ *
+ * A busy server finds the order in its socket later, even if the connection is closed by then. So an order without an
+ * answer is taken back on the same connection, and the server reads both together.
  */
-export const pauseWrites = (context: ActionContext, forMs: number): Promise<SteerOutcome> =>
-  orderAndReport(context, [
-    setPingPeriod(PING_PERIOD.heldBack),
-    ['CLIENT', 'PAUSE', String(Math.max(1, Math.round(forMs))), 'WRITE'],
-  ]);
+export async function pauseWrites(context: ActionContext, forMs: number): Promise<SteerOutcome> {
+  const session = await context.session();
+  if (!session.ok) return failed(session);
+  const report = await new Promise<Step<ServerReport>>((resolve, reject) => {
+    const stopTimer = context.timers.after(TAKE_BACK_AFTER_MS, () => {
+      void session.value.transact(RESUME);
+      resolve(stop('unreachable', 'unreachable', `no answer within ${TAKE_BACK_AFTER_MS} ms`));
+    });
+    transactAndReport(session.value, [setPingPeriod(PING_PERIOD.heldBack), pauseCommand(forMs)])
+      .finally(stopTimer)
+      .then(resolve, reject);
+  });
+  return report.ok ? done(report.value) : failed(report);
+}
 
-export const resumeWrites = (context: ActionContext): Promise<SteerOutcome> =>
-  orderAndReport(context, [['CLIENT', 'UNPAUSE'], setPingPeriod(PING_PERIOD.running)]);
+export async function resumeWrites(context: ActionContext): Promise<SteerOutcome> {
+  const session = await context.session();
+  if (!session.ok) return failed(session);
+  const report = await transactAndReport(session.value, RESUME);
+  return report.ok ? done(report.value) : failed(report);
+}
+
+/** The transaction that is sent with this pause ends it. The time counts only if that one is lost or refused. */
+const QUEUEING_PAUSE_MS = 500;
+
+const pausingToQueue = (session: SteeringSession): SteeringSession => ({
+  ...session,
+  transact: async (commands) => {
+    const [, replies] = await Promise.all([
+      session.ask(pauseCommand(QUEUEING_PAUSE_MS)),
+      session.transact([UNPAUSE, ...commands]),
+    ]);
+    return replies.ok ? taken(replies.value.slice(1)) : replies;
+  },
+});
+
+/**
+ * A Redis master at `maxmemory` that cannot evict queues no command of a transaction. While writes are paused it does not look
+ * at its memory. The whole action is repeated, because what it read behind the refused transaction is void.
+ */
+export async function evenIfFull(
+  context: ActionContext,
+  act: (context: ActionContext) => Promise<SteerOutcome>,
+): Promise<SteerOutcome> {
+  const outcome = await act(context);
+  if (outcome.kind !== 'failed' || !outcome.detail.includes('OOM command not allowed')) return outcome;
+  const session = async (): Promise<Step<SteeringSession>> => {
+    const opened = await context.session();
+    return opened.ok ? taken(pausingToQueue(opened.value)) : opened;
+  };
+  return act({ ...context, session });
+}

@@ -6,6 +6,7 @@ import type { UpkeepTask } from '../../core/promotion/upkeep.ts';
 import { failed } from '../outcome.ts';
 import type { ActionContext } from './context.ts';
 import { dropLink, makeRoom, readLink, reconnect } from './links.ts';
+import { readPrograms } from './programs.ts';
 import { admitReaders, pointReader, releaseReader } from './readers.ts';
 
 export async function upkeep(context: ActionContext, task: UpkeepTask): Promise<SteerOutcome> {
@@ -23,6 +24,8 @@ export async function upkeep(context: ActionContext, task: UpkeepTask): Promise<
       return makeRoom(context, session.value, task.slave);
     case 'reconnect':
       return reconnect(context, session.value, task);
+    case 'readPrograms':
+      return readPrograms(session.value, task.withReceivers);
     case 'admitReaders':
       return admitReaders(context, session.value, task.readers);
     default:

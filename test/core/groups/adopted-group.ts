@@ -158,6 +158,19 @@ export class GroupTier {
     return phase.kind === 'active' ? `active ${epoch}` : `${phase.kind} ${phase.epoch}`;
   }
 
+  /** The slave keeps up until the last write before the next hold. */
+  lagAtHold(id: ReplicaId): void {
+    const { steer } = this;
+    this.steer = (request, node) => {
+      if (request.action.kind === 'pauseWrites') {
+        this.steer = steer;
+        this.servers.of(id).lags = true;
+        this.servers.write();
+      }
+      return steer(request, node);
+    };
+  }
+
   /** Cuts a node's lines to all others, both ways. */
   isolate(node: NodeName): void {
     for (const other of NODES) {

@@ -14,6 +14,7 @@ import {
   type ReplicaId,
   replicaId,
 } from '../../../src/core/primitives/identifiers.ts';
+import type { ProgramsRead } from '../../../src/core/promotion/programs.ts';
 import type { Inspection, SteerOutcome, SteerRequest } from '../../../src/core/promotion/steering.ts';
 
 export const [M, A2, B1] = ['m', 'a2', 'b1'].map(replicaId) as [ReplicaId, ReplicaId, ReplicaId];
@@ -35,6 +36,7 @@ export type FakeServer = {
   /** Version of the sync set whose producers may write; null: nobody. */
   producer: number | null;
   paused: boolean;
+  readonly programs: ProgramsRead;
   /** It takes nothing in although its link is up. */
   lags: boolean;
   /** Nothing arrives of whoever it follows, and its link goes on saying that it is up. */
@@ -93,6 +95,7 @@ export class FakeServers {
       inbound: new Set(),
       producer: null,
       paused: false,
+      programs: { kind: 'programsRead', errors: {}, cachedScripts: 0, isNearlyFull: false, receivers: [] },
       lags: false,
       deaf: false,
       syncing: false,
@@ -219,6 +222,8 @@ export class FakeServers {
         },
       };
     }
+    if (action.kind === 'upkeep' && action.task.kind === 'readPrograms')
+      return structuredClone(server.programs);
     if (action.kind === 'check') {
       const check = { findings: [], administrators: [], fileWrites: 0, fileWritten: false };
       return { kind: 'checked', check };

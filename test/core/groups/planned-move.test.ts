@@ -54,17 +54,13 @@ test('a slave that has everything takes over, and the old master follows it', ()
 
 test('a slave that does not catch up ends the move: writes go on, the asker is told, nothing is fenced', () => {
   const tier = adoptedGroup();
-  tier.servers.of(B1).lags = true;
-  tier.servers.write();
+  tier.lagAtHold(B1);
   const asked = tier.tier.request(tier.leader, switchover(B1));
   tier.until(() => tier.servers.of(M).paused, 'paused', 500);
   tier.until(() => tier.tier.reply(asked) !== null, 'answered', 2_000);
   const reply = tier.tier.reply(asked);
   assert.ok(reply !== null && !reply.ok && reply.refusal.code === 'notCaughtUp');
-  assert.match(
-    reply.refusal.message,
-    /writes go on.*b1 did not catch up within 1200 ms and is 10 bytes behind/,
-  );
+  assert.match(reply.refusal.message, /writes go on.*b1 is 10 bytes behind after 1200 ms of held writes/);
   tier.tier.run(100);
   assert.deepEqual(tier.servers.writable(), [M]);
   assert.equal(tier.phase(), 'active 1');
@@ -78,8 +74,7 @@ test('refused: an unknown group or replica, the master itself, a second move', (
   assert.equal(!nobody.ok && nobody.refusal.code, 'unknownReplica');
   const same = tier.ask(switchover(M));
   assert.equal(!same.ok && same.refusal.code, 'duplicateName');
-  tier.servers.of(B1).lags = true;
-  tier.servers.write();
+  tier.lagAtHold(B1);
   const first = tier.tier.request(tier.leader, switchover(B1));
   const second = tier.ask(switchover(A2));
   assert.equal(!second.ok && second.refusal.code, 'busy');
@@ -96,8 +91,7 @@ test('a slave that is no member by its present process is not moved to', () => {
 
 test('a master that dies while writes are held back is failed over, and whoever asked for the move is told', () => {
   const tier = adoptedGroup();
-  tier.servers.of(B1).lags = true;
-  tier.servers.write();
+  tier.lagAtHold(B1);
   const asked = tier.tier.request(tier.leader, switchover(B1));
   tier.until(() => tier.servers.of(M).paused, 'paused', 500);
   tier.servers.kill(M);
@@ -109,8 +103,7 @@ test('a master that dies while writes are held back is failed over, and whoever 
 test('a master that falls silent while writes are held back keeps nobody waiting', () => {
   const tier = adoptedGroup({ detectionMs: 60_000 });
   tier.tier.run(60_000);
-  tier.servers.of(B1).lags = true;
-  tier.servers.write();
+  tier.lagAtHold(B1);
   const asked = tier.tier.request(tier.leader, switchover(B1));
   tier.until(() => tier.servers.of(M).paused, 'paused', 500);
   tier.servers.of(M).state = 'hung';
@@ -119,8 +112,7 @@ test('a master that falls silent while writes are held back keeps nobody waiting
 
 test('a group that is removed during a move leaves nobody waiting', () => {
   const tier = adoptedGroup();
-  tier.servers.of(B1).lags = true;
-  tier.servers.write();
+  tier.lagAtHold(B1);
   const asked = tier.tier.request(tier.leader, switchover(B1));
   tier.until(() => tier.servers.of(M).paused, 'paused', 500);
   assert.equal(tier.ask({ type: 'removeGroup', group: KEY, by: 'eve' }).ok, true);
@@ -130,8 +122,7 @@ test('a group that is removed during a move leaves nobody waiting', () => {
 
 test('a leader that loses its place during a move tells whoever asked, and the next one lets writes go on', () => {
   const tier = adoptedGroup();
-  tier.servers.of(B1).lags = true;
-  tier.servers.write();
+  tier.lagAtHold(B1);
   const leader = tier.leader;
   const asked = tier.tier.request(leader, switchover(B1));
   tier.until(() => tier.servers.of(M).paused, 'paused', 500);

@@ -12,6 +12,7 @@ import { LIMITS } from '../../primitives/limits.ts';
 import { activeSyncSet, isAutomaticStopped, masterOf } from '../../state/queries.ts';
 import { homeOf, hostsReplica, returnRuleOf, stateOfIdc } from '../../state/site-moves/drill-queries.ts';
 import type { AutomaticStop, BrokerGroup } from '../../state/state.ts';
+import { ERRORS_AFTER_MOVE } from '../program-errors.ts';
 
 /**
  * Whether a group's servers in the IDC that it belongs into are well, so that its master may stand there again: they are
@@ -148,6 +149,7 @@ export class ReturnWatch {
     const chosen: BrokerGroup[] = [];
     let idc: SiteName | null = null;
     if (state.returnRules.size === 0) return;
+    if (this.#context.alerts.some(({ cause }) => cause === ERRORS_AFTER_MOVE)) return;
     for (const group of state.groups.values()) {
       const home = this.#automaticHome(group, now);
       if (home === null || (idc !== null && home !== idc)) continue;

@@ -2,7 +2,7 @@
  * Evacuations and returns (`drill` in commands): many planned moves, some at a time. The row of a group is committed before
  * the group is touched, and what became of a move is read off the group's committed phase, so that any new leader goes on
  * from the rows. A try that fails is made again after a pause, LIMITS.drillAttempts times; one group that cannot be moved
- * holds up no other.
+ * holds up no other. Errors of programs that begin with a move pause the drill: its other groups are not begun.
  */
 
 import type { Context } from '../../context/context.ts';
@@ -19,7 +19,9 @@ import { runningDrill } from '../../state/site-moves/drill-queries.ts';
 import type { Drill, DrillMove } from '../../state/site-moves/drill-state.ts';
 import { checkDrillBegin, groupsOfDrill } from '../../state/site-moves/drills.ts';
 import type { BrokerGroup } from '../../state/state.ts';
+import { progressText } from '../move-readiness.ts';
 import { abortMove, type MoveTarget, openMove, planMove } from '../planned-move.ts';
+import { errorsSinceMove, isOnTrial, newErrorWatch, readsPrograms } from '../program-errors.ts';
 import { AUTOMATIC_BY, isLinkedTo, isSyncing, type ReturnWatch } from './return-watch.ts';
 
 /** Which groups of a drill are begun next: in the order of the plan, no more than its limits allow. */
@@ -57,6 +59,10 @@ const SETTLE_MS = 10_000;
 const RETURN_PATIENCE_MS = 600_000;
 /** A note that was not seen applied within this time is made again. */
 const NOTE_PATIENCE_MS = 2_000;
+/** A row says what it waits for once that has lasted this long, and is brought up to date no more often. */
+const TELL_EVERY_MS = 1_000;
+/** Rows of a paused drill that are being ended at once. */
+const PAUSED_AT_ONCE = 64;
 
 /** What this leader knows of a group's move beyond its row; a new leader does without. */
 type Progress = {
@@ -70,6 +76,8 @@ type Progress = {
   arrivedMs: number | null;
   /** Since when a return waits for the group's servers. */
   waitsSinceMs: number | null;
+  /** When the row was last noted, or first seen to wait. */
+  toldMs: number | null;
 };
 
 export class DrillDriver {
@@ -127,14 +135,60 @@ export class DrillDriver {
       else if (this.#hasArrived(drill, group)) this.#arrived(drill, move, group, now);
       else if (samples) this.#watch.sample(group, drill.idc, now);
     }
-    this.#beginNext(drill, now);
+    const waiting = [...drillMoves.values()].filter(({ state }) => state === 'waiting');
+    const detail = this.#reasonToPause(drill);
+    if (detail === null) {
+      this.#beginNext(drill, now);
+      if (drill.kind === 'return' && waiting[0] !== undefined) this.#tellWhyNotYet(drill, waiting[0], now);
+      return;
+    }
+    for (const move of waiting.slice(0, PAUSED_AT_ONCE))
+      if (!this.#isNoted(move, now)) this.#note(drill, move, { state: 'notBegun', detail }, now);
+  }
+
+  /** The first row that is not begun carries the pause to the next leader. */
+  #reasonToPause(drill: Drill): string | null {
+    if (drill.abort !== null) return null;
+    const state = this.#context.state();
+    const moves = [...state.drillMoves.values()];
+    const paused = moves.find((move) => move.state === 'notBegun');
+    if (paused !== undefined) return paused.detail;
+    for (const move of moves) {
+      const [group, run] = [findGroup(state, move.group), this.#context.runs.get(move.group)];
+      if (group === null || run === undefined || group.epoch <= move.epoch) continue;
+      const errors = errorsSinceMove(group, run);
+      if (errors !== null) return `paused, because programs of ${group.key} get errors: ${errors}`;
+    }
+    return null;
+  }
+
+  /** Says in a row what its group waits for. */
+  #tell(drill: Drill, move: DrillMove, detail: string, now: Instant): void {
+    const progress = this.#of(move.group);
+    progress.toldMs ??= now.monotonicMs;
+    const isDue = now.monotonicMs - progress.toldMs >= TELL_EVERY_MS && !this.#isNoted(move, now);
+    if (isDue && drill.abort === null && detail.slice(0, LIMITS.textCharacters) !== move.detail)
+      this.#note(drill, move, { state: move.state, detail }, now);
+  }
+
+  #tellWhyNotYet(drill: Drill, move: DrillMove, now: Instant): void {
+    const group = findGroup(this.#context.state(), move.group);
+    const why = group === null ? null : this.#watch.whyNotYet(group, drill.idc, drill.healthyMs, now);
+    if (why !== null) this.#tell(drill, move, why, now);
   }
 
   #of(group: GroupKey): Progress {
     let progress = this.#progress.get(group);
     if (progress === undefined) {
       const never = Number.NEGATIVE_INFINITY;
-      progress = { notedMs: never, begunAttempt: 0, notBeforeMs: never, arrivedMs: null, waitsSinceMs: null };
+      progress = {
+        notedMs: never,
+        begunAttempt: 0,
+        notBeforeMs: never,
+        arrivedMs: null,
+        waitsSinceMs: null,
+        toldMs: null,
+      };
       this.#progress.set(group, progress);
     }
     return progress;
@@ -208,7 +262,16 @@ export class DrillDriver {
   }
 
   #carryOn(drill: Drill, move: DrillMove, group: BrokerGroup, now: Instant): void {
-    if (group.phase.kind !== 'active') return;
+    if (group.phase.kind !== 'active') {
+      const { kind, recordId } = group.phase;
+      this.#tell(
+        drill,
+        move,
+        `the group is ${kind} and takes no writes (pollux history show ${recordId})`,
+        now,
+      );
+      return;
+    }
     if (this.#hasArrived(drill, group)) {
       this.#arrived(drill, move, group, now);
       return;
@@ -229,6 +292,7 @@ export class DrillDriver {
       this.#noteFailure(drill, move, why, now);
       return;
     }
+    if (run.move !== null) this.#tell(drill, move, progressText(this.#context, group, run.move, now), now);
     if (run.move !== null || this.#context.awaitsProposal(run, now)) return;
     if (this.#of(group.key).begunAttempt !== move.attempts) this.#openMove(drill, move, group, now);
     else this.#noteFailure(drill, move, run.abortedMove ?? 'the move ended before the group was fenced', now);
@@ -257,16 +321,23 @@ export class DrillDriver {
   /** The master stands where it should: the move is over once the others follow it, which may take full resyncs. */
   #arrived(drill: Drill, move: DrillMove, group: BrokerGroup, now: Instant): void {
     const progress = this.#of(group.key);
+    const run = this.#context.run(group.key, now);
+    // The leader that made the move may be gone.
+    if (progress.arrivedMs === null && move.state === 'moving' && readsPrograms(this.#context, group))
+      run.errorWatch ??= newErrorWatch(group.epoch, null);
     progress.arrivedMs ??= now.monotonicMs;
     const late = group.replicas.filter(
       ({ id }) => id !== group.master && !isLinkedTo(this.#context, group, id, now),
     );
-    // A group that had arrived before its turn came is not waited for.
-    if (move.state === 'moving' && late.length > 0 && now.monotonicMs - progress.arrivedMs <= SETTLE_MS)
-      return;
     const rest = late.length === 0 ? '' : `; ${late.map(({ id }) => id).join(', ')} not following yet`;
-    const detail = `${group.master} is the master in epoch ${group.epoch}${rest}`;
-    this.#note(drill, move, { state: 'moved', to: group.master, detail }, now);
+    const errors = errorsSinceMove(group, run);
+    const detail = `${group.master} is the master in epoch ${group.epoch}${rest}${errors === null ? '' : `; ${errors}`}`;
+    // A group that had arrived before its turn came is not waited for.
+    const mayWait = move.state === 'moving' && now.monotonicMs - progress.arrivedMs <= SETTLE_MS;
+    if (mayWait && late.length > 0) this.#tell(drill, move, detail, now);
+    else if (mayWait && errors === null && isOnTrial(group, run, now))
+      this.#tell(drill, move, `${detail}; its programs are watched for errors`, now);
+    else this.#note(drill, move, { state: 'moved', to: group.master, detail }, now);
   }
 
   /** `kept`: tries that the row has, where one more is counted by this note. */
@@ -288,6 +359,7 @@ export class DrillDriver {
   ): void {
     const { group, state, attempts } = move;
     this.#of(group).notedMs = now.monotonicMs;
+    this.#of(group).toldMs = now.monotonicMs;
     this.#context.emit({
       kind: 'propose',
       command: {

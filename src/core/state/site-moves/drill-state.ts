@@ -28,8 +28,8 @@ export const drillKindSchema = z.enum(['evacuation', 'return']);
 export type DrillKind = Replicated<typeof drillKindSchema>;
 
 /**
- * `waiting` and `moving` go on; the others are ends. `notBegun`: the drill was aborted first; `takenBack`: it was aborted
- * while the group was in its move, and the old master goes on.
+ * `waiting` and `moving` go on; the others are ends. `notBegun`: the drill was aborted or paused first; `takenBack`: it
+ * was aborted while the group was in its move, and the old master goes on.
  */
 export const drillMoveStateSchema = z.enum(['waiting', 'moving', 'moved', 'failed', 'notBegun', 'takenBack']);
 export type DrillMoveState = Replicated<typeof drillMoveStateSchema>;

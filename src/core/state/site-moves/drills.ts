@@ -83,6 +83,7 @@ export function endWhenDone(store: MutableMetadata): void {
   if (drill === null || drill.counts.waiting + drill.counts.moving > 0) return;
   const outcome = (): Drill['outcome'] => {
     if (drill.abort !== null) return 'aborted';
+    if (drill.counts.notBegun > 0) return 'incomplete';
     if (drill.counts.failed > 0) return 'incomplete';
     return drill.kind === 'evacuation' && hostsMaster(store, drill.idc) ? 'incomplete' : 'completed';
   };

@@ -151,11 +151,10 @@ test('a group that cannot be moved is tried again, listed with its reason, and h
 
 test('a slave that lags is tried again once it has caught up', () => {
   const tier = adoptedGroup();
-  tier.servers.of(B1).lags = true;
-  tier.servers.write();
+  tier.lagAtHold(B1);
   propose(tier, begin());
   tier.until(() => moveOf(tier).attempts === 1 && moveOf(tier).state === 'waiting', 'the first try failed');
-  assert.match(moveOf(tier).detail, /did not catch up within 1200 ms and is 10 bytes behind/);
+  assert.match(moveOf(tier).detail, /is 10 bytes behind after 1200 ms of held writes/);
   tier.until(() => tier.servers.writable().join() === M, 'writes go on', 500);
   tier.servers.of(B1).lags = false;
   tier.servers.write();
@@ -165,8 +164,7 @@ test('a slave that lags is tried again once it has caught up', () => {
 
 test('an abort lets a held master go on, and the IDC is active again', () => {
   const tier = adoptedGroup();
-  tier.servers.of(B1).lags = true;
-  tier.servers.write();
+  tier.lagAtHold(B1);
   propose(tier, begin());
   tier.until(() => tier.servers.of(M).paused, 'writes are held', 1_000);
   propose(tier, { type: 'drill.abort', idc: IDC_A, by: 'eve', wallMs: 2 });
@@ -196,8 +194,7 @@ test('an abort takes a fenced group back: its old master reigns again', () => {
 
 test('a new leader goes on where the last one stopped', () => {
   const tier = adoptedGroup();
-  tier.servers.of(B1).lags = true;
-  tier.servers.write();
+  tier.lagAtHold(B1);
   propose(tier, begin());
   tier.until(() => tier.servers.of(M).paused, 'writes are held', 1_000);
   const before = tier.leader;
@@ -214,8 +211,7 @@ test('a new leader goes on where the last one stopped', () => {
 
 test('a master that moved by itself meanwhile counts as moved, and it did not stay in the IDC', () => {
   const tier = adoptedGroup();
-  tier.servers.of(B1).lags = true;
-  tier.servers.write();
+  tier.lagAtHold(B1);
   propose(tier, begin());
   tier.until(() => moveOf(tier).attempts === 1 && moveOf(tier).state === 'waiting', 'the first try failed');
   tier.servers.of(B1).lags = false;
@@ -278,8 +274,7 @@ test('a rule brings masters to the preferred IDC by themselves, once, and only o
 
 test('a stop holds a return that nobody asked for also when its row says that it moves: a new leader leaves it', () => {
   const tier = adoptedGroup();
-  tier.servers.of(B1).lags = true;
-  tier.servers.write();
+  tier.lagAtHold(B1);
   const rule = { preferredIdc: siteName('idc-b'), returnAfterMs: 1_000 };
   propose(tier, { type: 'return.setRule', scope: { kind: 'all' }, rule, by: 'eve', wallMs: 1 });
   tier.until(() => tier.servers.of(M).paused, 'writes are held', 4_000);
@@ -308,8 +303,7 @@ test('a stop holds a return that nobody asked for also when its row says that it
 
 test('a row whose note was lost on its way is noted again', () => {
   const tier = adoptedGroup();
-  tier.servers.of(B1).lags = true;
-  tier.servers.write();
+  tier.lagAtHold(B1);
   propose(tier, begin());
   tier.until(() => moveOf(tier).attempts === 1 && moveOf(tier).state === 'waiting', 'the first try failed');
   const state = stateOf(tier);

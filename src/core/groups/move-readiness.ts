@@ -1,0 +1,181 @@
+/**
+ * What a planned move waits for. Before writes are held, waiting costs nobody anything: so the slave's speed is measured
+ * first, and long replies are let out first. While writes are held, the move waits only for the rest of both.
+ */
+
+import type { Context } from '../context/context.ts';
+import type { PlannedMove } from '../context/group-run.ts';
+import type { OffsetAt } from '../context/move-run.ts';
+import type { ReplicaEvidence } from '../detection/evidence.ts';
+import { must } from '../primitives/assert.ts';
+import type { ReplicaId } from '../primitives/identifiers.ts';
+import type { Instant } from '../primitives/instant.ts';
+import { LIMITS } from '../primitives/limits.ts';
+import type { RefusalCode } from '../primitives/refusal.ts';
+import type { ProgramsRead, Receiver } from '../promotion/programs.ts';
+import { masterOf } from '../state/queries.ts';
+import type { BrokerGroup } from '../state/state.ts';
+import { needsBaseline, readsPrograms } from './program-errors.ts';
+
+/** What keeps a move from its next step. It is also the refusal, should the move's time run out. */
+export type Obstacle = { readonly code: RefusalCode; readonly why: string };
+
+/** For this long a move waits for a moment at which a short hold will do. After that it accepts a longer one. */
+const SHORT_HOLD_SOUGHT_MS = 4_000;
+const EXPECTED_HOLD_MS = { short: 100, long: LIMITS.catchUpMs / 2 } as const;
+/** The end of a long reply still lies in the kernel. A reset would discard it there. */
+const LINGER_MS = 200;
+/** While writes are held, replies that a program can ask for again are waited for this long. */
+const REPEATABLE_REPLIES_MS = 600;
+/** A server that misses this many probes is not counted on. */
+const MISSED_PROBES = 3;
+
+const evidenceOf = (
+  context: Context,
+  group: BrokerGroup,
+  replica: ReplicaId | null,
+): ReplicaEvidence | null =>
+  replica === null ? null : context.evidenceStore.of({ group: group.key, replica });
+
+const overdueAfterMs = (context: Context, { answerMs }: ReplicaEvidence): number =>
+  MISSED_PROBES * (context.options.probeIntervalMs + (answerMs ?? 0));
+
+/** The server's connection has died, and it refuses new ones. */
+export function hasEnded(context: Context, group: BrokerGroup, id: ReplicaId): boolean {
+  const evidence = evidenceOf(context, group, id);
+  return evidence?.link === 'down' && evidence.newest.outcome.kind === 'refused';
+}
+
+/**
+ * The server has ended, or is silent while the old master answers. That is no verdict, and needs none: the old master holds
+ * everything, so a mistake costs only the move. Silence is measured against the master, because this node may stall too.
+ */
+export function hasDroppedOut(context: Context, group: BrokerGroup, id: ReplicaId): boolean {
+  const evidence = evidenceOf(context, group, id);
+  const master = evidenceOf(context, group, group.master)?.answered ?? null;
+  if (evidence?.heardAtMs == null || master === null) return false;
+  const sinceMs = Math.max(evidence.heardAtMs, context.stalledUntilMs ?? 0);
+  return (
+    hasEnded(context, group, id) ||
+    master.atMs - master.answerMs - sinceMs > overdueAfterMs(context, evidence)
+  );
+}
+
+/** Null unless the server has just answered a question that was asked during this move. */
+export function currentOffset(
+  context: Context,
+  group: BrokerGroup,
+  id: ReplicaId | null,
+  { startedMs }: PlannedMove,
+  now: Instant,
+): OffsetAt | null {
+  const evidence = evidenceOf(context, group, id);
+  if (evidence?.answered == null) return null;
+  const { atMs, answerMs, report } = evidence.answered;
+  const isCurrent =
+    atMs - answerMs >= startedMs && now.monotonicMs - atMs <= overdueAfterMs(context, evidence);
+  return isCurrent ? { atMs, offset: report.offset } : null;
+}
+
+/**
+ * How long the slave needs for `lagBytes` at its measured speed. Its offset jumps with each large value, so a speed counts only
+ * if it was measured over twice as many bytes.
+ */
+function catchUpMs(first: OffsetAt, newest: OffsetAt, lagBytes: bigint): number {
+  if (lagBytes <= 0n) return 0;
+  const measuredBytes = newest.offset - first.offset;
+  if (measuredBytes < 2n * lagBytes) return Number.POSITIVE_INFINITY;
+  return ((newest.atMs - first.atMs) * Number(lagBytes)) / Number(measuredBytes);
+}
+
+const silentMaster = (group: BrokerGroup): Obstacle => ({
+  code: 'brokerUnreachable',
+  why: `master ${group.master} has not answered`,
+});
+
+const behind = ({ to }: PlannedMove, lagBytes: bigint): Obstacle => ({
+  code: 'notCaughtUp',
+  why: `${to} is ${lagBytes} bytes behind`,
+});
+
+function stillSending(group: BrokerGroup, [first, ...others]: readonly Receiver[]): Obstacle | null {
+  if (first === undefined) return null;
+  const more = others.length === 0 ? '' : ` and ${others.length} more`;
+  return {
+    code: 'busy',
+    why: `${group.master} is still sending replies to the program at ${first.address}${more}`,
+  };
+}
+
+function obstacleToHold(
+  context: Context,
+  group: BrokerGroup,
+  move: PlannedMove,
+  now: Instant,
+): Obstacle | null {
+  const master = currentOffset(context, group, group.master, move, now);
+  const slave = currentOffset(context, group, move.to, move, now);
+  if (master === null) return silentMaster(group);
+  if (slave === null) return { code: 'notCaughtUp', why: `${move.to} has not answered` };
+  const seeksShortHold = now.monotonicMs - move.startedMs < SHORT_HOLD_SOUGHT_MS;
+  const lagBytes = master.offset - slave.offset;
+  const expectedMs = catchUpMs(move.firstOffset ?? slave, slave, lagBytes);
+  if (expectedMs > EXPECTED_HOLD_MS[seeksShortHold ? 'short' : 'long']) return behind(move, lagBytes);
+  if (!seeksShortHold || !readsPrograms(context, group)) return null;
+  if (move.receivers === null || needsBaseline(move))
+    return { code: 'busy', why: `the programs at ${group.master} are being looked at` };
+  return stillSending(group, move.receivers);
+}
+
+/** The master's offset is final while writes are held. Whoever was seen there on its stream has everything. */
+function obstacleToFence(
+  context: Context,
+  group: BrokerGroup,
+  move: PlannedMove,
+  held: OffsetAt,
+  now: Instant,
+): Obstacle | null {
+  const master = must(masterOf(group), 'an active group has a master');
+  const report = evidenceOf(context, group, move.to)?.answered?.report;
+  if (report?.follows?.linkUp !== true || report.follows.address !== master.endpoints.replication)
+    return { code: 'notCaughtUp', why: `${move.to} has lost its link to ${master.id}` };
+  if (report.offset < held.offset) return behind(move, held.offset - report.offset);
+  if (!readsPrograms(context, group)) return null;
+  if (move.receivers === null) return silentMaster(group);
+  const heldMs = now.monotonicMs - held.atMs;
+  const awaited = move.receivers.filter(({ takesData }) => takesData || heldMs < REPEATABLE_REPLIES_MS);
+  const lingers = now.monotonicMs - move.sentMs < LINGER_MS && heldMs < LIMITS.catchUpMs - LINGER_MS;
+  if (awaited.length === 0 && lingers)
+    return { code: 'busy', why: `the last replies of ${master.id} are on their way` };
+  return stillSending(group, awaited);
+}
+
+/** Null where the move can take its next step: hold writes, or fence. */
+export const obstacleOf = (
+  context: Context,
+  group: BrokerGroup,
+  move: PlannedMove,
+  now: Instant,
+): Obstacle | null =>
+  move.held === null
+    ? obstacleToHold(context, group, move, now)
+    : obstacleToFence(context, group, move, move.held, now);
+
+/** For whoever follows the move. */
+export function progressText(context: Context, group: BrokerGroup, move: PlannedMove, now: Instant): string {
+  const { why } = obstacleOf(context, group, move, now) ?? silentMaster(group);
+  return `${why}; ${move.held === null ? 'writes go on' : 'writes are held'}`;
+}
+
+/** Reads go on during a hold and bring new replies. So a connection is done once it was seen without any. */
+export function notePrograms(move: PlannedMove, read: ProgramsRead, now: Instant): void {
+  const newest = { atMs: now.monotonicMs, read };
+  move.programs = { first: move.programs?.first ?? newest, newest };
+  const awaited = move.receivers ?? read.receivers;
+  const current = new Map(read.receivers.map((one) => [one.id, one]));
+  move.receivers = awaited.flatMap(({ id, takesData }) => {
+    const one = current.get(id);
+    return one === undefined ? [] : [{ ...one, takesData: takesData || one.takesData }];
+  });
+  if (move.receivers.length < awaited.length) move.sentMs = now.monotonicMs;
+}

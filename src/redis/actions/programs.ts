@@ -1,0 +1,49 @@
+/** Reads what a planned move has to know of a master's programs: their errors, and replies that are still being sent. */
+import { LIMITS } from '../../core/primitives/limits.ts';
+import { PROGRAM_ERRORS, type Receiver } from '../../core/promotion/programs.ts';
+import type { SteerOutcome } from '../../core/promotion/steering.ts';
+import { type ClientEntry, listClients } from '../client-list.ts';
+import { failed, taken } from '../outcome.ts';
+import type { SteeringSession } from '../steering-session.ts';
+
+/** A program that has taken no byte for this long hangs. Waiting for it would forbid every move. */
+const HANGS_AFTER_SECONDS = 10;
+const NEARLY_FULL_SHARE = 0.8;
+
+/** Commands whose reply a program cannot ask for again. */
+const TAKES_DATA =
+  /pop|^(b?lmove|getdel|hgetdel|getset|set|xreadgroup|x(auto)?claim|eval(sha)?|fcall|exec|wait)$/;
+/** Replicas, monitors and subscribers get a stream without an end. */
+const STREAMING_FLAGS = /[SMOP]/;
+
+const receiversAmong = (clients: readonly ClientEntry[]): Receiver[] =>
+  clients
+    .filter(
+      (one) =>
+        one.hasUnsentReplies && one.idleSeconds < HANGS_AFTER_SECONDS && !STREAMING_FLAGS.test(one.flags),
+    )
+    // A blocked client shows the command that waits, and not the one that is being answered.
+    .map(({ id, address, command, flags }) => ({
+      id,
+      address,
+      takesData: flags.includes('b') || TAKES_DATA.test(command),
+    }))
+    .sort((one, other) => Number(other.takesData) - Number(one.takesData))
+    .slice(0, LIMITS.receiversPerMove);
+
+export async function readPrograms(session: SteeringSession, withReceivers: boolean): Promise<SteerOutcome> {
+  const [fields, clients] = await Promise.all([
+    session.info(['memory', 'errorstats']),
+    withReceivers ? listClients(session) : taken([]),
+  ]);
+  if (!fields.ok) return failed(fields);
+  if (!clients.ok) return failed(clients);
+  const count = (name: string): number => Number(/\d{1,15}/.exec(fields.value.get(name) ?? '')?.[0] ?? 0);
+  return {
+    kind: 'programsRead',
+    errors: Object.fromEntries(PROGRAM_ERRORS.map((code) => [code, count(`errorstat_${code}`)])),
+    cachedScripts: count('number_of_cached_scripts'),
+    isNearlyFull: count('maxmemory') > 0 && count('used_memory') > NEARLY_FULL_SHARE * count('maxmemory'),
+    receivers: receiversAmong(clients.value),
+  };
+}
