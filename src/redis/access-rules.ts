@@ -207,6 +207,8 @@ export const writerRules = (password: string): readonly string[] =>
     '+acl|deluser',
     '+acl|users',
     '+acl|save',
+    '+client|pause',
+    '+client|unpause',
     '+config|rewrite',
     '+config|set',
     '+replicaof',

@@ -5,6 +5,7 @@ import { DISKS } from './catalogue/disks.ts';
 import { FILES } from './catalogue/files.ts';
 import { IDENTITIES } from './catalogue/identities.ts';
 import { LINKS } from './catalogue/links.ts';
+import { MOVES } from './catalogue/moves.ts';
 import { NODES } from './catalogue/nodes.ts';
 import { OPERATORS } from './catalogue/operators.ts';
 import { PARTITIONS } from './catalogue/partitions.ts';
@@ -26,6 +27,7 @@ export const FAMILIES: Readonly<Record<string, readonly Fault[]>> = {
   disks: DISKS,
   clocks: CLOCK_FAULTS,
   operators: OPERATORS,
+  moves: MOVES,
   users: USERS,
   files: FILES,
   crashes: CRASHES,

@@ -124,7 +124,10 @@ function reasonToGiveUp(
   if (move.isHoldOrdered && move.held === null) return null;
   const master = context.evidenceStore.of({ group: group.key, replica: masterIdOf(group) });
   if (now.monotonicMs - Math.max(move.startedMs, master?.answered?.atMs ?? 0) > MASTER_SILENT_MS)
-    return { code: 'brokerUnreachable', why: `master ${group.master} has not answered for ${MASTER_SILENT_MS} ms` };
+    return {
+      code: 'brokerUnreachable',
+      why: `master ${group.master} has not answered for ${MASTER_SILENT_MS} ms`,
+    };
   const limitMs = move.held === null ? COME_CLOSE_MS : LIMITS.catchUpMs;
   if (now.monotonicMs - (move.held?.atMs ?? move.startedMs) <= limitMs) return null;
   const otherWork: Obstacle = { code: 'busy', why: `${group.key} is busy with another change` };

@@ -144,6 +144,9 @@ export async function resumeWrites(context: ActionContext): Promise<SteerOutcome
 /** The transaction that is sent with this pause ends it. The time counts only if that one is lost or refused. */
 const QUEUEING_PAUSE_MS = 500;
 
+const isFull = ({ detail }: { readonly detail: string }): boolean =>
+  detail.includes('OOM command not allowed');
+
 const pausingToQueue = (session: SteeringSession): SteeringSession => ({
   ...session,
   transact: async (commands) => {
@@ -164,10 +167,19 @@ export async function evenIfFull(
   act: (context: ActionContext) => Promise<SteerOutcome>,
 ): Promise<SteerOutcome> {
   const outcome = await act(context);
-  if (outcome.kind !== 'failed' || !outcome.detail.includes('OOM command not allowed')) return outcome;
+  if (outcome.kind !== 'failed' || !isFull(outcome)) return outcome;
   const session = async (): Promise<Step<SteeringSession>> => {
     const opened = await context.session();
     return opened.ok ? taken(pausingToQueue(opened.value)) : opened;
   };
   return act({ ...context, session });
+}
+
+/** The same for one transaction on another connection than the steering session. */
+export async function transactEvenIfFull(
+  session: SteeringSession,
+  commands: readonly Command[],
+): ReturnType<SteeringSession['transact']> {
+  const replies = await session.transact(commands);
+  return replies.ok || !isFull(replies) ? replies : pausingToQueue(session).transact(commands);
 }

@@ -52,6 +52,7 @@ import {
 import { openOwner, reportFrom, type SteeringSession, withWriter } from '../steering-session.ts';
 import { changedPassword, settleUsersForRelease } from '../users/changed-logins.ts';
 import { type ActionContext, blackholeAddress } from './context.ts';
+import { transactEvenIfFull } from './fence.ts';
 
 /** A leader sends no order while the tier's upgrade is unfinished. */
 const WITHOUT_ORDER: ReleaseOrder = {
@@ -224,10 +225,10 @@ async function writeLastFile(
   const ours = users.value.filter(({ name }) => isPolluxUser(name) && name !== WRITER_USER);
   const writeAs = async (writer: SteeringSession, first: readonly Command[]): Promise<Step<null>> => {
     const written = explainWrite(
-      await writer.transact([...first, ...deleteUsers(namesOf(ours)), ...write.value.commands]),
+      await transactEvenIfFull(writer, [...first, ...deleteUsers(namesOf(ours)), ...write.value.commands]),
     );
     if (!written.ok && written.code === 'notWritable')
-      await writer.transact(createUsers(ours.filter(({ name }) => sessionOrderOf(name) === null)));
+      await transactEvenIfFull(writer, createUsers(ours.filter(({ name }) => sessionOrderOf(name) === null)));
     return written;
   };
   // Whoever writes gets into the file. So only the operator's account leaves no line of pollux there.

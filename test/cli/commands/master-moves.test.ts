@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { describe, it, test } from 'node:test';
 import { json, refusal } from '../../sdk/fake-node.ts';
 import { record } from '../fixtures.ts';
-import { inTurn, lines, runAgainst } from '../run-against.ts';
+import { inTurn, lines, runAgainst, runLine } from '../run-against.ts';
 
 describe('failover', () => {
   const line = ['failover', 'orders-a'];
@@ -21,7 +21,15 @@ describe('failover', () => {
     it('follows the move and prints its record', async () => {
       const said = await runAgainst(inTurn(accepted, running, running, json(record)), line);
       assert.equal(said.exit, 0, said.stderr);
-      assert.equal(said.stderr, lines('fencing: epoch 4', 'active: orders-a-2'));
+      assert.equal(
+        said.stderr,
+        lines(
+          "the move goes on if you leave; 'pollux history show move-1' follows it",
+          'fencing: epoch 4',
+          'waiting: the servers are being fenced and read; the group takes no writes',
+          'active: orders-a-2',
+        ),
+      );
       assert.equal(
         said.stdout,
         lines(
@@ -96,6 +104,35 @@ describe('failover', () => {
 
 /** `pollux switchover --plan`, word for word. */
 describe('switchover', () => {
+  test('a move that has no record yet says what it waits for', async () => {
+    const plan = {
+      kind: 'movePlan',
+      from: 'm',
+      to: 'b1',
+      lagBytes: '17',
+      steps: [],
+      waitsFor: 'b1 is behind',
+    };
+    let answerMove = (): void => undefined;
+    const wasShown = new Promise<void>((resolve) => {
+      answerMove = resolve;
+    });
+    let plans = 0;
+    const said = await runLine(['switchover', 'orders-a'], {
+      fetch: async (_url, request) => {
+        if (String(request?.body).includes('"plan":true')) {
+          plans += 1;
+          if (plans === 2) answerMove();
+          return Response.json(plan);
+        }
+        await wasShown;
+        return Response.json({ error: { code: 'notCaughtUp', message: 'given up' } }, { status: 409 });
+      },
+    });
+    assert.match(said.stderr, /if you leave, .*\nwaiting: b1 is behind\n/);
+    assert.equal(said.exit, 1);
+  });
+
   test('pollux switchover --plan shows the steps and moves nothing', async () => {
     const plan = {
       kind: 'movePlan',

@@ -73,6 +73,7 @@ describe('evacuate', () => {
     assert.equal(
       said.stderr,
       lines(
+        "drill drill-1 goes on if you leave; 'pollux drill show drill-1' follows it, and --abort ends it",
         'default/orders-a: moved, orders-a-1 -> orders-a-2, orders-a-2 is the master in epoch 4',
         'default/stock: waiting, stock-1 -> ?, Master stock-1 does not answer.',
       ),

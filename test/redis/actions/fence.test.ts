@@ -2,7 +2,8 @@ import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { describe, test } from 'node:test';
 import { fenceCommands } from '../../../src/redis/actions/fence.ts';
-import { eventually, managedGroup, reportOf, steerDone } from '../../support/redis-group.ts';
+import { PATIENCE_MS } from '../../support/eventually.ts';
+import { eventually, managedGroup, reportOf, steer, steerDone } from '../../support/redis-group.ts';
 
 describe('revoke', () => {
   const REVOKE = { kind: 'revoke', killClients: false, prepare: false } as const;
@@ -94,7 +95,44 @@ describe('revoke', () => {
   });
 });
 
+test('a master at maxmemory that evicts nothing is granted, held, fenced and released', async (t) => {
+  for (const last of [{ kind: 'revoke', killClients: true, prepare: false }, { kind: 'release' }] as const) {
+    const { driver, master, masterTarget, promoted } = await managedGroup(t, {
+      slaves: 0,
+      config: ['maxmemory 4mb'],
+    });
+    const application = master.client();
+    await application.setrange('large', 8_000_000, 'x');
+    await assert.rejects(application.set('more', '1'), /OOM/);
+    const producer = { syncSetVersion: 2, timeFence: null };
+    await steerDone(driver, masterTarget, {
+      kind: 'grant',
+      expectedIncarnation: promoted.incarnation,
+      members: [],
+      producer,
+    });
+    await steerDone(driver, masterTarget, { kind: 'pauseWrites', forMs: 60_000 });
+    await steerDone(driver, masterTarget, { kind: 'resumeWrites' });
+    const { role } = await steerDone(driver, masterTarget, last);
+    assert.equal(role, last.kind === 'revoke' ? 'slave' : 'master');
+  }
+});
+
 describe('hold writes', () => {
+  test('an order that a busy master finds after it has failed holds nothing', async (t) => {
+    const { driver, master, masterTarget } = await managedGroup(t, { slaves: 0 });
+    master.signal('SIGSTOP');
+    const outcome = await steer(driver, masterTarget, { kind: 'pauseWrites', forMs: 2 * PATIENCE_MS });
+    master.signal('SIGCONT');
+    assert.equal(outcome.kind, 'failed');
+    const application = master.client({ commandTimeout: PATIENCE_MS });
+    await eventually(
+      () => application.info('commandstats'),
+      (text) => text.includes('client|pause'),
+    );
+    assert.equal(await application.set('a', '1'), 'OK');
+  });
+
   test('held writes wait and are taken when writes are resumed', async (t) => {
     const { driver, master, masterTarget } = await managedGroup(t, { slaves: 0 });
     const application = master.client();

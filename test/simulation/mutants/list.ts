@@ -5,6 +5,7 @@ import { CONSENSUS_MUTANTS } from './consensus-mutants.ts';
 import { FAILOVER_MUTANTS } from './failover-mutants.ts';
 import { IDENTITY_MUTANTS } from './identity-mutants.ts';
 import { LINK_MUTANTS } from './link-mutants.ts';
+import { MOVE_MUTANTS } from './move-mutants.ts';
 import type { Mutant } from './mutant.ts';
 import { RESTART_MUTANTS } from './restart-mutants.ts';
 
@@ -12,6 +13,7 @@ export const MUTANTS: readonly Mutant[] = [
   ...CONSENSUS_MUTANTS,
   ...FAILOVER_MUTANTS,
   ...CLOCK_MUTANTS,
+  ...MOVE_MUTANTS,
   ...IDENTITY_MUTANTS,
   ...RESTART_MUTANTS,
   ...LINK_MUTANTS,

@@ -133,6 +133,7 @@ export const failoverPlanSchema = z.strictObject({
   weather: weatherSchema,
   brokers: brokersSchema,
   faultsMs: durationMs,
+  movesWithinMs: durationMs.optional(),
   upgrade: z.union([z.literal('first'), durationMs]).optional(),
   faults: z.array(strikeSchema),
 }) satisfies z.ZodType<FailoverPlan>;

@@ -31,6 +31,8 @@ export type FailoverPlan = {
   readonly brokers: BrokerPlan;
   /** How long faults may strike, once all groups were adopted. */
   readonly faultsMs: number;
+  /** How long a planned move may keep writes waiting; left out: it is not judged. */
+  readonly movesWithinMs?: number | undefined;
   /** When the feature level is raised: before any group is adopted, so long after faults began, or never. */
   readonly upgrade?: 'first' | number | undefined;
   readonly faults: readonly PlannedStrike[];

@@ -36,6 +36,7 @@ import { oneWritable } from '../oracles/brokers/one-writable.ts';
 import { sharedPasswords } from '../oracles/brokers/passwords.ts';
 import { policyIsKept } from '../oracles/brokers/policy.ts';
 import { queues } from '../oracles/brokers/queues.ts';
+import { shortMoves } from '../oracles/brokers/short-moves.ts';
 import { steeringSessions } from '../oracles/brokers/steering-sessions.ts';
 import { demandUnproven, strangersLeftAlone } from '../oracles/brokers/strangers.ts';
 import { timeFence } from '../oracles/brokers/time-fence.ts';
@@ -86,6 +87,7 @@ export class Life {
       timeFence(facts),
       nobodyNeedlessly(facts),
       drills(facts),
+      shortMoves(facts, plan.movesWithinMs),
     ];
     const resyncs: BrokerOracle = {
       server: {

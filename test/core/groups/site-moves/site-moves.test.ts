@@ -12,6 +12,7 @@ import {
   siteName,
 } from '../../../../src/core/primitives/identifiers.ts';
 import { LIMITS } from '../../../../src/core/primitives/limits.ts';
+import { PROGRAMS_LEVEL, type ProgramsRead } from '../../../../src/core/promotion/programs.ts';
 import type { Command } from '../../../../src/core/state/command.ts';
 import type { Drill, DrillMove } from '../../../../src/core/state/site-moves/drill-state.ts';
 import { adoptedGroup, declaration, type GroupTier, KEY, NODES } from '../adopted-group.ts';
@@ -147,6 +148,52 @@ test('a group that cannot be moved is tried again, listed with its reason, and h
   assert.match(detail, /No slave of main\/orders in an active IDC \(b1\) is a member/);
   assert.deepEqual(drillOf(tier).troubles, [{ group: KEY, detail }]);
   assert.equal(stateOf(tier).idcStates.get(IDC_A), 'draining');
+});
+
+/** Evacuates two groups, while `program` acts on the master of the first one. */
+function evacuateUnder(program: (counters: ProgramsRead, isMoved: boolean) => void): GroupTier {
+  const { tier } = withStock();
+  propose(tier, { type: 'tier.raiseLevel', level: PROGRAMS_LEVEL });
+  tier.servers.of(M).programs.cachedScripts = 1;
+  propose(tier, begin());
+  tier.until(() => {
+    program(tier.servers.of(tier.group.master ?? M).programs, tier.group.master === B1);
+    return drillOf(tier).outcome !== 'running';
+  }, 'the end');
+  return tier;
+}
+
+function count({ errors }: ProgramsRead, code: string): void {
+  errors[code] = (errors[code] ?? 0) + 1;
+}
+
+test('errors that begin with a move pause the evacuation; moving back ends their alert', () => {
+  for (const code of ['NOSCRIPT', 'OOM', 'NOPERM']) {
+    const tier = evacuateUnder((counters, isMoved) => isMoved && count(counters, code));
+    assert.deepEqual([drillOf(tier).outcome, moveOf(tier, STOCK).state], ['incomplete', 'notBegun']);
+    assert.match(moveOf(tier, STOCK).detail, new RegExp(`^paused, .* b1 has answered ${code} `));
+    assert.ok(tier.lastRecord.steps.some(({ step }) => step === 'programErrors'));
+    assert.match(tier.alert('deviation'), /move back: pollux switchover orders --to m/);
+    assert.ok(tier.ask({ type: 'switchover', group: KEY, to: M, planOnly: false, by: 'eve' }).ok);
+    tier.until(() => !tier.alerts.includes('deviation'), 'the alert ends', 1_000);
+  }
+});
+
+test('errors that the old master answered too, and scripts that programs load again, pause nothing', () => {
+  assert.equal(drillOf(evacuateUnder((counters) => count(counters, 'OOM'))).outcome, 'completed');
+  const loading = evacuateUnder((counters) => {
+    count(counters, 'NOSCRIPT');
+    counters.cachedScripts += 1;
+  });
+  assert.equal(drillOf(loading).outcome, 'completed');
+});
+
+test('a row says what its move waits for', () => {
+  const tier = adoptedGroup();
+  tier.servers.of(B1).lags = true;
+  tier.servers.write();
+  propose(tier, begin());
+  tier.until(() => moveOf(tier).detail === 'b1 is 10 bytes behind; writes go on', 'told', 1_500);
 });
 
 test('a slave that lags is tried again once it has caught up', () => {

@@ -1,0 +1,29 @@
+/** Mistakes that make a planned move cost more than it has to. */
+import type { Mutant } from './mutant.ts';
+
+export const MOVE_MUTANTS: readonly Mutant[] = [
+  {
+    profile: 'failover',
+    name: 'hold-writes-for-a-slave-of-unknown-speed',
+    file: 'src/core/groups/move-readiness.ts',
+    find: 'return Number.POSITIVE_INFINITY;',
+    replace: 'return 0;',
+    scenario: 'switchover-to-a-slave-that-lags',
+  },
+  {
+    profile: 'failover',
+    name: 'wait-for-a-target-that-has-ended',
+    file: 'src/core/groups/fencing.ts',
+    find: 'lost.length > 0 &&',
+    replace: 'lost.length > 9 &&',
+    scenario: 'target-killed-at-the-fence',
+  },
+  {
+    profile: 'failover',
+    name: 'wait-for-a-verdict-on-the-target',
+    file: 'src/core/groups/promoting.ts',
+    find: "?.reason === 'switchover'",
+    replace: "?.reason === 'observed'",
+    scenario: 'target-frozen-at-its-promotion',
+  },
+];
