@@ -20,7 +20,7 @@ import { align } from './actions/align.ts';
 import { attach, grant } from './actions/attach.ts';
 import { check } from './actions/check.ts';
 import type { ActionContext, Blackhole, DriverSettings } from './actions/context.ts';
-import { evenIfFull, pauseWrites, resumeWrites, revoke } from './actions/fence.ts';
+import { endingLeftoverHold, evenIfFull, pauseWrites, resumeWrites, revoke } from './actions/fence.ts';
 import { checkWithAddress, identify, vetAddress } from './actions/identify.ts';
 import { inspect, readGrant } from './actions/inspect.ts';
 import { keepTail } from './actions/keep-tail.ts';
@@ -94,7 +94,7 @@ function perform(context: ActionContext, action: SteerAction, prober: Prober): P
     case 'promote':
       return promote(context, action);
     case 'grant':
-      return grant(context, action);
+      return endingLeftoverHold(context, () => grant(context, action));
     case 'attach':
       return attach(context, action);
     case 'upkeep':

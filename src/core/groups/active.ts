@@ -22,8 +22,10 @@ import { keepCheckpoint } from './checkpoints.ts';
 import type { ServerConfirmations } from './detection/confirmation.ts';
 import { addStep, noteFencedReturn, recordOfFailover } from './detection/records.ts';
 import { noteFloor, reachableReads, reigningIncarnation, suspectMaster } from './detection/suspicion.ts';
+import { hasMissedTheFence } from './move-readiness.ts';
 import { keepsTail, tailSteered } from './old-master-tail.ts';
 import { driveMove, expireMove, moveSteered } from './planned-move.ts';
+import { attachToEndedMaster } from './promoting.ts';
 import { tendRetained } from './retained.ts';
 import { fileAttempted, noteLockedOut, serverChecked, watchServers } from './settings-watch.ts';
 import { absencesText, noteAbsences } from './upkeep/absences.ts';
@@ -56,6 +58,7 @@ export function superviseActive(
   if (context.awaitsProposal(run, now)) return;
   if (suspectMaster(context, confirmations, group, run, now)) return;
   compareServers(context, group, run, now);
+  attachToEndedMaster(context, group, run, now);
   if (noteLineage(context, group, run, now)) return;
   if (driveMove(context, group, run, now)) return;
   noteShortage(context, group, run, now);
@@ -122,6 +125,7 @@ function notNow(context: Context, group: BrokerGroup, run: GroupRun, now: Instan
       (id) =>
         context.dispatcher.isBusy({ group: group.key, replica: id }) ||
         (run.retryAtMs.get(id) ?? 0) > now.monotonicMs ||
+        hasMissedTheFence(context, group, run, id, now) ||
         waitsForItsTurn(run, id, now),
     ),
   );

@@ -4,7 +4,7 @@
  */
 
 import type { Context } from '../context/context.ts';
-import type { PlannedMove } from '../context/group-run.ts';
+import type { GroupRun, PlannedMove } from '../context/group-run.ts';
 import type { OffsetAt } from '../context/move-run.ts';
 import type { ReplicaEvidence } from '../detection/evidence.ts';
 import { must } from '../primitives/assert.ts';
@@ -59,6 +59,20 @@ export function hasDroppedOut(context: Context, group: BrokerGroup, id: ReplicaI
     hasEnded(context, group, id) ||
     master.atMs - master.answerMs - sinceMs > overdueAfterMs(context, evidence)
   );
+}
+
+/** A slave that dropped out before this reign must not join it on its last report: writes would wait for it. */
+export function hasMissedTheFence(
+  context: Context,
+  group: BrokerGroup,
+  run: GroupRun,
+  id: ReplicaId,
+  now: Instant,
+): boolean {
+  const answered = evidenceOf(context, group, id)?.answered;
+  if (answered?.report.role !== 'slave' || answered.atMs > run.phaseSinceMs || run.fenced.has(id))
+    return false;
+  return now.monotonicMs - run.phaseSinceMs < group.detectionMs && hasDroppedOut(context, group, id);
 }
 
 /** Null unless the server has just answered a question that was asked during this move. */

@@ -12,14 +12,14 @@ import { epoch, type ReplicaId } from '../primitives/identifiers.ts';
 import type { Instant } from '../primitives/instant.ts';
 import type { SteerAction } from '../promotion/steering.ts';
 import { timeFenceOf } from '../promotion/write-rule.ts';
-import { activeSyncSet, findReplica, highestEpoch } from '../state/queries.ts';
+import { activeSyncSet, findReplica, highestEpoch, masterOf } from '../state/queries.ts';
 import type { BrokerGroup, GroupPhase } from '../state/state.ts';
 import type { HistoryEvidence } from '../state/state-parts.ts';
 import { findRecord } from '../state/tier/history.ts';
 import { inheritanceFor, noteInherited } from './alignment/succession.ts';
 import type { ServerConfirmations } from './detection/confirmation.ts';
 import { confirmDeath } from './detection/suspicion.ts';
-import { hasDroppedOut } from './move-readiness.ts';
+import { hasDroppedOut, hasEnded } from './move-readiness.ts';
 
 /** After this the periodic probes are relied on again. */
 export const LOOK_TIMEOUT_MS = 100;
@@ -188,6 +188,27 @@ function activate(
     },
     now,
   );
+}
+
+/**
+ * A candidate may end between its promotion and the first probe that would show it as a master. Its members are told to follow
+ * it all the same, because their failing links are what proves its death quickly.
+ */
+export function attachToEndedMaster(context: Context, group: BrokerGroup, run: GroupRun, now: Instant): void {
+  const master = must(masterOf(group), 'an active group has a master');
+  if (!hasEnded(context, group, master.id) || context.freshReport(group, master.id, now)?.role !== 'slave')
+    return;
+  const masterAddress = master.endpoints.replication;
+  for (const { replica, incarnation } of activeSyncSet(group)?.members ?? []) {
+    if (run.attached.has(replica) || run.fenced.get(replica) !== incarnation) continue;
+    context.steer(
+      group,
+      run,
+      replica,
+      { kind: 'attach', expectedIncarnation: incarnation, masterAddress },
+      now,
+    );
+  }
 }
 
 function abortPromotion(

@@ -141,6 +141,24 @@ export async function resumeWrites(context: ActionContext): Promise<SteerOutcome
   return report.ok ? done(report.value) : failed(report);
 }
 
+/**
+ * A leader's move ends with its term, so the next leader's first grant ends the hold. The ping period tells such a hold from a
+ * pause that an operator has ordered.
+ */
+export async function endingLeftoverHold(
+  context: ActionContext,
+  grant: () => Promise<SteerOutcome>,
+): Promise<SteerOutcome> {
+  const session = await context.session();
+  if (!session.ok) return failed(session);
+  const [period, outcome] = await Promise.all([
+    session.value.askForStrings(['CONFIG', 'GET', 'repl-ping-replica-period']),
+    grant(),
+  ]);
+  if (period.ok && period.value.includes(PING_PERIOD.heldBack)) await session.value.ask(UNPAUSE);
+  return outcome;
+}
+
 /** The transaction that is sent with this pause ends it. The time counts only if that one is lost or refused. */
 const QUEUEING_PAUSE_MS = 500;
 

@@ -109,3 +109,26 @@ test('the order to let writes go is repeated until the master confirms it', () =
   master.answers.clear();
   tier.until(() => !master.paused, 'writes go on', 300);
 });
+
+for (const [state, moment] of [
+  ['down', 'm revoke'],
+  ['down', 'b1 revoke'],
+  ['down', 'b1 promote'],
+  ['hung', 'm revoke'],
+  ['hung', 'b1 revoke'],
+] as const) {
+  test(`the slave is ${state} after '${moment}': the group goes on without it within the detection time`, () => {
+    const { tier } = recordedGroup();
+    const slave = tier.servers.of(B1);
+    tier.steer = (request, node) => {
+      const outcome = tier.servers.steer(request, node);
+      if (`${request.target.replica} ${request.action.kind}` === moment) slave.state = state;
+      return outcome;
+    };
+    begin(tier);
+    tier.until(() => slave.state === state, 'struck');
+    tier.until(() => tier.group.epoch > 1 && tier.group.master !== B1, 'another master', 700);
+    tier.tier.run(300);
+    assert.equal(tier.members.includes(B1), false);
+  });
+}

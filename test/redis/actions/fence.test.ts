@@ -133,6 +133,19 @@ describe('hold writes', () => {
     assert.equal(await application.set('a', '1'), 'OK');
   });
 
+  test('the grant of the next leader ends a hold', async (t) => {
+    const { driver, master, masterTarget, promoted } = await managedGroup(t, { slaves: 0 });
+    await steerDone(driver, masterTarget, { kind: 'pauseWrites', forMs: 2 * PATIENCE_MS });
+    const grant = {
+      kind: 'grant',
+      expectedIncarnation: promoted.incarnation,
+      members: [],
+      producer: null,
+    } as const;
+    await steerDone(driver, masterTarget, grant, 2);
+    assert.equal(await master.client({ commandTimeout: PATIENCE_MS }).set('a', '1'), 'OK');
+  });
+
   test('held writes wait and are taken when writes are resumed', async (t) => {
     const { driver, master, masterTarget } = await managedGroup(t, { slaves: 0 });
     const application = master.client();
