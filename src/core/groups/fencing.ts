@@ -28,6 +28,7 @@ import { addStep } from './detection/records.ts';
 import { shortfallText, whyUnread, worstCaseBytes } from './detection/shortfall.ts';
 import { reachableReads } from './detection/suspicion.ts';
 import { hasDroppedOut, hasEnded } from './move-readiness.ts';
+import { abortPromotion } from './promoting.ts';
 import { grantRead, seekRestoredMaster } from './restored.ts';
 import { showRetained } from './retained.ts';
 
@@ -137,6 +138,11 @@ function choose(context: Context, group: BrokerGroup, phase: Fencing, run: Group
     wasSyncing: mayBeCutShort(run, replica, report),
   }));
   const lost = dropouts(context, group, phase, run, now);
+  // Nobody has asked for a third server, so the move ends, and the next epoch prefers the old master.
+  if (lost.some((id) => id === phase.preferred) && reads.some(({ replica }) => replica === group.master)) {
+    abortPromotion(context, group, run, `${phase.preferred} stopped answering before it was read`, now, []);
+    return;
+  }
   const areOthersRead = lost.length > 0 && lost.length + reads.length === group.replicas.length;
   const wished = isTakenBack(context.state(), group) ? { ...phase, preferred: group.master } : phase;
   const choice = chooseEligible({

@@ -211,7 +211,7 @@ export function attachToEndedMaster(context: Context, group: BrokerGroup, run: G
   }
 }
 
-function abortPromotion(
+export function abortPromotion(
   context: Context,
   group: BrokerGroup,
   run: GroupRun,

@@ -14,8 +14,8 @@ export const MOVE_MUTANTS: readonly Mutant[] = [
     profile: 'failover',
     name: 'wait-for-a-target-that-has-ended',
     file: 'src/core/groups/fencing.ts',
-    find: 'lost.length > 0 &&',
-    replace: 'lost.length > 9 &&',
+    find: "phase.reason !== 'switchover' && ",
+    replace: '',
     scenario: 'target-killed-at-the-fence',
   },
   {
