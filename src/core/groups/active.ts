@@ -23,8 +23,10 @@ import { keepCheckpoint } from './checkpoints.ts';
 import type { ServerConfirmations } from './detection/confirmation.ts';
 import { addStep, noteFencedReturn, recordOfFailover } from './detection/records.ts';
 import { noteFloor, reachableReads, reigningIncarnation, suspectMaster } from './detection/suspicion.ts';
+import { hasMissedTheFence } from './move-readiness.ts';
 import { keepsTail, tailSteered } from './old-master-tail.ts';
 import { driveMove, expireMove, moveSteered } from './planned-move.ts';
+import { attachToEndedMaster } from './promoting.ts';
 import { tendRetained } from './retained.ts';
 import { tendPendingServers } from './server-changes/pending-servers.ts';
 import { advanceStages, showSetAside } from './server-changes/stages.ts';
@@ -61,6 +63,7 @@ export function superviseActive(
   if (context.awaitsProposal(run, now)) return;
   if (suspectMaster(context, confirmations, group, run, now)) return;
   compareServers(context, group, run, now);
+  attachToEndedMaster(context, group, run, now);
   if (noteLineage(context, group, run, now)) return;
   if (driveMove(context, group, run, now)) return;
   if (advanceStages(context, group, run, now)) return;
@@ -152,6 +155,7 @@ function notNow(context: Context, group: BrokerGroup, run: GroupRun, now: Instan
       (id) =>
         context.dispatcher.isBusy({ group: group.key, replica: id }) ||
         (run.retryAtMs.get(id) ?? 0) > now.monotonicMs ||
+        hasMissedTheFence(context, group, run, id, now) ||
         waitsForItsTurn(run, id, now),
     ),
   );
@@ -395,7 +399,7 @@ export function activeSteered(
   const { action, outcome } = done;
   const { replica } = done.ref;
   if (findReplica(group, replica) === null) return;
-  moveSteered(context, group, run, done, now);
+  if (moveSteered(context, group, run, done, now)) return;
   if (action.kind === 'keepTail') {
     tailSteered(context, group, run, done, now);
     return;

@@ -12,6 +12,7 @@ import {
   siteName,
 } from '../../../../src/core/primitives/identifiers.ts';
 import { LIMITS } from '../../../../src/core/primitives/limits.ts';
+import { PROGRAMS_LEVEL, type ProgramsRead } from '../../../../src/core/promotion/programs.ts';
 import type { Command } from '../../../../src/core/state/command.ts';
 import type { Drill, DrillMove } from '../../../../src/core/state/site-moves/drill-state.ts';
 import { adoptedGroup, declaration, type GroupTier, KEY, NODES } from '../adopted-group.ts';
@@ -149,13 +150,58 @@ test('a group that cannot be moved is tried again, listed with its reason, and h
   assert.equal(stateOf(tier).idcStates.get(IDC_A), 'draining');
 });
 
-test('a slave that lags is tried again once it has caught up', () => {
+/** Evacuates two groups, while `program` acts on the master of the first one. */
+function evacuateUnder(program: (counters: ProgramsRead, isMoved: boolean) => void): GroupTier {
+  const { tier } = withStock();
+  propose(tier, { type: 'tier.raiseLevel', level: PROGRAMS_LEVEL });
+  tier.servers.of(M).programs.cachedScripts = 1;
+  propose(tier, begin());
+  tier.until(() => {
+    program(tier.servers.of(tier.group.master ?? M).programs, tier.group.master === B1);
+    return drillOf(tier).outcome !== 'running';
+  }, 'the end');
+  return tier;
+}
+
+function count({ errors }: ProgramsRead, code: string): void {
+  errors[code] = (errors[code] ?? 0) + 1;
+}
+
+test('errors that begin with a move pause the evacuation; moving back ends their alert', () => {
+  for (const code of ['NOSCRIPT', 'OOM', 'NOPERM']) {
+    const tier = evacuateUnder((counters, isMoved) => isMoved && count(counters, code));
+    assert.deepEqual([drillOf(tier).outcome, moveOf(tier, STOCK).state], ['incomplete', 'notBegun']);
+    assert.match(moveOf(tier, STOCK).detail, new RegExp(`^paused, .* b1 has answered ${code} `));
+    assert.ok(tier.lastRecord.steps.some(({ step }) => step === 'programErrors'));
+    assert.match(tier.alert('deviation'), /move back: pollux switchover orders --to m/);
+    assert.ok(tier.ask({ type: 'switchover', group: KEY, to: M, planOnly: false, by: 'eve' }).ok);
+    tier.until(() => !tier.alerts.includes('deviation'), 'the alert ends', 1_000);
+  }
+});
+
+test('errors that the old master answered too, and scripts that programs load again, pause nothing', () => {
+  assert.equal(drillOf(evacuateUnder((counters) => count(counters, 'OOM'))).outcome, 'completed');
+  const loading = evacuateUnder((counters) => {
+    count(counters, 'NOSCRIPT');
+    counters.cachedScripts += 1;
+  });
+  assert.equal(drillOf(loading).outcome, 'completed');
+});
+
+test('a row says what its move waits for', () => {
   const tier = adoptedGroup();
   tier.servers.of(B1).lags = true;
   tier.servers.write();
   propose(tier, begin());
+  tier.until(() => moveOf(tier).detail === 'b1 is 10 bytes behind; writes go on', 'told', 1_500);
+});
+
+test('a slave that lags is tried again once it has caught up', () => {
+  const tier = adoptedGroup();
+  tier.lagAtHold(B1);
+  propose(tier, begin());
   tier.until(() => moveOf(tier).attempts === 1 && moveOf(tier).state === 'waiting', 'the first try failed');
-  assert.match(moveOf(tier).detail, /did not catch up within 1200 ms and is 10 bytes behind/);
+  assert.match(moveOf(tier).detail, /is 10 bytes behind after 1200 ms of held writes/);
   tier.until(() => tier.servers.writable().join() === M, 'writes go on', 500);
   tier.servers.of(B1).lags = false;
   tier.servers.write();
@@ -165,8 +211,7 @@ test('a slave that lags is tried again once it has caught up', () => {
 
 test('an abort lets a held master go on, and the IDC is active again', () => {
   const tier = adoptedGroup();
-  tier.servers.of(B1).lags = true;
-  tier.servers.write();
+  tier.lagAtHold(B1);
   propose(tier, begin());
   tier.until(() => tier.servers.of(M).paused, 'writes are held', 1_000);
   propose(tier, { type: 'drill.abort', idc: IDC_A, by: 'eve', wallMs: 2 });
@@ -196,8 +241,7 @@ test('an abort takes a fenced group back: its old master reigns again', () => {
 
 test('a new leader goes on where the last one stopped', () => {
   const tier = adoptedGroup();
-  tier.servers.of(B1).lags = true;
-  tier.servers.write();
+  tier.lagAtHold(B1);
   propose(tier, begin());
   tier.until(() => tier.servers.of(M).paused, 'writes are held', 1_000);
   const before = tier.leader;
@@ -214,8 +258,7 @@ test('a new leader goes on where the last one stopped', () => {
 
 test('a master that moved by itself meanwhile counts as moved, and it did not stay in the IDC', () => {
   const tier = adoptedGroup();
-  tier.servers.of(B1).lags = true;
-  tier.servers.write();
+  tier.lagAtHold(B1);
   propose(tier, begin());
   tier.until(() => moveOf(tier).attempts === 1 && moveOf(tier).state === 'waiting', 'the first try failed');
   tier.servers.of(B1).lags = false;
@@ -278,8 +321,7 @@ test('a rule brings masters to the preferred IDC by themselves, once, and only o
 
 test('a stop holds a return that nobody asked for also when its row says that it moves: a new leader leaves it', () => {
   const tier = adoptedGroup();
-  tier.servers.of(B1).lags = true;
-  tier.servers.write();
+  tier.lagAtHold(B1);
   const rule = { preferredIdc: siteName('idc-b'), returnAfterMs: 1_000 };
   propose(tier, { type: 'return.setRule', scope: { kind: 'all' }, rule, by: 'eve', wallMs: 1 });
   tier.until(() => tier.servers.of(M).paused, 'writes are held', 4_000);
@@ -308,8 +350,7 @@ test('a stop holds a return that nobody asked for also when its row says that it
 
 test('a row whose note was lost on its way is noted again', () => {
   const tier = adoptedGroup();
-  tier.servers.of(B1).lags = true;
-  tier.servers.write();
+  tier.lagAtHold(B1);
   propose(tier, begin());
   tier.until(() => moveOf(tier).attempts === 1 && moveOf(tier).state === 'waiting', 'the first try failed');
   const state = stateOf(tier);
