@@ -5,7 +5,7 @@
 import { type Command, Option } from 'commander';
 import { ON_SHORTAGE, USERS_IN, WRITE_POLICIES } from '../contract/choices.ts';
 import type { GroupSettings } from '../contract/groups.ts';
-import { GROUP_DEFAULTS } from '../core/primitives/limits.ts';
+import { DEFAULT_PATIENCE_MS, GROUP_DEFAULTS } from '../core/primitives/limits.ts';
 import { readCount, readTimeFence } from './option-values.ts';
 import { durationText, timeFenceText } from './words.ts';
 
@@ -46,15 +46,20 @@ const SETTINGS: { readonly [Name in keyof Values]: Setting<Values[Name]> } = {
   },
   detectionMs: {
     title: 'detection',
-    option: () => new Option('--detection-ms <ms>', 'silence that raises suspicion').argParser(readCount(1)),
+    option: () =>
+      new Option(
+        '--detection-ms <ms>',
+        `silence that raises suspicion; at ${GROUP_DEFAULTS.detectionMs}, a lost host gets less and a busy master more`,
+      ).argParser(readCount(1)),
     text: durationText,
   },
   patienceMs: {
     title: 'patience',
     option: () =>
-      new Option('--patience-ms <ms>', 'how long a master may be busy before it is moved').argParser(
-        readCount(1),
-      ),
+      new Option(
+        '--patience-ms <ms>',
+        `how long a master may be busy or unable to serve; unset: ${DEFAULT_PATIENCE_MS}, or a chosen detection time`,
+      ).argParser(readCount(1)),
     text: durationText,
   },
   cooldownMs: {

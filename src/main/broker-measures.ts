@@ -56,6 +56,8 @@ export function brokerMeasures(measures: Measures, vantage: () => string): Broke
   };
   return {
     observed({ ref, outcome }) {
+      // The check of a host is no probe.
+      if ('host' in outcome) return;
       const measured = measuredOf(ref);
       if (measured === undefined) return;
       const labels = labelsOf(measured);

@@ -190,6 +190,8 @@ export const steeringRules = (password: string): readonly string[] =>
     '+function|list',
     '+function|load',
     '+function|delete',
+    '+function|kill',
+    '+script|kill',
     '+replicaof',
     '+multi',
     '+exec',

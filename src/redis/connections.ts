@@ -9,6 +9,7 @@ import { type ConnectionOptions, connect as connectTls } from 'node:tls';
 import { type AnswerLimit, AnswerReader, type WholeAnswer } from './answer-reader.ts';
 import { REDIS_LIMITS } from './limits.ts';
 import type { Answer, CallFailure } from './outcome.ts';
+import { isDelivered } from './tcp-table.ts';
 
 export type Reply = WholeAnswer['value'];
 export type Command = readonly string[];
@@ -28,6 +29,8 @@ export type Connection = {
   /** MULTI, the commands, EXEC. An error in any of them is a failure that names the command, never its arguments. */
   transaction(commands: readonly Command[], timeoutMs: number): Promise<Answer<readonly Reply[]>>;
   isOpen(): boolean;
+  /** Whether the other host is known to have acknowledged all that was sent. */
+  isDelivered?(): Promise<boolean>;
   /**
    * Called once when the other side ends the connection, or at once if it has ended. Not called for {@link
    * Connection.close}.
@@ -200,6 +203,7 @@ function connectionOn(socket: Socket): Connection {
         : failure('answeredError', 'EXEC: answer is incomplete');
     },
     isOpen: () => exchange.isOpen(),
+    isDelivered: () => isDelivered(socket),
     onLost: (handler) => exchange.onLost(handler),
     close: () => exchange.close(),
   };

@@ -2,7 +2,7 @@
  * Turns an `INFO` answer into a report. Unknown lines are ignored, because the answer differs between versions and
  * roles. A missing line gets the weakest meaning, unless a guess would make the report wrong.
  */
-import type { ServerReport, ServerTraits } from '../core/detection/evidence.ts';
+import type { DiskFailure, ServerReport, ServerTraits } from '../core/detection/evidence.ts';
 import { incarnation, lineage } from '../core/primitives/identifiers.ts';
 import { LIMITS } from '../core/primitives/limits.ts';
 import { DEFAULT_PRIORITY } from '../core/promotion/eligibility.ts';
@@ -141,6 +141,12 @@ export function serverReport(fields: InfoFields): ServerReport | null {
     ...traitsOf(fields),
   };
   return isSound(report) ? { ...report, ...holdings(fields, report), ...disk(fields) } : null;
+}
+
+/** The file whose last write failed. Whether the server refuses writes for that depends on its settings. */
+export function failedFile(fields: InfoFields): DiskFailure | null {
+  if (isSet(fields, 'aof_enabled') && fields.get('aof_last_write_status') === 'err') return 'appendOnlyFile';
+  return fields.get('rdb_last_bgsave_status') === 'err' ? 'snapshot' : null;
 }
 
 /** Keys over all databases. A field of the keyspace section looks like `db0:keys=2,expires=0,avg_ttl=0`. */

@@ -4,7 +4,8 @@
  * timeout. The rest of its group is then asked a few times as well: its slaves see their own connections end just as
  * fast, and their word counts for whether a master is dead.
  *
- * Invariant: every question becomes exactly one observation: answered, answered with an error, refused, or silent.
+ * Invariant: every question becomes exactly one observation: answered, answered with an error, refused, or silent. An
+ * overdue question may be preceded by an observation of the server's host.
  */
 
 import type { ConnectionOptions } from 'node:tls';
@@ -21,7 +22,8 @@ import type { SteerTarget } from '../core/promotion/steering.ts';
 import { type AccountsVersion, OWN_ACCOUNTS, SHARED_ACCOUNTS } from '../core/state/groups/accounts.ts';
 import { derivePassword, KEEPER_USER, PROBE_USER } from './access-rules.ts';
 import type { Connection, ConnectionSettings, Credentials, OpenConnection } from './connections.ts';
-import { parseInfo, REPORT_COMMAND, serverReport } from './info-report.ts';
+import { HostChecks, type HostWatch } from './host-check.ts';
+import { failedFile, parseInfo, REPORT_COMMAND, serverReport } from './info-report.ts';
 import { type CallFailure, isAuthenticationError } from './outcome.ts';
 import { ownerLogin } from './steering-session.ts';
 import { nameProbe } from './tier-mark.ts';
@@ -90,9 +92,17 @@ async function ask(connection: Connection, timeoutMs: number, clock: ClockPort):
   if (!answer.ok) return { outcome: outcomeOf(answer, answerMs) };
   const fields = parseInfo(String(answer.value));
   const report = serverReport(fields);
-  return report === null
-    ? { outcome: { kind: 'answeredError', answerMs, error: 'INFO is not that of a master or a slave' } }
-    : { outcome: { kind: 'answered', answerMs, report }, configFile: fields.get('config_file') };
+  if (report === null)
+    return { outcome: { kind: 'answeredError', answerMs, error: 'INFO is not that of a master or a slave' } };
+  const configFile = fields.get('config_file');
+  const diskFailure = failedFile(fields);
+  if (diskFailure === null) return { outcome: { kind: 'answered', answerMs, report }, configFile };
+  // A server refuses PING exactly when it refuses writes for its disk.
+  const ping = await connection.call(['PING'], timeoutMs);
+  const bothMs = clock.now().monotonicMs - askedMs;
+  if (!ping.ok && ping.kind !== 'answeredError') return { outcome: outcomeOf(ping, bothMs) };
+  const shown = !ping.ok && ping.detail.includes('MISCONF') ? { ...report, diskFailure } : report;
+  return { outcome: { kind: 'answered', answerMs: bothMs, report: shown }, configFile };
 }
 
 /**
@@ -228,6 +238,7 @@ function watchServer(
   ports: ProberPorts,
   observe: (observation: Observation) => void,
   onLost: () => void,
+  host: HostWatch,
 ): Watcher {
   const ref: ReplicaRef = { group: target.group, replica: target.replica };
   const current: Watcher['current'] = { target, configFile: null };
@@ -252,6 +263,7 @@ function watchServer(
 
   const seen = (fresh: boolean, outcome: ProbeOutcome): void => {
     hasLostMaster = outcome.kind === 'answered' && outcome.report.follows?.linkUp === false;
+    host.probed(outcome);
     observe({ ref, fresh, outcome });
   };
 
@@ -281,6 +293,7 @@ function watchServer(
   const probe = async (): Promise<void> => {
     if (asking || stopped) return;
     asking = true;
+    host.probing(connection);
     await (connection === null ? probeFresh() : probeEstablished(connection));
     asking = false;
     if (!askAgainAtOnce) return;
@@ -307,6 +320,7 @@ function watchServer(
     stop: () => {
       stopped = true;
       stopTimer();
+      host.stop();
       connection?.close();
     },
   };
@@ -315,6 +329,7 @@ function watchServer(
 export function createProber(settings: ProberSettings, ports: ProberPorts): Prober {
   const watchers = new Map<string, Watcher>();
   const groups = new Map<GroupKey, Set<Watcher>>();
+  const hosts = new HostChecks(ports);
   let handler: (observation: Observation) => void = () => undefined;
   const keyOf = ({ group, replica }: ReplicaRef): string => `${group} ${replica}`;
 
@@ -336,12 +351,16 @@ export function createProber(settings: ProberSettings, ports: ProberPorts): Prob
   };
 
   const begin = (key: string, target: WatchTarget): void => {
+    const ref = { group: target.group, replica: target.replica };
     const watcher = watchServer(
       target,
       settings,
       ports,
       (observation) => handler(observation),
       () => lookAround(target),
+      hosts.watch(target.address, (host) =>
+        handler({ ref, fresh: true, outcome: { kind: 'silent', waitedMs: 0, host } }),
+      ),
     );
     watchers.set(key, watcher);
     const others = groups.get(target.group) ?? new Set();

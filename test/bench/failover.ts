@@ -106,7 +106,7 @@ function outcomeOf(all: Readonly<Record<SystemName, Results>>): Outcome {
 const startSystem = (name: SystemName): Promise<System> => {
   const common = { groups: LAYOUT, redisConfig: REDIS_CONFIG };
   return name === 'pollux'
-    ? startPolluxSystem({ ...common, detectionMs: DOWN_AFTER_MS })
+    ? startPolluxSystem(common)
     : startSentinelSystem({ ...common, waitCount: name === 'sentinel' ? 0 : 1 });
 };
 

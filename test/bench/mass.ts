@@ -62,7 +62,6 @@ async function startSited(which: 'pollux' | 'sentinel', groups: number): Promise
       which === 'pollux'
         ? await startPolluxSystem({
             ...options,
-            detectionMs: DOWN_AFTER_MS,
             probeIntervalMs: PROBE_INTERVAL_MS,
           })
         : null;

@@ -11,11 +11,11 @@ import { startWriter, type Writer, writesAgain } from './writing/round.ts';
 import { DOWN_AFTER_MS, startSentinelSystem } from './writing/sentinel-system.ts';
 import { REDIS_CONFIG, readBack, type System } from './writing/system.ts';
 
-const GOAL_RATIO = 0.65;
+export const GOAL_SILENT_RATIO = 0.25;
 const GOAL_IDC_MS = 2_000;
 const LOAD = { lanesPerTarget: 8, pauseMs: 5 } as const;
 const SIZES = {
-  full: { rounds: 5, trafficMs: 1_000, cutMs: 6_000, layouts: ['2+1', '2+2'] },
+  full: { rounds: 5, trafficMs: 1_500, cutMs: 6_000, layouts: ['2+1', '2+2'] },
   tiny: { rounds: 1, trafficMs: 300, cutMs: 4_000, layouts: ['2+1'] },
 } as const satisfies Record<Size, unknown>;
 
@@ -47,8 +47,7 @@ async function startSited(which: SystemName, layout: LayoutName): Promise<Sited>
       redisConfig: REDIS_CONFIG,
       machineFor: (site: string, name: string) => sites.host(site, name),
     };
-    const pollux =
-      which === 'pollux' ? await startPolluxSystem({ ...options, detectionMs: DOWN_AFTER_MS }) : null;
+    const pollux = which === 'pollux' ? await startPolluxSystem(options) : null;
     const waitCount = which === 'sentinelWait1' ? 1 : 0;
     const system = pollux ?? (await startSentinelSystem({ ...options, waitCount }));
     const clients = {
@@ -203,9 +202,9 @@ function outcomeOf({ silent, idc }: Results): Outcome {
     peer,
     ratio,
     unit: 'ms',
-    met: ratio <= GOAL_RATIO && slowestMs <= GOAL_IDC_MS && lost === 0,
+    met: ratio <= GOAL_SILENT_RATIO && slowestMs <= GOAL_IDC_MS && lost === 0,
     goal:
-      `a silent master: at most ${GOAL_RATIO} of Sentinel's longest gap; IDC A cut off: the writer in B goes on within ` +
+      `a silent master: at most ${GOAL_SILENT_RATIO} of Sentinel's longest gap; IDC A cut off: the writer in B goes on within ` +
       `${GOAL_IDC_MS} ms every time; nothing lost`,
     comparedWith: `Redis Sentinel, down-after ${DOWN_AFTER_MS} ms, the quicker of with and without WAIT 1`,
     details: {
@@ -249,6 +248,25 @@ async function measureLayout(
   } finally {
     for (const sited of systems.values()) await sited.close();
   }
+}
+
+/** Only the rounds in which the master's host falls silent, under pollux and under Sentinel. */
+export async function measureSilentHost(size: Size, progress: Progress) {
+  const rounds = noRounds<SilentRound>();
+  for (const which of ['pollux', 'sentinel'] as const) {
+    const sited = await startSited(which, '2+1');
+    try {
+      for (let nth = 1; nth <= SIZES[size].rounds; nth += 1) {
+        const round = await silenceMaster(sited, size);
+        rounds[which].push(round);
+        progress(`round ${nth}, ${which}: silent host, ${Math.round(round.gapMs)} ms`);
+      }
+    } finally {
+      await sited.close();
+    }
+  }
+  const [pollux, sentinel] = [describe(rounds.pollux), describe(rounds.sentinel)];
+  return { pollux, sentinel, ratio: rounded(pollux.medianMs / sentinel.medianMs) };
 }
 
 async function measure(size: Size, progress: Progress): Promise<Outcome> {

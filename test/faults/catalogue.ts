@@ -5,6 +5,7 @@ import { DISKS } from './catalogue/disks.ts';
 import { FILES } from './catalogue/files.ts';
 import { IDENTITIES } from './catalogue/identities.ts';
 import { LINKS } from './catalogue/links.ts';
+import { MASTERS } from './catalogue/masters.ts';
 import { NODES } from './catalogue/nodes.ts';
 import { OPERATORS } from './catalogue/operators.ts';
 import { PARTITIONS } from './catalogue/partitions.ts';
@@ -17,6 +18,7 @@ import type { Fault } from './fault.ts';
 
 export const FAMILIES: Readonly<Record<string, readonly Fault[]>> = {
   servers: SERVERS,
+  masters: MASTERS,
   settings: SETTINGS,
   identities: IDENTITIES,
   restarts: RESTARTS,

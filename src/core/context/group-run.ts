@@ -173,6 +173,8 @@ export type GroupRun = {
   floor: bigint;
   /** The newest checkpoint, the reports that it was made of, and when one may be committed again. */
   readonly checkpoint: { seen: Checkpoint | null; reports: readonly ServerReport[]; dueMs: number };
+  /** The alert about a master that does not serve, and when a remedy may be tried again. */
+  readonly unable: { alertCause: string | null; dueMs: number };
   /** Alerts of retained servers are up. */
   showsRetained: boolean;
   move: PlannedMove | null;
@@ -220,6 +222,7 @@ export const newGroupRun = (nowMs: number): GroupRun => ({
   users: newUsersRun(),
   floor: 0n,
   checkpoint: { seen: null, reports: [], dueMs: nowMs },
+  unable: { alertCause: null, dueMs: 0 },
   showsRetained: false,
   move: null,
   abortedMove: null,

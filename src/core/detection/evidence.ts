@@ -53,7 +53,14 @@ export type ServerReport = {
   readonly holds?: Holdings | undefined;
   /** Redis only: what its disk is measured by after a restart. */
   readonly disk?: Disk | undefined;
+  /** It refuses writes, because it cannot write this file. Only probes ask for it. */
+  readonly diskFailure?: DiskFailure | undefined;
 };
+
+export type DiskFailure = 'snapshot' | 'appendOnlyFile';
+
+/** The host of a server that does not answer: its kernel responds, or nothing does. */
+export type HostState = 'there' | 'gone';
 
 export type AppendOnlyFile = {
   readonly bytes: number;
@@ -86,8 +93,8 @@ export type ProbeOutcome =
   | { readonly kind: 'disconnected'; readonly error: string }
   /** A new connection was refused. */
   | { readonly kind: 'refused'; readonly error: string }
-  /** Neither answered nor refused in time. */
-  | { readonly kind: 'silent'; readonly waitedMs: number };
+  /** Neither answered nor refused in time. With `host` it is the check of the host, and the probe is still open. */
+  | { readonly kind: 'silent'; readonly waitedMs: number; readonly host?: HostState };
 
 /** `fresh` when the probe opened a new connection instead of using the established one. */
 export type Observation = {
@@ -104,6 +111,15 @@ const SMOOTHING = 1 / 8;
 
 /** Proof that a slave received bytes of its master's stream later than `afterMs`. */
 type Receipt = { readonly afterMs: number; readonly fromAddress: string };
+
+/** Why a server that answers serves no writer. `readOnly`: it is a slave, and has no master that works. */
+type Inability = { readonly cause: DiskFailure | 'script' | 'readOnly'; readonly sinceMs: number };
+
+/** The last sample of a server's offset, and how many samples in a row were higher than the one before. */
+type Flow = { readonly offset: bigint; readonly atMs: number; readonly rises: number };
+
+/** Answers that are closer together than this make one sample. */
+const FLOW_SAMPLE_MS = 75;
 
 export type ReplicaEvidence = {
   readonly newest: { readonly outcome: ProbeOutcome; readonly atMs: number };
@@ -129,6 +145,14 @@ export type ReplicaEvidence = {
   readonly receipt: Receipt | null;
   /** Slave: newest answer that showed its replication link up with no full resync under way. */
   readonly linkedAtMs: number | null;
+  /** What is known of its host since the last sign of life. */
+  readonly host: HostState | null;
+  /** When it last gave a report after it was busy. */
+  readonly resumedAtMs: number | null;
+  readonly unable: Inability | null;
+  readonly flow: Flow | null;
+  /** The first answer that showed its present offset. */
+  readonly offsetSinceMs: number | null;
 };
 
 const NOTHING_SEEN: Omit<ReplicaEvidence, 'newest'> = {
@@ -142,6 +166,11 @@ const NOTHING_SEEN: Omit<ReplicaEvidence, 'newest'> = {
   silentAtMs: null,
   receipt: null,
   linkedAtMs: null,
+  host: null,
+  resumedAtMs: null,
+  unable: null,
+  flow: null,
+  offsetSinceMs: null,
 };
 
 const later = (one: number | null, other: number): number => (one === null ? other : Math.max(one, other));
@@ -177,6 +206,32 @@ function newestReceipt(kept: Receipt | null, shown: Receipt | null): Receipt | n
   return shown.afterMs > kept.afterMs ? shown : kept;
 }
 
+function flowAfter(flow: Flow | null, { offset }: ServerReport, atMs: number): Flow {
+  if (flow !== null && atMs - flow.atMs < FLOW_SAMPLE_MS) return flow;
+  return { offset, atMs, rises: flow !== null && offset > flow.offset ? flow.rises + 1 : 0 };
+}
+
+/** The cause that an answer shows, if any. */
+function inabilityIn(outcome: ProbeOutcome): Inability['cause'] | null {
+  if (outcome.kind === 'answeredError') return /\bBUSY /.test(outcome.error) ? 'script' : null;
+  if (outcome.kind !== 'answered') return null;
+  const { follows, diskFailure = null } = outcome.report;
+  if (follows === null) return diskFailure;
+  return follows.linkUp || follows.syncing ? null : 'readOnly';
+}
+
+function inabilityAfter(kept: Inability | null, outcome: ProbeOutcome, atMs: number): Inability | null {
+  const cause = inabilityIn(outcome);
+  if (cause === null) return null;
+  return cause === kept?.cause ? kept : { cause, sinceMs: atMs };
+}
+
+/** A shorter standstill makes no link look silent. */
+const STANDSTILL_MS = 1_000;
+
+const stoodStill = ({ host, unable, answered }: ReplicaEvidence, atMs: number): boolean =>
+  (host === 'there' || unable?.cause === 'script') && atMs - (answered?.atMs ?? 0) >= STANDSTILL_MS;
+
 function absorbAnswer(
   evidence: ReplicaEvidence,
   observation: Observation,
@@ -194,6 +249,8 @@ function absorbAnswer(
       ? evidence.establishedHeardAtMs
       : later(evidence.establishedHeardAtMs, atMs),
     answerMs: smoothed,
+    host: null,
+    unable: inabilityAfter(evidence.unable, outcome, atMs),
     link: observation.fresh || (evidence.disconnectedAtMs ?? -Infinity) > atMs ? evidence.link : 'up',
   };
   if (outcome.kind === 'answeredError') return heard;
@@ -207,6 +264,9 @@ function absorbAnswer(
     answered: { report, atMs, answerMs: outcome.answerMs },
     receipt: newestReceipt(restarted ? null : evidence.receipt, shown),
     linkedAtMs: linked ? atMs : restarted ? null : evidence.linkedAtMs,
+    resumedAtMs: stoodStill(evidence, atMs) ? atMs : evidence.resumedAtMs,
+    flow: flowAfter(evidence.flow, report, atMs),
+    offsetSinceMs: report.offset === evidence.answered?.report.offset ? evidence.offsetSinceMs : atMs,
   };
 }
 
@@ -217,6 +277,9 @@ export function absorb(
   atMs: number,
 ): ReplicaEvidence {
   const outcome = observation.outcome;
+  // A host that was there stays so for this silence: a busy server's listen backlog fills up, and then it looks gone.
+  if (kept !== null && outcome.kind === 'silent' && outcome.host !== undefined)
+    return kept.host === 'there' ? kept : { ...kept, host: outcome.host };
   const newest = kept === null || kept.newest.atMs <= atMs ? { outcome, atMs } : kept.newest;
   const evidence: ReplicaEvidence = { ...(kept ?? NOTHING_SEEN), newest };
   switch (outcome.kind) {
@@ -246,6 +309,10 @@ export function absorb(
       return { ...evidence, silentAtMs: later(evidence.silentAtMs, atMs) };
   }
 }
+
+/** Whether the host of a master or slave is gone, as seen from here: it has answered nothing, not even with a refusal. */
+export const isHostGone = (evidence: ReplicaEvidence | null): boolean =>
+  evidence?.host === 'gone' && evidence.newest.outcome.kind !== 'refused';
 
 export class EvidenceStore {
   readonly #entries = new Map<string, { readonly ref: ReplicaRef; evidence: ReplicaEvidence }>();

@@ -4,7 +4,8 @@
  */
 import type { Incarnation, ReplicaId } from '../primitives/identifiers.ts';
 import type { Instant } from '../primitives/instant.ts';
-import { CONFIRMATION_PROBE_MS, type ReplicaEvidence, type ServerReport } from './evidence.ts';
+import type { Patience } from '../state/groups/settings.ts';
+import { CONFIRMATION_PROBE_MS, isHostGone, type ReplicaEvidence, type ServerReport } from './evidence.ts';
 
 /*
  * What slaves testify of their master. A link that says `up` proves nothing: with the master stopped it stays up until
@@ -94,11 +95,11 @@ export function linksSince(
   return { up, down };
 }
 
-type Suspicion =
+export type Suspicion =
   | { readonly kind: 'alive' }
   | {
       readonly kind: 'suspect';
-      readonly path: 'silence' | 'fast' | 'restarted' | 'loading';
+      readonly path: 'silence' | 'fast' | 'gone' | 'restarted' | 'loading' | 'script' | 'readOnly';
       readonly detail: string;
     }
   /** Something speaks for the master: nothing may be done. `alert` once that is worth an operator's look. */
@@ -116,6 +117,8 @@ export type VantageInput = {
   /** The group's other replicas. */
   readonly followers: readonly FollowerEvidence[];
   readonly detectionMs: number;
+  /** Only a reigning Redis master has it. Any other server is judged by `detectionMs` alone. */
+  readonly patience?: Patience;
   /** How often every replica is probed here. */
   readonly probeIntervalMs: number;
   readonly now: Instant;
@@ -124,6 +127,9 @@ export type VantageInput = {
   /** Monotonic end of the last stall of the event loop or jump of the clock; null when there was none. */
   readonly stalledUntilMs: number | null;
 };
+
+/** What both a suspicion and a testimony rest on. */
+export type Evidenced = Omit<VantageInput, 'watchingSinceMs'>;
 
 /** A tier that starts, and its servers, are given this time to find each other. */
 const NEVER_REACHED_MS = 5_000;
@@ -174,6 +180,85 @@ function judgeFast(input: VantageInput, master: ReplicaEvidence): Suspicion | nu
   };
 }
 
+/** The master's host is there, and the group's patience lasts. */
+export function isBusy({ master, patience, followers, masterAddress, now }: Evidenced): boolean {
+  if (patience === undefined || master?.host !== 'there' || master.heardAtMs === null) return false;
+  if (now.monotonicMs - master.heardAtMs >= patience.busyMs) return false;
+  // A proxy accepts connections for a dead server too. That one has ended connections, also those of its slaves.
+  const endedMs = Math.max(master.refusedAtMs ?? -Infinity, master.disconnectedAtMs ?? -Infinity);
+  return endedMs < master.heardAtMs || linksSince(followers, masterAddress, master.heardAtMs).up.length > 0;
+}
+
+/** Writes flow when so many samples in a row show a higher offset. Sparser writes may pause by chance. */
+const FLOWING_RISES = 8;
+/** Slaves have stopped receiving once their offsets stand still for this long, and over three probes. */
+const STOPPED_MS = 150;
+/** The time that the last bytes of a lost host are under way. */
+const LAST_BYTES_MS = 50;
+
+/** A master that missed its next probe was lost by then. What happens later tells of the time without it. */
+export const lostByMs = ({ master, probeIntervalMs }: Evidenced): number =>
+  (master?.heardAtMs ?? 0) + probeIntervalMs + LAST_BYTES_MS;
+
+/**
+ * The master's host answers nothing, and its steady stream of writes ended at that same moment at every slave in sight.
+ * A firewall that shuts out only the nodes does not end the stream.
+ */
+export function isGone(input: Evidenced): boolean {
+  const { master, followers, masterAddress } = input;
+  if (input.patience?.hurriesWhenGone !== true || !isHostGone(master)) return false;
+  if ((master?.flow?.rises ?? 0) < FLOWING_RISES) return false;
+  const lostMs = lostByMs(input);
+  if (stillReceiving(followers, masterAddress, lostMs, lostMs, input) !== null) return false;
+  const standstillsMs = followers.flatMap(({ evidence }) => {
+    if (evidence?.answered?.report.follows?.address !== masterAddress) return [];
+    const { atMs, answerMs } = evidence.answered;
+    return atMs > lostMs ? [atMs - answerMs - (evidence.offsetSinceMs ?? atMs)] : [];
+  });
+  const neededMs = Math.max(STOPPED_MS, 1.5 * input.probeIntervalMs);
+  return standstillsMs.length > 0 && Math.min(...standstillsMs) >= neededMs;
+}
+
+export const GONE = 'its host accepts no connection, and the flow of writes to its slaves has stopped';
+
+/** When the patience with a master that answers and cannot serve is over; never for one that serves. */
+export function patienceEndsMs({ master, patience }: Evidenced): number {
+  if (patience === undefined || master === null || master.unable === null) return Infinity;
+  const { cause, sinceMs } = master.unable;
+  // A script runs in silence for some seconds before the server begins to answer BUSY.
+  const beganMs = cause === 'script' ? (master.answered?.atMs ?? sinceMs) : sinceMs;
+  return Math.max(sinceMs, beganMs + patience.unableMs);
+}
+
+/** The leader gets this long to end a script, before the master is given up. */
+const END_SCRIPT_MS = 1_000;
+
+/** A master that answers, and that only a failover can replace. One whose disk fails is moved without a verdict. */
+export function judgeInability(input: Evidenced): Extract<Suspicion, { kind: 'suspect' }> | null {
+  const path = input.master?.unable?.cause;
+  if ((input.master?.answered?.report.incarnation ?? input.incarnation) !== input.incarnation) return null;
+  const overMs = input.now.monotonicMs - patienceEndsMs(input);
+  if (path === 'script' && overMs >= END_SCRIPT_MS)
+    return { kind: 'suspect', path, detail: 'it runs a script that does not end' };
+  if (path !== 'readOnly' || overMs < 0) return null;
+  // Somebody may have made another server the master on purpose. A failover would discard what that one has taken.
+  const hasRival = input.followers.some(({ evidence }) => evidence?.answered?.report.role !== 'slave');
+  return hasRival ? null : { kind: 'suspect', path, detail: STEERED };
+}
+
+const STEERED = 'it answers, but as a slave: somebody else has steered it';
+
+/** The links of a master that stood still look silent until its next ping. They must not cost the slaves their place. */
+function awaitsPing(
+  { followers, probeIntervalMs, now }: VantageInput,
+  { resumedAtMs }: ReplicaEvidence,
+): boolean {
+  if (resumedAtMs === null || now.monotonicMs - resumedAtMs >= pingShowsMs(probeIntervalMs)) return false;
+  return followers.some(
+    ({ evidence }) => evidence?.answered != null && silentLinkForMs(evidence.answered.report) > 0,
+  );
+}
+
 function judgeSilence(input: VantageInput, heardAtMs: number): Suspicion {
   const { followers, masterAddress, probeIntervalMs, now } = input;
   const silentMs = now.monotonicMs - heardAtMs;
@@ -193,6 +278,7 @@ function judgeSilence(input: VantageInput, heardAtMs: number): Suspicion {
     if (up.length > 0 && silentMs < pingShowsMs(probeIntervalMs) - aheadMs)
       return { kind: 'held', alert: false, detail: `${heard}, and the next ping to ${up.join(', ')} is due` };
   }
+  if (isBusy(input)) return { kind: 'held', alert: false, detail: `${heard}, but its host is there` };
   return { kind: 'suspect', path: 'silence', detail: heard };
 }
 
@@ -215,10 +301,14 @@ export function suspect(input: VantageInput, reignSinceMs: number): Suspicion {
   const decided = judgeAnswer(input, master) ?? judgeFast(input, master);
   if (decided !== null) return decided;
   const silence = judgeSilence(input, master.heardAtMs);
+  if (silence.kind !== 'suspect' && isGone(input)) return { kind: 'suspect', path: 'gone', detail: GONE };
   if (silence.kind !== 'alive') return silence;
   const { answered } = master;
   if (answered?.report.role === 'slave' && answered.atMs - answered.answerMs >= reignSinceMs) {
-    return { kind: 'held', alert: true, detail: 'it answers, but as a slave: somebody else has steered it' };
+    return judgeInability(input) ?? { kind: 'held', alert: true, detail: STEERED };
   }
+  if (master.unable?.cause === 'script')
+    return judgeInability(input) ?? { kind: 'held', alert: false, detail: 'it runs a script' };
+  if (awaitsPing(input, master)) return { kind: 'held', alert: false, detail: 'it was busy a moment ago' };
   return silence;
 }

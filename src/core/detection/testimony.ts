@@ -5,17 +5,21 @@
 import type { Incarnation, SiteName } from '../primitives/identifiers.ts';
 import type { Observation, ReplicaEvidence, ServerReport, Testimony, TestimonyGround } from './evidence.ts';
 import {
+  type Evidenced,
+  GONE,
+  isBusy,
+  isGone,
+  judgeInability,
   linksSince,
   pingShowsMs,
   reasonToAbstain,
   receiptWindowMs,
   stillReceiving,
-  type VantageInput,
 } from './suspicion.ts';
 
-export type TestifyInput = Omit<VantageInput, 'watchingSinceMs'> &
+export type TestifyInput = Evidenced &
   Witness & {
-    /** Made for this question; it need not be in the evidence yet. */
+    /** Made for this question. */
     readonly freshProbe: Observation;
   };
 
@@ -90,6 +94,7 @@ function wordWithoutAnswer(input: TestifyInput, said: string, waitedMs: number |
   const heardAtMs = master?.heardAtMs ?? null;
   if (master === null || heardAtMs === null) return neverReached(said, input);
   const nowMs = input.now.monotonicMs;
+  if (waitedMs !== null && isGone(input)) return { verdict: 'dead', ground: 'silence', detail: GONE };
   // Bytes that arrived before the connection died prove nothing of the time after.
   const sinceMs =
     master.link === 'down' ? Math.max(heardAtMs, master.disconnectedAtMs ?? heardAtMs) : heardAtMs;
@@ -98,6 +103,7 @@ function wordWithoutAnswer(input: TestifyInput, said: string, waitedMs: number |
     const detail = `${said}, but ${receiving.replica} received from it since`;
     return { verdict: 'alive', ground: 'receipt', detail };
   }
+  if (isBusy(input)) return { verdict: 'alive', ground: 'links', detail: `${said}, but its host is there` };
   if (waitedMs === null) return wordOnRefusal(input, master, heardAtMs, said);
   if (heardAtMs > nowMs - waitedMs) {
     const detail = `${said}, but its established connection answered meanwhile`;
@@ -109,6 +115,9 @@ function wordWithoutAnswer(input: TestifyInput, said: string, waitedMs: number |
     const detail = `${said}; ${up.join(', ')} still linked, and its next ping may be on the way`;
     return { verdict: 'abstain', detail };
   }
+  // The leader may ask early, for a host that is gone from where it stands.
+  if (input.patience?.hurriesWhenGone === true && silentMs < input.detectionMs)
+    return { verdict: 'abstain', detail: `${said}; last heard only ${Math.round(silentMs)} ms ago` };
   return {
     verdict: 'dead',
     ground: 'silence',
@@ -120,6 +129,10 @@ function word(input: TestifyInput): Word {
   const stall = reasonToAbstain(input);
   if (stall !== null) return { verdict: 'abstain', detail: stall };
   const outcome = input.freshProbe.outcome;
+  const unable =
+    outcome.kind === 'answered' || outcome.kind === 'answeredError' ? judgeInability(input) : null;
+  // Released nodes know no other ground for a process that is still there.
+  if (unable !== null) return { verdict: 'dead', ground: 'silence', detail: unable.detail };
   switch (outcome.kind) {
     case 'answered':
       return wordOnAnswer(outcome.report, input.incarnation);

@@ -7,6 +7,7 @@
 import type { Context } from '../context/context.ts';
 import { type GroupRun, mayBeCutShort } from '../context/group-run.ts';
 import type { SteerDone } from '../context/steering-dispatcher.ts';
+import { isHostGone } from '../detection/evidence.ts';
 import { unreachable } from '../primitives/assert.ts';
 import { commandFor } from '../primitives/command-line.ts';
 import type { ReplicaId } from '../primitives/identifiers.ts';
@@ -184,7 +185,7 @@ function isBeingRead(context: Context, group: BrokerGroup, run: GroupRun, now: I
     const evidence = context.evidenceStore.of(ref);
     const heardAtMs = evidence?.heardAtMs ?? Number.NEGATIVE_INFINITY;
     const answers = now.monotonicMs - heardAtMs < group.detectionMs && evidence?.link !== 'down';
-    return answers && !run.reads.has(id) && context.dispatcher.isBusy(ref);
+    return answers && !isHostGone(evidence) && !run.reads.has(id) && context.dispatcher.isBusy(ref);
   });
 }
 

@@ -17,6 +17,7 @@ import type { Observation } from '../detection/evidence.ts';
 import { Relay } from '../detection/vantages.ts';
 import { activeSteered, superviseActive } from '../groups/active.ts';
 import { ServerConfirmations } from '../groups/detection/confirmation.ts';
+import { tendUnableMaster } from '../groups/detection/unable-master.ts';
 import { driveFencing, fencingSteered } from '../groups/fencing.ts';
 import { noteDispute, watchIdentities } from '../groups/identity/identity-watch.ts';
 import { drivePromoting, promotingSteered } from '../groups/promoting.ts';
@@ -381,6 +382,7 @@ export class Coordinator {
     restoreUsersAfterRestart(context, group, run, now);
     watchIdentities(context, group, run, now, () => this.#now);
     if (isLostToOtherTier(group)) return;
+    tendUnableMaster(context, group, run, now);
     if (group.phase.kind !== 'active') forgetAbsences(context, group, run, now);
     switch (group.phase.kind) {
       case 'active':

@@ -363,6 +363,9 @@ export const GROUP_DEFAULTS = {
   cooldownMs: 60_000,
 } as const;
 
+/** Not among the defaults above, because it is never stored: older releases do not know the setting. */
+export const DEFAULT_PATIENCE_MS = 5_000;
+
 export function assertLimits(): void {
   assert(LIMITS.commandBytes < LIMITS.bytesPerAppend, 'a command must fit into one append');
   assert(

@@ -21,6 +21,8 @@ type Task =
       readonly expectedIncarnation: Incarnation;
       readonly upstreamAddress: string;
     }
+  /** On a master that answers BUSY: ends its script or function, unless that has written. From feature level 4. */
+  | { readonly kind: 'endScript' }
   /** The users of readers become exactly these. A master takes only exporters. */
   | { readonly kind: 'admitReaders'; readonly readers: readonly Reader[] }
   /** On an outside replica: follows one of `sources`, if its upstream or its lineage shows that it is the group's. */

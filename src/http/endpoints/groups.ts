@@ -30,7 +30,7 @@ import { type WriteTerms, writeTermsOf } from '../../core/routing/route.ts';
 import { checkLevels } from '../../core/state/command-rule.ts';
 import { IDENTITY_LEVEL } from '../../core/state/groups/accounts.ts';
 import { checkUsersIn } from '../../core/state/groups/releases.ts';
-import { changeOf, settingsOf } from '../../core/state/groups/settings.ts';
+import { changeOf, checkPatience, settingsOf } from '../../core/state/groups/settings.ts';
 import { activeSyncSet, isAutomaticStopped, masterOf } from '../../core/state/queries.ts';
 import type { BrokerGroup, GroupPhase, MetadataState, Replica } from '../../core/state/state.ts';
 import {
@@ -94,6 +94,7 @@ const reportedLines = (group: BrokerGroup): ProtectionLine[] => [
 /** Offsets are decimal text: JSON numbers would lose digits. */
 const reportView = ({
   disk: _inFailoverPlans,
+  diskFailure: _inAlerts,
   traits: _forTheLeader,
   ...report
 }: ServerReport): ServerReportAnswer => ({
@@ -289,6 +290,8 @@ export const groupAdd = serveBody(ENDPOINTS.groupAdd, async ({ query, body, by, 
   if (!declaration.ok) return declaration;
   const known = checkUsersIn(ports.face.state(), body.usersIn);
   if (!known.ok) return known;
+  const patience = checkPatience(ports.face.state().featureLevel, body.patienceMs);
+  if (!patience.ok) return patience;
   const reply = await ports.face.submit({
     type: 'addGroup',
     declaration: declaration.value,

@@ -217,6 +217,7 @@ const reportSchema = z.looseObject({
         .nullable(),
     })
     .optional(),
+  diskFailure: z.enum(['snapshot', 'appendOnlyFile']).optional(),
 }) satisfies z.ZodType<ServerReport>;
 
 const outcomeSchema = z.discriminatedUnion('kind', [

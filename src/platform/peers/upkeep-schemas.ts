@@ -19,6 +19,7 @@ const taskSchema = z.discriminatedUnion('kind', [
     expectedIncarnation: incarnationSchema,
     upstreamAddress: addressSchema,
   }),
+  z.looseObject({ kind: z.literal('endScript') }),
   z.looseObject({ kind: z.literal('admitReaders'), readers: z.array(readerSchema) }),
   z.looseObject({
     kind: z.literal('pointReader'),

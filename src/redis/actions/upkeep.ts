@@ -3,12 +3,28 @@
 import { unreachable } from '../../core/primitives/assert.ts';
 import type { SteerOutcome } from '../../core/promotion/steering.ts';
 import type { UpkeepTask } from '../../core/promotion/upkeep.ts';
-import { failed } from '../outcome.ts';
+import { derivePassword, steeringUser } from '../access-rules.ts';
+import { done, failed } from '../outcome.ts';
+import { openAs } from '../steering-session.ts';
 import type { ActionContext } from './context.ts';
 import { dropLink, makeRoom, readLink, reconnect } from './links.ts';
 import { admitReaders, pointReader, releaseReader } from './readers.ts';
 
+/** A server that runs a script takes a login, but creates no user. So this uses the user that the session has already. */
+async function endScript({ settings, target }: ActionContext): Promise<SteerOutcome> {
+  const username = steeringUser(target);
+  const password = derivePassword(settings.steeringSecret, target, username);
+  const session = await openAs(settings, target, { username, password });
+  if (!session.ok) return failed(session);
+  let ended = await session.value.ask(['SCRIPT', 'KILL']);
+  if (!ended.ok && ended.detail.includes('FUNCTION KILL'))
+    ended = await session.value.ask(['FUNCTION', 'KILL']);
+  session.value.close();
+  return ended.ok ? done(null) : failed(ended);
+}
+
 export async function upkeep(context: ActionContext, task: UpkeepTask): Promise<SteerOutcome> {
+  if (task.kind === 'endScript') return endScript(context);
   // An outside replica has no steering session.
   if (task.kind === 'pointReader') return pointReader(context, task);
   if (task.kind === 'releaseReader') return releaseReader(context, task);

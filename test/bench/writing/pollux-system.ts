@@ -15,7 +15,6 @@ const WHOLE_TIMEOUT_MS = 120_000;
 export type PolluxOptions = {
   readonly groups: readonly GroupLayout[];
   readonly redisConfig: readonly string[];
-  readonly detectionMs: number;
   readonly probeIntervalMs?: number;
   /** Where each node and server runs, by its site and name; loopback without it. */
   readonly machineFor?: (site: string, name: string) => Promise<Machine>;
@@ -41,7 +40,7 @@ async function startServers(
   return { name, servers };
 }
 
-async function declare(admin: AdminClient, { name, servers }: Group, detectionMs: number): Promise<void> {
+async function declare(admin: AdminClient, { name, servers }: Group): Promise<void> {
   taken(
     await admin.call('groupAdd', {
       body: {
@@ -50,7 +49,6 @@ async function declare(admin: AdminClient, { name, servers }: Group, detectionMs
         preferredMaster: servers[0]?.id ?? null,
         policy: 'cross-idc',
         onShortage: 'degrade',
-        detectionMs,
         // A master is lost again within the minute for which a group is left alone after a failover.
         cooldownMs: 0,
       },
@@ -83,7 +81,7 @@ export async function startPolluxSystem(options: PolluxOptions): Promise<PolluxS
   try {
     const admin = new AdminClient({ nodes: tier.urls, token: tier.token, timeoutMs: 10_000 });
     const groups = await inBatches(options.groups, (layout) => startServers(layout, options, started));
-    await inBatches(groups, (group) => declare(admin, group, options.detectionMs));
+    await inBatches(groups, (group) => declare(admin, group));
     // A node that was cut off until a moment ago still shows the reign before, and says that this may be old.
     const detailOf = (name: string): Promise<GroupDetail> =>
       eventually(`group ${name} as it is now`, async () => {

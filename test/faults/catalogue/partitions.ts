@@ -288,15 +288,15 @@ export const PARTITIONS: readonly Fault[] = [
   {
     ...PLAIN,
     name: 'flapping-link-between-idcs',
-    what: 'the way between the IDCs comes and goes every 300 ms',
-    run: async ({ ground: { sites } }) => {
+    what: 'the way between the IDCs comes and goes every 300 ms: the master stays',
+    run: keepsItsMaster(0, async ({ ground: { sites } }) => {
       for (let turn = 0; turn < 6; turn += 1) {
         const cut = await sites.cut('idc-a', 'idc-b');
         await pause(300);
         await cut.heal();
         await pause(300);
       }
-    },
+    }),
   },
   {
     ...PLAIN,

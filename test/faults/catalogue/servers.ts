@@ -92,7 +92,7 @@ export const SERVERS: readonly Fault[] = [
   {
     ...PLAIN,
     name: 'master-stopped-and-resumed',
-    what: 'SIGSTOP of the master under traffic; it wakes up three seconds later with writes in its buffers',
+    what: 'SIGSTOP of the master for longer than the patience; it is replaced, and wakes up with writes in its buffers',
     run: async (scene) => {
       const { epoch } = await scene.group();
       const master = await scene.master();

@@ -3,7 +3,7 @@ import { pause } from './client-line.ts';
 import { CLIENT_IDC, type InteropGround, listenerAt, MASTER_IDC, serversAt } from './ground.ts';
 
 /** How long a master stands still: longer than it takes to be replaced. */
-const STOPPED_MS = 5_000;
+const STOPPED_MS = 8_000;
 /** Longer than clients take to notice that the node which they listen to says nothing more. */
 const HALF_CUT_MS = 8_000;
 

@@ -2,13 +2,15 @@
 import { must } from '../../../src/core/primitives/assert.ts';
 import { streamsOf } from '../world/streams.ts';
 import { consensus } from './consensus.ts';
+import { detection } from './detection.ts';
 import { failover } from './failover.ts';
 import type { Profile } from './profile.ts';
 import { serverClocks } from './server-clocks.ts';
 
 const PROFILES: readonly { readonly profile: Profile; readonly weight: number }[] = [
   { profile: consensus, weight: 3 },
-  { profile: failover, weight: 0.875 },
+  { profile: failover, weight: 0.75 },
+  { profile: detection, weight: 0.125 },
   { profile: serverClocks, weight: 0.125 },
 ];
 

@@ -20,6 +20,7 @@ const TABLE: Readonly<Record<string, CommandFacts>> = {
   'function|list': { words: 2, categories: ['slow', 'scripting'] },
   'function|load': { words: 3, categories: ['write', 'slow', 'scripting'], isWrite: true },
   'function|delete': { words: 3, categories: ['write', 'slow', 'scripting'], isWrite: true },
+  'script|kill': { words: 2, exact: true, categories: ['slow', 'scripting'] },
   info: { words: 1, categories: ['slow', 'dangerous'], whileLoading: true },
   multi: { words: 1, exact: true, categories: ['fast', 'transaction'], whileLoading: true },
   exec: { words: 1, exact: true, categories: ['slow', 'transaction'], whileLoading: true },

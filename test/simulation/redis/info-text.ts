@@ -26,6 +26,7 @@ function persistenceLines({ host, loading, settings }: ServerProcess): Lines {
   return [
     `loading:${loading ? 1 : 0}`,
     'async_loading:0',
+    `rdb_last_bgsave_status:${host.trouble === 'cannotSave' ? 'err' : 'ok'}`,
     `rdb_last_load_keys_loaded:${keyCountOf(host.lastStart.writes)}`,
     `aof_enabled:${settings.isOn('appendonly') ? 1 : 0}`,
   ];

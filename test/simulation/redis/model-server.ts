@@ -62,6 +62,10 @@ export class ModelServer {
   lastStart: { readonly atMs: number; readonly writes: readonly Write[] } = { atMs: 0, writes: [] };
   /** A stranger has its address. */
   isLent = false;
+  /** New connections get no answer: its host is gone, or its listen backlog is full. */
+  dropsConnects = false;
+  /** Why it answers with errors. */
+  trouble: 'cannotSave' | 'script' | 'scriptThatWrote' | null = null;
   #stopped = false;
   #waiting: (() => void)[] = [];
   #saved: Saved | null = null;
@@ -222,7 +226,9 @@ export class ModelServer {
         const process = this.#process;
         return process?.isListening !== true ? null : (far) => process.accept(far);
       },
-      opened,
+      (refusal) => {
+        if (!this.dropsConnects) opened(refusal);
+      },
     );
   }
 

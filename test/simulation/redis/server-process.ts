@@ -276,6 +276,14 @@ export class ServerProcess {
     if (this.loading && facts?.whileLoading !== true) {
       return new ErrorReply('LOADING Redis is loading the dataset in memory');
     }
+    const { trouble } = this.host;
+    if (trouble === 'cannotSave' && (name === 'ping' || facts?.isWrite === true))
+      return new ErrorReply('MISCONF Redis is configured to save RDB snapshots');
+    if (
+      trouble?.startsWith('script') &&
+      !['auth', 'hello', 'replconf', 'multi', 'script|kill'].includes(name)
+    )
+      return new ErrorReply('BUSY Redis is busy running a script.');
     return facts?.isWrite === true ? this.#writeRefusal() : null;
   }
 

@@ -7,10 +7,11 @@ import type { Context } from '../../context/context.ts';
 import type { Suspect } from '../../context/group-run.ts';
 import { Confirmations, type Round } from '../../detection/confirmation.ts';
 import { CONFIRMATION_PROBE_MS, type Observation, type Testimony } from '../../detection/evidence.ts';
-import type { VantageInput } from '../../detection/suspicion.ts';
+import { isGone, lostByMs, type VantageInput } from '../../detection/suspicion.ts';
 import { testify } from '../../detection/testimony.ts';
 import type { Instant } from '../../primitives/instant.ts';
 import { LIMITS } from '../../primitives/limits.ts';
+import { patienceOf } from '../../state/groups/settings.ts';
 import { findGroup, findReplica } from '../../state/queries.ts';
 import type { BrokerGroup } from '../../state/state.ts';
 
@@ -78,8 +79,21 @@ function testifyAfresh(
     broker: group.kind,
     probeId,
     target: { ...ref, address: replica.endpoints.client },
-    timeoutMs: Math.min(CONFIRMATION_PROBE_MS, group.detectionMs),
+    timeoutMs: probeTimeMs(vantageOf(context, group, suspect, now)),
   });
+}
+
+/** For a host that may be gone. The node's own check of the host decides then, and ends within this time. */
+const SHORT_PROBE_MS = 100;
+
+function probeTimeMs(vantage: VantageInput): number {
+  const { master, patience, detectionMs, now } = vantage;
+  const isEarly =
+    patience?.hurriesWhenGone === true &&
+    master?.link === 'up' &&
+    now.monotonicMs > lostByMs(vantage) &&
+    now.monotonicMs + CONFIRMATION_PROBE_MS < (master.heardAtMs ?? 0) + detectionMs;
+  return isEarly || isGone(vantage) ? SHORT_PROBE_MS : Math.min(CONFIRMATION_PROBE_MS, detectionMs);
 }
 
 function findServer(context: Context, { ref }: Suspect) {
@@ -96,6 +110,7 @@ export function vantageOf(
   now: Instant,
 ): VantageInput {
   const master = findReplica(group, ref.replica);
+  const reigns = group.kind === 'redis' && group.phase.kind === 'active' && group.master === ref.replica;
   return {
     master: context.evidenceStore.of(ref),
     incarnation,
@@ -107,6 +122,7 @@ export function vantageOf(
         evidence: context.evidenceStore.of({ group: group.key, replica: replica.id }),
       })),
     detectionMs: group.detectionMs,
+    ...(reigns && { patience: patienceOf(group) }),
     probeIntervalMs: context.options.probeIntervalMs,
     now,
     watchingSinceMs: context.watchingSinceMs.get(group.key) ?? now.monotonicMs,

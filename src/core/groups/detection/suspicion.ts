@@ -4,14 +4,14 @@
  * promotion could be proven lossless.
  */
 
-import { closedBrake, cooldownBrake, stopBrake } from '../../context/brakes.ts';
+import { closedBrake, cooldownBrake, cooldownLeftMs, stopBrake } from '../../context/brakes.ts';
 import type { Context } from '../../context/context.ts';
 import type { Asker } from '../../context/effects.ts';
 import { type GroupRun, mayBeCutShort, type Noted, type Suspect } from '../../context/group-run.ts';
 import type { ClientReply } from '../../context/requests.ts';
 import { isOutdated, loggedAs } from '../../detection/confirmation.ts';
 import type { ServerReport } from '../../detection/evidence.ts';
-import { suspect } from '../../detection/suspicion.ts';
+import { lostByMs, type Suspicion, suspect, type VantageInput } from '../../detection/suspicion.ts';
 import { must, unreachable } from '../../primitives/assert.ts';
 import {
   epoch,
@@ -53,7 +53,7 @@ export function suspectMaster(
 ): boolean {
   const master = must(masterOf(group), 'an active group has a master');
   const server = { ref: { group: group.key, replica: master.id }, incarnation: reigningIncarnation(group) };
-  const suspicion = suspect(vantageOf(context, group, server, now), run.phaseSinceMs);
+  const suspicion = suspicionOf(context, group, run, vantageOf(context, group, server, now));
   // A death that was confirmed is void as soon as anything speaks for the master again.
   if (suspicion.kind !== 'suspect') {
     confirmations.close(run.round);
@@ -85,6 +85,31 @@ export function suspectMaster(
     default:
       return unreachable(suspicion);
   }
+}
+
+/**
+ * A master that was heard a moment ago, or still answers, is suspected only if a lossless failover can follow. Otherwise
+ * an operator would be told to accept a loss for it.
+ */
+function suspicionOf(context: Context, group: BrokerGroup, run: GroupRun, vantage: VantageInput): Suspicion {
+  const suspicion = suspect(vantage, run.phaseSinceMs);
+  if (suspicion.kind !== 'suspect') return suspicion;
+  const { path, detail } = suspicion;
+  if (path !== 'gone' && path !== 'readOnly' && path !== 'script') return suspicion;
+  const { now } = vantage;
+  // A slave that was lost together with the master still has a recent report.
+  const outlived = ({ replica }: ServerRead): boolean =>
+    (context.evidenceStore.of({ group: group.key, replica })?.answered?.atMs ?? 0) > lostByMs(vantage);
+  const reads = reachableReads(context, group, run, now, group.master).filter(
+    (read) => path !== 'gone' || outlived(read),
+  );
+  const prediction = predictSet(group, reads);
+  // A master that needs no acknowledgement may be serving beside a slave that is out of sight.
+  const isProven =
+    prediction.provable &&
+    (path !== 'gone' || !prediction.nothingPromised || reads.length === vantage.followers.length);
+  const isBraked = cooldownLeftMs(group, run, now) > 0 || isAutomaticStopped(context.state(), group) !== null;
+  return isProven && !isBraked ? suspicion : { kind: 'held', alert: path !== 'gone', detail };
 }
 
 /** Step 2: every node is asked whether the server is dead. */

@@ -4,7 +4,8 @@
  * later is `.optional()` in both shapes, because older logs and snapshots lack it.
  */
 import { z } from 'zod';
-import { LIMITS } from '../../primitives/limits.ts';
+import { DEFAULT_PATIENCE_MS, GROUP_DEFAULTS, LIMITS } from '../../primitives/limits.ts';
+import { accepted, type Result, refused } from '../../primitives/refusal.ts';
 import { detectionMsSchema, onShortageSchema, type Replicated } from '../state-parts.ts';
 import { usersInSchema } from './as-found.ts';
 
@@ -47,6 +48,40 @@ const groupChangeSchema = z.strictObject(groupChangeShape);
 
 export type GroupSettings = Replicated<typeof groupSettingsSchema>;
 type GroupChange = Replicated<typeof groupChangeSchema>;
+
+/** How long a group waits for a master that does not serve. */
+export type Patience = {
+  /** Its host is there, and it does not answer. */
+  readonly busyMs: number;
+  /** It answers, and cannot serve. */
+  readonly unableMs: number;
+  /** A host that is gone under traffic is given up before the detection time. */
+  readonly hurriesWhenGone: boolean;
+};
+
+/**
+ * A detection time that somebody has chosen holds for every kind of silence, unless a patience is set too. Released
+ * clients fill the default in, so only another value counts as chosen.
+ */
+export function patienceOf({
+  detectionMs,
+  patienceMs,
+}: Pick<GroupSettings, 'detectionMs' | 'patienceMs'>): Patience {
+  const isChosen = detectionMs !== GROUP_DEFAULTS.detectionMs;
+  return {
+    busyMs: Math.max(detectionMs, patienceMs ?? (isChosen ? detectionMs : DEFAULT_PATIENCE_MS)),
+    unableMs: Math.max(detectionMs, patienceMs ?? DEFAULT_PATIENCE_MS),
+    hurriesWhenGone: !isChosen,
+  };
+}
+
+/** For requests that may reach a leader of an older release. */
+export const checkPatience = (featureLevel: number, patienceMs: number | undefined): Result<null> =>
+  patienceMs === undefined || featureLevel >= PATIENCE_LEVEL
+    ? accepted(null)
+    : refused('upgradeUnfinished', 'Run `pollux upgrade finish` before you give a group a patience.', {
+        field: 'patienceMs',
+      });
 
 const names = groupSettingsSchema.keyof().options;
 

@@ -64,6 +64,8 @@ export function runCommand(
       return process.waiters.wait(session, Number(first), Number(second), inTransaction);
     case 'pubsub|numsub':
       return command.slice(2).flatMap((channel) => [channel, 0]);
+    case 'script|kill':
+      return killScript(process);
     case 'save':
       process.host.saved(process);
       return OK;
@@ -75,6 +77,14 @@ export function runCommand(
           : new ErrorReply(`ERR the model does not know '${name}'`))
       );
   }
+}
+
+function killScript({ host }: ServerProcess): AnyReply {
+  if (host.trouble === 'scriptThatWrote')
+    return new ErrorReply('UNKILLABLE Sorry the script already executed write commands');
+  if (host.trouble !== 'script') return new ErrorReply('NOTBUSY No scripts in execution right now.');
+  host.trouble = null;
+  return OK;
 }
 
 function authenticate(process: ServerProcess, session: Session, command: Command): AnyReply {

@@ -1,0 +1,130 @@
+/**
+ * A master that is there and does not serve. An alert names the cause. Once the group's patience is over, a script is
+ * ended, and a master whose disk fails is moved like in a switchover, because it still replicates. What neither mends
+ * becomes a suspicion in `core/detection`.
+ */
+
+import { authorOf, lifting } from '../../context/brakes.ts';
+import type { Context } from '../../context/context.ts';
+import type { GroupRun } from '../../context/group-run.ts';
+import type { DiskFailure } from '../../detection/evidence.ts';
+import { isBusy, patienceEndsMs, type VantageInput } from '../../detection/suspicion.ts';
+import { commandFor } from '../../primitives/command-line.ts';
+import type { ReplicaId } from '../../primitives/identifiers.ts';
+import type { Instant } from '../../primitives/instant.ts';
+import { PATIENCE_LEVEL, patienceOf } from '../../state/groups/settings.ts';
+import { isAutomaticStopped, masterOf } from '../../state/queries.ts';
+import type { BrokerGroup, Replica } from '../../state/state.ts';
+import { closedSites } from '../../state/tier/stops.ts';
+import { openMove, planMove } from '../planned-move.ts';
+import { issueUpkeep } from '../upkeep/tasks.ts';
+import { vantageOf } from './confirmation.ts';
+import { reigningIncarnation } from './suspicion.ts';
+
+/** One slow command wakes nobody. */
+const BUSY_ALERT_AFTER_MS = 2_000;
+const END_SCRIPT_AGAIN_MS = 2_000;
+const MOVE_AGAIN_MS = 10_000;
+
+const DISK_FAILURES: Readonly<Record<DiskFailure, string>> = {
+  snapshot: 'cannot save its snapshot',
+  appendOnlyFile: 'cannot write its append-only file',
+};
+
+type Subject = {
+  readonly context: Context;
+  readonly group: BrokerGroup;
+  readonly run: GroupRun;
+  readonly master: Replica;
+  readonly now: Instant;
+};
+type Trouble = { readonly cause: 'masterBusy' | 'scriptRuns' | 'cannotPersist'; readonly message: string };
+
+/** Runs in every phase, so that the alert ends with the reign. */
+export function tendUnableMaster(context: Context, group: BrokerGroup, run: GroupRun, now: Instant): void {
+  const master = group.phase.kind === 'active' ? masterOf(group) : null;
+  const trouble = master === null ? null : tend({ context, group, run, master, now });
+  const alert = { group: group.key, code: 'held', replica: null } as const;
+  const shown = run.unable.alertCause;
+  if (shown !== null && shown !== trouble?.cause) context.setAlert({ ...alert, cause: shown }, null, now);
+  run.unable.alertCause = trouble?.cause ?? null;
+  if (trouble === null) run.unable.dueMs = 0;
+  else context.setAlert({ ...alert, cause: trouble.cause }, trouble.message, now);
+}
+
+function tend(subject: Subject): Trouble | null {
+  const { context, group, run, master, now } = subject;
+  const ref = { group: group.key, replica: master.id };
+  const evidence = context.evidenceStore.of(ref);
+  if (evidence === null || (evidence.host === null && evidence.unable === null)) return null;
+  const vantage = vantageOf(context, group, { ref, incarnation: reigningIncarnation(group) }, now);
+  const silentMs = now.monotonicMs - (evidence.heardAtMs ?? 0);
+  if (silentMs >= BUSY_ALERT_AFTER_MS) return busyTrouble(subject, vantage);
+  const cause = evidence.unable?.cause;
+  if (cause === undefined || cause === 'readOnly') return null;
+  const isDue =
+    now.monotonicMs >= Math.max(patienceEndsMs(vantage), run.unable.dueMs) &&
+    isAutomaticStopped(context.state(), group) === null;
+  return cause === 'script' ? tendScript(subject, isDue) : tendDisk(subject, DISK_FAILURES[cause], isDue);
+}
+
+const nameOf = ({ id, endpoints }: Replica): string => `Master ${id} (${endpoints.client})`;
+
+/** What pollux is going to do, or who keeps it from that. */
+function outlook({ context, group }: Subject, remedy: string, afterMs: number): string {
+  const stop = isAutomaticStopped(context.state(), group);
+  return stop === null
+    ? `Once that has lasted ${afterMs / 1_000} s, pollux ${remedy}.`
+    : `Automatic action is stopped by ${authorOf(stop)}; ${lifting(stop, group)} lifts that.`;
+}
+
+function busyTrouble(subject: Subject, vantage: VantageInput): Trouble | null {
+  const { context, group, master, now } = subject;
+  if (!isBusy(vantage) || context.freshReport(group, master.id, now) !== null) return null;
+  const message =
+    `${nameOf(master)} is busy or frozen: its host is there, and the server does not answer. ` +
+    `${outlook(subject, 'replaces it', patienceOf(group).busyMs)} Wait, and read its SLOWLOG afterwards.`;
+  return { cause: 'masterBusy', message };
+}
+
+function tendScript(subject: Subject, isDue: boolean): Trouble {
+  const { context, group, run, master, now } = subject;
+  const order = { server: master, task: { kind: 'endScript' }, onOutcome: () => undefined } as const;
+  if (isDue && context.state().featureLevel >= PATIENCE_LEVEL && issueUpkeep(context, group, order, now)) {
+    run.unable.dueMs = now.monotonicMs + END_SCRIPT_AGAIN_MS;
+    context.log('warn', 'master.endingScript', { group: group.key, replica: master.id });
+  }
+  const message =
+    `${nameOf(master)} runs a script and answers BUSY to everybody. ` +
+    `${outlook(subject, 'ends the script or replaces the master', patienceOf(group).unableMs)} ` +
+    'SCRIPT KILL or FUNCTION KILL ends it now, unless it has written.';
+  return { cause: 'scriptRuns', message };
+}
+
+function tendDisk(subject: Subject, failure: string, isDue: boolean): Trouble {
+  const { context, group, run, master, now } = subject;
+  const to = successor(subject);
+  if (isDue && to !== null && run.move === null && !context.awaitsProposal(run, now)) {
+    run.unable.dueMs = now.monotonicMs + MOVE_AGAIN_MS;
+    run.move = openMove({ to, by: `pollux (the master ${failure})`, asker: null }, now);
+    context.log('warn', 'master.unable', { group: group.key, replica: master.id, failure, to });
+  }
+  const next =
+    to === null
+      ? `No slave is fit to take over; see ${commandFor(group, 'group show')}.`
+      : outlook(subject, `moves the master to ${to} without loss`, patienceOf(group).unableMs);
+  const message = `${nameOf(master)} ${failure} and refuses every write. ${next} Free or repair its disk; its log names the error.`;
+  return { cause: 'cannotPersist', message };
+}
+
+/** The slave that a switchover would choose, or else another one. Its disk has to work, and its IDC has to be open. */
+function successor({ context, group, now }: Subject): ReplicaId | null {
+  const closed = closedSites(context.state(), 'masterLost');
+  for (const to of [null, ...group.replicas.map(({ id }) => id)]) {
+    const plan = planMove(context, group, { to, into: null }, now);
+    if (!plan.ok || closed.has(plan.value.to.site)) continue;
+    const { id } = plan.value.to;
+    if (context.freshReport(group, id, now)?.diskFailure === undefined) return id;
+  }
+  return null;
+}

@@ -1,0 +1,116 @@
+/**
+ * Tells a busy server from one whose host is gone, once a probe is overdue. The kernel of a busy server still accepts
+ * connections and acknowledges bytes. The check uses bare TCP, because a TLS handshake or a login needs the server itself.
+ */
+import type { HostState, ProbeOutcome } from '../core/detection/evidence.ts';
+import type { TimerPort } from '../core/node/ports.ts';
+import type { Connection, OpenConnection } from './connections.ts';
+
+const OVERDUE_MS = 50;
+/** Each attempt is a connection of its own, because a kernel repeats a lost SYN only after a second. */
+const ATTEMPTS_AT_MS = [0, 60, 120] as const;
+const CHECK_MS = 200;
+/** A distant server gets twice its last answer time on top of both times, up to this much. */
+const LONGEST_ALLOWANCE_MS = 150;
+/** Bounds the sockets when a whole IDC falls silent. Further hosts are checked with their next probe. */
+const CHECKS_AT_ONCE = 64;
+
+type Probe = {
+  readonly address: string;
+  readonly lastAnswerMs: number;
+  /** The established connection that carries the probe, if there is one. */
+  readonly connection: Connection | null;
+};
+
+type Ports = { readonly timers: TimerPort; readonly openConnection: OpenConnection };
+
+/** Is told of the probes of one server. */
+export type HostWatch = {
+  probing(connection: Connection | null): void;
+  probed(outcome: ProbeOutcome): void;
+  stop(): void;
+};
+
+export class HostChecks {
+  readonly #ports: Ports;
+  #running = 0;
+
+  constructor(ports: Ports) {
+    this.#ports = ports;
+  }
+
+  watch(address: string, found: (host: HostState) => void): HostWatch {
+    // Null while checks would be wasted: the server never answered, or not since its host was found gone.
+    let lastAnswerMs: number | null = null;
+    let cancel: (() => void) | null = null;
+    const stop = (): void => {
+      cancel?.();
+      cancel = null;
+    };
+    const checked = (host: HostState | null): void => {
+      cancel = null;
+      if (host === 'gone') lastAnswerMs = null;
+      if (host !== null) found(host);
+    };
+    return {
+      stop,
+      probing: (connection) => {
+        if (lastAnswerMs !== null)
+          cancel ??= this.#whenOverdue({ address, lastAnswerMs, connection }, checked);
+      },
+      probed: (outcome) => {
+        if (outcome.kind !== 'silent') stop();
+        if ('answerMs' in outcome) lastAnswerMs = outcome.answerMs;
+      },
+    };
+  }
+
+  /** Calls `found` once, with null where nothing was learned. The returned function cancels that. */
+  #whenOverdue(probe: Probe, found: (host: HostState | null) => void): () => void {
+    const allowanceMs = Math.min(LONGEST_ALLOWANCE_MS, Math.round(2 * probe.lastAnswerMs));
+    let cancel = this.#ports.timers.after(OVERDUE_MS + allowanceMs, () => {
+      if (this.#running >= CHECKS_AT_ONCE) found(null);
+      else cancel = this.#check(probe, CHECK_MS + allowanceMs, found);
+    });
+    return () => cancel();
+  }
+
+  #check(probe: Probe, withinMs: number, found: (host: HostState | null) => void): () => void {
+    let isOver = false;
+    let unanswered = 0;
+    const end = (): void => {
+      if (isOver) return;
+      isOver = true;
+      this.#running -= 1;
+      for (const stop of stops) stop();
+    };
+    const attempted = (host: HostState | null): void => {
+      if (host === 'gone') unanswered += 1;
+      if (isOver || (host === 'gone' && unanswered < ATTEMPTS_AT_MS.length)) return;
+      end();
+      found(host);
+    };
+    this.#running += 1;
+    const stops = ATTEMPTS_AT_MS.map((atMs) =>
+      this.#ports.timers.after(atMs, () => {
+        void this.#attempt(probe, withinMs - atMs, atMs === ATTEMPTS_AT_MS.at(-1)).then(attempted);
+      }),
+    );
+    return end;
+  }
+
+  async #attempt(
+    { address, connection }: Probe,
+    timeoutMs: number,
+    isLast: boolean,
+  ): Promise<HostState | null> {
+    const [opened, isDelivered] = await Promise.all([
+      this.#ports.openConnection({ address, credentials: null, tls: null, timeoutMs }),
+      // Clients can fill the listen backlog of a busy server within milliseconds. Its kernel then drops every SYN.
+      isLast && connection?.isDelivered?.(),
+    ]);
+    if (opened.ok) opened.value.close();
+    if (opened.ok || isDelivered === true) return 'there';
+    return opened.kind === 'silent' ? 'gone' : null;
+  }
+}

@@ -1,0 +1,29 @@
+/** Asks Linux whether the other host has acknowledged all bytes of a connection. Node has no call for that. */
+import { readFile } from 'node:fs/promises';
+import type { Socket } from 'node:net';
+
+/** Connections that ask at the same time share one reading of their table. */
+const readings = new Map<string, Promise<string>>();
+
+function readTable(path: string): Promise<string> {
+  const reading =
+    readings.get(path) ??
+    readFile(path, 'latin1')
+      .catch(() => '')
+      .finally(() => readings.delete(path));
+  readings.set(path, reading);
+  return reading;
+}
+
+const hexPort = (port: number): string => port.toString(16).toUpperCase().padStart(4, '0');
+
+/** False also where the system does not tell. */
+export async function isDelivered({ localPort, remotePort, remoteFamily }: Socket): Promise<boolean> {
+  if (localPort === undefined || remotePort === undefined) return false;
+  const table = await readTable(`/proc/self/net/${remoteFamily === 'IPv6' ? 'tcp6' : 'tcp'}`);
+  // Both ports, the state "established", the unacknowledged bytes, seven other columns, the retransmission timeout.
+  const row = `:${hexPort(localPort)} \\w+:${hexPort(remotePort)} 01 (\\w+):\\w+(?: +\\S+){7} (\\d+)`;
+  const rows = [...table.matchAll(new RegExp(row, 'g'))];
+  // A real kernel never has a timeout of 0. A sandbox that fills the table with zeros proves nothing.
+  return rows.length > 0 && rows.every(([, bytes, timeout]) => bytes === '00000000' && timeout !== '0');
+}

@@ -1,0 +1,56 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import type { HostState } from '../../src/core/detection/evidence.ts';
+import { systemTimers } from '../../src/platform/clock.ts';
+import {
+  type Connection,
+  failure,
+  type OpenConnection,
+  openConnection,
+} from '../../src/redis/connections.ts';
+import { HostChecks } from '../../src/redis/host-check.ts';
+import { eventually, PATIENCE_MS } from '../support/eventually.ts';
+import { serverFor } from '../support/redis-group.ts';
+
+function check(address: string, open: OpenConnection, connection: Connection | null): Promise<HostState> {
+  return new Promise((found) => {
+    const watch = new HostChecks({ timers: systemTimers(), openConnection: open }).watch(address, found);
+    watch.probed({ kind: 'answeredError', answerMs: 1, error: '' });
+    watch.probing(connection);
+  });
+}
+
+test('a host is gone only if every attempt to connect is lost', async (t) => {
+  const server = await serverFor(t);
+  server.signal('SIGSTOP');
+  const losing = (attempts: number): OpenConnection => {
+    let left = attempts;
+    return async (settings) => {
+      left -= 1;
+      return left < 0 ? openConnection(settings) : failure('silent', 'no connection');
+    };
+  };
+  assert.equal(await check(server.address, losing(2), null), 'there');
+  assert.equal(await check(server.address, losing(3), null), 'gone');
+});
+
+test('behind a full listen backlog, the acknowledged probe shows that the host is there', async (t) => {
+  const server = await serverFor(t, { config: ['tcp-backlog 1'] });
+  const settings = { address: server.address, credentials: null, tls: null, timeoutMs: 100 };
+  const probe = await openConnection({ ...settings, timeoutMs: PATIENCE_MS });
+  assert.ok(probe.ok);
+  t.after(probe.value.close);
+  await probe.value.call(['PING'], PATIENCE_MS);
+  server.signal('SIGSTOP');
+  void probe.value.call(['PING'], PATIENCE_MS);
+  await eventually('the backlog is full', async () => {
+    const opened = await openConnection(settings);
+    if (opened.ok) t.after(opened.value.close);
+    return !opened.ok;
+  });
+  assert.equal(await check(server.address, openConnection, null), 'gone');
+  assert.equal(await check(server.address, openConnection, probe.value), 'there');
+  // The server reads nothing, so most of these bytes stay unacknowledged.
+  void probe.value.call(['ECHO', 'x'.repeat(16_000_000)], PATIENCE_MS);
+  assert.equal(await probe.value.isDelivered?.(), false);
+});
