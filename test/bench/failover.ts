@@ -3,6 +3,8 @@
  * what of the acknowledged is gone afterwards. Both run over three servers (two in the master's IDC, one in the other)
  * on loopback; systems take turns, and each is whole again before its next turn.
  */
+import { whyNoSites } from '../support/sites.ts';
+import { GOAL_SILENT_RATIO, measureSilentHost } from './partition.ts';
 import type { Benchmark, Outcome, Progress, Size } from './benchmark.ts';
 import { median, rounded } from './samples.ts';
 import { startPolluxSystem } from './writing/pollux-system.ts';
@@ -132,7 +134,7 @@ async function turnOrAnew(system: System, name: SystemName, results: Results, si
   }
 }
 
-async function measure(size: Size, progress: Progress): Promise<Outcome> {
+async function measureOnLoopback(size: Size, progress: Progress): Promise<Outcome> {
   const systems = new Map<SystemName, System>();
   const results: Record<SystemName, Results> = {
     pollux: { kills: [], moves: [], stuck: 0, first: null },
@@ -166,7 +168,21 @@ async function measure(size: Size, progress: Progress): Promise<Outcome> {
   }
 }
 
+/** Only a host with a network of its own can fall silent. A stopped process on loopback is a busy one. */
+async function measure(size: Size, progress: Progress): Promise<Outcome> {
+  const outcome = await measureOnLoopback(size, progress);
+  const missing = await whyNoSites();
+  if (missing !== null) return { ...outcome, details: { ...outcome.details, silentHost: `LEFT OUT: ${missing}` } };
+  const silentHost = await measureSilentHost(size, progress);
+  return {
+    ...outcome,
+    met: outcome.met && silentHost.ratio <= GOAL_SILENT_RATIO && silentHost.pollux.lost === 0,
+    goal: `${outcome.goal}; a silent host costs at most ${GOAL_SILENT_RATIO} of Sentinel's`,
+    details: { ...outcome.details, silentHost },
+  };
+}
+
 export const failover: Benchmark = {
-  summary: 'a master is killed, and one is moved, against Redis Sentinel',
+  summary: 'a master is killed, is moved, and falls silent, against Redis Sentinel',
   measure,
 };

@@ -16,7 +16,7 @@ const GOAL_IDC_MS = 2_000;
 const LOAD = { lanesPerTarget: 8, pauseMs: 5 } as const;
 const SIZES = {
   full: { rounds: 5, trafficMs: 1_500, cutMs: 6_000, layouts: ['2+1', '2+2'] },
-  tiny: { rounds: 1, trafficMs: 300, cutMs: 4_000, layouts: ['2+1'] },
+  tiny: { rounds: 1, trafficMs: 1_500, cutMs: 4_000, layouts: ['2+1'] },
 } as const satisfies Record<Size, unknown>;
 
 const LAYOUTS = {

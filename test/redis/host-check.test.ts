@@ -14,7 +14,7 @@ import { serverFor } from '../support/redis-group.ts';
 
 function check(address: string, open: OpenConnection, connection: Connection | null): Promise<HostState> {
   return new Promise((found) => {
-    const watch = new HostChecks({ timers: systemTimers(), openConnection: open }).watch(address, found);
+    const watch = new HostChecks({ timers: systemTimers, openConnection: open }).watch(address, found);
     watch.probed({ kind: 'answeredError', answerMs: 1, error: '' });
     watch.probing(connection);
   });

@@ -10,16 +10,18 @@ import type { ActionContext } from './context.ts';
 import { dropLink, makeRoom, readLink, reconnect } from './links.ts';
 import { admitReaders, pointReader, releaseReader } from './readers.ts';
 
-/** A server that runs a script takes a login, but creates no user. So this uses the user that the session has already. */
-async function endScript({ settings, target }: ActionContext): Promise<SteerOutcome> {
+/** A server that runs a script takes a login, but creates no user. Without a session, this logs in as its last user. */
+async function endScript(context: ActionContext): Promise<SteerOutcome> {
+  const { settings, target } = context;
   const username = steeringUser(target);
   const password = derivePassword(settings.steeringSecret, target, username);
-  const session = await openAs(settings, target, { username, password });
+  const standing = await context.session();
+  const session = standing.ok ? standing : await openAs(settings, target, { username, password });
   if (!session.ok) return failed(session);
   let ended = await session.value.ask(['SCRIPT', 'KILL']);
   if (!ended.ok && ended.detail.includes('FUNCTION KILL'))
     ended = await session.value.ask(['FUNCTION', 'KILL']);
-  session.value.close();
+  if (!standing.ok) session.value.close();
   return ended.ok ? done(null) : failed(ended);
 }
 

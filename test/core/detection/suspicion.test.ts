@@ -9,6 +9,7 @@ import {
   type VantageInput,
 } from '../../../src/core/detection/suspicion.ts';
 import { incarnation } from '../../../src/core/primitives/identifiers.ts';
+import { patienceOf } from '../../../src/core/state/groups/settings.ts';
 import {
   A2,
   answered,
@@ -56,6 +57,49 @@ describe('suspicion', () => {
   const linkDown = (replica: typeof A2, atMs: number) =>
     follower(replica, [atMs, answered(slaveReport(1n, { linkUp: false, lastReceivedSecondsAgo: -1 }))]);
   const linkUp = (replica: typeof A2, atMs: number) => follower(replica, [atMs, answered(slaveReport(1n))]);
+
+  const patience = patienceOf({ detectionMs: 1_000 });
+  const hostIs = (host: 'there' | 'gone'): Seen => [10_350, { kind: 'silent', waitedMs: 0, host }, true];
+
+  test('a busy master gets the patience, or the detection time that somebody has chosen', () => {
+    const master = evidenceOf(lost[0], hostIs('there'));
+    for (const [settings, waitedMs] of [
+      [{ detectionMs: 1_000 }, 5_000],
+      [{ detectionMs: 2_000 }, 2_000],
+      [{ detectionMs: 2_000, patienceMs: 30_000 }, 30_000],
+    ] as const) {
+      const input = { master, detectionMs: settings.detectionMs, patience: patienceOf(settings) };
+      assert.doesNotMatch(judge(9_999 + waitedMs, input), /suspect/);
+      assert.equal(judge(10_000 + waitedMs, input), 'suspect silence');
+    }
+  });
+
+  test('a proxy that accepts connections gains a dead server no patience', () => {
+    const master = evidenceOf(lost[0], lost[1], hostIs('there'));
+    assert.equal(judge(11_500, { master, patience, followers: [linkDown(A2, 11_400)] }), 'suspect silence');
+    assert.equal(judge(11_500, { master, patience, followers: [linkUp(A2, 11_400)] }), 'held');
+  });
+
+  test('a host that is gone under traffic is suspected early, on the word of a slave and with default times', () => {
+    const flow = Array.from({ length: 10 }, (_, nth): Seen => [9_100 + 100 * nth, answered(masterReport({ offset: BigInt(nth) }))]);
+    const master = evidenceOf(...flow, hostIs('gone'));
+    const followers = [follower(A2, [10_100, answered(slaveReport(9n))], [10_300, answered(slaveReport(9n))])];
+    assert.equal(judge(10_350, { master, followers, patience }), 'suspect gone');
+    assert.equal(judge(10_350, { master, patience }), 'alive');
+    assert.equal(judge(10_350, { master, followers, patience: patienceOf({ detectionMs: 1_001 }) }), 'alive');
+  });
+
+  test('a read-only master is suspected after the patience, unless somebody has set up another master', () => {
+    const asSlave = (linkUp: boolean) => {
+      const outcome = answered(slaveReport(1n, { linkUp }, { incarnation: LIFE }));
+      return { patience, master: evidenceOf([10_000, outcome], [14_900, outcome]) };
+    };
+    assert.equal(judge(14_999, asSlave(false)), 'held alert');
+    assert.equal(judge(15_000, asSlave(false)), 'suspect readOnly');
+    assert.equal(judge(15_000, asSlave(true)), 'held alert');
+    const followers = [follower(A2, [14_900, answered(masterReport())])];
+    assert.equal(judge(15_000, { ...asSlave(false), followers }), 'held alert');
+  });
 
   test('silence is suspected after the detection time, not before; an error answer breaks it', () => {
     assert.equal(judge(10_999), 'alive');

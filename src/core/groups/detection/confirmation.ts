@@ -54,6 +54,7 @@ function testifyAfresh(
   suspect: Suspect,
   now: Instant,
   say: (testimony: Testimony, now: Instant) => void,
+  probedMs = 0,
 ): void {
   const { ref } = suspect;
   const { site } = context.options;
@@ -62,6 +63,9 @@ function testifyAfresh(
     say({ site, verdict: 'neverReached', detail: 'unknown here' }, now);
     return;
   }
+  const { group, replica } = known;
+  const timeoutMs = probeTimeMs(vantageOf(context, group, suspect, now));
+  const isLast = probedMs + timeoutMs >= Math.min(CONFIRMATION_PROBE_MS, group.detectionMs);
   const probeId = context.takeId();
   const [oldest] = probes.keys();
   if (probes.size >= LIMITS.confirmationProbes && oldest !== undefined) probes.delete(oldest);
@@ -71,29 +75,31 @@ function testifyAfresh(
     if (probed === null) return;
     const vantage = vantageOf(context, probed.group, suspect, at);
     const brokerSiteHeard = context.hearsSite(probed.replica.site, at);
-    say(testify({ ...vantage, site, freshProbe, brokerSiteHeard }), at);
+    const testimony = testify({ ...vantage, site, freshProbe, brokerSiteHeard });
+    if (isLast || testimony.verdict === 'dead' || freshProbe.outcome.kind !== 'silent') say(testimony, at);
+    else testifyAfresh(context, probes, suspect, at, say, probedMs + timeoutMs);
   });
-  const { group, replica } = known;
   context.emit({
     kind: 'probe',
     broker: group.kind,
     probeId,
     target: { ...ref, address: replica.endpoints.client },
-    timeoutMs: probeTimeMs(vantageOf(context, group, suspect, now)),
+    timeoutMs,
   });
 }
 
-/** For a host that may be gone. The node's own check of the host decides then, and ends within this time. */
-const SHORT_PROBE_MS = 100;
+/** A short probe gets this time, beside the three round trips to connect, log in and ask. */
+const SHORT_PROBE_MS = 30;
 
+/** While a host may be gone, a node probes briefly and repeatedly. So it testifies as soon as its own check has ended. */
 function probeTimeMs(vantage: VantageInput): number {
   const { master, patience, detectionMs, now } = vantage;
+  const fullMs = Math.min(CONFIRMATION_PROBE_MS, detectionMs);
+  if (patience?.hurriesWhenGone !== true || master?.link !== 'up' || master.host === 'there') return fullMs;
   const isEarly =
-    patience?.hurriesWhenGone === true &&
-    master?.link === 'up' &&
-    now.monotonicMs > lostByMs(vantage) &&
-    now.monotonicMs + CONFIRMATION_PROBE_MS < (master.heardAtMs ?? 0) + detectionMs;
-  return isEarly || isGone(vantage) ? SHORT_PROBE_MS : Math.min(CONFIRMATION_PROBE_MS, detectionMs);
+    now.monotonicMs > lostByMs(vantage) && now.monotonicMs + fullMs < (master.heardAtMs ?? 0) + detectionMs;
+  const shortMs = Math.round(SHORT_PROBE_MS + 3 * (master.answerMs ?? 0));
+  return isEarly || isGone(vantage) ? Math.min(shortMs, fullMs) : fullMs;
 }
 
 function findServer(context: Context, { ref }: Suspect) {

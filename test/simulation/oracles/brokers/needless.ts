@@ -46,6 +46,8 @@ export function nobodyNeedlessly({ tier, committed }: Case): BrokerOracle {
       .group(key)
       ?.byReplica.get(master ?? '');
     const process = server?.process ?? null;
+    // It answers BUSY to everybody, and nobody can end that.
+    if (server?.trouble === 'scriptThatWrote') return null;
     const isItself = process !== null && process.runId === reigns.at(-1)?.incarnation;
     return isItself && server?.stopped === false && !process.loading && process.link.master === null
       ? process

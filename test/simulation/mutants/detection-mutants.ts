@@ -1,0 +1,42 @@
+/** Mistakes in telling a busy master, a lost one and one that cannot serve apart. */
+import type { Mutant } from './mutant.ts';
+
+const SUSPICION = 'src/core/detection/suspicion.ts';
+
+export const DETECTION_MUTANTS: readonly Mutant[] = [
+  {
+    name: 'take-a-full-backlog-for-a-lost-host',
+    file: 'src/core/detection/evidence.ts',
+    find: "kept.host === 'there' ? kept : ",
+    replace: '',
+    scenario: 'busy-master-with-a-full-backlog',
+  },
+  {
+    name: 'remove-the-slaves-of-a-busy-master',
+    file: SUSPICION,
+    find: 'if (awaitsPing(input, master))',
+    replace: 'if (false)',
+    scenario: 'busy-master-with-a-full-backlog',
+  },
+  {
+    name: 'hurry-without-a-flow-of-writes',
+    file: SUSPICION,
+    find: 'const FLOWING_RISES = 8;',
+    replace: 'const FLOWING_RISES = 0;',
+    scenario: 'nodes-shut-out-under-sparse-writes',
+  },
+  {
+    name: 'overlook-writes-after-the-last-answer',
+    file: SUSPICION,
+    find: 'stillReceiving(followers, masterAddress, lostMs, lostMs, input) !== null',
+    replace: 'false',
+    scenario: 'nodes-shut-out-before-writes-end',
+  },
+  {
+    name: 'leave-a-master-that-cannot-save',
+    file: 'src/redis/prober.ts',
+    find: "ping.detail.includes('MISCONF')",
+    replace: 'false',
+    scenario: 'master-that-cannot-save',
+  },
+].map((mutant) => ({ ...mutant, profile: 'detection' as const }));
