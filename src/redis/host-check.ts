@@ -111,6 +111,7 @@ export class HostChecks {
     ]);
     if (opened.ok) opened.value.close();
     if (opened.ok || isDelivered === true) return 'there';
-    return opened.kind === 'silent' ? 'gone' : null;
+    // A node that could not even try has learned nothing.
+    return opened.kind === 'silent' && !('obstacle' in opened) ? 'gone' : null;
   }
 }

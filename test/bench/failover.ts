@@ -4,8 +4,8 @@
  * on loopback; systems take turns, and each is whole again before its next turn.
  */
 import { whyNoSites } from '../support/sites.ts';
-import { GOAL_SILENT_RATIO, measureSilentHost } from './partition.ts';
 import type { Benchmark, Outcome, Progress, Size } from './benchmark.ts';
+import { GOAL_SILENT_RATIO, measureSilentHost } from './partition.ts';
 import { median, rounded } from './samples.ts';
 import { startPolluxSystem } from './writing/pollux-system.ts';
 import { NeverWroteAgain, type RoundResult, round } from './writing/round.ts';
@@ -172,7 +172,8 @@ async function measureOnLoopback(size: Size, progress: Progress): Promise<Outcom
 async function measure(size: Size, progress: Progress): Promise<Outcome> {
   const outcome = await measureOnLoopback(size, progress);
   const missing = await whyNoSites();
-  if (missing !== null) return { ...outcome, details: { ...outcome.details, silentHost: `LEFT OUT: ${missing}` } };
+  if (missing !== null)
+    return { ...outcome, details: { ...outcome.details, silentHost: `LEFT OUT: ${missing}` } };
   const silentHost = await measureSilentHost(size, progress);
   return {
     ...outcome,

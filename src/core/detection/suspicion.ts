@@ -5,7 +5,13 @@
 import type { Incarnation, ReplicaId } from '../primitives/identifiers.ts';
 import type { Instant } from '../primitives/instant.ts';
 import type { Patience } from '../state/groups/settings.ts';
-import { CONFIRMATION_PROBE_MS, isHostGone, type ReplicaEvidence, type ServerReport } from './evidence.ts';
+import {
+  CONFIRMATION_PROBE_MS,
+  isHostGone,
+  type ReplicaEvidence,
+  type ServerReport,
+  SILENT_LINK_SECONDS,
+} from './evidence.ts';
 
 /*
  * What slaves testify of their master. A link that says `up` proves nothing: with the master stopped it stays up until
@@ -23,9 +29,6 @@ const PING_SLACK_MS = 100;
  */
 export const pingShowsMs = (probeIntervalMs: number): number =>
   PING_PERIOD_MS + 2 * probeIntervalMs + PING_SLACK_MS;
-
-/** Two pings in a row that were late leave a slave less behind than this. */
-const SILENT_LINK_SECONDS = 3;
 
 /**
  * How long a slave's link has certainly brought nothing, although it says `up`: a network that drops packets leaves it

@@ -81,9 +81,14 @@ describe('suspicion', () => {
   });
 
   test('a host that is gone under traffic is suspected early, on the word of a slave and with default times', () => {
-    const flow = Array.from({ length: 10 }, (_, nth): Seen => [9_100 + 100 * nth, answered(masterReport({ offset: BigInt(nth) }))]);
+    const flow = Array.from(
+      { length: 10 },
+      (_, nth): Seen => [9_100 + 100 * nth, answered(masterReport({ offset: BigInt(nth) }))],
+    );
     const master = evidenceOf(...flow, hostIs('gone'));
-    const followers = [follower(A2, [10_100, answered(slaveReport(9n))], [10_300, answered(slaveReport(9n))])];
+    const followers = [
+      follower(A2, [10_100, answered(slaveReport(9n))], [10_300, answered(slaveReport(9n))]),
+    ];
     assert.equal(judge(10_350, { master, followers, patience }), 'suspect gone');
     assert.equal(judge(10_350, { master, patience }), 'alive');
     assert.equal(judge(10_350, { master, followers, patience: patienceOf({ detectionMs: 1_001 }) }), 'alive');
@@ -91,7 +96,7 @@ describe('suspicion', () => {
 
   test('a read-only master is suspected after the patience, unless somebody has set up another master', () => {
     const asSlave = (linkUp: boolean) => {
-      const outcome = answered(slaveReport(1n, { linkUp }, { incarnation: LIFE }));
+      const outcome = answered(slaveReport(1n, { linkUp, lastReceivedSecondsAgo: 0 }, { incarnation: LIFE }));
       return { patience, master: evidenceOf([10_000, outcome], [14_900, outcome]) };
     };
     assert.equal(judge(14_999, asSlave(false)), 'held alert');

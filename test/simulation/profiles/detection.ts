@@ -124,7 +124,8 @@ const EPISODES = {
     writes: 'steady',
     play: (stage) => {
       loseHost(stage);
-      return demandNewReign(stage.life, 250, 750);
+      // Under `async` the fenced group waits a second for the master, which alone may hold the last writes.
+      return demandNewReign(stage.life, 250, committedOf(stage.life).policy === 'async' ? 1_550 : 550);
     },
   },
   frozen: {
