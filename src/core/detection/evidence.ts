@@ -112,7 +112,7 @@ const SMOOTHING = 1 / 8;
 /** Proof that a slave received bytes of its master's stream later than `afterMs`. */
 type Receipt = { readonly afterMs: number; readonly fromAddress: string };
 
-/** Why a server that answers serves no writer. `readOnly`: it is a slave, and has no master that works. */
+/** Why a server that answers serves no writer. `readOnly`: it is a slave without a link. */
 type Inability = { readonly cause: DiskFailure | 'script' | 'readOnly'; readonly sinceMs: number };
 
 /** The last sample of a server's offset, and how many samples in a row were higher than the one before. */
@@ -211,18 +211,13 @@ function flowAfter(flow: Flow | null, { offset }: ServerReport, atMs: number): F
   return { offset, atMs, rises: flow !== null && offset > flow.offset ? flow.rises + 1 : 0 };
 }
 
-/** Two pings in a row that were late leave a slave less behind than this. */
-export const SILENT_LINK_SECONDS = 3;
-
 /** The cause that an answer shows, if any. */
 function inabilityIn(outcome: ProbeOutcome): Inability['cause'] | null {
   if (outcome.kind === 'answeredError') return /\bBUSY /.test(outcome.error) ? 'script' : null;
   if (outcome.kind !== 'answered') return null;
   const { follows, diskFailure = null } = outcome.report;
   if (follows === null) return diskFailure;
-  // A master that was told to follow its own slave has a link that is up, and brings nothing.
-  const receives = follows.linkUp && follows.lastReceivedSecondsAgo < SILENT_LINK_SECONDS;
-  return receives || follows.syncing ? null : 'readOnly';
+  return follows.linkUp ? null : 'readOnly';
 }
 
 function inabilityAfter(kept: Inability | null, outcome: ProbeOutcome, atMs: number): Inability | null {

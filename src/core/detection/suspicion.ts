@@ -10,7 +10,6 @@ import {
   isHostGone,
   type ReplicaEvidence,
   type ServerReport,
-  SILENT_LINK_SECONDS,
 } from './evidence.ts';
 
 /*
@@ -29,6 +28,9 @@ const PING_SLACK_MS = 100;
  */
 export const pingShowsMs = (probeIntervalMs: number): number =>
   PING_PERIOD_MS + 2 * probeIntervalMs + PING_SLACK_MS;
+
+/** Two pings in a row that were late leave a slave less behind than this. */
+const SILENT_LINK_SECONDS = 3;
 
 /**
  * How long a slave's link has certainly brought nothing, although it says `up`: a network that drops packets leaves it
@@ -244,6 +246,8 @@ export function judgeInability(input: Evidenced): Extract<Suspicion, { kind: 'su
   if (path === 'script' && overMs >= END_SCRIPT_MS)
     return { kind: 'suspect', path, detail: 'it runs a script that does not end' };
   if (path !== 'readOnly' || overMs < 0) return null;
+  // A resync holds the failover back, but does not renew the patience: a refused one shows for a moment, again and again.
+  if (input.master?.answered?.report.follows?.syncing === true) return null;
   // Somebody may have made another server the master on purpose. A failover would discard what that one has taken.
   const hasRival = input.followers.some(({ evidence }) => evidence?.answered?.report.role !== 'slave');
   return hasRival ? null : { kind: 'suspect', path, detail: STEERED };

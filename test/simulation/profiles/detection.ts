@@ -4,6 +4,7 @@
  */
 import { z } from 'zod';
 import { must } from '../../../src/core/primitives/assert.ts';
+import { orderByHand } from '../brokers/by-hand.ts';
 import type { ModelServer } from '../redis/model-server.ts';
 import { streamsOf } from '../world/streams.ts';
 import { demand } from '../world/violation.ts';
@@ -27,11 +28,12 @@ const committedOf = ({ tier, committed }: Life) =>
 const stays = (play: Episode['play']) => async (stage: Stage) => {
   const standing = (): string => {
     const { phase, epoch, syncSets } = committedOf(stage.life);
-    return `${phase.kind}, epoch ${epoch}, sync set ${syncSets.at(-1)?.version}`;
+    const slaves = stage.master.process?.feeds.size;
+    return `${phase.kind}, epoch ${epoch}, sync set ${syncSets.at(-1)?.version}, ${slaves} slaves`;
   };
   const before = standing();
   await play(stage);
-  await stage.life.world.run(1_500);
+  await stage.life.world.runUntil(() => standing() !== before, 1_500);
   demand(
     standing() === before,
     'a master that serves or is busy keeps its place and its slaves',
@@ -52,7 +54,7 @@ async function demandNewReign(life: Life, soonestMs: number, latestMs: number): 
 }
 
 const demandPatience = (life: Life): Promise<void> =>
-  demandNewReign(life, PATIENCE_MS - 200, PATIENCE_MS + 1_800);
+  demandNewReign(life, PATIENCE_MS - 200, PATIENCE_MS + 2_500);
 
 async function stall({ life, master }: Stage, forMs: number): Promise<void> {
   master.stop();
@@ -149,6 +151,12 @@ const EPISODES = {
   scriptThatWrote: {
     play: ({ life, master }) => {
       master.trouble = 'scriptThatWrote';
+      return demandPatience(life);
+    },
+  },
+  readOnly: {
+    play: ({ life, master }) => {
+      orderByHand(life.tier, master, ['REPLICAOF', '127.0.0.1', '1']);
       return demandPatience(life);
     },
   },

@@ -355,11 +355,11 @@ test('probes tell a silent, a refused, a full and an answering server apart', as
   const kinds = async (forMs: number): Promise<string[]> => {
     seen.length = 0;
     await ground.run(forMs);
-    return [...new Set(seen.map(({ outcome, fresh }) => `${fresh ? 'fresh ' : ''}${outcome.kind}`))];
+    return [...new Set(seen.map(({ outcome, fresh }) => 'host' in outcome ? `host ${outcome.host}` : `${fresh ? 'fresh ' : ''}${outcome.kind}`))];
   };
   assert.deepEqual(await kinds(450), ['fresh answered', 'answered']);
   ground.of('m').stop();
-  assert.deepEqual(await kinds(900), ['silent', 'fresh silent']);
+  assert.deepEqual(await kinds(900), ['host there', 'silent', 'fresh silent']);
   ground.of('m').continue();
   assert.deepEqual((await kinds(700)).at(-1), 'answered');
   ground.of('m').kill();
@@ -367,7 +367,7 @@ test('probes tell a silent, a refused, a full and an answering server apart', as
   ground.of('m').start();
   assert.deepEqual(await kinds(300), ['fresh answered', 'answered']);
   ground.network.cut('witness', 'idc-a', 'steering');
-  assert.deepEqual(await kinds(1_000), ['silent', 'fresh silent']);
+  assert.deepEqual(await kinds(1_000), ['host gone', 'silent', 'fresh silent']);
   ground.network.healAll();
   assert.equal((await kinds(1_000)).at(-1), 'answered');
   ground.of('m').process?.settings.set('maxclients', '0');
