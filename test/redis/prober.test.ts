@@ -1,5 +1,7 @@
 import assert from 'node:assert/strict';
 import { EventEmitter, once } from 'node:events';
+import { mkdirSync } from 'node:fs';
+import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import type { Observation, ProbeOutcome } from '../../src/core/detection/evidence.ts';
 import type { DriverPort } from '../../src/core/node/ports.ts';
@@ -218,4 +220,18 @@ test('a fresh probe opens a connection of its own and ends within its time', asy
   assert.ok(performance.now() - startedMs < 1_000);
   const nowhere = { ...targetOf(server, 'a'), address: `127.0.0.1:${await freePort()}` };
   assert.equal((await driver.probeFresh(nowhere, 1_000)).outcome.kind, 'refused');
+});
+
+test('a failed snapshot is reported only while the server refuses writes for it', async (t) => {
+  const server = await serverFor(t, { config: ['save 3600 1'] });
+  const [driver, client] = [createTestDriver(t), server.client()];
+  const reported = async () => {
+    const { outcome } = await driver.probeFresh(targetOf(server, 'a'), 10_000);
+    return outcome.kind === 'answered' ? outcome.report.diskFailure : outcome.kind;
+  };
+  mkdirSync(join(server.directory, 'dump.rdb'));
+  await client.bgsave();
+  await eventually(reported, (failure) => failure === 'snapshot');
+  await client.config('SET', 'stop-writes-on-bgsave-error', 'no');
+  assert.equal(await reported(), undefined);
 });

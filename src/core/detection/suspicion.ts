@@ -5,12 +5,7 @@
 import type { Incarnation, ReplicaId } from '../primitives/identifiers.ts';
 import type { Instant } from '../primitives/instant.ts';
 import type { Patience } from '../state/groups/settings.ts';
-import {
-  CONFIRMATION_PROBE_MS,
-  isHostGone,
-  type ReplicaEvidence,
-  type ServerReport,
-} from './evidence.ts';
+import { CONFIRMATION_PROBE_MS, isHostGone, type ReplicaEvidence, type ServerReport } from './evidence.ts';
 
 /*
  * What slaves testify of their master. A link that says `up` proves nothing: with the master stopped it stays up until

@@ -73,8 +73,8 @@ async function shutNodesOut({ life, master, dice }: Stage, forMs: number): Promi
 }
 
 const firewall = stays(async (stage) => {
-  for (let turn = 0; turn < 2; turn += 1) {
-    await shutNodesOut(stage, stage.dice.between(300, 1_100));
+  for (const longestMs of [1_100, 4_000]) {
+    await shutNodesOut(stage, stage.dice.between(300, longestMs));
     await stage.life.world.run(1_200);
   }
 });

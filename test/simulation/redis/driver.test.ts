@@ -355,7 +355,13 @@ test('probes tell a silent, a refused, a full and an answering server apart', as
   const kinds = async (forMs: number): Promise<string[]> => {
     seen.length = 0;
     await ground.run(forMs);
-    return [...new Set(seen.map(({ outcome, fresh }) => 'host' in outcome ? `host ${outcome.host}` : `${fresh ? 'fresh ' : ''}${outcome.kind}`))];
+    return [
+      ...new Set(
+        seen.map(({ outcome, fresh }) =>
+          'host' in outcome ? `host ${outcome.host}` : `${fresh ? 'fresh ' : ''}${outcome.kind}`,
+        ),
+      ),
+    ];
   };
   assert.deepEqual(await kinds(450), ['fresh answered', 'answered']);
   ground.of('m').stop();
