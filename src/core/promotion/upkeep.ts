@@ -24,6 +24,8 @@ type Task =
     }
   /** On a master, around a planned move. Listing its connections costs more than the rest. */
   | { readonly kind: 'readPrograms'; readonly withReceivers: boolean }
+  /** On a master that answers BUSY: ends its script or function, unless that has written. From feature level 4. */
+  | { readonly kind: 'endScript' }
   /** The users of readers become exactly these. A master takes only exporters. */
   | { readonly kind: 'admitReaders'; readonly readers: readonly Reader[] }
   /** On an outside replica: follows one of `sources`, if its upstream or its lineage shows that it is the group's. */

@@ -21,6 +21,7 @@ const taskSchema = z.discriminatedUnion('kind', [
     upstreamAddress: addressSchema,
   }),
   z.looseObject({ kind: z.literal('readPrograms'), withReceivers: z.boolean() }),
+  z.looseObject({ kind: z.literal('endScript') }),
   z.looseObject({ kind: z.literal('admitReaders'), readers: z.array(readerSchema) }),
   z.looseObject({
     kind: z.literal('pointReader'),

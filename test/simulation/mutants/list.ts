@@ -2,6 +2,7 @@
 
 import { CLOCK_MUTANTS } from './clock-mutants.ts';
 import { CONSENSUS_MUTANTS } from './consensus-mutants.ts';
+import { DETECTION_MUTANTS } from './detection-mutants.ts';
 import { FAILOVER_MUTANTS } from './failover-mutants.ts';
 import { IDENTITY_MUTANTS } from './identity-mutants.ts';
 import { LINK_MUTANTS } from './link-mutants.ts';
@@ -15,6 +16,7 @@ export const MUTANTS: readonly Mutant[] = [
   ...FAILOVER_MUTANTS,
   ...CLOCK_MUTANTS,
   ...MOVE_MUTANTS,
+  ...DETECTION_MUTANTS,
   ...IDENTITY_MUTANTS,
   ...RESTART_MUTANTS,
   ...SERVER_CHANGE_MUTANTS,

@@ -7,10 +7,11 @@ import type { Context } from '../../context/context.ts';
 import type { Suspect } from '../../context/group-run.ts';
 import { Confirmations, type Round } from '../../detection/confirmation.ts';
 import { CONFIRMATION_PROBE_MS, type Observation, type Testimony } from '../../detection/evidence.ts';
-import type { VantageInput } from '../../detection/suspicion.ts';
+import { isGone, lostByMs, type VantageInput } from '../../detection/suspicion.ts';
 import { testify } from '../../detection/testimony.ts';
 import type { Instant } from '../../primitives/instant.ts';
 import { LIMITS } from '../../primitives/limits.ts';
+import { patienceOf } from '../../state/groups/settings.ts';
 import { findGroup, findReplica } from '../../state/queries.ts';
 import type { BrokerGroup } from '../../state/state.ts';
 
@@ -53,6 +54,7 @@ function testifyAfresh(
   suspect: Suspect,
   now: Instant,
   say: (testimony: Testimony, now: Instant) => void,
+  probedMs = 0,
 ): void {
   const { ref } = suspect;
   const { site } = context.options;
@@ -61,6 +63,9 @@ function testifyAfresh(
     say({ site, verdict: 'neverReached', detail: 'unknown here' }, now);
     return;
   }
+  const { group, replica } = known;
+  const timeoutMs = probeTimeMs(vantageOf(context, group, suspect, now));
+  const isLast = probedMs + timeoutMs >= Math.min(CONFIRMATION_PROBE_MS, group.detectionMs);
   const probeId = context.takeId();
   const [oldest] = probes.keys();
   if (probes.size >= LIMITS.confirmationProbes && oldest !== undefined) probes.delete(oldest);
@@ -70,16 +75,31 @@ function testifyAfresh(
     if (probed === null) return;
     const vantage = vantageOf(context, probed.group, suspect, at);
     const brokerSiteHeard = context.hearsSite(probed.replica.site, at);
-    say(testify({ ...vantage, site, freshProbe, brokerSiteHeard }), at);
+    const testimony = testify({ ...vantage, site, freshProbe, brokerSiteHeard });
+    if (isLast || testimony.verdict === 'dead' || freshProbe.outcome.kind !== 'silent') say(testimony, at);
+    else testifyAfresh(context, probes, suspect, at, say, probedMs + timeoutMs);
   });
-  const { group, replica } = known;
   context.emit({
     kind: 'probe',
     broker: group.kind,
     probeId,
     target: { ...ref, address: replica.endpoints.client },
-    timeoutMs: Math.min(CONFIRMATION_PROBE_MS, group.detectionMs),
+    timeoutMs,
   });
+}
+
+/** A short probe gets this time, beside the three round trips to connect, log in and ask. */
+const SHORT_PROBE_MS = 30;
+
+/** While a host may be gone, a node probes briefly and repeatedly. So it testifies as soon as its own check has ended. */
+function probeTimeMs(vantage: VantageInput): number {
+  const { master, patience, detectionMs, now } = vantage;
+  const fullMs = Math.min(CONFIRMATION_PROBE_MS, detectionMs);
+  if (patience?.hurriesWhenGone !== true || master?.link !== 'up' || master.host === 'there') return fullMs;
+  const isEarly =
+    now.monotonicMs > lostByMs(vantage) && now.monotonicMs + fullMs < (master.heardAtMs ?? 0) + detectionMs;
+  const shortMs = Math.round(SHORT_PROBE_MS + 3 * (master.answerMs ?? 0));
+  return isEarly || isGone(vantage) ? Math.min(shortMs, fullMs) : fullMs;
 }
 
 function findServer(context: Context, { ref }: Suspect) {
@@ -96,6 +116,7 @@ export function vantageOf(
   now: Instant,
 ): VantageInput {
   const master = findReplica(group, ref.replica);
+  const reigns = group.kind === 'redis' && group.phase.kind === 'active' && group.master === ref.replica;
   return {
     master: context.evidenceStore.of(ref),
     incarnation,
@@ -107,6 +128,7 @@ export function vantageOf(
         evidence: context.evidenceStore.of({ group: group.key, replica: replica.id }),
       })),
     detectionMs: group.detectionMs,
+    ...(reigns && { patience: patienceOf(group) }),
     probeIntervalMs: context.options.probeIntervalMs,
     now,
     watchingSinceMs: context.watchingSinceMs.get(group.key) ?? now.monotonicMs,
