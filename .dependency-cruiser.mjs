@@ -11,6 +11,7 @@ const core = (...folders) => folders.map((folder) => `^src/core/${folder}/`);
 const edge = core('primitives', 'state', 'detection', 'routing', 'promotion', 'context', 'node');
 
 const connections = '^src/connections/';
+const dialing = '^src/dialing/';
 
 const mayImport = {
   'src/core/primitives': [],
@@ -35,6 +36,7 @@ const mayImport = {
   'src/core/adoption': core('primitives', 'state', 'context', 'groups', 'node'),
   'src/contract': [...core('primitives'), ...npm('zod')],
   'src/connections': [...core('primitives', 'routing'), node],
+  'src/dialing': [node],
   'src/backup': [
     ...core('primitives', 'state', 'node'),
     '^src/platform/disk-log/durable-names',
@@ -51,18 +53,19 @@ const mayImport = {
     node,
   ],
   'src/sentinel': [connections, ...edge, ...core('adoption'), ...npm('zod'), node],
-  'src/redis': [...edge, ...core('adoption'), ...npm('ioredis', 'zod'), node],
+  'src/redis': [dialing, ...edge, ...core('adoption'), ...npm('ioredis', 'zod'), node],
   'src/rocketmq/wire': [...core('primitives'), ...npm('zod'), node],
   'src/rocketmq/listener': [connections, ...edge, ...core('rocketmq-sets'), '^src/rocketmq/wire/', node],
-  'src/rocketmq/client': [connections, ...edge, '^src/rocketmq/wire/', node],
+  'src/rocketmq/client': [dialing, connections, ...edge, '^src/rocketmq/wire/', node],
   'src/platform': [
+    dialing,
     ...edge,
     '^src/core/raft/types',
     ...npm('classic-level', 'pino', 'prom-client', 'zod'),
     node,
   ],
   // The npm package `node` stands for the types of Node, which the declarations refer to.
-  'src/sdk': [...core('primitives'), '^src/contract/', ...npm('ioredis', 'node'), node],
+  'src/sdk': [dialing, ...core('primitives'), '^src/contract/', ...npm('ioredis', 'node'), node],
   'src/cli': [
     ...core('primitives'),
     '^src/contract/',

@@ -106,6 +106,10 @@ export const configurationSchema = z
             caFile: z.string().min(1),
             certificateFile: z.string().optional(),
             keyFile: z.string().optional(),
+            /** The name in every server's certificate, where that is not its declared host. */
+            serverName: z.string().min(1).optional(),
+            /** False accepts every certificate of the authority, as Redis itself does. */
+            verifyName: z.boolean().optional(),
           })
           .optional(),
         /** Sends these logins unasked to a declared address whose server has lost pollux's users. */

@@ -209,7 +209,7 @@ function openBrokers(
   const ports = { ...parts, timers: systemTimers };
   const heartbeats = new HttpBrokers(ports);
   const drivers = new Map<BrokerKind, DriverPort>([['http', heartbeats]]);
-  const redis = redisSettingsOf(configuration, secret);
+  const redis = redisSettingsOf(configuration, secret, parts.logger);
   if (redis !== null) drivers.set('redis', createRedisDriver(redis, ports));
   return { drivers, heartbeats, rocketmq: new BrokerClient({ ...ports, dialGuard: parts.guards.ofDials() }) };
 }

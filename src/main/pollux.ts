@@ -6,6 +6,9 @@
 import { Command } from 'commander';
 import { EXIT } from '../cli/outcome.ts';
 import { runCli } from '../cli/run.ts';
+import { fetchThrough } from '../dialing/fetch.ts';
+import { lookupsInChild } from '../dialing/lookups.ts';
+import { Resolver } from '../dialing/resolver.ts';
 import type { ServeOptions } from './serve.ts';
 import { polluxVersion } from './version.ts';
 
@@ -37,7 +40,8 @@ process.exitCode = await runCli(
     stderr: process.stderr,
     env: process.env,
     isTTY: process.stdout.isTTY === true,
-    fetch: globalThis.fetch,
+    // A lookup in this process would keep a finished command from ending.
+    fetch: fetchThrough(new Resolver(lookupsInChild())),
     version: polluxVersion(),
   },
   [serve],

@@ -1,12 +1,13 @@
 /**
  * Makes the options of drivers and listeners from a node's configuration: the Redis driver, the client of Sentinels, the listener
- * for clients of Sentinel, and the table of address ranges. Certificates are read at start.
+ * for clients of Sentinel, and the table of address ranges.
  */
 import { readFileSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { DEFAULT_CLUSTER } from '../core/primitives/command-line.ts';
 import { clusterName, nodeName, siteName } from '../core/primitives/identifiers.ts';
 import { type AddressTable, buildAddressTable } from '../core/routing/idc-of-address.ts';
+import { type RenewalLog, withRenewedCertificates } from '../dialing/certificates.ts';
 import type { RedisDriverOptions } from '../redis/redis-driver.ts';
 import type { SentinelClientOptions } from '../redis/sentinel-client.ts';
 import { subscriberPatienceMs } from '../sentinel/events/stale-watch.ts';
@@ -18,6 +19,7 @@ import type { SecretReader } from './operator-token.ts';
 export function redisSettingsOf(
   configuration: Configuration,
   secret: SecretReader,
+  log: RenewalLog | null = null,
 ): RedisDriverOptions | null {
   const { redis: section } = configuration;
   if (section === undefined) return null;
@@ -30,7 +32,7 @@ export function redisSettingsOf(
         : { username: admin.username, password: secret(admin.password, 'redis.admin.password') },
     applicationPassword:
       applicationPassword === undefined ? null : secret(applicationPassword, 'redis.applicationPassword'),
-    tls: certificatesOf(configuration),
+    tls: certificatesOf(configuration, log),
     probeIntervalMs: section.probeIntervalMs,
     trustAddresses: section.trustAddresses === true,
   };
@@ -46,7 +48,7 @@ export function sentinelClientSettingsOf(
   const application =
     applicationPassword === null ? null : { username: 'default', password: applicationPassword };
   return {
-    tls: certificatesOf(configuration),
+    tls: certificatesOf(configuration, null),
     owner: admin ?? application,
     login:
       login === undefined
@@ -55,7 +57,10 @@ export function sentinelClientSettingsOf(
   };
 }
 
-function certificatesOf({ redis, directory }: Configuration): RedisDriverOptions['tls'] {
+function certificatesOf(
+  { redis, directory }: Configuration,
+  log: RenewalLog | null,
+): RedisDriverOptions['tls'] {
   const tls = redis?.tls;
   if (tls === undefined) return null;
   const read = (path: string, setting: string): Buffer => {
@@ -65,13 +70,18 @@ function certificatesOf({ redis, directory }: Configuration): RedisDriverOptions
       throw new ConfigurationError(`redis.tls.${setting}: ${path} cannot be read (${String(error)})`);
     }
   };
-  return {
+  const checks = {
     // Node's own default. The driver has to know it: only a verified server is offered the operator's login unasked.
     rejectUnauthorized: process.env['NODE_TLS_REJECT_UNAUTHORIZED'] !== '0',
+    ...(tls.serverName === undefined ? {} : { servername: tls.serverName }),
+    ...(tls.verifyName === false ? { checkServerIdentity: () => undefined } : {}),
+  };
+  const readAll = () => ({
     ca: read(tls.caFile, 'caFile'),
     ...(tls.certificateFile === undefined ? {} : { cert: read(tls.certificateFile, 'certificateFile') }),
     ...(tls.keyFile === undefined ? {} : { key: read(tls.keyFile, 'keyFile') }),
-  };
+  });
+  return withRenewedCertificates(checks, readAll, log);
 }
 
 /** The Sentinel listener's options out of a node's configuration; null where this node has no such listener. */

@@ -47,6 +47,8 @@ export const isSavedUser = (userName: string): boolean => userName.startsWith(SA
 export const VISITOR_USER = 'pollux-visitor';
 /** With a tier's id, the name of the disabled user that marks its servers. */
 export const TIER_MARK_PREFIX = 'pollux-tier-';
+/** Begins the name of the disabled user that marks a raised `maxclients` (`actions/room.ts`). */
+export const ROOM_MARK_PREFIX = 'pollux-room-';
 
 /** Orders sessions: the later term steers, and within a term the session on the path that the leader used last. */
 export type SessionOrder = { readonly term: Term; readonly path: number };
@@ -84,6 +86,7 @@ export const isPolluxUser = (userName: string): boolean =>
   userName === WRITER_USER ||
   userName === VISITOR_USER ||
   userName.startsWith(TIER_MARK_PREFIX) ||
+  userName.startsWith(ROOM_MARK_PREFIX) ||
   sessionOrderOf(userName) !== null ||
   isSavedUser(userName) ||
   isExporterUser(userName) ||

@@ -4,9 +4,11 @@
  * command may still take effect. So is one whose answer exceeds its limit, or that says something unasked.
  */
 
-import { connect, type Socket } from 'node:net';
-import { type ConnectionOptions, connect as connectTls } from 'node:tls';
+import type { Socket } from 'node:net';
+import type { ConnectionOptions } from 'node:tls';
+import { resolver } from '../dialing/resolver.ts';
 import { type AnswerLimit, AnswerReader, type WholeAnswer } from './answer-reader.ts';
+import { followDial } from './dial-failures.ts';
 import { REDIS_LIMITS } from './limits.ts';
 import type { Answer, CallFailure } from './outcome.ts';
 
@@ -21,6 +23,8 @@ export type ConnectionSettings = {
   readonly credentials: Credentials;
   readonly tls: ConnectionOptions | null;
   readonly timeoutMs: number;
+  /** Which of a name's addresses is tried first; by default the one that worked last. */
+  readonly addressIndex?: number | undefined;
 };
 
 export type Connection = {
@@ -54,10 +58,14 @@ export const failure = (kind: CallFailure['kind'], detail: string): CallFailure 
 });
 
 /** Null if the address is not `host:port`. */
-export function openSocket({ address, tls }: Pick<ConnectionSettings, 'address' | 'tls'>): Socket | null {
+export function openSocket({
+  address,
+  tls,
+  addressIndex,
+}: Pick<ConnectionSettings, 'address' | 'tls' | 'addressIndex'>): Socket | null {
   const endpoint = parseAddress(address);
   if (endpoint === null) return null;
-  return (tls === null ? connect(endpoint) : connectTls({ ...tls, ...endpoint })).setNoDelay();
+  return resolver.dial({ ...endpoint, tls, addressIndex }).setNoDelay();
 }
 
 export const encodeCommand = (words: Command): string =>
@@ -213,10 +221,14 @@ async function connectAndLogIn(socket: Socket, settings: ConnectionSettings): Pr
   });
   if (notConnected !== null) return notConnected;
   const connection = connectionOn(socket);
-  if (settings.credentials === null) return { ok: true, value: connection };
-  const { username, password } = settings.credentials;
-  const login = await connection.call(['AUTH', username, password], settings.timeoutMs);
-  if (login.ok) return { ok: true, value: connection };
+  const { credentials, tls, timeoutMs } = settings;
+  if (credentials === null && tls === null) return { ok: true, value: connection };
+  // With TLS 1.3 only the first answer shows whether the server has accepted this node's certificate.
+  const first =
+    credentials === null ? ['INFO', 'server'] : ['AUTH', credentials.username, credentials.password];
+  const login = await connection.call(first, timeoutMs);
+  if (login.ok || (credentials === null && login.kind === 'answeredError'))
+    return { ok: true, value: connection };
   connection.close();
   // A server that closes before it answered the login took the connection from its backlog only to drop it.
   return login.kind === 'disconnected' ? failure('connectionRefused', login.detail) : login;
@@ -226,8 +238,9 @@ async function connectAndLogIn(socket: Socket, settings: ConnectionSettings): Pr
 export const openConnection: OpenConnection = async (settings) => {
   const socket = openSocket(settings);
   if (socket === null) return failure('silent', `badAddress: ${settings.address} is not host:port`);
+  const explain = followDial(socket, settings.tls !== null);
   const opened = await within(connectAndLogIn(socket, settings), settings.timeoutMs);
-  if (opened !== null) return opened;
+  if (opened?.ok === true) return opened;
   socket.destroy();
-  return failure('silent', `no connection within ${settings.timeoutMs} ms`);
+  return explain(opened ?? failure('silent', `no connection within ${settings.timeoutMs} ms`));
 };

@@ -25,8 +25,13 @@ export const REDIS_LIMITS = {
   /** How much of an old master's tail is read at most, and the time for it. */
   tailBytes: 64 * 1024 * 1024,
   tailReadTimeoutMs: 5_000,
-  /** An unused steering connection is closed after this time, so that an idle leader holds none. */
+  /** An unused session ends after this time. Its connection rests as the probe user. */
   handIdleMs: 30_000,
+  /** Pings keep a standing connection from a server's `timeout`, and from a firewall's. */
+  standingPingEveryMs: 2_000,
+  standingAnswerTimeoutMs: 60_000,
+  /** Between two attempts to open it. A full server has room for longer than two of these. */
+  standingRetryMs: 400,
   /** How much of a server's error text is passed on. */
   errorCharacters: 300,
 } as const;

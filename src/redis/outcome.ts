@@ -3,7 +3,7 @@
  * ordinary here.
  */
 
-import type { ServerReport } from '../core/detection/evidence.ts';
+import type { Obstacle, ServerReport } from '../core/detection/evidence.ts';
 import type { SteerOutcome } from '../core/promotion/steering.ts';
 
 /** Where a connection or a command failed. */
@@ -11,6 +11,8 @@ export type CallFailure = {
   readonly ok: false;
   readonly kind: 'connectionRefused' | 'silent' | 'disconnected' | 'answeredError';
   readonly detail: string;
+  /** With `silent`: the server was never asked. */
+  readonly obstacle?: Obstacle;
 };
 
 export type Answer<Value> = { readonly ok: true; readonly value: Value } | CallFailure;
@@ -26,6 +28,7 @@ export type Stop = {
 export type StopCode =
   | 'unreachable'
   | 'badAddress'
+  | 'certificate'
   | 'answeredError'
   | 'wrongPassword'
   | 'missingPermission'
@@ -72,7 +75,10 @@ export const isAuthenticationError = (detail: string): boolean =>
  */
 export function stopFrom(failure: CallFailure): Stop {
   if (failure.kind !== 'answeredError') {
-    const code = /ENOTFOUND|EAI_AGAIN|badAddress/.test(failure.detail) ? 'badAddress' : 'unreachable';
+    const cause = failure.obstacle?.cause;
+    if (cause === 'certificate') return stop('unreachable', cause, failure.detail);
+    const code =
+      cause === 'nameNotResolved' || failure.detail.includes('badAddress') ? 'badAddress' : 'unreachable';
     return stop('unreachable', code, failure.detail);
   }
   if (isAuthenticationError(failure.detail)) return stop('refused', 'wrongPassword', failure.detail);

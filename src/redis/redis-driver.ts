@@ -34,6 +34,7 @@ import { REDIS_LIMITS } from './limits.ts';
 import { failed, type Step, stop } from './outcome.ts';
 import { createProber, type Prober } from './prober.ts';
 import { type ReadStream, readStream } from './replication-stream.ts';
+import { ServerAccess } from './server-access.ts';
 import { openSession, type SessionTarget, type SteeringSession } from './steering-session.ts';
 import { withChangedLogins } from './users/changed-logins.ts';
 
@@ -105,7 +106,7 @@ function perform(context: ActionContext, action: SteerAction, prober: Prober): P
       return resumeWrites(context);
     case 'inspect':
       if (action.readGrant === true) return readGrant(context);
-      return inspect(context, action.proveWritable ?? false, action.carry);
+      return inspect(context, action.proveWritable ?? false, action.carry, action.servers);
     case 'align':
       return align(context, action);
     case 'check':
@@ -230,6 +231,7 @@ function serverOf({ target: { accounts, ...server }, action }: SteerRequest, wal
     isRequested,
     users: accounts?.users,
     usersIn: accounts?.usersIn,
+    marksRoom: accounts?.marksRoom,
   };
   if (accounts?.tier === undefined) return { ...known, isVisit: false };
   const tier = action.kind === 'take' ? ({ ...accounts.tier, claim: 'adoption' } as const) : accounts.tier;
@@ -251,51 +253,10 @@ function logOutcome(
   else logger.info(fields, 'steered');
 }
 
-/** `steer` never rejects. The detail of every outcome starts with a stable code. */
-export function createRedisDriver(options: RedisDriverOptions, ports: RedisDriverPorts): DriverPort {
-  const settings = settingsFrom(options);
-  const { clock, timers } = ports;
-  const listeners = { openConnection: ports.openConnection ?? openConnection };
-  const streams = { tails: ports.tails ?? null, readStream: ports.readStream ?? readStream };
-  const sessions = createSessionHolder(settings, timers);
+/** Runs the actions on one server in their order. */
+function queuedByServer(run: (request: SteerRequest) => Promise<SteerOutcome>): typeof run {
   const lanes = new Map<string, Lane>();
-  let newestTerm = 0;
-  let closed = false;
-  const prober = createProber(
-    {
-      ...settings,
-      probeIntervalMs: options.probeIntervalMs ?? DEFAULTS.probeIntervalMs,
-      probeTimeoutMs: options.probeTimeoutMs ?? DEFAULTS.probeTimeoutMs,
-    },
-    { clock, timers, ...listeners, onReconnected: sessions.test },
-  );
-
-  const run = async (request: SteerRequest): Promise<SteerOutcome> => {
-    const target = {
-      ...serverOf(request, clock.now().wallMs),
-      term: request.term,
-      path: request.path,
-      ...listeners,
-      isCurrent: () => !closed && request.term >= newestTerm,
-    };
-    if (!target.isCurrent()) {
-      return failed(
-        stop('superseded', 'superseded', `term ${newestTerm} steers, this is of term ${request.term}`),
-      );
-    }
-    const replica: ReplicaId = request.target.replica;
-    const session = () => sessions.take(target);
-    const startedMs = clock.now().monotonicMs;
-    const { group } = request.target;
-    const { action } = request;
-    const context = { settings, target, group, replica, timers, session, ...streams };
-    const outcome = await (target.isVisit ? performAsVisitor : performWithIdentity)(context, action, prober);
-    const tookMs = clock.now().monotonicMs - startedMs;
-    logOutcome(ports.logger, request, outcome, tookMs);
-    return outcome;
-  };
-
-  const enqueue = (request: SteerRequest): Promise<SteerOutcome> => {
+  return (request: SteerRequest): Promise<SteerOutcome> => {
     // The key is the address, because a server may be released from one group while another one declares it.
     const key = request.target.address;
     const lane = lanes.get(key) ?? { waiting: 0, tail: Promise.resolve() };
@@ -315,11 +276,62 @@ export function createRedisDriver(options: RedisDriverOptions, ports: RedisDrive
     lane.tail = outcome.then(leave, leave);
     return outcome;
   };
+}
+
+/** `steer` never rejects. The detail of every outcome starts with a stable code. */
+export function createRedisDriver(options: RedisDriverOptions, ports: RedisDriverPorts): DriverPort {
+  const settings = settingsFrom(options);
+  const { clock, timers } = ports;
+  const access = new ServerAccess(settings, { openConnection, ...ports });
+  const streams = { tails: ports.tails ?? null, readStream: ports.readStream ?? readStream };
+  const sessions = createSessionHolder(settings, timers);
+  let newestTerm = 0;
+  let closed = false;
+  const prober = createProber(
+    {
+      ...settings,
+      probeIntervalMs: options.probeIntervalMs ?? DEFAULTS.probeIntervalMs,
+      probeTimeoutMs: options.probeTimeoutMs ?? DEFAULTS.probeTimeoutMs,
+    },
+    { clock, timers, openConnection: access.openForProbe, onReconnected: sessions.test },
+  );
+
+  const run = async (request: SteerRequest): Promise<SteerOutcome> => {
+    const target = {
+      ...serverOf(request, clock.now().wallMs),
+      term: request.term,
+      path: request.path,
+      openConnection: access.openNew,
+      openStanding: access.openForSession,
+      isCurrent: () => !closed && request.term >= newestTerm,
+    };
+    if (!target.isCurrent()) {
+      return failed(
+        stop('superseded', 'superseded', `term ${newestTerm} steers, this is of term ${request.term}`),
+      );
+    }
+    const replica: ReplicaId = request.target.replica;
+    const session = () => sessions.take(target);
+    const startedMs = clock.now().monotonicMs;
+    const { group } = request.target;
+    const { action } = request;
+    const context = { settings, target, group, replica, timers, session, ...streams };
+    const outcome = await (target.isVisit ? performAsVisitor : performWithIdentity)(context, action, prober);
+    const tookMs = clock.now().monotonicMs - startedMs;
+    logOutcome(ports.logger, request, outcome, tookMs);
+    return outcome;
+  };
+
+  const enqueue = queuedByServer(run);
 
   return {
-    watch: (targets) => prober.watch(targets.filter((target) => target.kind === 'redis')),
-    onObservation: (handler) => prober.onObservation(handler),
-    probeFresh: (target, timeoutMs) => prober.probeFresh(target, timeoutMs),
+    watch: (targets) => {
+      const servers = targets.filter((target) => target.kind === 'redis');
+      access.watch(servers);
+      prober.watch(servers);
+    },
+    onObservation: (handler) => prober.onObservation((observation) => handler(access.observed(observation))),
+    probeFresh: async (...question) => access.observed(await prober.probeFresh(...question)),
     steer: async (request): Promise<SteerResult> => {
       newestTerm = Math.max(newestTerm, request.term);
       const { group, replica } = request.target;
@@ -329,6 +341,7 @@ export function createRedisDriver(options: RedisDriverOptions, ports: RedisDrive
     close: async () => {
       closed = true;
       prober.close();
+      access.watch([]);
       sessions.close();
     },
   };

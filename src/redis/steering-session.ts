@@ -71,6 +71,9 @@ export type SessionTarget = SessionOrder &
     readonly isVisit?: boolean;
     readonly address: string;
     readonly openConnection: OpenConnection;
+    /** Gives the connection that this node keeps to the server. Without it a session opens a new one. */
+    readonly openStanding?: OpenConnection;
+    readonly addressIndex?: number;
     isCurrent(): boolean;
   };
 
@@ -136,6 +139,7 @@ export async function openAs(
     address: target.address,
     credentials,
     tls: settings.tls,
+    addressIndex: target.addressIndex,
     timeoutMs: REDIS_LIMITS.steerConnectTimeoutMs,
   });
   return opened.ok ? taken(sessionOn(opened.value, target)) : stopFrom(opened);
@@ -146,12 +150,15 @@ const derived = (settings: SessionSettings, target: SessionTarget, username: str
   password: derivePassword(settings.steeringSecret, target, username),
 });
 
+/** Without the check of its name, any client's certificate would pass for a server's. */
+const provesServer = (tls: ConnectionOptions | null): boolean =>
+  tls !== null && tls.rejectUnauthorized !== false && tls.checkServerIdentity === undefined;
+
 /** The operator's account opens other servers too. It goes out during a request, behind a verified certificate, or by a setting. */
 export const ownerLogin = (
   { owner, tls, trustAddresses }: SessionSettings,
   isRequested: boolean,
-): Credentials =>
-  isRequested || trustAddresses === true || (tls !== null && tls.rejectUnauthorized !== false) ? owner : null;
+): Credentials => (isRequested || trustAddresses === true || provesServer(tls) ? owner : null);
 
 /** Uses the operator's account, or none where it may not go out, for servers without the standing users. */
 export const openOwner = (settings: SessionSettings, target: SessionTarget): Promise<Step<SteeringSession>> =>
@@ -331,31 +338,45 @@ async function takeOver(
   return deleted.ok ? taken(null) : deleted;
 }
 
+/** Turns the keeper's connection into that of the session, so that steering needs one place at the server. */
+async function becomeSession(
+  keeper: SteeringSession,
+  settings: SessionSettings,
+  target: SessionTarget,
+): Promise<Step<SteeringSession>> {
+  const inPlace = await takeOver(keeper, settings, target);
+  if (!inPlace.ok) return inPlace;
+  const { username, password } = derived(settings, target, steeringUser(target));
+  const login = await keeper.ask(['AUTH', username, password]);
+  if (login.ok) return taken(keeper);
+  // The user existed a moment ago, and only a newer session deletes it.
+  return login.code === 'wrongPassword' ? superseded(target) : login;
+}
+
 /** Opens the steering connection of a session. `notPrepared` if the server has no standing users of this secret. */
 export async function openSession(
   settings: SessionSettings,
   target: SessionTarget,
 ): Promise<Step<SteeringSession>> {
-  const current = await openKeeper(settings, target);
+  // A visitor asks who answers at the address now, which only a new connection shows.
+  const standing = target.isVisit === true ? undefined : target.openStanding;
+  const path = { ...target, openConnection: standing ?? target.openConnection };
+  const current = await openKeeper(settings, path);
   // Anybody can refuse a password. Only the committed version of the file allows an older one.
   const isOlder = !current.ok && current.code === 'notPrepared' && target.fileVersion < target.version;
-  const keeper = isOlder ? await openKeeper(settings, target, target.fileVersion) : current;
+  const keeper = isOlder ? await openKeeper(settings, path, target.fileVersion) : current;
   if (!keeper.ok) return keeper;
-  try {
-    if (target.isVisit === true) return await openVisitor(keeper.value, settings, target);
-    const inPlace = await takeOver(keeper.value, settings, target);
-    if (!inPlace.ok) return inPlace;
-    const session = await openAs(settings, target, derived(settings, target, steeringUser(target)));
-    // The user existed a moment ago, and only a newer session deletes it.
-    if (!session.ok) return session.code === 'wrongPassword' ? superseded(target) : session;
-    if (!isOlder) return session;
-    const renewed = await renewAccounts(session.value, settings, target);
-    if (renewed.ok) return session;
-    session.value.close();
-    return renewed;
-  } finally {
+  if (target.isVisit === true) return openVisitor(keeper.value, settings, target).finally(keeper.value.close);
+  const session = await becomeSession(keeper.value, settings, target);
+  if (!session.ok) {
     keeper.value.close();
+    return session;
   }
+  if (!isOlder) return session;
+  const renewed = await renewAccounts(session.value, settings, target);
+  if (renewed.ok) return session;
+  session.value.close();
+  return renewed;
 }
 
 /** Creates the standing keeper with the operator's account, on a server that does not know it. */

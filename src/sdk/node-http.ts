@@ -5,6 +5,8 @@
 import type { ErrorAnswer } from '../contract/errors.ts';
 import { blockedPortMessage } from '../core/primitives/address.ts';
 import type { Refusal } from '../core/primitives/refusal.ts';
+import { fetchThrough, NeverSentError } from '../dialing/fetch.ts';
+import { resolver } from '../dialing/resolver.ts';
 import { SDK_LIMITS } from './limits.ts';
 
 /** A schema of the contract. */
@@ -27,7 +29,7 @@ export type NodeQuestion<Answer> = {
   readonly timeoutMs: number;
   /** Beside the content type, which follows from `body`. */
   readonly headers?: Readonly<Record<string, string>>;
-  /** In place of the global one. */
+  /** In place of the SDK's own. */
   readonly fetch?: typeof fetch;
 };
 
@@ -48,12 +50,14 @@ const NEVER_SENT = new Set([
   'UND_ERR_CONNECT_TIMEOUT',
 ]);
 
+const resolvingFetch = fetchThrough(resolver);
+
 /** Never rejects. */
 export async function askNode<Answer>(
   node: string,
   question: NodeQuestion<Answer>,
 ): Promise<NodeAnswer<Answer>> {
-  const { method, path, body, schema, timeoutMs, headers, fetch = globalThis.fetch } = question;
+  const { method, path, body, schema, timeoutMs, headers, fetch = resolvingFetch } = question;
   const unreachable = (detail: string, mayHaveActed = true): NodeAnswer<Answer> => ({
     kind: 'unreachable',
     detail: `${node}: ${detail}`,
@@ -114,6 +118,7 @@ const codeOf = (error: Error): string | undefined =>
   'code' in error && typeof error.code === 'string' ? error.code : undefined;
 
 function neverSent(error: unknown): boolean {
+  if (error instanceof NeverSentError) return true;
   if (!(error instanceof Error)) return false;
   return [error, error.cause].some((one) => one instanceof Error && NEVER_SENT.has(codeOf(one) ?? 'unknown'));
 }

@@ -3,9 +3,12 @@
  * reconnects would let the new master answer the WAIT of a write that only the old one took. Whoever needs another
  * connection opens another one; a reply therefore always comes from the connection that took the command.
  */
+
+import type { Socket } from 'node:net';
 import type { ConnectionOptions } from 'node:tls';
-import { Redis, ReplyError } from 'ioredis';
+import { AbstractConnector, Redis, ReplyError } from 'ioredis';
 import { splitAddress } from '../core/primitives/address.ts';
+import { resolver } from '../dialing/resolver.ts';
 import { SDK_LIMITS } from './limits.ts';
 
 type ConnectionTarget = {
@@ -34,12 +37,27 @@ type Opened =
   | { readonly kind: 'opened'; readonly connection: Connection }
   | { readonly kind: 'failed'; readonly detail: string };
 
+/** The client library takes no resolver, but it takes a socket. */
+const connectorTo = ({ address, tls }: ConnectionTarget): (new () => AbstractConnector) =>
+  class extends AbstractConnector {
+    constructor() {
+      super(SDK_LIMITS.connectMs);
+    }
+
+    override async connect(): Promise<Socket> {
+      const { host, port } = splitAddress(address);
+      const socket = resolver.dial({ host, port: Number(port), tls });
+      this.stream = socket;
+      return socket.once('error', (error) => {
+        this.firstError = error;
+      });
+    }
+  };
+
 /** Never rejects. */
 export async function openConnection(target: ConnectionTarget): Promise<Opened> {
-  const { host, port } = splitAddress(target.address);
   const redis = new Redis({
-    host,
-    port: Number(port),
+    Connector: connectorTo(target),
     username: target.username,
     password: target.password,
     connectionName: target.name,
@@ -88,7 +106,10 @@ export async function openConnection(target: ConnectionTarget): Promise<Opened> 
   } catch (error) {
     close();
     const detail = error instanceof Error && !/closed/.test(error.message) ? error.message : lastError;
-    return { kind: 'failed', detail: `${target.address} as ${target.username}: ${detail}` };
+    return {
+      kind: 'failed',
+      detail: `${target.address} as ${target.username}: ${resolver.whyUnresolved(redis.stream) ?? detail}`,
+    };
   } finally {
     clearTimeout(timer);
   }

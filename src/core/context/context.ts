@@ -197,13 +197,16 @@ export class Context {
   viaFor(group: BrokerGroup, id: ReplicaId, now: Instant): NodeName | null {
     const ref = { group: group.key, replica: id };
     const heardAtMs = this.evidenceStore.of(ref)?.heardAtMs ?? Number.NEGATIVE_INFINITY;
-    if (now.monotonicMs - heardAtMs < group.detectionMs) return null;
+    const isShutOut = this.evidenceStore.of(ref)?.newest.outcome.obstacle?.cannotSteer === true;
+    if (now.monotonicMs - heardAtMs < group.detectionMs && !isShutOut) return null;
     return this.nodesThatReach(ref, now).at(0) ?? null;
   }
 
   /** Other nodes that had an answer of this server not long ago, the newest first. */
   nodesThatReach(ref: ReplicaRef, now: Instant): NodeName[] {
-    return this.vantages.reaching(ref, now.monotonicMs - REACHED_MS).map(({ node }) => node);
+    const reaching = this.vantages.reaching(ref, now.monotonicMs - REACHED_MS);
+    const unhindered = reaching.filter(({ said }) => said.obstacle?.cannotSteer !== true);
+    return (unhindered.length > 0 ? unhindered : reaching).map(({ node }) => node);
   }
 
   /** What the server said within the detection time: to this node, or else to another one. */

@@ -76,7 +76,11 @@ export type ReaderWatch = {
   stuck: { readonly address: string; readonly sinceMs: number } | null;
 };
 
+/** What keeps some node from connecting to a server. */
+type ObstacleWatch = { readonly cause: string; readonly sinceMs: number; roomDueMs: number };
+
 export type UpkeepRun = {
+  readonly obstacles: { dueMs: number; servers: Map<ReplicaId, ObstacleWatch> };
   readonly admissions: Map<ReplicaId, Admission>;
   /** By the reader's user. */
   readonly readers: Map<ReplicaId, ReaderWatch>;
@@ -86,5 +90,6 @@ export type UpkeepRun = {
 export const newUpkeepRun = (): UpkeepRun => ({
   absences: new Map(),
   admissions: new Map(),
+  obstacles: { dueMs: 0, servers: new Map() },
   readers: new Map(),
 });

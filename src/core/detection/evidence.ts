@@ -77,7 +77,21 @@ type Holdings = {
   readonly backlogBytes?: number | undefined;
 };
 
-export type ProbeOutcome =
+/**
+ * What keeps a node from opening a connection to a server that may be well. `cause` is that of its alert: `nameNotResolved`,
+ * `certificate`, `noDescriptor` or `serverFull`. Later releases may send others.
+ */
+export type Obstacle = {
+  readonly cause: string;
+  readonly detail: string;
+  /** The node has no standing connection either. */
+  readonly cannotSteer?: boolean | undefined;
+};
+
+/** A silence with an obstacle is no evidence: the server was never asked. */
+export type ProbeOutcome = ProbeResult & { readonly obstacle?: Obstacle | undefined };
+
+type ProbeResult =
   /** Answered within the probe timeout; `report` is null where only liveness was asked. */
   | { readonly kind: 'answered'; readonly answerMs: number; readonly report: ServerReport }
   /** It answered with an error (wrong password, too many connections): alive, but no evidence of its state. */

@@ -116,10 +116,24 @@ function wordWithoutAnswer(input: TestifyInput, said: string, waitedMs: number |
   };
 }
 
+/** This node could not ask. That proves nothing, but a broken connection and slaves that all lost their links still do. */
+function wordOnObstacle({ master, followers, masterAddress }: TestifyInput, why: string): Word {
+  const diedMs = master?.link === 'down' ? master.disconnectedAtMs : null;
+  const links = linksSince(followers, masterAddress, diedMs ?? Infinity);
+  const said = `cannot be asked from here: ${why}`;
+  return links.down.length > 0 && links.up.length === 0
+    ? { verdict: 'dead', ground: 'refusal', detail: `link down at ${links.down.join(', ')}; ${said}` }
+    : { verdict: 'abstain', detail: said };
+}
+
 function word(input: TestifyInput): Word {
   const stall = reasonToAbstain(input);
   if (stall !== null) return { verdict: 'abstain', detail: stall };
   const outcome = input.freshProbe.outcome;
+  if (outcome.kind === 'silent' && outcome.obstacle !== undefined)
+    return (input.master?.heardAtMs ?? null) === null
+      ? neverReached(outcome.obstacle.detail, input)
+      : wordOnObstacle(input, outcome.obstacle.detail);
   switch (outcome.kind) {
     case 'answered':
       return wordOnAnswer(outcome.report, input.incarnation);

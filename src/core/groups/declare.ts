@@ -152,6 +152,8 @@ function failedLook(replica: ReplicaId, address: string, outcome: SteerOutcome |
     return [
       { replica, code: 'notLeader', message: `${outcome.detail} while ${address} was looked at; ask again` },
     ];
+  if (/^(badAddress|certificate):/.test(outcome.detail))
+    return [{ replica, code: 'unreachable', message: `${address} cannot be asked: ${outcome.detail}` }];
   return outcome.reason === 'unreachable'
     ? [{ replica, code: 'unreachable', message: `${address} does not answer: ${outcome.detail}` }]
     : [{ replica, code: 'brokerRefused', message: `${address} cannot be looked at: ${outcome.detail}` }];
@@ -405,7 +407,7 @@ function lookAndCommit(
     else inspectAll(context, declaration, { proveWritable: false, carries }, currentInstant, aligned);
   };
   const prove = (part: GroupDeclaration, done: (outcomes: Outcomes) => void): void =>
-    inspectAll(context, part, { proveWritable: true }, currentInstant, done);
+    inspectAll(context, part, { proveWritable: true, among: declaration.replicas }, currentInstant, done);
   inspectAll(context, declaration, { proveWritable: false }, currentInstant, (outcomes) => {
     const plan = planWith(outcomes);
     if (mayChange(plan)) proveFilesInTurn(declaration, { master: plan.master, outcomes }, prove, proven);
@@ -414,7 +416,12 @@ function lookAndCommit(
 }
 
 /** One look at all servers. */
-type Round = { readonly proveWritable: boolean; readonly carries?: ReadonlyMap<ReplicaId, Carry> };
+type Round = {
+  readonly proveWritable: boolean;
+  readonly carries?: ReadonlyMap<ReplicaId, Carry>;
+  /** The whole group, where only a part of it is looked at. */
+  readonly among?: GroupDeclaration['replicas'];
+};
 
 const PARTLY_ALIGNED = 'The group was not declared, and some servers may be aligned in memory';
 
@@ -430,7 +437,7 @@ function claimServers(context: Context, plan: GroupPlan, key: GroupKey, now: Ins
 function inspectAll(
   context: Context,
   declaration: GroupDeclaration,
-  { proveWritable, carries }: Round,
+  { proveWritable, carries, among = declaration.replicas }: Round,
   currentInstant: () => Instant,
   finish: (outcomes: ReadonlyMap<ReplicaId, SteerOutcome>) => void,
 ): void {
@@ -448,7 +455,12 @@ function inspectAll(
     const accounts = accountsForPreflight(context.state(), declaration, id);
     const where = { ref: { group: key, replica: id }, address, broker: declaration.kind, accounts };
     const carry = carries?.get(id);
-    const action = { kind: 'inspect', proveWritable, ...(carry && { carry }) } as const;
+    const servers = among.map(({ id: replica, endpoints: { client, replication } }) => ({
+      replica,
+      client,
+      replication,
+    }));
+    const action = { kind: 'inspect', proveWritable, servers, ...(carry && { carry }) } as const;
     const next = (outcome: SteerOutcome): void => {
       const unreachable = outcome.kind === 'failed' && outcome.reason === 'unreachable';
       if (unreachable && further.length > 0) look(id, address, further);

@@ -26,6 +26,7 @@ import { noteBoot, noticeLostGrants, restoreUsersAfterRestart } from '../groups/
 import { ReturnWatch } from '../groups/site-moves/return-watch.ts';
 import { DrillDriver } from '../groups/site-moves/site-moves.ts';
 import { forgetAbsences } from '../groups/upkeep/absences.ts';
+import { watchObstacles } from '../groups/upkeep/obstacles.ts';
 import { releaseReaders } from '../groups/upkeep/readers.ts';
 import { superviseWatched } from '../groups/watch-only/watch-only.ts';
 import { unreachable } from '../primitives/assert.ts';
@@ -374,6 +375,7 @@ export class Coordinator {
     const context = this.#context;
     if (!context.leads(now)) return;
     const run = this.#runOf(group, now);
+    watchObstacles(context, group, run, now);
     if (group.watchOnly) {
       superviseWatched(context, this.#confirmations, group, run, now);
       return;

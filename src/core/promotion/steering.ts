@@ -40,6 +40,12 @@ export type ProducerGrant = { readonly syncSetVersion: number; readonly timeFenc
 /** What a candidate gets before its promotion: aligned settings that it has missed, and at least the last master's memory. */
 export type Inheritance = { readonly missed: SettingValues; readonly memoryLimit: MemoryLimit | null };
 
+export type DeclaredServer = {
+  readonly replica: ReplicaId;
+  readonly client: string;
+  readonly replication: string;
+};
+
 export type SteerAction =
   | UpkeepAction
   /**
@@ -101,6 +107,8 @@ export type SteerAction =
       readonly kind: 'inspect';
       readonly proveWritable?: boolean;
       readonly readGrant?: true | undefined;
+      /** The servers of its group, which it has to be able to follow. Older nodes ignore them. */
+      readonly servers?: readonly DeclaredServer[] | undefined;
       readonly carry?: Carry | undefined;
     }
   /** Gives a managed server `carry` in memory, and reads its profile, with the settings `names` in it. */

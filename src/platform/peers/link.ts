@@ -6,10 +6,10 @@
  * afresh once the peer is back, instead of waiting minutes for TCP's own retries.
  */
 
-import { connect } from 'node:net';
 import { unreachable } from '../../core/primitives/assert.ts';
 import type { NodeName } from '../../core/primitives/identifiers.ts';
 import { LIMITS } from '../../core/primitives/limits.ts';
+import { resolver } from '../../dialing/resolver.ts';
 import type { Logger } from '../logger.ts';
 import { openPeerConnection, type PeerAddress, type PeerConnection, type PeerTiming } from './connection.ts';
 import { bareFrame, FRAME, type Frame, frameOf, jsonFrame } from './frames.ts';
@@ -135,8 +135,6 @@ export class PeerLink {
   #problem: string | null = 'not dialled yet';
   /** What the peer said at the last handshake that succeeded. */
   #said: Hello | null = null;
-  /** What the peer's name last resolved to. */
-  #resolvedHosts: readonly string[] = [];
   #sentMessages = 0;
   #droppedMessages = 0;
 
@@ -168,7 +166,8 @@ export class PeerLink {
 
   /** True for an IP address at which the peer is dialled. */
   isAt(host: string): boolean {
-    return this.#options.address()?.host === host || this.#resolvedHosts.includes(host);
+    const declared = this.#options.address()?.host ?? '';
+    return declared === host || resolver.knownAddresses(declared).includes(host);
   }
 
   status(): PeerLinkStatus {
@@ -214,16 +213,11 @@ export class PeerLink {
       return;
     }
     const frame = jsonFrame(FRAME.hello, hello());
-    const resolved: string[] = [];
-    const socket = connect(target).on('lookup', (error, host) => {
-      if (error !== null) return;
-      resolved.push(host);
-      this.#resolvedHosts = resolved;
-    });
+    const socket = resolver.dial(target);
     const connection = openPeerConnection(socket, {
       onFrame: (payload) => this.#receive(connection, payload),
       onDrain: () => this.#flush(),
-      onEnd: (why) => this.#ended(why),
+      onEnd: (why) => this.#ended(resolver.whyUnresolved(socket) ?? why),
     });
     this.#connection = connection;
     this.#stage = { kind: 'greeting', hello: Buffer.concat(frame.parts.slice(1)) };

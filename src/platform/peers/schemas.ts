@@ -227,10 +227,12 @@ const outcomeSchema = z.discriminatedUnion('kind', [
   z.looseObject({ kind: z.literal('silent'), waitedMs: millisecondsSchema }),
 ]) satisfies z.ZodType<ProbeOutcome>;
 
+const obstacleSchema = z.looseObject({ cause: z.string(), detail: z.string() }).optional();
+
 const observationSchema = z.looseObject({
   ref: replicaRefSchema,
   fresh: z.boolean(),
-  outcome: outcomeSchema,
+  outcome: outcomeSchema.refine(({ obstacle }) => obstacleSchema.safeParse(obstacle).success),
 }) satisfies z.ZodType<Observation>;
 
 const producerSchema = z.looseObject({
@@ -294,6 +296,10 @@ const actionSchema = z.discriminatedUnion('kind', [
     kind: z.literal('inspect'),
     proveWritable: z.boolean().default(false),
     readGrant: z.literal(true).optional(),
+    servers: z
+      .array(z.looseObject({ replica: replicaIdSchema, client: z.string(), replication: z.string() }))
+      .max(LIMITS.replicasPerGroup)
+      .optional(),
     carry: carrySchema.optional(),
   }),
   z.looseObject({

@@ -32,6 +32,7 @@ import { renewUsers } from '../users/renewal.ts';
 import { lookAtProfile } from './align.ts';
 import { type ActionContext, expectIncarnation, grantChange, killStrangers } from './context.ts';
 import { watchedBySentinel } from './inspect.ts';
+import { closeRoomLeftOpen } from './room.ts';
 
 /**
  * Detects whether somebody had a server write its file. Redis cannot show its file, but it counts the commands that
@@ -243,7 +244,10 @@ export async function check(context: ActionContext, action: Check): Promise<Stee
   const opened = await context.session();
   if (!opened.ok) return failed(opened);
   const session = opened.value;
-  const report = await expectIncarnation(session, action.expectedIncarnation);
+  const [report] = await Promise.all([
+    expectIncarnation(session, action.expectedIncarnation),
+    closeRoomLeftOpen(session),
+  ]);
   if (!report.ok) return failed(report);
   const isMaster = report.value.role === 'master';
   if (isMaster !== (action.master !== null))

@@ -23,9 +23,12 @@ const ONE_SERVER_ADVICE =
   'give each server an address of its own, without a load balancer or a round-robin name';
 
 /** The run ids that new connections meet. Servers that do not know the keeper count as one further process. */
-async function sampleProcesses(count: number, open: () => Promise<Step<SteeringSession>>): Promise<string[]> {
-  const sample = async (): Promise<string[]> => {
-    const session = await open();
+async function sampleProcesses(
+  count: number,
+  open: (addressIndex: number) => Promise<Step<SteeringSession>>,
+): Promise<string[]> {
+  const sample = async (_: unknown, addressIndex: number): Promise<string[]> => {
+    const session = await open(addressIndex);
     if (!session.ok) return session.code === 'notPrepared' ? [session.code] : [];
     const fields = await session.value.info(['server']).finally(() => session.value.close());
     return fields.ok ? [fields.value.get('run_id') ?? ''] : [];
@@ -64,7 +67,9 @@ async function readIdentity(
   { session, knowsKeeper, lastConfigFile }: Visit,
 ): Promise<Step<ServerIdentity>> {
   const tierId = target.tier?.id ?? '';
-  const processes = await sampleProcesses(SAMPLES.identify, () => openUnprepared(settings, target));
+  const processes = await sampleProcesses(SAMPLES.identify, (addressIndex) =>
+    openUnprepared(settings, { ...target, addressIndex }),
+  );
   const [fields, users, fence, mark] = await Promise.all([
     session.info([...REPORT_SECTIONS, 'commandstats']),
     session.askForStrings(['ACL', 'USERS']),
@@ -124,7 +129,9 @@ export async function vetAddress(context: ActionContext, outcome: SteerOutcome):
   const { inspection } = outcome;
   const [livingTier, processes] = await Promise.all([
     findLivingTier(context, target.tier.id),
-    sampleProcesses(SAMPLES.preflight, () => openUnprepared(settings, target)),
+    sampleProcesses(SAMPLES.preflight, (addressIndex) =>
+      openUnprepared(settings, { ...target, addressIndex }),
+    ),
   ]);
   const severalServers = processes.some((process) => process !== inspection.report.incarnation)
     ? stop('refused', 'severalServers', `several servers answer at ${target.address}; ${ONE_SERVER_ADVICE}`)
@@ -159,7 +166,7 @@ export async function checkWithAddress(
   if (!session.ok) return failed(session);
   const [outcome, processes] = await Promise.all([
     check(),
-    sampleProcesses(SAMPLES.check, () => openKeeper(settings, target)),
+    sampleProcesses(SAMPLES.check, (addressIndex) => openKeeper(settings, { ...target, addressIndex })),
   ]);
   // A keeper that this check has repaired refused the samples, too.
   if (outcome.kind !== 'checked' || outcome.check.findings.some(({ mended }) => mended)) return outcome;

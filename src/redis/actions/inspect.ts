@@ -4,16 +4,18 @@
  */
 
 import type { Carry } from '../../core/promotion/server-profile.ts';
-import type { Inspection, SteerOutcome } from '../../core/promotion/steering.ts';
+import type { DeclaredServer, Inspection, SteerOutcome } from '../../core/promotion/steering.ts';
 import { SHARED_ACCOUNTS } from '../../core/state/groups/accounts.ts';
 import { syncSetVersionOf } from '../access-rules.ts';
 import { withAsFound } from '../as-found.ts';
+import { isTurnedAway } from '../dial-failures.ts';
 import { countKeys, type InfoFields, majorVersion, serverReport, versionOf } from '../info-report.ts';
 import { failed, type Step, stop, taken } from '../outcome.ts';
 import { foreignUsers, type Preparation, proveWritable, readPreparation, readSettings } from '../prepare.ts';
 import { openOwner, openSession, type SteeringSession } from '../steering-session.ts';
 import { applyCarry, readProfile } from './align.ts';
 import { type ActionContext, blackholeAddress } from './context.ts';
+import { withReach } from './reach.ts';
 import { readAudience } from './readers.ts';
 
 type Problem = Inspection['problems'][number];
@@ -106,6 +108,13 @@ async function openForLooking(
       'it does not know CONFIG GET, as a Sentinel does not; name the data server',
     );
   }
+  if (
+    !allowed.ok &&
+    allowed.reason === 'unreachable' &&
+    context.settings.tls === null &&
+    isTurnedAway(allowed.detail)
+  )
+    return { ...allowed, detail: `${allowed.detail}. If this port speaks TLS, set redis.tls on every node` };
   if (!allowed.ok && allowed.code !== 'missingPermission' && allowed.code !== 'wrongPassword') return allowed;
   const session = await context.session();
   if (session.ok) return taken({ session: session.value, owned: false });
@@ -212,6 +221,7 @@ export async function inspect(
   context: ActionContext,
   mayWrite: boolean,
   carry?: Carry,
+  servers: readonly DeclaredServer[] = [],
 ): Promise<SteerOutcome> {
   const opened = await openForLooking(context);
   if (!opened.ok) return withProcess(context, opened);
@@ -221,7 +231,9 @@ export async function inspect(
     if (!carried.ok)
       return failed({ ...carried, detail: `it did not take what the master has: ${carried.detail}` });
     const seen = await look(context, session);
-    const looked = seen.ok ? await withAsFound(context, session, seen.value) : seen;
+    const found = seen.ok ? await withAsFound(context, session, seen.value) : seen;
+    const reach = { servers, mayTry: owned && mayWrite };
+    const looked = found.ok ? await withReach(context, session, found.value, reach) : found;
     const inspection =
       looked.ok && owned && mayWrite ? await withWritableFile(context, session, looked.value) : looked;
     return inspection.ok ? { kind: 'inspected', inspection: inspection.value } : failed(inspection);

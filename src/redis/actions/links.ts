@@ -4,24 +4,16 @@ import { isReceiving } from '../../core/detection/suspicion.ts';
 import type { ReplicaId } from '../../core/primitives/identifiers.ts';
 import type { SteerOutcome } from '../../core/promotion/steering.ts';
 import type { LinkEnd, UpkeepTask } from '../../core/promotion/upkeep.ts';
-import {
-  derivePassword,
-  isPolluxUser,
-  parseAccessEntry,
-  replicationUser,
-  takesPassword,
-} from '../access-rules.ts';
+import { derivePassword, parseAccessEntry, replicationUser, takesPassword } from '../access-rules.ts';
 import { type ClientEntry, killCommand, listClients, replicasIn } from '../client-list.ts';
 import { parseAddress } from '../connections.ts';
 import { integerField } from '../info-report.ts';
-import { setCommand } from '../managed-settings.ts';
 import { done, failed, type Step, stop, taken } from '../outcome.ts';
 import { readSettings } from '../prepare.ts';
 import { type SteeringSession, upstreamLogin } from '../steering-session.ts';
 import { type ActionContext, expectIncarnation, pause } from './context.ts';
+import { withRoom } from './room.ts';
 
-/** A full server gets this many further places. Clients that were turned away rush in too, so a few would not do. */
-const FURTHER_PLACES = 1_000;
 /** A slave tries to connect once a second. The places stay open for a little longer than that. */
 const ROOM_OPEN = { checks: 12, intervalMs: 100 } as const;
 
@@ -131,44 +123,12 @@ async function waitForSlave(
   }
 }
 
-/** Ends the newest connections beyond the limit, but none that stood before the limit was raised. */
-async function endSurplus(
-  session: SteeringSession,
-  limit: number,
-  before: readonly ClientEntry[],
-): Promise<Step<unknown>> {
-  const clients = await listClients(session);
-  if (!clients.ok) return clients;
-  const newestId = before.reduce((newest, { id }) => Math.max(newest, id), 0);
-  const newcomers = clients.value.filter(
-    ({ id, user, flags }) => id > newestId && !isPolluxUser(user) && !/[MS]/.test(flags),
-  );
-  const surplus = newcomers.reverse().slice(0, Math.max(0, clients.value.length - limit));
-  return session.transact(surplus.map(killCommand));
-}
-
-/**
- * Raises `maxclients` until the slave has connected, and sets it back. Freeing a place instead would cost an application
- * its connection, and another client would take the place first.
- */
+/** Keeps a full server open until the slave has connected. Nodes that lack a connection get in meanwhile, too. */
 export async function makeRoom(
   context: ActionContext,
   session: SteeringSession,
   slave: ReplicaId,
 ): Promise<SteerOutcome> {
-  const [settings, before] = await Promise.all([readSettings(session, ['maxclients']), listClients(session)]);
-  if (!settings.ok) return failed(settings);
-  if (!before.ok) return failed(before);
-  const limit = countOf(settings.value.get('maxclients'));
-  const setLimit = (value: number) => session.ask(setCommand([['maxclients', String(value)]]));
-  const raised = await setLimit(limit + FURTHER_PLACES);
-  if (!raised.ok) return failed(raised);
-  await waitForSlave(context, session, slave);
-  const current = await readSettings(session, ['maxclients']);
-  if (!current.ok) return failed(current);
-  // A limit that an operator has set meanwhile stays.
-  if (countOf(current.value.get('maxclients')) !== limit + FURTHER_PLACES) return done(null);
-  const lowered = await setLimit(limit);
-  const ended = lowered.ok ? await endSurplus(session, limit, before.value) : lowered;
-  return ended.ok ? done(null) : failed(ended);
+  const made = await withRoom(context, session, () => waitForSlave(context, session, slave));
+  return made.ok ? done(null) : failed(made);
 }

@@ -25,6 +25,7 @@ import {
   pause,
   verifyGrants,
 } from './context.ts';
+import { openWithRoom } from './room.ts';
 
 /**
  * With these settings Redis forks no snapshot while the stream is open. They are also Redis's defaults, should the
@@ -78,7 +79,9 @@ async function startBacklog(session: SteeringSession, context: ActionContext): P
     ['ACL', 'SETUSER', username, ...replicationRules(password)],
   ]);
   if (!opened.ok) return opened;
-  const replica = await openReplica(context.settings, context.target, username);
+  const replica = await openWithRoom(context, session, () =>
+    openReplica(context.settings, context.target, username),
+  );
   const started = replica.ok ? await openStream(session, replica.value, context.timers) : replica;
   if (replica.ok) replica.value.close();
   const closed = await session.transact([['ACL', 'DELUSER', username], configSet(before.value)]);

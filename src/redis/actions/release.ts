@@ -52,6 +52,7 @@ import {
 import { openOwner, reportFrom, type SteeringSession, withWriter } from '../steering-session.ts';
 import { changedPassword, settleUsersForRelease } from '../users/changed-logins.ts';
 import { type ActionContext, blackholeAddress } from './context.ts';
+import { closeRoomLeftOpen } from './room.ts';
 
 /** A leader sends no order while the tier's upgrade is unfinished. */
 const WITHOUT_ORDER: ReleaseOrder = {
@@ -270,6 +271,8 @@ export async function release(context: ActionContext, order = WITHOUT_ORDER): Pr
   // Its role depends on the data that it holds.
   if (before.value.loading && order !== WITHOUT_ORDER)
     return failed(stop('refused', 'loading', 'the server is loading its data set'));
+  const lowered = await closeRoomLeftOpen(session);
+  if (!lowered.ok) return failed(lowered);
   const shownByRestart = await restoreSavedUsers(session);
   if (!shownByRestart.ok) return failed(shownByRestart);
   const settled = await settleUsersForRelease(context, session);

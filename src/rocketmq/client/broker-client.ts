@@ -6,8 +6,7 @@
  * that was never sent is answered as a silence of 0 ms, which is no evidence.
  */
 
-import { lookup } from 'node:dns';
-import { connect, isIP, type LookupFunction, type Socket } from 'node:net';
+import { isIP, type Socket } from 'node:net';
 import type { AddressFilter } from '../../connections/address-ranges.ts';
 import { ConnectionBudget } from '../../connections/budget.ts';
 import {
@@ -19,6 +18,7 @@ import {
 import type { ClockPort } from '../../core/node/ports.ts';
 import { splitAddress } from '../../core/primitives/address.ts';
 import { LIMITS } from '../../core/primitives/limits.ts';
+import { OutOfRangeError, resolver } from '../../dialing/resolver.ts';
 import { REQUEST, RESPONSE } from '../wire/codes.ts';
 import {
   endText,
@@ -96,20 +96,6 @@ const REFUSED: ReadonlySet<string> = new Set(['ECONNREFUSED', 'ECONNRESET', 'EPI
 const NO_ROUTE: ReadonlySet<string> = new Set(['EHOSTUNREACH', 'ENETUNREACH', 'EHOSTDOWN', 'ETIMEDOUT']);
 const LARGEST_PORT = 65_535;
 
-class OutOfRangeError extends Error {}
-
-/** The socket connects to the very addresses that were judged, so a name cannot point elsewhere in between. */
-const lookupWithin =
-  (mayDial: AddressFilter): LookupFunction =>
-  (host, options, done) =>
-    lookup(host, { ...options, all: true }, (error, found) => {
-      const allowed = error === null ? found.filter(({ address }) => mayDial(address)) : [];
-      const [first] = allowed;
-      if (first === undefined) done(error ?? new OutOfRangeError(), []);
-      else if (options.all === true) done(null, allowed);
-      else done(null, first.address, first.family);
-    });
-
 function failed(error: Error): Dialled {
   if (error instanceof OutOfRangeError) return { kind: 'outOfRange' };
   const code = 'code' in error ? String(error.code) : '';
@@ -131,23 +117,19 @@ function dial(
   mayDial: AddressFilter,
   onSocket: (socket: Socket) => void,
 ): Promise<Dialled> {
-  let isResolved = isIP(endpoint.host) !== 0;
-  if (isResolved && !mayDial(endpoint.host)) return Promise.resolve({ kind: 'outOfRange' });
+  if (isIP(endpoint.host) !== 0 && !mayDial(endpoint.host)) return Promise.resolve({ kind: 'outOfRange' });
   return new Promise((resolve) => {
-    const socket = connect({ ...endpoint, lookup: lookupWithin(mayDial) });
+    const socket = resolver.dial({ ...endpoint, mayDial });
     const settle = (dialled: Dialled): void => {
       clearTimeout(timer);
       resolve(dialled);
     };
     const late = (): void => {
-      settle({ kind: isResolved ? 'unreachable' : 'notTried' });
+      settle({ kind: resolver.whyUnresolved(socket) === null ? 'unreachable' : 'notTried' });
       if (socket.connecting) socket.destroy();
     };
     // After a stall of this process timers run before socket events, which may bring the connection.
     const timer = setTimeout(() => setImmediate(late), timeoutMs);
-    socket.on('lookup', (error) => {
-      isResolved ||= error === null;
-    });
     socket.once('connect', () => settle({ kind: 'connected', socket }));
     socket.on('error', (error) => settle(failed(error)));
     socket.once('close', () => settle({ kind: 'notTried' }));

@@ -30,6 +30,9 @@ const OWN_ACCOUNTS_LEVEL = 2;
 /** From this level on servers carry marks, and have to prove whose they are. */
 export const IDENTITY_LEVEL = 3;
 
+/** Nodes below this level would take the mark of a raised `maxclients` for one of the operator's users. */
+const ROOM_MARK_LEVEL = 4;
+
 /** An adoption counts as its operator's request for this long. `group add` waits half of it. */
 const ADOPTION_REQUEST_MS = 120_000;
 
@@ -50,6 +53,8 @@ export type ServerAccounts = {
   readonly requestedUntilWallMs: number | null;
   /** The servers that it may follow. Each takes another password from it. */
   readonly upstreams: readonly { readonly replica: ReplicaId; readonly address: string }[];
+  /** Left out below {@link ROOM_MARK_LEVEL}. */
+  readonly marksRoom?: boolean | undefined;
   /** Left out below {@link IDENTITY_LEVEL}. */
   readonly tier?: SteeringTier | undefined;
 };
@@ -108,6 +113,7 @@ export function accountsOf(state: MetadataState, group: BrokerGroup | null, id: 
     fileVersion: fileVersionOf(replica),
     ...(group.users === undefined ? {} : { users: group.users }),
     ...(state.featureLevel < AS_FOUND_LEVEL ? {} : { usersIn: usersInOf(group, id) }),
+    ...(state.featureLevel < ROOM_MARK_LEVEL ? {} : { marksRoom: true }),
     requestedUntilWallMs: requestedUntil(state, group),
     upstreams: group.replicas.map((other) => ({ replica: other.id, address: other.endpoints.replication })),
     ...tierOf(state, group),

@@ -1,0 +1,86 @@
+/**
+ * Certificates that are renewed on disk. A renewal writes several files, one after the other and perhaps in pieces.
+ * So the former set stays in use until the files make a whole one again.
+ */
+import { createPrivateKey, X509Certificate } from 'node:crypto';
+import { type ConnectionOptions, createSecureContext, type SecureContext } from 'node:tls';
+
+const READ_AGAIN_AFTER_MS = 1_000;
+
+type Pem = string | Buffer;
+type CertificateSet = { readonly ca: Pem; readonly cert?: Pem; readonly key?: Pem };
+
+export type RenewalLog = Record<'info' | 'warn', (fields: Record<string, unknown>, message: string) => void>;
+
+/** Node skips what it cannot parse among the authorities, and would then trust nobody. */
+function firstCertificate(pem: Pem, what: string): X509Certificate {
+  const blocks = String(pem)
+    .split(/(?=-----BEGIN )/)
+    .filter((block) => /^-----BEGIN [\w ]*CERTIFICATE/.test(block));
+  try {
+    for (const block of blocks) new X509Certificate(block);
+    return new X509Certificate(blocks[0] ?? '');
+  } catch {
+    throw new Error(`the file of the ${what} is incomplete, or is not PEM`);
+  }
+}
+
+/** Throws why the set cannot replace one that works. */
+function renewedContext(set: CertificateSet): SecureContext {
+  firstCertificate(set.ca, 'authorities');
+  if (set.cert !== undefined) {
+    const own = firstCertificate(set.cert, 'certificate');
+    if (!/-----END [\w ]*KEY-----/.test(String(set.key)))
+      throw new Error('the file of the key is incomplete');
+    if (!own.checkPrivateKey(createPrivateKey(set.key ?? '')))
+      throw new Error('the key does not belong to the certificate');
+    if (Date.parse(own.validFrom) > Date.now())
+      throw new Error(`the certificate is not valid before ${own.validFrom}`);
+  }
+  return createSecureContext(set);
+}
+
+/** Contents are compared, because a renewal may keep a file's time and size, or swap a link above it. */
+const textOf = ({ ca, cert, key }: CertificateSet): string => [ca, cert, key].join('\n');
+
+/**
+ * `options` with a `secureContext` that is current whenever a socket is opened. A copy of the result is not renewed.
+ * What `read` throws at first goes to the caller; later it goes to the log, once.
+ */
+export function withRenewedCertificates(
+  options: ConnectionOptions,
+  read: () => CertificateSet,
+  log: RenewalLog | null,
+  nowMs = () => performance.now(),
+): ConnectionOptions {
+  let inUse = read();
+  let context = createSecureContext(inUse);
+  let readMs = nowMs();
+  let problem: string | null = null;
+
+  const renew = (): void => {
+    readMs = nowMs();
+    try {
+      const found = read();
+      if (textOf(found) !== textOf(inUse)) {
+        context = renewedContext(found);
+        inUse = found;
+        log?.info({ event: 'certificates.renewed' }, 'new connections use the renewed certificates');
+      }
+      problem = null;
+    } catch (error) {
+      const why = error instanceof Error ? error.message : String(error);
+      if (why !== problem)
+        log?.warn({ event: 'certificates.unusable' }, `the former certificates stay in use: ${why}`);
+      problem = why;
+    }
+  };
+
+  return {
+    ...options,
+    get secureContext() {
+      if (nowMs() - readMs >= READ_AGAIN_AFTER_MS) renew();
+      return context;
+    },
+  };
+}

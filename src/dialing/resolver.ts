@@ -1,0 +1,133 @@
+/**
+ * Opens sockets by name. Known addresses are used at once and refreshed aside, and the one that worked last comes first.
+ *
+ * Invariant: one lookup is under way for each name, and a lookup that fails takes no address away.
+ */
+import { connect, isIP, type LookupFunction, type Socket } from 'node:net';
+import { setTimeout as delay } from 'node:timers/promises';
+import { type ConnectionOptions, connect as connectTls } from 'node:tls';
+import { LOOKUPS_AT_ONCE, type LookUp, lookupsInTurn } from './lookups.ts';
+
+/** The name that was used longest ago is forgotten for a new one. */
+const NAMES_KEPT = 65_536;
+const REFRESH_AFTER_MS = 1_000;
+/** Names that were asked for before get this many lookups at once. The rest is kept for new names. */
+const REFRESHES_AT_ONCE = LOOKUPS_AT_ONCE / 2;
+/** Addresses that never worked may just have been corrected, so their refresh is awaited for this long. */
+const CORRECTION_WITHIN_MS = 50;
+
+type Entry = {
+  addresses: readonly string[];
+  worked: string | null;
+  /** The error of the last lookup; null after a success, and before the first answer. */
+  code: string | null;
+  answeredMs: number | null;
+  lookup: Promise<void> | null;
+};
+
+export type DialOptions = {
+  readonly host: string;
+  readonly port: number;
+  readonly tls?: ConnectionOptions | null;
+  /** Begins with this one of the name's addresses, to see where the others lead. */
+  readonly addressIndex?: number | undefined;
+  /** Judges the very addresses that the socket gets, so a name cannot point elsewhere in between. */
+  readonly mayDial?: (address: string) => boolean;
+};
+
+/** `mayDial` allows none of a name's addresses. */
+export class OutOfRangeError extends Error {}
+
+export class Resolver {
+  readonly #lookUp: LookUp;
+  readonly #nowMs: () => number;
+  readonly #entries = new Map<string, Entry>();
+  readonly #unresolved = new WeakMap<Socket, string>();
+  #underWay = 0;
+
+  constructor(lookUp: LookUp, nowMs = () => performance.now()) {
+    this.#lookUp = lookUp;
+    this.#nowMs = nowMs;
+  }
+
+  /** A socket that is connecting. Its owner limits the time. A certificate is checked against the name. */
+  dial(options: DialOptions): Socket {
+    const { host, port, tls = null, addressIndex = 0, mayDial = () => true } = options;
+    if (isIP(host) !== 0) return tls === null ? connect({ host, port }) : connectTls({ ...tls, host, port });
+    const entry = this.#entryOf(host);
+    const lookup: LookupFunction = async (_host, _options, done) => {
+      await this.#refresh(host, entry);
+      if (entry.addresses.length === 0)
+        return done(Object.assign(new Error(this.whyUnresolved(socket) ?? ''), { code: 'ENOTFOUND' }), []);
+      this.#unresolved.delete(socket);
+      const all = inOrder(entry, addressIndex)
+        .filter(mayDial)
+        .map((address) => ({ address, family: isIP(address) }));
+      done(all.length === 0 ? new OutOfRangeError() : null, all);
+    };
+    const byName = { host, port, lookup, autoSelectFamily: true };
+    const socket: Socket =
+      tls === null ? connect(byName) : connectTls({ servername: host, ...tls, ...byName });
+    this.#unresolved.set(socket, host);
+    return socket.once('connect', () => {
+      if (addressIndex === 0) entry.worked = socket.remoteAddress ?? null;
+    });
+  }
+
+  /** Null once the socket has an address. Until then nothing was sent, and its failure says nothing about the server. */
+  whyUnresolved(socket: Socket): string | null {
+    const name = this.#unresolved.get(socket);
+    if (name === undefined) return null;
+    const code = this.#entries.get(name)?.code ?? 'EAI_AGAIN';
+    return `the name ${name} is not resolved (${code === 'EAI_AGAIN' ? 'no answer from DNS' : code})`;
+  }
+
+  knownAddresses(name: string): readonly string[] {
+    return this.#entries.get(name)?.addresses ?? [];
+  }
+
+  #entryOf(name: string): Entry {
+    const entry = this.#entries.get(name) ?? {
+      addresses: [],
+      worked: null,
+      code: null,
+      answeredMs: null,
+      lookup: null,
+    };
+    this.#entries.delete(name);
+    this.#entries.set(name, entry);
+    const [oldest] = this.#entries.keys();
+    if (this.#entries.size > NAMES_KEPT && oldest !== undefined) this.#entries.delete(oldest);
+    return entry;
+  }
+
+  #isDue({ lookup, answeredMs, code }: Entry): boolean {
+    if (lookup !== null) return false;
+    if (answeredMs === null) return this.#underWay < NAMES_KEPT;
+    // Names that fail must not keep the others from being refreshed.
+    const places = code === null ? REFRESHES_AT_ONCE : REFRESHES_AT_ONCE / 2;
+    return this.#nowMs() - answeredMs >= REFRESH_AFTER_MS && this.#underWay < places;
+  }
+
+  /** Resolves when the entry is good enough to dial by. */
+  async #refresh(name: string, entry: Entry): Promise<void> {
+    const isDue = this.#isDue(entry);
+    if (isDue) {
+      this.#underWay += 1;
+      entry.lookup = this.#lookUp(name).then((found) => {
+        this.#underWay -= 1;
+        Object.assign(entry, { code: null, answeredMs: this.#nowMs(), lookup: null }, found);
+      });
+    }
+    if (entry.addresses.length === 0) await entry.lookup;
+    else if (isDue && entry.worked === null) await Promise.race([entry.lookup, delay(CORRECTION_WITHIN_MS)]);
+  }
+}
+
+function inOrder({ addresses, worked }: Entry, addressIndex: number): readonly string[] {
+  const first = (Math.max(0, addresses.indexOf(worked ?? '')) + addressIndex) % addresses.length;
+  return [...addresses.slice(first), ...addresses.slice(0, first)];
+}
+
+/** One for the process, because the threads that it guards belong to the process. */
+export const resolver = new Resolver(lookupsInTurn());

@@ -1,0 +1,89 @@
+/** Tells why a connection did not come about, where the server's death is not the reason. */
+
+import type { Socket } from 'node:net';
+import type { Obstacle } from '../core/detection/evidence.ts';
+import { resolver } from '../dialing/resolver.ts';
+import type { CallFailure } from './outcome.ts';
+
+/** By the code of the error. An alert is the server's word about this node; the rest is this node's about the server. */
+const TLS_FAILURES: readonly (readonly [code: RegExp, text: string])[] = [
+  [
+    /ALERT_CERTIFICATE_EXPIRED/,
+    "the node's certificate has expired. Renew the files of redis.tls.certificateFile and keyFile",
+  ],
+  [
+    /ALERT_CERTIFICATE_REQUIRED/,
+    'the server asks for a client certificate. Set redis.tls.certificateFile and keyFile',
+  ],
+  [
+    /ALERT_(UNKNOWN_CA|DECRYPT_ERROR|.*CERTIFICATE)/,
+    "the server rejects the node's certificate. Compare redis.tls.certificateFile with the server's tls-ca-cert-file",
+  ],
+  [
+    /ALTNAME/,
+    "the server's certificate is made out to another name. Issue one for this address, or set redis.tls.serverName or redis.tls.verifyName",
+  ],
+  [
+    /CERT_HAS_EXPIRED/,
+    "the server's certificate, or that of its authority, has expired. Renew it, and have the server load it",
+  ],
+  [/CERT_NOT_YET_VALID/, "the server's certificate is not valid yet. Check the node's clock"],
+  [
+    /SELF_SIGNED|UNABLE_TO_(GET|VERIFY)|CERT_SIGNATURE/,
+    "the server's certificate is self-signed, or of an unknown authority. Add its authority to redis.tls.caFile",
+  ],
+  [/WRONG_VERSION_NUMBER/, "this port does not speak TLS. Declare the server's tls-port"],
+  [
+    /^ERR_(SSL|TLS)_|^EPROTO$|CERT|^INVALID_(CA|PURPOSE)/,
+    "the TLS handshake failed. Compare redis.tls with the server's tls- settings",
+  ],
+];
+
+export const blockedBy = (obstacle: Obstacle): CallFailure => ({
+  ok: false,
+  kind: 'silent',
+  detail: obstacle.detail,
+  obstacle,
+});
+
+/** Null for an error that may come from a dead server. */
+function obstacleOf({ code = '' }: NodeJS.ErrnoException): Obstacle | null {
+  if (code === 'EMFILE' || code === 'ENFILE')
+    return {
+      cause: 'noDescriptor',
+      detail: `the node has no file descriptor left. Raise its limit of open files (${code})`,
+    };
+  const text = TLS_FAILURES.find(([pattern]) => pattern.test(code))?.[1];
+  return text === undefined ? null : { cause: 'certificate', detail: `${text} (${code})` };
+}
+
+const unresolvedName = (why: string): Obstacle => ({
+  cause: 'nameNotResolved',
+  detail: `${why}. Check the name, and DNS or the hosts file on the node's machine`,
+});
+
+/** Listens to a new socket. The result adds to its failure what the socket has shown. */
+export function followDial(socket: Socket, usesTls: boolean): (failure: CallFailure) => CallFailure {
+  let obstacle: Obstacle | null = null;
+  let isInHandshake = false;
+  socket.on('error', (error) => {
+    obstacle ??= obstacleOf(error);
+  });
+  socket.once('connect', () => {
+    isInHandshake = usesTls;
+  });
+  socket.once('secureConnect', () => {
+    isInHandshake = false;
+  });
+  return (failure) => {
+    const unresolved = resolver.whyUnresolved(socket);
+    if (unresolved !== null) return blockedBy(unresolvedName(unresolved));
+    if (obstacle !== null) return blockedBy(obstacle);
+    if (!isInHandshake || failure.kind !== 'silent') return failure;
+    return { ...failure, detail: 'it answers no TLS handshake: it is busy, or this is not its tls-port' };
+  };
+}
+
+/** A full server says so and closes. The reset may overtake its words, and with TLS it says nothing. */
+export const isTurnedAway = (detail: string): boolean =>
+  /max number of clients|ECONNRESET|EPIPE|closed by the server/.test(detail);

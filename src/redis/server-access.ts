@@ -1,0 +1,206 @@
+/**
+ * This node's access to the servers that it watches. Any node may have to steer next, just when a server takes no new
+ * connection. So every node keeps one standing beside that of its probes, and reports what keeps it from connecting.
+ */
+import type { ConnectionOptions } from 'node:tls';
+import type { WatchTarget } from '../core/context/effects.ts';
+import { isLockedOut, type Observation, type Obstacle, replicaKey } from '../core/detection/evidence.ts';
+import type { ClockPort, TimerPort } from '../core/node/ports.ts';
+import type { Incarnation } from '../core/primitives/identifiers.ts';
+import { OWN_ACCOUNTS } from '../core/state/groups/accounts.ts';
+import { derivePassword, PROBE_USER } from './access-rules.ts';
+import type { Connection, OpenConnection } from './connections.ts';
+import { blockedBy, isTurnedAway } from './dial-failures.ts';
+import { REDIS_LIMITS } from './limits.ts';
+import { type CallFailure, taken } from './outcome.ts';
+import { type Login, StandingConnection } from './standing-connection.ts';
+
+type AccessSettings = { readonly steeringSecret: string; readonly tls: ConnectionOptions | null };
+type AccessPorts = {
+  readonly clock: ClockPort;
+  readonly timers: TimerPort;
+  readonly openConnection: OpenConnection;
+};
+
+type Server = {
+  target: WatchTarget;
+  /** The process that answered the last probe. */
+  incarnation: Incarnation | null;
+  standing: StandingConnection | null;
+  /** Why the last attempt to connect failed, and when; null after a success. */
+  failed: (CallFailure & { readonly atMs: number }) | null;
+  dialDueMs: number;
+};
+
+const SERVER_FULL: Obstacle = {
+  cause: 'serverFull',
+  cannotSteer: true,
+  detail:
+    'the server turns new connections away, as it does at maxclients. Move clients away from it, or raise maxclients and its limit of open files',
+};
+
+/** A server that rejects a certificate resets the connection, which may overtake its reason. The last reason holds so long. */
+const REASON_HOLDS_MS = 2_000;
+
+/** Only then does the server certainly know the probe user. */
+const isManaged = ({ watchOnly, accounts }: WatchTarget): boolean =>
+  !watchOnly && accounts?.tier !== undefined && accounts.tier.claim !== 'adoption';
+
+function giveUpPlace(server: Server): void {
+  server.standing?.closeIfFree();
+  server.standing = null;
+}
+
+export class ServerAccess {
+  readonly #settings: AccessSettings;
+  readonly #ports: AccessPorts;
+  #byReplica = new Map<string, Server>();
+  #byAddress = new Map<string, Server>();
+
+  constructor(settings: AccessSettings, ports: AccessPorts) {
+    this.#settings = settings;
+    this.#ports = ports;
+  }
+
+  watch(targets: readonly WatchTarget[]): void {
+    const former = this.#byReplica;
+    this.#byReplica = new Map();
+    this.#byAddress = new Map();
+    for (const target of targets) {
+      const known = former.get(replicaKey(target));
+      const server: Server =
+        known?.target.address === target.address
+          ? Object.assign(known, { target })
+          : { target, incarnation: null, standing: null, failed: null, dialDueMs: 0 };
+      this.#byReplica.set(replicaKey(target), server);
+      this.#byAddress.set(target.address, server);
+    }
+    for (const server of former.values())
+      if (this.#byAddress.get(server.target.address) !== server) giveUpPlace(server);
+  }
+
+  /** Always a new connection. */
+  readonly openNew: OpenConnection = async (settings) => {
+    const opened = await this.#ports.openConnection(settings);
+    const server = this.#byAddress.get(settings.address);
+    // A bare TCP connection says nothing about certificates.
+    if (server === undefined || settings.tls !== this.#settings.tls) return opened;
+    const [before, atMs] = [server.failed, this.#nowMs()];
+    const isReset = !opened.ok && opened.kind === 'connectionRefused' && isTurnedAway(opened.detail);
+    if (isReset && before?.obstacle?.cause === 'certificate' && atMs - before.atMs < REASON_HOLDS_MS)
+      return blockedBy(before.obstacle);
+    server.failed = opened.ok ? null : { ...opened, atMs };
+    return opened;
+  };
+
+  /** The standing connection; or a new one, which stands from then on. */
+  readonly openForSession: OpenConnection = async (settings) => {
+    const { address, credentials, timeoutMs } = settings;
+    const server = this.#byAddress.get(address);
+    if (server === undefined || credentials === null) return this.openNew(settings);
+    const lend = (standing: StandingConnection): Connection =>
+      standing.lend(() => server.standing === standing && this.#needsPlace(server));
+    if (server.standing?.isFree() === true) {
+      const lent = lend(server.standing);
+      const login = await lent.call(['AUTH', credentials.username, credentials.password], timeoutMs);
+      if (login.ok) return taken(lent);
+      lent.close();
+      if (login.kind !== 'disconnected') return login;
+    }
+    const opened = await this.openNew(settings);
+    return opened.ok ? taken(lend(this.#keep(server, opened.value))) : opened;
+  };
+
+  /** A probe gives its connection up after a silence. If a client has taken its place, it asks over the standing one. */
+  readonly openForProbe: OpenConnection = async (settings) => {
+    const opened = await this.openNew(settings);
+    const standing = this.#byAddress.get(settings.address)?.standing;
+    if (opened.ok || !isTurnedAway(opened.detail) || standing?.isOpen() !== true) return opened;
+    if (settings.credentials?.username !== PROBE_USER) return opened;
+    return taken<Connection>({
+      call: (command, timeoutMs) =>
+        new Promise((resolve) => {
+          const stopTimer = this.#ports.timers.after(timeoutMs, () => resolve(opened));
+          void standing.ask(command).then((answer) => {
+            stopTimer();
+            resolve(answer.ok || answer.kind === 'answeredError' ? answer : opened);
+          });
+        }),
+      transaction: async () => opened,
+      // So the probe goes on trying for a connection of its own.
+      isOpen: () => false,
+      onLost: () => undefined,
+      close: () => undefined,
+    });
+  };
+
+  /** Looks after the standing connection, and adds to the observation what keeps this node from connecting. */
+  observed(observation: Observation): Observation {
+    const server = this.#byReplica.get(replicaKey(observation.ref));
+    if (server === undefined) return observation;
+    const { outcome, fresh } = observation;
+    if (isLockedOut(outcome)) giveUpPlace(server);
+    if (outcome.kind === 'answered') this.#tend(server, outcome.report.incarnation);
+    if (server.failed === null) return observation;
+    const cannotSteer = this.#needsPlace(server) && server.standing?.isOpen() !== true;
+    if (server.failed.obstacle === undefined) {
+      const isShutOut = cannotSteer && outcome.kind !== 'silent' && isTurnedAway(server.failed.detail);
+      return isShutOut ? { ...observation, outcome: { ...outcome, obstacle: SERVER_FULL } } : observation;
+    }
+    const obstacle = { ...server.failed.obstacle, cannotSteer };
+    if (outcome.kind === 'answered') return { ...observation, outcome: { ...outcome, obstacle } };
+    const wasBlocked = outcome.kind === 'silent' && fresh;
+    return wasBlocked ? { ...observation, outcome: { kind: 'silent', waitedMs: 0, obstacle } } : observation;
+  }
+
+  #tend(server: Server, incarnation: Incarnation): void {
+    // The address leads to another process now, while the former one may live on.
+    if (server.incarnation !== null && server.incarnation !== incarnation) giveUpPlace(server);
+    server.incarnation = incarnation;
+    const nowMs = this.#nowMs();
+    if (!this.#needsPlace(server)) {
+      // Nobody would try again, so the failure would be reported for ever.
+      server.failed = null;
+      return;
+    }
+    server.standing?.keepAlive(nowMs);
+    const isWell = server.standing?.isOpen() === true && server.failed?.obstacle === undefined;
+    if (!isWell && nowMs >= server.dialDueMs) void this.#dial(server);
+  }
+
+  async #dial(server: Server): Promise<void> {
+    server.dialDueMs = Number.POSITIVE_INFINITY;
+    const opened = await this.openNew({
+      address: server.target.address,
+      credentials: this.#probeLogin(server),
+      tls: this.#settings.tls,
+      timeoutMs: REDIS_LIMITS.steerConnectTimeoutMs,
+    });
+    server.dialDueMs = opened.ok ? 0 : this.#nowMs() + REDIS_LIMITS.standingRetryMs;
+    if (!opened.ok) return;
+    if (this.#needsPlace(server) && server.standing?.isOpen() !== true) this.#keep(server, opened.value);
+    else opened.value.close();
+  }
+
+  #keep(server: Server, connection: Connection): StandingConnection {
+    giveUpPlace(server);
+    server.standing = new StandingConnection(connection, () => this.#probeLogin(server));
+    return server.standing;
+  }
+
+  #needsPlace(server: Server): boolean {
+    return isManaged(server.target) && this.#byAddress.get(server.target.address) === server;
+  }
+
+  #probeLogin({ target }: Server): Login {
+    const scope = { ...target, version: target.accounts?.version ?? OWN_ACCOUNTS };
+    return {
+      username: PROBE_USER,
+      password: derivePassword(this.#settings.steeringSecret, scope, PROBE_USER),
+    };
+  }
+
+  #nowMs(): number {
+    return this.#ports.clock.now().monotonicMs;
+  }
+}
