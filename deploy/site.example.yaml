@@ -67,6 +67,7 @@ redis:
   # trustAddresses: true
   # The login of real Sentinels, where they ask for one: only for `pollux group adopt`.
   # sentinels: { password: { file: /etc/pollux/sentinels } }
+  # Renewed files need no restart. For certificates without the server's name: deploy/reaching-servers.md.
   # tls: { caFile: /etc/pollux/redis-ca.pem, certificateFile: /etc/pollux/redis.pem, keyFile: /etc/pollux/redis.key }
   probeIntervalMs: 100
 

@@ -85,6 +85,7 @@ export function outcomeText(outcome: ProbeOutcomeAnswer): string {
     case 'refused':
       return `refused: ${outcome.error}`;
     case 'silent':
+      if (outcome.obstacle !== undefined) return `not asked (${outcome.obstacle.cause})`;
       return `silent for ${durationText(outcome.waitedMs)}`;
     default:
       return unreachable(outcome);

@@ -56,7 +56,12 @@ export const probeOutcomeSchema = z.discriminatedUnion('kind', [
   z.object({ kind: z.literal('answeredError'), answerMs: millisecondsSchema, error: z.string() }),
   z.object({ kind: z.literal('disconnected'), error: z.string() }),
   z.object({ kind: z.literal('refused'), error: z.string() }),
-  z.object({ kind: z.literal('silent'), waitedMs: millisecondsSchema }),
+  z.object({
+    kind: z.literal('silent'),
+    waitedMs: millisecondsSchema,
+    /** Why the node could not ask the server, such as a name or a certificate. */
+    obstacle: z.object({ cause: z.string(), detail: z.string() }).optional(),
+  }),
 ]);
 
 export const evidenceSchema = z.object({

@@ -148,9 +148,8 @@ export class ServerAccess {
       return isShutOut ? { ...observation, outcome: { ...outcome, obstacle: SERVER_FULL } } : observation;
     }
     const obstacle = { ...server.failed.obstacle, cannotSteer };
-    if (outcome.kind === 'answered') return { ...observation, outcome: { ...outcome, obstacle } };
-    const wasBlocked = outcome.kind === 'silent' && fresh;
-    return wasBlocked ? { ...observation, outcome: { kind: 'silent', waitedMs: 0, obstacle } } : observation;
+    const applies = outcome.kind === 'answered' || (outcome.kind === 'silent' && fresh);
+    return applies ? { ...observation, outcome: { ...outcome, obstacle } } : observation;
   }
 
   #tend(server: Server, incarnation: Incarnation): void {

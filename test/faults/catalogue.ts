@@ -1,4 +1,6 @@
 /** Every fault, by family. The order is that of the table. */
+
+import { ACCESS } from './catalogue/access.ts';
 import { CLOCK_FAULTS } from './catalogue/clocks.ts';
 import { CRASHES } from './catalogue/crashes.ts';
 import { DISKS } from './catalogue/disks.ts';
@@ -23,6 +25,7 @@ export const FAMILIES: Readonly<Record<string, readonly Fault[]>> = {
   nodes: NODES,
   partitions: PARTITIONS,
   links: LINKS,
+  access: ACCESS,
   disks: DISKS,
   clocks: CLOCK_FAULTS,
   operators: OPERATORS,

@@ -32,7 +32,7 @@ export const clientHost = (idc: Idc): string => `clients-${idc}`;
 export async function prepareFaultGround(spec: GroundSpec): Promise<FaultGround> {
   const sites = await createSites();
   const scratch = mkdtempSync(join(tmpdir(), 'pollux-faults-'));
-  const special = specialOf(spec.special);
+  const special = specialOf(spec.special, scratch);
   let ground: Ground | null = null;
   try {
     const machineFor = async (site: string, name: string): Promise<Machine> => {
@@ -50,10 +50,15 @@ export async function prepareFaultGround(spec: GroundSpec): Promise<FaultGround>
       policy: spec.policy,
       onShortage: spec.onShortage,
       machineFor,
+      addressOf: special.addressOf,
       tier: { machineFor, timing: 'default', ...special.tier },
       redisConfig: [...(special.redisConfig ?? []), ...(spec.redisConfig ?? [])],
     });
-    const clients = await startClients(ground.tier.urls, (idc) => sites.host(idc, clientHost(idc)));
+    const clients = await startClients(
+      ground.tier.urls,
+      (idc) => sites.host(idc, clientHost(idc)),
+      special.clientPrefix,
+    );
     const { close } = ground;
     return {
       ...ground,

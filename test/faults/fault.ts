@@ -32,6 +32,10 @@ export type Special =
   | 'drifting'
   /** Nodes take a snapshot after few entries. */
   | 'snapshots'
+  /** Servers are declared by name. All processes have `hosts` and `resolv.conf` of the ground's directory. */
+  | 'named'
+  /** Servers are declared by their TLS ports. */
+  | 'tls'
   /** The servers have an administrator beside pollux. */
   | 'administrator';
 

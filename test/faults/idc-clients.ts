@@ -25,12 +25,13 @@ export type IdcClients = {
 export async function startClients(
   nodes: readonly string[],
   hostOf: (idc: Idc) => Promise<Host>,
+  prefix: readonly string[] = [],
 ): Promise<IdcClients> {
   const handled = new Set<string>();
   const started: { client: IdcClient; child: ChildProcess }[] = [];
   for (const idc of IDCS) {
     const client: IdcClient = { idc, acknowledged: [], unknown: 0, refused: 0 };
-    const child = start(await hostOf(idc), { nodes, idc, topic: TOPIC, members: [...IDCS] });
+    const child = start(await hostOf(idc), { nodes, idc, topic: TOPIC, members: [...IDCS] }, prefix);
     child.on('message', (message) => {
       const news = clientNewsSchema.parse(message);
       client.acknowledged.push(...news.acknowledged);
@@ -59,11 +60,11 @@ export async function startClients(
   };
 }
 
-function start(host: Host, task: ClientTask): ChildProcess {
+function start(host: Host, task: ClientTask, prefix: readonly string[]): ChildProcess {
   const extension = extname(import.meta.filename);
   const file = resolve(import.meta.dirname, `processes/idc-client${extension}`);
   const importing = extension === '.ts' ? ['--import', 'tsx'] : [];
-  return host.spawn([process.execPath, ...importing, file, JSON.stringify(task)], {
+  return host.spawn([...prefix, process.execPath, ...importing, file, JSON.stringify(task)], {
     stdio: ['ignore', 'inherit', 'inherit', 'ipc'],
   });
 }

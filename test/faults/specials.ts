@@ -1,15 +1,21 @@
 /** What is different on grounds that are not plain: how processes are run, and how they are configured. */
-import { existsSync, writeFileSync } from 'node:fs';
+import { appendFileSync, existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { extname, join, resolve } from 'node:path';
 import { pathToFileURL } from 'node:url';
+import { splitAddress } from '../../src/core/primitives/address.ts';
 import { TRACED_CALLS } from '../disks/traced-calls.ts';
+import { issue, tlsConfig } from '../support/certificates.ts';
 import { TRACER } from '../support/disk-fault.ts';
+import type { GroundServer } from '../support/ground.ts';
 import type { TierOptions } from '../support/tier.ts';
 import type { Special } from './fault.ts';
 
 type Difference = {
   readonly tier?: TierOptions;
   readonly redisConfig?: readonly string[];
+  readonly addressOf?: (server: GroundServer) => string;
+  /** Stands before the command line of applications. */
+  readonly clientPrefix?: readonly string[];
   /** The command line that runs a node or a server; `scratch` is the ground's directory. */
   readonly run?: (name: string, line: readonly string[], scratch: string) => readonly string[];
 };
@@ -68,7 +74,47 @@ const clocked =
     ];
   };
 
-const SPECIALS: Readonly<Record<Special, Difference>> = {
+function named(scratch: string): Difference {
+  writeFileSync(join(scratch, 'hosts'), '127.0.0.1 localhost\n');
+  writeFileSync(join(scratch, 'resolv.conf'), 'nameserver 127.0.0.1\n');
+  const script =
+    'for file in hosts resolv.conf; do mount --bind "$0/$file" "/etc/$file" || exit; done; exec "$@"';
+  const prefix = ['unshare', '--mount', '--propagation', 'private', 'sh', '-c', script, scratch];
+  return {
+    run: (_name, line) => [...prefix, ...line],
+    clientPrefix: prefix,
+    addressOf: ({ id, site, redis }) => {
+      appendFileSync(join(scratch, 'hosts'), `${splitAddress(redis.address).host} ${id}.${site}.test\n`);
+      return `${id}.${site}.test:${redis.port}`;
+    },
+  };
+}
+
+const TLS_PORT = 6380;
+
+/** The nodes' certificate is of a former authority, which servers trust by `trusted.pem`. No certificate names an address. */
+function withTls(scratch: string): Difference {
+  for (const authority of ['ca', 'former']) {
+    issue(scratch, authority);
+    appendFileSync(join(scratch, 'trusted.pem'), readFileSync(join(scratch, `${authority}.pem`)));
+  }
+  issue(scratch, 'server', 'ca');
+  issue(scratch, 'node', 'former');
+  const [caFile, certificateFile, keyFile] = ['ca.pem', 'node.pem', 'node.key'].map((name) =>
+    join(scratch, name),
+  );
+  const tls = { caFile, certificateFile, keyFile, verifyName: false };
+  return {
+    tier: { configuration: { redis: { steeringSecret: { file: 'steering-secret' }, tls } } },
+    redisConfig: [...tlsConfig(scratch, TLS_PORT, 'trusted'), 'tls-replication yes'],
+    clientPrefix: ['env', `POLLUX_TEST_CERTIFICATES=${scratch}`],
+    addressOf: ({ redis }) => `${splitAddress(redis.address).host}:${TLS_PORT}`,
+  };
+}
+
+const SPECIALS: Readonly<Record<Special, Difference | ((scratch: string) => Difference)>> = {
+  named,
+  tls: withTls,
   plain: {},
   patient: { tier: { timing: 'patient' } },
   crashable: { tier: { processOptions: () => ['--import', crashAtLine] } },
@@ -90,4 +136,7 @@ const SPECIALS: Readonly<Record<Special, Difference>> = {
   },
 };
 
-export const specialOf = (special: Special): Difference => SPECIALS[special];
+export function specialOf(special: Special, scratch: string): Difference {
+  const difference = SPECIALS[special];
+  return typeof difference === 'function' ? difference(scratch) : difference;
+}

@@ -64,6 +64,8 @@ export type GroundOptions = {
   readonly tier?: TierOptions;
   readonly redisConfig?: readonly string[];
   readonly redisProgram?: string;
+  /** The address that is declared for a server; its own without it. */
+  readonly addressOf?: ((server: GroundServer) => string) | undefined;
   /** Where each server runs; loopback without it. */
   readonly machineFor?: (site: Idc, id: string) => Promise<Machine>;
   readonly progress?: (line: string) => void;
@@ -130,7 +132,7 @@ async function declareGroup(
     replicas: group.servers.map(({ id, site, redis }) => ({
       id,
       site,
-      endpoints: { client: redis.address },
+      endpoints: { client: options.addressOf?.({ id, site, redis }) ?? redis.address },
     })),
     preferredMaster: group.servers[0]?.id ?? null,
     policy: options.policy ?? 'cross-idc',

@@ -7,6 +7,7 @@
  */
 import { Consumer } from '../../../src/sdk/consumer.ts';
 import { Producer } from '../../../src/sdk/producer.ts';
+import { certificatesOf } from '../../support/certificates.ts';
 import { type ClientNews, clientTaskSchema, monotonicMs } from '../client-messages.ts';
 
 const LANES = 4;
@@ -21,8 +22,14 @@ const { nodes, idc, topic, members } = task;
 let news: ClientNews = { acknowledged: [], handled: [], unknown: 0, refused: 0 };
 let stopping = false;
 
-const producer = new Producer({ nodes, idc });
+const certificates = process.env['POLLUX_TEST_CERTIFICATES'];
+const secure =
+  certificates === undefined
+    ? {}
+    : { tls: { ...certificatesOf(certificates, 'server'), servername: 'server' } };
+const producer = new Producer({ nodes, idc, ...secure });
 const consumer = new Consumer({
+  ...secure,
   nodes,
   idc,
   topic,

@@ -64,6 +64,7 @@ export type BrokerFault =
       readonly by: 'bind' | 'maxclients';
       readonly forMs: number;
     }
+  | { readonly kind: 'rushToSlaves' | 'failCertificate'; readonly forMs: number }
   /** It restarts with the file that it would have without pollux. */
   | {
       readonly kind: 'putFileBack';

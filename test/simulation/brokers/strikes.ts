@@ -10,6 +10,7 @@ import type { StopScope } from '../../../src/core/state/state.ts';
 import type { CommittedGroups } from '../oracles/brokers/committed-groups.ts';
 import type { ModelServer } from '../redis/model-server.ts';
 import { WALL_ORIGIN_MS } from '../world/node-clock.ts';
+import { failCertificate, rushToSlaves } from './access-faults.ts';
 import type { BrokerFault, Moment, PlannedStrike, Victim } from './broker-plan.ts';
 import type { BrokerTier, TierGroup } from './broker-tier.ts';
 import { orderByHand, refuseFreshByHand } from './by-hand.ts';
@@ -178,6 +179,10 @@ export class Strikes {
         refuseFreshByHand(this.#tier, server, fault.by, fault.forMs);
         return true;
       }
+      case 'rushToSlaves':
+        return rushToSlaves(this.#tier, group, fault.forMs);
+      case 'failCertificate':
+        return failCertificate(this.#tier, group, fault.forMs);
       case 'putFileBack':
       case 'giveAddressAway':
         return strikeIdentity(this.#tier, serverOf(fault.victim), fault);

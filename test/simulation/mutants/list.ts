@@ -1,5 +1,6 @@
 /** Every bug that is planted; the simulation has to find each. */
 
+import { ACCESS_MUTANTS } from './access-mutants.ts';
 import { CLOCK_MUTANTS } from './clock-mutants.ts';
 import { CONSENSUS_MUTANTS } from './consensus-mutants.ts';
 import { FAILOVER_MUTANTS } from './failover-mutants.ts';
@@ -13,6 +14,7 @@ export const MUTANTS: readonly Mutant[] = [
   ...FAILOVER_MUTANTS,
   ...CLOCK_MUTANTS,
   ...IDENTITY_MUTANTS,
+  ...ACCESS_MUTANTS,
   ...RESTART_MUTANTS,
   ...LINK_MUTANTS,
 ];

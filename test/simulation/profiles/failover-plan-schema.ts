@@ -48,6 +48,7 @@ const brokerFaultSchema = z.discriminatedUnion('kind', [
     downMs: durationMs,
     hasReplicaOf: z.boolean(),
   }),
+  z.strictObject({ kind: z.enum(['rushToSlaves', 'failCertificate']), forMs: durationMs }),
   z.strictObject({ kind: z.literal('giveAddressAway'), victim: victimSchema, forMs: durationMs }),
   z.strictObject({ kind: z.literal('switchover'), to: victimSchema.nullable() }),
   z.strictObject({ kind: z.literal('failover'), to: victimSchema.nullable(), unsafe: z.boolean() }),

@@ -17,6 +17,11 @@ import { type AnyReply, type ClientMessage, ErrorReply, plain, type ServerMessag
 
 const failure = (kind: CallFailure['kind'], detail: string): CallFailure => ({ ok: false, kind, detail });
 
+const BAD_CERTIFICATE = {
+  ...failure('silent', 'expired'),
+  obstacle: { cause: 'certificate', detail: 'expired' },
+};
+
 type Waiting = {
   readonly replies: AnyReply[];
   readonly count: number;
@@ -195,6 +200,7 @@ function open(
     };
     const client = new ModelClient(ground, server, from, 'steering', (refusal) => {
       if (refusal !== null) settle(failure('connectionRefused', `${refusal} ${address}`));
+      else if (server.hasBadCertificate) settle(BAD_CERTIFICATE);
       else if (credentials === null) settle({ ok: true, value: connectionOn(client, answered) });
       else
         client.send([['AUTH', credentials.username, credentials.password]], timeoutMs, (answer) => {

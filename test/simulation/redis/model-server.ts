@@ -54,6 +54,8 @@ export class ModelServer {
   #process: ServerProcess | null = null;
   /** What its master sends is on its way until then; with the end of the connection it is lost. */
   laggingUntilMs = 0;
+  /** Nodes get no new connection. */
+  hasBadCertificate = false;
   /** How far its host's time of day is ahead of the true one. */
   clockAheadMs = 0;
   /** When it last went on after standing still. */

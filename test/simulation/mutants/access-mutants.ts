@@ -1,0 +1,21 @@
+/** Mistakes of nodes that get no new connection. */
+import type { Mutant } from './mutant.ts';
+
+export const ACCESS_MUTANTS: readonly Mutant[] = [
+  {
+    profile: 'failover',
+    name: 'steer-over-a-new-connection',
+    file: 'src/redis/redis-driver.ts',
+    find: 'openStanding: access.openForSession',
+    replace: 'openStanding: access.openNew',
+    scenario: 'readers-rush-to-the-slaves',
+  },
+  {
+    profile: 'failover',
+    name: 'take-a-bad-certificate-for-silence',
+    file: 'src/core/detection/testimony.ts',
+    find: 'outcome.obstacle !== undefined',
+    replace: "outcome.obstacle?.cause === ''",
+    scenario: 'master-with-a-bad-certificate',
+  },
+];
