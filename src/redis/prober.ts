@@ -101,16 +101,21 @@ async function ask(connection: Connection, timeoutMs: number, clock: ClockPort):
  */
 function movingToProbeUser(connection: Connection, { username, password }: Login): Connection {
   let login: 'due' | 'done' = 'due';
+  // From Redis 7.2 on, a refused login gets no answer while other answers are pending.
+  let unanswered = 0;
   return {
     ...connection,
     call: (command, timeoutMs) => {
-      if (login === 'due') {
+      if (login === 'due' && unanswered === 0) {
         // The question has the shorter timeout, so its own end is what is observed of a silent server.
         void connection.call(['AUTH', username, password], 2 * timeoutMs).then(({ ok }) => {
           if (ok) login = 'done';
         });
       }
-      return connection.call(command, timeoutMs);
+      unanswered += 1;
+      return connection.call(command, timeoutMs).finally(() => {
+        unanswered -= 1;
+      });
     },
   };
 }

@@ -26,6 +26,7 @@ import { inspect, readGrant } from './actions/inspect.ts';
 import { keepTail } from './actions/keep-tail.ts';
 import { promote } from './actions/promote.ts';
 import { chooseLogins, release } from './actions/release.ts';
+import { withPlacesFreed } from './actions/room.ts';
 import { take } from './actions/take.ts';
 import { upkeep } from './actions/upkeep.ts';
 import { type Credentials, type OpenConnection, openConnection } from './connections.ts';
@@ -93,7 +94,7 @@ function perform(context: ActionContext, action: SteerAction, prober: Prober): P
     case 'revoke':
       return withUsersRestored(context, (restoring) => revoke(restoring, action));
     case 'promote':
-      return promote(context, action);
+      return withPlacesFreed(context, () => promote(context, action));
     case 'grant':
       return grant(context, action);
     case 'attach':

@@ -13,6 +13,7 @@ import {
 } from '../support/redis-group.ts';
 
 const REVOKE = { kind: 'revoke', killClients: false, prepare: false } as const;
+const ADMIN = { username: 'admin', password: 'secret' } as const;
 const ACCOUNTS = {
   version: 2,
   fileVersion: 2,
@@ -28,7 +29,7 @@ async function fullServer(t: TestContext) {
   const target = { ...targetOf(server, 'm'), accounts: ACCOUNTS };
   const { incarnation } = await steerDone(createTestDriver(t), target, { ...REVOKE, prepare: true });
   const [one, other] = [0, 1].map(() => {
-    const driver = createTestDriver(t, { probeTimeoutMs: 60_000 });
+    const driver = createTestDriver(t, { probeTimeoutMs: 60_000, admin: ADMIN });
     const seen: ProbeOutcome[] = [];
     driver.onObservation(({ outcome }) => seen.push(outcome));
     driver.watch([
@@ -44,9 +45,10 @@ async function fullServer(t: TestContext) {
     return { driver, sees };
   });
   assert.ok(one && other);
-  const admin = server.client({ username: 'admin', password: 'secret' });
+  const admin = server.client(ADMIN);
   const clients = async () => String(await admin.client('LIST'));
   await eventually(clients, (list) => list.match(/cmd=ping user=pollux-probe/g)?.length === 2);
+  await server.client({ retryStrategy: null }).ping();
   await admin.config('SET', 'maxclients', '1');
   const limit = async () => Number(/maxclients:(\d+)/.exec(await admin.info('clients'))?.[1]);
   const makeRoom = { kind: 'upkeep', task: { kind: 'makeRoom', slave: target.replica } } as const;
@@ -54,7 +56,7 @@ async function fullServer(t: TestContext) {
 }
 
 test('each node can steer a full server, term after term, and a deposed one gets its place back', async (t) => {
-  const { target, incarnation, one, other, limit, makeRoom } = await fullServer(t);
+  const { target, incarnation, one, other, clients, limit, makeRoom } = await fullServer(t);
   await steerDone(one.driver, target, REVOKE, 2);
   await steerDone(one.driver, target, REVOKE, 3);
   await steerDone(other.driver, target, REVOKE, 4);
@@ -62,6 +64,7 @@ test('each node can steer a full server, term after term, and a deposed one gets
   await steer(other.driver, target, makeRoom, 4);
   await one.sees(({ obstacle }) => obstacle === undefined);
   assert.match(JSON.stringify(await steer(one.driver, target, REVOKE, 3)), /superseded/);
+  assert.match(await clients(), /user=default/);
   // It has no backlog, so its promotion needs a second connection.
   const reign = {
     epoch: epoch(1),
@@ -71,6 +74,7 @@ test('each node can steer a full server, term after term, and a deposed one gets
   };
   await steerDone(one.driver, target, { kind: 'promote', expectedIncarnation: incarnation, ...reign }, 5);
   assert.equal(await limit(), 1);
+  assert.doesNotMatch(await clients(), /user=default/, 'a reader makes way at the promotion');
 });
 
 test('a probe that has lost its place asks over the standing connection', async (t) => {

@@ -88,8 +88,13 @@ export type Obstacle = {
   readonly cannotSteer?: boolean | undefined;
 };
 
-/** A silence with an obstacle is no evidence: the server was never asked. */
 export type ProbeOutcome = ProbeResult & { readonly obstacle?: Obstacle | undefined };
+
+/** A silence with an obstacle is no evidence. */
+export const wasNotAsked = (
+  outcome: ProbeOutcome | null | undefined,
+): outcome is ProbeOutcome & { readonly kind: 'silent'; readonly obstacle: Obstacle } =>
+  outcome?.kind === 'silent' && outcome.obstacle !== undefined;
 
 type ProbeResult =
   /** Answered within the probe timeout; `report` is null where only liveness was asked. */

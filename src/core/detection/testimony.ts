@@ -3,7 +3,14 @@
  * this question: refused or reset alone proves nothing, and slaves that still receive speak for their master.
  */
 import type { Incarnation, SiteName } from '../primitives/identifiers.ts';
-import type { Observation, ReplicaEvidence, ServerReport, Testimony, TestimonyGround } from './evidence.ts';
+import {
+  type Observation,
+  type ReplicaEvidence,
+  type ServerReport,
+  type Testimony,
+  type TestimonyGround,
+  wasNotAsked,
+} from './evidence.ts';
 import {
   linksSince,
   pingShowsMs,
@@ -130,7 +137,7 @@ function word(input: TestifyInput): Word {
   const stall = reasonToAbstain(input);
   if (stall !== null) return { verdict: 'abstain', detail: stall };
   const outcome = input.freshProbe.outcome;
-  if (outcome.kind === 'silent' && outcome.obstacle !== undefined)
+  if (wasNotAsked(outcome))
     return (input.master?.heardAtMs ?? null) === null
       ? neverReached(outcome.obstacle.detail, input)
       : wordOnObstacle(input, outcome.obstacle.detail);

@@ -4,17 +4,22 @@
  *
  * A disabled user names both limits meanwhile. So whoever steers next sets the limit back, if this node cannot.
  */
+
+import type { SteerOutcome } from '../../core/promotion/steering.ts';
 import { isPolluxUser, ROOM_MARK_PREFIX } from '../access-rules.ts';
 import { type ClientEntry, killCommand, listClients } from '../client-list.ts';
 import { isTurnedAway } from '../dial-failures.ts';
 import { setCommand } from '../managed-settings.ts';
-import { type Step, taken } from '../outcome.ts';
+import { failed, type Step, taken } from '../outcome.ts';
 import { readSettings } from '../prepare.ts';
 import type { SteeringSession } from '../steering-session.ts';
 import type { ActionContext } from './context.ts';
 
 /** A full server gets this many further places. Clients that were turned away rush in too, so a few would not do. */
 const FURTHER_PLACES = 1_000;
+
+/** What a master that is full at its promotion frees for its slaves and its writers. */
+const FREED = { share: 0.1, least: 16 } as const;
 
 type Room = { readonly limit: number; readonly raised: number };
 
@@ -62,17 +67,16 @@ async function openRoom(context: ActionContext, session: SteeringSession, room: 
     : set;
 }
 
-/** Ends the newest connections beyond the limit, but none that stood before the limit was raised. */
+/** Ends the newest connections of applications beyond the limit, as far as `mayEnd` allows. */
 async function endSurplus(
   session: SteeringSession,
   limit: number,
-  before: readonly ClientEntry[],
+  mayEnd: (client: ClientEntry) => boolean,
 ): Promise<Step<unknown>> {
   const clients = await listClients(session);
   if (!clients.ok) return clients;
-  const newestId = before.reduce((newest, { id }) => Math.max(newest, id), 0);
   const newcomers = clients.value.filter(
-    ({ id, user, flags }) => id > newestId && !isPolluxUser(user) && !/[MS]/.test(flags),
+    (client) => mayEnd(client) && !isPolluxUser(client.user) && !/[MS]/.test(client.flags),
   );
   const surplus = newcomers.reverse().slice(0, Math.max(0, clients.value.length - limit));
   return session.transact(surplus.map(killCommand));
@@ -93,7 +97,28 @@ export async function withRoom(
   if (!room.ok) return room;
   await enter();
   const inForce = await closeRoom(session, room.value);
-  return inForce.ok ? endSurplus(session, inForce.value, before.value) : inForce;
+  const newestId = before.value.reduce((newest, { id }) => Math.max(newest, id), 0);
+  return inForce.ok ? endSurplus(session, inForce.value, ({ id }) => id > newestId) : inForce;
+}
+
+/**
+ * Readers that have filled a slave would keep slaves and writers out of the new master. So the newest of them go, just
+ * before the others learn of it. The question travels with those of `promote`, and costs no round trip.
+ */
+export async function withPlacesFreed(
+  context: ActionContext,
+  promote: () => Promise<SteerOutcome>,
+): Promise<SteerOutcome> {
+  const session = await context.session();
+  if (!session.ok) return failed(session);
+  const [fields, outcome] = await Promise.all([session.value.info(['clients']), promote()]);
+  if (!fields.ok || outcome.kind !== 'done') return outcome;
+  const limit = Number(fields.value.get('maxclients'));
+  if (limit - Number(fields.value.get('connected_clients')) < FREED.least) {
+    const kept = limit - Math.max(FREED.least, Math.ceil(limit * FREED.share));
+    await endSurplus(session.value, kept, ({ user }) => user !== context.settings.adminUsername);
+  }
+  return outcome;
 }
 
 /** Opens a further connection beside `session`, also at a full server. */

@@ -14,8 +14,8 @@ export const ACCESS_MUTANTS: readonly Mutant[] = [
     profile: 'failover',
     name: 'take-a-bad-certificate-for-silence',
     file: 'src/core/detection/testimony.ts',
-    find: 'outcome.obstacle !== undefined',
-    replace: "outcome.obstacle?.cause === ''",
+    find: 'if (wasNotAsked(outcome))',
+    replace: 'if (wasNotAsked(outcome) && outcome.waitedMs < 0)',
     scenario: 'master-with-a-bad-certificate',
   },
 ];

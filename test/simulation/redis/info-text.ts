@@ -96,12 +96,18 @@ function keyspaceLines({ writes }: ServerProcess): Lines {
   return keys === 0 ? [] : [`db0:keys=${keys},expires=${expiring},avg_ttl=0`];
 }
 
+const clientLines = ({ sessions, feeds, settings }: ServerProcess): Lines => [
+  `connected_clients:${sessions.size - feeds.size}`,
+  `maxclients:${settings.text('maxclients')}`,
+];
+
 const SECTIONS: readonly (readonly [
   name: string,
   title: string,
   lines: (process: ServerProcess) => Lines,
 ])[] = [
   ['server', 'Server', serverLines],
+  ['clients', 'Clients', clientLines],
   ['persistence', 'Persistence', (process) => [...persistenceLines(process), ...diskLines(process)]],
   ['replication', 'Replication', replicationLines],
   ['keyspace', 'Keyspace', keyspaceLines],

@@ -4,7 +4,7 @@
  */
 import type { Context } from '../../context/context.ts';
 import type { GroupRun } from '../../context/group-run.ts';
-import { LOCKED_OUT } from '../../detection/evidence.ts';
+import { LOCKED_OUT, wasNotAsked } from '../../detection/evidence.ts';
 import { commandFor } from '../../primitives/command-line.ts';
 import type { ReplicaId } from '../../primitives/identifiers.ts';
 import type { Instant } from '../../primitives/instant.ts';
@@ -20,6 +20,7 @@ import { asLastSeen, knowsRestarts } from '../checkpoints.ts';
 export function whyUnread(context: Context, group: BrokerGroup, replica: ReplicaId, now: Instant): string {
   const outcome = context.evidenceStore.of({ group: group.key, replica })?.newest.outcome;
   if (outcome?.kind === 'answeredError') return 'answers probes with an error';
+  if (wasNotAsked(outcome)) return `cannot be asked (${outcome.obstacle.cause})`;
   if (outcome?.kind === 'refused' && outcome.error.startsWith(LOCKED_OUT))
     return `answers, but ${LOCKED_OUT}`;
   const report =

@@ -6,7 +6,7 @@
 import type { Context } from '../../context/context.ts';
 import type { GroupRun } from '../../context/group-run.ts';
 import type { Absence } from '../../context/upkeep-run.ts';
-import { LOCKED_OUT, type ServerReport } from '../../detection/evidence.ts';
+import { LOCKED_OUT, type ServerReport, wasNotAsked } from '../../detection/evidence.ts';
 import { isReceiving, silentLinkForMs } from '../../detection/suspicion.ts';
 import type { ReplicaId } from '../../primitives/identifiers.ts';
 import type { Instant } from '../../primitives/instant.ts';
@@ -89,6 +89,7 @@ function diagnose(
     (hasResynced ? reportBeforeStandstill(context, group, id, now) : null);
   if (report === null) {
     const outcome = context.evidenceStore.of({ group: group.key, replica: id })?.newest.outcome ?? null;
+    if (wasNotAsked(outcome)) return null;
     return outcome?.kind === 'refused' && outcome.error.startsWith(LOCKED_OUT)
       ? null
       : diagnoseProbe(outcome);

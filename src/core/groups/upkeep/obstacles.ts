@@ -36,7 +36,7 @@ function blockedNodes(
       // A proxy in front of a dead server drops connections, too.
       .filter(({ cause }) => cause !== 'serverFull' || isReached)
       // A witness needs no access to servers, and often does not know their names.
-      .filter(({ cause, node }) => cause !== 'nameNotResolved' || !isWitness(node))
+      .filter(({ cause, node }) => cause !== 'nameNotResolved' || !isWitness(node) || node === own.node)
   );
 }
 
