@@ -51,7 +51,7 @@ function startChild(): ChildProcess | null {
 }
 
 /** These lookups never keep this process from ending. Without a child they are made here after all. */
-export function lookupsInChild(): LookUp {
+function lookupsInChild(): LookUp {
   const waiting = new Map<string, (found: Found) => void>();
   let child: ChildProcess | null = null;
   let idle: NodeJS.Timeout | undefined;

@@ -7,8 +7,7 @@ import { Command } from 'commander';
 import { EXIT } from '../cli/outcome.ts';
 import { runCli } from '../cli/run.ts';
 import { fetchThrough } from '../dialing/fetch.ts';
-import { lookupsInChild } from '../dialing/lookups.ts';
-import { Resolver } from '../dialing/resolver.ts';
+import { resolver } from '../dialing/resolver.ts';
 import type { ServeOptions } from './serve.ts';
 import { polluxVersion } from './version.ts';
 
@@ -40,8 +39,7 @@ process.exitCode = await runCli(
     stderr: process.stderr,
     env: process.env,
     isTTY: process.stdout.isTTY === true,
-    // A lookup in this process would keep a finished command from ending.
-    fetch: fetchThrough(new Resolver(lookupsInChild())),
+    fetch: fetchThrough(resolver),
     version: polluxVersion(),
   },
   [serve],

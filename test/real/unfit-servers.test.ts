@@ -77,7 +77,11 @@ test('an address at which nobody answers', async () => {
 test('a name that does not resolve', async () => {
   await refuses(
     { address: 'no-such-host.invalid:7101', server: null },
-    { status: 502, code: 'brokerUnreachable', words: /no-such-host\.invalid:7101 does not answer/ },
+    {
+      status: 502,
+      code: 'brokerUnreachable',
+      words: /no-such-host\.invalid:7101 cannot be asked: .* is not resolved/,
+    },
   );
 });
 

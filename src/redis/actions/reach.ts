@@ -37,8 +37,8 @@ function tlsProblem(
   const known = others.find(({ client, replication }) => client === replication);
   if (known === undefined || usesTls === (settings.get('tls-replication') === 'yes')) return null;
   const message = usesTls
-    ? `It would replicate without TLS, and ${known.replication} speaks only TLS. Set tls-replication yes.`
-    : `It would replicate with TLS, and ${known.replication} speaks none. Declare the TLS ports, or set tls-replication no.`;
+    ? `It would replicate without TLS, and ${known.replication} speaks only TLS. Set tls-replication yes`
+    : `It would replicate with TLS, and ${known.replication} speaks none. Declare the TLS ports, or set tls-replication no`;
   return { code: 'tlsReplication', message };
 }
 
@@ -113,7 +113,7 @@ async function tryToFollow(
 
 const cannotReach = ({ replica, replication }: DeclaredServer, usesTls: boolean): Finding => ({
   code: 'cannotReachServer',
-  message: `It does not reach ${replica} at ${replication}, so it could not follow it. Its log has the reason. On its host, check ${isName(replication) ? 'the first address of that name, ' : ''}${usesTls ? 'tls-replication, the certificates, ' : ''}the route and the firewall.`,
+  message: `It does not reach ${replica} at ${replication}, so it could not follow it. Its log has the reason. On its host, check ${isName(replication) ? 'the first address of that name, ' : ''}${usesTls ? 'tls-replication, the certificates, ' : ''}the route and the firewall`,
 });
 
 const withFindings = (
