@@ -62,6 +62,15 @@ test('refused: dead only with slaves that lost it too, alive with one that did n
   assert.equal(say(10_060, disconnected, { master: died, followers: [down] }), 'dead');
 });
 
+test('not asked: no time makes that a death, but a broken connection with lost links does', () => {
+  const blocked = { ...silent(300), obstacle: { cause: 'certificate', detail: 'expired' } };
+  assert.equal(say(99_000, blocked, { master: died }), 'abstain');
+  assert.equal(say(99_000, blocked, { followers: [down] }), 'abstain');
+  assert.equal(say(99_000, blocked, { master: died, followers: [down, up] }), 'abstain');
+  assert.equal(say(10_060, blocked, { master: died, followers: [down] }), 'dead');
+  assert.equal(say(99_000, blocked, { master: null }), 'neverReached');
+});
+
 test('refused, while the established connection answers: the address was changed, not the process', () => {
   assert.equal(say(10_060, refused, { followers: [down] }), 'alive');
   assert.equal(say(11_300, refused), 'dead', 'until it has been silent for the window');
