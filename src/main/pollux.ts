@@ -6,6 +6,8 @@
 import { Command } from 'commander';
 import { EXIT } from '../cli/outcome.ts';
 import { runCli } from '../cli/run.ts';
+import { fetchThrough } from '../dialing/fetch.ts';
+import { resolver } from '../dialing/resolver.ts';
 import type { ServeOptions } from './serve.ts';
 import { polluxVersion } from './version.ts';
 
@@ -37,7 +39,7 @@ process.exitCode = await runCli(
     stderr: process.stderr,
     env: process.env,
     isTTY: process.stdout.isTTY === true,
-    fetch: globalThis.fetch,
+    fetch: fetchThrough(resolver),
     version: polluxVersion(),
   },
   [serve],

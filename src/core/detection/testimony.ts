@@ -3,7 +3,14 @@
  * this question: refused or reset alone proves nothing, and slaves that still receive speak for their master.
  */
 import type { Incarnation, SiteName } from '../primitives/identifiers.ts';
-import type { Observation, ReplicaEvidence, ServerReport, Testimony, TestimonyGround } from './evidence.ts';
+import {
+  type Observation,
+  type ReplicaEvidence,
+  type ServerReport,
+  type Testimony,
+  type TestimonyGround,
+  wasNotAsked,
+} from './evidence.ts';
 import {
   type Evidenced,
   GONE,
@@ -125,6 +132,16 @@ function wordWithoutAnswer(input: TestifyInput, said: string, waitedMs: number |
   };
 }
 
+/** This node could not ask. That proves nothing, but a broken connection and slaves that all lost their links still do. */
+function wordOnObstacle({ master, followers, masterAddress }: TestifyInput, why: string): Word {
+  const diedMs = master?.link === 'down' ? master.disconnectedAtMs : null;
+  const links = linksSince(followers, masterAddress, diedMs ?? Infinity);
+  const said = `cannot be asked from here: ${why}`;
+  return links.down.length > 0 && links.up.length === 0
+    ? { verdict: 'dead', ground: 'refusal', detail: `link down at ${links.down.join(', ')}; ${said}` }
+    : { verdict: 'abstain', detail: said };
+}
+
 function word(input: TestifyInput): Word {
   const stall = reasonToAbstain(input);
   if (stall !== null) return { verdict: 'abstain', detail: stall };
@@ -133,6 +150,10 @@ function word(input: TestifyInput): Word {
     outcome.kind === 'answered' || outcome.kind === 'answeredError' ? judgeInability(input) : null;
   // Released nodes know no other ground for a process that is still there.
   if (unable !== null) return { verdict: 'dead', ground: 'silence', detail: unable.detail };
+  if (wasNotAsked(outcome))
+    return (input.master?.heardAtMs ?? null) === null
+      ? neverReached(outcome.obstacle.detail, input)
+      : wordOnObstacle(input, outcome.obstacle.detail);
   switch (outcome.kind) {
     case 'answered':
       return wordOnAnswer(outcome.report, input.incarnation);

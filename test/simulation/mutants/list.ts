@@ -1,5 +1,6 @@
 /** Every bug that is planted; the simulation has to find each. */
 
+import { ACCESS_MUTANTS } from './access-mutants.ts';
 import { CLOCK_MUTANTS } from './clock-mutants.ts';
 import { CONSENSUS_MUTANTS } from './consensus-mutants.ts';
 import { DETECTION_MUTANTS } from './detection-mutants.ts';
@@ -18,6 +19,7 @@ export const MUTANTS: readonly Mutant[] = [
   ...MOVE_MUTANTS,
   ...DETECTION_MUTANTS,
   ...IDENTITY_MUTANTS,
+  ...ACCESS_MUTANTS,
   ...RESTART_MUTANTS,
   ...SERVER_CHANGE_MUTANTS,
   ...LINK_MUTANTS,
