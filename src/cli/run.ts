@@ -19,7 +19,7 @@ const COMMANDS: Readonly<Record<string, readonly Entry[]>> = {
   'See what is going on:': [
     [
       'status',
-      'nodes, IDCs, groups, drills, alerts and stops of automatic action',
+      'which nodes and servers are up, groups, drills and alerts; --check for monitoring',
       async () => (await import('./commands/status.ts')).status,
     ],
     [
@@ -191,7 +191,7 @@ function print(io: CliIo, outcome: Outcome, json: boolean): void {
   }
   if (outcome.shown !== undefined) io.stdout.write(`${outcome.shown.trimEnd()}\n`);
   const stream = outcome.exit === EXIT.done ? io.stdout : io.stderr;
-  stream.write(`${outcome.text.trimEnd()}\n`);
+  if (outcome.text !== '') stream.write(`${outcome.text.trimEnd()}\n`);
 }
 
 /** Shorter lists of commands: without aliases, which are former names, and without commander's own `help`. */

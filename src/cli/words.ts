@@ -117,8 +117,8 @@ export const protectionSection = (
 
 export function alertSection(paint: Paint, alerts: readonly AlertAnswer[]): string {
   const lines = alerts.map(
-    ({ cluster, group, code, message, sinceWallMs }) =>
-      `${paint.bad('!')} ${cluster}/${group} ${paint.bad(code)} since ${timeText(sinceWallMs)}\n  ${oneLine(message)}`,
+    ({ cluster, group, node, code, cause, message, sinceWallMs }) =>
+      `${paint.bad('!')} ${cluster}/${group} ${paint.bad(node === undefined ? code : (cause ?? code))} since ${timeText(sinceWallMs)}\n  ${oneLine(message)}`,
   );
   return section(paint, 'NEEDS AN OPERATOR', lines.join('\n'));
 }

@@ -3,7 +3,7 @@ import { z } from 'zod';
 import { alertSchema } from './alerts.ts';
 import { drillSummarySchema, idcSchema } from './drills.ts';
 import { groupSummarySchema } from './groups.ts';
-import { countSchema, knownNameSchema, millisecondsSchema } from './scalars.ts';
+import { countSchema, knownNameSchema, millisecondsSchema, offsetSchema } from './scalars.ts';
 import { stopSchema } from './stops.ts';
 
 export const nodeStatusSchema = z.object({
@@ -22,6 +22,31 @@ export const nodeStatusSchema = z.object({
   leaderHeardMsAgo: millisecondsSchema.nullable(),
 });
 
+/** As the node that answers sees it. What is null is not known there. */
+const healthShape = {
+  /** `up`, or what else it is. Later releases add further words. */
+  state: z.string(),
+  detail: z.string(),
+  /** Since any node heard it. */
+  heardMsAgo: millisecondsSchema.nullable(),
+  restartedMsAgo: millisecondsSchema.nullable(),
+  version: z.string().nullable(),
+};
+
+const serverSchema = z.object({
+  cluster: knownNameSchema,
+  /** A broker group, or a broker set of RocketMQ. */
+  group: knownNameSchema,
+  id: knownNameSchema,
+  site: knownNameSchema.nullable(),
+  address: z.string(),
+  /** `master`, `slave`, or `outside` of the sync set. */
+  role: z.string(),
+  ...healthShape,
+  /** Behind its master, give or take what is written between two probes. */
+  lagBytes: offsetSchema.nullable(),
+});
+
 export const nodeSchema = z.object({
   name: knownNameSchema,
   site: knownNameSchema,
@@ -30,6 +55,8 @@ export const nodeSchema = z.object({
   /** The node that answers. */
   self: z.boolean(),
   leader: z.boolean(),
+  /** Earlier releases leave it out. */
+  health: z.object({ ...healthShape, lagEntries: countSchema.nullable() }).optional(),
 });
 
 export const nodeListAnswerSchema = z.object({
@@ -85,12 +112,19 @@ export const statusAnswerSchema = z.object({
   brokerSets: brokerSetCountsSchema,
   /** Of the node that answers; null where it has no RocketMQ listener. Nodes of 0.1.0 may leave it out. */
   rocketmqAccess: rocketmqAccessSchema.nullable().optional(),
-  /** What the leader found; on a follower as the leader last told it, up to half a second ago. */
+  /** What this node found about nodes, then what the leader found, the urgent first. A follower has the leader's first 256. */
   alerts: z.array(alertSchema),
+  /** `critical`: writes stand still somewhere, or no failover could come. Earlier releases leave out this and the next two. */
+  health: z.object({ level: z.enum(['ok', 'warning', 'critical']), reasons: z.array(z.string()) }).optional(),
+  /** Those in trouble first. */
+  servers: z.array(serverSchema).optional(),
+  /** How many did not fit into their list. */
+  leftOut: z.object({ servers: countSchema, alerts: countSchema }).optional(),
   stops: z.array(stopSchema),
 });
 
 export type NodeAnswer = z.infer<typeof nodeSchema>;
 export type RecoveryAnswer = z.infer<typeof recoverySchema>;
 export type RocketmqAccessAnswer = z.infer<typeof rocketmqAccessSchema>;
+export type ServerAnswer = z.infer<typeof serverSchema>;
 export type StatusAnswer = z.infer<typeof statusAnswerSchema>;

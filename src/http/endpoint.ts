@@ -11,6 +11,7 @@ import type { RocketmqAccessAnswer } from '../contract/status.ts';
 import type { SentinelPort } from '../core/adoption/sentinel-port.ts';
 import type { ClientRequest, ReplyValue } from '../core/context/requests.ts';
 import type { NodeFace } from '../core/node/face.ts';
+import type { NodeAlert } from '../core/node/node-health.ts';
 import type { ClockPort, TimerPort } from '../core/node/ports.ts';
 import { InvariantError } from '../core/primitives/assert.ts';
 import {
@@ -52,6 +53,7 @@ export type HttpListenerPorts = {
   readonly seal?: ((purpose: string, text: string) => string) | undefined;
   /** What the other nodes said of their programs. */
   readonly peers: () => ReadonlyMap<NodeName, PeerRelease>;
+  readonly nodeAlerts: () => readonly NodeAlert[];
   /** Body of `/metrics`, with its content type. */
   readonly metrics: () => Promise<{ readonly contentType: string; readonly text: string }>;
   /** Content of a kept tail of this node; null where it has no such file. */

@@ -25,6 +25,7 @@ import { createSentinelListener, type SentinelListener } from '../sentinel/liste
 import { type Configuration, hostAndPort } from './config.ts';
 import { type Guards, REPEATED_WARNING_MS } from './guards.ts';
 import type { NodeMetrics } from './metrics.ts';
+import type { NodeAlerts } from './node-alerts.ts';
 import type { SecretReader } from './operator-token.ts';
 import type { Runtime } from './runtime.ts';
 import {
@@ -67,6 +68,7 @@ type ListenersPorts = {
   readonly clock: ClockPort;
   readonly logger: Logger;
   readonly metrics: NodeMetrics;
+  readonly alerts: NodeAlerts;
   readonly guards: Guards;
   readonly transport: TcpTransport;
   readonly secret: SecretReader;
@@ -91,7 +93,7 @@ export function openListeners(configuration: Configuration, ports: ListenersPort
     rocketmqSettings === null ? null : rocketmqListenerOf(rocketmqSettings, ports, undeclared.idcOfAddress);
   const { listen } = configuration;
   return {
-    all: [http, sentinel, rocketmq].filter((listener) => listener !== null),
+    all: [ports.alerts, http, sentinel, rocketmq].filter((listener) => listener !== null),
     listen: async () => {
       const httpUrl = await listening('listen.http', listen.http, () =>
         http.listen(hostAndPort(listen.http)),
@@ -129,6 +131,7 @@ function httpListenerOf(
     guard: guards.ofListener('http'),
     rocketmqAccess: guards.rocketmqAccess(),
     sealPassword: settings && ((group, password) => sealPassword({ settings, target: { group } }, password)),
+    nodeAlerts: ports.alerts.list,
     peers: () => transport.peers(),
     metrics: () => metrics.text(),
     tails: (file) => tails.read(file),

@@ -7,7 +7,10 @@ import type { TierEvent } from '../core/context/effects.ts';
 import type { BrokerAnswer } from '../core/context/rocketmq-port.ts';
 import type { Observation } from '../core/detection/evidence.ts';
 import type { NodeFace } from '../core/node/face.ts';
+import type { NodeAlert } from '../core/node/node-health.ts';
 import type { ClockPort } from '../core/node/ports.ts';
+import { SERVER_STATES } from '../core/node/server-health.ts';
+import { tierHealth } from '../core/node/tier-health.ts';
 import type { AlertCode } from '../core/primitives/alert-code.ts';
 import { LIMITS, STATE_SHARES } from '../core/primitives/limits.ts';
 import type { ShareBytes } from '../core/state/budget.ts';
@@ -20,6 +23,7 @@ import type { OutputFigures } from '../platform/line-output.ts';
 import type { NodeLogger } from '../platform/logger.ts';
 import { createMetrics, type NodeMetrics as Measures } from '../platform/metrics.ts';
 import { brokerMeasures } from './broker-measures.ts';
+import type { NodeAlerts } from './node-alerts.ts';
 import { rocketmqAnswers } from './rocketmq-answers.ts';
 
 const GAUGES = [
@@ -236,12 +240,14 @@ type MetricSources = {
   readonly face: NodeFace;
   readonly peers: () => ReadonlyMap<string, PeerFigures>;
   readonly clock: ClockPort;
+  readonly alerts?: Pick<NodeAlerts, 'list'>;
   readonly guards?: { show(measures: Measures): void };
   readonly stateBytes?: () => ShareBytes;
   readonly logger?: Pick<NodeLogger, 'figures'>;
 };
 
-export function nodeMetrics({ face, peers, clock, guards, logger, stateBytes }: MetricSources): NodeMetrics {
+export function nodeMetrics(sources: MetricSources): NodeMetrics {
+  const { face, peers, clock, alerts, guards, logger, stateBytes } = sources;
   const measures = createMetrics();
   const brokers = brokerMeasures(measures, () => face.status().node);
   const moves = moveMeasures(measures, face, clock.now().wallMs);
@@ -260,6 +266,7 @@ export function nodeMetrics({ face, peers, clock, guards, logger, stateBytes }: 
       setGroups(measures, face.state(), clock.now().wallMs);
       setBrokerSets(measures, face.state());
       setBrokerEvidence(measures, face);
+      setHealth(measures, face, alerts?.list() ?? []);
       setEvidence(measures, face);
       setPeers(measures, peers());
       guards?.show(measures);
@@ -389,12 +396,23 @@ const ALERTS: Readonly<Record<AlertCode, number>> = {
   duplicateName: 0,
 };
 
-function setEvidence(measures: Measures, face: NodeFace): void {
-  // Every node knows the leader's board; counted once, a sum over the nodes is right.
-  const board = face.status().role === 'leader' ? face.alerts() : [];
-  const codes = board.map(({ code }) => code);
-  for (const [code, count] of countsOf(ALERTS, codes)) measures.set('pollux_alerts', { code }, count);
+const HEALTH_VALUES = { ok: 0, warning: 1, critical: 2 } as const;
 
+function setHealth(measures: Measures, face: NodeFace, nodeAlerts: readonly NodeAlert[]): void {
+  const codes = [...face.alerts().map(({ code }) => code), ...nodeAlerts.map(() => 'deviation' as const)];
+  // Every node knows the leader's board; counted once, a sum over the nodes is right.
+  for (const [code, count] of countsOf(ALERTS, face.status().role === 'leader' ? codes : []))
+    measures.set('pollux_alerts', { code }, count);
+  measures.clear('pollux_node_alerts');
+  for (const { node, cause } of nodeAlerts) measures.set('pollux_node_alerts', { peer: node, cause }, 1);
+
+  const servers = face.serverHealth();
+  for (const state of SERVER_STATES)
+    measures.set('pollux_servers', { state }, servers.filter((server) => server.state === state).length);
+  measures.set('pollux_health', {}, HEALTH_VALUES[tierHealth(face, servers, nodeAlerts).level]);
+}
+
+function setEvidence(measures: Measures, face: NodeFace): void {
   const rows = face.evidence();
   const { node } = face.status();
   const standings = rows.filter(({ vantage }) => vantage === node).map(({ standing }) => standing);

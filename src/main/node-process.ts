@@ -36,6 +36,7 @@ import {
   type Voter,
 } from './membership.ts';
 import { type NodeMetrics, nodeMetrics } from './metrics.ts';
+import { watchNodeAlerts } from './node-alerts.ts';
 import { type SecretReader, secretOf, type TokenCandidate, tokenCandidate } from './operator-token.ts';
 import { askBrokersInTurn, measuredRocketmq } from './rocketmq-answers.ts';
 import { Runtime, type RuntimePorts } from './runtime.ts';
@@ -146,9 +147,10 @@ async function openNode(
     onFatal: (error) => fatal(messageOf(error), error),
   });
   const figures = { peers: () => transport.peers(), stateBytes: () => runtime.stateBytes() };
-  const metrics = nodeMetrics({ ...figures, face: runtime.face(), clock, guards, logger });
+  const alerts = watchNodeAlerts({ ...figures, face: runtime.face(), clock, logger });
+  const metrics = nodeMetrics({ ...figures, face: runtime.face(), clock, guards, logger, alerts });
   runtime.face().subscribe((event) => metrics.published(event));
-  const parts = { ...shared, runtime, metrics, transport, secret, voters: membership.voters.length };
+  const parts = { ...shared, runtime, metrics, alerts, transport, secret, voters: membership.voters.length };
   const listeners = openListeners(configuration, parts);
   opened.push({ close: async () => runtime.stop() }, ...listeners.all);
   const identity = { node: self, directoryId: log.identity().directoryId, dataDirectory, logger };

@@ -42,3 +42,7 @@ process.exitCode = await runCli(
   },
   [serve],
 );
+
+// `status` leaves questions to frozen nodes open, and `fetch` cannot cancel a connection that is still being made.
+if (process.argv.includes('status'))
+  process.stdout.write('', () => process.stderr.write('', () => setImmediate(() => process.exit())));

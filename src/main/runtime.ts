@@ -164,6 +164,8 @@ export class Runtime {
       status: () => this.#loop.status(now()),
       evidence: () => this.#loop.evidence(now()),
       brokerEvidence: (refs) => this.#loop.brokerEvidence(refs, now()),
+      nodeHealth: () => this.#loop.nodeHealth(now()),
+      serverHealth: () => this.#loop.serverHealth(now()),
       alerts: () => this.#loop.alerts(),
       brokerHeard: (heard) => this.input({ kind: 'broker', heard }),
       submit: (request) => this.#submit(request),

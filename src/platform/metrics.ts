@@ -120,6 +120,21 @@ export const METRICS = {
     labels: ['share'],
   },
   pollux_alerts: { kind: 'gauge', help: 'What needs an operator, by code; on the leader.', labels: ['code'] },
+  pollux_node_alerts: {
+    kind: 'gauge',
+    help: '1 for each alert about a node, as this node sees it.',
+    labels: ['peer', 'cause'],
+  },
+  pollux_health: {
+    kind: 'gauge',
+    help: 'The tier as this node sees it: 0 ok, 1 warning, 2 critical.',
+    labels: [],
+  },
+  pollux_servers: {
+    kind: 'gauge',
+    help: 'Servers and brokers by their state in the status of this node.',
+    labels: ['state'],
+  },
   pollux_replicas: {
     kind: 'gauge',
     help: 'Replicas by their standing as this node sees them.',

@@ -10,6 +10,8 @@ import type { TierEvent } from '../../src/core/context/effects.ts';
 import type { BrokerRef } from '../../src/core/context/messages.ts';
 import type { ClientReply, ClientRequest } from '../../src/core/context/requests.ts';
 import type { NodeFace, NodeStatus } from '../../src/core/node/face.ts';
+import type { NodeAlert } from '../../src/core/node/node-health.ts';
+import type { ServerHealth } from '../../src/core/node/server-health.ts';
 import {
   clusterName,
   epoch,
@@ -41,6 +43,8 @@ export class FakeNode implements NodeFace {
   leader: NodeStatus['leader'] = nodeName('node-a');
   evidenceRows: EvidenceRow[] = [];
   brokerEvidenceRows: BrokerEvidenceRow[] = [];
+  serverRows: ServerHealth[] = [];
+  nodeAlerts: NodeAlert[] = [];
   alertRows: AlertView[] = [];
   /** What the other nodes said of their programs. */
   peers: ReadonlyMap<NodeName, PeerRelease> = new Map();
@@ -56,6 +60,8 @@ export class FakeNode implements NodeFace {
   evidence = () => this.evidenceRows;
   brokerEvidence = (refs: readonly BrokerRef[]) =>
     this.brokerEvidenceRows.filter(({ ref }) => refs.some(({ address }) => address === ref.address));
+  nodeHealth = () => ({ self: nodeName('node-a'), nodes: [], leaderlessMs: 0, stalledMs: 0 });
+  serverHealth = () => this.serverRows;
   alerts = () => this.alertRows;
 
   status(): NodeStatus {

@@ -71,6 +71,7 @@ export async function openListener(
     sentinels,
     idcOfAddress,
     tails,
+    nodeAlerts: () => node.nodeAlerts,
     peers: () => node.peers,
     metrics: async () => ({ contentType: 'text/plain; version=0.0.4', text: 'pollux_up 1\n' }),
     onBug: (error) => bugs.push(error),

@@ -106,6 +106,7 @@ describe('route answers', () => {
     Object.assign(node.store, fakeNode().store satisfies MetadataState);
     const ports: HttpListenerPorts = {
       version: '1.2.3',
+      nodeAlerts: () => [],
       peers: () => new Map(),
       face: node,
       clock: { now: () => ({ monotonicMs: 0, wallMs: 0 }) },

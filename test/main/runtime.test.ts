@@ -58,6 +58,8 @@ function scenery(
     isCurrent: () => true,
     evidence: () => [],
     brokerEvidence: () => [],
+    nodeHealth: () => assert.fail('nobody asks'),
+    serverHealth: () => [],
     alerts: () => [],
     status: () => ({
       node: SELF,

@@ -1,29 +1,111 @@
-/** `pollux status`: the node that answers, the tier as it knows it, and what needs an operator. */
-import type { RecoveryAnswer, StatusAnswer } from '../../contract/status.ts';
-import { done, failureOutcome } from '../outcome.ts';
+/** `pollux status`: who is up, the tier as one node knows it, and what needs an operator. */
+import type { GroupSummary } from '../../contract/groups.ts';
+import type { NodeAnswer, RecoveryAnswer, ServerAnswer, StatusAnswer } from '../../contract/status.ts';
+import type { AdminAnswer } from '../../sdk/admin-client.ts';
+import { askForStatus } from '../ask-for-status.ts';
+import { done, failureOutcome, type Outcome } from '../outcome.ts';
 import type { Complete } from '../register.ts';
 import type { Paint } from '../terminal.ts';
-import { facts, section, table } from '../terminal.ts';
-import { alertSection, counted, durationText, groupTable, stopTable } from '../words.ts';
+import { facts, oneLine, section, table } from '../terminal.ts';
+import { alertSection, counted, durationText, groupTable, isServing, stopTable } from '../words.ts';
 import { drillLine, idcTable } from './site-moves.ts';
 
+/** The exit codes of a monitoring plugin, as Nagios and Icinga read them. */
+const CHECK_EXIT = { ok: 0, warning: 1, critical: 2, unknown: 3 } as const;
+/** Of each list on the page. What is in trouble comes first. */
+const MOST_ROWS = 200;
+const RESTART_SHOWN_FOR_MS = 3_600_000;
+
 export const status: Complete = (command, register) =>
-  register(command, async ({ client, paint, progress }) => {
-    const answer = await progress.during('asking for the status', client.call('status', {}));
-    if (!answer.ok) return failureOutcome(answer.failure);
-    return done(answer.value, statusText(paint, answer.value, answer.node));
+  register<{ readonly check?: true }>(
+    command.option('--check', 'one line for monitoring; exit code 0 ok, 1 warning, 2 critical, 3 unknown'),
+    async ({ connection, paint, progress }, { options }) => {
+      const answer = await progress.during('asking for the status', askForStatus(connection));
+      if (options.check === true) return checkOutcome(answer);
+      if (!answer.ok) return failureOutcome(answer.failure);
+      return done(answer.value, statusText(paint, answer.value, answer.node));
+    },
+  );
+
+type Health = { readonly level: keyof typeof CHECK_EXIT; readonly reasons: readonly string[] };
+
+const healthOf = ({ health, node }: StatusAnswer): Health =>
+  health ?? {
+    level: 'unknown',
+    reasons: [`${node.node} runs an earlier release, which does not say who is up`],
+  };
+
+const healthText = ({ level, reasons }: Health): string =>
+  `${level.toUpperCase()} - ${reasons.join('; ') || 'all nodes and servers are up'}`;
+
+function checkOutcome(answer: AdminAnswer<StatusAnswer>): Outcome {
+  const health: Health = answer.ok
+    ? healthOf(answer.value)
+    : { level: 'unknown', reasons: ['no node gave its status'] };
+  const text = answer.ok ? '' : failureOutcome(answer.failure).text;
+  return { exit: CHECK_EXIT[health.level], json: health, shown: oneLine(healthText(health)), text };
+}
+
+const HEALTH_HEADINGS = ['STATE', 'HEARD', 'LAG', 'VERSION', 'NOTE'];
+
+function healthCells(paint: Paint, health: ServerAnswer | NodeAnswer['health'], lag: string): string[] {
+  if (health === undefined) return ['unknown', '', '', '', ''];
+  const { state, detail, heardMsAgo, restartedMsAgo, version } = health;
+  const isRestartShown = restartedMsAgo !== null && restartedMsAgo < RESTART_SHOWN_FOR_MS;
+  const restart = isRestartShown ? `restarted ${durationText(restartedMsAgo)} ago` : '';
+  return [
+    state === 'up' ? paint.good(state) : paint.bad(state),
+    heardMsAgo === null ? '' : `${durationText(heardMsAgo)} ago`,
+    lag,
+    version ?? '',
+    [detail, restart].filter((note) => note !== '').join('; '),
+  ];
+}
+
+function nodeTable(paint: Paint, { nodes, node }: StatusAnswer): string {
+  const rows = nodes.map(({ name, site, siteKind, httpUrl, leader, health }) => {
+    const follows = node.leader !== null && (health?.state ?? 'up') === 'up';
+    const role = leader ? paint.good('leader') : follows ? 'follower' : '';
+    const lag = health?.lagEntries == null ? '' : counted(health.lagEntries, 'entry', 'entries');
+    return [name, site, siteKind, httpUrl, role, ...healthCells(paint, health, lag)];
   });
+  return table(paint, ['NODE', 'SITE', 'KIND', 'HTTP', 'ROLE', ...HEALTH_HEADINGS], rows);
+}
+
+function serverTable(paint: Paint, servers: readonly ServerAnswer[]): string {
+  const rows = servers.map((server) => {
+    const { id, cluster, group, site, address, role, lagBytes } = server;
+    const health = healthCells(paint, server, lagBytes === null ? '' : `${lagBytes} B`);
+    return [
+      id,
+      `${cluster}/${group}`,
+      site ?? '',
+      address,
+      role === 'outside' ? paint.warning(role) : role,
+      ...health,
+    ];
+  });
+  return table(paint, ['SERVER', 'GROUP', 'SITE', 'ADDRESS', 'ROLE', ...HEALTH_HEADINGS], rows);
+}
+
+const moreLine = (count: number, where: string): string =>
+  count > MOST_ROWS ? `and ${count - MOST_ROWS} more: ${where}\n` : '';
+
+const rankOf = (group: GroupSummary): number => (isServing(group) ? 2 - Number(group.degraded) : 0);
 
 function statusText(paint: Paint, status: StatusAnswer, node: string): string {
   const { node: self, counts } = status;
   const heard = self.leaderHeardMsAgo === null ? 'never' : `${durationText(self.leaderHeardMsAgo)} ago`;
+  const health = healthOf(status);
+  const brush = { ok: paint.good, warning: paint.warning, critical: paint.bad, unknown: paint.warning };
   const head = facts([
+    ['health', brush[health.level](healthText(health))],
     ['tier', status.tierId ?? paint.warning('not founded yet')],
     ['answered by', `${self.node} (${self.site}, ${self.role}) at ${node}`],
     ['leader', self.leader === null ? paint.bad('none known') : `${self.leader}, term ${self.term}`],
     ['current', status.stale ? paint.bad(`no, this may be old; leader heard ${heard}`) : paint.good('yes')],
     ['log', `applied ${self.appliedIndex}, committed ${self.commitIndex}, last ${self.lastIndex}`],
-    ['recovery', recoveryText(paint, status.recovery)],
+    ['recovery', recoveryText(paint, status.recovery, health)],
     ...(status.brokerSets.count === 0
       ? []
       : [['broker sets', brokerSetsText(paint, status.brokerSets)] as const]),
@@ -37,25 +119,20 @@ function statusText(paint: Paint, status: StatusAnswer, node: string): string {
     ],
     ...rocketmqFacts(paint, status.rocketmqAccess),
   ]);
-  const nodes = table(
-    paint,
-    ['NODE', 'SITE', 'KIND', 'HTTP', 'ROLE'],
-    status.nodes.map(({ name, site, siteKind, httpUrl, leader }) => [
-      name,
-      site,
-      siteKind,
-      httpUrl,
-      leader ? paint.good('leader') : 'follower',
-    ]),
-  );
+  const { servers = [], leftOut = { servers: 0, alerts: 0 } } = status;
+  const groups = status.groups.toSorted((one, other) => rankOf(one) - rankOf(other));
   return [
     `${head}\n`,
-    section(paint, 'NODES', status.nodes.length === 0 ? '' : nodes),
+    section(paint, 'NODES', status.nodes.length === 0 ? '' : nodeTable(paint, status)),
     section(paint, 'IDCS', status.idcs.length === 0 ? '' : idcTable(paint, status.idcs)),
     section(paint, 'NEWEST DRILL', status.drill === null ? '' : drillLine(paint, status.drill)),
-    section(paint, 'BROKER GROUPS', status.groups.length === 0 ? '' : groupTable(paint, status.groups)),
+    section(paint, 'BROKER GROUPS', groups.length === 0 ? '' : groupTable(paint, groups.slice(0, MOST_ROWS))),
+    moreLine(groups.length, 'pollux group list'),
+    section(paint, 'SERVERS', servers.length === 0 ? '' : serverTable(paint, servers.slice(0, MOST_ROWS))),
+    moreLine(servers.length + leftOut.servers, 'pollux group show GROUP, or --json'),
     section(paint, 'AUTOMATIC ACTION', status.stops.length === 0 ? '' : stopTable(paint, status.stops)),
-    alertSection(paint, status.alerts),
+    alertSection(paint, status.alerts.slice(0, MOST_ROWS)),
+    moreLine(status.alerts.length + leftOut.alerts, '--json, at the leader'),
   ].join('');
 }
 
@@ -88,7 +165,7 @@ function brokerSetsText(
 }
 
 /** The most urgent first: a master, then the policy, then the slaves. */
-function recoveryText(paint: Paint, recovery: RecoveryAnswer): string {
+function recoveryText(paint: Paint, recovery: RecoveryAnswer, { level }: Health): string {
   const { fencing, promoting, withoutMaster, degraded, replicasOutside, resyncing } = recovery;
   const waiting = withoutMaster - fencing - promoting;
   const parts: readonly (readonly [number, string])[] = [
@@ -103,7 +180,7 @@ function recoveryText(paint: Paint, recovery: RecoveryAnswer): string {
     [resyncing, resyncing === 1 ? 'replica in a full resync' : 'replicas in a full resync'],
   ];
   const told = parts.filter(([number]) => number > 0).map(([number, what]) => `${number} ${what}`);
-  if (told.length === 0) return paint.good('complete');
+  if (told.length === 0) return level === 'ok' ? paint.good('complete') : 'none under way';
   const text = withoutMaster > 0 ? paint.bad(told.join(', ')) : paint.warning(told.join(', '));
   return `${text}; 'pollux group show GROUP' says who was reached`;
 }

@@ -34,6 +34,27 @@ export type AlertView = {
 
 export type AlertSubject = Pick<AlertView, 'group' | 'code' | 'replica' | 'cause'>;
 
+/** Whether a code means that the writes of a group stand still. */
+const URGENT: Readonly<Record<AlertCode, boolean>> = {
+  unprovable: true,
+  shortage: true,
+  automaticStopped: true,
+  coolingDown: true,
+  wouldHave: true,
+  masterless: true,
+  held: false,
+  degraded: false,
+  brokerRefused: false,
+  deviation: false,
+  duplicateName: false,
+};
+
+export const isUrgent = ({ code }: Pick<AlertView, 'code'>): boolean => URGENT[code];
+
+/** At most `count`, the urgent ones first: a thousand missing slaves must not hide a group that stands still. */
+export const mostUrgent = (alerts: readonly AlertView[], count: number): AlertView[] =>
+  alerts.toSorted((one, other) => Number(isUrgent(other)) - Number(isUrgent(one))).slice(0, count);
+
 const keyOf = ({ group, code, replica, cause }: AlertSubject): string =>
   `${group}#${code}#${replica ?? ''}#${cause ?? ''}`;
 

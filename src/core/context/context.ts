@@ -68,7 +68,7 @@ const PROPOSAL_PATIENCE_MS = 2_000;
 const STEER_RETRY_MS = { first: 200, longest: 3_200 } as const;
 
 /** Nodes speak to each other twice a second; one that says nothing for this long does not count as heard. */
-const PEER_SILENT_MS = 1_500;
+export const PEER_SILENT_MS = 1_500;
 /** Older word from another node is no reason to act through it. */
 const REACHED_MS = 1_500;
 

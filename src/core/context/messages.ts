@@ -1,6 +1,6 @@
 /** What coordinators of different nodes ask of each other; none of it is replicated. */
 import type { Observation, ReplicaRef, Testimony } from '../detection/evidence.ts';
-import type { ClusterName, GroupName, Incarnation, Term } from '../primitives/identifiers.ts';
+import type { ClusterName, GroupName, Incarnation, NodeName, Term } from '../primitives/identifiers.ts';
 import type { SteerRequest, SteerResult } from '../promotion/steering.ts';
 import type { BrokerKind } from '../state/state.ts';
 import type { AlertView } from './alerts.ts';
@@ -65,6 +65,13 @@ const TYPES: Readonly<Record<BrokerSetMessage['type'], true>> = {
 };
 const BROKER_SET_MESSAGES: ReadonlySet<string> = new Set(Object.keys(TYPES));
 
+/** What a node says of itself, for the status of the others. */
+export type NodeReport = {
+  readonly appliedIndex: number;
+  readonly restartedMsAgo: number | null;
+  readonly heard: readonly { readonly node: NodeName; readonly ageMs: number }[];
+};
+
 export type CoordinatorMessage =
   | BrokerSetMessage
   /** Leader asks: probe this master afresh and say what you make of it. */
@@ -85,9 +92,11 @@ export type CoordinatorMessage =
   /** Newest observations of a follower, for the leader's page of vantages. */
   | {
       readonly type: 'evidence';
+      /** Earlier releases send none, and ignore it. */
+      readonly sender?: NodeReport | undefined;
       readonly observations: readonly { readonly observation: Observation; readonly ageMs: number }[];
     }
-  /** What the leader has on its board, the newest LIMITS.alertsShared: an operator may ask any node. */
+  /** What the leader has on its board, the most urgent LIMITS.alertsShared: an operator may ask any node. */
   | { readonly type: 'alerts'; readonly term: Term; readonly alerts: readonly AlertView[] }
   /** The leader cannot reach a server itself: this node, which can, is asked to act for it. */
   | { readonly type: 'steer'; readonly broker: BrokerKind; readonly request: SteerRequest }

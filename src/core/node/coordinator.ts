@@ -40,9 +40,13 @@ import { type Command, type CommandType, groupOf } from '../state/command.ts';
 import { findGroup, isLostToOtherTier } from '../state/queries.ts';
 import type { BrokerGroup, MetadataState } from '../state/state.ts';
 import { handleRequest } from './client-requests.ts';
+import { type NodesView, NodeWatch } from './node-health.ts';
+import { type ServerHealth, ServerWatch } from './server-health.ts';
 import {
   announceGroup,
+  dropAlertsOfLostLeader,
   evidenceRows,
+  SHARE_INTERVAL_MS,
   shareWithOthers,
   successorWithBrokerAccess,
   watchTargets,
@@ -80,8 +84,6 @@ const relayKey = ({ term, steerId }: Pick<SteerRequest, 'term' | 'steerId'>): st
 
 /** How often groups are looked at in turns, beside the moments at which something about one is heard. */
 const SWEEP_INTERVAL_MS = 20;
-/** How often a node tells the others what it sees. */
-const SHARE_INTERVAL_MS = 500;
 
 export class Coordinator {
   readonly #context: Context;
@@ -92,13 +94,15 @@ export class Coordinator {
   readonly #drills: DrillDriver;
   readonly #brokerSets: BrokerSets;
   readonly #expiringStops: ExpiringStops;
+  readonly #nodes: NodeWatch;
+  readonly #servers: ServerWatch;
   readonly #sweep = new GroupSweep();
   #lastSweepMs = Number.NEGATIVE_INFINITY;
   #lastShareMs = Number.NEGATIVE_INFINITY;
   #watched = false;
   #now: Instant = { monotonicMs: 0, wallMs: 0 };
 
-  constructor(options: CoordinatorOptions, state: () => MetadataState) {
+  constructor(options: CoordinatorOptions, state: () => MetadataState, restartedMs: number | null = null) {
     this.#context = new Context(options, state, {
       term: term(0),
       leader: null,
@@ -109,6 +113,8 @@ export class Coordinator {
       const group = findGroup(state(), subject.ref.group);
       if (group !== null) this.#reconcile(group, now);
     });
+    this.#nodes = new NodeWatch(this.#context, restartedMs);
+    this.#servers = new ServerWatch(this.#context);
     this.#relay = new Relay(this.#context);
     this.#releases = createReleases(this.#context);
     this.#redisReleases = new RedisReleases(this.#context);
@@ -138,8 +144,18 @@ export class Coordinator {
     return this.#brokerSets.evidenceRows(refs, now);
   }
 
+  nodeHealth(now: Instant): NodesView {
+    return this.#nodes.view(now);
+  }
+
+  serverHealth(now: Instant): readonly ServerHealth[] {
+    const moment = { now, listenedMs: this.#nodes.listenedMs(now) };
+    return this.#servers.rows(moment, (ref) => this.brokerEvidence([ref], now));
+  }
+
   tick(now: Instant): CoordinatorEffect[] {
     this.#now = now;
+    this.#nodes.tick(now);
     if (!this.#watched) this.#watchAll(now);
     for (const done of this.#context.dispatcher.expire(now.monotonicMs)) this.#steeredBy(done, now);
     this.#releases.proceed(now);
@@ -153,7 +169,8 @@ export class Coordinator {
     }
     if (now.monotonicMs - this.#lastShareMs >= SHARE_INTERVAL_MS) {
       this.#lastShareMs = now.monotonicMs;
-      shareWithOthers(this.#context, now);
+      shareWithOthers(this.#context, this.#nodes.nextReport(now), now);
+      dropAlertsOfLostLeader(this.#context, now);
     }
     return this.#context.takeEffects();
   }
@@ -237,6 +254,7 @@ export class Coordinator {
     const group = findGroup(context.state(), observation.ref.group);
     if (group === null) return [];
     const { outcome, ref } = observation;
+    this.#servers.note(ref, outcome, now.monotonicMs);
     noticeLostGrants(context, group, observation);
     context.evidenceStore.record(observation, now);
     if (outcome.kind === 'answered') {
@@ -312,6 +330,8 @@ export class Coordinator {
         }));
         const declared = seen.filter(({ ref }) => findGroup(context.state(), ref.group) !== null);
         context.vantages.record(from, declared, now);
+        for (const { ref, said, ageMs } of declared) this.#servers.note(ref, said, now.monotonicMs - ageMs);
+        this.#nodes.receive(from, message.sender, now);
         break;
       }
       case 'alerts':
@@ -425,6 +445,7 @@ export class Coordinator {
 
   #watchAll(now: Instant): void {
     this.#watched = true;
+    this.#servers.forgetUndeclared();
     this.#context.emit({ kind: 'watch', targets: watchTargets(this.#context, now) });
   }
 }

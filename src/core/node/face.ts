@@ -11,7 +11,9 @@ import { term as asTerm, type NodeName, type SiteName, type Term } from '../prim
 import type { RaftStatus } from '../raft/types.ts';
 import type { BrokerEvidenceRow, BrokerHeard } from '../rocketmq-sets/evidence.ts';
 import type { MetadataState } from '../state/state.ts';
+import type { NodesView } from './node-health.ts';
 import type { NodeOptions } from './ports.ts';
+import type { ServerHealth } from './server-health.ts';
 
 export type NodeStatus = {
   readonly node: NodeName;
@@ -39,6 +41,9 @@ export type NodeFace = {
   evidence(): readonly EvidenceRow[];
   /** The same of these RocketMQ brokers, of every vantage. */
   brokerEvidence(refs: readonly BrokerRef[]): readonly BrokerEvidenceRow[];
+  /** Who is up, as this node sees it, with or without a leader. */
+  nodeHealth(): NodesView;
+  serverHealth(): readonly ServerHealth[];
   /** What needs an operator, newest first; the leader's view, elsewhere as it last told. */
   alerts(): readonly AlertView[];
   /** A sign of a RocketMQ broker at a listener of this node; nobody waits for it. */

@@ -129,7 +129,8 @@ export class NodeLoop {
     this.#pending = createPendingRequests(options.requestTimeoutMs);
     this.#applied = new AppliedState(restored.snapshot);
     this.#snapshots = new Snapshots(options, this.#raft, this.#applied, this.#out);
-    this.#coordinator = new Coordinator(options.coordinator, () => this.#applied.state());
+    const restartedMs = restored.hardState.term > 0 ? now.monotonicMs : null;
+    this.#coordinator = new Coordinator(options.coordinator, () => this.#applied.state(), restartedMs);
     this.#clients = new RequestRouter({
       raft: this.#raft,
       pending: this.#pending,
@@ -217,6 +218,14 @@ export class NodeLoop {
 
   brokerEvidence(refs: readonly BrokerRef[], now: Instant): ReturnType<Coordinator['brokerEvidence']> {
     return this.#coordinator.brokerEvidence(refs, now);
+  }
+
+  nodeHealth(now: Instant): ReturnType<Coordinator['nodeHealth']> {
+    return this.#coordinator.nodeHealth(now);
+  }
+
+  serverHealth(now: Instant): ReturnType<Coordinator['serverHealth']> {
+    return this.#coordinator.serverHealth(now);
   }
 
   alerts(): ReturnType<Coordinator['alerts']> {

@@ -3,10 +3,10 @@
  * to whom a leader without broker access gives its place.
  */
 
-import type { EvidenceRow } from '../context/alerts.ts';
+import { type EvidenceRow, mostUrgent } from '../context/alerts.ts';
 import type { Context } from '../context/context.ts';
 import type { WatchTarget } from '../context/effects.ts';
-import type { CoordinatorMessage } from '../context/messages.ts';
+import type { CoordinatorMessage, NodeReport } from '../context/messages.ts';
 import type { ReplicaEvidence } from '../detection/evidence.ts';
 import type { NodeName } from '../primitives/identifiers.ts';
 import type { Instant } from '../primitives/instant.ts';
@@ -59,7 +59,9 @@ export function announceGroup(context: Context, type: CommandType, group: Broker
 }
 
 /** Observations in one message to another node; further ones follow in the next messages. */
-const SHARED_AT_ONCE = 500;
+export const SHARED_AT_ONCE = 500;
+/** How often a node tells the others what it sees. */
+export const SHARE_INTERVAL_MS = 500;
 
 function standingOf(
   evidence: Pick<ReplicaEvidence, 'heardAtMs'>,
@@ -114,16 +116,24 @@ const sharedEvidence = (context: Context, now: Instant): SharedObservations =>
   }));
 
 /** Every node tells the others what it sees; the leader, what it makes of it. */
-export function shareWithOthers(context: Context, now: Instant): void {
-  const messages: CoordinatorMessage[] = [{ type: 'evidence', observations: sharedEvidence(context, now) }];
+export function shareWithOthers(context: Context, sender: NodeReport, now: Instant): void {
+  const messages: CoordinatorMessage[] = [
+    { type: 'evidence', sender, observations: sharedEvidence(context, now) },
+  ];
   if (context.leads(now)) {
-    const alerts = context.alerts.list().slice(0, LIMITS.alertsShared);
+    const alerts = mostUrgent(context.alerts.list(), LIMITS.alertsShared);
     messages.push({ type: 'alerts', term: context.leadership.term, alerts });
   }
   for (const { node } of context.options.voters) {
     if (node === context.options.self) continue;
     for (const message of messages) context.emit({ kind: 'send', to: node, message });
   }
+}
+
+/** Nobody keeps the alerts of a lost leader true: they would call a server dead that is back. */
+export function dropAlertsOfLostLeader(context: Context, now: Instant): void {
+  const { leader, leading } = context.leadership;
+  if (!leading && (leader === null || !context.hears(leader, now))) context.alerts.clear();
 }
 
 /** A leader that has heard no broker for this long has no broker access. */

@@ -96,7 +96,7 @@ export const LIMITS = {
   preflightClaims: 4_096,
   /** Servers of removed groups that wait to be given back. */
   releasesWaiting: 4_096,
-  /** Alerts that the leader tells the other nodes, newest first. */
+  /** Alerts that the leader tells the other nodes, the most urgent first. */
   alertsShared: 256,
   /** Actions that a node carries out for the leader and whose results it still awaits. */
   actionsRelayed: 4_096,

@@ -1,9 +1,13 @@
 /** The state of this node and of the tier. */
 
+import type { AlertAnswer } from '../../contract/alerts.ts';
 import type { IdcAnswer } from '../../contract/drills.ts';
 import { ENDPOINTS } from '../../contract/endpoints.ts';
-import type { NodeAnswer, RecoveryAnswer } from '../../contract/status.ts';
-import type { EvidenceRow } from '../../core/context/alerts.ts';
+import type { NodeAnswer, RecoveryAnswer, ServerAnswer, StatusAnswer } from '../../contract/status.ts';
+import { type EvidenceRow, mostUrgent } from '../../core/context/alerts.ts';
+import type { NodeAlert, NodeHealth } from '../../core/node/node-health.ts';
+import type { ServerHealth } from '../../core/node/server-health.ts';
+import { isServerWell, tierHealth } from '../../core/node/tier-health.ts';
 import type { NodeName } from '../../core/primitives/identifiers.ts';
 import { accepted } from '../../core/primitives/refusal.ts';
 import { activeSyncSet, masterOf } from '../../core/state/queries.ts';
@@ -14,6 +18,9 @@ import { brokerSetCounts } from './broker-sets.ts';
 import { alertAnswer, groupSummaryView } from './groups.ts';
 import { drillSummaryView } from './site-moves.ts';
 import { stopView } from './stops.ts';
+
+/** With these, the status of the largest tier fits into an answer that clients read. */
+const MOST_LISTED = { servers: 3_000, alerts: 3_000 } as const;
 
 const count = (groups: readonly BrokerGroup[], wanted: (group: BrokerGroup) => boolean): number =>
   groups.filter(wanted).length;
@@ -42,13 +49,23 @@ function recoveryView(
   };
 }
 
+function nodeHealthView(health: NodeHealth | undefined, version: string | null): NodeAnswer['health'] {
+  if (health === undefined) return undefined;
+  const { state, heardMsAgo, restartedMsAgo, lagEntries, unheard } = health;
+  const detail = unheard.length === 0 ? '' : `does not hear ${unheard.join(', ')}`;
+  return { state, detail, heardMsAgo, restartedMsAgo, lagEntries, version };
+}
+
 /**
  * The nodes of the tier. The file of this node says where they are; one that it does not name is where it was at the
  * founding.
  */
-function nodesOf({ face, httpUrls }: HttpListenerPorts): NodeAnswer[] {
+function nodesOf({ face, httpUrls, version, peers }: HttpListenerPorts): NodeAnswer[] {
   const { node, leader } = face.status();
   const state = face.state();
+  const health = new Map(face.nodeHealth().nodes.map((one) => [one.node, one]));
+  const versionOf = (name: NodeName): string | null =>
+    name === node ? version : (peers().get(name)?.release ?? null);
   return [...state.members.values()].map((member) => ({
     name: member.name,
     site: member.site,
@@ -56,6 +73,7 @@ function nodesOf({ face, httpUrls }: HttpListenerPorts): NodeAnswer[] {
     httpUrl: httpUrls.get(member.name) ?? member.httpUrl,
     self: member.name === node,
     leader: member.name === leader,
+    health: nodeHealthView(health.get(member.name), versionOf(member.name)),
   }));
 }
 
@@ -68,6 +86,43 @@ function idcsOf(state: MetadataState): IdcAnswer[] {
   return [...state.sites.values()]
     .filter(({ kind }) => kind === 'idc')
     .map(({ name }) => ({ name, state: stateOfIdc(state, name), masters: masters.get(name) ?? 0 }));
+}
+
+/** Released clients demand a cluster, a group and a code that they know. */
+const nodeAlertAnswer = (alert: NodeAlert): AlertAnswer => ({
+  cluster: '(tier)',
+  group: alert.node,
+  code: 'deviation',
+  ...alert,
+});
+
+const serverView = (server: ServerHealth): ServerAnswer => ({
+  ...server,
+  lagBytes: server.lagBytes?.toString() ?? null,
+});
+
+/** Masters in trouble, slaves in trouble, servers that were restarted, the rest. */
+function rankOf(server: ServerHealth): number {
+  if (!isServerWell(server)) return server.role === 'master' ? -2 : -1;
+  return server.restartedMsAgo ?? Number.MAX_SAFE_INTEGER;
+}
+
+function healthView({
+  face,
+  nodeAlerts,
+}: HttpListenerPorts): Pick<StatusAnswer, 'health' | 'servers' | 'alerts' | 'leftOut'> {
+  const servers = face.serverHealth().toSorted((one, other) => rankOf(one) - rankOf(other));
+  const ofNodes = nodeAlerts();
+  const ofGroups = face.alerts();
+  return {
+    health: tierHealth(face, servers, ofNodes),
+    servers: servers.slice(0, MOST_LISTED.servers).map(serverView),
+    alerts: [...ofNodes.map(nodeAlertAnswer), ...mostUrgent(ofGroups, MOST_LISTED.alerts).map(alertAnswer)],
+    leftOut: {
+      servers: Math.max(0, servers.length - MOST_LISTED.servers),
+      alerts: Math.max(0, ofGroups.length - MOST_LISTED.alerts),
+    },
+  };
 }
 
 export const nodes = serve(ENDPOINTS.nodes, ({ ports }) =>
@@ -94,7 +149,7 @@ export const status = serve(ENDPOINTS.status, ({ ports }) => {
     recovery: recoveryView(state, face.status().node, face.evidence()),
     brokerSets: brokerSetCounts(state),
     rocketmqAccess: ports.rocketmqAccess,
-    alerts: face.alerts().map(alertAnswer),
+    ...healthView(ports),
     stops: state.stops.map(stopView),
   });
 });

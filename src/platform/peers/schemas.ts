@@ -58,6 +58,7 @@ import {
   groupNameSchema,
   incarnationSchema,
   lineageSchema,
+  nodeNameSchema,
   replicaIdSchema,
   siteNameSchema,
   textSchema,
@@ -427,6 +428,13 @@ const coordinatorSchema = z.discriminatedUnion('type', [
   }),
   z.looseObject({
     type: z.literal('evidence'),
+    sender: z
+      .looseObject({
+        appliedIndex: countSchema,
+        restartedMsAgo: millisecondsSchema.nullable(),
+        heard: z.array(z.looseObject({ node: nodeNameSchema, ageMs: millisecondsSchema })),
+      })
+      .optional(),
     observations: z
       .array(z.looseObject({ observation: observationSchema, ageMs: millisecondsSchema }))
       .max(LIMITS.groups * LIMITS.replicasPerGroup),

@@ -1,0 +1,63 @@
+/** The status is wanted most when nodes are in trouble. So no frozen node is waited for, and no cut-off one has the last word. */
+import type { StatusAnswer } from '../contract/status.ts';
+import { type AdminAnswer, AdminClient, type AdminClientOptions } from '../sdk/admin-client.ts';
+
+/** After this time without an answer the next node is asked as well. */
+const NEXT_NODE_AFTER_MS = 200;
+/** How long a stale answer waits for a current one, once all nodes are asked. */
+const STALE_WAITS_MS = 400;
+
+type Answer = AdminAnswer<StatusAnswer>;
+
+const isCurrent = (answer: Answer): boolean => answer.ok && !answer.value.stale;
+
+const nodesUp = (answer: Answer): number =>
+  answer.ok ? answer.value.nodes.filter(({ health }) => health?.state === 'up').length : 0;
+
+/** A current answer; else that of the node which hears most others; else why there is none. */
+function bestOf(answers: readonly Answer[]): Answer {
+  const details = answers.flatMap((one) =>
+    !one.ok && one.failure.kind === 'unreachable' ? one.failure.details : [],
+  );
+  return (
+    answers.find(isCurrent) ??
+    answers.toSorted((one, other) => nodesUp(other) - nodesUp(one)).find(({ ok }) => ok) ??
+    answers.find((one) => !one.ok && one.failure.kind !== 'unreachable') ?? {
+      ok: false,
+      failure: { kind: 'unreachable', details },
+    }
+  );
+}
+
+async function waitAtMost(limitMs: number, ...events: readonly Promise<unknown>[]): Promise<void> {
+  let timer: NodeJS.Timeout | undefined;
+  const limit = new Promise((over) => {
+    timer = setTimeout(over, limitMs);
+  });
+  await Promise.race([limit, ...events]);
+  clearTimeout(timer);
+}
+
+/** Resolves with the first answer that is wanted, or once all have come. */
+const untilFirst = (
+  asked: readonly Promise<Answer>[],
+  isWanted: (answer: Answer) => boolean,
+): Promise<unknown> => Promise.race(asked.map(async (one) => isWanted(await one) || Promise.all(asked)));
+
+/** Questions that are still open at the end are left to their timeout; the process does not wait for them. */
+export async function askForStatus(connection: AdminClientOptions): Promise<Answer> {
+  const answers: Answer[] = [];
+  const asked: Promise<Answer>[] = [];
+  for (const node of connection.nodes) {
+    const question = new AdminClient({ ...connection, nodes: [node] }).call('status', {}).then((answer) => {
+      answers.push(answer);
+      return answer;
+    });
+    asked.push(question);
+    await waitAtMost(NEXT_NODE_AFTER_MS, question, untilFirst(asked, isCurrent));
+    if (answers.some(isCurrent)) break;
+  }
+  await untilFirst(asked, ({ ok }) => ok);
+  await waitAtMost(STALE_WAITS_MS, untilFirst(asked, isCurrent));
+  return bestOf(answers);
+}

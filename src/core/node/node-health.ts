@@ -1,0 +1,196 @@
+/**
+ * Which nodes are up. Every node works that out by itself, so that it is known without a leader and without a majority.
+ * It is for operators only: no decision rests on it.
+ */
+
+import { type Context, PEER_SILENT_MS } from '../context/context.ts';
+import type { NodeReport } from '../context/messages.ts';
+import type { NodeName, SiteName } from '../primitives/identifiers.ts';
+import type { Instant } from '../primitives/instant.ts';
+
+export type NodeHealth = {
+  readonly node: NodeName;
+  readonly site: SiteName;
+  /** `partlyCut`: it does not hear a node that is up. `unknown`: this node has not listened long enough to say. */
+  readonly state: 'up' | 'partlyCut' | 'silent' | 'unknown';
+  /** By any node that this one hears; null: never. */
+  readonly heardMsAgo: number | null;
+  /** Entries of the log that another node has applied, and this one has not. */
+  readonly lagEntries: number | null;
+  readonly restartedMsAgo: number | null;
+  /** The nodes that are up, and that it does not hear. */
+  readonly unheard: readonly NodeName[];
+};
+
+export type NodesView = {
+  readonly self: NodeName;
+  readonly nodes: readonly NodeHealth[];
+  readonly leaderlessMs: number;
+  /** Since this node's loop ran last. A disk that hangs stops the loop, while the listeners go on. */
+  readonly stalledMs: number;
+};
+
+/** Something about a node that needs an operator. `message` names the node, the cause and the next step. */
+export type NodeFinding = { readonly node: NodeName; readonly cause: string; readonly message: string };
+export type NodeAlert = NodeFinding & { readonly sinceWallMs: number };
+
+/** After a longer pause between two ticks, this node may have missed what others said. */
+const LONGEST_TICK_GAP_MS = 700;
+/** Longer than {@link PEER_SILENT_MS}, so that a node which has just died is not taken for a broken link. */
+const LINK_SILENT_MS = 2_000;
+/** The time that nodes get to connect to one that is back, to elect a leader, or to finish a write. */
+const SETTLE_MS = 3_000;
+
+type Received = { readonly report: NodeReport; readonly atMs: number; readonly entriesAhead: number };
+
+export const msAgo = (atMs: number, now: Instant): number | null =>
+  Number.isFinite(atMs) ? Math.max(0, Math.round(now.monotonicMs - atMs)) : null;
+
+export class NodeWatch {
+  readonly #context: Context;
+  readonly #restartedMs: number;
+  /** Both have at most one entry for each voter. */
+  readonly #received = new Map<NodeName, Received>();
+  readonly #upSinceMs = new Map<NodeName, number>();
+  #tickedMs = -Infinity;
+  #listeningSinceMs = Infinity;
+  #leaderKnownMs = -Infinity;
+
+  /** `restartedMs`: when this process began; null at a node's first start. */
+  constructor(context: Context, restartedMs: number | null) {
+    this.#context = context;
+    this.#restartedMs = restartedMs ?? -Infinity;
+  }
+
+  tick({ monotonicMs }: Instant): void {
+    if (monotonicMs - this.#tickedMs > LONGEST_TICK_GAP_MS) {
+      this.#listeningSinceMs = monotonicMs;
+      this.#upSinceMs.clear();
+    }
+    this.#tickedMs = monotonicMs;
+    if (this.#context.leadership.leader !== null) this.#leaderKnownMs = monotonicMs;
+  }
+
+  /** How long this node has listened without a gap. It calls nobody silent for a time in which it stood still itself. */
+  listenedMs({ monotonicMs }: Instant): number {
+    return monotonicMs - this.#tickedMs > LONGEST_TICK_GAP_MS ? 0 : monotonicMs - this.#listeningSinceMs;
+  }
+
+  /** Notes who is up, and returns what the others are told. */
+  nextReport(now: Instant): NodeReport {
+    for (const { node } of this.#context.options.voters) {
+      if (!this.#isUp(node, now)) this.#upSinceMs.delete(node);
+      else if (!this.#upSinceMs.has(node)) this.#upSinceMs.set(node, now.monotonicMs);
+    }
+    return this.#ownReport(now);
+  }
+
+  receive(from: NodeName, report: NodeReport | undefined, now: Instant): void {
+    if (report === undefined) this.#received.delete(from);
+    else {
+      const entriesAhead = report.appliedIndex - this.#context.state().appliedIndex;
+      this.#received.set(from, { report, atMs: now.monotonicMs, entriesAhead });
+    }
+  }
+
+  view(now: Instant): NodesView {
+    const { self, voters } = this.#context.options;
+    const fresh = new Map(
+      [...this.#received].filter(([, { atMs }]) => now.monotonicMs - atMs < PEER_SILENT_MS),
+    );
+    fresh.set(self, { report: this.#ownReport(now), atMs: now.monotonicMs, entriesAhead: 0 });
+    const mostAhead = Math.max(...[...fresh.values()].map(({ entriesAhead }) => entriesAhead));
+    const notUp = this.listenedMs(now) < PEER_SILENT_MS ? 'unknown' : 'silent';
+    const nodes = voters.map(({ node, site }): NodeHealth => {
+      const told = fresh.get(node);
+      const unheard = told === undefined ? [] : this.#unheardBy(node, told.report, now);
+      const up = unheard.length > 0 ? 'partlyCut' : 'up';
+      return {
+        node,
+        site,
+        state: this.#isUp(node, now) ? up : notUp,
+        heardMsAgo: msAgo(this.#heardMs(node, now), now),
+        lagEntries: told === undefined ? null : mostAhead - told.entriesAhead,
+        restartedMsAgo:
+          told === undefined ? null : msAgo(told.atMs - (told.report.restartedMsAgo ?? Infinity), now),
+        unheard,
+      };
+    });
+    const leaderlessMs = Math.min(this.listenedMs(now), now.monotonicMs - this.#leaderKnownMs);
+    return { self, nodes, leaderlessMs, stalledMs: msAgo(this.#tickedMs, now) ?? 0 };
+  }
+
+  #ownReport(now: Instant): NodeReport {
+    return {
+      appliedIndex: this.#context.state().appliedIndex,
+      restartedMsAgo: msAgo(this.#restartedMs, now),
+      heard: [...this.#context.peerHeardMs].map(([node, atMs]) => ({ node, ageMs: msAgo(atMs, now) ?? 0 })),
+    };
+  }
+
+  #heardMs(node: NodeName, now: Instant): number {
+    if (node === this.#context.options.self) return now.monotonicMs;
+    const byOthers = [...this.#received.values()].map(({ report, atMs }) => atMs - ageIn(report, node));
+    return Math.max(this.#context.peerHeardMs.get(node) ?? -Infinity, ...byOthers);
+  }
+
+  #isUp(node: NodeName, now: Instant): boolean {
+    return now.monotonicMs - this.#heardMs(node, now) < PEER_SILENT_MS;
+  }
+
+  #unheardBy(listener: NodeName, report: NodeReport, now: Instant): NodeName[] {
+    const settled = [...this.#upSinceMs]
+      .filter(([node, sinceMs]) => now.monotonicMs - sinceMs >= SETTLE_MS && this.#isUp(node, now))
+      .map(([node]) => node);
+    if (!settled.includes(listener)) return [];
+    return settled.filter((node) => node !== listener && ageIn(report, node) >= LINK_SILENT_MS);
+  }
+}
+
+const ageIn = ({ heard }: NodeReport, node: NodeName): number =>
+  heard.find((one) => one.node === node)?.ageMs ?? Infinity;
+
+/** The causes with which this node can take part in no failover. */
+export const CRITICAL_NODE_CAUSES: readonly string[] = ['noMajority', 'noLeader', 'nodeStalled'];
+
+/** `problem`: why this node has no connection to the silent one; null while one stands. */
+function silenceAdvice(problem: string | null): string {
+  if (problem?.includes('ECONNREFUSED')) return 'Its host refuses connections to its peer port: start it';
+  const seen = problem === null ? 'Nothing arrives on its connection' : `Connecting to it fails (${problem})`;
+  return `${seen}. Check its process, its log, its disk and the network`;
+}
+
+/** `spare`: how many more nodes may be lost before the majority is. */
+function ownFinding({ self: node, nodes, leaderlessMs, stalledMs }: NodesView, spare: number): NodeFinding[] {
+  const meanwhile = 'Masters go on serving, but nothing fails over and nothing can be changed';
+  if (stalledMs >= SETTLE_MS) {
+    const message = `Node ${node} stands still, so it knows nothing new. Check its disk and its host, and ask another node`;
+    return [{ node, cause: 'nodeStalled', message }];
+  }
+  if (spare < 0) {
+    const silent = nodes.filter(({ state }) => state === 'silent').map((one) => one.node);
+    const message = `Node ${node} hears no majority. Ask ${silent.join(' or ')}: if they run, only this node is cut off. Otherwise start them with their data directories. ${meanwhile} without a majority`;
+    return [{ node, cause: 'noMajority', message }];
+  }
+  if (leaderlessMs < SETTLE_MS) return [];
+  const message = `Node ${node} knows no leader, although a majority is up. Check the network between the nodes, their disks and their logs. ${meanwhile} without a leader`;
+  return [{ node, cause: 'noLeader', message }];
+}
+
+/** `problemOf`: why this node has no connection to another one. */
+export function nodeFindings(view: NodesView, problemOf: (node: NodeName) => string | null): NodeFinding[] {
+  const { nodes } = view;
+  const left = nodes.filter(({ state }) => state !== 'silent').length;
+  const spare = left - (Math.floor(nodes.length / 2) + 1);
+  const stake = spare === 0 ? ' The tier lives on its last majority: stop no other node.' : '';
+  const others = nodes.flatMap(({ node, site, state, unheard }): NodeFinding[] => {
+    if (state === 'silent') {
+      const message = `Node ${node} (${site}) is silent.${stake} ${silenceAdvice(problemOf(node))}`;
+      return [{ node, cause: 'nodeSilent', message }];
+    }
+    if (state !== 'partlyCut') return [];
+    const message = `Node ${node} (${site}) does not hear ${unheard.join(' and ')}. These nodes all run: restart none. Check the network to the peer port of ${node}`;
+    return [{ node, cause: 'nodeLinkCut', message }];
+  });
+  return [...ownFinding(view, spare), ...others];
+}
