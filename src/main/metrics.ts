@@ -404,6 +404,8 @@ function setHealth(measures: Measures, face: NodeFace, nodeAlerts: readonly Node
   for (const [code, count] of countsOf(ALERTS, face.status().role === 'leader' ? codes : []))
     measures.set('pollux_alerts', { code }, count);
   measures.clear('pollux_node_alerts');
+  for (const { node } of face.nodeHealth().nodes)
+    measures.set('pollux_node_alerts', { peer: node, cause: 'nodeSilent' }, 0);
   for (const { node, cause } of nodeAlerts) measures.set('pollux_node_alerts', { peer: node, cause }, 1);
 
   const servers = face.serverHealth();

@@ -12,6 +12,7 @@ import { PLANTED } from './catalogue/planted.ts';
 import { RESTARTS } from './catalogue/restarts.ts';
 import { SERVERS } from './catalogue/servers.ts';
 import { SETTINGS } from './catalogue/settings.ts';
+import { STATUS } from './catalogue/status.ts';
 import { USERS } from './catalogue/users.ts';
 import type { Fault } from './fault.ts';
 
@@ -28,6 +29,7 @@ export const FAMILIES: Readonly<Record<string, readonly Fault[]>> = {
   operators: OPERATORS,
   users: USERS,
   files: FILES,
+  status: STATUS,
   crashes: CRASHES,
 };
 

@@ -60,7 +60,22 @@ export class FakeNode implements NodeFace {
   evidence = () => this.evidenceRows;
   brokerEvidence = (refs: readonly BrokerRef[]) =>
     this.brokerEvidenceRows.filter(({ ref }) => refs.some(({ address }) => address === ref.address));
-  nodeHealth = () => ({ self: nodeName('node-a'), nodes: [], leaderlessMs: 0, stalledMs: 0 });
+  nodeHealth = () => ({
+    self: nodeName('node-a'),
+    nodes: [
+      {
+        node: nodeName('node-a'),
+        site: siteName('idc-a'),
+        state: 'up',
+        heardMsAgo: 0,
+        lagEntries: 0,
+        restartedMsAgo: null,
+        unheard: [],
+      } as const,
+    ],
+    leaderlessMs: 0,
+    stalledMs: 0,
+  });
   serverHealth = () => this.serverRows;
   alerts = () => this.alertRows;
 

@@ -31,11 +31,12 @@ export function lifting({ scope }: AutomaticStop, group: Pick<BrokerGroup, 'clus
 
 export const authorOf = ({ by, reason }: AutomaticStop): string => (reason === '' ? by : `${by} (${reason})`);
 
-export function stopBrake(group: BrokerGroup, master: ReplicaId, stop: AutomaticStop): Brake {
+/** `fate`: what became of the master, as the start of a sentence. */
+export function stopBrake(group: BrokerGroup, fate: string, stop: AutomaticStop): Brake {
   return {
     outcome: 'automaticStopped',
     message:
-      `Master ${master} is dead, but automatic action is stopped by ${authorOf(stop)}. ` +
+      `${fate}, but automatic action is stopped by ${authorOf(stop)}. ` +
       `Lift that with ${lifting(stop, group)}, or move by hand with ${commandFor(group, 'failover')}.`,
   };
 }
@@ -60,7 +61,7 @@ export function closedBrake(
   return {
     outcome: 'automaticStopped',
     message:
-      `Master ${group.master} is dead, but whoever holds everything (${furthest.join(', ')}) stands where automatic action ` +
+      `Master ${group.master} needs a successor, but whoever holds everything (${furthest.join(', ')}) stands where automatic action ` +
       `is stopped by ${authorOf(stop)}. Lift that with ${lifting(stop, group)}, or move by hand with ` +
       `${commandFor(group, 'failover')}.`,
   };

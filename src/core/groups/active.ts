@@ -26,7 +26,7 @@ import { keepsTail, tailSteered } from './old-master-tail.ts';
 import { driveMove, expireMove, moveSteered } from './planned-move.ts';
 import { tendRetained } from './retained.ts';
 import { fileAttempted, noteLockedOut, serverChecked, watchServers } from './settings-watch.ts';
-import { absencesText, noteAbsences } from './upkeep/absences.ts';
+import { absencesText, noteAbsences, shortageText } from './upkeep/absences.ts';
 import { repairLinks } from './upkeep/link-repair.ts';
 import { serveReaders } from './upkeep/readers.ts';
 import { hasUpkeep } from './upkeep/tasks.ts';
@@ -174,11 +174,11 @@ function noteShortage(context: Context, group: BrokerGroup, run: GroupRun, now: 
 
 /** Why no write is acknowledged. A reign may begin with too few members, and then no change of its sync set is held. */
 function shortageOf(group: BrokerGroup, run: GroupRun, step: ChangeStep, now: Instant): string | null {
-  if (step.kind === 'hold') return `${step.detail}. ${absencesText(run, now)}`;
+  if (step.kind === 'hold') return `${step.detail}. ${shortageText(group, run, now)}`;
   const set = activeSyncSet(group);
   if (set === null || acknowledgingCount(set) <= set.members.length) return null;
   if (now.monotonicMs - run.phaseSinceMs < REMOVE_AFTER_AT_LEAST_MS) return null;
-  return `${group.policy} cannot be met: no write is acknowledged. ${absencesText(run, now)}`;
+  return `${group.policy} cannot be met: no write is acknowledged. ${shortageText(group, run, now)}`;
 }
 
 function perform(context: Context, group: BrokerGroup, run: GroupRun, step: ChangeStep, now: Instant): void {
@@ -357,7 +357,7 @@ export function activeSteered(
       context.raise(
         group.key,
         'brokerRefused',
-        `${replica} refused to ${action.kind}: ${outcome.detail}`,
+        `${replica} refused to ${action.kind}: ${outcome.detail}. Mend that on the server; pollux keeps trying`,
         now,
         replica,
       );

@@ -8,7 +8,6 @@ import type { Context } from '../context/context.ts';
 import { type GroupRun, mayBeCutShort } from '../context/group-run.ts';
 import type { SteerDone } from '../context/steering-dispatcher.ts';
 import { unreachable } from '../primitives/assert.ts';
-import { commandFor } from '../primitives/command-line.ts';
 import type { ReplicaId } from '../primitives/identifiers.ts';
 import type { Instant } from '../primitives/instant.ts';
 import { nextCheckpoint } from '../promotion/checkpoint.ts';
@@ -103,7 +102,7 @@ export function fencingSteered(
   }
   context.retryLater(run, replica, now);
   if (outcome.kind === 'failed' && outcome.reason === 'refused') {
-    const why = `${replica} cannot be fenced: ${outcome.detail}`;
+    const why = `${replica} cannot be fenced: ${outcome.detail}. Mend that on the server; pollux keeps trying`;
     context.raise(group.key, 'brokerRefused', why, now, replica);
   }
 }
@@ -152,8 +151,7 @@ function choose(context: Context, group: BrokerGroup, phase: Fencing, run: Group
 }
 
 const closedText = (group: BrokerGroup, detail: string): string =>
-  `${detail}. 'pollux stop-automatic --list' says by whom; lift that, or go there all the same: ` +
-  commandFor(group, 'failover', '--unsafe', '--reason "why"');
+  `${detail}. 'pollux stop-automatic --list' says by whom. Lift that stop, and ${group.name} goes on without loss`;
 
 /** What acknowledged writes the choice may cost: nothing where it was proven. */
 function predictedLossBytes(

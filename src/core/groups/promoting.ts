@@ -125,7 +125,7 @@ export function promotingSteered(
     context.raise(
       group.key,
       'brokerRefused',
-      `${phase.candidate} cannot be promoted: ${outcome.detail}`,
+      `${phase.candidate} cannot be promoted: ${outcome.detail}. Mend that on the server; pollux keeps trying`,
       now,
       phase.candidate,
     );

@@ -27,9 +27,16 @@ export function seekRestoredMaster(context: Context, group: BrokerGroup, run: Gr
   if (now.monotonicMs - run.phaseSinceMs < group.detectionMs) return;
   const seen = servers.map((server) => standingText(group, server)).join('; ') || 'no server answers';
   const force = commandFor(group, 'failover', '--unsafe', '--to SERVER', '--reason "why"');
+  const unread = group.replicas
+    .map(({ id }) => id)
+    .filter((id) => !servers.some(({ replica }) => replica === id));
+  const first =
+    unread.length === 0
+      ? 'Name'
+      : `It waits for ${unread.join(', ')}: see 'pollux status'. Only if waiting cannot help, name`;
   const message =
     `The group was restored, and its master is not known: ${found.detail}. Seen: ${seen}. ` +
-    `Bring back what is missing, or name the server whose data the group goes on with: ${force}`;
+    `${first} the server whose data the group goes on with: ${force}`;
   context.raise(group.key, 'unprovable', message, now);
 }
 

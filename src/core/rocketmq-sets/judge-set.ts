@@ -49,7 +49,7 @@ export function judgeSet(parts: JudgeParts, set: BrokerSet, now: Instant): void 
 function showStanding(sets: SetContext, set: BrokerSet, now: Instant): void {
   if (set.degraded) {
     const members = set.syncStateSet.join(', ');
-    const message = `Broker set ${set.name} has no member of its sync state set (${members}) outside its master's IDC: if that IDC is lost, so is what was written since.`;
+    const message = `Broker set ${set.name} has no member of its sync state set (${members}) outside its master's IDC: if that IDC is lost, so is what was written since. 'pollux status' shows its other brokers: start those that are down, and they join by themselves.`;
     sets.raise(set, 'degraded', message, now);
   } else sets.lower(set, 'degraded');
   if (set.master === null) return;
@@ -63,7 +63,7 @@ function suspectMaster(parts: JudgeParts, set: BrokerSet, run: SetRun, now: Inst
   const master = set.master === null ? undefined : set.brokers.get(set.master);
   if (master === undefined) return;
   if (master.address === '') {
-    const message = `Master ${master.id} of broker set ${set.name} is nowhere: another broker came to its address. Start it again, or elect another one.`;
+    const message = `Master ${master.id} of broker set ${set.name} is nowhere: another broker came to its address. Start it at an address of its own, or elect another one with pollux broker-set elect ${set.name} --to ID.`;
     sets.raise(set, 'held', message, now);
     return;
   }
@@ -130,7 +130,7 @@ function heedVerdict(
     run.nextRoundMs = now.monotonicMs + pauseMs(NEXT_ROUND_MS, run.emptyRounds);
     const { outcome, detail } = conclusion;
     if (outcome === 'undecided') {
-      const message = `Master ${master.id} of broker set ${set.name} is left alone: ${detail}. Move it by hand with pollux broker-set elect ${set.name} --to ID.`;
+      const message = `Master ${master.id} of broker set ${set.name} is left alone: ${detail}. Check the network from the nodes to it. If its clients fail too, move it with pollux broker-set elect ${set.name} --to ID.`;
       sets.raise(set, 'held', message, now);
     }
     noteSuspicion(sets, set, run, { outcome, detail }, now);

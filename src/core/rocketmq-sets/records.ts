@@ -138,7 +138,7 @@ export function heedRefusal(sets: SetContext, command: Command, { code }: Refusa
         sets,
         set,
         'shortage',
-        `Master ${set.master} of broker set ${set.name} has lost every member of its sync state set outside its IDC, which the policy does not let it drop: writes wait. Bring one back, or let them go on with pollux broker-set set ${set.name} --on-shortage degrade.`,
+        `Master ${set.master} of broker set ${set.name} has lost every member of its sync state set outside its IDC, which the policy does not let it drop: writes wait. They go on once one has caught up; 'pollux status' shows whether it runs. If they cannot wait, accept fewer copies with pollux broker-set set ${set.name} --on-shortage degrade.`,
         now,
       );
     return;
@@ -150,11 +150,12 @@ export function heedRefusal(sets: SetContext, command: Command, { code }: Refusa
   if (!isClaim || code !== 'brokerNameTaken') return;
   const set = sets.setOf(command.name);
   if (set === null) return;
+  sets.run(set, now).claimant = command.address;
   renew(
     sets,
     set,
     'duplicateName',
-    `A broker at ${command.address} claims the name of broker set ${set.name} for cluster ${command.cluster}; it is refused. Broker names are unique over all clusters: rename one of them.`,
+    `A broker at ${command.address} claims the name of broker set ${set.name} for cluster ${command.cluster}; it is refused. Broker names are unique over all clusters: give that broker another brokerName.`,
     now,
   );
 }
@@ -164,10 +165,16 @@ function renew(sets: SetContext, set: BrokerSet, code: AlertCode, message: strin
   sets.raise(set, code, message, now);
 }
 
+/** Whether the operator has done what the alert says. */
+function isMended(sets: SetContext, set: BrokerSet, { claimant = '' }: SetRun, code: AlertCode): boolean {
+  if (code === 'shortage') return set.onShortage === 'degrade';
+  return (sets.context.state().registrations.get(claimant)?.name ?? set.name) !== set.name;
+}
+
 export function lowerAlerts(sets: SetContext, set: BrokerSet, run: SetRun, now: Instant): void {
   for (const [code, keptMs] of KEPT_MS) {
     const atMs = run.alertedMs.get(code);
-    if (atMs === undefined || now.monotonicMs - atMs < keptMs) continue;
+    if (atMs === undefined || (now.monotonicMs - atMs < keptMs && !isMended(sets, set, run, code))) continue;
     run.alertedMs.delete(code);
     sets.lower(set, code);
   }
@@ -210,7 +217,7 @@ export const stopMessage = (set: BrokerSet, stop: AutomaticStop): string =>
 
 export const cooldownMessage = (set: BrokerSet, leftMs: number): string =>
   `Master ${set.master} of broker set ${set.name} is silent, as those before it were: ${SILENT_ELECTIONS.most} others were ` +
-  `elected within a minute, so it is left alone for another ${Math.ceil(leftMs / 1_000)} s.`;
+  `elected within a minute, so it is left alone for another ${Math.ceil(leftMs / 1_000)} s. Check the network and the load, then wait, or move it with pollux broker-set elect ${set.name} --to ID.`;
 
 /** What an operator may do who cannot wait. */
 export const acceptLoss = ({ name }: Pick<BrokerSet, 'name'>): string =>

@@ -101,6 +101,8 @@ export type SetRun = {
   askers: WaitingAsker[];
   /** When an alert that somebody else's refused word caused was last renewed, by code. */
   readonly alertedMs: Map<AlertCode, number>;
+  /** Address of the broker of another cluster that claimed the set's name last. */
+  claimant?: string;
   /** What the record of this reign says of suspicions that moved nothing. */
   doubt: Doubt<SetDoubt> | null;
 };

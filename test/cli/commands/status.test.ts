@@ -2,11 +2,26 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { StatusAnswer } from '../../../src/contract/status.ts';
-import { json } from '../../sdk/fake-node.ts';
+import { type FakeAnswer, json, startFakeNode } from '../../sdk/fake-node.ts';
 import { detail, drillSummary, summary } from '../fixtures.ts';
-import { lines, runAgainst } from '../run-against.ts';
+import { lines, runAgainst, runLine } from '../run-against.ts';
+
+const up = { state: 'up', detail: '', heardMsAgo: 0, restartedMsAgo: null, version: '1.2.3' };
+const server = {
+  ...up,
+  cluster: 'default',
+  group: 'orders-a',
+  id: 'orders-a-2',
+  site: 'idc-b',
+  address: '127.0.0.1:7102',
+  role: 'slave',
+  lagBytes: '14',
+  restartedMsAgo: 9_000,
+};
 
 const status: StatusAnswer = {
+  health: { level: 'warning', reasons: ['nodeSilent: node-w'] },
+  servers: [server],
   tierId: 'tier-1',
   node: {
     node: 'node-a',
@@ -29,6 +44,7 @@ const status: StatusAnswer = {
       httpUrl: 'http://127.0.0.1:7400',
       self: true,
       leader: true,
+      health: { ...up, lagEntries: 0 },
     },
     {
       name: 'node-w',
@@ -37,6 +53,7 @@ const status: StatusAnswer = {
       httpUrl: 'http://127.0.0.1:7402',
       self: false,
       leader: false,
+      health: { ...up, state: 'silent', heardMsAgo: 4_200, lagEntries: null },
     },
   ],
   sites: [],
@@ -67,18 +84,19 @@ test('pollux status prints the tier on one page', async () => {
   assert.equal(
     said.stdout,
     lines(
+      'health:       WARNING - nodeSilent: node-w',
       'tier:         tier-1',
       'answered by:  node-a (idc-a, leader) at http://node/',
       'leader:       node-a, term 4',
       'current:      yes',
       'log:          applied 20, committed 20, last 21',
-      'recovery:     complete',
+      'recovery:     none under way',
       'holds:        1 group, 2 topics, 0 consumer groups',
       '',
       'NODES',
-      'NODE    SITE     KIND     HTTP                   ROLE',
-      'node-a  idc-a    idc      http://127.0.0.1:7400  leader',
-      'node-w  witness  witness  http://127.0.0.1:7402  follower',
+      'NODE    SITE     KIND     HTTP                   ROLE    STATE   HEARD      LAG        VERSION  NOTE',
+      'node-a  idc-a    idc      http://127.0.0.1:7400  leader  up      0 ms ago   0 entries  1.2.3    -',
+      'node-w  witness  witness  http://127.0.0.1:7402  -       silent  4.2 s ago  -          1.2.3    -',
       '',
       'IDCS',
       'IDC    STATE     MASTERS',
@@ -91,6 +109,10 @@ test('pollux status prints the tier on one page', async () => {
       'BROKER GROUPS',
       'GROUP             KIND   PHASE   EPOCH  MASTER                              POLICY     ON SHORTAGE  WAIT  REPLICAS  AUTOMATIC',
       'default/orders-a  redis  active  3      orders-a-1 (idc-a, 127.0.0.1:7101)  cross-idc  degrade      1     2         on',
+      '',
+      'SERVERS',
+      'SERVER      GROUP             SITE   ADDRESS         ROLE   STATE  HEARD     LAG   VERSION  NOTE',
+      'orders-a-2  default/orders-a  idc-b  127.0.0.1:7102  slave  up     0 ms ago  14 B  1.2.3    restarted 9.0 s ago',
       '',
       'AUTOMATIC ACTION',
       'STOPPED                 SINCE                     UNTIL         BY        REASON',
@@ -124,4 +146,54 @@ test('pollux status counts RocketMQ broker sets where there are any', async () =
   const brokerSets = { count: 40, withoutMaster: 1, degraded: 3 };
   const said = await runAgainst(() => json({ ...status, brokerSets }), ['status']);
   assert.match(said.stdout, /^broker sets: +40, 1 without a master, 3 degraded$/m);
+});
+
+test('--check prints one line, and ends as a monitoring plugin does', async () => {
+  for (const [health, exit, line] of [
+    [{ level: 'ok', reasons: [] }, 0, /^OK - all nodes and servers are up\n$/],
+    [status.health, 1, /^WARNING - nodeSilent: node-w\n$/],
+    [{ level: 'critical', reasons: ['a\nb', 'c'] }, 2, /^CRITICAL - a.+b; c\n$/],
+    [undefined, 3, /^UNKNOWN - node-a runs an earlier release/],
+  ] as const) {
+    const said = await runAgainst(() => json({ ...status, health }), ['status', '--check']);
+    assert.deepEqual([said.exit, said.stderr], [exit, '']);
+    assert.match(said.stdout, line);
+  }
+  const nobody = await runLine(['status', '--check'], { fetch: () => Promise.reject(new Error('gone')) });
+  assert.deepEqual([nobody.exit, nobody.stdout], [3, 'UNKNOWN - no node gave its status\n']);
+});
+
+async function answerAmong(...answers: readonly FakeAnswer[]): Promise<StatusAnswer> {
+  const nodes = await Promise.all(answers.map((answer) => startFakeNode(() => answer)));
+  const env = { POLLUX_NODES: nodes.map(({ url }) => url).join() };
+  const { stdout } = await runLine(['status', '--json', '--timeout', '600'], { env });
+  await Promise.all(nodes.map((node) => node.stop()));
+  return JSON.parse(stdout);
+}
+
+test('a frozen node is not waited for, and a stale answer is the last resort', {
+  timeout: 120_000,
+}, async () => {
+  const stale = json({ ...status, stale: true });
+  assert.equal((await answerAmong({ kind: 'silence' }, json(status))).stale, false);
+  assert.equal((await answerAmong({ kind: 'silence' }, stale, { kind: 'silence' })).stale, true);
+  const fetch = async (url: unknown) => Response.json({ ...status, stale: String(url).includes(':7401') });
+  const said = await runLine(['status'], {
+    fetch,
+    env: { POLLUX_NODES: 'http://127.0.0.1:7401,http://127.0.0.1:7402' },
+  });
+  assert.match(said.stdout, /^current: +yes$/m);
+});
+
+test('the page of 10,000 groups is bounded, and shows the one without a master', async () => {
+  const groups = [...Array(9_999).fill(summary), { ...summary, name: 'last', master: null }];
+  const large = {
+    ...status,
+    groups,
+    servers: Array(3_000).fill(server),
+    leftOut: { servers: 27_000, alerts: 0 },
+  };
+  const { stdout } = await runAgainst(() => json(large), ['status']);
+  assert.match(stdout, /^default\/last .*^and 9800 more.*^and 29800 more/ms);
+  assert.ok(stdout.split('\n').length < 500);
 });

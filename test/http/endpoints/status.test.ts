@@ -1,7 +1,13 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import { ENDPOINTS } from '../../../src/contract/endpoints.ts';
-import { epoch, nodeName, replicaId } from '../../../src/core/primitives/identifiers.ts';
+import {
+  clusterName,
+  epoch,
+  groupName,
+  nodeName,
+  replicaId,
+} from '../../../src/core/primitives/identifiers.ts';
 import { slaveReport } from '../../core/detection/evidence-fixture.ts';
 import { keyOf, must } from '../fake-node.ts';
 import { HTTP_URLS, openListener } from '../listener-fixture.ts';
@@ -132,6 +138,50 @@ describe('GET /v1/status and /v1/nodes', () => {
       degraded: 1,
       replicasOutside: 2,
       resyncing: 1,
+    });
+  });
+
+  it('gives an alert about a node a cluster, a group and a released code', async () => {
+    const { ask, node } = await openListener();
+    const alert = { node: nodeName('node-w'), cause: 'nodeSilent', message: 'Start it', sinceWallMs: 7 };
+    node.nodeAlerts = [alert];
+    const { alerts, health } = await ask(ENDPOINTS.status, '/v1/status');
+    assert.deepEqual(alerts, [{ ...alert, cluster: '(tier)', group: 'node-w', code: 'deviation' }]);
+    assert.deepEqual(health, { level: 'warning', reasons: ['nodeSilent: node-w'] });
+  });
+
+  it('bounds its lists, and keeps the worst of 30,000 servers and alerts', async () => {
+    const { ask, node } = await openListener();
+    const place = { cluster: clusterName('default'), group: groupName('g'), site: null, address: '' };
+    const seen = { detail: '', heardMsAgo: null, lagBytes: null, version: null, restartedMsAgo: null };
+    node.serverRows = Array.from({ length: 30_000 }, (_, at) => ({
+      ...place,
+      ...seen,
+      id: `g${at}`,
+      state: 'down',
+      role: at === 29_999 ? 'master' : 'slave',
+    }));
+    node.alertRows = node.serverRows.map(({ role }) => ({
+      group: keyOf('g'),
+      code: role === 'master' ? 'unprovable' : 'deviation',
+      replica: null,
+      message: '',
+      sinceWallMs: 7,
+    }));
+    const { servers, alerts, leftOut, health } = await ask(ENDPOINTS.status, '/v1/status');
+    assert.deepEqual([servers?.[0]?.id, alerts[0]?.code], ['g29999', 'unprovable']);
+    assert.deepEqual(
+      [servers?.length, alerts.length, leftOut],
+      [3_000, 3_000, { servers: 27_000, alerts: 27_000 }],
+    );
+    assert.deepEqual(health, {
+      level: 'critical',
+      reasons: [
+        'master down: g29999',
+        'unprovable: default/g',
+        'slave down: g0, g1, g2 and 29996 more',
+        'deviation: default/g',
+      ],
     });
   });
 

@@ -7,11 +7,13 @@ import { IDENTITY_MUTANTS } from './identity-mutants.ts';
 import { LINK_MUTANTS } from './link-mutants.ts';
 import type { Mutant } from './mutant.ts';
 import { RESTART_MUTANTS } from './restart-mutants.ts';
+import { STATUS_MUTANTS } from './status-mutants.ts';
 
 export const MUTANTS: readonly Mutant[] = [
   ...CONSENSUS_MUTANTS,
   ...FAILOVER_MUTANTS,
   ...CLOCK_MUTANTS,
+  ...STATUS_MUTANTS,
   ...IDENTITY_MUTANTS,
   ...RESTART_MUTANTS,
   ...LINK_MUTANTS,

@@ -12,6 +12,7 @@ import { replacements } from './replacements.ts';
 import { standingBy } from './standing-by.ts';
 import { stepsDown } from './steps-down.ts';
 import { votes } from './votes.ts';
+import { whoIsUp } from './who-is-up.ts';
 
 export const consensusOracles = (electionTimeoutMs: number): readonly Oracle[] => [
   votes(),
@@ -26,4 +27,5 @@ export const consensusOracles = (electionTimeoutMs: number): readonly Oracle[] =
   reads(),
   currency(electionTimeoutMs),
   appliedState(),
+  whoIsUp(),
 ];

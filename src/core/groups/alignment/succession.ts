@@ -72,7 +72,7 @@ export function barredBrake(
   const why = allBarredText(context, group, slaves, now);
   const master = group.master === null ? null : context.freshReport(group, group.master, now);
   if (why === null || master?.role === 'slave') return null;
-  return { outcome: 'unprovable', message: `Master ${group.master} is dead. ${why}` } as const;
+  return { outcome: 'unprovable', message: `Master ${group.master} needs a successor. ${why}` } as const;
 }
 
 type Order = { readonly to: ReplicaId | null; readonly unsafe: boolean };

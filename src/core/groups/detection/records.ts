@@ -7,12 +7,12 @@ import type { Context } from '../../context/context.ts';
 import type { GroupRun, Noted, OpenNote } from '../../context/group-run.ts';
 import type { ServerReport } from '../../detection/evidence.ts';
 import { isTurn, LONGEST_WAIT_MS, lineText, withLine } from '../../detection/notes.ts';
-import { commandFor } from '../../primitives/command-line.ts';
 import type { ReplicaId } from '../../primitives/identifiers.ts';
 import type { Instant } from '../../primitives/instant.ts';
 import { LIMITS } from '../../primitives/limits.ts';
 import type { BrokerGroup, HistoryRecord } from '../../state/state.ts';
 import { findMove, findNote, historyStep, wasLeftAlone } from '../../state/tier/history.ts';
+import { heldAdvice } from './master-texts.ts';
 
 /** A doubt without a quorum is written down after this time; mostly the next round decides. */
 const UNDECIDED_MS = 5_000;
@@ -64,9 +64,7 @@ export function noteUndecided(
 
 /** The master stays for now, and an operator may know better. */
 export function raiseHeld(context: Context, group: BrokerGroup, why: string, now: Instant): void {
-  const message =
-    `Master ${group.master} is held: ${why}. Bring it back, or move by hand what can be proven to be there: ` +
-    commandFor(group, 'failover');
+  const message = `Master ${group.master} is held: ${why}. ${heldAdvice(context, group, now)}`;
   context.raise(group.key, 'held', message, now);
 }
 

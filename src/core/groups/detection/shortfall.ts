@@ -15,6 +15,7 @@ import { keysOf, leastLoss, membershipOf, reasonToName } from '../../promotion/h
 import { judgeRestart } from '../../promotion/restart.ts';
 import type { BrokerGroup } from '../../state/state.ts';
 import { asLastSeen, knowsRestarts } from '../checkpoints.ts';
+import { answersWithError } from './master-texts.ts';
 
 /** Why a choice has no report of this server, as the rest of a sentence about it. */
 export function whyUnread(context: Context, group: BrokerGroup, replica: ReplicaId, now: Instant): string {
@@ -121,6 +122,9 @@ export function shortfallText(
     commandFor(group, 'failover', '--unsafe', ...to, '--reason "why the loss is accepted"');
   const held = (servers: readonly ServerRead[]): string =>
     servers.map((read) => holdingsText(group, read)).join('; ');
+  const loading = reads.filter(({ report }) => report.loading).map(({ replica }) => replica);
+  if (loading.length > 0)
+    return `${known} Wait: ${loading.join(' and ')} may hold everything, which shows once the data is loaded. '${commandFor(group, 'failover', '--plan')}' shows the choices meanwhile`;
   const equals = toBeNamed(context, group, shortfall, reads);
   if (equals !== null) {
     const name = knowsRestarts(context)
@@ -131,7 +135,13 @@ export function shortfallText(
   const plan = commandFor(group, 'failover', '--unsafe', '--plan');
   const choices =
     knowsRestarts(context) && reads.length > 0 ? ` ${held(reads)}. '${plan}' compares them.` : '';
+  const failing = silent.filter((id) => answersWithError(context, group, id));
+  const gone = silent.filter((id) => !failing.includes(id));
+  const remedies = [
+    failing.length === 0 ? '' : `Mend the error that 'pollux status' shows for ${failing.join(' and ')}. `,
+    gone.length === 0 ? '' : `Bring ${gone.join(' or ')} back. `,
+  ].join('');
   const accept =
-    silent.length === 0 ? 'To accept the loss' : `Bring ${silent.join(' or ')} back, or accept the loss`;
+    remedies === '' ? 'To accept the loss' : `${remedies}Only if that cannot be done, accept the loss`;
   return `${known}${choices} ${accept}: ${force()}`;
 }

@@ -34,6 +34,7 @@ import { allBarredText, barredBrake } from '../alignment/succession.ts';
 import { asLastSeen } from '../checkpoints.ts';
 import { shadowFailover } from '../watch-only/shadow-failover.ts';
 import { type ServerConfirmations, vantageOf } from './confirmation.ts';
+import { masterFate } from './master-texts.ts';
 import { endUndecided, noteAnswersAgain, noteSuspicion, noteUndecided, raiseHeld } from './records.ts';
 import { shortfallText, whyUnread, worstCaseBytes } from './shortfall.ts';
 
@@ -165,7 +166,8 @@ function leaveAlone(
 ): void {
   const confirmed = must(run.confirmed, 'a death is confirmed');
   lowerDoubts(context, group.key, outcome);
-  context.lower(group.key, 'held');
+  // These speak of a master that is there.
+  for (const code of ['held', 'degraded', 'shortage'] as const) context.lower(group.key, code);
   context.raise(group.key, outcome, message, now);
   if (confirmed.noted === outcome) return;
   run.confirmed = { ...confirmed, noted: outcome };
@@ -208,12 +210,11 @@ function predictPromotion(
   const resuming = restart?.kind === 'resume' ? [restart.read.replica] : [];
   const { candidates } = prediction;
   const stop = isAutomaticStopped(context.state(), group);
-  const stopped = stop === null ? null : stopBrake(group, master.id, stop);
+  const stopped = stop === null ? null : stopBrake(group, masterFate(context, group), stop);
   if (stopped === null && !prediction.provable && resuming.length === 0) {
     const worst = worstCaseBytes(context, group, run, prediction.bestOffset);
     const why = shortfallText(context, group, run, prediction, answering);
-    const fate = answering.some(({ replica }) => replica === master.id) ? 'was restarted' : 'is dead';
-    const message = `Master ${master.id} ${fate} and no promotion could be proven lossless: ${why}`;
+    const message = `${masterFate(context, group)} and no promotion could be proven lossless: ${why}`;
     const left = { outcome: 'unprovable', message, candidates, predictedLossBytes: worst } as const;
     leaveAlone(context, group, run, master, left, now);
     if (isOutdated(confirmed, now)) run.confirmed = null;

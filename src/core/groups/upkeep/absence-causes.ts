@@ -57,6 +57,10 @@ export function diagnoseProbe(outcome: ProbeOutcome | null): Diagnosis {
       : 'See its log';
     return { cause: 'answersError', advice: `It says: ${outcome.error}. ${remedy}` };
   }
+  if (outcome?.kind === 'refused' && !outcome.error.includes('ECONNREFUSED')) {
+    const advice = `Something listens there, and ends new connections (${outcome.error}). Check its log, its TLS settings and any proxy before it`;
+    return { cause: 'noAnswer', advice };
+  }
   const seen =
     outcome?.kind === 'refused'
       ? 'It refuses connections: start it'

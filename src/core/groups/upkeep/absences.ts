@@ -8,6 +8,7 @@ import type { GroupRun } from '../../context/group-run.ts';
 import type { Absence } from '../../context/upkeep-run.ts';
 import { LOCKED_OUT, type ServerReport } from '../../detection/evidence.ts';
 import { isReceiving, silentLinkForMs } from '../../detection/suspicion.ts';
+import { commandFor } from '../../primitives/command-line.ts';
 import type { ReplicaId } from '../../primitives/identifiers.ts';
 import type { Instant } from '../../primitives/instant.ts';
 import { isMember } from '../../promotion/change-view.ts';
@@ -65,7 +66,8 @@ export function noteAbsences(context: Context, group: BrokerGroup, run: GroupRun
       continue;
     }
     absence.seenMs = nowMs;
-    if (nowMs >= absence.alertDueMs) reword(context, group, slave, absence, now);
+    const answersAgain = report !== null && absence.shown?.cause === 'noAnswer';
+    if (answersAgain || nowMs >= absence.alertDueMs) reword(context, group, slave, absence, now);
   }
 }
 
@@ -142,12 +144,21 @@ function lower(
 export function forgetAbsences(context: Context, group: BrokerGroup, run: GroupRun, now: Instant): void {
   for (const [id, absence] of run.upkeep.absences) lower(context, group, id, absence, now);
   run.upkeep.absences.clear();
+  context.lower(group.key, 'degraded');
+  context.lower(group.key, 'shortage');
 }
 
 /** Who is missing and why, for the alerts about the whole group. */
 export function absencesText({ upkeep }: GroupRun, now: Instant): string {
   const lines = [...upkeep.absences]
     .filter(([, { seenMs }]) => seenMs === now.monotonicMs)
-    .map(([id, { shown }]) => `${id} ${shown?.summary ?? 'is missing'}`);
+    .map(([id, { shown }]) => `${id} ${shown?.summary ?? 'does not acknowledge'}`);
   return lines.length > 0 ? lines.join('; ') : 'No server of the group is missing';
+}
+
+/** The same where writes wait, with the way to let them go on. */
+export function shortageText(group: BrokerGroup, run: GroupRun, now: Instant): string {
+  if (group.onShortage !== 'block') return absencesText(run, now);
+  const degrade = commandFor(group, 'group set', '--on-shortage degrade');
+  return `${absencesText(run, now)}. Writes go on by themselves once enough slaves acknowledge. If they cannot wait, accept fewer copies: ${degrade}`;
 }

@@ -13,6 +13,7 @@ import { highestEpoch } from '../../state/queries.ts';
 import type { BrokerGroup, FencingReason } from '../../state/state.ts';
 import { closedSites } from '../../state/tier/stops.ts';
 import { eligibilityNow } from '../alignment/succession.ts';
+import { masterFate } from '../detection/master-texts.ts';
 import { worstCaseBytes } from '../detection/shortfall.ts';
 
 export type ShadowFailover = Pick<Noted, 'candidates' | 'predictedLossBytes'> & {
@@ -56,7 +57,7 @@ export function shadowFailover(
       : `pollux would have left it alone, as no promotion could be proven lossless: ${choice.detail}`;
   return {
     outcome: 'wouldHave',
-    message: `Master ${group.master} is dead; ${deed}; predicted loss ${loss}. The group is watch-only: nothing was touched.`,
+    message: `${masterFate(context, group)}; ${deed}; predicted loss ${loss}. The group is watch-only: nothing was touched. Unless its Sentinels replace the master, promote a slave by hand with REPLICAOF NO ONE.`,
     candidates: choice.candidates,
     predictedLossBytes,
   };

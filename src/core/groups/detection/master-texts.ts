@@ -1,0 +1,44 @@
+/** What alerts say of a master in doubt. Nobody is told that a server is dead which answers, or to start one that runs. */
+
+import type { Context } from '../../context/context.ts';
+import { isLockedOut } from '../../detection/evidence.ts';
+import { isReceiving } from '../../detection/suspicion.ts';
+import { must } from '../../primitives/assert.ts';
+import { commandFor } from '../../primitives/command-line.ts';
+import type { ReplicaId } from '../../primitives/identifiers.ts';
+import type { Instant } from '../../primitives/instant.ts';
+import { masterOf } from '../../state/queries.ts';
+import type { BrokerGroup } from '../../state/state.ts';
+
+/** Whether a server is there, although it gives no report. */
+export function answersWithError(context: Context, { key }: BrokerGroup, replica: ReplicaId): boolean {
+  const outcome = context.evidenceStore.of({ group: key, replica })?.newest.outcome;
+  return outcome !== undefined && (outcome.kind === 'answeredError' || isLockedOut(outcome));
+}
+
+/** The first words of an alert about a master that a quorum has given up. */
+export function masterFate(context: Context, group: BrokerGroup): string {
+  const { id } = must(masterOf(group), 'an active group has a master');
+  if (answersWithError(context, group, id)) return `Master ${id} answers only with an error`;
+  const outcome = context.evidenceStore.of({ group: group.key, replica: id })?.newest.outcome;
+  if (outcome?.kind !== 'answered') return `Master ${id} is dead`;
+  const isSameProcess = outcome.report.incarnation === group.reigns.at(-1)?.incarnation;
+  return `Master ${id} ${isSameProcess ? 'cannot serve' : 'was restarted'}`;
+}
+
+export function heldAdvice(context: Context, group: BrokerGroup, now: Instant): string {
+  const { id, endpoints } = must(masterOf(group), 'an active group has a master');
+  const move = group.watchOnly
+    ? 'leave the failover to whoever steers the group'
+    : `move the master, which is refused if writes could be lost: ${commandFor(group, 'failover')}`;
+  const report = context.freshReport(group, id, now);
+  if (report?.role === 'slave') return `Stop what steers it, such as a Sentinel or a script. Then ${move}`;
+  if (answersWithError(context, group, id)) return `It runs: see its log. If that lasts, ${move}`;
+  const feedsSlaves = group.replicas.some((slave) => {
+    const said = context.freshReport(group, slave.id, now);
+    return said?.follows?.address === endpoints.replication && isReceiving(said);
+  });
+  return report !== null || feedsSlaves
+    ? `It seems to run: do not restart it. Check the network from the nodes to ${endpoints.client}. If its clients fail too, ${move}`
+    : `Check its process, its host and the network to ${endpoints.client}. If it is gone, ${move}`;
+}

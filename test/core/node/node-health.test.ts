@@ -1,0 +1,90 @@
+/** In virtual time, so that the limit of three seconds can be asserted. */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { nodeFindings } from '../../../src/core/node/node-health.ts';
+import type { NodeName } from '../../../src/core/primitives/identifiers.ts';
+import { addRequest, adoptedGroup, GroupTier, NODES } from '../groups/adopted-group.ts';
+import { B1 } from '../groups/fake-servers.ts';
+
+const WITHIN_MS = 2_500;
+
+const viewAt = ({ tier }: GroupTier, at: NodeName) => tier.loop(at).nodeHealth(tier.now);
+const found = (tier: GroupTier, at: NodeName): string =>
+  nodeFindings(viewAt(tier, at), () => null)
+    .map(({ node, cause }) => `${cause} ${node}`)
+    .join();
+const areAllUp = (tier: GroupTier): boolean =>
+  NODES.every((at) => viewAt(tier, at).nodes.every(({ state }) => state === 'up') && found(tier, at) === '');
+
+for (const victim of NODES) {
+  const others = NODES.filter((node) => node !== victim);
+
+  test(`${victim} is named when it is killed, and as restarted when it is back`, () => {
+    const tier = adoptedGroup();
+    const said = new Set<string>();
+    tier.tier.crash(victim);
+    tier.tier.runUntil(() => !others.every((at) => said.add(found(tier, at))), WITHIN_MS);
+    assert.deepEqual([...said], ['', `nodeSilent ${victim}`], 'nothing else is said on the way');
+    tier.tier.start(victim);
+    tier.until(() => areAllUp(tier), 'all are up', WITHIN_MS);
+    for (const at of NODES) {
+      const restarted = viewAt(tier, at).nodes.filter(({ restartedMsAgo }) => restartedMsAgo !== null);
+      assert.deepEqual(
+        restarted.map(({ node }) => node),
+        [victim],
+      );
+    }
+  });
+
+  test(`${victim} is cut off: both sides say so`, () => {
+    const tier = adoptedGroup();
+    tier.isolate(victim);
+    tier.tier.run(WITHIN_MS);
+    for (const at of others) assert.equal(found(tier, at), `nodeSilent ${victim}`);
+    assert.equal(found(tier, victim), `noMajority ${victim},${others.map((node) => `nodeSilent ${node}`)}`);
+    tier.tier.cut.clear();
+    tier.until(() => areAllUp(tier), 'all are up', WITHIN_MS);
+  });
+}
+
+test('a link that is cut one way is no silent node', () => {
+  const tier = adoptedGroup();
+  tier.tier.run(1_000);
+  const [from, to] = tier.others;
+  tier.tier.cut.add(`${from}>${to}`);
+  tier.tier.run(3_000);
+  for (const at of NODES) assert.equal(found(tier, at), `nodeLinkCut ${to}`);
+  tier.tier.cut.clear();
+  tier.until(() => areAllUp(tier), 'all are up', WITHIN_MS);
+});
+
+test('nodes that hear each other only in a circle say that they have no leader', () => {
+  const tier = adoptedGroup();
+  for (const [at, node] of NODES.entries()) tier.tier.cut.add(`${node}>${NODES.at(at - 1)}`);
+  tier.until(() => NODES.every((at) => found(tier, at).startsWith(`noLeader ${at}`)), 'all say so');
+  tier.tier.cut.clear();
+  tier.until(() => areAllUp(tier), 'all are up', WITHIN_MS);
+});
+
+test('a node whose disk hangs accuses itself and nobody else', () => {
+  const tier = new GroupTier();
+  const node = tier.tier.follower();
+  tier.tier.stalledDisks.add(node);
+  tier.ask(addRequest());
+  tier.tier.run(4_000);
+  assert.deepEqual(
+    [found(tier, node), found(tier, tier.leader)],
+    [`nodeStalled ${node}`, `nodeSilent ${node}`],
+  );
+  tier.tier.releaseDisk(node);
+  tier.until(() => areAllUp(tier), 'all are up', WITHIN_MS);
+});
+
+test('a node without a leader does not repeat what the last one said', () => {
+  const tier = adoptedGroup();
+  const node = tier.tier.follower();
+  tier.servers.kill(B1);
+  tier.until(() => tier.tier.loop(node).alerts().length > 0, 'the follower has the alert');
+  tier.isolate(node);
+  tier.until(() => tier.tier.loop(node).alerts().length === 0, 'it is dropped', WITHIN_MS);
+});

@@ -1,0 +1,301 @@
+/**
+ * Every alert code on real processes: its cause is provoked, what its text says is done, and the trouble ends. Commands
+ * and names are taken from the text. Each code has a group of its own name, and all are walked through at once.
+ */
+import assert from 'node:assert/strict';
+import { writeFileSync } from 'node:fs';
+import { after, before, describe, it } from 'node:test';
+import { groupDetailSchema } from '../../src/contract/groups.ts';
+import { type StatusAnswer, statusAnswerSchema } from '../../src/contract/status.ts';
+import { ALERT_CODES, type AlertCode } from '../../src/core/primitives/alert-code.ts';
+import { runLine } from '../cli/run-against.ts';
+import { ADMINISTRATOR, specialOf } from '../faults/specials.ts';
+import { ScriptedBroker } from '../rocketmq/client/scripted-broker.ts';
+import { BrokerCaller } from '../support/broker-caller.ts';
+import { eventually } from '../support/eventually.ts';
+import { isWhole } from '../support/ground.ts';
+import { runPollux } from '../support/pollux-process.ts';
+import { callAs } from '../support/redis-logins.ts';
+import { type RedisServer, startRedis } from '../support/redis-server.ts';
+import { remotingClient } from '../support/remoting-client.ts';
+import { startTier, type Tier } from '../support/tier.ts';
+
+const ADMINISTERED = specialOf('administrator');
+const EVERY_MS = 200;
+
+let tier: Tier;
+const servers = new Map<string, RedisServer>();
+const filesAsFound = new Map<string, string>();
+const closers: (() => unknown)[] = [];
+
+before(async () => {
+  tier = await startTier(ADMINISTERED.tier);
+});
+
+after(async () => {
+  await Promise.all(closers.map((close) => close()));
+  await tier.close();
+});
+
+const server = (id: string): RedisServer => servers.get(id) ?? assert.fail(`${id} is no server`);
+const environment = () => ({ POLLUX_NODES: tier.urls.join(), POLLUX_TOKEN: tier.token });
+
+async function type(line: string): Promise<string> {
+  const { exit, stdout, stderr } = await runLine(line.split(' ').slice(1), { env: environment() });
+  assert.equal(exit, 0, `${line}: ${stdout}${stderr}`);
+  return stdout;
+}
+
+let asked: Promise<StatusAnswer> | null = null;
+
+/** All walks share one question at a time. */
+function status(): Promise<StatusAnswer> {
+  asked ??= new Promise((due) => setTimeout(due, EVERY_MS)).then(async () => {
+    asked = null;
+    return statusAnswerSchema.parse(JSON.parse(await type('pollux status --json')));
+  });
+  return asked;
+}
+
+/** Waits for an alert with this advice, and returns what the pattern captures. */
+const told = (group: string, advice: RegExp, code = group): Promise<string> =>
+  eventually(`${group} has the alert ${code}`, async () => {
+    const alerts = (await status()).alerts.filter((alert) => alert.group === group);
+    const [found] = alerts.flatMap((alert) =>
+      alert.code === code ? (advice.exec(alert.message)?.[1] ?? []) : [],
+    );
+    return found ?? assert.fail(JSON.stringify(alerts));
+  });
+
+const startWhoIsDown = async (group: string): Promise<void> =>
+  server(await told(group, /^(\S+) .*It refuses connections: start it/, 'deviation')).start();
+
+const whole = (name: string, epoch = 1): Promise<true> =>
+  eventually(`${name} is whole`, async () => {
+    await status();
+    const group = groupDetailSchema.parse((await tier.call('GET', `/v1/groups/${name}`)).body);
+    return group.epoch >= epoch && isWhole(group) && group.replicas.every(({ caughtUp }) => caughtUp);
+  });
+
+/** Its master is `NAME-1`. */
+async function addGroup(name: string, settings: object = {}, size = 2): Promise<void> {
+  const replicas = [];
+  for (let number = 1; number <= size; number += 1) {
+    const id = `${name}-${number}`;
+    const follows =
+      number > 1 && 'watchOnly' in settings ? [`replicaof 127.0.0.1 ${server(`${name}-1`).port}`] : [];
+    const redis = await startRedis({
+      config: ['repl-diskless-sync-delay 0', ...(ADMINISTERED.redisConfig ?? []), ...follows],
+    });
+    closers.push(() => redis.stop());
+    servers.set(id, redis);
+    filesAsFound.set(id, redis.fileText());
+    replicas.push({ id, site: number === 1 ? 'idc-a' : 'idc-b', endpoints: { client: redis.address } });
+  }
+  const usual = { policy: 'any-one', onShortage: 'degrade', cooldownMs: 0, detectionMs: 3_000 };
+  const body = { name, replicas, preferredMaster: `${name}-1`, ...usual, ...settings };
+  await eventually(`${name} is declared`, async () => {
+    const added = await tier.call('POST', '/v1/groups', body);
+    return added.status === 201 || assert.fail(JSON.stringify(added.body));
+  });
+  await whole(name);
+}
+
+const takesWrites = (name: string): Promise<true> =>
+  eventually(`${name} takes writes`, async () => {
+    const master = (await status()).groups.find((group) => group.name === name)?.master?.replica ?? '';
+    return (await callAs(server(master), ADMINISTRATOR, 'SET key value')) === 'OK';
+  });
+
+/** The only broker of a RocketMQ broker set, and so its master. */
+async function addBroker(name: string): Promise<{ freeze(): void; wake(): void }> {
+  const broker = await ScriptedBroker.start({
+    brokerId: 1,
+    name,
+    isMaster: false,
+    isControllerMode: true,
+    epochs: [],
+    maxOffset: 0n,
+  });
+  const place = { cluster: 'C', name, address: broker.address, zone: 'idc-a' };
+  const clients = await Promise.all(tier.nodes.map((node) => remotingClient({ port: node.rocketmqPort })));
+  const callers = clients.map((client) => new BrokerCaller(client, place));
+  const caller = callers[0] ?? assert.fail();
+  await caller.registerToController(await caller.applyForId());
+  let isFrozen = false;
+  const ticker = setInterval(() => {
+    if (!isFrozen) for (const one of callers) one.heartbeat(1, { epoch: broker.model.epoch });
+  }, EVERY_MS);
+  closers.push(
+    () => clearInterval(ticker),
+    () => broker.kill(),
+    ...clients.map((client) => () => client.close()),
+  );
+  await caller.elect(1);
+  await shown(`${name}#1`, 'up');
+  return {
+    freeze: () => {
+      isFrozen = true;
+      broker.stall();
+    },
+    wake: () => {
+      isFrozen = false;
+      broker.goOn();
+    },
+  };
+}
+
+const shown = (id: string, state: string): Promise<true> =>
+  eventually(
+    `${id} is ${state}`,
+    async () => (await status()).servers?.find((one) => one.id === id)?.state === state,
+  );
+
+const WALKS: Readonly<Record<AlertCode, (name: string) => Promise<void>>> = {
+  unprovable: async (name) => {
+    await addGroup(name, {}, 3);
+    server(`${name}-2`).signal('SIGSTOP');
+    await server(`${name}-1`).kill();
+    server(await told(name, /Bring (?:\S+ or )?(\S+-2)(?: or \S+)? back/)).signal('SIGCONT');
+    await takesWrites(name);
+    await startWhoIsDown(name);
+  },
+  held: async (name) => {
+    await addGroup(name);
+    await type(`pollux stop-automatic --group ${name} --reason test`);
+    await callAs(server(`${name}-1`), ADMINISTRATOR, `REPLICAOF 127.0.0.1 ${server(`${name}-2`).port}`);
+    await type(await told(name, /Stop what steers it.*: (pollux .*)$/));
+    await takesWrites(name);
+    await type(`pollux stop-automatic --group ${name} --resume`);
+  },
+  shortage: async (name) => {
+    await addGroup(name, { onShortage: 'block' });
+    await server(`${name}-2`).kill();
+    await type(await told(name, /accept fewer copies: (pollux .*)$/));
+    await takesWrites(name);
+    await startWhoIsDown(name);
+  },
+  degraded: async (name) => {
+    await addGroup(name);
+    await server(`${name}-2`).kill();
+    await server(await told(name, /(\S+) does not answer/)).start();
+  },
+  brokerRefused: async (name) => {
+    await addGroup(name);
+    const slave = server(`${name}-2`);
+    await slave.kill();
+    writeFileSync(slave.configFile, filesAsFound.get(`${name}-2`) ?? '');
+    await slave.start();
+    await type(await told(name, /its file was put back.*: (pollux .*)$/));
+  },
+  automaticStopped: async (name) => {
+    await addGroup(name);
+    await type(`pollux stop-automatic --group ${name} --reason test`);
+    await server(`${name}-1`).kill();
+    await type(await told(name, /Lift that with (pollux .*?), or/));
+    await takesWrites(name);
+    await startWhoIsDown(name);
+  },
+  deviation: async (name) => {
+    await addGroup(name);
+    await callAs(server(`${name}-2`), ADMINISTRATOR, 'CONFIG SET maxmemory 50mb');
+    await type(await told(name, /maxmemory.*: (pollux .*)$/));
+  },
+  coolingDown: async (name) => {
+    await addGroup(name, { cooldownMs: 600_000 });
+    await server(`${name}-1`).kill();
+    await takesWrites(name);
+    await server(`${name}-1`).start();
+    await whole(name, 2);
+    server(`${name}-2`).signal('SIGSTOP');
+    await type(await told(name, / s\. (pollux .*) lets it go on/));
+    await eventually('the master moves', async () =>
+      (await status()).groups.some(({ master }) => master?.replica === `${name}-1`),
+    );
+    server(`${name}-2`).signal('SIGCONT');
+  },
+  wouldHave: async (name) => {
+    await addGroup(name, { watchOnly: true });
+    await server(`${name}-1`).kill();
+    const slave = server(await told(name, /would have promoted (\S+)/));
+    await callAs(slave, ADMINISTRATOR, await told(name, /by hand with (.*)\.$/));
+    await takesWrites(name);
+    await server(`${name}-1`).start();
+    await callAs(server(`${name}-1`), ADMINISTRATOR, `REPLICAOF 127.0.0.1 ${slave.port}`);
+  },
+  masterless: async (name) => {
+    const broker = await addBroker(name);
+    broker.freeze();
+    await shown(`${name}#${await told(name, /as soon as one of (\d) is back/)}`, 'silent');
+    broker.wake();
+  },
+  duplicateName: async (name) => {
+    await addBroker(name);
+    const other = await ScriptedBroker.start({
+      brokerId: 0,
+      name: 'renamed',
+      isMaster: true,
+      isControllerMode: false,
+      epochs: [],
+      maxOffset: 0n,
+    });
+    const client = await remotingClient({ port: tier.nodes[0].rocketmqPort });
+    closers.push(
+      () => client.close(),
+      () => other.kill(),
+    );
+    await new BrokerCaller(client, { cluster: 'D', name, address: other.address }).register();
+    const address = await told(name, /A broker at (\S+) .*another brokerName/);
+    await new BrokerCaller(client, { cluster: 'D', name: 'renamed', address }).register({
+      fields: { heartbeatTimeoutMillis: 600_000 },
+    });
+    await shown('renamed#0', 'up');
+  },
+};
+
+describe('doing what the alert says ends the trouble', { concurrency: true }, () => {
+  for (const code of ALERT_CODES) {
+    it(code, async () => {
+      await WALKS[code](code);
+      await eventually(`${code} has a master, all its servers, and no alert`, async () => {
+        const { alerts, servers: all = [], stale } = await status();
+        const own = all.filter(({ group }) => group === code);
+        assert.deepEqual(
+          alerts.filter(({ group }) => group === code),
+          [],
+        );
+        assert.deepEqual(
+          own.filter(({ state, role }) => state !== 'up' || role === 'outside'),
+          [],
+        );
+        return !stale && own.some(({ role }) => role === 'master');
+      });
+      if (servers.has(`${code}-1`)) await takesWrites(code);
+    });
+  }
+});
+
+const checkEndsWith = (code: number): Promise<true> =>
+  eventually(`--check ends with ${code}`, async () => {
+    // A command that waited for a frozen node would outlast the test's patience.
+    const ended = await runPollux(['status', '--check', '--timeout', '600'], environment());
+    return ended.code === code || assert.fail(ended.stdout + ended.stderr);
+  });
+
+it('a lost node is a warning, a lost majority is critical, and starting them ends both', async () => {
+  const [last, frozen, killed] = tier.nodes;
+  await checkEndsWith(0);
+  await killed.kill();
+  await told(killed.name, /last majority.*: (start it)$/, 'deviation');
+  await checkEndsWith(1);
+  frozen.signal('SIGSTOP');
+  assert.equal(await told(last.name, /hears no majority\. Ask (.*?):/, 'deviation'), 'pollux-b or pollux-w');
+  await checkEndsWith(2);
+  const metrics = String((await tier.call('GET', '/metrics')).body);
+  assert.match(metrics, /^pollux_node_alerts\{peer="pollux-w",cause="nodeSilent"\} 1$/m);
+  assert.match(metrics, /^pollux_health 2$/m);
+  console.log(await type('pollux status')); // LOOK
+  frozen.signal('SIGCONT');
+  await killed.start();
+  await checkEndsWith(0);
+});
