@@ -20,7 +20,6 @@ import { type RedisServer, startRedis } from '../support/redis-server.ts';
 import { remotingClient } from '../support/remoting-client.ts';
 import { startTier, type Tier } from '../support/tier.ts';
 
-const ADMINISTERED = specialOf('administrator');
 const EVERY_MS = 200;
 
 let tier: Tier;
@@ -29,7 +28,13 @@ const filesAsFound = new Map<string, string>();
 const closers: (() => unknown)[] = [];
 
 before(async () => {
-  tier = await startTier(ADMINISTERED.tier);
+  const admin = { username: ADMINISTRATOR.username, password: { environment: 'ADMIN' } };
+  // Twenty servers share the machine with the nodes.
+  const redis = { steeringSecret: { file: 'steering-secret' }, admin, probeIntervalMs: 300 };
+  tier = await startTier({
+    configuration: { redis, consensus: { electionTimeoutMs: 3_000 } },
+    environment: { ADMIN: ADMINISTRATOR.password },
+  });
 });
 
 after(async () => {
@@ -85,7 +90,7 @@ async function addGroup(name: string, settings: object = {}, size = 2): Promise<
     const follows =
       number > 1 && 'watchOnly' in settings ? [`replicaof 127.0.0.1 ${server(`${name}-1`).port}`] : [];
     const redis = await startRedis({
-      config: ['repl-diskless-sync-delay 0', ...(ADMINISTERED.redisConfig ?? []), ...follows],
+      config: ['repl-diskless-sync-delay 0', ...(specialOf('administrator').redisConfig ?? []), ...follows],
     });
     closers.push(() => redis.stop());
     servers.set(id, redis);
@@ -96,7 +101,10 @@ async function addGroup(name: string, settings: object = {}, size = 2): Promise<
   const body = { name, replicas, preferredMaster: `${name}-1`, ...usual, ...settings };
   await eventually(`${name} is declared`, async () => {
     const added = await tier.call('POST', '/v1/groups', body);
-    return added.status === 201 || assert.fail(JSON.stringify(added.body));
+    // On a busy machine an earlier attempt may have got through without an answer.
+    return (
+      (await tier.call('GET', `/v1/groups/${name}`)).status === 200 || assert.fail(JSON.stringify(added.body))
+    );
   });
   await whole(name);
 }
@@ -106,6 +114,10 @@ const takesWrites = (name: string): Promise<true> =>
     const master = (await status()).groups.find((group) => group.name === name)?.master?.replica ?? '';
     return (await callAs(server(master), ADMINISTRATOR, 'SET key value')) === 'OK';
   });
+
+/** Brokers ask again. */
+const accepted = (ask: () => Promise<{ readonly code: number }>): Promise<true> =>
+  eventually('the request is accepted', async () => (await ask()).code === 0);
 
 /** The only broker of a RocketMQ broker set, and so its master. */
 async function addBroker(name: string): Promise<{ freeze(): void; wake(): void }> {
@@ -121,7 +133,11 @@ async function addBroker(name: string): Promise<{ freeze(): void; wake(): void }
   const clients = await Promise.all(tier.nodes.map((node) => remotingClient({ port: node.rocketmqPort })));
   const callers = clients.map((client) => new BrokerCaller(client, place));
   const caller = callers[0] ?? assert.fail();
-  await caller.registerToController(await caller.applyForId());
+  await eventually(
+    'it has an id',
+    async () => (await status()).servers?.some(({ group }) => group === name) || caller.applyForId(),
+  );
+  await accepted(() => caller.registerToController(1));
   let isFrozen = false;
   const ticker = setInterval(() => {
     if (!isFrozen) for (const one of callers) one.heartbeat(1, { epoch: broker.model.epoch });
@@ -131,7 +147,10 @@ async function addBroker(name: string): Promise<{ freeze(): void; wake(): void }
     () => broker.kill(),
     ...clients.map((client) => () => client.close()),
   );
-  await caller.elect(1);
+  await eventually('it is the master', async () => {
+    await caller.elect(1);
+    return (await caller.replicaInfo()).fields.get('masterBrokerId') === '1';
+  });
   await shown(`${name}#1`, 'up');
   return {
     freeze: () => {
@@ -244,11 +263,13 @@ const WALKS: Readonly<Record<AlertCode, (name: string) => Promise<void>>> = {
       () => client.close(),
       () => other.kill(),
     );
-    await new BrokerCaller(client, { cluster: 'D', name, address: other.address }).register();
-    const address = await told(name, /A broker at (\S+) .*another brokerName/);
-    await new BrokerCaller(client, { cluster: 'D', name: 'renamed', address }).register({
-      fields: { heartbeatTimeoutMillis: 600_000 },
+    await eventually('the claim is noticed', async () => {
+      await new BrokerCaller(client, { cluster: 'D', name, address: other.address }).registerToController(2);
+      return (await status()).alerts.some(({ code }) => code === name);
     });
+    const address = await told(name, /A broker at (\S+) .*another brokerName/);
+    const renamed = new BrokerCaller(client, { cluster: 'D', name: 'renamed', address });
+    await accepted(() => renamed.register({ fields: { heartbeatTimeoutMillis: 600_000 } }));
     await shown('renamed#0', 'up');
   },
 };
@@ -294,7 +315,6 @@ it('a lost node is a warning, a lost majority is critical, and starting them end
   const metrics = String((await tier.call('GET', '/metrics')).body);
   assert.match(metrics, /^pollux_node_alerts\{peer="pollux-w",cause="nodeSilent"\} 1$/m);
   assert.match(metrics, /^pollux_health 2$/m);
-  console.log(await type('pollux status')); // LOOK
   frozen.signal('SIGCONT');
   await killed.start();
   await checkEndsWith(0);

@@ -23,7 +23,10 @@ for (const victim of NODES) {
     const tier = adoptedGroup();
     const said = new Set<string>();
     tier.tier.crash(victim);
-    tier.tier.runUntil(() => !others.every((at) => said.add(found(tier, at))), WITHIN_MS);
+    for (let passedMs = 0; passedMs < WITHIN_MS; passedMs += 50) {
+      tier.tier.run(50);
+      for (const at of others) said.add(found(tier, at));
+    }
     assert.deepEqual([...said], ['', `nodeSilent ${victim}`], 'nothing else is said on the way');
     tier.tier.start(victim);
     tier.until(() => areAllUp(tier), 'all are up', WITHIN_MS);
