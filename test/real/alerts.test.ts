@@ -203,7 +203,8 @@ const WALKS: Readonly<Record<AlertCode, (name: string) => Promise<void>>> = {
     await addGroup(name);
     const slave = server(`${name}-2`);
     await slave.kill();
-    writeFileSync(slave.configFile, filesAsFound.get(`${name}-2`) ?? '');
+    // pollux takes a server without a password back by itself.
+    writeFileSync(slave.configFile, `${filesAsFound.get(`${name}-2`)}\nrequirepass of-the-applications\n`);
     await slave.start();
     await type(await told(name, /its file was put back.*: (pollux .*)$/));
   },
