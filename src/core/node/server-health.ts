@@ -174,7 +174,8 @@ export class ServerWatch {
     const ownMs = evidence?.heardAtMs ?? -Infinity;
     const own =
       evidence === null ? [] : [{ node: self, said: evidence.newest.outcome, seenMs: evidence.newest.atMs }];
-    const told = context.vantages.of(ref).filter(({ node }) => context.hears(node, now));
+    const isEnough = own[0]?.said.kind === 'answered' && now.monotonicMs - ownMs < limitMs;
+    const told = isEnough ? [] : context.vantages.of(ref).filter(({ node }) => context.hears(node, now));
     // An older word of another node counts only if that node had an answer long after this one had its last.
     const delayMs = sharingDelayMs(this.#last.size, SHARED_AT_ONCE);
     const current = [...own, ...told].filter(

@@ -8,5 +8,6 @@ export const STATUS_MUTANTS: readonly Mutant[] = [
     file: 'src/core/node/node-health.ts',
     find: 'atMs - ageIn(report, node)',
     replace: 'Math.max(atMs, now.monotonicMs) - ageIn(report, node)',
+    scenario: 'witness-cut-off-for-seconds',
   },
 ];
