@@ -21,6 +21,7 @@ import { remotingClient } from '../support/remoting-client.ts';
 import { startTier, type Tier } from '../support/tier.ts';
 
 const EVERY_MS = 200;
+const REGISTER_EVERY_MS = 5_000;
 
 let tier: Tier;
 const servers = new Map<string, RedisServer>();
@@ -46,7 +47,10 @@ const server = (id: string): RedisServer => servers.get(id) ?? assert.fail(`${id
 const environment = () => ({ POLLUX_NODES: tier.urls.join(), POLLUX_TOKEN: tier.token });
 
 async function type(line: string): Promise<string> {
-  const { exit, stdout, stderr } = await runLine(line.split(' ').slice(1), { env: environment() });
+  const { exit, stdout, stderr } = await eventually(`${line} is not told to try again`, async () => {
+    const said = await runLine(line.split(' ').slice(1), { env: environment() });
+    return !/^pollux: (busy|noLeader):/m.test(said.stderr) && said;
+  });
   assert.equal(exit, 0, `${line}: ${stdout}${stderr}`);
   return stdout;
 }
@@ -270,7 +274,9 @@ const WALKS: Readonly<Record<AlertCode, (name: string) => Promise<void>>> = {
     });
     const address = await told(name, /A broker at (\S+) .*another brokerName/);
     const renamed = new BrokerCaller(client, { cluster: 'D', name: 'renamed', address });
-    await accepted(() => renamed.register({ fields: { heartbeatTimeoutMillis: 600_000 } }));
+    await accepted(() => renamed.register());
+    const again = setInterval(() => renamed.register().catch(() => undefined), REGISTER_EVERY_MS);
+    closers.push(() => clearInterval(again));
     await shown('renamed#0', 'up');
   },
 };
