@@ -20,6 +20,8 @@ import { type RedisServer, startRedis } from '../support/redis-server.ts';
 import { remotingClient } from '../support/remoting-client.ts';
 import { startTier, type Tier } from '../support/tier.ts';
 
+/** With a password, because pollux takes an open server back by itself. */
+const SERVER_CONFIG = ['repl-diskless-sync-delay 0', 'requirepass of-the-shop', 'masterauth of-the-shop'];
 const EVERY_MS = 200;
 const REGISTER_EVERY_MS = 5_000;
 
@@ -94,7 +96,7 @@ async function addGroup(name: string, settings: object = {}, size = 2): Promise<
     const follows =
       number > 1 && 'watchOnly' in settings ? [`replicaof 127.0.0.1 ${server(`${name}-1`).port}`] : [];
     const redis = await startRedis({
-      config: ['repl-diskless-sync-delay 0', ...(specialOf('administrator').redisConfig ?? []), ...follows],
+      config: [...SERVER_CONFIG, ...(specialOf('administrator').redisConfig ?? []), ...follows],
     });
     closers.push(() => redis.stop());
     servers.set(id, redis);
@@ -207,8 +209,7 @@ const WALKS: Readonly<Record<AlertCode, (name: string) => Promise<void>>> = {
     await addGroup(name);
     const slave = server(`${name}-2`);
     await slave.kill();
-    // pollux takes a server without a password back by itself.
-    writeFileSync(slave.configFile, `${filesAsFound.get(`${name}-2`)}\nrequirepass of-the-applications\n`);
+    writeFileSync(slave.configFile, filesAsFound.get(`${name}-2`) ?? '');
     await slave.start();
     await type(await told(name, /its file was put back.*: (pollux .*)$/));
   },
