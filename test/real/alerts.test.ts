@@ -157,6 +157,8 @@ async function addBroker(name: string): Promise<{ freeze(): void; wake(): void }
     await caller.elect(1);
     return (await caller.replicaInfo()).fields.get('masterBrokerId') === '1';
   });
+  // A node that has never heard a broker does not find it dead.
+  for (const one of callers) one.heartbeat(1, { epoch: broker.model.epoch });
   await shown(`${name}#1`, 'up');
   return {
     freeze: () => {
