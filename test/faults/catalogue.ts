@@ -17,6 +17,7 @@ import { RESTARTS } from './catalogue/restarts.ts';
 import { SERVER_CHANGES } from './catalogue/server-changes.ts';
 import { SERVERS } from './catalogue/servers.ts';
 import { SETTINGS } from './catalogue/settings.ts';
+import { STATUS } from './catalogue/status.ts';
 import { USERS } from './catalogue/users.ts';
 import type { Fault } from './fault.ts';
 
@@ -37,6 +38,7 @@ export const FAMILIES: Readonly<Record<string, readonly Fault[]>> = {
   moves: MOVES,
   users: USERS,
   files: FILES,
+  status: STATUS,
   crashes: CRASHES,
 };
 

@@ -11,6 +11,7 @@ import { MOVE_MUTANTS } from './move-mutants.ts';
 import type { Mutant } from './mutant.ts';
 import { RESTART_MUTANTS } from './restart-mutants.ts';
 import { SERVER_CHANGE_MUTANTS } from './server-change-mutants.ts';
+import { STATUS_MUTANTS } from './status-mutants.ts';
 
 export const MUTANTS: readonly Mutant[] = [
   ...CONSENSUS_MUTANTS,
@@ -18,6 +19,7 @@ export const MUTANTS: readonly Mutant[] = [
   ...CLOCK_MUTANTS,
   ...MOVE_MUTANTS,
   ...DETECTION_MUTANTS,
+  ...STATUS_MUTANTS,
   ...IDENTITY_MUTANTS,
   ...ACCESS_MUTANTS,
   ...RESTART_MUTANTS,
