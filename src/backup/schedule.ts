@@ -82,6 +82,8 @@ export class BackupSchedule {
     this.#newestWallMs = wallMs;
     onNewest(wallMs);
     logger.info({ event: 'backup.written', path, bytes: stored.value.bytes }, 'a backup was written');
+    // Files that a wrong clock dated ahead go first, or they would displace every later backup.
+    earlier.sort((one, other) => Number(one > path) - Number(other > path));
     for (const file of earlier.slice(keep - 1)) await rm(file, { force: true });
   }
 

@@ -4,6 +4,7 @@
  */
 import { readFileSync } from 'node:fs';
 import { CommanderError } from 'commander';
+import { decodeText } from '../core/primitives/saved-text.ts';
 import type { AdminClientOptions } from '../sdk/admin-client.ts';
 import { readNodeUrl } from './option-values.ts';
 import { EXIT } from './outcome.ts';
@@ -56,7 +57,7 @@ function tokenOf(io: CliIo, file: string | undefined): string | null {
 export function tokenInFile(file: string, source: string): string {
   let text: string;
   try {
-    text = readFileSync(file, 'utf8');
+    text = decodeText(readFileSync(file));
   } catch (error) {
     throw usage(`${source}: cannot read ${file}: ${error instanceof Error ? error.message : String(error)}`);
   }

@@ -3,6 +3,7 @@
  * no option takes the password itself. No message repeats an option's value either: it may be a password by mistake.
  */
 import { createReadStream } from 'node:fs';
+import { decodeText, UNDECODED } from '../core/primitives/saved-text.ts';
 import { flawOfPassword } from '../core/primitives/secret-strength.ts';
 import { usage } from './connection.ts';
 import type { CliIo } from './terminal.ts';
@@ -30,16 +31,11 @@ async function readBytes(file: string): Promise<Buffer> {
   return bytes;
 }
 
-/** Windows saves text as UTF-16, and marks that in the first two bytes. */
-const MARKED_ENCODINGS: Readonly<Record<string, string>> = { fffe: 'utf-16le', feff: 'utf-16be' };
-
 function decode(bytes: Buffer): string {
-  const decoder = new TextDecoder(MARKED_ENCODINGS[bytes.toString('hex', 0, 2)] ?? 'utf-8', { fatal: true });
-  try {
-    return decoder.decode(bytes);
-  } catch {
+  const text = decodeText(bytes);
+  if (text.includes(UNDECODED))
     throw usage('--from: the encoding of the password is unknown; save it as UTF-8');
-  }
+  return text;
 }
 
 async function readText({ from, fromEnv }: PasswordSource, environment: CliIo['env']): Promise<string> {

@@ -11,6 +11,7 @@ import type { RocketmqAccessAnswer } from '../contract/status.ts';
 import type { SentinelPort } from '../core/adoption/sentinel-port.ts';
 import type { ClientRequest, ReplyValue } from '../core/context/requests.ts';
 import type { NodeFace } from '../core/node/face.ts';
+import type { NodeFinding } from '../core/node/node-comparison.ts';
 import type { ClockPort, TimerPort } from '../core/node/ports.ts';
 import { InvariantError } from '../core/primitives/assert.ts';
 import {
@@ -35,6 +36,7 @@ export type HttpListenerPorts = {
   /** Of this node; shown in `/v1/status` and `/openapi.json`. */
   readonly version: string;
   readonly face: NodeFace;
+  readonly nodeFindings?: () => readonly NodeFinding[];
   /** Where the configuration file of this node says that the others answer. */
   readonly httpUrls: ReadonlyMap<NodeName, string>;
   readonly clock: ClockPort;
@@ -243,4 +245,14 @@ export function requireIdc(state: MetadataState, idc: string, field: string): Re
     field,
     expected,
   });
+}
+
+/** What this node seals with a steering secret of its own, no other node could open. */
+export function checkSteeringSecret({ face, nodeFindings }: HttpListenerPorts): Result<null> {
+  const own = nodeFindings?.().find(
+    ({ node, cause }) => cause === 'steeringSecretDiffers' && node === face.status().node,
+  );
+  return own === undefined
+    ? accepted(null)
+    : refused('invalidRequest', `Nothing was changed: ${own.message}`);
 }

@@ -4,30 +4,33 @@
  */
 import { readFileSync } from 'node:fs';
 import { dirname, resolve } from 'node:path';
-import { type Document, parseDocument } from 'yaml';
 import { z } from 'zod';
 import { addressFilterOf } from '../connections/address-ranges.ts';
 import { splitAddress } from '../core/primitives/address.ts';
 import { LIMITS } from '../core/primitives/limits.ts';
+import { decodeText } from '../core/primitives/saved-text.ts';
+import { issueText, parseConfigurationText, type SettingPath } from './config-text.ts';
 
 const name = z
   .string()
   .min(1)
   .max(LIMITS.nameCharacters)
-  .regex(/^[A-Za-z0-9._-]+$/, 'letters, digits, dot, underscore and hyphen');
+  .regex(/^[A-Za-z0-9._-]+$/, 'may have only letters, digits, dot, underscore and hyphen');
 
 const isPort = (port: number): boolean => port >= 1 && port <= 65_535;
 
+const ADDRESS_FORM = 'has to be host:port, such as 127.0.0.1:7401';
+
 const address = z
-  .string()
-  .regex(/^(\[[0-9a-fA-F:]+\]|[^\s:/]+):\d{1,5}$/, 'host:port, such as 127.0.0.1:7401')
+  .string(ADDRESS_FORM)
+  .regex(/^(\[[0-9a-fA-F:]+\]|[^\s:/]+):\d{1,5}$/, { error: ADDRESS_FORM, abort: true })
   .refine((text) => isPort(Number(splitAddress(text).port)), 'a port is between 1 and 65535');
 
 /** A secret is never in the file itself: it is named by a file or by an environment variable. */
-const secret = z.union([
-  z.strictObject({ file: z.string().min(1) }),
-  z.strictObject({ environment: z.string().min(1) }),
-]);
+const secret = z.union(
+  [z.strictObject({ file: z.string().min(1) }), z.strictObject({ environment: z.string().min(1) })],
+  'has to be { file: PATH } or { environment: VARIABLE }; the secret itself never stands here',
+);
 
 const ranges = z
   .array(z.string().trim(), 'a list of address ranges, such as [10.1.0.0/16, 10.2.0.7]')
@@ -44,7 +47,9 @@ const member = z.strictObject({
   /** Where the other nodes reach this one. */
   peer: address,
   /** Where clients and operators reach this one. */
-  http: z.url({ protocol: /^https?$/ }),
+  http: z
+    .url({ protocol: /^https?$/, error: 'has to be a URL, such as http://10.1.0.5:7400' })
+    .max(LIMITS.opaqueCharacters),
   /** Where Redis clients reach its Sentinel listener; they are not told of a node without it. */
   sentinel: address.optional(),
   /** Where RocketMQ brokers and clients reach its listener; without it they are told the address at which they came in. */
@@ -67,8 +72,8 @@ export const configurationSchema = z
     /** Which of `nodes` this process is. */
     node: name,
     dataDirectory: z.string().min(1),
-    sites: z.array(site).min(1).max(9),
-    nodes: z.array(member).min(1).max(9),
+    sites: z.array(site).min(1).max(LIMITS.tierMembers),
+    nodes: z.array(member).min(1).max(LIMITS.tierMembers),
     /** Shared by all nodes of the tier; nobody without it can speak to the peer port. */
     peerSecret: secret,
     listen: z
@@ -163,6 +168,15 @@ export const configurationSchema = z
     for (const [list, field, values] of named) {
       for (const index of duplicates(values)) complain([list, index, field], 'is used twice');
     }
+    const listeners = listenersOf(value.listen);
+    listeners.forEach(([listener, at], index) => {
+      const rival = listeners.slice(0, index).find(([, other]) => isSamePort(at, other));
+      if (rival !== undefined)
+        complain(
+          ['listen', listener],
+          `has the port of listen.${rival[0]} (${rival[1]}); each listener needs its own`,
+        );
+    });
     value.nodes.forEach((one, index) => {
       if (!siteNames.has(one.site))
         complain(['nodes', index, 'site'], `is none of the sites ${[...siteNames].join(', ')}`);
@@ -205,11 +219,32 @@ export const configurationSchema = z
     }
   });
 
-function duplicates(values: readonly string[]): number[] {
+/** Names and addresses of the listeners that are set. */
+export const listenersOf = (
+  listen: Readonly<Record<string, string | undefined>>,
+): (readonly [string, string])[] =>
+  Object.entries(listen).flatMap(([listener, at]) => (at === undefined ? [] : [[listener, at] as const]));
+
+function isSamePort(oneAddress: string, otherAddress: string): boolean {
+  const [one, other] = [hostAndPort(oneAddress), hostAndPort(otherAddress)];
+  const covers = (wide: string, host: string): boolean =>
+    wide === host ||
+    wide === '::' ||
+    (wide === '0.0.0.0' && !host.includes(':')) ||
+    (wide === 'localhost' && host === '127.0.0.1');
+  return one.port === other.port && (covers(one.host, other.host) || covers(other.host, one.host));
+}
+
+/** Positions of the values that came before. */
+export function duplicates(values: readonly string[]): number[] {
   return values.flatMap((value, index) => (values.indexOf(value) < index ? [index] : []));
 }
 
-export type Configuration = z.infer<typeof configurationSchema> & { readonly directory: string };
+export type Configuration = z.infer<typeof configurationSchema> & {
+  readonly directory: string;
+  /** Line and name of a setting, for messages. */
+  readonly placeOf: (path: SettingPath) => string;
+};
 export type SecretSource = z.infer<typeof secret>;
 
 /** Not a bug but a mistake in the file: printed as it is, without a stack. */
@@ -221,31 +256,25 @@ export class ConfigurationError extends Error {
 export function readConfiguration(path: string): Configuration {
   let text: string;
   try {
-    text = readFileSync(path, 'utf8');
+    text = decodeText(readFileSync(path));
   } catch (error) {
     throw new ConfigurationError(`${path} cannot be read (${String(error)}); name a file with --config`);
   }
-  const document = parseDocument(text);
-  const [broken] = document.errors;
-  if (broken !== undefined) throw new ConfigurationError(`${path} is not valid YAML: ${broken.message}`);
-  const parsed = configurationSchema.safeParse(contentOf(document, path));
-  if (!parsed.success) {
-    const lines = parsed.error.issues.map(
-      (issue) => `  ${issue.path.join('.') || '(the file)'}: ${issue.message}`,
-    );
-    throw new ConfigurationError(`${path} is not a valid configuration:\n${lines.join('\n')}`);
-  }
-  return { ...parsed.data, directory: dirname(resolve(path)) };
-}
-
-/** The parser finds an alias without an anchor, and too many aliases, only when it builds the value. */
-function contentOf(document: Document, path: string): unknown {
-  try {
-    return document.toJS();
-  } catch (error) {
-    const why = error instanceof Error ? error.message : String(error);
-    throw new ConfigurationError(`${path} is not valid YAML: ${why}; a text that begins with * needs quotes`);
-  }
+  const yaml = parseConfigurationText(text);
+  if (!yaml.ok) throw new ConfigurationError(`${path} is not valid YAML: ${yaml.refusal.message}`);
+  const { content, placeOf } = yaml.value;
+  if (content === null)
+    throw new ConfigurationError(`${path} is empty; deploy/site.example.yaml shows a configuration`);
+  const parsed = configurationSchema.safeParse(content, { error: issueText });
+  if (parsed.success) return { ...parsed.data, directory: dirname(resolve(path)), placeOf };
+  const lines = parsed.error.issues.flatMap((issue) =>
+    issue.code === 'unrecognized_keys'
+      ? issue.keys.map(
+          (key) => `${placeOf([...issue.path, key])}: is no setting here; check its spelling and indentation`,
+        )
+      : [`${placeOf(issue.path)}: ${issue.message}`],
+  );
+  throw new ConfigurationError([`${path} is not a valid configuration:`, ...lines].join('\n  '));
 }
 
 /** Addresses of a configuration that has been checked, as sockets take them. */

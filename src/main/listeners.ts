@@ -23,6 +23,7 @@ import {
 } from '../rocketmq/listener/ports.ts';
 import { createSentinelListener, type SentinelListener } from '../sentinel/listener.ts';
 import { type Configuration, hostAndPort } from './config.ts';
+import { listenFailureText } from './config-check.ts';
 import { type Guards, REPEATED_WARNING_MS } from './guards.ts';
 import type { NodeMetrics } from './metrics.ts';
 import type { SecretReader } from './operator-token.ts';
@@ -128,6 +129,7 @@ function httpListenerOf(
     httpUrls,
     guard: guards.ofListener('http'),
     rocketmqAccess: guards.rocketmqAccess(),
+    nodeFindings: () => runtime.nodeFindings(),
     sealPassword: settings && ((group, password) => sealPassword({ settings, target: { group } }, password)),
     peers: () => transport.peers(),
     metrics: () => metrics.text(),
@@ -198,12 +200,6 @@ export async function listening<Value>(
   try {
     return await listen();
   } catch (error) {
-    const inUse = error instanceof Error && 'code' in error && error.code === 'EADDRINUSE';
-    const why = inUse
-      ? 'the port is in use by another process'
-      : error instanceof Error
-        ? error.message
-        : String(error);
-    throw new Error(`${setting}: this node cannot listen on ${address}: ${why}`);
+    throw new Error(`${setting}: ${listenFailureText(address, error)}`);
   }
 }

@@ -40,6 +40,7 @@ import { type SecretReader, secretOf, type TokenCandidate, tokenCandidate } from
 import { askBrokersInTurn, measuredRocketmq } from './rocketmq-answers.ts';
 import { Runtime, type RuntimePorts } from './runtime.ts';
 import { redisSettingsOf } from './settings.ts';
+import { sharedSettingsOf } from './shared-settings.ts';
 import { type TakingPartPorts, takePart } from './taking-part.ts';
 import { tieToTier } from './tier-ties.ts';
 import { polluxVersion } from './version.ts';
@@ -66,6 +67,8 @@ export type ProcessPorts = {
   readonly isTerminal: boolean;
   /** Of the configuration, for the log. */
   readonly warnings: readonly string[];
+  /** Takes what SIGHUP does. */
+  readonly onHangUp: (action: () => void) => void;
   readonly mayFound: TakingPartPorts['mayFound'];
 };
 
@@ -85,11 +88,6 @@ export async function startNode(configuration: Configuration, ports: ProcessPort
 
 type Closable = { close(): Promise<unknown> };
 
-const secretReader =
-  (configuration: Configuration, logger: Logger): SecretReader =>
-  (source, what) =>
-    secretOf(configuration, source, what, (text) => logger.warn({}, text));
-
 const configuredToken = ({ operatorToken }: Configuration, secret: SecretReader): string | null =>
   operatorToken === undefined ? null : secret(operatorToken, 'operatorToken');
 
@@ -100,6 +98,19 @@ const loggedFatal =
     onFatal(message);
   };
 
+/** The time of drivers and listeners: the machine's until there is a loop, and then the tier's. */
+function nodeClock(): ClockPort & { readonly machine: ClockPort; follow(tier: ClockPort): void } {
+  const machine = systemClock();
+  let source = machine;
+  return {
+    machine,
+    now: () => source.now(),
+    follow: (tier) => {
+      source = tier;
+    },
+  };
+}
+
 /** Whatever has to be closed again is pushed to `opened` as soon as it is there. */
 async function openNode(
   configuration: Configuration,
@@ -108,13 +119,12 @@ async function openNode(
 ): Promise<RunningNode> {
   assertLimits();
   const self = nodeName(configuration.node);
-  const logger = loggerOf(configuration);
-  for (const warning of ports.warnings) logger.warn({}, warning);
-  const secret = secretReader(configuration, logger);
-  const clock = systemClock();
+  const dataDirectory = dataDirectoryOf(configuration);
+  const logger = openLog(configuration, ports);
+  const secret: SecretReader = (source, what) => secretOf(configuration, source, what);
+  const clock = nodeClock();
   const candidate = tokenCandidate(configuredToken(configuration, secret), clock.now().wallMs);
   const peerSecret = secret(configuration.peerSecret, 'peerSecret');
-  const dataDirectory = dataDirectoryOf(configuration);
   const tails = openTailArchive({ dataDirectory, node: self }, () => clock.now().wallMs);
   const guards = new Guards(configuration, { clock, logger, state: () => runtime.face().state() });
   const shared = { clock, logger, tails, guards };
@@ -128,7 +138,7 @@ async function openNode(
   const configured = configuredNodes(configuration);
   const membership = membershipAtStart(restored, configured, dataDirectory);
   const ownTierId = randomUUID();
-  const makeLoop = loopMaker(configuration, { candidate, ownTierId }, clock, logger);
+  const makeLoop = loopMaker(configuration, { candidate, ownTierId }, { ...shared, secret });
   // Before the log is applied, the directory knows better than the state.
   const tierId = (): string | null => runtime.face().state().tierId ?? log.identity().tierId;
   const tierLevel = (): number => runtime.face().state().featureLevel;
@@ -136,7 +146,7 @@ async function openNode(
   opened.push(transport);
   const fatal = loggedFatal(logger, ports);
   const runtime = new Runtime(makeLoop(restored, membership), {
-    clock,
+    clock: clock.machine,
     log: measured(log, (entries, tookMs) => metrics.persisted(entries, tookMs)),
     transport,
     drivers: measuredDrivers(drivers, (observation) => metrics.observed(observation)),
@@ -145,6 +155,7 @@ async function openNode(
     writeLog: logged(logger, (event, fields) => metrics.logged(event, fields)),
     onFatal: (error) => fatal(messageOf(error), error),
   });
+  clock.follow(runtime);
   const figures = { peers: () => transport.peers(), stateBytes: () => runtime.stateBytes() };
   const metrics = nodeMetrics({ ...figures, face: runtime.face(), clock, guards, logger });
   runtime.face().subscribe((event) => metrics.published(event));
@@ -283,6 +294,13 @@ function dataDirectoryOf(configuration: Configuration): string {
   return path;
 }
 
+function openLog(configuration: Configuration, { warnings, onHangUp }: ProcessPorts): NodeLogger {
+  const logger = loggerOf(configuration);
+  for (const warning of warnings) logger.warn({}, warning);
+  onHangUp(() => logger.reopen());
+  return logger;
+}
+
 function loggerOf(configuration: Configuration): NodeLogger {
   const { level, file } = configuration.log;
   const to =
@@ -318,19 +336,23 @@ function membershipAtStart(
 type OwnFounding = { readonly ownTierId: string; readonly candidate: TokenCandidate };
 
 /** Makes the loop from what is on the disk, and tells where the file differs from the tier. */
-const loopMaker =
-  (
-    configuration: Configuration,
-    founding: OwnFounding,
-    clock: ClockPort,
-    logger: Logger,
-  ): TakingPartPorts['makeLoop'] =>
-  (restored, { voters, differences }) => {
+function loopMaker(
+  configuration: Configuration,
+  founding: OwnFounding,
+  {
+    clock,
+    logger,
+    secret,
+  }: { readonly clock: ClockPort; readonly logger: Logger; readonly secret: SecretReader },
+): TakingPartPorts['makeLoop'] {
+  const sharedSettings = sharedSettingsOf(configuration, secret);
+  return (restored, { voters, differences }) => {
     for (const difference of differences)
       logger.warn({ event: 'membershipDiffers', ...difference }, differenceMessage(difference));
-    const random = seededRandom(randomInt(2 ** 32));
-    return new NodeLoop(loopOptions(configuration, voters, founding), restored, random, clock.now());
+    const options = { ...loopOptions(configuration, voters, founding), sharedSettings };
+    return new NodeLoop(options, restored, seededRandom(randomInt(2 ** 32)), clock.now());
   };
+}
 
 function loopOptions(
   configuration: Configuration,

@@ -8,6 +8,7 @@
 import { createHash, randomBytes, randomUUID } from 'node:crypto';
 import { writeFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
+import { STEERING_SETTING } from '../core/node/node-comparison.ts';
 import { LIMITS } from '../core/primitives/limits.ts';
 import type { MetadataState, OperatorToken } from '../core/state/state.ts';
 import { readSecret } from '../platform/secrets.ts';
@@ -77,14 +78,16 @@ export function secretOf(
   configuration: Configuration,
   source: SecretSource,
   what: string,
-  warn: (text: string) => void,
+  warn: (text: string, kind: 'warning' | 'flaw') => void = () => undefined,
 ): string {
   const read = readSecret(
     'file' in source
       ? { file: resolve(configuration.directory, source.file) }
       : { environment: source.environment, value: process.env[source.environment] },
+    what === 'peerSecret' || what === STEERING_SETTING ? 'key' : 'password',
   );
   if (!read.ok) throw new ConfigurationError(`${what}: ${read.message}`);
-  if (read.warning !== null) warn(`${what}: ${read.warning}`);
+  if (read.warning !== null) warn(`${what}: ${read.warning}`, 'warning');
+  if (read.flaw !== undefined) warn(`${what}: ${read.flaw}`, 'flaw');
   return read.secret;
 }

@@ -13,11 +13,13 @@ const serve = new Command('serve')
   .description('run one node of the tier')
   .requiredOption('--config <file>', 'YAML file of this node (deploy/site.example.yaml shows one)')
   .option('--rejoin', 'once, for a node whose data directory is lost or damaged: it begins with an empty one')
-  .option('--check', 'only say whether the file and the secrets that it names can be used')
+  .option('--check', 'only say whether a node could start with this file on this machine')
   .option('--keep-steering-secret', 'once, to found a tier with the short steering secret of a former one')
   .action(async (options: ServeOptions & { readonly check?: true }) => {
+    // Loading the server takes a while, and a rotation of logs must not end it meanwhile.
+    if (options.check !== true) process.on('SIGHUP', () => undefined);
     const { checkOnly, serveNode } = await import('./serve.ts');
-    process.exitCode = options.check === true ? checkOnly(options.config) : await serveNode(options);
+    process.exitCode = await (options.check === true ? checkOnly(options) : serveNode(options));
   });
 
 // A reader that leaves, as `head` does, has what it wanted. After any other failure a script must not trust the output.

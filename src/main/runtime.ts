@@ -7,6 +7,7 @@ import type { LogLevel, TierEvent } from '../core/context/effects.ts';
 import type { ClientReply, ClientRequest, Heartbeat, HeartbeatOrders } from '../core/context/requests.ts';
 import type { BrokerAnswer, RocketmqPort } from '../core/context/rocketmq-port.ts';
 import type { NodeFace } from '../core/node/face.ts';
+import type { NodeFinding } from '../core/node/node-comparison.ts';
 import type { NodeLoop } from '../core/node/node-loop.ts';
 import type {
   ClockPort,
@@ -17,6 +18,7 @@ import type {
   TransportPort,
 } from '../core/node/ports.ts';
 import { unreachable } from '../core/primitives/assert.ts';
+import type { Instant } from '../core/primitives/instant.ts';
 import { type Result, refused } from '../core/primitives/refusal.ts';
 import type { ShareBytes } from '../core/state/budget.ts';
 import type { BrokerKind, MetadataState } from '../core/state/state.ts';
@@ -33,6 +35,7 @@ export type HeartbeatReceiver = {
 };
 
 export type RuntimePorts = {
+  /** The machine's own. */
   readonly clock: ClockPort;
   readonly log: LogPort;
   readonly transport: TransportPort;
@@ -149,6 +152,15 @@ export class Runtime {
     if (tierId === null) return;
     this.#onFounded = null;
     tell(members);
+  }
+
+  /** The tier's time. */
+  now(): Instant {
+    return this.#loop.tierTime(this.#ports.clock.now());
+  }
+
+  nodeFindings(): readonly NodeFinding[] {
+    return this.#loop.nodeFindings(this.#ports.clock.now());
   }
 
   stateBytes(): ShareBytes {

@@ -1,40 +1,33 @@
 /** What `pollux serve` does: one node of the tier, from its configuration file to a clean stop, or only a check of the file. */
-import { blockedPortMessage, isBlockedPort } from '../core/primitives/address.ts';
 import { visibleLines } from '../core/primitives/visible-text.ts';
 import { standardOutput } from '../platform/line-output.ts';
-import { type Configuration, ConfigurationError, hostAndPort, readConfiguration } from './config.ts';
+import { type Configuration, ConfigurationError, readConfiguration } from './config.ts';
+import { checkConfiguration, checkMachine, isFirstStart } from './config-check.ts';
 import type { RunningNode } from './node-process.ts';
-import { secretOf } from './operator-token.ts';
-import { addressTableOf, redisSettingsOf, sentinelClientSettingsOf, sentinelSettingsOf } from './settings.ts';
-import { foundingRefusal, weakSecretsOf, weakSecretWarning } from './weak-secrets.ts';
+import { foundingRefusal, weakSecretsOf } from './weak-secrets.ts';
 
 const print = (text: string): void => standardOutput('stdout').write(`${visibleLines(text)}\n`);
 const complain = (text: string): void => standardOutput('stderr').write(`${visibleLines(text)}\n`);
 
-/** No refusal: a node behind a proxy works on such a port, and so do clients in other languages. */
-function portWarnings({ listen }: Configuration): readonly string[] {
-  const { port } = hostAndPort(listen.http);
-  return isBlockedPort(port) ? [`listen.http: ${blockedPortMessage(port)}`] : [];
-}
+/** With either option the node takes over the files of a former one, as they are. */
+const isNewNode = (configuration: Configuration, { rejoin, keepSteeringSecret }: ServeOptions): boolean =>
+  rejoin !== true && keepSteeringSecret !== true && isFirstStart(configuration);
 
-/**
- * Checks a configuration without opening or changing anything. Returns a line that says what would be started; throws
- * ConfigurationError for what a start would refuse.
- */
-export function checkedConfiguration(path: string, warn: (text: string) => void): string {
+/** Changes nothing. Returns a line that says what would be started; throws ConfigurationError for what a start would refuse. */
+export async function checkedConfiguration(
+  options: ServeOptions,
+  warn: (text: string) => void,
+): Promise<string> {
+  const { config: path, rejoin, keepSteeringSecret } = options;
   const configuration = readConfiguration(path);
-  const secret: Parameters<typeof redisSettingsOf>[1] = (source, what) =>
-    secretOf(configuration, source, what, warn);
-  secret(configuration.peerSecret, 'peerSecret');
-  if (configuration.operatorToken !== undefined) secret(configuration.operatorToken, 'operatorToken');
-  redisSettingsOf(configuration, secret);
-  sentinelClientSettingsOf(configuration, secret);
-  sentinelSettingsOf(configuration, secret);
-  addressTableOf(configuration);
-  // Only a start finds out whether the tier is new.
-  for (const weak of weakSecretsOf(configuration)) warn(weakSecretWarning(weak));
-  for (const warning of portWarnings(configuration)) warn(warning);
   const { node, nodes, dataDirectory, listen } = configuration;
+  const warnings = checkConfiguration(configuration, isNewNode(configuration, options));
+  // Whether one of several nodes founds a tier, only its peers can say.
+  if (nodes.length === 1 && rejoin !== true && isFirstStart(configuration)) {
+    const refusal = foundingRefusal(weakSecretsOf(configuration), keepSteeringSecret === true);
+    if (refusal !== null) throw new ConfigurationError(refusal);
+  }
+  for (const warning of [...warnings, ...(await checkMachine(configuration))]) warn(warning);
   const names = nodes.map(({ name }) => name).join(', ');
   return `${path} can be used: ${node} of ${names}; data in ${dataDirectory}, HTTP on ${listen.http}, peers on ${listen.peer}`;
 }
@@ -45,10 +38,9 @@ const EXIT_CONFIGURATION = 2;
 /** A stop that takes longer than this is ended as it is; the log is safe at any moment. */
 const STOP_TIMEOUT_MS = 5_000;
 
-/** Opens nothing, listens nowhere, and leaves the data directory alone. */
-export function checkOnly(path: string): number {
+export async function checkOnly(options: ServeOptions): Promise<number> {
   try {
-    print(checkedConfiguration(path, complain));
+    print(await checkedConfiguration(options, complain));
     return 0;
   } catch (error) {
     if (!(error instanceof ConfigurationError)) throw error;
@@ -63,7 +55,8 @@ export type ServeOptions = {
   readonly keepSteeringSecret?: true;
 };
 
-export async function serveNode({ config, rejoin, keepSteeringSecret }: ServeOptions): Promise<number> {
+export async function serveNode(options: ServeOptions): Promise<number> {
+  const { config, rejoin, keepSteeringSecret } = options;
   let ended: (code: number) => void = () => undefined;
   const end = new Promise<number>((resolve) => {
     ended = resolve;
@@ -75,12 +68,14 @@ export async function serveNode({ config, rejoin, keepSteeringSecret }: ServeOpt
   let node: RunningNode;
   try {
     const configuration = readConfiguration(config);
+    const warnings = checkConfiguration(configuration, isNewNode(configuration, options));
     const weak = weakSecretsOf(configuration);
     const { startNode } = await import('./node-process.ts');
     node = await startNode(configuration, {
       print,
       isTerminal: process.stdout.isTTY === true,
-      warnings: [...weak.map(weakSecretWarning), ...portWarnings(configuration)],
+      warnings,
+      onHangUp: (action) => process.on('SIGHUP', action),
       mayFound: () => {
         const refusal = foundingRefusal(weak, keepSteeringSecret === true);
         if (refusal !== null) fail(refusal, EXIT_CONFIGURATION);

@@ -6,6 +6,7 @@ import { readFileSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { DEFAULT_CLUSTER } from '../core/primitives/command-line.ts';
 import { clusterName, nodeName, siteName } from '../core/primitives/identifiers.ts';
+import { decodeText } from '../core/primitives/saved-text.ts';
 import { type AddressTable, buildAddressTable } from '../core/routing/idc-of-address.ts';
 import type { RedisDriverOptions } from '../redis/redis-driver.ts';
 import type { SentinelClientOptions } from '../redis/sentinel-client.ts';
@@ -60,7 +61,7 @@ function certificatesOf({ redis, directory }: Configuration): RedisDriverOptions
   if (tls === undefined) return null;
   const read = (path: string, setting: string): Buffer => {
     try {
-      return readFileSync(resolve(directory, path));
+      return Buffer.from(decodeText(readFileSync(resolve(directory, path))));
     } catch (error) {
       throw new ConfigurationError(`redis.tls.${setting}: ${path} cannot be read (${String(error)})`);
     }

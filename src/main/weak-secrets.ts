@@ -2,6 +2,8 @@
  * Judges the secrets that are made for a tier. Weak ones found no tier. A tier that has them goes on with a warning, and so does
  * a node that joins it. Passwords of Redis and of Sentinel's clients are not judged: applications had them before pollux came.
  */
+
+import { STEERING_SETTING } from '../core/node/node-comparison.ts';
 import { LIMITS } from '../core/primitives/limits.ts';
 import {
   MAKE_SECRET_COMMAND,
@@ -13,7 +15,6 @@ import { secretOf } from './operator-token.ts';
 
 export type WeakSecret = { readonly setting: string; readonly weakness: string; readonly remedy: string };
 
-const STEERING_SETTING = 'redis.steeringSecret';
 const DEMAND = `at least ${LIMITS.shortestSecretCharacters} random characters`;
 
 /** Throws ConfigurationError for a secret that cannot be read. */
@@ -25,8 +26,7 @@ export function weakSecretsOf(configuration: Configuration): readonly WeakSecret
   ] as const;
   return judged.flatMap(([setting, source, weaknessOf]) => {
     if (source === undefined) return [];
-    // Whoever uses the secret warns of its file's mode.
-    const weakness = weaknessOf(secretOf(configuration, source, setting, () => undefined));
+    const weakness = weaknessOf(secretOf(configuration, source, setting));
     const place = 'file' in source ? `the file ${source.file}` : `the variable ${source.environment}`;
     const remedy = `put the output of \`${MAKE_SECRET_COMMAND}\` into ${place}`;
     return weakness === null ? [] : [{ setting, weakness, remedy }];

@@ -4,7 +4,7 @@
  *
  * Pino's own destination does not do: at the end of a process it waits for a full pipe for ever.
  */
-import { constants, openSync, statSync, write, writeSync } from 'node:fs';
+import { close, constants, openSync, statSync, write, writeSync } from 'node:fs';
 import { LIMITS } from '../core/primitives/limits.ts';
 
 /** A reader that is merely slow has emptied its pipe by then. */
@@ -20,7 +20,9 @@ export class LineOutput {
   onFailure: (error: Error) => void = () => undefined;
   /** Called once the output has caught up, if lines were dropped. */
   onGap: (droppedLines: number) => void = () => undefined;
-  readonly #descriptor: number;
+  #descriptor: number;
+  /** The descriptor of the write that is under way. */
+  #writingTo: number | null = null;
   /** Oldest first, without the write that is under way. */
   #waiting: Buffer[] = [];
   #waitingBytes = 0;
@@ -47,6 +49,13 @@ export class LineOutput {
     if (!this.#isBusy) this.#writeOut(this.#takeAll());
   }
 
+  /** Lines that still wait go to the new descriptor. The former one is closed once no write uses it. */
+  switchTo(descriptor: number): void {
+    const former = this.#descriptor;
+    this.#descriptor = descriptor;
+    if (former !== this.#writingTo) close(former, () => undefined);
+  }
+
   figures(): OutputFigures {
     return { waitingBytes: this.#waitingBytes, droppedLines: this.#droppedLines };
   }
@@ -57,7 +66,11 @@ export class LineOutput {
 
   #writeOut(bytes: Buffer): void {
     this.#isBusy = true;
-    write(this.#descriptor, bytes, (error, written) => {
+    const descriptor = this.#descriptor;
+    this.#writingTo = descriptor;
+    write(descriptor, bytes, (error, written) => {
+      this.#writingTo = null;
+      if (descriptor !== this.#descriptor) close(descriptor, () => undefined);
       if (error !== null) {
         this.#retry(bytes, error);
         return;
@@ -102,10 +115,12 @@ export class LineOutput {
 }
 
 /** Appends. Throws where the file cannot be opened. */
-export function fileOutput(path: string): LineOutput {
+export const fileOutput = (path: string): LineOutput => new LineOutput(openToAppend(path));
+
+export function openToAppend(path: string): number {
   // A named pipe whose reader starts later can only be opened for both directions.
   const access = statSync(path, { throwIfNoEntry: false })?.isFIFO() === true ? O_RDWR : O_WRONLY;
-  return new LineOutput(openSync(path, access | O_APPEND | O_CREAT | O_NONBLOCK | O_NOCTTY));
+  return openSync(path, access | O_APPEND | O_CREAT | O_NONBLOCK | O_NOCTTY);
 }
 
 type StandardStream = 'stdout' | 'stderr';

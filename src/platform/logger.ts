@@ -4,7 +4,7 @@
  */
 import { type DestinationStream, pino } from 'pino';
 import { visibleLines } from '../core/primitives/visible-text.ts';
-import { fileOutput, type OutputFigures, standardOutput } from './line-output.ts';
+import { fileOutput, type OutputFigures, openToAppend, standardOutput } from './line-output.ts';
 
 /** What other modules need of a logger; fields come first, the sentence second. */
 export type Logger = {
@@ -29,7 +29,11 @@ const DEPTHS = ['', '*.', '*.*.', '*.*.*.'];
 
 const redactedPaths = DEPTHS.flatMap((depth) => SECRET_FIELDS.map((field) => `${depth}${field}`));
 
-export type NodeLogger = Logger & { figures(): OutputFigures };
+export type NodeLogger = Logger & {
+  figures(): OutputFigures;
+  /** After a rotation. Never throws: where the file cannot be opened, the former one stays in use. */
+  reopen(): void;
+};
 
 /** No call waits for the disk or the reader. Throws where the file cannot be opened. */
 export function createLogger(options: LoggerOptions): NodeLogger {
@@ -47,7 +51,19 @@ export function createLogger(options: LoggerOptions): NodeLogger {
         `log.file: ${to.path} cannot be written (${message}); this node goes on, and tries again`,
       );
   }
-  return Object.assign(createLoggerOn(output, options), { figures: () => output.figures() });
+  const logger = createLoggerOn(output, options);
+  const reopen = (): void => {
+    try {
+      if (to.kind === 'file') output.switchTo(openToAppend(to.path));
+      logger.info({ event: 'logReopened' }, 'the log goes on here; a changed configuration needs a restart');
+    } catch (error) {
+      logger.error(
+        { event: 'logFileFailed' },
+        `log.file cannot be opened again (${String(error)}); the log goes on here`,
+      );
+    }
+  };
+  return Object.assign(logger, { figures: () => output.figures(), reopen });
 }
 
 /** The same on any stream. */

@@ -2,7 +2,8 @@
  * Secrets come from files or from the environment, never from a configuration file or a command line. What they
  * hold appears in no message.
  */
-import { closeSync, fstatSync, openSync, readSync } from 'node:fs';
+import { closeSync, constants, fstatSync, openSync, readSync } from 'node:fs';
+import { decodeKey, decodePassword } from '../core/primitives/saved-text.ts';
 
 /** Files beyond this hold something else than a secret. */
 const LONGEST_BYTES = 4_096;
@@ -13,8 +14,12 @@ export type SecretSource =
   /** Name of the variable and what it holds; the environment itself is read by the caller. */
   | { readonly environment: string; readonly value: string | undefined };
 
+/** A password has to be the text that others know. A key only has to be the same on all nodes. */
+type SecretKind = 'password' | 'key';
+
 export type SecretReading =
-  | { readonly ok: true; readonly secret: string; readonly warning: string | null }
+  /** `flaw`: why the secret is hardly the one that was meant. */
+  | { readonly ok: true; readonly secret: string; readonly warning: string | null; readonly flaw?: string }
   /** For people: what is wrong with the source, and what to do. */
   | { readonly ok: false; readonly message: string };
 
@@ -22,8 +27,8 @@ export type SecretReading =
  * The secret without the white space around it. A file that everybody on the machine may read still works (mounted
  * secrets often look so), with a warning that the caller shows.
  */
-export function readSecret(source: SecretSource): SecretReading {
-  if ('file' in source) return readSecretFile(source.file);
+export function readSecret(source: SecretSource, kind: SecretKind = 'password'): SecretReading {
+  if ('file' in source) return readSecretFile(source.file, kind);
   const { environment, value } = source;
   if (value === undefined) {
     return { ok: false, message: `the environment variable ${environment} is not set` };
@@ -31,10 +36,11 @@ export function readSecret(source: SecretSource): SecretReading {
   return usable(value, `the environment variable ${environment}`, null);
 }
 
-function readSecretFile(path: string): SecretReading {
+function readSecretFile(path: string, kind: SecretKind): SecretReading {
   let file: number;
   try {
-    file = openSync(path, 'r');
+    // A named pipe without a writer would block for ever.
+    file = openSync(path, constants.O_RDONLY | constants.O_NONBLOCK);
   } catch (error) {
     return { ok: false, message: `the file ${path} cannot be read (${describe(error)})` };
   }
@@ -51,7 +57,9 @@ function readSecretFile(path: string): SecretReading {
     }
     const isOpen = (status.mode & OTHERS_MAY_READ) !== 0;
     const warning = isOpen ? `everybody on this machine may read ${path}: run chmod 600 ${path}` : null;
-    return usable(bytes.toString('utf8', 0, length), `the file ${path}`, warning);
+    const { secret, flaw } = (kind === 'key' ? decodeKey : decodePassword)(bytes.subarray(0, length));
+    const reading = usable(secret, `the file ${path}`, warning);
+    return reading.ok && flaw !== null ? { ...reading, flaw: `the file ${path} ${flaw}` } : reading;
   } catch (error) {
     return { ok: false, message: `the file ${path} cannot be read (${describe(error)})` };
   } finally {

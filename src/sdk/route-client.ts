@@ -10,6 +10,7 @@ import { nameSchema, type Revision } from '../contract/scalars.ts';
 import { assert } from '../core/primitives/assert.ts';
 import { DEFAULT_CLUSTER } from '../core/primitives/command-line.ts';
 import { accepted, type Refusal, type Result, refused } from '../core/primitives/refusal.ts';
+import { decodeText } from '../core/primitives/saved-text.ts';
 import { backoffMs, pause, SDK_LIMITS } from './limits.ts';
 import { askNode, type NodeAnswer, type NodeQuestion } from './node-http.ts';
 
@@ -34,7 +35,7 @@ export function ownIdc(sources: IdcSources): Result<string | null> {
     return checked(environment, `the variable ${IDC_VARIABLE}`);
   let text: string;
   try {
-    text = readFileSync(file, 'utf8').trim();
+    text = decodeText(readFileSync(file)).trim();
   } catch {
     // No file is the ordinary case: the machine does not say.
     return accepted(null);

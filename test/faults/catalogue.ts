@@ -12,6 +12,7 @@ import { PLANTED } from './catalogue/planted.ts';
 import { RESTARTS } from './catalogue/restarts.ts';
 import { SERVERS } from './catalogue/servers.ts';
 import { SETTINGS } from './catalogue/settings.ts';
+import { UNLIKE_NODES } from './catalogue/unlike-nodes.ts';
 import { USERS } from './catalogue/users.ts';
 import type { Fault } from './fault.ts';
 
@@ -20,7 +21,7 @@ export const FAMILIES: Readonly<Record<string, readonly Fault[]>> = {
   settings: SETTINGS,
   identities: IDENTITIES,
   restarts: RESTARTS,
-  nodes: NODES,
+  nodes: [...NODES, ...UNLIKE_NODES],
   partitions: PARTITIONS,
   links: LINKS,
   disks: DISKS,

@@ -72,7 +72,11 @@ const REFUSED: readonly [string, object, RegExp][] = [
     /sentinel\.users\.0\.password: is needed/,
   ],
   ['a typo at the top', { dataDirectry: 'x' }, /dataDirectry/],
-  ['a typo within', { consensus: { electionTimoutMs: 100 } }, /consensus: .*electionTimoutMs/],
+  [
+    'a typo within',
+    { consensus: { electionTimoutMs: 100 } },
+    /line \d+, consensus\.electionTimoutMs: is no setting/,
+  ],
   ['a secret in the file itself', { peerSecret: 'sesame' }, /peerSecret/],
   ['a secret from two places', { peerSecret: { file: 'a', environment: 'B' } }, /peerSecret/],
   ['a missing steering secret', { redis: {} }, /redis\.steeringSecret/],
@@ -101,6 +105,13 @@ const REFUSED: readonly [string, object, RegExp][] = [
   ],
   ['a drift of more than half', { consensus: { clockDriftRatio: 0.6 } }, /consensus\.clockDriftRatio/],
   ['an address without a port', { listen: { http: '127.0.0.1' } }, /listen\.http: .*host:port/],
+  [
+    'two listeners on one port',
+    { listen: { http: '0.0.0.0:7401' } },
+    /listen\.peer: has the port of listen\.http/,
+  ],
+  ['a number with a unit', { consensus: { electionTimeoutMs: '500ms' } }, /without quotes or a unit/],
+  ['an empty section', { log: null }, /line \d+, log: is empty/],
   ['a port that is none', { listen: { peer: '127.0.0.1:65536' } }, /listen\.peer: .*65535/],
   [
     'clients at the witness',
@@ -153,4 +164,30 @@ test('the example that is shipped is valid, and shows every section', () => {
   // What it writes out are the defaults, but for where it listens.
   const { consensus, log } = configurationSchema.parse(sound);
   assert.deepEqual({ consensus: example.consensus, log: example.log }, { consensus, log });
+});
+
+test('mistakes in the YAML are named with their line, which is not quoted', () => {
+  const path = join(directory, 'typed.yaml');
+  const mistakes = [
+    ['node: sesame', /unique/],
+    ['sites: [*idcs]', /alias \*idcs leads nowhere/],
+    ['dataDirectory: \u201csesame\u201d', /typographic quotes/],
+    ['\u00a0\u00a0log: sesame', /non-breaking/],
+    ['log: {{ sesame }}', /placeholder/],
+    ['---\nnode: sesame', /second document/],
+  ] as const;
+  for (const [line, why] of mistakes) {
+    writeFileSync(path, `node: a\n${line}\n`);
+    for (const message of [why, /line 2, (?!.*sesame)/s])
+      assert.throws(() => readConfiguration(path), { message });
+  }
+});
+
+test('UTF-16, and a comment in another encoding, change nothing', () => {
+  const path = join(directory, 'saved.yaml');
+  const text = `# Zürich\r\n${stringify(sound)}`;
+  for (const bytes of [Buffer.from(`\ufeff${text}`, 'utf16le'), Buffer.from(text, 'latin1')]) {
+    writeFileSync(path, bytes);
+    assert.deepEqual(readConfiguration(path).nodes, sound.nodes);
+  }
 });

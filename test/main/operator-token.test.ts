@@ -73,6 +73,7 @@ describe('secret source', () => {
   after(() => rmSync(directory, { recursive: true, force: true }));
 
   const configuration: Configuration = {
+    placeOf: (path) => path.join('.'),
     directory,
     ...configurationSchema.parse({
       node: 'pollux-a',

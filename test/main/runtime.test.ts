@@ -53,6 +53,8 @@ function scenery(
       return effects;
     },
     state: () => createMetadata(),
+    tierTime: (machine) => machine,
+    nodeFindings: () => [],
     stateBytes: () => assert.fail('nobody asks'),
     routesRevision: () => 0,
     isCurrent: () => true,

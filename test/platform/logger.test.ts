@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { readFileSync } from 'node:fs';
+import { mkdirSync, readFileSync, renameSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, it } from 'node:test';
 import { createLogger, createLoggerOn } from '../../src/platform/logger.ts';
@@ -84,4 +84,19 @@ describe('logger', () => {
       directory.remove();
     }
   });
+});
+
+it('a rotation loses no line, also where the new file cannot be opened at first', async (t) => {
+  const directory = temporaryDirectory();
+  t.after(() => directory.remove());
+  const path = join(directory.path, 'log');
+  const logger = createLogger({ level: 'info', node: 'a', to: { kind: 'file', path } });
+  renameSync(path, `${path}.1`);
+  mkdirSync(path);
+  logger.reopen();
+  renameSync(path, `${path}.directory`);
+  logger.reopen();
+  await eventually('all is written', () => logger.figures().waitingBytes === 0);
+  assert.match(readFileSync(`${path}.1`, 'utf8'), /cannot be opened again/);
+  assert.match(readFileSync(path, 'utf8'), /logReopened/);
 });

@@ -97,7 +97,7 @@ const CONFIGURATIONS: readonly {
     change: (like) => {
       like['dataDirctory'] = 'x';
     },
-    words: /dataDirctory/,
+    words: /line \d+, dataDirctory/,
   },
   {
     what: 'a key with a typo further in',

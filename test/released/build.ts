@@ -2,6 +2,7 @@
 import { execFileSync } from 'node:child_process';
 import { copyFileSync, mkdirSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
+import { selfSignedPem } from '../support/self-signed.ts';
 
 /** LevelDB's own diary names paths of the machine, and nothing reads it. */
 const LEFT_OUT = ['--exclude=LOG', '--exclude=LOG.old'];
@@ -24,8 +25,8 @@ export const metricTypes = (page: string): ReadonlyMap<string, string> =>
 export function checkConfiguration(entry: string, file: string, directory: string): string {
   mkdirSync(directory, { recursive: true });
   copyFileSync(file, path.join(directory, 'configuration.yaml'));
-  for (const name of ['secret', 'certificate.pem'])
-    writeFileSync(path.join(directory, name), 'a-secret-of-a-released-tier-0123456789\n', { mode: 0o600 });
+  writeFileSync(path.join(directory, 'certificate.pem'), selfSignedPem());
+  writeFileSync(path.join(directory, 'secret'), 'a-secret-of-a-released-tier-0123456789\n', { mode: 0o600 });
   const line = [
     entry,
     'serve',

@@ -5,6 +5,7 @@ import type { AllocationAnswer } from '../../contract/allocation.ts';
 import type { AllocationPlanAnswer } from '../../contract/allocation-plan.ts';
 import { STOCK_STRATEGIES, TOPIC_NEAR_RULES } from '../../contract/choices.ts';
 import { must } from '../../core/primitives/assert.ts';
+import { decodeText } from '../../core/primitives/saved-text.ts';
 import { collect, readMember } from '../option-values.ts';
 import { done, EXIT, failureOutcome, type Outcome } from '../outcome.ts';
 import { type Complete, type Register, subcommands } from '../register.ts';
@@ -109,7 +110,7 @@ function readConsumers(text: string): readonly ListedConsumer[] {
   if (text.includes('@')) return text.split(',').map(readConsumer);
   let lines: readonly string[];
   try {
-    lines = readFileSync(text, 'utf8').split('\n');
+    lines = decodeText(readFileSync(text)).split('\n');
   } catch (error) {
     throw new InvalidArgumentError(
       `'${text}' is no list of ${FORM}, and no file: ${error instanceof Error ? error.message : String(error)}.`,

@@ -3,6 +3,7 @@ import { readFileSync } from 'node:fs';
 import { Command } from 'commander';
 import type { ReplicaPlan } from '../../contract/replica-take.ts';
 import { clusterName, groupKey, groupName, replicaId } from '../../core/primitives/identifiers.ts';
+import { decodeKey } from '../../core/primitives/saved-text.ts';
 import { type TemplateLines, templateLines } from '../../redis/template-lines.ts';
 import { usage } from '../connection.ts';
 import { done, failed, failureOutcome } from '../outcome.ts';
@@ -47,7 +48,9 @@ const replicaTake = (register: Register): Command =>
 
 function secretInFile(file: string): string {
   try {
-    return readFileSync(file, 'utf8').trim();
+    const { secret, flaw } = decodeKey(readFileSync(file));
+    if (flaw !== null) throw new Error(`it ${flaw}`);
+    return secret;
   } catch (error) {
     throw usage(
       `--secret-file: cannot read ${file}: ${error instanceof Error ? error.message : String(error)}`,

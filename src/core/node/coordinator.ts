@@ -40,6 +40,8 @@ import { type Command, type CommandType, groupOf } from '../state/command.ts';
 import { findGroup, isLostToOtherTier } from '../state/queries.ts';
 import type { BrokerGroup, MetadataState } from '../state/state.ts';
 import { handleRequest } from './client-requests.ts';
+import { ExpiringStops } from './expiring-stops.ts';
+import { successorOfUnfitLeader } from './unfit-leader.ts';
 import {
   announceGroup,
   evidenceRows,
@@ -47,31 +49,6 @@ import {
   successorWithBrokerAccess,
   watchTargets,
 } from './watching.ts';
-
-/** An end that was proposed and is not committed is proposed again after this time. */
-const AGAIN_MS = 2_000;
-
-type ExpiringStops = { proceed(now: Instant): void; clear(): void };
-
-/** Ends stops of automatic action whose time is over. The leader's wall clock decides, and the decision is committed. */
-function createExpiringStops(context: Context): ExpiringStops {
-  let proposedMs = Number.NEGATIVE_INFINITY;
-  return {
-    proceed(now) {
-      if (now.monotonicMs - proposedMs < AGAIN_MS || !context.leads(now)) return;
-      for (const { scope, untilWallMs } of context.state().stops) {
-        if (untilWallMs === null || now.wallMs < untilWallMs) continue;
-        proposedMs = now.monotonicMs;
-        const command = { type: 'automatic.expire', scope, untilWallMs, wallMs: now.wallMs } as const;
-        context.log('info', 'automaticStop.expired', { scope, untilWallMs });
-        context.emit({ kind: 'propose', command, asker: null });
-      }
-    },
-    clear() {
-      proposedMs = Number.NEGATIVE_INFINITY;
-    },
-  };
-}
 
 /** An action on a server that this node carries out for the leader. */
 type RelayedAction = Pick<SteerRequest, 'term'>;
@@ -114,7 +91,7 @@ export class Coordinator {
     this.#redisReleases = new RedisReleases(this.#context);
     this.#drills = new DrillDriver(this.#context, new ReturnWatch(this.#context));
     this.#brokerSets = new BrokerSets(this.#context);
-    this.#expiringStops = createExpiringStops(this.#context);
+    this.#expiringStops = new ExpiringStops(this.#context);
   }
 
   leads(now: Instant): boolean {
@@ -122,8 +99,11 @@ export class Coordinator {
   }
 
   /** The node that leadership should be transferred to, named once; null where it should stay here. */
-  successor(now: Instant): NodeName | null {
-    return successorWithBrokerAccess(this.#context, this.#brokerSets, now);
+  successor(now: Instant, outvotedBy: () => readonly NodeName[]): NodeName | null {
+    const context = this.#context;
+    const successor = successorWithBrokerAccess(context, this.#brokerSets, now);
+    const hasLooked = context.lookedForSuccessorMs === now.monotonicMs;
+    return successor ?? (hasLooked ? successorOfUnfitLeader(context, outvotedBy(), now) : null);
   }
 
   alerts(): readonly AlertView[] {
@@ -138,7 +118,7 @@ export class Coordinator {
     return this.#brokerSets.evidenceRows(refs, now);
   }
 
-  tick(now: Instant): CoordinatorEffect[] {
+  tick(now: Instant, isCurrent = this.leads(now)): CoordinatorEffect[] {
     this.#now = now;
     if (!this.#watched) this.#watchAll(now);
     for (const done of this.#context.dispatcher.expire(now.monotonicMs)) this.#steeredBy(done, now);
@@ -146,7 +126,7 @@ export class Coordinator {
     this.#redisReleases.tick(now);
     this.#drills.tick(now);
     this.#brokerSets.tick(now);
-    this.#expiringStops.proceed(now);
+    if (isCurrent) this.#expiringStops.proceed(now);
     if (now.monotonicMs - this.#lastSweepMs >= SWEEP_INTERVAL_MS) {
       this.#lastSweepMs = now.monotonicMs;
       for (const group of this.#sweep.next(this.#context.state().groups)) this.#reconcile(group, now);

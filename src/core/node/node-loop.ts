@@ -29,6 +29,7 @@ import { AppliedState } from './applied-state.ts';
 import { Coordinator } from './coordinator.ts';
 import { type NodeStatus, nodeStatus } from './face.ts';
 import { Currency, LeaderWatch, mayDecide } from './leader-watch.ts';
+import { NodeComparison, type NodeFinding } from './node-comparison.ts';
 import { createPendingRequests, Outgoing, type PendingRequests, Proposals } from './pending-requests.ts';
 import type { NodeEffect, NodeInput, NodeOptions, PeerMessage } from './ports.ts';
 import { RequestRouter } from './request-router.ts';
@@ -116,6 +117,7 @@ export class NodeLoop {
   #nextId: number;
   readonly #leaderWatch = new LeaderWatch();
   readonly #currency: Currency;
+  readonly #comparison: NodeComparison;
   /** Until when nobody else asks to let a follower in again that came back with an older copy of its disk. */
   readonly #lettingIn = new Map<NodeName, number>();
 
@@ -124,6 +126,7 @@ export class NodeLoop {
     // Ids of an earlier process of this node must not be taken for those of this one.
     this.#nextId = random.integer(1, 2 ** 40);
     this.#raft = createRaftCore(options.raft, restored, random, now.monotonicMs, this.#nextId);
+    this.#comparison = new NodeComparison(options);
     this.#inbox = new Inbox(options.inboxInputs);
     this.#currency = new Currency(options.raft.electionTimeoutMs);
     this.#pending = createPendingRequests(options.requestTimeoutMs);
@@ -143,7 +146,24 @@ export class NodeLoop {
   }
 
   /** Handles one input to completion and returns what has to be done about it, in order. */
-  step(input: NodeInput, now: Instant): readonly NodeEffect[] {
+  step(input: NodeInput, machine: Instant): readonly NodeEffect[] {
+    const comparison = this.#comparison;
+    if (input.kind === 'peer') comparison.heard(input.from, input.message, machine);
+    if (input.kind === 'tick') for (const line of comparison.logChanges(machine)) this.#out.push(line);
+    return this.#step(input, this.tierTime(machine)).map((effect) => comparison.annotate(effect, machine));
+  }
+
+  /** `machine` is an instant by this machine's own clocks. */
+  tierTime(machine: Instant): Instant {
+    return this.#comparison.clock.timeAt(machine);
+  }
+
+  /** Nodes whose settings or clocks differ from those of the others. */
+  nodeFindings(machine: Instant): readonly NodeFinding[] {
+    return this.#comparison.findings(machine);
+  }
+
+  #step(input: NodeInput, now: Instant): readonly NodeEffect[] {
     if (this.#waits(input, now)) this.#enqueue(input);
     else {
       this.#handle(input, now);
@@ -296,7 +316,7 @@ export class NodeLoop {
     this.#giveWay(now);
     this.#askHowCurrent(now);
     this.#letInAgain(now);
-    this.#perform(this.#coordinator.tick(now));
+    this.#perform(this.#coordinator.tick(now, this.isCurrent(now)));
   }
 
   /** A client's request, at the leader. */
@@ -438,9 +458,9 @@ export class NodeLoop {
     }
   }
 
-  /** A leader without broker access transfers leadership to a node that has it. */
+  /** A leader that cannot do its work transfers leadership to a node that can. */
   #giveWay(now: Instant): void {
-    const successor = this.#coordinator.successor(now);
+    const successor = this.#coordinator.successor(now, () => this.#comparison.outvotedBy(now.monotonicMs));
     if (successor !== null) this.#raft.transferLeadership(successor, now.monotonicMs);
   }
 

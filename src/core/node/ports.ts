@@ -16,12 +16,22 @@ import type { SteerRequest, SteerResult, SteerTarget } from '../promotion/steeri
 import type { PersistBatch, RaftMessage, RaftOptions, RaftSnapshot, RestoredLog } from '../raft/types.ts';
 import type { BrokerHeard } from '../rocketmq-sets/evidence.ts';
 import type { KeptTail } from '../state/state.ts';
+import type { ClockNote } from './tier-clock.ts';
 
 /**
  * What nodes say to each other: consensus messages as they are, and the few of the coordinator. The wire codec in
  * `platform/peers/codec.ts` carries exactly this union; `protocolVersion` there rises when it changes.
  */
-export type PeerMessage =
+export type PeerMessage = PeerContent & {
+  /** What the sender says of itself, see `node-comparison.ts`. */
+  readonly clock?: ClockNote;
+  readonly settings?: SharedSettings;
+};
+
+/** The settings that have to be the same on all nodes, by their names in the configuration. */
+export type SharedSettings = Readonly<Record<string, string>>;
+
+type PeerContent =
   | { readonly kind: 'raft'; readonly message: RaftMessage }
   | { readonly kind: 'coordinator'; readonly message: CoordinatorMessage }
   /** A client's request that needs the leader, passed on by the node that was asked. */
@@ -146,6 +156,7 @@ export type NodeEffect =
 export type NodeOptions = {
   readonly raft: RaftOptions;
   readonly coordinator: CoordinatorOptions;
+  readonly sharedSettings?: SharedSettings;
   /** How long a client's request may wait before it is told that its outcome is unknown. */
   readonly requestTimeoutMs: number;
   readonly entriesBeforeSnapshot: number;

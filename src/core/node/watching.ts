@@ -127,7 +127,7 @@ export function shareWithOthers(context: Context, now: Instant): void {
 }
 
 /** A leader that has heard no broker for this long has no broker access. */
-const UNHEARD_MS = 3_000;
+export const UNHEARD_MS = 3_000;
 /** Nothing can be proposed during a transfer of leadership, so a successor that did not take it is not asked again soon. */
 const AGAIN_AFTER_MS = 10_000;
 

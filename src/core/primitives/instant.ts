@@ -1,6 +1,6 @@
 /**
- * A moment as the core sees it. Durations and leases use `monotonicMs` only; `wallMs` is for people and
- * for stored timestamps, never for a decision.
+ * A moment as the core sees it. Durations and leases use `monotonicMs` only; `wallMs` is for people and for
+ * stored times. Within a node it is the time that all nodes agree on (`core/node/tier-clock.ts`).
  */
 export type Instant = {
   /** Milliseconds of a clock that never jumps; its origin has no meaning. */

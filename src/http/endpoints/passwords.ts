@@ -13,7 +13,16 @@ import {
 } from '../../core/state/groups/user-record.ts';
 import { activeSyncSet } from '../../core/state/queries.ts';
 import type { BrokerGroup } from '../../core/state/state.ts';
-import { keyOf, propose, readBarrier, requireGroup, serve, serveBody, withFieldNamed } from '../endpoint.ts';
+import {
+  checkSteeringSecret,
+  keyOf,
+  propose,
+  readBarrier,
+  requireGroup,
+  serve,
+  serveBody,
+  withFieldNamed,
+} from '../endpoint.ts';
 
 function roleOf(group: BrokerGroup, id: ReplicaId): UserPasswords['servers'][number]['role'] {
   if (group.phase.kind !== 'active') return 'outside';
@@ -63,6 +72,8 @@ export const passwordChange = serveBody(
         'invalidRequest',
         'This node has no redis.steeringSecret to seal the password with; ask another node.',
       );
+    const sealable = checkSteeringSecret(ports);
+    if (!sealable.ok) return sealable;
     const key = keyOf(query, parameters.group);
     const order = {
       ...body,

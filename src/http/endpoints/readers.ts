@@ -6,6 +6,7 @@ import { MAKE_SECRET_COMMAND, weaknessOfToken } from '../../core/primitives/secr
 import { POINTER_USER, readerPurpose, readerUser } from '../../core/state/groups/readers.ts';
 import { activeSyncSet } from '../../core/state/queries.ts';
 import {
+  checkSteeringSecret,
   type HttpListenerPorts,
   keyOf,
   propose,
@@ -53,6 +54,8 @@ function sealPassword({ seal }: HttpListenerPorts, key: GroupKey, password: stri
 export const readerAdd = serveBody(ENDPOINTS.readerAdd, async ({ parameters, query, body, by, ports }) => {
   const key = keyOf(query, parameters.group);
   const { password, ...declared } = body;
+  const sealable = checkSteeringSecret(ports);
+  if (!sealable.ok) return sealable;
   const sealed =
     declared.role === 'replica' && password === null ? accepted(null) : sealPassword(ports, key, password);
   if (!sealed.ok) return sealed;

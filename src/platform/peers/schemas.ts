@@ -564,11 +564,24 @@ const replySchema = z.discriminatedUnion('ok', [
   }),
 ]);
 
+const envelopeSchema = z.looseObject({
+  clock: z
+    .looseObject({
+      monotonicMs: z.number(),
+      wallMs: z.number(),
+      tierMs: z.number(),
+      isConfirmed: z.boolean(),
+      echoMs: z.number().nullable(),
+    })
+    .optional(),
+  settings: z.record(z.string().max(LIMITS.nameCharacters), z.string().max(LIMITS.nameCharacters)).optional(),
+});
+
 const peerMessageSchema = z.discriminatedUnion('kind', [
-  z.looseObject({ kind: z.literal('raft'), message: raftSchema }),
-  z.looseObject({ kind: z.literal('coordinator'), message: coordinatorSchema }),
-  z.looseObject({ kind: z.literal('forward'), forwardId: countSchema, request: requestSchema }),
-  z.looseObject({ kind: z.literal('forwardReply'), forwardId: countSchema, reply: replySchema }),
+  envelopeSchema.extend({ kind: z.literal('raft'), message: raftSchema }),
+  envelopeSchema.extend({ kind: z.literal('coordinator'), message: coordinatorSchema }),
+  envelopeSchema.extend({ kind: z.literal('forward'), forwardId: countSchema, request: requestSchema }),
+  envelopeSchema.extend({ kind: z.literal('forwardReply'), forwardId: countSchema, reply: replySchema }),
 ]);
 
 /** Does not compile while a message, a request or a kind is missing above. */

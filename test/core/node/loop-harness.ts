@@ -89,6 +89,8 @@ export class LoopHarness {
   #lastProbeMs = 0;
   #nextRequestId = 1;
 
+  readonly #sharedSettings: Record<string, Record<string, string>> = {};
+
   constructor(options: HarnessOptions = {}) {
     this.#options = options;
     for (const { node } of PLACES) this.start(node);
@@ -325,6 +327,12 @@ export class LoopHarness {
     }
   }
 
+  /** A change counts at once, so that the leader of a test need not restart. */
+  sharedSettingsOf(node: NodeName): Record<string, string> {
+    this.#sharedSettings[node] ??= {};
+    return this.#sharedSettings[node];
+  }
+
   #nodeOptions(self: NodeName): NodeOptions {
     const site = PLACES.find(({ node }) => node === self)?.site ?? siteName('witness');
     return {
@@ -356,6 +364,7 @@ export class LoopHarness {
         idPrefix: self,
         probeIntervalMs: PROBE_EVERY_MS,
       },
+      sharedSettings: this.sharedSettingsOf(self),
       requestTimeoutMs: 5_000,
       entriesBeforeSnapshot: this.#options.entriesBeforeSnapshot ?? 1_000,
       bytesBeforeSnapshot: this.#options.bytesBeforeSnapshot ?? LIMITS.bytesBeforeSnapshot,

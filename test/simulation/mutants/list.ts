@@ -6,12 +6,14 @@ import { FAILOVER_MUTANTS } from './failover-mutants.ts';
 import { IDENTITY_MUTANTS } from './identity-mutants.ts';
 import { LINK_MUTANTS } from './link-mutants.ts';
 import type { Mutant } from './mutant.ts';
+import { NODE_MUTANTS } from './node-mutants.ts';
 import { RESTART_MUTANTS } from './restart-mutants.ts';
 
 export const MUTANTS: readonly Mutant[] = [
   ...CONSENSUS_MUTANTS,
   ...FAILOVER_MUTANTS,
   ...CLOCK_MUTANTS,
+  ...NODE_MUTANTS,
   ...IDENTITY_MUTANTS,
   ...RESTART_MUTANTS,
   ...LINK_MUTANTS,

@@ -5,11 +5,13 @@ import { consensus } from './consensus.ts';
 import { failover } from './failover.ts';
 import type { Profile } from './profile.ts';
 import { serverClocks } from './server-clocks.ts';
+import { unlikeNodes } from './unlike-nodes.ts';
 
 const PROFILES: readonly { readonly profile: Profile; readonly weight: number }[] = [
   { profile: consensus, weight: 3 },
   { profile: failover, weight: 0.875 },
-  { profile: serverClocks, weight: 0.125 },
+  { profile: serverClocks, weight: 0.09375 },
+  { profile: unlikeNodes, weight: 0.03125 },
 ];
 
 export const profileNames: readonly string[] = PROFILES.map(({ profile }) => profile.name);

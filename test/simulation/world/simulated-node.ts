@@ -56,6 +56,8 @@ export class SimulatedNode {
   readonly clock: NodeClock;
   readonly writer: DiskWriter;
   directory: Directory;
+  /** Counts from its next start on. */
+  sharedSettings: Readonly<Record<string, string>> = {};
   readonly #world: World;
   readonly #standing: Standing;
   /** Whom its configuration names. */
@@ -141,7 +143,9 @@ export class SimulatedNode {
     const now = this.clock.now();
     const random = seededRandom(this.#random.integer(0, 2 ** 31));
     const process = new Process(this.#world, this.#random);
-    const loop = this.#guarded(() => new NodeLoop(options, restored, random, now));
+    const loop = this.#guarded(
+      () => new NodeLoop({ ...options, sharedSettings: this.sharedSettings }, restored, random, now),
+    );
     const timers = new NodeTimers(this.#world, this.clock, process);
     const takingPart = new TakingPart(this.#world, this, timers);
     const drivers: ReadonlyMap<BrokerKind, DriverPort> =

@@ -1,0 +1,43 @@
+/**
+ * Ends stops of automatic action whose time is over. Every node reads once how much of a stop is left, and counts that down in
+ * monotonic time. So a stop lasts as long as it was asked for, also when all clocks are set or another node comes to lead.
+ */
+import type { Context } from '../context/context.ts';
+import type { Instant } from '../primitives/instant.ts';
+import type { AutomaticStop } from '../state/state.ts';
+
+/** An end that was proposed and is not committed is proposed again after this time. */
+const AGAIN_MS = 2_000;
+
+export class ExpiringStops {
+  readonly #context: Context;
+  readonly #endsMs = new WeakMap<AutomaticStop, number>();
+  #proposedMs = Number.NEGATIVE_INFINITY;
+
+  constructor(context: Context) {
+    this.#context = context;
+  }
+
+  /** Only for a node that is current: one that has just started does not know the tier's time yet. */
+  proceed(now: Instant): void {
+    const context = this.#context;
+    const mayPropose = now.monotonicMs - this.#proposedMs >= AGAIN_MS && context.leads(now);
+    for (const stop of context.state().stops) {
+      const { scope, sinceWallMs, untilWallMs } = stop;
+      if (untilWallMs === null) continue;
+      const leftMs = untilWallMs - Math.max(sinceWallMs, now.wallMs);
+      const endsMs = this.#endsMs.get(stop) ?? now.monotonicMs + leftMs;
+      this.#endsMs.set(stop, endsMs);
+      if (!mayPropose || now.monotonicMs < endsMs) continue;
+      this.#proposedMs = now.monotonicMs;
+      const command = { type: 'automatic.expire', scope, untilWallMs, wallMs: now.wallMs } as const;
+      context.log('info', 'automaticStop.expired', { scope, untilWallMs });
+      context.emit({ kind: 'propose', command, asker: null });
+    }
+  }
+
+  /** Leadership has moved; the countdowns go on. */
+  clear(): void {
+    this.#proposedMs = Number.NEGATIVE_INFINITY;
+  }
+}

@@ -1,0 +1,155 @@
+/**
+ * Nodes compare their settings and their clocks. Both travel as further fields of messages that are sent anyway, which older
+ * releases ignore. Every node judges by itself, so a difference shows without a leader too.
+ */
+import type { NodeName } from '../primitives/identifiers.ts';
+import type { Instant } from '../primitives/instant.ts';
+import type { NodeEffect, NodeOptions, PeerMessage, SharedSettings } from './ports.ts';
+import { PEER_WORD_MS, TierClock } from './tier-clock.ts';
+
+export const STEERING_SETTING = 'redis.steeringSecret';
+/** Begins a value that stands for a secret or a list. No message shows it. */
+export const DIGEST_MARK = '#';
+
+/** Above the error of a measurement and the tolerance of the tier's clock together. */
+const CLOCK_DIFFERS_MS = 2_000;
+const LOG_EVERY_MS = 500;
+
+export type NodeFinding = {
+  readonly node: NodeName;
+  readonly cause: 'steeringSecretDiffers' | 'configurationDiffers' | 'nodeClockDiffers';
+  readonly message: string;
+};
+
+type Stated = { readonly node: NodeName; readonly value: string };
+/** A node whose value is not that of most nodes. Where there is no such value, each node has a difference. */
+type Difference = Stated & { readonly setting: string; readonly others: readonly Stated[] };
+
+/** A candidate's votes and a follower's question how current it is bring it the tier's time before it decides or stamps anything. */
+function carriesClock(sent: PeerMessage): boolean {
+  switch (sent.kind) {
+    case 'raft':
+      return sent.message.type === 'vote' || sent.message.type === 'voteReply';
+    case 'coordinator':
+      return sent.message.type === 'evidence';
+    case 'forward':
+      return sent.request.type === 'readBarrier';
+    case 'forwardReply':
+      return sent.reply.ok && sent.reply.value.kind === 'current';
+  }
+}
+
+const statedText = ({ node, value }: Stated): string =>
+  value.startsWith(DIGEST_MARK) ? node : `${node} (${value})`;
+
+const differenceText = (difference: Difference): string =>
+  `${difference.setting} of ${statedText(difference)} differs from that of ${difference.others.map(statedText).join(' and ')}.`;
+
+const ADVICE = {
+  steeringSecretDiffers:
+    'A node with the wrong secret can neither watch nor steer Redis, so one more lost node stops all failovers. ' +
+    'Give all nodes the secret with which the groups were added, and restart those that you changed, one at a time.',
+  configurationDiffers:
+    'The tier behaves differently by which node leads or is asked. ' +
+    'Make the configurations alike, and restart the nodes that you changed, one at a time.',
+} as const;
+
+const causeOf = ({ setting }: Difference): keyof typeof ADVICE =>
+  setting === STEERING_SETTING ? 'steeringSecretDiffers' : 'configurationDiffers';
+
+const clockMessage = (node: NodeName, aheadMs: number): string =>
+  `The clock of ${node} is ${Math.round(Math.abs(aheadMs) / 1_000)} s ${aheadMs > 0 ? 'ahead of' : 'behind'} the tier's time. ` +
+  `Stops and cool-downs go by the tier's time; the log of ${node} and its checks of certificates do not. ` +
+  'Synchronise the clocks of the machines (NTP); no restart is needed.';
+
+/** Every `machine` is an instant by this machine's own clocks. */
+export class NodeComparison {
+  readonly clock: TierClock;
+  readonly #self: NodeName;
+  readonly #voters: readonly NodeName[];
+  readonly #own: SharedSettings;
+  readonly #peers = new Map<NodeName, { readonly settings: SharedSettings; readonly atMs: number }>();
+  #logged: readonly NodeFinding[] = [];
+  #loggedMs = Number.NEGATIVE_INFINITY;
+
+  constructor({ raft: { self, voters }, sharedSettings = {} }: NodeOptions) {
+    this.clock = new TierClock(self, voters.length);
+    this.#self = self;
+    this.#voters = voters;
+    this.#own = sharedSettings;
+  }
+
+  /** Adds what this node says of itself, where the effect is a message that carries it. */
+  annotate(effect: NodeEffect, machine: Instant): NodeEffect {
+    if (effect.kind !== 'send' || !carriesClock(effect.message)) return effect;
+    const message = { ...effect.message, clock: this.clock.noteFor(effect.to, machine) };
+    return {
+      ...effect,
+      message: message.kind === 'coordinator' ? { ...message, settings: this.#own } : message,
+    };
+  }
+
+  heard(from: NodeName, { clock, settings }: PeerMessage, machine: Instant): void {
+    if (clock === undefined || !this.#voters.includes(from)) return;
+    this.clock.heard(from, clock, machine);
+    if (settings !== undefined) this.#peers.set(from, { settings, atMs: machine.monotonicMs });
+  }
+
+  /** At most one for each node and cause. */
+  findings(machine: Instant): readonly NodeFinding[] {
+    const differences = this.#differences(machine.monotonicMs);
+    const clocks = this.clock.aheadMs(machine);
+    return this.#voters.flatMap((node): NodeFinding[] => {
+      const ofNode = differences.filter((difference) => difference.node === node);
+      const found = [...new Set(ofNode.map(causeOf))].map((cause) => {
+        const texts = ofNode.filter((difference) => causeOf(difference) === cause).map(differenceText);
+        return { node, cause, message: [...texts, ADVICE[cause]].join(' ') };
+      });
+      const aheadMs = clocks.get(node) ?? 0;
+      if (Math.abs(aheadMs) < CLOCK_DIFFERS_MS) return found;
+      return [...found, { node, cause: 'nodeClockDiffers', message: clockMessage(node, aheadMs) }];
+    });
+  }
+
+  /** A log line for each finding that has begun or ended. */
+  logChanges(machine: Instant): readonly NodeEffect[] {
+    if (machine.monotonicMs - this.#loggedMs < LOG_EVERY_MS) return [];
+    const [before, found] = [this.#logged, this.findings(machine)];
+    this.#logged = found;
+    this.#loggedMs = machine.monotonicMs;
+    const isNotIn = (list: readonly NodeFinding[]) => (one: NodeFinding) =>
+      !list.some(({ node, cause }) => node === one.node && cause === one.cause);
+    return [
+      ...found.filter(isNotIn(before)).map(({ node: about, cause, message }): NodeEffect => {
+        return { kind: 'log', level: 'warn', event: 'node.differs', fields: { about, cause, message } };
+      }),
+      ...before.filter(isNotIn(found)).map(({ node: about, cause }): NodeEffect => {
+        return { kind: 'log', level: 'info', event: 'node.differenceEnded', fields: { about, cause } };
+      }),
+    ];
+  }
+
+  /** The nodes that have the majority's settings for Redis, if this one has not. */
+  outvotedBy(nowMs: number): readonly NodeName[] {
+    const differences = this.#differences(nowMs).filter(({ setting }) => setting.startsWith('redis.'));
+    const others = differences.find(({ node }) => node === this.#self)?.others ?? [];
+    return others.map(({ node }) => node).filter((other) => differences.every(({ node }) => node !== other));
+  }
+
+  #differences(nowMs: number): readonly Difference[] {
+    const nodes = this.#voters.map((node) => {
+      const peer = this.#peers.get(node);
+      const said = peer !== undefined && nowMs - peer.atMs < PEER_WORD_MS ? peer.settings : {};
+      return { node, settings: new Map(Object.entries(node === this.#self ? this.#own : said)) };
+    });
+    return [...new Set(nodes.flatMap(({ settings }) => [...settings.keys()]))].flatMap((setting) => {
+      const stated = nodes.flatMap(({ node, settings }): Stated[] => {
+        const value = settings.get(setting);
+        return value === undefined ? [] : [{ node, value }];
+      });
+      return stated
+        .map((one) => ({ ...one, setting, others: stated.filter(({ value }) => value !== one.value) }))
+        .filter(({ others }) => others.length * 2 >= stated.length);
+    });
+  }
+}

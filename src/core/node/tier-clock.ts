@@ -1,0 +1,112 @@
+/**
+ * The time of day that all nodes go by. One node sets the end of a stop, a cool-down or a request, and another one judges it,
+ * so no single wall clock may decide.
+ *
+ * Nodes measure each other's clocks by round trips. The tier's time runs on with monotonic time, and moves only when most
+ * clocks are on one side of it. With all nodes there, it is the median. Leases and timeouts never depend on it.
+ */
+import type { NodeName } from '../primitives/identifiers.ts';
+import type { Instant } from '../primitives/instant.ts';
+
+/** A machine's clock that is this near to the tier's time is used as it is. */
+const NEAR_MS = 1_000;
+/** The tier's time does not follow the noise of measurements. */
+const SMALLEST_STEP_MS = 250;
+/** A measurement is off by up to half of its round trip. Slower ones are dropped. */
+const LONGEST_ROUND_TRIP_MS = 1_000;
+/** What a peer said of itself counts for this long. It speaks twice a second. */
+export const PEER_WORD_MS = 5_000;
+
+/** Travels with messages that nodes send anyway. */
+export type ClockNote = Instant & {
+  readonly tierMs: number;
+  /** Most clocks have once agreed on the sender's tier time. */
+  readonly isConfirmed: boolean;
+  /** `monotonicMs` of the receiver's last note, plus the time for which the sender has held it. */
+  readonly echoMs: number | null;
+};
+
+/** Times of day are kept as origins: what the clock showed when this node's monotonic time was 0. */
+type TierTime = { readonly originMs: number; readonly isConfirmed: boolean };
+type Reading = { readonly atMs: number; readonly wallOriginMs: number; readonly tier: TierTime };
+
+/** Every `machine` is an instant by this machine's own clocks. */
+export class TierClock {
+  readonly #self: NodeName;
+  readonly #majority: number;
+  /** By peer: its monotonic time in its last note, minus ours at the arrival. */
+  readonly #echoes = new Map<NodeName, number>();
+  readonly #readings = new Map<NodeName, Reading>();
+  /** Null until a majority was measured: in a tier of one, or among nodes of a release that sends no notes. */
+  #time: TierTime | null = null;
+
+  constructor(self: NodeName, voters: number) {
+    this.#self = self;
+    this.#majority = Math.floor(voters / 2) + 1;
+  }
+
+  timeAt(machine: Instant): Instant {
+    if (this.#time === null) return machine;
+    const { monotonicMs } = machine;
+    const wallMs = Math.max(0, Math.round(monotonicMs + this.#time.originMs));
+    return Math.abs(wallMs - machine.wallMs) < NEAR_MS ? machine : { monotonicMs, wallMs };
+  }
+
+  noteFor(peer: NodeName, { monotonicMs, wallMs }: Instant): ClockNote {
+    const echo = this.#echoes.get(peer);
+    return {
+      monotonicMs,
+      wallMs,
+      tierMs: this.#time === null ? wallMs : monotonicMs + this.#time.originMs,
+      isConfirmed: this.#time?.isConfirmed ?? false,
+      echoMs: echo === undefined ? null : monotonicMs + echo,
+    };
+  }
+
+  heard(peer: NodeName, note: ClockNote, machine: Instant): void {
+    const atMs = machine.monotonicMs;
+    this.#echoes.set(peer, note.monotonicMs - atMs);
+    if (note.echoMs === null) return;
+    // Drift can make a short round trip negative.
+    const roundTripMs = Math.abs(atMs - note.echoMs);
+    if (roundTripMs > LONGEST_ROUND_TRIP_MS) return;
+    this.#readings.set(peer, {
+      atMs,
+      wallOriginMs: note.wallMs + roundTripMs / 2 - atMs,
+      // The latest that it can be, or two nodes would pull each other back by their errors.
+      tier: { originMs: note.tierMs + roundTripMs - atMs, isConfirmed: note.isConfirmed },
+    });
+    this.#agree(machine);
+  }
+
+  /** How far the clock of each machine is ahead of the tier's time, this one included. */
+  aheadMs(machine: Instant): ReadonlyMap<NodeName, number> {
+    const originMs = this.timeAt(machine).wallMs - machine.monotonicMs;
+    return new Map(this.#current(machine).map(([node, reading]) => [node, reading.wallOriginMs - originMs]));
+  }
+
+  #current({ monotonicMs: atMs, wallMs }: Instant): readonly (readonly [NodeName, Reading])[] {
+    const wallOriginMs = wallMs - atMs;
+    const tier = this.#time ?? { originMs: wallOriginMs, isConfirmed: false };
+    const peers = [...this.#readings].filter(([, reading]) => atMs - reading.atMs < PEER_WORD_MS);
+    return [[this.#self, { atMs, wallOriginMs, tier }], ...peers];
+  }
+
+  #agree(machine: Instant): void {
+    const readings = this.#current(machine).map(([, reading]) => reading);
+    const clocks = readings.map(({ wallOriginMs }) => wallOriginMs).sort((one, other) => one - other);
+    const [earliestMs, latestMs] = [clocks.at(-this.#majority), clocks.at(this.#majority - 1)];
+    if (earliestMs === undefined || latestMs === undefined) return;
+    // Where clocks are tied, the time from before the tie goes on. Without one the earlier counts: nothing ends too soon.
+    const confirmed = readings.filter(({ tier }) => tier.isConfirmed);
+    const keptMs = Math.min(
+      ...(confirmed.length > 0 ? confirmed : readings).map(({ tier }) => tier.originMs),
+    );
+    const agreedMs = Math.min(latestMs, Math.max(earliestMs, keptMs));
+    const formerMs = this.#time?.originMs ?? agreedMs;
+    this.#time = {
+      originMs: Math.abs(agreedMs - formerMs) < SMALLEST_STEP_MS ? formerMs : agreedMs,
+      isConfirmed: confirmed.length > 0 || latestMs - earliestMs < NEAR_MS,
+    };
+  }
+}

@@ -1,0 +1,59 @@
+/**
+ * A leader that cannot steer Redis gives its place to a node that can. It may well hear other brokers: a wrong steering secret
+ * locks it out of managed Redis servers only. A leader whose Redis settings are not the majority's gives way too, before it
+ * prepares servers with them. What the servers accept goes before the majority, so leadership never comes back.
+ */
+import type { Context } from '../context/context.ts';
+import type { ReplicaRef } from '../detection/evidence.ts';
+import type { NodeName } from '../primitives/identifiers.ts';
+import type { Instant } from '../primitives/instant.ts';
+import { UNHEARD_MS } from './watching.ts';
+
+/** Without those that this node has watched too briefly to expect an answer. */
+function* managedServers(context: Context, sinceMs: number): Generator<ReplicaRef> {
+  for (const { key, kind, watchOnly, replicas } of context.state().groups.values()) {
+    if (kind !== 'redis' || watchOnly || (context.watchingSinceMs.get(key) ?? sinceMs) >= sinceMs) continue;
+    for (const { id } of replicas) yield { group: key, replica: id };
+  }
+}
+
+function isLockedOut(context: Context, sinceMs: number): boolean {
+  let hasServers = false;
+  for (const ref of managedServers(context, sinceMs)) {
+    if ((context.evidenceStore.of(ref)?.answered?.atMs ?? sinceMs) > sinceMs) return false;
+    hasServers = true;
+  }
+  return hasServers;
+}
+
+function nodesThatSteer(context: Context, sinceMs: number, now: Instant): readonly NodeName[] {
+  const { groups, sites } = context.state();
+  // Before the first group nobody has proven anything, and the witness often has no route to servers.
+  if (![...groups.values()].some(({ kind }) => kind === 'redis'))
+    return context.options.voters
+      .filter(({ site }) => sites.get(site)?.kind === 'idc')
+      .map(({ node }) => node);
+  return [
+    ...new Set([...managedServers(context, sinceMs)].flatMap((ref) => context.nodesThatReach(ref, now))),
+  ];
+}
+
+/** Null where this leader is fit, or no other node is. `outvotedBy`: see `NodeComparison`. */
+export function successorOfUnfitLeader(
+  context: Context,
+  outvotedBy: readonly NodeName[],
+  now: Instant,
+): NodeName | null {
+  const sinceMs = now.monotonicMs - UNHEARD_MS;
+  const lockedOut = isLockedOut(context, sinceMs);
+  if (!lockedOut && outvotedBy.length === 0) return null;
+  const able = nodesThatSteer(context, sinceMs, now).filter((node) => context.hears(node, now));
+  const successor = able.find((node) => lockedOut || outvotedBy.includes(node));
+  if (successor === undefined) return null;
+  context.handedOverMs = now.monotonicMs;
+  const why = lockedOut
+    ? 'no managed Redis server lets this node in'
+    : "this node's Redis settings are not those of the others";
+  context.log('warn', 'leadership.givenAway', { successor, why });
+  return successor;
+}

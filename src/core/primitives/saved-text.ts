@@ -1,0 +1,44 @@
+/** The one decoder of text files that people save: configuration, secrets, tokens, certificates and lists. */
+import { flawOfPassword } from './secret-strength.ts';
+
+/** Stands in a decoded text for bytes of an unknown encoding. In a comment they do no harm, so callers judge. */
+export const UNDECODED = '\ufffd';
+
+/** Windows saves UTF-16, mostly with a mark in front. Without one, every second byte of the first characters is 0. */
+function encodingOf(bytes: Uint8Array): 'utf-8' | 'utf-16le' | 'utf-16be' {
+  const [first, second, third, fourth] = bytes;
+  if ((first === 0xff && second === 0xfe) || (second === 0 && fourth === 0)) return 'utf-16le';
+  if ((first === 0xfe && second === 0xff) || (first === 0 && third === 0)) return 'utf-16be';
+  return 'utf-8';
+}
+
+/** Lines end with `\n`. Byte order marks are dropped, also those that joining files has left at the start of a line. */
+export const decodeText = (bytes: Uint8Array): string =>
+  new TextDecoder(encodingOf(bytes))
+    .decode(bytes)
+    .replaceAll(/\r\r\n|\r\n?/g, '\n')
+    .replaceAll(/^\ufeff/gm, '');
+
+/** `flaw` says why the secret is hardly the one that was meant, as the predicate of a sentence. */
+type DecodedSecret = { readonly secret: string; readonly flaw: string | null };
+
+export function decodePassword(bytes: Uint8Array): DecodedSecret {
+  const secret = decodeText(bytes).trim();
+  return {
+    secret,
+    flaw: secret.includes(UNDECODED) ? 'has an unknown encoding; save it as UTF-8' : flawOfPassword(secret),
+  };
+}
+
+/**
+ * The peer secret or the steering secret in a file. Any bytes serve as such a key, and passwords on servers follow from it, so
+ * it is never decoded in another way.
+ */
+export function decodeKey(bytes: Uint8Array): DecodedSecret {
+  const key = new TextDecoder().decode(bytes).trim();
+  const isText = !decodeText(bytes).includes(UNDECODED);
+  const saved =
+    encodingOf(bytes) !== 'utf-8' ? 'as UTF-16' : key.includes('\r') ? 'with Windows line ends' : null;
+  const flaw = `was saved ${saved}, which makes it another secret; save it as UTF-8 with Unix line ends`;
+  return { secret: key, flaw: isText && saved !== null ? flaw : null };
+}

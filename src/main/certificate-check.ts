@@ -1,0 +1,87 @@
+/** Judges the files of `redis.tls` before they are used. TLS itself would fail only at a connection, and name no file. */
+import { createPrivateKey, type KeyObject, X509Certificate } from 'node:crypto';
+import { readFileSync } from 'node:fs';
+import { resolve } from 'node:path';
+import { createSecureContext } from 'node:tls';
+import { messageOf } from '../backup/backup-file.ts';
+import { decodeText } from '../core/primitives/saved-text.ts';
+import { type Configuration, ConfigurationError } from './config.ts';
+
+type PemFile = {
+  readonly text: string;
+  /** Makes a sentence about the file. */
+  says(predicate: string): string;
+};
+
+const CERTIFICATE_START = /(?=-----BEGIN (?:TRUSTED |X509 )?CERTIFICATE)/;
+
+function readPem({ directory, placeOf }: Configuration, setting: string, path: string): PemFile {
+  const says = (predicate: string): string => `${placeOf(['redis', 'tls', setting])}: ${path} ${predicate}`;
+  try {
+    return { text: decodeText(readFileSync(resolve(directory, path))), says };
+  } catch (error) {
+    throw new ConfigurationError(says(`cannot be read (${messageOf(error)})`));
+  }
+}
+
+function certificatesIn({ text, says }: PemFile): readonly X509Certificate[] {
+  if (!CERTIFICATE_START.test(text)) {
+    const hint = text.includes('PRIVATE KEY') ? 'it holds a key' : 'openssl converts DER and PKCS #12';
+    throw new ConfigurationError(says(`holds no certificate in PEM format; ${hint}`));
+  }
+  try {
+    const blocks = text.split(new RegExp(`^${CERTIFICATE_START.source}`, 'm'));
+    return blocks.filter((block) => CERTIFICATE_START.test(block)).map((block) => new X509Certificate(block));
+  } catch {
+    throw new ConfigurationError(
+      says('holds a certificate that was cut short, indented or edited; copy it again'),
+    );
+  }
+}
+
+function keyIn({ text, says }: PemFile): KeyObject {
+  if (/BEGIN ENCRYPTED|,ENCRYPTED/.test(text))
+    throw new ConfigurationError(says('needs a passphrase; `openssl pkey -in FILE` prints the key without'));
+  try {
+    return createPrivateKey(text);
+  } catch {
+    throw new ConfigurationError(says('holds no complete private key in PEM format'));
+  }
+}
+
+/** Only a warning: a node with an expired certificate still votes. */
+function validityWarnings(
+  { says }: PemFile,
+  certificates: readonly X509Certificate[],
+  wallMs: number,
+): string[] {
+  const isValid = ({ validFrom, validTo }: X509Certificate): boolean =>
+    Date.parse(validFrom) <= wallMs && wallMs <= Date.parse(validTo);
+  const [first] = certificates;
+  if (first === undefined || certificates.some(isValid)) return [];
+  return [
+    says(`is valid only from ${first.validFrom} to ${first.validTo}; renew it, or set this machine's clock`),
+  ];
+}
+
+/** Returns warnings. Throws ConfigurationError for files with which no connection can be made. */
+export function checkCertificates(configuration: Configuration, wallMs: number): readonly string[] {
+  const tls = configuration.redis?.tls;
+  if (tls === undefined) return [];
+  const authorities = readPem(configuration, 'caFile', tls.caFile);
+  const warnings = validityWarnings(authorities, certificatesIn(authorities), wallMs);
+  if (tls.certificateFile === undefined || tls.keyFile === undefined) return warnings;
+  const chain = readPem(configuration, 'certificateFile', tls.certificateFile);
+  const key = readPem(configuration, 'keyFile', tls.keyFile);
+  const own = certificatesIn(chain).slice(0, 1);
+  if (own[0]?.checkPrivateKey(keyIn(key)) !== true)
+    throw new ConfigurationError(
+      key.says(`does not belong to the first certificate in ${tls.certificateFile}`),
+    );
+  try {
+    createSecureContext({ cert: chain.text, key: key.text });
+  } catch (error) {
+    throw new ConfigurationError(chain.says(`is refused by TLS (${messageOf(error)})`));
+  }
+  return [...warnings, ...validityWarnings(chain, own, wallMs)];
+}

@@ -1,0 +1,140 @@
+/**
+ * What is checked beyond the shape of a configuration. `serve` and `serve --check` both go through {@link checkConfiguration}.
+ * {@link checkMachine} foresees for `--check` what a start finds out by opening its files and ports.
+ */
+import { once } from 'node:events';
+import { accessSync, constants, existsSync, statSync } from 'node:fs';
+import { createServer } from 'node:net';
+import { dirname, resolve } from 'node:path';
+import { messageOf } from '../backup/backup-file.ts';
+import { blockedPortMessage, isBlockedPort } from '../core/primitives/address.ts';
+import { diskLogIsEmpty } from '../platform/disk-log/disk-log.ts';
+import { checkCertificates } from './certificate-check.ts';
+import { type Configuration, ConfigurationError, duplicates, hostAndPort, listenersOf } from './config.ts';
+import { type SecretReader, secretOf } from './operator-token.ts';
+import { addressTableOf, redisSettingsOf, sentinelClientSettingsOf, sentinelSettingsOf } from './settings.ts';
+import { weakSecretsOf, weakSecretWarning } from './weak-secrets.ts';
+
+export function isFirstStart({ directory, dataDirectory }: Configuration): boolean {
+  try {
+    return diskLogIsEmpty(resolve(directory, dataDirectory));
+  } catch {
+    // Something is there. Whoever opens it says what is wrong.
+    return false;
+  }
+}
+
+const isLoopback = (address: string): boolean => /^(127\.|localhost:|\[::1\])/.test(address);
+
+/** Lines that were copied from another node and not changed, and half a pair. */
+function slipsOf({ node, nodes, listen, redis, placeOf }: Configuration): string[] {
+  const slips = (['http', 'sentinel', 'rocketmq'] as const).flatMap((field) =>
+    duplicates(nodes.map((one) => one[field] ?? one.name)).map(
+      (index) => `${placeOf(['nodes', index, field])}: is used twice; each node needs its own address`,
+    ),
+  );
+  const other = nodes.find(({ name, peer }) => name !== node && peer === listen.peer);
+  if (other !== undefined)
+    slips.push(
+      `${placeOf(['listen', 'peer'])}: ${listen.peer} is the address of ${other.name}, but \`node\` says ${node}; change one of the two`,
+    );
+  if ((redis?.tls?.certificateFile === undefined) !== (redis?.tls?.keyFile === undefined))
+    slips.push(`${placeOf(['redis', 'tls'])}: needs both certificateFile and keyFile, or neither`);
+  return slips;
+}
+
+/** No refusals: all of this works behind a proxy. */
+function listenerWarnings({ node, nodes, listen, placeOf }: Configuration): string[] {
+  const { port } = hostAndPort(listen.http);
+  const warnings = isBlockedPort(port) ? [`listen.http: ${blockedPortMessage(port)}`] : [];
+  const dialled = nodes.find(({ name }) => name === node)?.peer ?? listen.peer;
+  const isElsewhere =
+    hostAndPort(dialled).port !== hostAndPort(listen.peer).port ||
+    (isLoopback(listen.peer) && !isLoopback(dialled));
+  if (nodes.length > 1 && isElsewhere)
+    warnings.push(
+      `${placeOf(['listen', 'peer'])}: this node listens on ${listen.peer}, but the others dial ${dialled}; that needs a proxy between the two`,
+    );
+  return warnings;
+}
+
+/**
+ * Reads all that the configuration names. Returns warnings, and throws ConfigurationError. Slips, with which a node can run, are
+ * refused only for a new node: an upgrade must not take a node out of its tier.
+ */
+export function checkConfiguration(configuration: Configuration, isNew: boolean): readonly string[] {
+  const warnings = new Set(checkCertificates(configuration, Date.now()));
+  const slips = new Set(slipsOf(configuration));
+  const secret: SecretReader = (source, what) =>
+    secretOf(configuration, source, what, (text, kind) => (kind === 'flaw' ? slips : warnings).add(text));
+  secret(configuration.peerSecret, 'peerSecret');
+  if (configuration.operatorToken !== undefined) secret(configuration.operatorToken, 'operatorToken');
+  redisSettingsOf(configuration, secret);
+  sentinelClientSettingsOf(configuration, secret);
+  sentinelSettingsOf(configuration, secret);
+  addressTableOf(configuration);
+  if (isNew && slips.size > 0) throw new ConfigurationError([...slips].join('\n  '));
+  const weak = weakSecretsOf(configuration).map(weakSecretWarning);
+  return [...slips, ...warnings, ...weak, ...listenerWarnings(configuration)];
+}
+
+/** Null where this user can write there. A directory is made with its parents, and a file is not. */
+function whyUnwritable(path: string, kind: 'file' | 'directory'): string | null {
+  if (!existsSync(path)) {
+    const parent = dirname(path);
+    return kind === 'file' && !existsSync(parent)
+      ? `the directory ${parent} does not exist`
+      : whyUnwritable(parent, 'directory');
+  }
+  try {
+    if (statSync(path).isDirectory() !== (kind === 'directory')) return `${path} is not a ${kind}`;
+    accessSync(path, constants.W_OK);
+    return null;
+  } catch (error) {
+    return `${path} cannot be written (${messageOf(error)})`;
+  }
+}
+
+const LISTEN_FAILURES: Readonly<Record<string, string>> = {
+  EADDRINUSE: 'the port is in use by another process',
+  EADDRNOTAVAIL: 'this machine has no such address; is the line that of another node?',
+  EACCES: 'this user may not listen on that port',
+  ENOTFOUND: 'the name does not resolve',
+};
+
+const codeOf = (error: unknown): string =>
+  error instanceof Error && 'code' in error ? String(error.code) : '';
+
+export const listenFailureText = (address: string, error: unknown): string =>
+  `this node cannot listen on ${address}: ${LISTEN_FAILURES[codeOf(error)] ?? messageOf(error)}`;
+
+/** Returns warnings, and throws ConfigurationError. It writes nothing, and holds each port for a moment. */
+export async function checkMachine(configuration: Configuration): Promise<readonly string[]> {
+  const { directory, dataDirectory, log, backups, listen, placeOf } = configuration;
+  const about = (setting: string, path: string | undefined, kind: 'file' | 'directory'): string[] => {
+    const why = path === undefined ? null : whyUnwritable(resolve(directory, path), kind);
+    return why === null ? [] : [`${placeOf(setting.split('.'))}: ${why}`];
+  };
+  const dataPath = resolve(directory, dataDirectory);
+  const isLogBesideNewData =
+    !existsSync(dataPath) && dirname(resolve(directory, log.file ?? '')) === dataPath;
+  const refusals = [
+    ...about('dataDirectory', dataDirectory, 'directory'),
+    ...(isLogBesideNewData ? [] : about('log.file', log.file, 'file')),
+  ];
+  const warnings = about('backups.directory', backups?.directory, 'directory');
+  for (const [name, address] of listenersOf(listen)) {
+    const server = createServer((socket) => socket.destroy());
+    try {
+      await once(server.listen(hostAndPort(address)), 'listening');
+      await once(server.close(), 'close');
+    } catch (error) {
+      const text = `${placeOf(['listen', name])}: ${listenFailureText(address, error)}`;
+      // The port may be held by this very node, or by the Sentinel that it is about to replace.
+      if (codeOf(error) !== 'EADDRINUSE') refusals.push(text);
+      else if (isFirstStart(configuration)) warnings.push(text);
+    }
+  }
+  if (refusals.length > 0) throw new ConfigurationError(refusals.join('\n  '));
+  return warnings;
+}

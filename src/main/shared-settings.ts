@@ -1,0 +1,87 @@
+/**
+ * The settings that have to be the same on all nodes, as a node tells them to its peers. A node leaves out what does not concern
+ * it, such as the users of a listener that it lacks.
+ *
+ * Traffic between nodes is not encrypted. So secrets and lists travel as HMACs under the peer secret: nobody without it can try
+ * a guess. A weak peer secret can itself be guessed from a handshake; then only a strong steering secret is compared.
+ */
+import { createHmac } from 'node:crypto';
+import { DIGEST_MARK, STEERING_SETTING } from '../core/node/node-comparison.ts';
+import type { SharedSettings } from '../core/node/ports.ts';
+import { weaknessOfSecret } from '../core/primitives/secret-strength.ts';
+import type { Configuration, SecretSource } from './config.ts';
+import type { SecretReader } from './operator-token.ts';
+
+const DIGEST_CHARACTERS = 12;
+const NOT_SET = 'not set';
+
+/** Lists are hashed, in any order. Null is not compared. */
+type Values = Readonly<Record<string, number | boolean | readonly unknown[] | undefined | null>>;
+type PasswordReader = (source: SecretSource | undefined) => string | undefined;
+
+function redisValues({ redis, sites, nodes, node }: Configuration, password: PasswordReader): Values {
+  const site = nodes.find(({ name }) => name === node)?.site;
+  // A witness may do without Redis.
+  if (redis === undefined)
+    return sites.some(({ name, kind }) => name === site && kind === 'idc')
+      ? { [STEERING_SETTING]: undefined }
+      : {};
+  const { admin, applicationPassword, sentinels } = redis;
+  return {
+    'redis.admin': admin && [[admin.username, password(admin.password)]],
+    'redis.applicationPassword': applicationPassword && [password(applicationPassword)],
+    'redis.sentinels': sentinels && [[sentinels.username, password(sentinels.password)]],
+    'redis.tls': redis.tls && true,
+    'redis.trustAddresses': redis.trustAddresses === true,
+  };
+}
+
+function tierValues(configuration: Configuration, password: PasswordReader): Values {
+  const { sites, nodes, consensus, listen, sentinel, rocketmq, addressRanges } = configuration;
+  const users = (sentinel?.users ?? []).map((user) => [
+    user.name,
+    password(user.password),
+    user.groups.toSorted(),
+    user.idc,
+  ]);
+  return {
+    sites: sites.map(({ name, kind }) => [name, kind]),
+    // Behind address translation each node has its own `peer` address of another one.
+    nodes: nodes.map((one) => [one.name, one.site, new URL(one.http).href, one.sentinel, one.rocketmq]),
+    addressRanges: addressRanges.map(({ range, idc }) => [range, idc]),
+    'consensus.electionTimeoutMs': consensus.electionTimeoutMs,
+    'consensus.heartbeatIntervalMs': consensus.heartbeatIntervalMs,
+    'consensus.clockDriftRatio': consensus.clockDriftRatio,
+    'sentinel.users': listen.sentinel === undefined ? null : users,
+    'rocketmq.operatorRanges': listen.rocketmq === undefined ? null : rocketmq?.operatorRanges,
+    'rocketmq.brokerRanges': rocketmq?.brokerRanges,
+  };
+}
+
+/** Throws ConfigurationError for a secret that cannot be read. */
+export function sharedSettingsOf(configuration: Configuration, secret: SecretReader): SharedSettings {
+  const key = secret(configuration.peerSecret, 'peerSecret');
+  const isKeyStrong = weaknessOfSecret(key) === null;
+  const password: PasswordReader = (source) =>
+    source !== undefined && isKeyStrong ? secret(source, 'a password') : undefined;
+  const steering = configuration.redis && secret(configuration.redis.steeringSecret, STEERING_SETTING);
+  const tellsSteering = steering !== undefined && (isKeyStrong || weaknessOfSecret(steering) === null);
+  const values: Values = {
+    ...tierValues(configuration, password),
+    ...redisValues(configuration, password),
+    ...(tellsSteering ? { [STEERING_SETTING]: [steering] } : {}),
+  };
+  const digest = (setting: string, list: readonly unknown[]): string =>
+    createHmac('sha256', key)
+      .update(`pollux setting ${setting} ${list.map((item) => JSON.stringify(item)).sort()}`)
+      .digest('base64url')
+      .slice(0, DIGEST_CHARACTERS);
+  return Object.fromEntries(
+    Object.entries(values)
+      .filter(([, value]) => value !== null)
+      .map(([setting, value]) => [
+        setting,
+        Array.isArray(value) ? `${DIGEST_MARK}${digest(setting, value)}` : String(value ?? NOT_SET),
+      ]),
+  );
+}
