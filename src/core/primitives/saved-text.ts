@@ -37,8 +37,8 @@ export function decodePassword(bytes: Uint8Array): DecodedSecret {
 export function decodeKey(bytes: Uint8Array): DecodedSecret {
   const key = new TextDecoder().decode(bytes).trim();
   const isText = !decodeText(bytes).includes(UNDECODED);
-  const saved =
-    encodingOf(bytes) !== 'utf-8' ? 'as UTF-16' : key.includes('\r') ? 'with Windows line ends' : null;
-  const flaw = `was saved ${saved}, which makes it another secret; save it as UTF-8 with Unix line ends`;
-  return { secret: key, flaw: isText && saved !== null ? flaw : null };
+  const lineFlaw = /\r|[ \t]\n/.test(key) ? 'has spaces or carriage returns at its line ends' : null;
+  const cause = encodingOf(bytes) === 'utf-8' ? lineFlaw : 'was saved as UTF-16';
+  const flaw = `${cause}, which makes it another secret; save it as UTF-8 with plain Unix line ends`;
+  return { secret: key, flaw: isText && cause !== null ? flaw : null };
 }

@@ -22,6 +22,7 @@ test('a key stays what released nodes read, and is flawed where an editor shows 
     [Buffer.from([0x80, 0x0d, 0xf3, 0x41, 0x00]), /^null$/],
     [Buffer.from('\ufeffsesame\r\n', 'utf16le'), /UTF-16/],
     [Buffer.from('two\r\nlines\r\n'), /line ends/],
+    [Buffer.from('two \nlines\n'), /line ends/],
   ] as const;
   for (const [bytes, flaw] of saved) {
     assert.equal(decodeKey(bytes).secret, bytes.toString().trim());

@@ -1,0 +1,32 @@
+import assert from 'node:assert/strict';
+import { readdirSync } from 'node:fs';
+import { test } from 'node:test';
+import { BackupSchedule } from '../../src/backup/schedule.ts';
+import { fakeNode } from '../http/fake-node.ts';
+import { recordingLogger } from '../platform/recording-logger.ts';
+import { temporaryDirectory } from '../platform/temporary-directory.ts';
+import { eventually } from '../support/eventually.ts';
+
+test('a backup that a wrong clock dated ahead displaces no later one', async (t) => {
+  const { path: directory, remove } = temporaryDirectory();
+  t.after(remove);
+  const years = [2090, 2030, 2031];
+  const schedule = new BackupSchedule(
+    { directory, intervalSeconds: 60, keep: 2 },
+    {
+      face: fakeNode(),
+      release: '1',
+      wallMs: () => Date.UTC(years[0] ?? 2031),
+      onNewest: (wallMs) => wallMs > 0 && years.shift(),
+      logger: recordingLogger(),
+    },
+  );
+  await eventually('three backups are taken', () => years.length === 0).finally(() => schedule.close());
+  assert.deepEqual(
+    readdirSync(directory)
+      .sort()
+      .join()
+      .match(/\d{4}(?=0101T)/g),
+    ['2030', '2031'],
+  );
+});
