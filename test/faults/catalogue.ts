@@ -18,6 +18,7 @@ import { SERVER_CHANGES } from './catalogue/server-changes.ts';
 import { SERVERS } from './catalogue/servers.ts';
 import { SETTINGS } from './catalogue/settings.ts';
 import { STATUS } from './catalogue/status.ts';
+import { UNLIKE_NODES } from './catalogue/unlike-nodes.ts';
 import { USERS } from './catalogue/users.ts';
 import type { Fault } from './fault.ts';
 
@@ -28,7 +29,7 @@ export const FAMILIES: Readonly<Record<string, readonly Fault[]>> = {
   identities: IDENTITIES,
   restarts: RESTARTS,
   'server-changes': SERVER_CHANGES,
-  nodes: NODES,
+  nodes: [...NODES, ...UNLIKE_NODES],
   partitions: PARTITIONS,
   links: LINKS,
   access: ACCESS,

@@ -9,6 +9,7 @@ import { IDENTITY_MUTANTS } from './identity-mutants.ts';
 import { LINK_MUTANTS } from './link-mutants.ts';
 import { MOVE_MUTANTS } from './move-mutants.ts';
 import type { Mutant } from './mutant.ts';
+import { NODE_MUTANTS } from './node-mutants.ts';
 import { RESTART_MUTANTS } from './restart-mutants.ts';
 import { SERVER_CHANGE_MUTANTS } from './server-change-mutants.ts';
 import { STATUS_MUTANTS } from './status-mutants.ts';
@@ -20,6 +21,7 @@ export const MUTANTS: readonly Mutant[] = [
   ...MOVE_MUTANTS,
   ...DETECTION_MUTANTS,
   ...STATUS_MUTANTS,
+  ...NODE_MUTANTS,
   ...IDENTITY_MUTANTS,
   ...ACCESS_MUTANTS,
   ...RESTART_MUTANTS,
