@@ -91,6 +91,10 @@ export class ConnectionBudget {
     return this.#entries.size;
   }
 
+  get mostConnections(): number {
+    return this.#options.mostConnections();
+  }
+
   get bytes(): number {
     return this.#bytes + this.#reservedBytes;
   }

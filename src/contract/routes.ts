@@ -55,6 +55,8 @@ export const routeGroupSchema = z.object({
   readQueues: countSchema,
   writeQueues: countSchema,
   master: z.object({ replica: knownNameSchema, idc: knownNameSchema, address: addressSchema }).nullable(),
+  /** Only in a stale answer: whether the group's servers prove that `master` still reigns. */
+  masterProven: z.boolean().optional(),
   slaves: z.array(
     z.object({
       replica: knownNameSchema,

@@ -1,6 +1,6 @@
 /**
  * Answers for routes, the listener's busiest path. The answer to a URL is cached with its parsed query. It is valid
- * while no change affects routes, and while the node stays current or stays not current. Invariant: only URLs that
+ * while no change affects routes, and while the node is current. Invariant: only URLs that
  * passed the contract's schemas are cached, so a hit is as well validated as a miss.
  */
 
@@ -12,6 +12,7 @@ import {
   type ClusterName,
   clusterName,
   type GroupKey,
+  groupKey,
   type SiteName,
   siteName,
   type TopicName,
@@ -137,10 +138,20 @@ export class RouteNews {
   }
 }
 
-const routeView = (route: Route): RouteAnswer => ({
+function isMasterProven(
+  face: NodeFace,
+  { cluster }: Route,
+  { group, master }: Route['groups'][number],
+): boolean {
+  const standing = face.masterStanding(groupKey(cluster, group));
+  return standing.kind === 'proven' && standing.master === master?.replica;
+}
+
+const routeView = (face: NodeFace, route: Route): RouteAnswer => ({
   ...route,
   groups: route.groups.map((group) => ({
     ...group,
+    ...(route.stale ? { masterProven: isMasterProven(face, route, group) } : {}),
     slaves: [...group.slaves],
     write: group.write === null ? null : { ...group.write, user: `w-${group.write.syncSetVersion}` },
   })),
@@ -154,7 +165,6 @@ type Entry = {
   /** The URL names no IDC, so the answer depends on the client's address and is cached under {@link placedKey}. */
   readonly byAddress: boolean;
   revision: number;
-  current: boolean;
   body: ReadyRoute | null;
 };
 
@@ -196,9 +206,7 @@ export class RouteAnswers {
     const placed = entry.byAddress ? this.#entries.get(placedKey(url, this.#idcOf(address))) : entry;
     if (placed === undefined || placed.body === null) return null;
     const { face } = this.#ports;
-    return placed.revision === face.routesRevision() && placed.current === face.isCurrent()
-      ? placed.body
-      : null;
+    return placed.revision === face.routesRevision() && face.isCurrent() ? placed.body : null;
   }
 
   /** Makes the answer. Refusals: invalidRequest, those of `routeOf`, those of a read barrier. */
@@ -222,10 +230,10 @@ export class RouteAnswers {
     // After a read barrier the answer is current, whatever happens to the leader from then on.
     const route = routeOf(face.state(), query, { index: revision, stale: !current && !linearizable });
     if (!route.ok) return route;
-    const text = JSON.stringify(routeView(route.value));
+    const text = JSON.stringify(routeView(face, route.value));
     const body = { text, byteLength: Buffer.byteLength(text) };
-    if (!linearizable && hold === null && url.length <= REMEMBERED_URL_CHARACTERS) {
-      const entry = { query, byAddress, revision, current, body };
+    if (current && !linearizable && hold === null && url.length <= REMEMBERED_URL_CHARACTERS) {
+      const entry = { query, byAddress, revision, body };
       if (byAddress) {
         this.#remember(url, { ...entry, body: null });
         this.#remember(placedKey(url, query.idc), entry);

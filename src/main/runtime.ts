@@ -160,6 +160,7 @@ export class Runtime {
     return {
       state: () => this.#loop.state(),
       routesRevision: () => this.#loop.routesRevision(),
+      masterStanding: (group) => this.#loop.masterStanding(group, now()),
       isCurrent: () => this.#loop.isCurrent(now()),
       status: () => this.#loop.status(now()),
       evidence: () => this.#loop.evidence(now()),

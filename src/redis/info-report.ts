@@ -73,6 +73,11 @@ const isSound = ({ incarnation, lineage, secondLineage, follows, ...numbers }: S
   [numbers.connectedSlaves, follows?.lastReceivedSecondsAgo ?? 0].every(Number.isSafeInteger) &&
   numbers.connectedSlaves >= 0;
 
+function goodSlaves(fields: InfoFields): Pick<ServerReport, 'goodSlaves'> {
+  const count = Number(fields.get('min_slaves_good_slaves'));
+  return Number.isSafeInteger(count) && count >= 0 ? { goodSlaves: count } : {};
+}
+
 /** Redis counts in signed 64 bits. */
 const LARGEST_OFFSET = 2n ** 63n - 1n;
 
@@ -137,6 +142,7 @@ export function serverReport(fields: InfoFields): ServerReport | null {
     offset,
     follows: role === 'slave' ? follows(fields) : null,
     connectedSlaves: Number(integerField(fields, 'connected_slaves') ?? 0n),
+    ...(role === 'master' ? goodSlaves(fields) : {}),
     epoch: null,
     ...traitsOf(fields),
   };

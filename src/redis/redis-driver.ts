@@ -30,6 +30,7 @@ import { take } from './actions/take.ts';
 import { upkeep } from './actions/upkeep.ts';
 import { type Credentials, type OpenConnection, openConnection } from './connections.ts';
 import { markData, unmarkData } from './data-mark.ts';
+import { probeGrant } from './grant-probe.ts';
 import { REDIS_LIMITS } from './limits.ts';
 import { failed, type Step, stop } from './outcome.ts';
 import { createProber, type Prober } from './prober.ts';
@@ -319,7 +320,10 @@ export function createRedisDriver(options: RedisDriverOptions, ports: RedisDrive
   return {
     watch: (targets) => prober.watch(targets.filter((target) => target.kind === 'redis')),
     onObservation: (handler) => prober.onObservation(handler),
-    probeFresh: (target, timeoutMs) => prober.probeFresh(target, timeoutMs),
+    probeFresh: (target, timeoutMs) =>
+      target.readsGrant
+        ? probeGrant(settings, listeners.openConnection, target, timeoutMs)
+        : prober.probeFresh(target, timeoutMs),
     steer: async (request): Promise<SteerResult> => {
       newestTerm = Math.max(newestTerm, request.term);
       const { group, replica } = request.target;

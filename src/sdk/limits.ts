@@ -35,6 +35,8 @@ export const SDK_LIMITS = {
   /** Longest that a node is asked to hold its answer for news of a route, and the time that it has beyond. */
   newsHoldMs: 2_000,
   newsGraceMs: 500,
+  /** A client that starts, and holds a stale route with proven masters, waits this long for each further node. */
+  betterRouteMs: 150,
   /** A node that answered at once and had no news is asked again within this time, while a write is overdue. */
   newsAgainMs: 100,
   /** Nodes that are asked for news at the same time: one of them may be silent. */

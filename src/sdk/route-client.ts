@@ -242,15 +242,22 @@ export class RouteClient {
   async #askForRoute(topic: string): Promise<Result<RouteAnswer>> {
     if (!this.#idc.ok) return this.#idc;
     const query = this.#routeQuery(this.#idc.value);
-    const answer = await this.#askAll(this.#routeRevisions, {
-      method: 'GET',
-      path: `/v1/routes/${encodeURIComponent(topic)}?${query}`,
-      schema: async () => routeAnswerSchema,
-      timeoutMs: this.#requestTimeoutMs,
-    });
+    const isEnoughToStart = ({ groups }: RouteAnswer): boolean =>
+      !this.#routes.has(topic) && groups.every(({ masterProven }) => masterProven === true);
+    const answer = await this.#askAll(
+      this.#routeRevisions,
+      {
+        method: 'GET',
+        path: `/v1/routes/${encodeURIComponent(topic)}?${query}`,
+        schema: async () => routeAnswerSchema,
+        timeoutMs: this.#requestTimeoutMs,
+      },
+      isEnoughToStart,
+    );
     if (!answer.ok) return this.#knownDespite(topic, answer);
-    this.#remember(topic, answer.value);
-    return answer;
+    const route = withoutDoubtfulMasters(answer.value, this.known(topic));
+    this.#remember(topic, route);
+    return accepted(route);
   }
 
   /** Only the word of every node takes a known route away: one that lags may not know the topic yet. */
@@ -272,6 +279,7 @@ export class RouteClient {
   async #askAll<Answer extends Dated>(
     revisions: RevisionKeeper,
     question: NodeQuestion<Answer>,
+    isEnough: (stale: Answer) => boolean = () => false,
   ): Promise<{ readonly ok: true; readonly value: Answer } | Refused> {
     let unconfirmed: Answer | null = null;
     let refusal: Refusal | null = null;
@@ -280,7 +288,9 @@ export class RouteClient {
     for (let turn = 0; turn < this.#nodes.length; turn += 1) {
       const position = (first + turn) % this.#nodes.length;
       const node = this.#nodes[position] ?? '';
-      const asked: NodeAnswer<Answer> = await askNode(node, question);
+      const timeoutMs: number =
+        unconfirmed !== null && isEnough(unconfirmed) ? SDK_LIMITS.betterRouteMs : question.timeoutMs;
+      const asked: NodeAnswer<Answer> = await askNode(node, { ...question, timeoutMs });
       if (asked.kind === 'unreachable') failure = asked.detail;
       else if (asked.kind === 'refused') refusal = asked.refusal;
       else if (!revisions.admit(asked.answer.revision)) failure = `${node} is behind what was seen before`;
@@ -295,6 +305,21 @@ export class RouteClient {
     const message = `No node gave a current answer: ${failure}. Check the list of nodes, and that they run.`;
     return { ...refused('noLeader', message), unanimous: false };
   }
+}
+
+/**
+ * A deposed master cannot acknowledge a write, except under policy `async`. There a client does not begin to use a master that
+ * a stale node cannot prove. It keeps one that it uses already, as it does when no node answers.
+ */
+function withoutDoubtfulMasters(route: RouteAnswer, known: RouteAnswer | null): RouteAnswer {
+  const groups = route.groups.map((group) => {
+    if (group.masterProven !== false || group.write?.waitCount !== 0 || group.write.degraded) return group;
+    const isInUse = known?.groups.some(
+      (one) => one.group === group.group && one.epoch === group.epoch && one.master !== null,
+    );
+    return isInUse ? group : { ...group, master: null, write: null, writable: false };
+  });
+  return { ...route, groups };
 }
 
 const newer = <Answer extends Dated>(left: Answer | null, right: Answer): Answer =>

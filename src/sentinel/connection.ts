@@ -7,11 +7,13 @@
 import type { Socket } from 'node:net';
 import type { Account, ConnectionBudget } from '../connections/budget.ts';
 import { LIMITS } from '../core/primitives/limits.ts';
+import { LONGEST_PAUSE_MS } from './commands/client.ts';
 import {
   type Call,
   type Command,
   type ListenerView,
   NO_PERMISSION,
+  unknownSubcommand,
   wrongNumber,
 } from './commands/command.ts';
 import { COMMANDS, SUBCOMMANDS } from './commands/command-table.ts';
@@ -54,7 +56,13 @@ export function dispatch(
     );
   }
   const call: Call = { listener, session, user: session.user ?? NOBODY, words };
-  return runWithCurrentTokens(command, call);
+  const { pause, held, clock, totals } = listener;
+  totals.commands += 1;
+  if (session.lastCommandMs >= pause.untilMs || call.user.operator !== null || command.needsLogin === false)
+    return runWithCurrentTokens(command, call);
+  return held
+    .until(() => clock.now().monotonicMs >= pause.untilMs, LONGEST_PAUSE_MS)
+    .then(() => runWithCurrentTokens(command, call));
 }
 
 function find(request: readonly string[]): Found | Reply {
@@ -76,9 +84,7 @@ function findSubcommand(request: readonly string[]): Found | Reply {
   const name = request[1];
   if (name === undefined) return wrongNumber('sentinel');
   const command = BARE_SUBCOMMANDS.get(name.toLowerCase());
-  return command === undefined
-    ? error(`ERR unknown subcommand '${name.slice(0, SHOWN_CHARACTERS)}'. Try SENTINEL HELP.`)
-    : { command, words: request.slice(2) };
+  return command === undefined ? unknownSubcommand('SENTINEL', name) : { command, words: request.slice(2) };
 }
 
 /** How long a client may take to read the rest when its connection ends. */
@@ -118,7 +124,9 @@ export class Connection {
         Math.max(0, subscriptionsOf(session) - FREE_SUBSCRIPTIONS) * LIMITS.sentinelNameCharacters,
       awaitsRest: () => this.#reader.hasBegun && !this.#isBusy && !this.#isFull,
     });
+    if (this.#account === null) ports.listener.totals.rejected += 1;
     socket.on('data', (piece: Buffer) => {
+      ports.listener.totals.bytesIn += piece.length;
       if (session.isEnding) return;
       this.#reader.push(piece);
       this.#serve();
@@ -148,7 +156,10 @@ export class Connection {
     if (isRevoked(this.#ports.listener, this.session.user ?? NOBODY)) this.end();
     else if (this.#socket.writableLength + bytes.length > LIMITS.sentinelClientBytes)
       this.#account?.cut('slowReader');
-    else this.#socket.write(bytes);
+    else {
+      this.#ports.listener.totals.bytesOut += bytes.length;
+      this.#socket.write(bytes);
+    }
     this.#account?.measure();
   }
 
@@ -206,6 +217,7 @@ export class Connection {
 
   /** A command may have changed who the client is and what it subscribes to. */
   #encoded(reply: Reply): string {
+    if (reply.kind === 'error') this.#ports.listener.totals.errors += 1;
     // A user without a password accepts any, so a wrong token shows only here.
     if (reply === NO_PERMISSION)
       this.#ports.listener.onRefusedLogin(this.session, 'a change without an operator token');
@@ -215,6 +227,7 @@ export class Connection {
   }
 
   #write(text: string): void {
+    this.#ports.listener.totals.bytesOut += text.length;
     if (text !== '' && !this.#socket.destroyed && !this.#socket.write(text, 'latin1')) this.#isFull = true;
   }
 

@@ -2,7 +2,9 @@
  * The Sentinel listener. Redis clients ask any node for their master, as they would ask a Sentinel. Queries are
  * answered from applied state and this node's evidence. Changes are submitted to the node.
  */
+
 import { createServer, type Server, type Socket } from 'node:net';
+import type { NodeFace } from '../core/node/face.ts';
 import { TokenBarrier } from '../core/node/token-barrier.ts';
 import { LIMITS } from '../core/primitives/limits.ts';
 import type { ListenerView } from './commands/command.ts';
@@ -11,6 +13,7 @@ import type { Publication } from './events/group-events.ts';
 import { GroupWatch } from './events/group-watch.ts';
 import { StaleWatch } from './events/stale-watch.ts';
 import { GroupDirectory } from './group-directory.ts';
+import { HeldReplies } from './held-replies.ts';
 import type { SentinelListenerOptions, SentinelListenerPorts } from './ports.ts';
 import { Sightings } from './ports.ts';
 import { quorumOf } from './records.ts';
@@ -28,26 +31,26 @@ export type SentinelListener = {
 /** After this long a silence the kernel checks whether a client is still there. */
 const KEEP_ALIVE_MS = 60_000;
 
-export function createSentinelListener(
+function viewOf(
   options: SentinelListenerOptions,
-  ports: SentinelListenerPorts,
-): SentinelListener {
-  const { face, clock, sentinels, idcOfAddress, onBug, guard } = ports;
-  const connections = new Map<number, Connection>();
-  const directory = new GroupDirectory(options.defaultCluster);
-  const sightings = new Sightings(face, clock, options.self);
-  const users = new UserRegistry(options.users);
-  const listener: ListenerView = {
+  { face, clock, sentinels, idcOfAddress, guard }: SentinelListenerPorts,
+  connections: ReadonlyMap<number, Connection>,
+): ListenerView {
+  return {
     options,
     face,
     clock,
     sentinels,
     idcOfAddress,
-    users,
+    users: new UserRegistry(options.users),
     tokenBarrier: new TokenBarrier(face),
-    directory,
-    sightings,
+    directory: new GroupDirectory(options.defaultCluster),
+    sightings: new Sightings(face, clock, options.self),
+    held: new HeldReplies(clock),
     startedMs: clock.now().monotonicMs,
+    totals: { connections: 0, rejected: 0, commands: 0, errors: 0, bytesIn: 0, bytesOut: 0 },
+    pause: { untilMs: 0 },
+    mostConnections: () => guard.budget.mostConnections,
     sessions: function* () {
       for (const { session } of connections.values()) yield session;
     },
@@ -55,10 +58,19 @@ export function createSentinelListener(
     onRefusedLogin: ({ address }, why) =>
       guard.onRefusedLogin(address.slice(0, address.lastIndexOf(':')), why),
   };
-  let nextId = 1;
+}
+
+export function createSentinelListener(
+  options: SentinelListenerOptions,
+  ports: SentinelListenerPorts,
+): SentinelListener {
+  const { face, clock, onBug, guard } = ports;
+  const connections = new Map<number, Connection>();
+  const listener = viewOf(options, ports, connections);
+  const { directory, sightings, totals } = listener;
   const accept = (socket: Socket): void => {
-    const id = nextId;
-    nextId += 1;
+    totals.connections += 1;
+    const id = totals.connections;
     const session = sessionOf(id, socket, listener);
     const onEnd = (): void => void connections.delete(id);
     connections.set(id, new Connection(socket, session, { listener, budget: guard.budget, onBug, onEnd }));
@@ -76,6 +88,7 @@ export function createSentinelListener(
     face,
     clock,
     patienceMs: options.subscriberPatienceMs,
+    provenMasters: () => provenMasters(face),
     endSubscribers: () => endSubscribers(connections.values()),
     onEnded: ports.onSubscribersEnded,
   });
@@ -90,6 +103,7 @@ export function createSentinelListener(
     close() {
       watch.stop();
       staleWatch.stop();
+      listener.held.close();
       const closed = new Promise<void>((resolve) => {
         if (server.listening) server.close(() => resolve());
         else resolve();
@@ -100,16 +114,27 @@ export function createSentinelListener(
   };
 }
 
+function provenMasters(face: NodeFace): ReadonlySet<string> {
+  const proven = new Set<string>();
+  for (const key of face.state().groups.keys()) {
+    const standing = face.masterStanding(key);
+    if (standing.kind === 'proven') proven.add(`${key} ${standing.master}`);
+  }
+  return proven;
+}
+
 function sessionOf(id: number, socket: Socket, listener: ListenerView): Session {
   const nowMs = listener.clock.now().monotonicMs;
   return {
     id,
     address: `${socket.remoteAddress ?? ''}:${socket.remotePort ?? 0}`,
+    localAddress: `${socket.localAddress ?? ''}:${socket.localPort ?? 0}`,
     sinceMs: nowMs,
     protocol: 2,
     user: listener.users.stranger,
     name: '',
     library: '',
+    libraryVersion: '',
     lastCommand: '',
     lastCommandMs: nowMs,
     channels: new Set(),

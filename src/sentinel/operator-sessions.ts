@@ -4,7 +4,7 @@
  */
 import { LIMITS } from '../core/primitives/limits.ts';
 import { isTokenValid } from '../core/state/tier/tokens.ts';
-import { type Call, type Command, type ListenerView, NOT_CURRENT } from './commands/command.ts';
+import { type Call, type Command, type ListenerView, NOT_CURRENT, sendAway } from './commands/command.ts';
 import { error, type Reply } from './reply.ts';
 import type { SentinelUser } from './users.ts';
 
@@ -13,11 +13,6 @@ const REVOKED = error('NOAUTH the operator token of this connection was revoked 
 /** By the state of this node as it is. */
 export const isRevoked = ({ face }: ListenerView, { operator, tokenSha256 = '' }: SentinelUser): boolean =>
   operator !== null && !isTokenValid(face.state(), { id: operator, sha256: tokenSha256 });
-
-function ended({ session }: Call, reply: Reply): Reply {
-  session.isEnding = true;
-  return reply;
-}
 
 /** Applications log in with the passwords of the configuration, and never wait for the leader. */
 const mayPresentToken = ({ listener, words }: Call): boolean =>
@@ -33,9 +28,9 @@ export function runWithCurrentTokens(command: Command, call: Call): Reply | Prom
   }
   if (user.operator === null) return command.run(call);
   const run = (): Reply | Promise<Reply> =>
-    isRevoked(listener, user) ? ended(call, REVOKED) : command.run(call);
+    isRevoked(listener, user) ? sendAway(call, REVOKED) : command.run(call);
   // PING tells nothing, and a health check should outlast an election.
   if (command.name === 'ping' || !tokenBarrier.isNeeded()) return run();
-  if (!face.isCurrent()) return ended(call, NOT_CURRENT);
-  return tokenBarrier.pass().then((passed) => (passed.ok ? run() : ended(call, NOT_CURRENT)));
+  if (!face.isCurrent()) return sendAway(call, NOT_CURRENT);
+  return tokenBarrier.pass().then((passed) => (passed.ok ? run() : sendAway(call, NOT_CURRENT)));
 }

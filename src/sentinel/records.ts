@@ -58,9 +58,12 @@ function commonFields(common: Common): Fields {
  * Settings of a Sentinel that pollux decides itself, under the names that tools look for. Full resyncs of one group
  * run one at a time.
  */
-export const PARALLEL_SYNCS = 1;
+const PARALLEL_SYNCS = 1;
 /** How long a Sentinel lets a failover take. Here no phase is aborted for its age. */
-export const FAILOVER_TIMEOUT_MS = 180_000;
+const FAILOVER_TIMEOUT_MS = 180_000;
+
+/** What a Sentinel calls `down-after-milliseconds`. */
+export const downAfterMsOf = (group: BrokerGroup): number => group.patienceMs ?? group.detectionMs;
 
 /** A verdict takes a majority of all nodes. */
 export const quorumOf = (nodes: number): number => Math.floor(nodes / 2) + 1;
@@ -69,6 +72,8 @@ type MasterSeen = {
   readonly name: string;
   readonly group: BrokerGroup;
   readonly sighting: Sighting | null;
+  /** The master is new, and takes no writes yet. */
+  readonly awaitsSlaves: boolean;
   readonly slaves: number;
   /** Nodes of the tier, this one included, and those with a Sentinel listener. */
   readonly nodes: number;
@@ -101,15 +106,14 @@ function failoverState(phase: GroupPhase): string | null {
 
 /**
  * While a reign ends or begins the address stays that of the last master, and the flags say not to use it. Clients
- * that read flags wait, the others find a fenced server. The flags disappear in the same log entry that publishes the
- * new master.
+ * that read flags wait, the others find a fenced server. The flags disappear once the new master takes writes.
  */
 export function masterRecord(seen: MasterSeen): Fields {
   const { group, sighting } = seen;
   const master = lastMaster(group);
   const { host, port } = addressOf(master);
-  const moves = group.phase.kind !== 'active';
-  const isDown = isMasterDown(seen);
+  const moves = group.phase.kind !== 'active' || seen.awaitsSlaves;
+  const isDown = moves || isMasterDown(seen);
   const flags = [
     ...(isDown ? ['s_down'] : []),
     ...(moves ? ['o_down'] : []),
@@ -125,11 +129,11 @@ export function masterRecord(seen: MasterSeen): Fields {
       port,
       runId: master.incarnation ?? '',
       flags,
-      failoverState: failoverState(group.phase),
+      failoverState: seen.awaitsSlaves ? 'reconf_slaves' : failoverState(group.phase),
       ageMs,
       isDown,
       isDownForAll: moves,
-      downAfterMs: group.detectionMs,
+      downAfterMs: downAfterMsOf(group),
     }),
     ['info-refresh', String(Math.round(ageMs))],
     ['role-reported', sighting?.report?.role ?? 'master'],
@@ -200,7 +204,7 @@ export function slaveRecord(group: BrokerGroup, slave: Replica, sighting: Sighti
       ageMs,
       isDown,
       isDownForAll: false,
-      downAfterMs: group.detectionMs,
+      downAfterMs: downAfterMsOf(group),
     }),
     ['info-refresh', String(Math.round(ageMs))],
     ['role-reported', sighting?.report?.role ?? 'slave'],

@@ -45,6 +45,11 @@ export class UserRegistry {
     return this.#known.find(({ user, hash }) => user.name === DEFAULT_USER && hash === null)?.user ?? null;
   }
 
+  /** `isOpen`: the user needs no password. */
+  list(): { readonly name: string; readonly isOpen: boolean }[] {
+    return this.#known.map(({ user, hash }) => ({ name: user.name, isOpen: hash === null }));
+  }
+
   /** Whether a user of the configuration has this password. */
   hasPassword(password: string): boolean {
     const presented = hashOf(password);
@@ -81,12 +86,15 @@ export type Session = {
   readonly id: number;
   /** `host:port` of the client. */
   readonly address: string;
+  /** `host:port` that it has connected to. */
+  readonly localAddress: string;
   readonly sinceMs: number;
   protocol: Protocol;
   /** Null until the client has logged in, if it has to. */
   user: SentinelUser | null;
   name: string;
   library: string;
+  libraryVersion: string;
   lastCommand: string;
   lastCommandMs: number;
   readonly channels: Set<string>;

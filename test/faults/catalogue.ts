@@ -1,6 +1,8 @@
 /** Every fault, by family. The order is that of the table. */
+
 import { CLOCK_FAULTS } from './catalogue/clocks.ts';
 import { CRASHES } from './catalogue/crashes.ts';
+import { DISCOVERY } from './catalogue/discovery.ts';
 import { DISKS } from './catalogue/disks.ts';
 import { FILES } from './catalogue/files.ts';
 import { IDENTITIES } from './catalogue/identities.ts';
@@ -22,6 +24,7 @@ export const FAMILIES: Readonly<Record<string, readonly Fault[]>> = {
   restarts: RESTARTS,
   nodes: NODES,
   partitions: PARTITIONS,
+  discovery: DISCOVERY,
   links: LINKS,
   disks: DISKS,
   clocks: CLOCK_FAULTS,

@@ -78,6 +78,7 @@ function clientAt(): { readonly oracle: Oracle; readonly face: () => NodeFace } 
     face: () => ({
       state: () => node().loop().state(),
       routesRevision: () => node().loop().routesRevision(),
+      masterStanding: () => ({ kind: 'committed' }),
       isCurrent: () => true,
       status: () => node().status(),
       evidence: () => [],

@@ -3,16 +3,19 @@
  * tier has two IDCs and a witness, group orders-a with its master in idc-a, group orders-b with its master in idc-b,
  * and topic `orders` on both.
  */
+
 import assert from 'node:assert/strict';
 import { createHash } from 'node:crypto';
 import type { AlertView, EvidenceRow } from '../../src/core/context/alerts.ts';
 import type { TierEvent } from '../../src/core/context/effects.ts';
 import type { BrokerRef } from '../../src/core/context/messages.ts';
 import type { ClientReply, ClientRequest } from '../../src/core/context/requests.ts';
+import type { MasterStanding } from '../../src/core/node/discovery.ts';
 import type { NodeFace, NodeStatus } from '../../src/core/node/face.ts';
 import {
   clusterName,
   epoch,
+  type GroupKey,
   groupKey,
   groupName,
   incarnation,
@@ -37,6 +40,7 @@ export class FakeNode implements NodeFace {
   readonly submitted: ClientRequest[] = [];
   readonly heard: BrokerHeard[] = [];
   readonly listeners = new Set<(event: TierEvent) => void>();
+  readonly standings = new Map<GroupKey, MasterStanding>();
   current = true;
   leader: NodeStatus['leader'] = nodeName('node-a');
   evidenceRows: EvidenceRow[] = [];
@@ -52,6 +56,8 @@ export class FakeNode implements NodeFace {
 
   state = () => this.store;
   routesRevision = () => this.#revision;
+  masterStanding = (group: GroupKey): MasterStanding =>
+    this.standings.get(group) ?? { kind: this.current ? 'committed' : 'unproven' };
   isCurrent = () => this.current;
   evidence = () => this.evidenceRows;
   brokerEvidence = (refs: readonly BrokerRef[]) =>

@@ -55,6 +55,7 @@ function scenery(
     state: () => createMetadata(),
     stateBytes: () => assert.fail('nobody asks'),
     routesRevision: () => 0,
+    masterStanding: () => ({ kind: 'committed' }),
     isCurrent: () => true,
     evidence: () => [],
     brokerEvidence: () => [],

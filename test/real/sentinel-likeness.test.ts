@@ -221,6 +221,13 @@ const ALIKE: readonly (readonly string[])[] = [
   ['CLIENT', 'UNBLOCK', '999999'],
   ['CLIENT', 'UNBLOCK', 'x'],
   ['CLIENT', 'KILL', 'ID', '999999'],
+  ['CLIENT', 'PAUSE', 'x'],
+  ['CLIENT', 'PAUSE', '-1'],
+  ['CLIENT', 'PAUSE', '1', 'nope'],
+  ['SENTINEL', 'CONFIG', 'SET', 'announce-port', '0'],
+  ['SENTINEL', 'CONFIG', 'SET', 'nope', 'x'],
+  ['ACL', 'LIST'],
+  ['ACL', 'USERS'],
   ['ACL', 'WHOAMI'],
   ['PUBLISH', 'a', 'b'],
   ['SUBSCRIBE'],
@@ -246,7 +253,14 @@ const DIFFERENT: readonly (readonly [reason: string, words: readonly string[]])[
   ['a node is made to fail by other means', ['SENTINEL', 'SIMULATE-FAILURE', 'HELP']],
   ['no server listens on port 0', ['SENTINEL', 'MONITOR', 'nowhere', '127.0.0.1', '0', '2']],
   ['changes need an operator token', ['SENTINEL', 'SET', MASTER, 'nope', '1']],
-  ['no command here has keys', ['COMMAND', 'COUNT']],
+  ['changes need an operator token', ['CLIENT', 'UNPAUSE']],
+  ['no command here has keys', ['COMMAND', 'INFO', 'ping']],
+  ['the commands for clients of servers count too', ['COMMAND', 'COUNT']],
+  ['users are in the configuration of the node', ['ACL', 'SETUSER', 'default']],
+  [
+    'addresses are in the configuration of the node',
+    ['SENTINEL', 'CONFIG', 'SET', 'announce-hostnames', 'no'],
+  ],
 ];
 
 for (const protocol of [2, 3] as const) {
@@ -302,6 +316,68 @@ describe('what differs on purpose differs still', () => {
   }
 });
 
+type Gaps = readonly (readonly [reason: string, names: RegExp])[];
+
+/** Every missing name has a reason, and every reason has a missing name. */
+function assertListed(missing: readonly string[], gaps: Gaps): void {
+  assert.deepEqual(
+    missing.filter((name) => !gaps.some(([, names]) => names.test(name))),
+    [],
+  );
+  for (const [reason, names] of gaps)
+    assert.ok(
+      missing.some((name) => names.test(name)),
+      `closed: ${reason}`,
+    );
+}
+
+async function namesIn(port: number, words: readonly string[], pattern: RegExp): Promise<readonly string[]> {
+  const names = (await exchange(port, [words])).match(pattern);
+  assert.ok(names !== null, `${words.join(' ')} names something`);
+  return names;
+}
+
+async function missingFields(words: readonly string[], pattern: RegExp): Promise<readonly string[]> {
+  const ours = await namesIn(listenerPort, words, pattern);
+  return (await namesIn(sentinelPort, words, pattern)).filter((name) => !ours.includes(name));
+}
+
+describe('all that a Sentinel has is here, or is listed', () => {
+  test('commands, of the Sentinel that comes with the servers under test', async () => {
+    const sentinel = await startRedis({ sentinel: true });
+    servers.push(sentinel);
+    const missing: string[] = [];
+    for (const name of await namesIn(sentinel.port, ['COMMAND', 'LIST'], /^[a-z][a-z|-]+/gm))
+      if (/^-ERR unknown/.test(await exchange(listenerPort, [name.split('|')]))) missing.push(name);
+    assertListed(missing, [
+      ['a node is stopped by a signal', /^shutdown$/],
+      ['users have no rules for single commands', /^acl\|(cat|dryrun|genpass|log)$/],
+      ['there are no keys', /^(command\|getkeys(andflags)?|client\|(caching|trackinginfo))$/],
+    ]);
+  });
+
+  test('fields of CLIENT LIST', async () => {
+    assert.deepEqual(await missingFields(['CLIENT', 'LIST'], /[a-z-]+(?==)/g), []);
+  });
+
+  test('fields of INFO', async () => {
+    assertListed(await missingFields(['INFO'], /^\w+(?=:)/gm), [
+      ['how Redis was built', /^(redis_(git|build)_|gcc_|monotonic_clock|\w+_api$)/],
+      [
+        'clients need no login, so they are not told how a node is installed',
+        /^(executable|config_file|process_supervised)$/,
+      ],
+      ["Redis' event loop", /hz$|^io_thread|buffer|timeout_table|(reads|writes)_processed|_main_thread$/],
+      ['there are no keys', /expire|evict|keyspace|defrag|tracking|^(lru|dump|migrate)_/],
+      [
+        'there are no replicas, clusters or child processes',
+        /_repl_|^sync_|cluster|shard|fork|_children$|^unexpected_error/,
+      ],
+      ['rates follow from the totals', /^instantaneous_/],
+    ]);
+  });
+});
+
 test('a master that is monitored at the listener becomes a group, slaves and all, and is removed as such', async () => {
   const master = await startRedis({ config: ['repl-diskless-sync-delay 0'] });
   servers.push(master);
@@ -315,12 +391,20 @@ test('a master that is monitored at the listener becomes a group, slaves and all
   const words = ['SENTINEL', 'MONITOR', 'stock', '127.0.0.1', String(master.port), '2'];
   const astray = await ask(...words.with(3, '::1'));
   assert.match(astray, /^\+OK\r\n-ERR brokerUnreachable: \[::1\]:/);
-  assert.equal(await ask(...words), '+OK\r\n+OK\r\n');
-  assert.equal(await ask(...words), '+OK\r\n-ERR Duplicate master name.\r\n');
-  const address = await eventually('its master is served', async () => {
-    const answer = await exchange(listenerPort, [['SENTINEL', 'GET-MASTER-ADDR-BY-NAME', 'stock']]);
-    return answer.startsWith('*2') && answer;
-  });
+  const tellAll = async (...told: readonly string[]): Promise<void> => {
+    const replies = ground.tier.nodes.map((node) =>
+      exchange(node.sentinelPort, [['AUTH', ground.tier.token], told]),
+    );
+    for (const reply of await Promise.all(replies)) assert.equal(reply, '+OK\r\n+OK\r\n', told.join(' '));
+  };
+  await tellAll(...words);
+  await tellAll('SENTINEL', 'SET', 'stock', 'quorum', '1', 'parallel-syncs', '3');
+  await tellAll(...words);
+  assert.equal(
+    await ask(...words.with(4, String(realMaster.port))),
+    '+OK\r\n-ERR Duplicate master name.\r\n',
+  );
+  const address = await ask('SENTINEL', 'GET-MASTER-ADDR-BY-NAME', 'stock');
   assert.ok(address.includes(`\r\n${master.port}\r\n`), address);
   const { replicas, policy } = await ground.group('stock');
   assert.deepEqual(
@@ -328,4 +412,7 @@ test('a master that is monitored at the listener becomes a group, slaves and all
     ['majority', `idc-b ${master.address}`, `idc-b ${slave.address}`],
   );
   assert.equal(await ask('SENTINEL', 'REMOVE', 'stock'), '+OK\r\n+OK\r\n');
+  assert.equal(await ask(...words.with(2, 'renamed')), '+OK\r\n+OK\r\n');
+  assert.equal((await ground.group('renamed')).replicas.length, 2);
+  await tellAll('SENTINEL', 'REMOVE', 'stock');
 });

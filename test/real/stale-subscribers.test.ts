@@ -106,7 +106,8 @@ describe('nodes that stand still', () => {
     for (const other of others) other.signal('SIGSTOP');
     try {
       await isSentAway(t, listener, stoppedMs);
-      await assert.rejects(listenTo(listenerOf(node)), /LOADING/);
+      // The servers prove the master, so a client that finds no other node may come back.
+      (await firstThatTakes([node])).close();
     } finally {
       for (const other of others) other.signal('SIGCONT');
     }
@@ -139,6 +140,8 @@ describe('a node that is cut off from the others', () => {
       others.map(({ name }) => name),
     );
     await isSentAway(t, listener, cutMs);
-    await hearsNextSwitch(ground, others, await firstThatTakes([node, ...others]));
+    const returned = await firstThatTakes([node]);
+    await hearsNextSwitch(ground, others, await firstThatTakes(others));
+    await eventually('the switch sends away who came back', () => returned.endedMs() !== null);
   });
 });

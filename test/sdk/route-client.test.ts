@@ -5,6 +5,7 @@ import { join } from 'node:path';
 import { after, afterEach, describe, test } from 'node:test';
 import type { RouteAnswer } from '../../src/contract/routes.ts';
 import { ownIdc, RouteClient } from '../../src/sdk/route-client.ts';
+import { PATIENCE_MS } from '../support/eventually.ts';
 import {
   allocationTo,
   type FakeAnswer,
@@ -46,6 +47,32 @@ describe('route client', () => {
       route(5, { stale: true, revision: { incarnation: 'new', index: 5, restoredEpoch: 60 } }),
     );
     assert.equal(await indexOf(client([restored, await node(route(900))])), 5);
+  });
+
+  test('under async a client keeps an unproven master that it uses, and does not begin to use one', async () => {
+    const doubtful = routeAnswer(5, [routeGroup('a', '127.0.0.1:7101', { masterProven: false })], {
+      stale: true,
+    });
+    const answers = [doubtful, doubtful, route(5), doubtful];
+    const lone = await startFakeNode(() => json(answers.shift()));
+    nodes.push(lone);
+    const asking = client([lone]);
+    for (const isWritable of [false, false, true, true]) {
+      await asking.refresh('orders');
+      assert.equal(asking.known('orders')?.groups[0]?.writable, isWritable);
+    }
+  });
+
+  test('a client that starts with a proven master does not wait for silent nodes', {
+    timeout: PATIENCE_MS,
+  }, async () => {
+    const proven = routeAnswer(5, [routeGroup('a', '127.0.0.1:7101', { masterProven: true })], {
+      stale: true,
+    });
+    assert.equal(
+      await indexOf(client([await node(proven), await node({ kind: 'silence' })], 2 * PATIENCE_MS)),
+      5,
+    );
   });
 
   test('any node will do, and the one that answered is asked first the next time', async () => {

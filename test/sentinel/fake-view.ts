@@ -1,8 +1,10 @@
 /** What commands see, without a connection: for tests that call them directly. */
+
 import { TokenBarrier } from '../../src/core/node/token-barrier.ts';
 import { clusterName, nodeName } from '../../src/core/primitives/identifiers.ts';
 import type { ListenerView } from '../../src/sentinel/commands/command.ts';
 import { GroupDirectory } from '../../src/sentinel/group-directory.ts';
+import { HeldReplies } from '../../src/sentinel/held-replies.ts';
 import { Sightings } from '../../src/sentinel/ports.ts';
 import type { Session } from '../../src/sentinel/users.ts';
 import { UserRegistry } from '../../src/sentinel/users.ts';
@@ -19,11 +21,13 @@ export function viewOf(node: FakeNode = fakeNode()): {
   const session: Session = {
     id: 1,
     address: '127.0.0.1:1',
+    localAddress: '127.0.0.1:26379',
     sinceMs: 0,
     protocol: 2,
     user: users.stranger,
     name: '',
     library: '',
+    libraryVersion: '',
     lastCommand: '',
     lastCommandMs: 0,
     channels: new Set(),
@@ -50,7 +54,11 @@ export function viewOf(node: FakeNode = fakeNode()): {
     tokenBarrier: new TokenBarrier(node),
     directory: new GroupDirectory(clusterName('default')),
     sightings: new Sightings(node, systemClock, self),
+    held: new HeldReplies(systemClock),
     startedMs: 0,
+    totals: { connections: 0, rejected: 0, commands: 0, errors: 0, bytesIn: 0, bytesOut: 0 },
+    pause: { untilMs: 0 },
+    mostConnections: () => 1,
     sessions: () => [session],
     end: () => undefined,
   };

@@ -3,6 +3,7 @@ import { describe, it, type TestContext } from 'node:test';
 import { epoch, nodeName, replicaId, siteName } from '../../src/core/primitives/identifiers.ts';
 import { LIMITS } from '../../src/core/primitives/limits.ts';
 import { accepted, refused } from '../../src/core/primitives/refusal.ts';
+import { PATIENCE_LEVEL } from '../../src/core/state/groups/settings.ts';
 import { keyOf, TOKEN } from '../http/fake-node.ts';
 import { NO_LOGIN, openListener } from './open-listener.ts';
 
@@ -257,22 +258,29 @@ describe('Sentinel listener: SENTINEL SET', () => {
     };
   };
 
-  it('commits how long a master may be silent, and takes what is so already', async (t) => {
+  it('sets the detection time while older nodes run, and accepts what pollux decides itself', async (t) => {
     const { node, set } = await asOperator(t);
     assert.equal(
-      await set('down-after-milliseconds', '2500', 'quorum', '2', 'parallel-syncs', '1'),
+      await set('down-after-milliseconds', '2500', 'quorum', '1', 'parallel-syncs', '5'),
       '+OK\r\n',
     );
     assert.equal(node.store.groups.get(keyOf('orders-a'))?.detectionMs, 2_500);
   });
 
+  it('sets the patience of the group, and shows it', async (t) => {
+    const { node, set, client } = await asOperator(t);
+    node.store.featureLevel = PATIENCE_LEVEL;
+    assert.equal(await set('down-after-milliseconds', '90000'), '+OK\r\n');
+    const group = node.store.groups.get(keyOf('orders-a'));
+    assert.deepEqual([group?.patienceMs, group?.detectionMs], [90_000, 1_000]);
+    const record = await (await client()).ask('SENTINEL', 'MASTER', 'orders-a');
+    assert.equal(fieldOf(record, 'down-after-milliseconds'), '90000');
+  });
+
   it('refuses all of it for one option that cannot be, and changes nothing', async (t) => {
     const { node, set } = await asOperator(t);
     for (const [words, refusal] of [
-      [
-        ['down-after-milliseconds', '2500', 'quorum', '1'],
-        /^-ERR 'quorum' is decided by pollux and is 2\r\n/,
-      ],
+      [['down-after-milliseconds', '2500', 'quorum', '0'], /^-ERR Invalid argument '0'/],
       [['down-after-milliseconds', '2500', 'auth-pass', 'x'], /^-ERR 'auth-pass' is not set here: passwords/],
       [['down-after-milliseconds', '0'], /^-ERR Invalid argument '0'/],
       [['nope', '1'], /^-ERR Unknown option or number of arguments for SENTINEL SET 'nope'/],

@@ -258,6 +258,7 @@ export class Context {
   forgetGroup(group: GroupKey): void {
     this.answerMove(this.runs.get(group)?.move ?? null, `${group} was removed`);
     this.runs.delete(group);
+    this.claims.release(group);
     this.alerts.dropGroup(group);
     this.vantages.keepOnly((ref) => ref.group !== group);
     this.watchingSinceMs.delete(group);
@@ -317,6 +318,9 @@ export function createPreflightClaims() {
         claims.delete(oldest);
       }
       return null;
+    },
+    release(group: GroupKey): void {
+      for (const [process, claim] of claims) if (claim.group === group) claims.delete(process);
     },
     clear: (): void => claims.clear(),
   };

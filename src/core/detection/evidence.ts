@@ -45,6 +45,8 @@ export type ServerReport = {
     readonly lastReceivedSecondsAgo: number;
   } | null;
   readonly connectedSlaves: number;
+  /** Master with a time fence: the slaves that count towards it. Older nodes send none. */
+  readonly goodSlaves?: number | undefined;
   /** Of Redis servers only. Nodes of 793f217 send none. */
   readonly traits?: ServerTraits | undefined;
   /** Epoch the server itself claims, for kinds of broker that carry one (HTTP); null for Redis. */
@@ -93,6 +95,8 @@ export type ProbeOutcome =
 export type Observation = {
   readonly ref: ReplicaRef;
   readonly fresh: boolean;
+  /** Only of a probe with `readsGrant`: the sync set that the server grants; null if none was read. */
+  readonly grantedVersion?: number | null | undefined;
   readonly outcome: ProbeOutcome;
 };
 

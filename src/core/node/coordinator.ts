@@ -40,6 +40,7 @@ import { type Command, type CommandType, groupOf } from '../state/command.ts';
 import { findGroup, isLostToOtherTier } from '../state/queries.ts';
 import type { BrokerGroup, MetadataState } from '../state/state.ts';
 import { handleRequest } from './client-requests.ts';
+import { Discovery } from './discovery.ts';
 import {
   announceGroup,
   evidenceRows,
@@ -84,6 +85,7 @@ const SWEEP_INTERVAL_MS = 20;
 const SHARE_INTERVAL_MS = 500;
 
 export class Coordinator {
+  readonly discovery: Discovery;
   readonly #context: Context;
   readonly #confirmations: ServerConfirmations;
   readonly #relay: Relay<string, RelayedAction>;
@@ -109,6 +111,7 @@ export class Coordinator {
       const group = findGroup(state(), subject.ref.group);
       if (group !== null) this.#reconcile(group, now);
     });
+    this.discovery = new Discovery(this.#context);
     this.#relay = new Relay(this.#context);
     this.#releases = createReleases(this.#context);
     this.#redisReleases = new RedisReleases(this.#context);
@@ -205,6 +208,7 @@ export class Coordinator {
       const group = findGroup(context.state(), key);
       if (removed !== null) this.#releases.removed(removed, now);
       if (removed !== null) releaseReaders(context, removed, now);
+      if (result.ok && command.type === 'group.activate') this.discovery.activated(key, now);
       if (result.ok) this.#announce(command.type, key, group, index);
       if (group !== null) this.#reconcile(group, now);
     }
@@ -252,6 +256,10 @@ export class Coordinator {
   }
 
   freshlyProbed(probeId: number, observation: Observation, now: Instant): CoordinatorEffect[] {
+    if (observation.grantedVersion !== undefined) {
+      this.discovery.grantRead(probeId, observation);
+      return [];
+    }
     const group = findGroup(this.#context.state(), observation.ref.group);
     if (group !== null) this.#context.evidenceStore.record(observation, now);
     this.#confirmations.probed(probeId, observation, now);

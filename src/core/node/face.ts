@@ -7,10 +7,17 @@ import type { AlertView, EvidenceRow } from '../context/alerts.ts';
 import type { TierEvent } from '../context/effects.ts';
 import type { BrokerRef } from '../context/messages.ts';
 import type { ClientReply, ClientRequest } from '../context/requests.ts';
-import { term as asTerm, type NodeName, type SiteName, type Term } from '../primitives/identifiers.ts';
+import {
+  term as asTerm,
+  type GroupKey,
+  type NodeName,
+  type SiteName,
+  type Term,
+} from '../primitives/identifiers.ts';
 import type { RaftStatus } from '../raft/types.ts';
 import type { BrokerEvidenceRow, BrokerHeard } from '../rocketmq-sets/evidence.ts';
 import type { MetadataState } from '../state/state.ts';
+import type { MasterStanding } from './discovery.ts';
 import type { NodeOptions } from './ports.ts';
 
 export type NodeStatus = {
@@ -34,6 +41,8 @@ export type NodeFace = {
   routesRevision(): number;
   /** False where this node cannot confirm that it is current: answers from it carry `stale: true`. */
   isCurrent(): boolean;
+  /** Whether clients may be told a master of this group, and which. */
+  masterStanding(group: GroupKey): MasterStanding;
   status(): NodeStatus;
   /** This node's own evidence (and, on the leader, the others'), newest per replica and vantage. */
   evidence(): readonly EvidenceRow[];

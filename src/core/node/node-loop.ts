@@ -14,7 +14,7 @@ import type { Asker, CoordinatorEffect } from '../context/effects.ts';
 import type { BrokerRef } from '../context/messages.ts';
 import type { ClientRequest } from '../context/requests.ts';
 import { assert, unreachable } from '../primitives/assert.ts';
-import { term as asTerm, type NodeName } from '../primitives/identifiers.ts';
+import { term as asTerm, type GroupKey, type NodeName } from '../primitives/identifiers.ts';
 import type { Instant } from '../primitives/instant.ts';
 import { LIMITS } from '../primitives/limits.ts';
 import { accepted, refused } from '../primitives/refusal.ts';
@@ -27,6 +27,7 @@ import type { MetadataState } from '../state/state.ts';
 import { lowestTerm } from '../state/tier/restore.ts';
 import { AppliedState } from './applied-state.ts';
 import { Coordinator } from './coordinator.ts';
+import type { MasterStanding } from './discovery.ts';
 import { type NodeStatus, nodeStatus } from './face.ts';
 import { Currency, LeaderWatch, mayDecide } from './leader-watch.ts';
 import { createPendingRequests, Outgoing, type PendingRequests, Proposals } from './pending-requests.ts';
@@ -207,6 +208,10 @@ export class NodeLoop {
     return this.#currency.isCurrent(this.#applied.state().appliedIndex, now.monotonicMs);
   }
 
+  masterStanding(group: GroupKey, now: Instant): MasterStanding {
+    return this.#coordinator.discovery.standingOf(group, this.isCurrent(now), now);
+  }
+
   status(now: Instant): NodeStatus {
     return nodeStatus(this.#options, this.#raft.status(), this.#leaderWatch.heardAgoMs(now.monotonicMs));
   }
@@ -296,6 +301,7 @@ export class NodeLoop {
     this.#giveWay(now);
     this.#askHowCurrent(now);
     this.#letInAgain(now);
+    this.#coordinator.discovery.tick(this.isCurrent(now), now);
     this.#perform(this.#coordinator.tick(now));
   }
 

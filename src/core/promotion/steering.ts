@@ -26,6 +26,8 @@ export type SteerTarget = ReplicaRef & {
   readonly address: string;
   /** Left out, it means version 1, as a leader of 793f217 does. */
   readonly accounts?: ServerAccounts | undefined;
+  /** Of a fresh probe: it reads only which sync set the server grants. */
+  readonly readsGrant?: true | undefined;
 };
 
 /** It refuses writes once fewer slaves than these have confirmed anything for so long, in whole seconds. */

@@ -194,6 +194,7 @@ const reportSchema = z.looseObject({
     })
     .nullable(),
   connectedSlaves: countSchema,
+  goodSlaves: countSchema.optional(),
   traits: z
     .looseObject({
       version: z.string(),

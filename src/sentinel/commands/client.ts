@@ -3,7 +3,7 @@
 import { LIMITS } from '../../core/primitives/limits.ts';
 import { bulk, error, integer, NULL_BULK, OK, printable, type Reply, verbatim } from '../reply.ts';
 import { type Session, subscriptionsOf } from '../users.ts';
-import { type Call, type Command, MANY, NO_PERMISSION, wrongNumber } from './command.ts';
+import { type Call, type Command, MANY, NO_PERMISSION, unknownSubcommand, wrongNumber } from './command.ts';
 
 /** Filters of CLIENT LIST and CLIENT KILL, as names and values. A client has to match all of them. */
 type ClientFilter = {
@@ -13,6 +13,8 @@ type ClientFilter = {
 };
 
 type Fits = ClientFilter['fits'];
+
+export const LONGEST_PAUSE_MS = 60_000;
 
 const SYNTAX = error('ERR syntax error');
 const isPositive = (text: string): boolean => /^[1-9]\d{0,18}$/.test(text);
@@ -25,6 +27,7 @@ function fitsType(type: string): Fits | Reply {
     case 'pubsub':
       return (session) => subscriptionsOf(session) > 0;
     case 'master':
+    case 'primary':
     case 'replica':
     case 'slave':
       return () => false;
@@ -40,6 +43,8 @@ function fitsOne(name: string, value: string): Fits | Reply {
       return (session) => String(session.id) === value;
     case 'addr':
       return (session) => session.address === value;
+    case 'laddr':
+      return (session) => session.localAddress === value;
     case 'type':
       return fitsType(value);
     case 'user':
@@ -108,6 +113,7 @@ const SUBCOMMANDS: Readonly<Record<string, Subcommand>> = {
     if (!isFitName(value))
       return error(`ERR ${attribute} cannot contain spaces, newlines or special characters.`);
     if (/name$/i.test(attribute)) session.library = value;
+    else session.libraryVersion = value;
     return OK;
   },
   info: ({ listener, session }) => verbatim(`${line(session, listener.clock.now().monotonicMs)}\n`),
@@ -124,6 +130,12 @@ const SUBCOMMANDS: Readonly<Record<string, Subcommand>> = {
     );
   },
   kill: (call, rest) => kill(call, rest),
+  pause: (call, rest) => pause(call, rest),
+  unpause: ({ listener, user }) => {
+    if (user.operator === null) return NO_PERMISSION;
+    listener.pause.untilMs = 0;
+    return OK;
+  },
   'no-evict': (_call, rest) => onOrOff(rest),
   'no-touch': (_call, rest) => onOrOff(rest),
   // Accepted, because no key here can change.
@@ -139,6 +151,23 @@ const SUBCOMMANDS: Readonly<Record<string, Subcommand>> = {
 
 const onOrOff = ([mode = '', ...more]: readonly string[]): Reply =>
   more.length === 0 && /^(on|off)$/i.test(mode) ? OK : error('ERR syntax error');
+
+/** Holds the commands of all but operators, who can end the pause. Nobody else writes here, so WRITE holds nothing. */
+function pause({ listener, user }: Call, [time, mode = 'all', ...more]: readonly string[]): Reply {
+  if (time === undefined || more.length > 0) return wrongNumber('client|pause');
+  if (!/^(all|write)$/i.test(mode)) return error('ERR CLIENT PAUSE mode must be WRITE or ALL');
+  if (!/^-?\d{1,15}$/.test(time)) return error('ERR timeout is not an integer or out of range');
+  if (Number(time) < 0) return error('ERR timeout is negative');
+  if (user.operator === null) return NO_PERMISSION;
+  if (Number(time) > LONGEST_PAUSE_MS)
+    return error(`ERR a pause may last ${LONGEST_PAUSE_MS} ms at this listener`);
+  if (/^all$/i.test(mode))
+    listener.pause.untilMs = Math.max(
+      listener.pause.untilMs,
+      listener.clock.now().monotonicMs + Number(time),
+    );
+  return OK;
+}
 
 /** By address alone, or by filters. A user who may only look cannot end the connections of others. */
 function kill(call: Call, rest: readonly string[]): Reply {
@@ -165,16 +194,23 @@ function line(session: Session, nowMs: number): string {
   return [
     `id=${session.id}`,
     `addr=${session.address}`,
+    `laddr=${session.localAddress}`,
+    'fd=-1',
     `name=${session.name}`,
     `age=${seconds(session.sinceMs)}`,
     `idle=${seconds(session.lastCommandMs)}`,
     `flags=${subscriptionsOf(session) > 0 ? 'P' : 'N'}`,
+    'db=0',
     `sub=${session.channels.size}`,
     `psub=${session.patterns.size}`,
+    // Parsers of client libraries expect these numbers. Buffers are not measured for each client.
+    'ssub=0 multi=-1 qbuf=0 qbuf-free=0 argv-mem=0 multi-mem=0 rbs=0 rbp=0 obl=0 oll=0 omem=0 tot-mem=0 events=r',
     `cmd=${session.lastCommand}`,
     `user=${printable(session.user?.name ?? '(none)')}`,
-    `lib-name=${session.library}`,
+    'redir=-1',
     `resp=${session.protocol}`,
+    `lib-name=${session.library}`,
+    `lib-ver=${session.libraryVersion}`,
   ].join(' ');
 }
 
@@ -186,8 +222,6 @@ export const client: Command = {
     const subcommand = Object.hasOwn(SUBCOMMANDS, name.toLowerCase())
       ? SUBCOMMANDS[name.toLowerCase()]
       : undefined;
-    return subcommand === undefined
-      ? error(`ERR unknown subcommand '${name.slice(0, 128)}'. Try CLIENT HELP.`)
-      : subcommand(call, rest);
+    return subcommand === undefined ? unknownSubcommand('CLIENT', name) : subcommand(call, rest);
   },
 };

@@ -1,8 +1,9 @@
 /** Every command of the listener by its name. */
 
+import { array, bulks, integer } from '../reply.ts';
 import { client } from './client.ts';
-import type { Command } from './command.ts';
-import { commandInfo, echo, info, ping, quit, reset, role, select } from './general.ts';
+import { type Command, MANY, unknownSubcommand } from './command.ts';
+import { echo, info, ping, quit, reset, role, select } from './general.ts';
 import { acl, auth, hello } from './login.ts';
 import {
   configuration,
@@ -27,12 +28,33 @@ import {
   myId,
   replicas,
   sentinels,
-  slaves,
 } from './sentinel-queries.ts';
 import { patternSubscribe, patternUnsubscribe, publish, subscribe, unsubscribe } from './subscriptions.ts';
 
 const byName = (commands: readonly Command[]): ReadonlyMap<string, Command> =>
   new Map(commands.map((command) => [command.name, command]));
+
+/** Clients ask for details to learn which words are keys. There are none here, and an empty reply says so. */
+const commandInfo: Command = {
+  name: 'command',
+  words: [0, MANY],
+  run: ({ words: [name = 'info'] }) => {
+    const names = [...COMMANDS.keys(), 'sentinel'];
+    switch (name.toLowerCase()) {
+      case 'count':
+        return integer(names.length);
+      case 'list':
+        return bulks([...names, ...SUBCOMMANDS.keys()]);
+      case 'docs':
+      case 'info':
+        return array([]);
+      case 'help':
+        return bulks(['COMMAND COUNT, DOCS, INFO, LIST']);
+      default:
+        return unknownSubcommand('COMMAND', name);
+    }
+  },
+};
 
 export const COMMANDS = byName([
   acl,
@@ -76,5 +98,10 @@ export const SUBCOMMANDS = byName([
   sentinels,
   set,
   simulateFailure,
-  slaves,
+  { ...replicas, name: 'sentinel|slaves' },
+  // Valkey's names.
+  { ...getMasterAddress, name: 'sentinel|get-primary-addr-by-name' },
+  { ...isMasterDownByAddress, name: 'sentinel|is-primary-down-by-addr' },
+  { ...master, name: 'sentinel|primary' },
+  { ...masters, name: 'sentinel|primaries' },
 ]);

@@ -2,12 +2,14 @@
  * What a command is, and what all commands share. A command changes only its own client's session, and submits any
  * other change to the node.
  */
+
 import type { NodeFace } from '../../core/node/face.ts';
 import type { ClockPort } from '../../core/node/ports.ts';
 import type { TokenBarrier } from '../../core/node/token-barrier.ts';
 import type { Refusal } from '../../core/primitives/refusal.ts';
 import type { BrokerGroup } from '../../core/state/state.ts';
 import type { GroupDirectory } from '../group-directory.ts';
+import type { HeldReplies } from '../held-replies.ts';
 import type { SentinelListenerOptions, SentinelListenerPorts, Sightings } from '../ports.ts';
 import { error, type Reply } from '../reply.ts';
 import type { SentinelUser, Session, UserRegistry } from '../users.ts';
@@ -24,7 +26,20 @@ export type ListenerView = {
   readonly tokenBarrier: TokenBarrier;
   readonly directory: GroupDirectory;
   readonly sightings: Sightings;
+  readonly held: HeldReplies;
   readonly startedMs: number;
+  /** Since the start, for INFO. */
+  readonly totals: {
+    connections: number;
+    rejected: number;
+    commands: number;
+    errors: number;
+    bytesIn: number;
+    bytesOut: number;
+  };
+  /** Set by CLIENT PAUSE. */
+  readonly pause: { untilMs: number };
+  readonly mostConnections: () => number;
   /** Number of clients at this moment. */
   readonly sessions: () => Iterable<Session>;
   /** Ends another client's connection. */
@@ -59,30 +74,33 @@ export const wrongNumber = (command: string): Reply =>
   error(`ERR wrong number of arguments for '${command}' command`);
 
 export const NO_PERMISSION = error(
-  'NOPERM this changes something; AUTH with an operator token as the password first',
+  'NOPERM this changes something; send AUTH <operator token> first, or run redis-cli with REDISCLI_AUTH set to the token that the pollux command uses',
 );
 
-/**
- * Answers only while this node can confirm that its state is current. Otherwise it replies with an error and closes
- * the connection. A remembered address could lead a client to a deposed master, and some clients use the fastest
- * answer. All clients take `LOADING` as "ask another one". HELLO and subscriptions are refused for the same reason.
- */
+/** All clients take `LOADING` as "ask another one". A remembered address could lead them to a deposed master. */
 export const NOT_CURRENT = error('LOADING this node cannot confirm that it is current; ask another one');
 
+/** The connection ends after this reply. */
+export function sendAway({ session }: Call, reply: Reply): Reply {
+  session.isEnding = true;
+  return reply;
+}
+
+/** For commands that need the other nodes. */
 export const whileCurrent =
   (run: Command['run']): Command['run'] =>
-  (call: Call): Reply | Promise<Reply> => {
-    if (call.listener.face.isCurrent()) return run(call);
-    call.session.isEnding = true;
-    return NOT_CURRENT;
-  };
+  (call) =>
+    call.listener.face.isCurrent() ? run(call) : sendAway(call, NOT_CURRENT);
+
+export const unknownSubcommand = (command: string, name: string): Reply =>
+  error(`ERR unknown subcommand '${name.slice(0, 128)}'. Try ${command} HELP.`);
 
 /** A refusal of the node as an error line. Its stable code is the second word. */
 export const refusedBy = ({ code, message }: Refusal): Reply => error(`ERR ${code}: ${message}`);
 
-/** The group that the first word names, if this user may see it. */
 export const NO_SUCH_MASTER = error('ERR No such master with that name');
 
+/** The group that the first word names, if this user may see it. */
 export const namedGroup = ({ listener, user, words: [name = ''] }: Call): BrokerGroup | null =>
   listener.directory.find(listener.face.state(), user, name);
 

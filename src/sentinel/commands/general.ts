@@ -1,10 +1,13 @@
-/** Commands that any Redis server has: INFO, PING, ECHO, QUIT, SELECT, ROLE, RESET and COMMAND. */
+/** Commands that any Redis server has: INFO, PING, ECHO, QUIT, SELECT, ROLE and RESET. */
+import { machine, release, type } from 'node:os';
+import { splitAddress } from '../../core/primitives/address.ts';
 import { addressOf, slavesOf } from '../group-directory.ts';
 import { nodeId } from '../ports.ts';
 import { isMasterDown, lastMaster } from '../records.ts';
-import { array, bulk, bulks, error, OK, simple } from '../reply.ts';
+import { array, bulk, bulks, OK, simple } from '../reply.ts';
 import { subscriptionsOf } from '../users.ts';
-import { type Call, type Command, MANY, SERVER_VERSION, whileCurrent } from './command.ts';
+import { type Call, type Command, MANY, SERVER_VERSION } from './command.ts';
+import { shownGroups, whileOfUse } from './discovery.ts';
 
 type Lines = readonly (readonly [string, string | number])[];
 
@@ -18,7 +21,12 @@ const SECTIONS: Readonly<Record<string, (call: Call) => Lines>> = {
     return [
       ['redis_version', SERVER_VERSION],
       ['redis_mode', 'sentinel'],
+      ['os', `${type()} ${release()} ${machine()}`],
+      ['arch_bits', /64|s390x/.test(process.arch) ? 64 : 32],
+      ['process_id', process.pid],
       ['run_id', nodeId(listener.face.state().tierId ?? '', listener.options.self)],
+      ['tcp_port', splitAddress(call.session.localAddress).port],
+      ['server_time_usec', Math.round(listener.clock.now().wallMs * 1_000)],
       ['uptime_in_seconds', uptimeSeconds(call)],
       ['uptime_in_days', Math.floor(uptimeSeconds(call) / 86_400)],
       ['pollux_version', listener.options.version],
@@ -31,7 +39,24 @@ const SECTIONS: Readonly<Record<string, (call: Call) => Lines>> = {
     const sessions = [...listener.sessions()];
     return [
       ['connected_clients', sessions.length],
+      ['maxclients', listener.mostConnections()],
+      ['blocked_clients', 0],
       ['pubsub_clients', sessions.filter((session) => subscriptionsOf(session) > 0).length],
+    ];
+  },
+  stats: ({ listener: { totals, sessions, face } }) => {
+    const distinct = (kind: 'channels' | 'patterns'): number =>
+      new Set([...sessions()].flatMap((session) => [...session[kind]])).size;
+    return [
+      ['total_connections_received', totals.connections],
+      ['total_commands_processed', totals.commands],
+      ['total_net_input_bytes', totals.bytesIn],
+      ['total_net_output_bytes', totals.bytesOut],
+      ['rejected_connections', totals.rejected],
+      ['pubsub_channels', distinct('channels')],
+      ['pubsub_patterns', distinct('patterns')],
+      ['total_error_replies', totals.errors],
+      ['pollux_applied_index', face.status().appliedIndex],
     ];
   },
   cpu: () => {
@@ -41,13 +66,12 @@ const SECTIONS: Readonly<Record<string, (call: Call) => Lines>> = {
       ['used_cpu_user', (user / 1e6).toFixed(6)],
     ];
   },
-  stats: ({ listener }) => [['pollux_applied_index', listener.face.status().appliedIndex]],
   sentinel: (call) => sentinelLines(call),
 };
 
-function sentinelLines({ listener, user }: Call): Lines {
-  const state = listener.face.state();
-  const groups = listener.directory.list(state, user);
+function sentinelLines(call: Call): Lines {
+  const { listener, user } = call;
+  const groups = shownGroups(call);
   return [
     ['sentinel_masters', groups.length],
     ['sentinel_tilt', 0],
@@ -74,7 +98,7 @@ function sentinelLines({ listener, user }: Call): Lines {
 export const info: Command = {
   name: 'info',
   words: [0, MANY],
-  run: whileCurrent((call) => {
+  run: whileOfUse((call) => {
     const wanted = call.words.map((word) => word.toLowerCase());
     const all = wanted.length === 0 || wanted.some((word) => ['all', 'default', 'everything'].includes(word));
     const parts = Object.entries(SECTIONS)
@@ -125,9 +149,9 @@ export const select: Command = { name: 'select', words: [1, 1], run: () => OK };
 export const role: Command = {
   name: 'role',
   words: [0, 0],
-  run: whileCurrent(({ listener, user }) => {
-    const groups = listener.directory.list(listener.face.state(), user);
-    return array([bulk('sentinel'), bulks(groups.map((group) => listener.directory.nameOf(group)))]);
+  run: whileOfUse((call) => {
+    const names = shownGroups(call).map((group) => call.listener.directory.nameOf(group));
+    return array([bulk('sentinel'), bulks(names)]);
   }),
 };
 
@@ -145,17 +169,4 @@ export const reset: Command = {
     session.user = listener.users.stranger;
     return simple('RESET');
   },
-};
-
-/**
- * Clients send COMMAND to learn which words are keys. There are none here, and an empty reply says so. redis-cli uses
- * the reply for its help, and works without it.
- */
-export const commandInfo: Command = {
-  name: 'command',
-  words: [0, MANY],
-  run: ({ words: [name] }) =>
-    name === undefined || /^(docs|info|list)$/i.test(name)
-      ? array([])
-      : error(`ERR unknown subcommand '${name.slice(0, 128)}'. Try COMMAND HELP.`),
 };

@@ -1,8 +1,10 @@
 /** AUTH, HELLO and ACL: who a client is, and which protocol it speaks. */
-import { array, bulk, error, integer, OK, type Protocol, type Reply } from '../reply.ts';
+
+import { array, bulk, bulks, error, integer, OK, type Protocol, type Reply } from '../reply.ts';
 import { DEFAULT_USER } from '../users.ts';
 import { isFitName, UNFIT_NAME } from './client.ts';
-import { type Call, type Command, MANY, SERVER_VERSION, whileCurrent } from './command.ts';
+import { type Call, type Command, MANY, SERVER_VERSION, unknownSubcommand } from './command.ts';
+import { whileOfUse } from './discovery.ts';
 
 const WRONG_PASSWORD = error('WRONGPASS invalid username-password pair or user is disabled.');
 
@@ -72,8 +74,7 @@ export const hello: Command = {
   name: 'hello',
   words: [0, MANY],
   needsLogin: false,
-  // Some clients stay with the first Sentinel that greets them, even if it refuses them later.
-  run: whileCurrent((call) => {
+  run: (call) => {
     const { session, words } = call;
     const [version, ...options] = words;
     if (version !== undefined && !/^-?\d{1,9}$/.test(version)) {
@@ -82,12 +83,18 @@ export const hello: Command = {
     if (version !== undefined && version !== '2' && version !== '3') return NO_PROTOCOL;
     const wishes = wishesOf(options);
     if ('kind' in wishes) return wishes;
-    if (wishes.user !== null && logIn(call, ...wishes.user) !== null) return WRONG_PASSWORD;
+    if (wishes.user !== null && logIn(call, ...wishes.user) !== null) {
+      // The password may be a token that this node has not heard of.
+      return whileOfUse(() => WRONG_PASSWORD)(call);
+    }
     if (session.user === null) return NO_LOGIN;
-    if (version !== undefined) session.protocol = version === '3' ? 3 : 2;
-    if (wishes.name !== null) session.name = wishes.name;
-    return greeting(call, session.protocol);
-  }),
+    // Some clients stay with the first Sentinel that greets them, even if it refuses them later.
+    return whileOfUse(() => {
+      if (version !== undefined) session.protocol = version === '3' ? 3 : 2;
+      if (wishes.name !== null) session.name = wishes.name;
+      return greeting(call, session.protocol);
+    })({ ...call, user: session.user });
+  },
 };
 
 const greeting = ({ session }: Call, protocol: Protocol): Reply => ({
@@ -102,12 +109,33 @@ const greeting = ({ session }: Call, protocol: Protocol): Reply => ({
   ],
 });
 
-/** Only ACL WHOAMI exists, because the node's configuration defines the users. */
+const USERS_ARE_CONFIGURED = error(
+  "ERR the users of this listener are set under sentinel.users in each node's configuration",
+);
+
+/** Operators see all users, and other users see themselves. No hash of a password is shown. */
 export const acl: Command = {
   name: 'acl',
   words: [1, MANY],
-  run: ({ user, words: [name = ''] }) =>
-    name.toLowerCase() === 'whoami'
-      ? bulk(user.name)
-      : error(`ERR unknown subcommand '${name.slice(0, 128)}'. Try ACL HELP.`),
+  run: ({ listener, user, words: [name = ''] }) => {
+    const visible = listener.users.list().filter((one) => user.operator !== null || one.name === user.name);
+    switch (name.toLowerCase()) {
+      case 'whoami':
+        return bulk(user.name);
+      case 'users':
+        return bulks(visible.map((one) => one.name));
+      case 'list':
+        return bulks(visible.map((one) => `user ${one.name} on ${one.isOpen ? 'nopass ' : ''}~* &* +@all`));
+      case 'help':
+        return bulks(['ACL LIST, USERS, WHOAMI']);
+      case 'setuser':
+      case 'getuser':
+      case 'deluser':
+      case 'load':
+      case 'save':
+        return USERS_ARE_CONFIGURED;
+      default:
+        return unknownSubcommand('ACL', name);
+    }
+  },
 };

@@ -2,11 +2,11 @@
 import { isIP } from 'node:net';
 import { type AdoptionTerms, declarationOf, placeServers } from '../../core/adoption/course.ts';
 import { isLoopback } from '../../core/adoption/survey.ts';
-import { clusterName, type GroupName, groupName } from '../../core/primitives/identifiers.ts';
+import { clusterName, type GroupName, groupKey, groupName } from '../../core/primitives/identifiers.ts';
 import { GROUP_DEFAULTS, LIMITS } from '../../core/primitives/limits.ts';
-import { changeOf } from '../../core/state/groups/settings.ts';
+import { changeOf, PATIENCE_LEVEL } from '../../core/state/groups/settings.ts';
+import type { BrokerGroup } from '../../core/state/state.ts';
 import { matchesGlob } from '../glob.ts';
-import { FAILOVER_TIMEOUT_MS, PARALLEL_SYNCS, quorumOf } from '../records.ts';
 import { array, bulks, error, integer, OK, type Reply, record } from '../reply.ts';
 import {
   type Call,
@@ -22,6 +22,10 @@ import {
 
 const DUPLICATE = error('ERR Duplicate master name.');
 const LARGEST_PORT = 65_535;
+/** MONITOR and REMOVE wait this long for their work on the servers, so that a script can go on with its next line. */
+const TAKES_EFFECT_MS = 5_000;
+/** A refused MONITOR waits this long for the same one at another node, which may have been in its way. */
+const RIVAL_MONITOR_MS = 1_000;
 
 /** Digits without a sign except `-`, in 64 bits, as Redis reads numbers; null for anything else. */
 function integerIn(text: string): number | null {
@@ -92,6 +96,27 @@ async function declare(call: Call, named: Named, master: string, by: string): Pr
   return isTaken ? DUPLICATE : refusedBy(reply.refusal);
 }
 
+const hasServer = (group: BrokerGroup, address: string): boolean =>
+  !group.watchOnly && group.replicas.some(({ endpoints }) => Object.values(endpoints).includes(address));
+
+/** Setup scripts tell every Sentinel, in turn or at once. All nodes share the group, so each of them says OK. */
+async function declareOnce(call: Call, named: Named, master: string, by: string): Promise<Reply> {
+  const { face, held } = call.listener;
+  const key = groupKey(named.cluster, named.name);
+  const declared = (): BrokerGroup | undefined => face.state().groups.get(key);
+  const reply = declared() === undefined ? await declare(call, named, master, by) : DUPLICATE;
+  if (reply !== OK) {
+    await held.until(() => declared() !== undefined, RIVAL_MONITOR_MS);
+    const group = declared();
+    if (group === undefined || !hasServer(group, master)) return reply;
+  }
+  await held.until(
+    () => declared()?.master !== null && face.masterStanding(key).kind !== 'awaitsSlaves',
+    TAKES_EFFECT_MS,
+  );
+  return OK;
+}
+
 /**
  * SENTINEL MONITOR declares a group from the address of its master, whose INFO names the slaves. The group passes the
  * same preflight as any other, which takes a moment. Errors have the order and the words of a Sentinel. The quorum is
@@ -104,13 +129,15 @@ export const monitor: Command = {
     const { user, words } = call;
     const wrong = wrongWords(words);
     if (wrong !== null) return wrong;
-    if (namedGroup(call) !== null) return DUPLICATE;
-    if (user.operator === null) return NO_PERMISSION;
     const [text = '', ip = '', port = ''] = words;
-    const named = nameIn(call, text);
+    const address = `${isIP(ip) === 6 ? `[${ip}]` : ip}:${port}`;
+    const known = namedGroup(call);
+    if (known !== null && !hasServer(known, address)) return DUPLICATE;
+    if (user.operator === null) return NO_PERMISSION;
+    const named = known ?? nameIn(call, text);
     if (named === null)
       return error('ERR invalidRequest: a group has a name of letters, digits, dot, _ and -.');
-    return declare(call, named, `${isIP(ip) === 6 ? `[${ip}]` : ip}:${port}`, user.operator);
+    return declareOnce(call, named, address, user.operator);
   }),
 };
 
@@ -122,40 +149,36 @@ const ELSEWHERE: Readonly<Record<string, string>> = {
   'client-reconfig-script': 'nodes run no scripts; subscribe to +switch-master',
   'rename-command': 'managed servers keep the names of their commands',
   'master-reboot-down-after-period': 'a restarted master is fenced and never waited for',
+  'primary-reboot-down-after-period': 'a restarted master is fenced and never waited for',
 };
 
-type Wish = { readonly detectionMs: number | null };
+/** pollux decides these itself. Setup scripts set them, so any valid value is accepted, without effect. */
+const DECIDED: ReadonlySet<string> = new Set(['quorum', 'failover-timeout', 'parallel-syncs']);
 
-function wishOf({ listener }: Call, options: readonly string[]): Wish | Reply {
-  const decided: Readonly<Record<string, number>> = {
-    quorum: quorumOf(listener.options.nodes),
-    'failover-timeout': FAILOVER_TIMEOUT_MS,
-    'parallel-syncs': PARALLEL_SYNCS,
-  };
-  let detectionMs: number | null = null;
+type Wish = { readonly downAfterMs: number | null };
+
+function wishOf(options: readonly string[]): Wish | Reply {
+  let downAfterMs: number | null = null;
   for (let at = 0; at < options.length; at += 2) {
     const name = (options[at] ?? '').toLowerCase();
     const value = options[at + 1];
     if (value !== undefined && Object.hasOwn(ELSEWHERE, name)) {
       return error(`ERR '${name}' is not set here: ${ELSEWHERE[name]}`);
     }
-    const known = name === 'down-after-milliseconds' || Object.hasOwn(decided, name);
+    const known = name === 'down-after-milliseconds' || DECIDED.has(name);
     if (value === undefined || !known) {
       return error(`ERR Unknown option or number of arguments for SENTINEL SET '${options[at] ?? ''}'`);
     }
     const number = /^\d{1,15}$/.test(value) ? Number(value) : 0;
     if (number <= 0) return error(`ERR Invalid argument '${value}' for SENTINEL SET '${name}'`);
-    if (name === 'down-after-milliseconds') detectionMs = number;
-    else if (number !== decided[name])
-      return error(`ERR '${name}' is decided by pollux and is ${decided[name]}`);
+    if (name === 'down-after-milliseconds') downAfterMs = number;
   }
-  return { detectionMs };
+  return { downAfterMs };
 }
 
 /**
- * SENTINEL SET commits `down-after-milliseconds`, the only setting that a group has here. Settings that pollux
- * decides itself are accepted with their present value, so that a script which sets everything works. Nothing is
- * changed unless all options are valid.
+ * SENTINEL SET commits `down-after-milliseconds` as the group's patience. While older nodes know no patience, it is the
+ * detection time. Nothing is changed unless all options are valid.
  */
 export const set: Command = {
   name: 'sentinel|set',
@@ -165,15 +188,16 @@ export const set: Command = {
     const group = namedGroup(call);
     if (group === null) return NO_SUCH_MASTER;
     if (user.operator === null) return NO_PERMISSION;
-    const wish = wishOf(call, words.slice(1));
+    const wish = wishOf(words.slice(1));
     if ('kind' in wish) return wish;
-    if (wish.detectionMs === null) return OK;
+    if (wish.downAfterMs === null) return OK;
+    const setting = listener.face.state().featureLevel >= PATIENCE_LEVEL ? 'patienceMs' : 'detectionMs';
     const reply = await listener.face.submit({
       type: 'propose',
       command: {
         type: 'group.set',
         key: group.key,
-        ...changeOf({ detectionMs: wish.detectionMs }),
+        ...changeOf({ [setting]: wish.downAfterMs }),
         by: user.operator,
         wallMs: listener.clock.now().wallMs,
       },
@@ -182,17 +206,28 @@ export const set: Command = {
   }),
 };
 
-/** SENTINEL REMOVE releases the group. Its servers run on as ordinary ones. */
+/** The history outlives a group. */
+function wasRemoved(call: Call): boolean {
+  const named = nameIn(call, call.words[0] ?? '');
+  if (named === null) return false;
+  const key = groupKey(named.cluster, named.name);
+  const { groups, history } = call.listener.face.state();
+  return !groups.has(key) && history.some(({ group }) => group === key);
+}
+
+/** SENTINEL REMOVE releases the group. Its servers run on as ordinary ones. Like MONITOR, it may be told to every node. */
 export const remove: Command = {
   name: 'sentinel|remove',
   words: [1, 1],
   run: whileCurrent(async (call) => {
     const { listener, user } = call;
     const group = namedGroup(call);
-    if (group === null) return NO_SUCH_MASTER;
+    if (group === null) return user.operator !== null && wasRemoved(call) ? OK : NO_SUCH_MASTER;
     if (user.operator === null) return NO_PERMISSION;
     const reply = await listener.face.submit({ type: 'removeGroup', group: group.key, by: user.operator });
-    return reply.ok ? OK : refusedBy(reply.refusal);
+    if (!reply.ok && reply.refusal.code !== 'unknownGroup') return refusedBy(reply.refusal);
+    await listener.held.until(() => !listener.face.state().releases.has(group.key), TAKES_EFFECT_MS);
+    return OK;
   }),
 };
 
@@ -257,12 +292,26 @@ const SETTINGS = [
   ['sentinel-pass', ''],
 ] as const;
 
+/** Accepts the values that hold already, as `resolve-hostnames yes` in a setup script. */
+function setConfiguration(words: readonly string[]): Reply {
+  if (words.length === 0 || words.length % 2 === 1) return wrongNumber('sentinel|config');
+  for (let at = 0; at < words.length; at += 2) {
+    const [name = '', value = ''] = words.slice(at, at + 2);
+    const present = SETTINGS.find(([known]) => known === name.toLowerCase())?.[1];
+    if (present === undefined) return error(`ERR Invalid argument '${name}' to SENTINEL CONFIG SET`);
+    if (value.toLowerCase() !== present)
+      return error(
+        `ERR '${name}' is not set here: addresses and logins are in the configuration of the nodes`,
+      );
+  }
+  return OK;
+}
+
 export const configuration: Command = {
   name: 'sentinel|config',
   words: [1, MANY],
   run: ({ words: [what = '', ...patterns] }) => {
-    if (what.toLowerCase() === 'set')
-      return error('ERR not set here: these are in the configuration of the node');
+    if (what.toLowerCase() === 'set') return setConfiguration(patterns);
     if (what.toLowerCase() !== 'get') return error('ERR Only SENTINEL CONFIG GET / SET are supported.');
     if (patterns.length === 0) return wrongNumber('sentinel|config');
     return record(

@@ -17,15 +17,11 @@ import {
   record,
   simple,
 } from '../reply.ts';
-import {
-  type Call,
-  type Command,
-  MANY,
-  NO_SUCH_MASTER,
-  namedGroup,
-  refusedBy,
-  whileCurrent,
-} from './command.ts';
+import { type Call, type Command, MANY, NO_SUCH_MASTER, namedGroup, refusedBy, sendAway } from './command.ts';
+import { aboutGroup, afterSwitch, shownGroups, whileOfUse } from './discovery.ts';
+
+const awaitsSlaves = ({ face }: Call['listener'], { key }: BrokerGroup): boolean =>
+  face.masterStanding(key).kind === 'awaitsSlaves';
 
 const recordOf = ({ listener, user }: Call, group: BrokerGroup): Reply =>
   record(
@@ -33,6 +29,7 @@ const recordOf = ({ listener, user }: Call, group: BrokerGroup): Reply =>
       name: listener.directory.nameOf(group),
       group,
       sighting: listener.sightings.of(group.key, lastMaster(group).id),
+      awaitsSlaves: awaitsSlaves(listener, group),
       slaves: slavesOf(group, user).length,
       nodes: listener.options.nodes,
       listeners: listener.options.peers.length,
@@ -42,19 +39,22 @@ const recordOf = ({ listener, user }: Call, group: BrokerGroup): Reply =>
 export const master: Command = {
   name: 'sentinel|master',
   words: [1, 1],
-  run: whileCurrent((call) => {
-    const group = namedGroup(call);
-    return group === null ? NO_SUCH_MASTER : recordOf(call, group);
-  }),
+  run: afterSwitch(namedGroup, aboutGroup(NO_SUCH_MASTER, recordOf)),
 };
+
+/** A list of several groups is not held, because the clients of all other groups would wait too. */
+function onlyGroup({ listener, user }: Call): BrokerGroup | null {
+  const [only = null, another] = listener.directory.list(listener.face.state(), user);
+  return another === undefined ? only : null;
+}
 
 export const masters: Command = {
   name: 'sentinel|masters',
   words: [0, 0],
-  run: whileCurrent((call) => {
-    const groups = call.listener.directory.list(call.listener.face.state(), call.user);
-    return array(groups.map((group) => recordOf(call, group)));
-  }),
+  run: afterSwitch(
+    onlyGroup,
+    whileOfUse((call) => array(shownGroups(call).map((group) => recordOf(call, group)))),
+  ),
 };
 
 /** A group is replaced when it changes, so the reply for each object is made once. */
@@ -69,43 +69,39 @@ function answerOf(group: BrokerGroup): Reply {
   return answer;
 }
 
+const NOT_WRITABLE_YET = error('LOADING the new master waits for its slaves; ask again');
+
 /**
- * While a reign ends or begins this is the last master's address, because some clients cannot start without one. That
+ * While a failover stands still this is the last master's address, because some clients cannot start without one. That
  * server is fenced by then and accepts no writes.
  */
 export const getMasterAddress: Command = {
   name: 'sentinel|get-master-addr-by-name',
   words: [1, 1],
-  run: whileCurrent((call) => {
-    const group = namedGroup(call);
-    return group === null ? NULL_ARRAY : answerOf(group);
-  }),
+  run: afterSwitch(
+    namedGroup,
+    aboutGroup(NULL_ARRAY, (call, group) =>
+      awaitsSlaves(call.listener, group) ? sendAway(call, NOT_WRITABLE_YET) : answerOf(group),
+    ),
+  ),
 };
 
-/** SENTINEL REPLICAS, and its older name SLAVES. */
-const listing = (name: string): Command => ({
-  name: `sentinel|${name}`,
+export const replicas: Command = {
+  name: 'sentinel|replicas',
   words: [1, 1],
-  run: whileCurrent((call) => {
-    const { listener, user } = call;
-    const group = namedGroup(call);
-    if (group === null) return NO_SUCH_MASTER;
+  run: aboutGroup(NO_SUCH_MASTER, ({ listener, user }, group) => {
     const records = slavesOf(group, user).map((slave) =>
       record(slaveRecord(group, slave, listener.sightings.of(group.key, slave.id))),
     );
     return array(records);
   }),
-});
-
-export const replicas = listing('replicas');
-export const slaves = listing('slaves');
+};
 
 /** SENTINEL SENTINELS lists the listeners of the other nodes. */
 export const sentinels: Command = {
   name: 'sentinel|sentinels',
   words: [1, 1],
-  run: whileCurrent((call) => {
-    if (namedGroup(call) === null) return NO_SUCH_MASTER;
+  run: aboutGroup(NO_SUCH_MASTER, (call) => {
     const { options, face } = call.listener;
     const tierId = face.state().tierId ?? '';
     const others = options.peers.filter(({ node }) => node !== options.self);
@@ -120,15 +116,15 @@ export const sentinels: Command = {
 export const checkQuorum: Command = {
   name: 'sentinel|ckquorum',
   words: [1, 1],
-  run: whileCurrent(async (call) => {
+  run: whileOfUse(async (call) => {
     const group = namedGroup(call);
     if (group === null) return NO_SUCH_MASTER;
     const { options, face } = call.listener;
     const usable = options.peers.filter(
       ({ node }) => node === options.self || options.isConnected(node),
     ).length;
-    const reply = await face.submit({ type: 'assess', group: group.key });
-    if (!reply.ok && reply.refusal.code === 'noLeader') {
+    const reply = face.isCurrent() ? await face.submit({ type: 'assess', group: group.key }) : null;
+    if (reply === null || (!reply.ok && reply.refusal.code === 'noLeader')) {
       return error(
         `NOQUORUM ${usable} usable Sentinels. Not enough available Sentinels to reach the majority and authorize a failover`,
       );
@@ -146,7 +142,7 @@ export const checkQuorum: Command = {
 export const isMasterDownByAddress: Command = {
   name: 'sentinel|is-master-down-by-addr',
   words: [4, 4],
-  run: whileCurrent(({ listener, user, words: [host, port, requestEpoch = ''] }) => {
+  run: whileOfUse(({ listener, user, words: [host, port, requestEpoch = ''] }) => {
     if (!/^-?\d{1,18}$/.test(requestEpoch)) return error('ERR value is not an integer or out of range');
     const group = listener.directory.list(listener.face.state(), user).find((candidate) => {
       const address = addressOf(lastMaster(candidate));
@@ -163,7 +159,7 @@ export const isMasterDownByAddress: Command = {
 export const infoCache: Command = {
   name: 'sentinel|info-cache',
   words: [0, MANY],
-  run: whileCurrent(({ listener, user, words }) => {
+  run: whileOfUse(({ listener, user, words }) => {
     const groups = listener.directory.list(listener.face.state(), user);
     const names = groups.map((group) => listener.directory.nameOf(group));
     const shown = names.filter((name) => words.length === 0 || words.includes(name));

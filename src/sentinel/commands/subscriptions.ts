@@ -2,10 +2,12 @@
  * SUBSCRIBE, PSUBSCRIBE and their opposites, with one reply for each channel and the number of subscriptions left,
  * and PUBLISH.
  */
+
 import { LIMITS } from '../../core/primitives/limits.ts';
 import { bulk, error, integer, NULL_BULK, type Reply } from '../reply.ts';
 import { type Session, subscriptionsOf } from '../users.ts';
-import { type Command, MANY, whileCurrent } from './command.ts';
+import { type Command, MANY } from './command.ts';
+import { whileOfUse } from './discovery.ts';
 
 type Kind = 'channels' | 'patterns';
 
@@ -18,8 +20,8 @@ const subscribing = (name: string, kind: Kind): Command => ({
   name,
   words: [1, MANY],
   whileSubscribed: true,
-  // A node that is cut off hears of no switch, so its subscribers would wait for nothing.
-  run: whileCurrent(({ session, words }) => {
+  // Some clients cannot start without a subscription. `StaleWatch` ends it where this node may miss a switch.
+  run: whileOfUse(({ session, words }) => {
     if (words.some((word) => word.length > LIMITS.sentinelNameCharacters)) {
       return error(
         `ERR a channel or pattern may have ${LIMITS.sentinelNameCharacters} characters at this listener`,

@@ -9,6 +9,7 @@ import { isAnnounced } from '../../core/state/groups/server-notes.ts';
 import { findReplica, isCaughtUp, masterOf } from '../../core/state/queries.ts';
 import type { BrokerGroup, FencingReason, GroupPhase, Replica } from '../../core/state/state.ts';
 import { addressOf } from '../group-directory.ts';
+import { downAfterMsOf } from '../records.ts';
 
 /** How an event names a server: type, name and address, and for a slave its master. */
 export function masterText(name: string, master: Replica): string {
@@ -58,8 +59,8 @@ export function eventsOf(change: Change): readonly Publication[] {
     ];
   }
   const told = [...moved(change, before, after, tell), ...rebooted(before, after, name, tell)];
-  if (before.detectionMs !== after.detectionMs) {
-    told.push(tell('+set', `${masterText(name, master)} down-after-milliseconds ${after.detectionMs}`));
+  if (downAfterMsOf(before) !== downAfterMsOf(after)) {
+    told.push(tell('+set', `${masterText(name, master)} down-after-milliseconds ${downAfterMsOf(after)}`));
   }
   return told;
 }

@@ -14,6 +14,8 @@ import type { Publication } from './group-events.ts';
 import { eventsOf, isOver, masterText, slaveText } from './group-events.ts';
 
 export const LOOK_INTERVAL_MS = 250;
+/** How often a switch that is held back is looked at. */
+const HELD_LOOK_INTERVAL_MS = 5;
 
 export type GroupWatchPorts = {
   readonly face: NodeFace;
@@ -33,6 +35,8 @@ export class GroupWatch {
   readonly #toldDown = new Set<string>();
   /** Groups whose failover clients know to be under way, with the master before it. */
   readonly #failovers = new Map<GroupKey, ReplicaId>();
+  /** Groups whose switch is not published yet, because the new master takes no writes. */
+  readonly #held = new Map<GroupKey, NodeJS.Timeout>();
   #timer: NodeJS.Timeout | null = null;
   #unsubscribe: (() => void) | null = null;
 
@@ -52,6 +56,7 @@ export class GroupWatch {
 
   stop(): void {
     this.#unsubscribe?.();
+    for (const timer of this.#held.values()) clearTimeout(timer);
     if (this.#timer !== null) clearInterval(this.#timer);
   }
 
@@ -61,7 +66,7 @@ export class GroupWatch {
     for (const key of this.#known.keys()) if (!state.groups.has(key)) this.#follow(key);
     for (const group of this.#served()) {
       if (this.#known.get(group.key) !== group) this.#follow(group.key);
-      if (!this.#ports.hasSubscribers()) continue;
+      if (!this.#ports.hasSubscribers() || this.#held.has(group.key)) continue;
       const told = [...this.#standings(group), ...this.#end(group)];
       if (told.length > 0) this.#ports.publish(told);
     }
@@ -82,6 +87,17 @@ export class GroupWatch {
   }
 
   #follow(key: GroupKey): void {
+    clearTimeout(this.#held.get(key));
+    this.#held.delete(key);
+    if (this.#ports.face.masterStanding(key).kind !== 'awaitsSlaves') this.#publishChange(key);
+    else
+      this.#held.set(
+        key,
+        setTimeout(() => this.#guarded(() => this.#follow(key)), HELD_LOOK_INTERVAL_MS),
+      );
+  }
+
+  #publishChange(key: GroupKey): void {
     const found = this.#ports.face.state().groups.get(key) ?? null;
     const after = found !== null && this.#ports.directory.serves(found) ? found : null;
     const before = this.#known.get(key) ?? null;

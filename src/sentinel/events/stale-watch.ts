@@ -1,10 +1,13 @@
 /**
  * Sends subscribers away from a node that is cut off, because it hears of no switch. Once the node could not confirm
  * for too long that it is current, it closes their connections, as a restarting Sentinel does, and they go to another
- * node. New subscriptions are refused at once.
+ * node. Those that find none come back, if the servers prove a master to this one. They are sent away again when such a
+ * proof ends, so that they ask anew.
  */
+
 import type { NodeFace } from '../../core/node/face.ts';
 import type { ClockPort } from '../../core/node/ports.ts';
+import { LIMITS } from '../../core/primitives/limits.ts';
 
 export const LOOK_INTERVAL_MS = 250;
 
@@ -22,6 +25,8 @@ export type StaleWatchPorts = {
   readonly face: Pick<NodeFace, 'isCurrent'>;
   readonly clock: ClockPort;
   readonly patienceMs: number;
+  /** One text for each group and its proven master. */
+  readonly provenMasters: () => ReadonlySet<string>;
   /** Returns how many there were. */
   readonly endSubscribers: () => number;
   readonly onEnded: (subscribers: number, staleMs: number) => void;
@@ -30,6 +35,8 @@ export type StaleWatchPorts = {
 export class StaleWatch {
   readonly #ports: StaleWatchPorts;
   #staleMs = 0;
+  /** What was proven at the last look; null until all earlier subscribers have been sent away. */
+  #proven: ReadonlySet<string> | null = null;
   #lookedMs: number;
   #timer: NodeJS.Timeout | null = null;
 
@@ -53,8 +60,15 @@ export class StaleWatch {
     const sinceMs = Math.min(nowMs - this.#lookedMs, 2 * LOOK_INTERVAL_MS);
     this.#lookedMs = nowMs;
     this.#staleMs = face.isCurrent() ? 0 : this.#staleMs + sinceMs;
-    if (this.#staleMs < patienceMs) return;
-    const ended = endSubscribers();
+    if (this.#staleMs < patienceMs) {
+      this.#proven = null;
+      return;
+    }
+    const proven = this.#ports.provenMasters();
+    const mayStay =
+      proven.size > 0 && this.#proven !== null && [...this.#proven].every((one) => proven.has(one));
+    const ended = mayStay ? 0 : endSubscribers();
+    this.#proven = ended < LIMITS.sentinelSentAwayAtOnce ? proven : null;
     if (ended > 0) onEnded(ended, this.#staleMs);
   }
 }

@@ -95,10 +95,10 @@ function nodeGround(sites: Sites, ground: Ground, clientHost: Host): InteropGrou
     },
     switchOver: () => switchTo({}),
     refuses: async ({ name, address }) => {
-      await eventually(`${name} refuses discovery`, () =>
-        askSentinel(address, 'SENTINEL', 'GET-MASTER-ADDR-BY-NAME', MASTER).then(
+      await eventually(`${name} has lost its majority`, () =>
+        askSentinel(address, 'SENTINEL', 'CKQUORUM', MASTER).then(
           () => false,
-          (error: unknown) => String(error).includes('LOADING'),
+          (error: unknown) => /LOADING|NOQUORUM/.test(String(error)),
         ),
       );
     },

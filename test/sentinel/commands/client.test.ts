@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import { TOKEN } from '../../http/fake-node.ts';
+import { eventually } from '../../support/eventually.ts';
 import { openListener } from '../open-listener.ts';
 
 const NO_PERMISSION = /^-NOPERM /;
@@ -39,4 +40,18 @@ describe('CLIENT LIST and CLIENT KILL by filters', () => {
     assert.equal(await one.ask('CLIENT', 'KILL', 'TYPE', 'replica'), ':0\r\n');
     assert.equal(await other.ask('PING'), '*2\r\n$4\r\npong\r\n$0\r\n\r\n');
   });
+});
+
+it('CLIENT PAUSE holds the commands of others until an operator ends it', async (t) => {
+  const { client } = await openListener(t);
+  const [operator, other] = [await client(), await client()];
+  assert.match(await other.ask('CLIENT', 'PAUSE', '60000'), NO_PERMISSION);
+  await operator.ask('AUTH', TOKEN);
+  await operator.ask('CLIENT', 'PAUSE', '60000');
+  other.send('PING\r\n');
+  await eventually('the PING has arrived', async () => /cmd=ping/.test(await operator.ask('CLIENT', 'LIST')));
+  await operator.ask('PING');
+  assert.equal(await other.until(() => true), '');
+  await operator.ask('CLIENT', 'UNPAUSE');
+  await other.until((text) => text === '+PONG\r\n');
 });

@@ -102,6 +102,17 @@ describe('GroupWatch', () => {
     );
   });
 
+  it('publishes a switch only once the new master takes writes', (t) => {
+    const { node, looks, fence, promote, activate } = watched(t);
+    fence('switchover');
+    promote(second, [third]);
+    activate();
+    node.standings.set(keyOf(NAME), { kind: 'awaitsSlaves' });
+    assert.deepEqual(looks(), []);
+    node.standings.clear();
+    assert.ok(channelsOf(looks()).includes('+switch-master'));
+  });
+
   it('does not wait for a slave that is down', (t) => {
     const { looks, fence, promote, activate } = watched(t);
     fence('masterLost');

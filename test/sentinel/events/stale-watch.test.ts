@@ -9,12 +9,13 @@ import {
 const PATIENCE_MS = 5_000;
 
 function watchOf() {
-  const node = { current: true, nowMs: 1_000, subscribers: 3 };
+  const node = { current: true, nowMs: 1_000, subscribers: 3, proven: ['a'] };
   const ended: [number, number][] = [];
   const watch = new StaleWatch({
     face: { isCurrent: () => node.current },
     clock: { now: () => ({ monotonicMs: node.nowMs, wallMs: 0 }) },
     patienceMs: PATIENCE_MS,
+    provenMasters: () => new Set(node.proven),
     endSubscribers: () => {
       const count = node.subscribers;
       node.subscribers = 0;
@@ -44,6 +45,19 @@ describe('StaleWatch', () => {
     assert.deepEqual(ended, [[3, PATIENCE_MS]]);
     passes(60_000);
     assert.equal(ended.length, 1);
+  });
+
+  it('keeps subscribers that come back, until the proof of a master ends', () => {
+    const { node, passes } = watchOf();
+    node.current = false;
+    passes(PATIENCE_MS);
+    node.subscribers = 2;
+    node.proven = ['a', 'b'];
+    passes(60_000);
+    assert.equal(node.subscribers, 2);
+    node.proven = ['a', 'c'];
+    passes(LOOK_INTERVAL_MS);
+    assert.equal(node.subscribers, 0);
   });
 
   it('begins anew each time the node was current: elections that end drive nobody away', () => {

@@ -2,6 +2,7 @@
 
 import { CLOCK_MUTANTS } from './clock-mutants.ts';
 import { CONSENSUS_MUTANTS } from './consensus-mutants.ts';
+import { DISCOVERY_MUTANTS } from './discovery-mutants.ts';
 import { FAILOVER_MUTANTS } from './failover-mutants.ts';
 import { IDENTITY_MUTANTS } from './identity-mutants.ts';
 import { LINK_MUTANTS } from './link-mutants.ts';
@@ -12,6 +13,7 @@ export const MUTANTS: readonly Mutant[] = [
   ...CONSENSUS_MUTANTS,
   ...FAILOVER_MUTANTS,
   ...CLOCK_MUTANTS,
+  ...DISCOVERY_MUTANTS,
   ...IDENTITY_MUTANTS,
   ...RESTART_MUTANTS,
   ...LINK_MUTANTS,

@@ -25,7 +25,7 @@ import { brakesHold } from '../oracles/brokers/brakes.ts';
 import { type BrokerOracle, type Case, journalOf } from '../oracles/brokers/broker-oracle.ts';
 import { committedFirst } from '../oracles/brokers/committed-first.ts';
 import { CommittedGroups } from '../oracles/brokers/committed-groups.ts';
-import { discovery } from '../oracles/brokers/discovery.ts';
+import { discovery, noDeposedMaster, noEarlyMaster } from '../oracles/brokers/discovery.ts';
 import { drills } from '../oracles/brokers/drills.ts';
 import { files } from '../oracles/brokers/files.ts';
 import { isHopeless } from '../oracles/brokers/hopeless.ts';
@@ -80,6 +80,8 @@ export class Life {
       strangersLeftAlone(),
       steeringSessions(),
       discovery(),
+      noEarlyMaster(facts),
+      noDeposedMaster(facts, plan.timing.probeIntervalMs),
       queues(),
       policyIsKept(facts),
       brakesHold(facts),

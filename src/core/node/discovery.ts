@@ -1,0 +1,128 @@
+/**
+ * Which master of a group this node may name to clients. A current node goes by its state, once a new master takes writes.
+ * Any other node goes by what the servers prove (`core/promotion/reign-proof.ts`).
+ */
+
+import type { Context } from '../context/context.ts';
+import { GroupSweep } from '../context/rules.ts';
+import type { Observation, ServerReport } from '../detection/evidence.ts';
+import type { GroupKey, ReplicaId } from '../primitives/identifiers.ts';
+import type { Instant } from '../primitives/instant.ts';
+import { awaitsSlaves, proveReign, type ReignProof } from '../promotion/reign-proof.ts';
+import { findGroup, findReplica } from '../state/queries.ts';
+import type { BrokerGroup } from '../state/state.ts';
+
+export type MasterStanding =
+  /** The node is current, and its state says all. */
+  | { readonly kind: 'committed' }
+  /** The node is current. The master is new, and refuses writes until its slaves have attached. */
+  | { readonly kind: 'awaitsSlaves' }
+  /** The node is not current. The servers prove that this one reigns. */
+  | { readonly kind: 'proven'; readonly master: ReplicaId }
+  | { readonly kind: 'unproven' };
+
+const COMMITTED: MasterStanding = { kind: 'committed' };
+const UNPROVEN: MasterStanding = { kind: 'unproven' };
+
+/** A report counts for one probe interval and this long, from the moment at which it was asked for. */
+const REPORT_SLACK_MS = 400;
+/** Reading a grant costs a connection, so it is done less often than a probe. */
+const GRANT_READS = { everyMs: 700, validMs: 2_000, groupsPerTick: 10 } as const;
+/** After this long the group has a shortage. Its master is named all the same, for those who read. */
+const SLAVES_AWAITED_MS = 5_000;
+
+type GrantRead = { readonly probeId: number; readonly askedMs: number };
+type Grant = { readonly master: ReplicaId; readonly version: number; readonly askedMs: number };
+
+export class Discovery {
+  readonly #context: Context;
+  readonly #sweep = new GroupSweep();
+  /** Since when new masters await their slaves. This map and the next two have at most one entry a group. */
+  readonly #awaitingSinceMs = new Map<GroupKey, number>();
+  readonly #reads = new Map<GroupKey, GrantRead>();
+  readonly #grants = new Map<GroupKey, Grant>();
+
+  constructor(context: Context) {
+    this.#context = context;
+  }
+
+  standingOf(key: GroupKey, isCurrent: boolean, now: Instant): MasterStanding {
+    if (isCurrent) return this.#isAwaiting(key, now) ? { kind: 'awaitsSlaves' } : COMMITTED;
+    const group = findGroup(this.#context.state(), key);
+    const proof = group === null ? null : this.#proofOf(group, now);
+    if (proof === null || proof.kind === 'none') return UNPROVEN;
+    if (proof.kind === 'enoughFollow' && !this.#isGranted(key, proof, now)) return UNPROVEN;
+    return { kind: 'proven', master: proof.master };
+  }
+
+  activated(key: GroupKey, now: Instant): void {
+    this.#awaitingSinceMs.set(key, now.monotonicMs);
+  }
+
+  tick(isCurrent: boolean, now: Instant): void {
+    for (const key of this.#awaitingSinceMs.keys())
+      if (!this.#isAwaiting(key, now)) this.#awaitingSinceMs.delete(key);
+    if (!isCurrent) {
+      for (const group of this.#sweep.next(this.#context.state().groups, GRANT_READS.groupsPerTick))
+        this.#readGrantIfDue(group, now);
+    } else if (this.#reads.size > 0) {
+      this.#reads.clear();
+      this.#grants.clear();
+    }
+  }
+
+  grantRead(probeId: number, { ref, grantedVersion: version = null }: Observation): void {
+    const read = this.#reads.get(ref.group);
+    if (read?.probeId === probeId && version !== null)
+      this.#grants.set(ref.group, { master: ref.replica, version, askedMs: read.askedMs });
+  }
+
+  #isAwaiting(key: GroupKey, now: Instant): boolean {
+    const sinceMs = this.#awaitingSinceMs.get(key);
+    if (sinceMs === undefined || now.monotonicMs - sinceMs >= SLAVES_AWAITED_MS) return false;
+    const { state, evidenceStore, vantages } = this.#context;
+    const group = findGroup(state(), key);
+    if (group?.phase.kind !== 'active' || group.master === null) return false;
+    const ref = { group: key, replica: group.master };
+    const outcomes = [evidenceStore.of(ref)?.newest.outcome, ...vantages.of(ref).map(({ said }) => said)];
+    const reports = outcomes.flatMap((outcome) => (outcome?.kind === 'answered' ? [outcome.report] : []));
+    return awaitsSlaves(group, reports);
+  }
+
+  #proofOf(group: BrokerGroup, now: Instant): ReignProof {
+    if (group.kind !== 'redis') return { kind: 'none' };
+    const { evidenceStore, options } = this.#context;
+    const sinceMs = now.monotonicMs - options.probeIntervalMs - REPORT_SLACK_MS;
+    const reports = new Map<ReplicaId, ServerReport>();
+    for (const { id } of group.replicas) {
+      const newest = evidenceStore.of({ group: group.key, replica: id })?.newest;
+      if (newest?.outcome.kind === 'answered' && newest.atMs - newest.outcome.answerMs > sinceMs)
+        reports.set(id, newest.outcome.report);
+    }
+    return proveReign(group, reports);
+  }
+
+  #isGranted(key: GroupKey, proof: Extract<ReignProof, { kind: 'enoughFollow' }>, now: Instant): boolean {
+    const grant = this.#grants.get(key);
+    if (grant?.master !== proof.master || now.monotonicMs - grant.askedMs >= GRANT_READS.validMs)
+      return false;
+    return proof.versions.includes(grant.version);
+  }
+
+  #readGrantIfDue(group: BrokerGroup, now: Instant): void {
+    const last = this.#reads.get(group.key);
+    if (last !== undefined && now.monotonicMs - last.askedMs < GRANT_READS.everyMs) return;
+    const proof = this.#proofOf(group, now);
+    const master = proof.kind === 'enoughFollow' ? findReplica(group, proof.master) : null;
+    if (master === null) return;
+    const probeId = this.#context.takeId();
+    this.#reads.set(group.key, { probeId, askedMs: now.monotonicMs });
+    this.#context.emit({
+      kind: 'probe',
+      broker: group.kind,
+      probeId,
+      target: { group: group.key, replica: master.id, address: master.endpoints.client, readsGrant: true },
+      timeoutMs: GRANT_READS.everyMs,
+    });
+  }
+}

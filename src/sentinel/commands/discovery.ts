@@ -1,0 +1,73 @@
+/** Which groups a command may speak of, and when. `core/node/discovery.ts` decides; this turns it into replies. */
+
+import type { GroupKey } from '../../core/primitives/identifiers.ts';
+import type { BrokerGroup, GroupPhase } from '../../core/state/state.ts';
+import type { Reply } from '../reply.ts';
+import { sees } from '../users.ts';
+import { type Call, type Command, type ListenerView, NOT_CURRENT, namedGroup, sendAway } from './command.ts';
+
+/** Most switches take less, and most clients wait longer for a Sentinel. */
+const SWITCH_HOLD_MS = 400;
+
+/** The group with the master that this node may name; null if there is none. */
+function shown({ face }: ListenerView, group: BrokerGroup): BrokerGroup | null {
+  const standing = face.masterStanding(group.key);
+  if (standing.kind === 'unproven') return null;
+  if (standing.kind !== 'proven') return group;
+  const isAsKnown = standing.master === group.master && group.phase.kind === 'active';
+  return isAsKnown ? group : { ...group, master: standing.master, phase: { kind: 'active' } };
+}
+
+/** A client that misses its group in a list asks another node. */
+export const shownGroups = ({ listener, user }: Call): BrokerGroup[] =>
+  listener.directory.list(listener.face.state(), user).flatMap((group) => shown(listener, group) ?? []);
+
+function provesAnyMaster({ listener, user }: Call): boolean {
+  const { directory, face } = listener;
+  for (const group of face.state().groups.values()) {
+    if (directory.serves(group) && sees(user, directory.nameOf(group)) && shown(listener, group) !== null)
+      return true;
+  }
+  return false;
+}
+
+/** For commands that name no group. They are refused at a node that can name no master to this user. */
+export const whileOfUse =
+  (run: Command['run']): Command['run'] =>
+  (call) =>
+    call.listener.face.isCurrent() || provesAnyMaster(call) ? run(call) : sendAway(call, NOT_CURRENT);
+
+/** For commands whose first word names a group. Only a current node can say that there is no such group. */
+export const aboutGroup =
+  (unknown: Reply, run: (call: Call, group: BrokerGroup) => Reply): Command['run'] =>
+  (call) => {
+    const named = namedGroup(call);
+    if (named === null && call.listener.face.isCurrent()) return unknown;
+    const group = named === null ? null : shown(call.listener, named);
+    return group === null ? sendAway(call, NOT_CURRENT) : run(call, group);
+  };
+
+/** Phases that have outlasted a whole hold. Nobody waits for a failover that stands still. */
+const stuckPhases = new WeakSet<GroupPhase>();
+
+function isSwitching({ face }: ListenerView, key: GroupKey): boolean {
+  const phase = face.state().groups.get(key)?.phase;
+  if (phase === undefined) return false;
+  if (phase.kind === 'active') return face.masterStanding(key).kind === 'awaitsSlaves';
+  return face.isCurrent() && !stuckPhases.has(phase);
+}
+
+/** Holds the reply while the group changes its master. The client then gets one that takes writes, and no error. */
+export const afterSwitch =
+  (groupOf: (call: Call) => BrokerGroup | null, run: Command['run']): Command['run'] =>
+  (call) => {
+    const { listener } = call;
+    const group = groupOf(call);
+    if (group === null || !isSwitching(listener, group.key)) return run(call);
+    return listener.held
+      .until(() => !isSwitching(listener, group.key), SWITCH_HOLD_MS)
+      .then(() => {
+        if (groupOf(call)?.phase === group.phase) stuckPhases.add(group.phase);
+        return run(call);
+      });
+  };

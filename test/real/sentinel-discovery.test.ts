@@ -1,0 +1,88 @@
+/** What clients that start are told by real nodes: during switches, and by the last node of three. */
+import assert from 'node:assert/strict';
+import { after, before, test } from 'node:test';
+import { Redis } from 'ioredis';
+import { createSentinel } from 'redis';
+import { RouteClient } from '../../src/sdk/route-client.ts';
+import { askSentinel } from '../interop/sentinel/sentinel-question.ts';
+import { eventually } from '../support/eventually.ts';
+import { type Ground, isWhole, prepareGround, TOPIC, taken } from '../support/ground.ts';
+import type { TierNode } from '../support/tier.ts';
+
+const NAME = 'orders';
+const SWITCHES = 3;
+
+let ground: Ground;
+before(async () => {
+  ground = await prepareGround({ layout: [{ group: NAME, sites: ['idc-a', 'idc-a', 'idc-b'] }] });
+});
+after(() => ground.close());
+
+const listenerOf = ({ sentinelPort }: TierNode) => ({ host: '127.0.0.1', port: sentinelPort });
+
+async function masterAt(node: TierNode): Promise<string> {
+  const answer = await askSentinel(listenerOf(node), 'SENTINEL', 'GET-MASTER-ADDR-BY-NAME', NAME);
+  return Array.isArray(answer) ? answer.join(':') : '';
+}
+
+/** Moves the master, and returns the new one as soon as the leader names it. */
+async function switchOver(): Promise<string> {
+  const leader = await ground.tier.leader();
+  const old = await eventually('a master is named', () => masterAt(leader));
+  await eventually('a move begins', async () =>
+    taken(await ground.admin.call('switchover', { parameters: { group: NAME }, body: {} }), 'switchover'),
+  );
+  return eventually('another master is named', async () => {
+    const address = await masterAt(leader);
+    return address !== old && address;
+  });
+}
+
+const whole = () => eventually('the group is whole', async () => isWhole(await ground.group(NAME)));
+
+test('a new master takes writes as soon as it is named', async () => {
+  for (let turn = 0; turn < SWITCHES; turn += 1) {
+    const address = await switchOver();
+    const server = ground.groups[0]?.servers.find(({ redis }) => redis.address === address);
+    assert.equal(await server?.redis.client().set('key', turn), 'OK');
+    await whole();
+  }
+});
+
+test('ioredis, node-redis and the SDK start with the witness alone', async (t) => {
+  const [one, other, witness] = ground.tier.nodes;
+  await Promise.all([one.kill(), other.kill()]);
+  await eventually('the SDK has a stale route with a proven master', async () => {
+    const route = await new RouteClient({ nodes: ground.tier.urls, idc: 'idc-a' }).refresh(TOPIC);
+    return route.ok && route.value.stale && route.value.groups[0]?.masterProven === true;
+  });
+  const sentinels = ground.tier.nodes.map(listenerOf);
+  const startedMs = performance.now();
+  const ioredis = new Redis({ sentinels, name: NAME, maxRetriesPerRequest: null }).on(
+    'error',
+    () => undefined,
+  );
+  t.after(() => ioredis.disconnect());
+  assert.equal(await ioredis.set('alone', 'yes'), 'OK');
+  t.diagnostic(`ioredis wrote ${Math.round(performance.now() - startedMs)} ms after its start`);
+  const nodeRedis = createSentinel({ name: NAME, sentinelRootNodes: [listenerOf(witness)] });
+  nodeRedis.on('error', () => undefined);
+  await nodeRedis.connect();
+  const value = await nodeRedis.get('alone');
+  await nodeRedis.destroy();
+  assert.equal(value, 'yes');
+  await Promise.all([one.start(), other.start()]);
+});
+
+test('a node that has missed a switch, and starts alone, names the new master first', async () => {
+  const [late, ...others] = ground.tier.nodes;
+  await late.kill();
+  const address = await switchOver();
+  await eventually('both slaves follow', async () => {
+    const server = ground.groups[0]?.servers.find(({ redis }) => redis.address === address);
+    return /connected_slaves:2/.test((await server?.redis.client().info('replication')) ?? '');
+  });
+  await Promise.all(others.map((node) => node.kill()));
+  await late.start();
+  assert.equal(await eventually('it names a master', () => masterAt(late)), address);
+});
