@@ -112,6 +112,8 @@ const VARYING = new Set([
   'last-hello-message',
   'config-epoch',
   'link-refcount',
+  'link-pending-commands',
+  'last-ping-sent',
 ]);
 
 /** Records without our own fields, and whatever is this run's alone as a word. */
@@ -361,7 +363,7 @@ describe('all that a Sentinel has is here, or is listed', () => {
   });
 
   test('fields of INFO', async () => {
-    assertListed(await missingFields(['INFO'], /^\w+(?=:)/gm), [
+    assertListed(await missingFields(['INFO'], /^(?!master\d)\w+(?=:)/gm), [
       ['how Redis was built', /^(redis_(git|build)_|gcc_|monotonic_clock|\w+_api$)/],
       [
         'clients need no login, so they are not told how a node is installed',

@@ -29,7 +29,7 @@ const REPORT_SLACK_MS = 400;
 /** Reading a grant costs a connection, so it is done less often than a probe. */
 const GRANT_READS = { everyMs: 700, validMs: 2_000, groupsPerTick: 10 } as const;
 /** After this long the group has a shortage. Its master is named all the same, for those who read. */
-const SLAVES_AWAITED_MS = 5_000;
+export const SLAVES_AWAITED_MS = 5_000;
 
 type GrantRead = { readonly probeId: number; readonly askedMs: number };
 type Grant = { readonly master: ReplicaId; readonly version: number; readonly askedMs: number };

@@ -77,7 +77,7 @@ export const NO_PERMISSION = error(
   'NOPERM this changes something; send AUTH <operator token> first, or run redis-cli with REDISCLI_AUTH set to the token that the pollux command uses',
 );
 
-/** All clients take `LOADING` as "ask another one". A remembered address could lead them to a deposed master. */
+/** Clients take `LOADING` as "ask another one". A remembered address could lead them to a deposed master. */
 export const NOT_CURRENT = error('LOADING this node cannot confirm that it is current; ask another one');
 
 /** The connection ends after this reply. */

@@ -1,12 +1,13 @@
 /** Which groups a command may speak of, and when. `core/node/discovery.ts` decides; this turns it into replies. */
 
+import { SLAVES_AWAITED_MS } from '../../core/node/discovery.ts';
 import type { GroupKey } from '../../core/primitives/identifiers.ts';
 import type { BrokerGroup, GroupPhase } from '../../core/state/state.ts';
 import type { Reply } from '../reply.ts';
 import { sees } from '../users.ts';
 import { type Call, type Command, type ListenerView, NOT_CURRENT, namedGroup, sendAway } from './command.ts';
 
-/** Most switches take less, and most clients wait longer for a Sentinel. */
+/** For fencing and promotion together. Most take less, and most clients wait longer for a Sentinel. */
 const SWITCH_HOLD_MS = 400;
 
 /** The group with the master that this node may name; null if there is none. */
@@ -50,24 +51,31 @@ export const aboutGroup =
 /** Phases that have outlasted a whole hold. Nobody waits for a failover that stands still. */
 const stuckPhases = new WeakSet<GroupPhase>();
 
-function isSwitching({ face }: ListenerView, key: GroupKey): boolean {
+function isBetweenReigns({ face }: ListenerView, key: GroupKey): boolean {
   const phase = face.state().groups.get(key)?.phase;
-  if (phase === undefined) return false;
-  if (phase.kind === 'active') return face.masterStanding(key).kind === 'awaitsSlaves';
-  return face.isCurrent() && !stuckPhases.has(phase);
+  return phase !== undefined && phase.kind !== 'active' && face.isCurrent() && !stuckPhases.has(phase);
 }
 
-/** Holds the reply while the group changes its master. The client then gets one that takes writes, and no error. */
+export const awaitsSlaves = ({ face }: ListenerView, key: GroupKey): boolean =>
+  face.masterStanding(key).kind === 'awaitsSlaves';
+
+async function awaitSwitch(listener: ListenerView, { key, phase }: BrokerGroup): Promise<void> {
+  const { held, face } = listener;
+  await held.until(() => !isBetweenReigns(listener, key), SWITCH_HOLD_MS);
+  if (face.state().groups.get(key)?.phase === phase) stuckPhases.add(phase);
+  await held.until(() => !awaitsSlaves(listener, key), SLAVES_AWAITED_MS);
+}
+
+/**
+ * Holds the reply while the group changes its master, so that the client gets one that takes writes. Some clients hand an
+ * error to the program, while a timeout makes them ask another node.
+ */
 export const afterSwitch =
   (groupOf: (call: Call) => BrokerGroup | null, run: Command['run']): Command['run'] =>
   (call) => {
     const { listener } = call;
     const group = groupOf(call);
-    if (group === null || !isSwitching(listener, group.key)) return run(call);
-    return listener.held
-      .until(() => !isSwitching(listener, group.key), SWITCH_HOLD_MS)
-      .then(() => {
-        if (groupOf(call)?.phase === group.phase) stuckPhases.add(group.phase);
-        return run(call);
-      });
+    const isSwitching =
+      group !== null && (isBetweenReigns(listener, group.key) || awaitsSlaves(listener, group.key));
+    return isSwitching ? awaitSwitch(listener, group).then(() => run(call)) : run(call);
   };

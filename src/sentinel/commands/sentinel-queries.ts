@@ -17,11 +17,8 @@ import {
   record,
   simple,
 } from '../reply.ts';
-import { type Call, type Command, MANY, NO_SUCH_MASTER, namedGroup, refusedBy, sendAway } from './command.ts';
-import { aboutGroup, afterSwitch, shownGroups, whileOfUse } from './discovery.ts';
-
-const awaitsSlaves = ({ face }: Call['listener'], { key }: BrokerGroup): boolean =>
-  face.masterStanding(key).kind === 'awaitsSlaves';
+import { type Call, type Command, MANY, NO_SUCH_MASTER, namedGroup, refusedBy } from './command.ts';
+import { aboutGroup, afterSwitch, awaitsSlaves, shownGroups, whileOfUse } from './discovery.ts';
 
 const recordOf = ({ listener, user }: Call, group: BrokerGroup): Reply =>
   record(
@@ -29,7 +26,7 @@ const recordOf = ({ listener, user }: Call, group: BrokerGroup): Reply =>
       name: listener.directory.nameOf(group),
       group,
       sighting: listener.sightings.of(group.key, lastMaster(group).id),
-      awaitsSlaves: awaitsSlaves(listener, group),
+      awaitsSlaves: awaitsSlaves(listener, group.key),
       slaves: slavesOf(group, user).length,
       nodes: listener.options.nodes,
       listeners: listener.options.peers.length,
@@ -69,8 +66,6 @@ function answerOf(group: BrokerGroup): Reply {
   return answer;
 }
 
-const NOT_WRITABLE_YET = error('LOADING the new master waits for its slaves; ask again');
-
 /**
  * While a failover stands still this is the last master's address, because some clients cannot start without one. That
  * server is fenced by then and accepts no writes.
@@ -80,9 +75,7 @@ export const getMasterAddress: Command = {
   words: [1, 1],
   run: afterSwitch(
     namedGroup,
-    aboutGroup(NULL_ARRAY, (call, group) =>
-      awaitsSlaves(call.listener, group) ? sendAway(call, NOT_WRITABLE_YET) : answerOf(group),
-    ),
+    aboutGroup(NULL_ARRAY, (_call, group) => answerOf(group)),
   ),
 };
 

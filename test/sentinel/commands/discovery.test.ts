@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { setImmediate } from 'node:timers/promises';
 import { dispatch } from '../../../src/sentinel/connection.ts';
 import { bulks } from '../../../src/sentinel/reply.ts';
 import { keyOf } from '../../http/fake-node.ts';
@@ -40,7 +41,11 @@ test('a new master that still lacks its slaves is not named, and is flagged in l
   node.standings.set(keyOf(NAME), { kind: 'awaitsSlaves' });
   const one = await client();
   assert.match(await one.ask('SENTINEL', 'MASTERS'), /s_down,o_down,master,failover_in_progress/);
-  assert.match(await one.ask(...ADDRESS), /^-LOADING the new master waits/);
+  const { view, session } = viewOf(node);
+  const reply = dispatch(view, session, ADDRESS);
+  assert.equal(await Promise.race([reply, setImmediate('held')]), 'held');
+  node.standings.clear();
+  assert.deepEqual(await reply, bulks(['127.0.0.1', '7101']));
 });
 
 test("Valkey's names give the same replies", async (t) => {
