@@ -24,6 +24,6 @@ export const DISCOVERY_MUTANTS: readonly Mutant[] = [
     name: 'name-a-master-before-its-slaves-attach',
     find: '(goodSlaves ?? connectedSlaves) >= needed',
     replace: '(goodSlaves ?? connectedSlaves) >= 0',
-    scenario: 'master-that-dies',
+    scenario: 'slaves-that-attach-late',
   },
 ];
