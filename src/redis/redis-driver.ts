@@ -31,6 +31,7 @@ import { take } from './actions/take.ts';
 import { upkeep } from './actions/upkeep.ts';
 import { type Credentials, type OpenConnection, openConnection } from './connections.ts';
 import { markData, unmarkData } from './data-mark.ts';
+import { probeGrant } from './grant-probe.ts';
 import { REDIS_LIMITS } from './limits.ts';
 import { failed, type Step, stop } from './outcome.ts';
 import { createProber, type Prober } from './prober.ts';
@@ -333,7 +334,10 @@ export function createRedisDriver(options: RedisDriverOptions, ports: RedisDrive
       prober.watch(servers);
     },
     onObservation: (handler) => prober.onObservation((observation) => handler(access.observed(observation))),
-    probeFresh: async (...question) => access.observed(await prober.probeFresh(...question)),
+    probeFresh: async (target, timeoutMs) =>
+      target.readsGrant
+        ? probeGrant(settings, listeners.openConnection, target, timeoutMs)
+        : access.observed(await prober.probeFresh(target, timeoutMs)),
     steer: async (request): Promise<SteerResult> => {
       newestTerm = Math.max(newestTerm, request.term);
       const { group, replica } = request.target;

@@ -1,8 +1,10 @@
 /** Every fault, by family. The order is that of the table. */
 
 import { ACCESS } from './catalogue/access.ts';
+
 import { CLOCK_FAULTS } from './catalogue/clocks.ts';
 import { CRASHES } from './catalogue/crashes.ts';
+import { DISCOVERY } from './catalogue/discovery.ts';
 import { DISKS } from './catalogue/disks.ts';
 import { FILES } from './catalogue/files.ts';
 import { IDENTITIES } from './catalogue/identities.ts';
@@ -31,6 +33,7 @@ export const FAMILIES: Readonly<Record<string, readonly Fault[]>> = {
   'server-changes': SERVER_CHANGES,
   nodes: [...NODES, ...UNLIKE_NODES],
   partitions: PARTITIONS,
+  discovery: DISCOVERY,
   links: LINKS,
   access: ACCESS,
   disks: DISKS,

@@ -57,6 +57,7 @@ function scenery(
     nodeFindings: () => [],
     stateBytes: () => assert.fail('nobody asks'),
     routesRevision: () => 0,
+    masterStanding: () => ({ kind: 'committed' }),
     isCurrent: () => true,
     evidence: () => [],
     brokerEvidence: () => [],

@@ -47,6 +47,7 @@ import { type NodesView, NodeWatch } from './node-health.ts';
 import { type ServerHealth, ServerWatch } from './server-health.ts';
 import { ExpiringStops } from './expiring-stops.ts';
 import { successorOfUnfitLeader } from './unfit-leader.ts';
+import { Discovery } from './discovery.ts';
 import {
   announceGroup,
   dropAlertsOfLostLeader,
@@ -67,6 +68,7 @@ const relayKey = ({ term, steerId }: Pick<SteerRequest, 'term' | 'steerId'>): st
 const SWEEP_INTERVAL_MS = 20;
 
 export class Coordinator {
+  readonly discovery: Discovery;
   readonly #context: Context;
   readonly #confirmations: ServerConfirmations;
   readonly #relay: Relay<string, RelayedAction>;
@@ -96,6 +98,7 @@ export class Coordinator {
     });
     this.#nodes = new NodeWatch(this.#context, restartedMs);
     this.#servers = new ServerWatch(this.#context);
+    this.discovery = new Discovery(this.#context);
     this.#relay = new Relay(this.#context);
     this.#releases = createReleases(this.#context);
     this.#redisReleases = new RedisReleases(this.#context);
@@ -208,6 +211,7 @@ export class Coordinator {
       if (removed !== null) releaseReaders(context, removed, now);
       if (result.ok && command.type === 'replica.note' && group !== null)
         forgetRemoved(context, group, command.replica, now);
+      if (result.ok && command.type === 'group.activate') this.discovery.activated(key, now);
       if (result.ok) this.#announce(command.type, key, group, index);
       if (group !== null) this.#reconcile(group, now);
     }
@@ -256,6 +260,10 @@ export class Coordinator {
   }
 
   freshlyProbed(probeId: number, observation: Observation, now: Instant): CoordinatorEffect[] {
+    if (observation.grantedVersion !== undefined) {
+      this.discovery.grantRead(probeId, observation);
+      return [];
+    }
     const group = findGroup(this.#context.state(), observation.ref.group);
     if (group !== null) this.#context.evidenceStore.record(observation, now);
     this.#confirmations.probed(probeId, observation, now);

@@ -196,6 +196,7 @@ const reportSchema = z.looseObject({
     })
     .nullable(),
   connectedSlaves: countSchema,
+  goodSlaves: countSchema.optional(),
   traits: z
     .looseObject({
       version: z.string(),

@@ -4,6 +4,7 @@ import { ACCESS_MUTANTS } from './access-mutants.ts';
 import { CLOCK_MUTANTS } from './clock-mutants.ts';
 import { CONSENSUS_MUTANTS } from './consensus-mutants.ts';
 import { DETECTION_MUTANTS } from './detection-mutants.ts';
+import { DISCOVERY_MUTANTS } from './discovery-mutants.ts';
 import { FAILOVER_MUTANTS } from './failover-mutants.ts';
 import { IDENTITY_MUTANTS } from './identity-mutants.ts';
 import { LINK_MUTANTS } from './link-mutants.ts';
@@ -22,6 +23,7 @@ export const MUTANTS: readonly Mutant[] = [
   ...DETECTION_MUTANTS,
   ...STATUS_MUTANTS,
   ...NODE_MUTANTS,
+  ...DISCOVERY_MUTANTS,
   ...IDENTITY_MUTANTS,
   ...ACCESS_MUTANTS,
   ...RESTART_MUTANTS,
