@@ -108,6 +108,7 @@ function* groups(sides: Sides): Generator<Item> {
       recordId: `restore-${randomUUID().slice(0, 13)}`,
       ...(watchOnly ? {} : { restored: reignsOf(group) }),
       ...(group.asFound === undefined ? {} : { asFound: group.asFound }),
+      ...(group.fromSentinels && { fromSentinels: group.fromSentinels }),
       ...(group.includes === undefined ? {} : { includes: group.includes }),
     };
     yield {

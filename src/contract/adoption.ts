@@ -24,14 +24,36 @@ const sentinelMastersAnswerSchema = z.object({
   leftOff: countSchema,
 });
 
+const masterExpected = `a name of 1 to ${LIMITS.sentinelNameCharacters} visible characters in UTF-8`;
+const masterNameSchema = z
+  .string({ error: masterExpected })
+  .refine((name) => /^[^\p{C}\ufffd]+$/u.test(name) && name.length <= LIMITS.sentinelNameCharacters, {
+    error: masterExpected,
+  })
+  .meta({ description: masterExpected });
+
+/** The default holds only where neither the Sentinels nor a watched group have a value, so it is not filled in here. */
+const ifGiven = <Schema extends z.ZodType>(field: z.ZodDefault<Schema>) =>
+  field.unwrap().optional().meta({ default: field.def.defaultValue });
+
+const declared = groupDeclarationSchema.shape;
+
 /** What a declaration says, but for the servers, which the Sentinels know. */
 const adoptionRequestSchema = groupDeclarationSchema
   .omit({ name: true, kind: true, replicas: true, preferredMaster: true })
   .extend({
     /** One of the Sentinels that watch the master; the others are found through it. */
     sentinel: addressSchema,
-    /** Its name at the Sentinels, and that of the group. */
-    master: nameSchema,
+    /** Its name at the Sentinels. Clients go on asking for this name. */
+    master: masterNameSchema,
+    /** Of the group. By default that of the master, without the characters that a group's name cannot have. */
+    name: nameSchema.optional(),
+    policy: ifGiven(declared.policy),
+    onShortage: ifGiven(declared.onShortage),
+    timeFenceSeconds: ifGiven(declared.timeFenceSeconds),
+    detectionMs: ifGiven(declared.detectionMs),
+    cooldownMs: ifGiven(declared.cooldownMs),
+    owner: ifGiven(declared.owner),
     /** The IDC of a server by `host:port`, or by its host; goes before the nodes' address ranges. */
     sites: z
       .record(z.string().min(1).max(300), nameSchema)
@@ -44,6 +66,19 @@ const adoptionRequestSchema = groupDeclarationSchema
 
 const adoptionSchema = z.object({
   group: knownNameSchema,
+  /** What clients ask the Sentinel listener for. */
+  masterName: z.string().optional(),
+  /** Each setting of the Sentinels, and what becomes of it. */
+  settings: z
+    .array(
+      z.object({
+        name: z.string(),
+        /** Several where the Sentinels disagree; none where they do not show it. */
+        values: z.array(z.object({ value: z.string(), sentinels: z.array(z.string()) })),
+        becomes: z.string(),
+      }),
+    )
+    .optional(),
   policy: writePolicySchema,
   onShortage: onShortageSchema,
   /** Address of the master now. */

@@ -266,6 +266,13 @@ export const groupDetailSchema = groupSummarySchema.extend({
     .nullable(),
   owner: z.string(),
   labels: z.record(z.string(), z.string()),
+  /** The master's name at the Sentinels that it came from, and what makes each of them watch it again. */
+  fromSentinels: z
+    .object({
+      name: z.string(),
+      sentinels: z.array(z.object({ address: z.string(), putBack: z.array(z.string()) })),
+    })
+    .optional(),
   alerts: z.array(alertSchema),
   stale: z.boolean(),
 });

@@ -50,7 +50,8 @@ export function parseAddress(address: string): { readonly host: string; readonly
 export const failure = (kind: CallFailure['kind'], detail: string): CallFailure => ({
   ok: false,
   kind,
-  detail: detail.slice(0, REDIS_LIMITS.errorCharacters),
+  // A server repeats the arguments of a command that it does not know, passwords too.
+  detail: detail.replace(/, with args beginning with.*/s, '').slice(0, REDIS_LIMITS.errorCharacters),
 });
 
 /** Null if the address is not `host:port`. */

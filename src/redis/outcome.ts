@@ -39,6 +39,7 @@ export type StopCode =
   | 'notWritable'
   | 'notWritten'
   | 'versionTooOld'
+  | 'commandMissing'
   | 'superseded'
   | 'otherIncarnation'
   | 'notFenced'
@@ -63,6 +64,8 @@ export const stop = (reason: Stop['reason'], code: StopCode, detail: string): St
   detail,
 });
 
+export const RENAME_ADVICE = 'Remove rename-command from its configuration and restart it';
+
 export const isAuthenticationError = (detail: string): boolean =>
   /WRONGPASS|NOAUTH|invalid password/.test(detail);
 
@@ -77,6 +80,8 @@ export function stopFrom(failure: CallFailure): Stop {
   }
   if (isAuthenticationError(failure.detail)) return stop('refused', 'wrongPassword', failure.detail);
   if (failure.detail.includes('NOPERM')) return stop('refused', 'missingPermission', failure.detail);
+  if (failure.detail.includes('ERR unknown command'))
+    return stop('refused', 'commandMissing', `${failure.detail}. ${RENAME_ADVICE}`);
   if (failure.detail.includes('LOADING')) return stop('refused', 'loading', failure.detail);
   return stop('refused', 'answeredError', failure.detail);
 }

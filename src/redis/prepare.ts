@@ -52,13 +52,14 @@ export async function readSettings(
   return taken(settings);
 }
 
-/** True if the user could run the command. The server answers OK or a sentence. */
+/** True if the user could run the command. The server answers OK, a sentence, or that the command is renamed. */
 export const mayRun = async (
   session: SteeringSession,
   user: string,
   command: Command,
 ): Promise<Step<boolean>> => {
   const answer = await session.ask(['ACL', 'DRYRUN', user, ...command]);
+  if (!answer.ok && /Command '\w+' not found/.test(answer.detail)) return taken(false);
   return answer.ok ? taken(answer.value === 'OK') : answer;
 };
 

@@ -121,7 +121,8 @@ const needsOwnLogin = ({ accounts }: SteerTarget): boolean =>
 
 /** A server of the group answers a login with no other error than that it is full. Other programs and old servers do. */
 const isStrangeLoginError = (error: string): boolean =>
-  error.startsWith('AUTH') && !error.includes('max number of clients');
+  error.includes('ERR unknown command') ||
+  (error.startsWith('AUTH') && !error.includes('max number of clients'));
 
 /**
  * The logins to try, in order. A server may refuse them all just to hear them. So none of them

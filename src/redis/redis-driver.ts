@@ -31,6 +31,7 @@ import { upkeep } from './actions/upkeep.ts';
 import { type Credentials, type OpenConnection, openConnection } from './connections.ts';
 import { markData, unmarkData } from './data-mark.ts';
 import { REDIS_LIMITS } from './limits.ts';
+import { withCommandsTried } from './needed-commands.ts';
 import { failed, type Step, stop } from './outcome.ts';
 import { createProber, type Prober } from './prober.ts';
 import { type ReadStream, readStream } from './replication-stream.ts';
@@ -90,7 +91,9 @@ function perform(context: ActionContext, action: SteerAction, prober: Prober): P
     case 'take':
       return withUsersRestored(context, (restoring) => take(restoring, action));
     case 'revoke':
-      return withUsersRestored(context, (restoring) => revoke(restoring, action));
+      return withCommandsTried(context, (trying) =>
+        withUsersRestored(trying, (restoring) => revoke(restoring, action)),
+      );
     case 'promote':
       return promote(context, action);
     case 'grant':

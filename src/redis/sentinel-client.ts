@@ -4,7 +4,14 @@
  */
 import type { ConnectionOptions } from 'node:tls';
 import { z } from 'zod';
-import type { MasterSeen, SentinelPort, SentinelSeen, SlaveSeen } from '../core/adoption/sentinel-port.ts';
+import {
+  type MasterSeen,
+  SENTINEL_OPTIONS,
+  type SentinelPort,
+  type SentinelSeen,
+  type ServerIds,
+  type SlaveSeen,
+} from '../core/adoption/sentinel-port.ts';
 import { LIMITS } from '../core/primitives/limits.ts';
 import { accepted, type Result, refused } from '../core/primitives/refusal.ts';
 import {
@@ -14,7 +21,7 @@ import {
   type OpenConnection,
   openConnection,
 } from './connections.ts';
-import { parseInfo } from './info-report.ts';
+import { parseInfo, serverReport } from './info-report.ts';
 import { REDIS_LIMITS } from './limits.ts';
 import type { CallFailure } from './outcome.ts';
 import type { DriverLogger } from './redis-driver.ts';
@@ -44,6 +51,14 @@ const watchersOf = (
   ask(open, account, server, ['CLIENT', 'LIST'], (text) => {
     const ids = new Set([...text.matchAll(/ name=sentinel-([0-9a-f]{1,40})-/g)].map(([, id = '']) => id));
     return accepted([...ids].slice(0, LIMITS.sentinelsPerMaster));
+  });
+
+const idsOf = (open: OpenConnection, account: Account, server: string): Promise<Result<ServerIds>> =>
+  ask(open, account, server, ['INFO'], (text) => {
+    const report = serverReport(parseInfo(text));
+    return report === null
+      ? refused('brokerRefused', `${server} is no data server.`)
+      : accepted({ incarnation: report.incarnation, lineage: report.lineage });
   });
 
 async function ask<Value>(
@@ -130,22 +145,17 @@ const recordSchema = z
 type Fields = z.output<typeof recordSchema>;
 
 const recordsSchema = (most: number) => z.array(recordSchema).max(most);
+/** A record begins with the name. Any name is listed, so that one which cannot be adopted hides no other. */
+const masterNameSchema = z
+  .tuple([z.literal('name'), z.string()], z.unknown())
+  .transform(([, name]) => name.slice(0, LIMITS.opaqueCharacters));
 /** Further ones are not read. */
 const mastersSchema = z
   .array(z.unknown())
   .transform((all) => ({ first: all.slice(0, LIMITS.mastersPerSentinel), leftOff: all.length }))
-  .pipe(z.object({ first: recordsSchema(LIMITS.mastersPerSentinel), leftOff: z.number() }))
+  .pipe(z.object({ first: z.array(masterNameSchema), leftOff: z.number() }))
   .transform(({ first, leftOff }) => ({ first, leftOff: leftOff - first.length }));
 const idSchema = z.string().regex(/^[0-9a-f]{40}$/);
-
-/** Settings of SENTINEL SET, under the names that the record has. */
-const SETTINGS = [
-  'down-after-milliseconds',
-  'failover-timeout',
-  'parallel-syncs',
-  'notification-script',
-  'client-reconfig-script',
-] as const;
 
 const ownAddress = (fields: Fields): string | null => addressIn(fields.get('ip'), fields.get('port'));
 const flagsIn = (fields: Fields): readonly string[] => (fields.get('flags') ?? '').split(',');
@@ -267,10 +277,11 @@ export function createSentinelClient(
         const records = await ask(connection, sentinel, ['MASTERS'], mastersSchema);
         if (!records.ok) return records;
         const { first, leftOff } = records.value;
-        return accepted({ names: first.flatMap((fields) => fields.get('name') ?? []).sort(), leftOff });
+        return accepted({ names: first.sort(), leftOff });
       }),
     slavesOf: (master) => slavesOf(open, options, master),
     watchersOf: (server) => watchersOf(open, options, server),
+    idsOf: (server) => idsOf(open, options, server),
     look: (sentinel, name) => during(sentinel, (connection) => lookWith(connection, sentinel, name)),
     remove: (sentinel, name) =>
       during(sentinel, async (connection) => {
@@ -294,7 +305,7 @@ function masterIn(
   const others = allOf(otherRecords, otherIn);
   if (address === null || slaves === null || others === null) return null;
   if (!Number.isSafeInteger(quorum) || quorum < 1) return null;
-  const settings = SETTINGS.flatMap((name) => {
+  const settings = SENTINEL_OPTIONS.flatMap((name) => {
     const value = fields.get(name);
     return value === undefined || value === '' ? [] : [[name, value] as const];
   });

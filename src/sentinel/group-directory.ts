@@ -1,10 +1,11 @@
 /**
  * Finds groups by the master names that Sentinel clients use. A group of the default cluster has its own name there,
- * one of another cluster is `cluster/name`. No two groups share a name, because a group's own name contains no slash.
+ * one of another cluster is `cluster/name`. An adopted group keeps the name that its Sentinels had for it.
  */
 
 import { splitAddress } from '../core/primitives/address.ts';
 import { type ClusterName, clusterName, groupKey, groupName } from '../core/primitives/identifiers.ts';
+import { masterNameOf } from '../core/state/groups/from-sentinels.ts';
 import { isAnnounced } from '../core/state/groups/server-notes.ts';
 import type { BrokerGroup, MetadataState, Replica } from '../core/state/state.ts';
 import { type SentinelUser, sees } from './users.ts';
@@ -16,8 +17,10 @@ export class GroupDirectory {
     this.#defaultCluster = defaultCluster;
   }
 
-  nameOf(group: Pick<BrokerGroup, 'cluster' | 'name'>): string {
-    return group.cluster === this.#defaultCluster ? group.name : `${group.cluster}/${group.name}`;
+  /** As bytes, like every text of this listener. */
+  nameOf(group: Pick<BrokerGroup, 'cluster' | 'name' | 'fromSentinels'>): string {
+    const name = masterNameOf(group, this.#defaultCluster);
+    return /[^ -~]/.test(name) ? Buffer.from(name).toString('latin1') : name;
   }
 
   /**
@@ -34,7 +37,10 @@ export class GroupDirectory {
     const slash = name.indexOf('/');
     const cluster = slash < 0 ? this.#defaultCluster : clusterName(name.slice(0, slash));
     const group = state.groups.get(groupKey(cluster, groupName(name.slice(slash + 1)))) ?? null;
-    return group !== null && this.serves(group) && this.nameOf(group) === name ? group : null;
+    const isIt = (one: BrokerGroup): boolean => this.serves(one) && this.nameOf(one) === name;
+    if (group !== null && isIt(group)) return group;
+    for (const other of state.groups.values()) if (other.fromSentinels && isIt(other)) return other;
+    return null;
   }
 
   /** All groups of the user, sorted by name. */

@@ -1,4 +1,5 @@
 /** Every fault, by family. The order is that of the table. */
+import { ADOPTION } from './catalogue/adoption.ts';
 import { CLOCK_FAULTS } from './catalogue/clocks.ts';
 import { CRASHES } from './catalogue/crashes.ts';
 import { DISKS } from './catalogue/disks.ts';
@@ -28,6 +29,7 @@ export const FAMILIES: Readonly<Record<string, readonly Fault[]>> = {
   operators: OPERATORS,
   users: USERS,
   files: FILES,
+  adoption: ADOPTION,
   crashes: CRASHES,
 };
 

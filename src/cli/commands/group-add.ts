@@ -46,6 +46,9 @@ export function planText(paint: Paint, group: PlannedGroup, plan: GroupPlanAnswe
   ].join('');
 }
 
+/** With one of these problems a server was asked only for `INFO`. */
+const SETTINGS_UNREAD = ['versionTooOld', 'commandMissing', 'commandForbidden', 'managedService'];
+
 function serverTable(paint: Paint, plan: GroupPlanAnswer): string {
   return table(
     paint,
@@ -72,7 +75,9 @@ function serverTable(paint: Paint, plan: GroupPlanAnswer): string {
             inspection.report.role,
             inspection.report.offset,
             inspection.keys,
-            inspection.persistence,
+            inspection.problems.some(({ code }) => SETTINGS_UNREAD.includes(code))
+              ? 'unknown'
+              : inspection.persistence,
             inspection.configFile ?? paint.bad('none'),
             yesNo(inspection.prepared),
           ],
@@ -123,7 +128,7 @@ function survivalTable(paint: Paint, plan: GroupPlanAnswer): string {
 }
 
 /** The terms under which a group is managed, whoever names its servers: its settings, and whose it is. */
-export type GroupTerms = Pick<GroupSettings, 'policy' | 'onShortage'> & {
+export type GroupTerms = {
   readonly owner?: string;
   readonly label?: readonly Pair[];
   readonly watchOnly?: boolean;
@@ -137,8 +142,8 @@ export const alignOption = (): Option =>
 export const alignField = ({ alignSettings }: Pick<GroupTerms, 'alignSettings'>) =>
   alignSettings ? { alignSettings } : {};
 
-export const withGroupTerms = (command: Command): Command =>
-  withSettings(command, 'declaration')
+export const withGroupTerms = (command: Command, use: 'declaration' | 'change' = 'declaration'): Command =>
+  withSettings(command, use)
     .addOption(alignOption())
     .option('--owner <text>', 'who is responsible')
     .option('--label <name=value>', 'repeatable', collect(readPair));
@@ -193,6 +198,7 @@ export async function waitUntilActive(
 export type Waiting = { readonly wait: boolean; readonly waitSeconds: number };
 
 type Options = GroupTerms &
+  Pick<GroupSettings, 'policy' | 'onShortage'> &
   Waiting & {
     readonly replica: ReplicaDeclaration[];
     readonly kind: 'redis' | 'http';

@@ -2,10 +2,13 @@
  * `pollux group adopt`: takes over what real Sentinels watch, or with `--plan` only says what that would mean. All
  * masters are planned before the first is adopted, so that one that is not fit is known while nothing is changed.
  */
-import { Command } from 'commander';
+
+import { Command, InvalidArgumentError } from 'commander';
 import type { AdoptionAnswer, AdoptionPlanAnswer, AdoptionRequest } from '../../contract/adoption.ts';
+import { splitAddress } from '../../core/primitives/address.ts';
+import type { AdminFailure } from '../../sdk/admin-client.ts';
 import { collect, type Pair, readCount, readPlace } from '../option-values.ts';
-import { done, EXIT, failureOutcome, type Outcome } from '../outcome.ts';
+import { done, EXIT, failed, failureOutcome, type Outcome } from '../outcome.ts';
 import type { CommandLine, Invocation, Register } from '../register.ts';
 import { facts, oneLine, type Paint, section, table } from '../terminal.ts';
 import { yesNo } from '../words.ts';
@@ -19,16 +22,21 @@ import {
   withGroupTerms,
 } from './group-add.ts';
 
+/** `master` is the name at the Sentinels. */
+type Planned = { readonly master: string; readonly answer: AdoptionPlanAnswer };
+
 /** The plan of a takeover: where each server stands, and what each Sentinel is told. */
-function adoptionPlanText(paint: Paint, group: PlannedGroup, answer: AdoptionPlanAnswer): string {
+function adoptionPlanText({ paint, cluster }: Invocation, { master, answer }: Planned): string {
   const { adoption, plan, fit } = answer;
+  const group = { ...adoption, name: `${cluster}/${adoption.group}` };
   const servers =
     plan === null ? watchedText(paint, group, answer) : planText(paint, group, { ...plan, fit });
   return [
     servers,
     section(paint, 'PLACED', placeTable(paint, adoption)),
     section(paint, 'SENTINELS', sentinelTable(paint, adoption)),
-    section(paint, 'TO PUT IT BACK', putBackLines(adoption).join('\n')),
+    section(paint, 'WHAT THE SENTINELS WERE TOLD', settingTable(paint, master, adoption)),
+    section(paint, 'TO PUT IT BACK', undoLines(adoption).join('\n')),
     section(paint, 'FOUND AT THE SENTINELS', findingLines(paint, adoption)),
   ].join('');
 }
@@ -64,14 +72,40 @@ const sentinelTable = (paint: Paint, { sentinels }: AdoptionAnswer): string =>
     sentinels.map(({ address, id, told }) => [address, id.slice(0, 8), told.join('; ') || 'nothing']),
   );
 
-/** Commands that undo what each Sentinel is told. */
-const putBackLines = ({ sentinels }: AdoptionAnswer): readonly string[] => {
-  const lines = sentinels
-    .filter(({ told }) => told.length > 0)
-    .flatMap(({ address, putBack }) => [`on ${address}:`, ...putBack.map((command) => `  ${command}`)]);
+/** A row for each value where the Sentinels disagree. Nodes of an older release name no settings. */
+function settingTable(paint: Paint, master: string, { group, masterName, settings }: AdoptionAnswer): string {
+  if (settings === undefined) return '';
+  const rows = settings.flatMap(({ name, values, becomes }) => {
+    const [first = '(cannot be read)', ...others] = values.map(({ value, sentinels }) =>
+      values.length === 1 ? value : `${value || 'none'} at ${sentinels.join(', ')}`,
+    );
+    return [[name, first, becomes], ...others.map((other) => ['', other, ''])];
+  });
+  const naming = ['name', master, `group ${group}; clients ask for ${masterName}`];
+  return table(paint, ['SETTING', 'THERE', 'HERE'], [naming, ...rows]);
+}
+
+/** The commands that make each Sentinel watch a master again. */
+export function putBackLines(
+  sentinels: readonly { readonly address: string; readonly putBack: readonly string[] }[],
+): readonly string[] {
+  const lines = sentinels.flatMap(({ address, putBack }) => [
+    `on ${address}:`,
+    ...putBack.map((command) => `  ${command}`),
+  ]);
   if (lines.length === 0) return [];
-  return [...lines.map(oneLine), 'and auth-user and auth-pass there, where the servers ask for them'];
-};
+  const scripts = lines.some((line) => / (notification|client-reconfig)-script /.test(line))
+    ? ['a Sentinel takes scripts only from its file, unless it has deny-scripts-reconfig no']
+    : [];
+  return [
+    ...lines.map(oneLine),
+    'and auth-user and auth-pass there, where the servers ask for them',
+    ...scripts,
+  ];
+}
+
+const undoLines = ({ sentinels }: AdoptionAnswer): readonly string[] =>
+  putBackLines(sentinels.filter(({ told }) => told.length > 0));
 
 const findingLines = (paint: Paint, { findings }: AdoptionAnswer): string =>
   findings
@@ -86,9 +120,19 @@ type Options = GroupTerms &
   Waiting & {
     readonly sentinel: string;
     readonly master?: readonly string[];
+    readonly as?: readonly Pair[];
     readonly site?: readonly Pair[];
     readonly plan?: boolean;
   };
+
+/** A master's name may have an equals sign, and a group's may not. */
+function readGroupName(text: string): Pair {
+  const [, master, group] = /^(.+)=([\w.-]+)$/.exec(text) ?? [];
+  if (master !== undefined && group !== undefined) return [master, group];
+  throw new InvalidArgumentError(
+    'The form is MASTER=GROUP, and GROUP has letters, digits, dots, underscores or hyphens.',
+  );
+}
 
 export const groupAdopt = (register: Register): Command =>
   register<Options>(
@@ -102,65 +146,118 @@ export const groupAdopt = (register: Register): Command =>
           collect((text) => text),
         )
         .option(
+          '--as <master=group>',
+          "a master's name as a group, repeatable; clients go on with the old one",
+          collect(readGroupName),
+        )
+        .option(
           '--site <address=idc>',
           'where a server stands, by HOST:PORT or HOST, repeatable (default: by the address ranges of the nodes)',
           collect(readPlace),
         ),
+      'change',
     )
       .option('--watch-only', 'judge them beside the Sentinels; no Sentinel is told anything')
       .option('--plan', 'only say what would change, which Sentinels would be told what, and what survives')
       .option('--no-wait', 'do not wait until each group is active')
-      .option('--wait-seconds <seconds>', 'how long to wait for each', readCount(1), 60),
+      .option('--wait-seconds <seconds>', 'how long to wait for each', readCount(1), 60)
+      .addHelpText(
+        'after',
+        "\nA setting that is left out comes from the watched group, from the Sentinels, or from the defaults of 'group add'.",
+      ),
     adoptMasters,
   );
 
-const requestOf = (master: string, options: Options, plan: boolean): AdoptionRequest => ({
+const requestOf = (
+  master: string,
+  name: string | undefined,
+  options: Options,
+  plan: boolean,
+): AdoptionRequest => ({
   sentinel: options.sentinel,
   master,
+  name,
   sites: Object.fromEntries(options.site ?? []),
   ...groupTermsOf(options),
+  owner: options.owner,
   plan,
 });
+
+const isAboutName = (failure: AdminFailure): boolean =>
+  failure.kind === 'refused' &&
+  failure.refusal.field === 'master' &&
+  ['invalidRequest', 'upgradeUnfinished', 'duplicateName'].includes(failure.refusal.code);
 
 async function adoptMasters(invocation: Invocation, { options }: CommandLine<Options>): Promise<Outcome> {
   const masters = await mastersOf(invocation, options);
   if ('exit' in masters) return masters;
-  const plans: AdoptionPlanAnswer[] = [];
+  const names = new Map(options.as);
+  const stray = [...names.keys()].find((master) => !masters.includes(master));
+  if (stray !== undefined)
+    return failed('usage', oneLine(`--as names ${stray}, and the masters are ${masters.join(', ')}`));
+  const plans: Planned[] = [];
+  const leftOut: { readonly master: string; readonly why: string }[] = [];
   for (const master of masters) {
-    const planned = await ask(invocation, master, options, true);
-    if (!planned.ok) {
-      const outcome = failureOutcome(planned.failure);
-      return { ...outcome, text: `${outcome.text}\n  master: ${oneLine(master)}; nothing was changed` };
+    const asked = await ask(invocation, requestOf(master, names.get(master), options, true));
+    if (!asked.ok) {
+      const outcome = failureOutcome(asked.failure);
+      if (masters.length === 1 || !isAboutName(asked.failure))
+        return { ...outcome, text: `${outcome.text}\n  master: ${oneLine(master)}; nothing was changed` };
+      leftOut.push({ master, why: outcome.text });
+      continue;
     }
-    if (planned.value.kind !== 'plan') continue;
-    if (options.master === undefined && isDeclared(planned.value))
+    if (asked.value.kind !== 'plan') continue;
+    if (options.master === undefined && !names.has(master) && isDeclared(asked.value))
       invocation.progress.note(`${master}: left out, a group of that name is there already`);
-    else plans.push(planned.value);
+    else plans.push({ master, answer: asked.value });
   }
+  const outcome = await followPlans(invocation, options, plans);
+  if (leftOut.length === 0) return outcome;
+  const text = leftOut
+    .map(({ master, why }) => `${why}\n  master: ${oneLine(master)}; it stays with its Sentinels`)
+    .join('\n');
+  const json = Object.assign({ leftOut }, outcome.json);
+  if (outcome.exit !== EXIT.done) return { ...outcome, json, text: `${text}\n${outcome.text}` };
+  return { exit: EXIT.refused, json, text, ...(plans.length > 0 && { shown: outcome.text }) };
+}
+
+/** Shows the plans, or carries them out if all are fit. */
+async function followPlans(
+  invocation: Invocation,
+  options: Options,
+  planned: readonly Planned[],
+): Promise<Outcome> {
+  const plans = planned.map(({ answer }) => answer);
   if (plans.length === 0) return done({ plans }, 'every master is a group already');
-  const shown = plans.map((plan) => planned(invocation, plan)).join('\n');
+  const twice = plans
+    .map(({ adoption }) => adoption.group)
+    .find((group, at, all) => all.indexOf(group) !== at);
+  if (twice !== undefined)
+    return failed('usage', `two masters would become group ${twice}; give one another name with --as`);
+  const addresses = plans.flatMap(({ adoption }) => adoption.servers.map(({ address }) => address));
+  for (const [place] of options.site ?? []) {
+    const isUsed = addresses.some(
+      (address) => `${address}:`.startsWith(`${place}:`) || splitAddress(address).host === place,
+    );
+    if (!isUsed) invocation.progress.note(`--site ${place}: none of these servers has that address`);
+  }
+  const shown = planned.map((one) => adoptionPlanText(invocation, one)).join('\n');
   const unfit = plans.filter(({ fit }) => !fit).map(({ adoption }) => adoption.group);
   if (unfit.length > 0) {
     const text = `pollux: ${unfit.join(', ')} cannot be taken over like this; nothing was changed. Mend what was found, then plan again`;
     return { exit: EXIT.refused, json: { plans }, shown, text };
   }
-  if (options.plan) return done({ plans }, shown);
-  return adoptAll(invocation, options, plans);
+  return options.plan ? done({ plans }, shown) : adoptAll(invocation, options, planned);
 }
 
 /** It was adopted, or is watched, since this was asked before. */
 const isDeclared = ({ adoption: { findings } }: AdoptionPlanAnswer): boolean =>
   findings.some(({ code }) => code === 'declaredAlready');
 
-function planned({ paint, cluster }: Invocation, plan: AdoptionPlanAnswer): string {
-  const { group, policy, onShortage } = plan.adoption;
-  return adoptionPlanText(paint, { name: `${cluster}/${group}`, policy, onShortage }, plan);
-}
-
-const ask = ({ client, cluster, progress }: Invocation, master: string, options: Options, plan: boolean) =>
+const ask = ({ client, cluster, progress }: Invocation, body: AdoptionRequest) =>
   progress.during(
-    plan ? `looking at ${master}` : `taking ${master} over`,
-    client.call('groupAdopt', { query: { cluster }, body: requestOf(master, options, plan) }),
+    oneLine(body.plan ? `looking at ${body.master}` : `taking ${body.master} over`),
+    client.call('groupAdopt', { query: { cluster }, body }),
   );
 
 async function mastersOf(
@@ -180,33 +277,48 @@ async function mastersOf(
   return { exit: EXIT.refused, json: { masters, leftOff }, text: `pollux: ${text}` };
 }
 
+/** What somebody who has not read the plan has to know. */
+const notesOn = ({ group, masterName = group, settings = [], findings }: AdoptionAnswer): string[] => [
+  ...(masterName === group ? [] : [`clients ask for ${masterName}`]),
+  ...settings
+    .filter(({ name }) => name === 'down-after-milliseconds')
+    .map(({ name, becomes }) => `${name} has become ${becomes}`),
+  ...findings.map(({ message }) => message),
+];
+
 /** One after the other; the first failure ends it. */
 async function adoptAll(
   invocation: Invocation,
   options: Options,
-  plans: readonly AdoptionPlanAnswer[],
+  plans: readonly Planned[],
 ): Promise<Outcome> {
   const { cluster, progress } = invocation;
   const adopted: unknown[] = [];
   const late: string[] = [];
-  for (const { adoption } of plans) {
+  for (const {
+    master,
+    answer: { adoption },
+  } of plans) {
     const { group, sentinels } = adoption;
-    const answer = await ask(invocation, group, options, false);
+    const answer = await ask(
+      invocation,
+      requestOf(master, group === master ? undefined : group, options, false),
+    );
     if (!answer.ok) {
       const outcome = failureOutcome(answer.failure);
-      const taken = plans.slice(0, adopted.length).map((one) => one.adoption.group);
+      const taken = plans.slice(0, adopted.length).map((one) => one.answer.adoption.group);
       const before = taken.length === 0 ? [] : [`taken over before that: ${taken.join(', ')}`];
       const unknown =
         answer.failure.kind === 'outcomeUnknown' && !options.watchOnly
           ? [
               `'pollux group show ${group}' tells whether it is declared; if it is not:`,
-              ...putBackLines(adoption),
+              ...undoLines(adoption),
             ]
           : [];
       return { ...outcome, text: [outcome.text, ...unknown, ...before].join('\n') };
     }
     const told = options.watchOnly ? 'watched' : `${sentinels.length} Sentinels were told, declared`;
-    progress.note(`${group}: ${told}`);
+    for (const note of [told, ...notesOn(answer.value.adoption)]) progress.note(oneLine(`${group}: ${note}`));
     if (!options.wait) {
       adopted.push({ committed: answer.value });
       continue;
@@ -216,7 +328,7 @@ async function adoptAll(
     if (end.kind === 'late') late.push(group);
     adopted.push({ committed: answer.value, group: end.group });
   }
-  const names = plans.map(({ adoption }) => `${cluster}/${adoption.group}`).join(', ');
+  const names = plans.map(({ answer }) => `${cluster}/${answer.adoption.group}`).join(', ');
   if (late.length > 0) {
     const text = `pollux: declared, and not active in time: ${late.join(', ')}; they go on by themselves\n  next: 'pollux group show NAME' says what each waits for`;
     return { exit: EXIT.outcomeUnknown, json: { adopted }, text };

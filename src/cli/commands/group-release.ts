@@ -1,4 +1,5 @@
 /** `pollux group release`, or `remove`: gives a group's servers back, and says how Sentinels can watch them again. */
+
 import { setTimeout as pause } from 'node:timers/promises';
 import { Command, Option } from 'commander';
 import type { GroupDetail } from '../../contract/groups.ts';
@@ -8,6 +9,7 @@ import { must } from '../../core/primitives/assert.ts';
 import { done, failureOutcome, type Outcome } from '../outcome.ts';
 import type { Invocation, Register } from '../register.ts';
 import { lineList } from '../terminal.ts';
+import { putBackLines } from './group-adopt.ts';
 
 const POLL_MS = 200;
 /** Long enough for every node to try a silent master and a silent slave. */
@@ -21,9 +23,11 @@ type Target = {
 const nameOf = ({ parameters, query }: Target): string => `${query.cluster}/${parameters.group}`;
 
 /** How Sentinels are told of it; nothing for a group that no Sentinel could watch. */
-function monitorLines({ name, kind, master }: GroupDetail): string[] {
+function monitorLines({ name, kind, master, watchOnly, fromSentinels }: GroupDetail): string[] {
   if (kind !== 'redis') return [];
   if (master === null) return ['it has no master that Sentinels could be told of'];
+  if (fromSentinels !== undefined)
+    return watchOnly ? [] : ['give it back to its Sentinels', ...putBackLines(fromSentinels.sentinels)];
   const { host, port } = splitAddress(master.address);
   return [`on each Sentinel, with the quorum of your choice: SENTINEL MONITOR ${name} ${host} ${port} 2`];
 }
@@ -110,7 +114,7 @@ async function showPlan(invocation: Invocation, target: Target, group: GroupDeta
     `release of ${nameOf(target)} would change`,
     ...(release === null ? outlineOf(group) : plannedLines(release)),
     ...(isBetweenMasters(group) ? [`  not now: ${BETWEEN_MASTERS}`] : []),
-    ...monitorLines(group).map((line) => `then ${line}`),
+    ...monitorLines(group).map((line, at) => (at === 0 ? `then ${line}` : line)),
   ];
   return done({ ...group, ...(release === null ? {} : { release }) }, lineList(lines));
 }

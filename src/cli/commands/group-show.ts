@@ -53,6 +53,7 @@ function headText(paint: Paint, group: GroupDetail): string {
   const rule = newest?.rule.kind === 'anyOf' ? `any ${newest.rule.k}` : 'all';
   return facts([
     ['group', `${group.cluster}/${group.name} (${group.kind})`],
+    ...(group.fromSentinels ? [['name at its Sentinels', group.fromSentinels.name] as [string, string]] : []),
     ['phase', paintedPhase(paint, group)],
     ['epoch', String(group.epoch)],
     ['master', masterText(group)],

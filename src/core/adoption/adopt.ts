@@ -21,6 +21,7 @@ import {
 import type { SentinelPort } from './sentinel-port.ts';
 import { type Finding, type Survey, surveyMaster } from './survey.ts';
 import { courseOf, lookAgain, takeOver } from './take-over.ts';
+import { nameFor } from './terms.ts';
 
 /**
  * Finds Sentinels that are connected to a server and that none of the surveyed ones knows. They have another name for the
@@ -48,13 +49,15 @@ async function strangerFindings(
 }
 
 export async function adopt(order: AdoptionOrder, ports: AdoptionPorts): Promise<Result<AdoptionReply>> {
-  const { sentinel, terms, planOnly } = order;
-  const survey = await surveyMaster(ports.sentinels, sentinel, terms.name);
+  const { sentinel, master, terms, planOnly } = order;
+  const survey = await surveyMaster(ports.sentinels, sentinel, master);
   if (!survey.ok) return survey;
+  const name = await nameFor(order, ports);
+  if (!name.ok) return name;
   const strangers = terms.watchOnly
     ? []
     : await strangerFindings(ports.sentinels, survey.value, serversOf(survey.value));
-  const set = courseOf(order, ports, survey.value, strangers);
+  const set = await courseOf(order, ports, name.value, survey.value, strangers);
   if (!set.ok) return set;
   const course = set.value;
   const { adoption } = course;

@@ -1,10 +1,12 @@
 /** What the steps of one adoption share, and what they ask of the tier. */
+
 import type { ClientReply, GroupDeclaration, GroupPlan } from '../context/requests.ts';
 import type { NodeFace } from '../node/face.ts';
 import type { TimerPort } from '../node/ports.ts';
 import { InvariantError, must } from '../primitives/assert.ts';
 import { type ReplicaId, replicaId, type SiteName } from '../primitives/identifiers.ts';
 import { accepted, type Result, refused } from '../primitives/refusal.ts';
+import { type GroupSettings, settingsOf } from '../state/groups/settings.ts';
 import type { BrokerGroup, WritePolicy } from '../state/state.ts';
 import type { OnShortage } from '../state/state-parts.ts';
 import type { SentinelPort } from './sentinel-port.ts';
@@ -60,17 +62,36 @@ export const declarationOf = (
   preferredMaster: null,
 });
 
+/** What the operator has said. `terms.ts` fills in the rest. */
+type GivenTerms = Pick<AdoptionTerms, 'cluster' | 'watchOnly'> & {
+  readonly [Name in keyof GroupSettings | 'name' | 'owner' | 'labels']?: AdoptionTerms[Name] | undefined;
+};
+
 export type AdoptionOrder = {
-  /** One of the Sentinels that watch the master, which has the name of the group that it becomes. */
+  /** One of the Sentinels that watch the master. */
   readonly sentinel: string;
-  readonly terms: AdoptionTerms;
+  /** The master's name there. */
+  readonly master: string;
+  readonly terms: GivenTerms;
   readonly said: ReadonlyMap<string, SiteName>;
   readonly alignSettings?: boolean | undefined;
   readonly planOnly: boolean;
   readonly by: string;
 };
 
+/** One setting of the Sentinels, and what becomes of it. */
+export type SentinelSetting = {
+  readonly name: string;
+  /** Several where the Sentinels disagree; none where they do not show it. */
+  readonly values: { readonly value: string; readonly sentinels: string[] }[];
+  readonly becomes: string;
+};
+
 export type Adoption = {
+  readonly group: string;
+  /** What clients ask the Sentinel listener for. */
+  readonly masterName: string;
+  readonly settings: readonly SentinelSetting[];
   readonly policy: WritePolicy;
   readonly onShortage: OnShortage;
   /** Address of the master now. */
@@ -133,6 +154,10 @@ export const forbiddenBy = (findings: readonly Finding[]) =>
     { field: 'master' },
   );
 
+/** Before an upgrade is finished there is no record of the Sentinels, and a watched group keeps its terms. */
+const takeoverTerms = ({ owner, labels, fromSentinels, ...declaration }: GroupDeclaration) =>
+  fromSentinels && { terms: { ...settingsOf(declaration), owner, labels, fromSentinels } };
+
 export const ask = (
   { order: { by, alignSettings }, ports, declaration, watched }: Course,
   how: { readonly planOnly: boolean; readonly proveWritable: boolean },
@@ -148,6 +173,7 @@ export const ask = (
     : ports.face.submit({
         type: 'takeGroup',
         group: watched.key,
+        ...takeoverTerms(declaration),
         preferredMaster: null,
         ...how,
         ...(alignSettings && { alignSettings }),

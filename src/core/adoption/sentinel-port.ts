@@ -4,6 +4,19 @@
  */
 import type { Result } from '../primitives/refusal.ts';
 
+/** The options of SENTINEL SET that a Sentinel shows, beside the quorum. */
+export const SENTINEL_OPTIONS = [
+  'down-after-milliseconds',
+  'failover-timeout',
+  'parallel-syncs',
+  'notification-script',
+  'client-reconfig-script',
+] as const;
+export type SentinelOption = (typeof SENTINEL_OPTIONS)[number];
+
+/** The run id and the replication id of a data server. */
+export type ServerIds = { readonly incarnation: string; readonly lineage: string };
+
 export type SlaveSeen = {
   /** `host:port`, as it is announced to clients. */
   readonly address: string;
@@ -41,6 +54,11 @@ export type SentinelPort = {
   slavesOf(master: string): Promise<Result<readonly string[]>>;
   /** How the ids of the Sentinels begin that are connected to a data server, whatever they call its master. */
   watchersOf(server: string): Promise<Result<readonly string[]>>;
+  idsOf(server: string): Promise<Result<ServerIds>>;
   /** SENTINEL REMOVE; one that does not watch the master any more is content as well. */
   remove(sentinel: string, master: string): Promise<Result<null>>;
 };
+
+/** A word as redis-cli reads it. */
+export const quoted = (value: string): string =>
+  /^[\w./:@+-]+$/.test(value) ? value : JSON.stringify(value);

@@ -8,7 +8,14 @@ import { splitAddress } from '../primitives/address.ts';
 import type { SiteName } from '../primitives/identifiers.ts';
 import { LIMITS } from '../primitives/limits.ts';
 import { accepted, type Result, refused } from '../primitives/refusal.ts';
-import type { MasterSeen, SentinelPort, SentinelSeen, SlaveSeen } from './sentinel-port.ts';
+import {
+  type MasterSeen,
+  quoted,
+  type SentinelPort,
+  type SentinelSeen,
+  type ServerIds,
+  type SlaveSeen,
+} from './sentinel-port.ts';
 
 /** A Sentinel that others know to watch the master, and that could not be asked. */
 type UnheardSentinel = { readonly id: string; readonly address: string; readonly why: string };
@@ -55,6 +62,39 @@ export async function surveyMaster(
       else seen.push(found);
     }
   }
+}
+
+/**
+ * Gives each server one address, although Sentinels and slaves may know it by a name here and by a number there. The servers
+ * prove it themselves: one run id is one server, and a slave with the master's replication id follows that master.
+ * The addresses in `preferred` win, then those of the Sentinel that was named.
+ */
+export async function withOneAddressEach(
+  port: SentinelPort,
+  survey: Survey,
+  preferred: readonly string[],
+): Promise<Survey> {
+  const told = [...survey.seen, ...slavesIn(survey)].map(({ address }) => address);
+  const addresses = [...new Set([...preferred, ...told])].slice(0, LIMITS.slavesPerMaster);
+  const answers = await Promise.all(
+    addresses.map(async (address) => [address, await port.idsOf(address)] as const),
+  );
+  const ids = new Map(answers.flatMap(([address, answer]) => (answer.ok ? [[address, answer.value]] : [])));
+  const share = (id: keyof ServerIds, one: string, other: string): boolean =>
+    ids.has(one) && ids.get(one)?.[id] === ids.get(other)?.[id];
+  const chosen = (address: string): string =>
+    addresses.find((other) => share('incarnation', address, other)) ?? address;
+  const seen = survey.seen.map((one) => {
+    const master = chosen(one.address);
+    const slaves = one.slaves.map((slave) => {
+      // The slave of a slave has the same replication id. Preflight finds such a chain under any name.
+      const isOtherName = !ids.has(slave.follows ?? '') && share('lineage', slave.address, master);
+      const follows = isOtherName ? master : slave.follows && chosen(slave.follows);
+      return { ...slave, address: chosen(slave.address), follows };
+    });
+    return { ...one, address: master, slaves };
+  });
+  return { ...survey, seen };
 }
 
 function unvisited(seen: readonly MasterSeen[], visited: ReadonlySet<string>): readonly SentinelSeen[] {
@@ -144,7 +184,7 @@ export function judgeSurvey(survey: Survey, places: Places): readonly Finding[] 
       finding(
         'takeover',
         'sentinelUnheard',
-        `Sentinel ${address} watches ${survey.master} and cannot be told: ${why} Bring it back; if it is gone for good, SENTINEL RESET ${survey.master} on the others makes them forget it.`,
+        `Sentinel ${address} watches ${survey.master} and cannot be told: ${why} Bring it back; if it is gone for good, SENTINEL RESET ${quoted(survey.master)} on the others makes them forget it.`,
       ),
     ),
     ...slaves.flatMap((slave) => slaveFindings(survey, slave)),
@@ -189,7 +229,7 @@ function slaveFindings({ master, seen }: Survey, slave: SlaveSeen): readonly Fin
   const findings: Finding[] = [];
   const words = seen.flatMap((one) => one.slaves.filter((other) => other.address === address));
   const down = flagsAmong([...new Set(words.flatMap(({ flags }) => flags))], [...DOWN, 'o_down']);
-  const forget = `SENTINEL RESET ${master} on every Sentinel makes them forget it`;
+  const forget = `SENTINEL RESET ${quoted(master)} on every Sentinel makes them forget it`;
   if (down.length > 0) {
     const message = `Slave ${address} is ${down.join(', ')}. Start it; if it is gone for good, ${forget}.`;
     findings.push(finding('takeover', 'slaveDown', message));

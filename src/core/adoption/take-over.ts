@@ -6,8 +6,11 @@
 import type { GroupDeclaration } from '../context/requests.ts';
 import { splitAddress } from '../primitives/address.ts';
 import { must } from '../primitives/assert.ts';
-import { groupKey, type SiteName } from '../primitives/identifiers.ts';
+import { commandFor } from '../primitives/command-line.ts';
+import { type GroupName, groupKey, type SiteName } from '../primitives/identifiers.ts';
 import { accepted, type Refusal, type RefusalCode, type Result, refused } from '../primitives/refusal.ts';
+import { type FromSentinels, masterNameOf } from '../state/groups/from-sentinels.ts';
+import { masterOf } from '../state/queries.ts';
 import type { BrokerGroup } from '../state/state.ts';
 import {
   type Adoption,
@@ -26,22 +29,39 @@ import {
   serversOf,
   unexpected,
 } from './course.ts';
-import type { MasterSeen } from './sentinel-port.ts';
-import { type Finding, judgeSurvey, type Places, type Survey, surveyMaster } from './survey.ts';
+import { type MasterSeen, quoted } from './sentinel-port.ts';
+import {
+  type Finding,
+  judgeSurvey,
+  type Places,
+  placeOf,
+  type Survey,
+  surveyMaster,
+  withOneAddressEach,
+} from './survey.ts';
+import { termsOf } from './terms.ts';
 
 /** What a Sentinel is told, as a line for redis-cli. */
-const removal = (master: string): string => `SENTINEL REMOVE ${master}`;
-
-/** As redis-cli reads words. */
-const quoted = (value: string): string => (/^[\w./:@+-]+$/.test(value) ? value : JSON.stringify(value));
+const removal = (master: string): string => `SENTINEL REMOVE ${quoted(master)}`;
 
 /** What makes a Sentinel watch the master again, with the settings that it has now, as lines for redis-cli. */
-export function putBack(master: string, { address, quorum, settings }: MasterSeen): readonly string[] {
+export function putBack(
+  master: string,
+  { address, quorum, settings }: Pick<MasterSeen, 'address' | 'quorum' | 'settings'>,
+): readonly string[] {
   const { host, port } = splitAddress(address);
-  const monitor = `SENTINEL MONITOR ${master} ${host} ${port} ${quorum}`;
+  const monitor = `SENTINEL MONITOR ${quoted(master)} ${host} ${port} ${quorum}`;
   if (settings.length === 0) return [monitor];
   const options = settings.flatMap(([option, value]) => [option, quoted(value)]);
-  return [monitor, `SENTINEL SET ${master} ${options.join(' ')}`];
+  return [monitor, `SENTINEL SET ${quoted(master)} ${options.join(' ')}`];
+}
+
+/** The same for a group that was adopted, with the master that it has now. */
+export function handBack(group: BrokerGroup, { name, sentinels }: FromSentinels) {
+  const address = masterOf(group)?.endpoints.client;
+  const linesOf = (one: (typeof sentinels)[number]): string[] =>
+    address === undefined ? [] : [...putBack(name, { ...one, address })];
+  return { name, sentinels: sentinels.map((one) => ({ address: one.address, putBack: linesOf(one) })) };
 }
 
 /** A Sentinel does not tell the passwords that it logs in with. */
@@ -59,33 +79,34 @@ const addressesOf = (servers: readonly { readonly address: string }[]): string =
 
 /** The preflight took its time; the Sentinels may have begun to move the master meanwhile. */
 export async function lookAgain({ order, ports, adoption }: Course, before: Survey): Promise<Result<null>> {
-  const again = await surveyMaster(ports.sentinels, order.sentinel, order.terms.name);
-  if (!again.ok) return again;
+  const told = await surveyMaster(ports.sentinels, order.sentinel, order.master);
+  if (!told.ok) return told;
   const idsOf = ({ seen }: Survey): string =>
     seen
       .map(({ sentinel }) => sentinel.id)
       .sort()
       .join();
   const said = new Map(adoption.servers.map(({ address, site }) => [address, site]));
-  const findings = judgeSurvey(again.value, { said, idcOfAddress: ports.idcOfAddress });
+  const again = await withOneAddressEach(ports.sentinels, told.value, [...said.keys()]);
+  const findings = judgeSurvey(again, { said, idcOfAddress: ports.idcOfAddress });
   const forbidden = findings.filter((one) => forbids(one, false));
   if (forbidden.length > 0) return forbiddenBy(forbidden);
   const isSame =
-    again.value.seen[0]?.address === adoption.master &&
-    idsOf(again.value) === idsOf(before) &&
-    addressesOf(serversOf(again.value)) === addressesOf(adoption.servers);
+    again.seen[0]?.address === adoption.master &&
+    idsOf(again) === idsOf(before) &&
+    addressesOf(serversOf(again)) === addressesOf(adoption.servers);
   if (isSame) return accepted(null);
   return refused(
     'busy',
-    `The Sentinels of ${order.terms.name} changed while the servers were looked at. Nothing was changed; try again.`,
+    `The Sentinels of ${order.master} changed while the servers were looked at. Nothing was changed; try again.`,
   );
 }
 
 export async function takeOver(course: Course): Promise<Result<AdoptionReply>> {
-  const { ports, declaration, adoption } = course;
+  const { ports, order, adoption } = course;
   const told: string[] = [];
   for (const { address } of adoption.sentinels) {
-    const removed = await ports.sentinels.remove(address, declaration.name);
+    const removed = await ports.sentinels.remove(address, order.master);
     // An error is a no; of one that is silent nobody knows whether it has done it.
     if (removed.ok || removed.refusal.code !== 'brokerRefused') told.push(address);
     if (!removed.ok) return stopped(course, told, removed.refusal, false);
@@ -139,21 +160,21 @@ async function declared(course: Course): Promise<Result<AdoptionReply>> {
 }
 
 /** As it was to be declared; somebody else's would have other servers, or be only watched. */
-function isThere({ order: { terms }, ports, adoption }: Course): boolean {
-  const group = ports.face.state().groups.get(groupKey(terms.cluster, terms.name));
+function isThere({ declaration: { cluster, name }, ports, adoption }: Course): boolean {
+  const group = ports.face.state().groups.get(groupKey(cluster, name));
   if (group === undefined || group.watchOnly) return false;
   const servers = group.replicas.map(({ endpoints }) => ({ address: endpoints.client }));
   return addressesOf(servers) === addressesOf(adoption.servers);
 }
 
 function stopped(
-  { declaration: { name }, watched, adoption }: Course,
+  { order, declaration: { name }, watched, adoption }: Course,
   told: readonly string[],
   why: Refusal,
   isUnknown: boolean,
 ) {
   if (told.length === 0) return refused(why.code, `${why.message} Nothing was changed.`);
-  const done = `Told to stop watching ${name} by then: ${told.join(', ')}.`;
+  const done = `Told to stop watching ${order.master} by then: ${told.join(', ')}.`;
   if (why.code === 'duplicateName') {
     const message = `${why.message} Somebody else has declared it meanwhile. ${done}`;
     return refused('adoptionStopped', message);
@@ -170,44 +191,52 @@ function stopped(
 
 /**
  * What an adoption is about, by what the Sentinels say: its servers, the IDC of each, and the findings. Where the group was
- * only watched so far, its declaration stays.
+ * only watched so far, its servers stay as they were declared.
  */
-export function courseOf(
+export async function courseOf(
   order: AdoptionOrder,
   ports: AdoptionPorts,
-  survey: Survey,
+  name: GroupName,
+  told: Survey,
   strangers: readonly Finding[],
-): Result<Course> {
-  const { terms, said } = order;
-  const places = { said, idcOfAddress: ports.idcOfAddress };
+): Promise<Result<Course>> {
+  const { cluster, watchOnly } = order.terms;
+  const { groups, featureLevel } = ports.face.state();
+  const existing = groups.get(groupKey(cluster, name));
+  const watched = existing?.watchOnly === true && !watchOnly ? existing : null;
+  const known = (watched?.replicas ?? []).map(({ site, endpoints, priority }) => ({
+    address: endpoints.client,
+    site,
+    priority,
+    placedBy: 'declared' as const,
+  }));
+  const survey = await withOneAddressEach(
+    ports.sentinels,
+    told,
+    known.map(({ address }) => address),
+  );
+  const places = { said: order.said, idcOfAddress: ports.idcOfAddress };
   const found = serversOf(survey);
-  const existing = ports.face.state().groups.get(groupKey(terms.cluster, terms.name));
-  const watched = existing?.watchOnly === true && !terms.watchOnly ? existing : null;
-  if (watched !== null) {
-    const placed = watched.replicas.map(({ site, endpoints }) => ({
-      address: endpoints.client,
-      site,
-      placedBy: 'declared' as const,
-    }));
-    const findings = [
-      ...judgeSurvey(survey, declaredPlaces(places, placed)),
-      ...otherServers(placed, found),
-      ...strangers,
-    ];
-    const adoption = adoptionOf(survey, watched, placed, findings, false);
-    const declaration = { ...watched, preferredMaster: null };
-    return accepted({ order, ports, declaration, watched, adoption });
-  }
-  const placed = placeServers(found, places, sayWhere);
+  const placed = watched === null ? placeServers(found, places, sayWhere) : accepted(known);
   if (!placed.ok) return placed;
-  const declaration = declarationOf(terms, placed.value);
-  const findings = [
-    ...judgeSurvey(survey, places),
-    ...strangers,
-    ...(existing === undefined ? [] : [declaredAlready(existing)]),
-  ];
-  const adoption = adoptionOf(survey, declaration, placed.value, findings, terms.watchOnly);
-  return accepted({ order, ports, declaration, watched: null, adoption });
+  const { terms, settings, findings } = termsOf({ order, name, survey, watched, featureLevel });
+  const declaration =
+    watched === null ? declarationOf(terms, placed.value) : { ...watched, ...terms, preferredMaster: null };
+  const ofServers =
+    watched === null
+      ? [...judgeSurvey(survey, places), ...(existing === undefined ? [] : [declaredAlready(existing)])]
+      : [
+          ...judgeSurvey(survey, declaredPlaces(places, known)),
+          ...otherServers(known, found),
+          ...otherSites(watched, places),
+        ];
+  const adoption = {
+    ...outlineOf(told, declaration, placed.value),
+    master: must(found[0], 'the master is the first server').address,
+    settings,
+    findings: [...ofServers, ...strangers, ...findings],
+  };
+  return accepted({ order, ports, declaration, watched, adoption });
 }
 
 const declaredAlready = ({ key, watchOnly }: BrokerGroup): Finding => ({
@@ -239,17 +268,26 @@ function otherServers(
   return [{ code: 'otherServers', message, forbids: 'everything' }];
 }
 
-function adoptionOf(
+const otherSites = (watched: BrokerGroup, places: Places): readonly Finding[] =>
+  watched.replicas.flatMap(({ site, endpoints: { client } }) => {
+    const said = placeOf(places, client);
+    if (said?.placedBy !== 'site' || said.site === site) return [];
+    const message = `The watched group has ${client} in ${site}, and --site says ${said.site}. First run \`${commandFor(watched, 'group release')}\`, which changes no server.`;
+    return [{ code: 'optionRefused', message, forbids: 'everything' }];
+  });
+
+/** `survey` has the addresses as each Sentinel spells them, because one that resolves no names takes none back. */
+function outlineOf(
   survey: Survey,
-  { name, replicas, policy, onShortage }: Omit<GroupDeclaration, 'preferredMaster'>,
+  declaration: GroupDeclaration,
   placed: readonly { readonly placedBy: Adoption['servers'][number]['placedBy'] }[],
-  findings: readonly Finding[],
-  watchOnly: boolean,
-): Adoption {
+): Omit<Adoption, 'master' | 'settings' | 'findings'> {
+  const { name, replicas, policy, onShortage, watchOnly } = declaration;
   return {
+    group: name,
+    masterName: masterNameOf(declaration),
     policy,
     onShortage,
-    master: must(survey.seen[0], 'a survey begins with the Sentinel that was named').address,
     servers: replicas.map(({ id, site, endpoints }, position) => ({
       replica: id,
       address: endpoints.client,
@@ -258,9 +296,8 @@ function adoptionOf(
     })),
     sentinels: survey.seen.map((seen) => ({
       ...seen.sentinel,
-      told: watchOnly ? [] : [removal(name)],
-      putBack: putBack(name, seen),
+      told: watchOnly ? [] : [removal(survey.master)],
+      putBack: putBack(survey.master, seen),
     })),
-    findings,
   };
 }

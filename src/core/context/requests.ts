@@ -17,6 +17,7 @@ import { accepted, type RefusalCode, type Result, refused } from '../primitives/
 import type { SurvivalRow } from '../promotion/predict.ts';
 import type { Inspection } from '../promotion/steering.ts';
 import type { Command } from '../state/command.ts';
+import type { TakeoverTerms } from '../state/groups/from-sentinels.ts';
 import { SERVER_NOTES_LEVEL, type SettingValues } from '../state/groups/server-notes-state.ts';
 import type { DrillKind } from '../state/site-moves/drill-state.ts';
 
@@ -238,6 +239,7 @@ export type ClientRequest =
   | {
       readonly type: 'takeGroup';
       readonly group: GroupKey;
+      readonly terms?: TakeoverTerms | undefined;
       /** Null: the master that is seen to reign. */
       readonly preferredMaster: ReplicaId | null;
       readonly planOnly: boolean;

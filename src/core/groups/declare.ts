@@ -22,7 +22,7 @@ import { predictSet, survives } from '../promotion/predict.ts';
 import type { Carry } from '../promotion/server-profile.ts';
 import type { SteerOutcome } from '../promotion/steering.ts';
 import { waitCountForAnyMaster } from '../promotion/write-rule.ts';
-import type { Command } from '../state/command.ts';
+import { type Command, checkLevel } from '../state/command.ts';
 import { checkCommand } from '../state/command-codec.ts';
 import { checkGroupAdd, checkGroupTake } from '../state/groups/declare.ts';
 import { refuseWatchOnly } from '../state/groups/group-changes.ts';
@@ -258,6 +258,7 @@ export function addGroup(
   // A command that is not fit for the log would end the leader: an id that was made of a long name may be too long.
   const checks = [
     () => checkCommand(command),
+    () => checkLevel(command, context.state().featureLevel),
     () => checkDetection(context, declaration.detectionMs),
     () => checkGroupAdd(context.state(), command),
   ];
@@ -298,17 +299,21 @@ export function takeGroup(
   now: Instant,
   currentInstant: () => Instant,
 ): void {
-  const { group: key, planOnly, proveWritable = false, alignSettings = false, by } = request;
+  const { group: key, terms, planOnly, proveWritable = false, alignSettings = false, by } = request;
   const commandOf = (preferredMaster: ReplicaId | null, at: Instant) =>
     ({
       type: 'group.take',
       key,
+      ...(terms && { terms }),
       preferredMaster,
       recordId: context.newRecordId(),
       by,
       wallMs: at.wallMs,
     }) as const;
-  const checked = checkGroupTake(context.state(), commandOf(request.preferredMaster, now));
+  const command = commandOf(request.preferredMaster, now);
+  const ofTerms =
+    terms === undefined ? [] : [checkCommand(command), checkDetection(context, terms.detectionMs)];
+  const checked = ofTerms.find((one) => !one.ok) ?? checkGroupTake(context.state(), command);
   if (!checked.ok) {
     context.emit({ kind: 'reply', asker, reply: checked });
     return;
@@ -473,7 +478,7 @@ function groupAddCommand(
   preferredMaster: ReplicaId | null,
   now: Instant,
 ): Extract<Command, { type: 'group.add' }> {
-  const { cluster, name, kind, watchOnly, replicas, owner, labels } = declaration;
+  const { cluster, name, kind, watchOnly, replicas, owner, labels, fromSentinels } = declaration;
   return {
     type: 'group.add',
     key: groupKey(cluster, name),
@@ -487,6 +492,7 @@ function groupAddCommand(
     ...settingsOf(declaration),
     owner,
     labels,
+    ...(fromSentinels && { fromSentinels }),
     recordId: context.newRecordId(),
     by,
     wallMs: now.wallMs,

@@ -4,10 +4,12 @@
  *
  * Each value has one schema. Its type is inferred from that, and a snapshot is read with it. `STATE_FIELDS` is the whole.
  */
+
 import { z } from 'zod';
 import { epoch, NAME_PATTERN, type Term, term } from '../primitives/identifiers.ts';
 import { LIMITS } from '../primitives/limits.ts';
 import { AS_FOUND_LEVEL, asFoundShape, sealedLoginSchema } from './groups/as-found.ts';
+import { fromSentinelsSchema } from './groups/from-sentinels.ts';
 import { checkpointSchema, replicaListSchema, retainedSchema } from './groups/restart-state.ts';
 import { memoryLimitSchema, pendingAlignmentSchema, serverNotesSchema } from './groups/server-notes-state.ts';
 import { type GroupSettings, groupSettingsShape } from './groups/settings.ts';
@@ -240,6 +242,7 @@ const declaredShape = {
   ...groupSettingsShape,
   owner: textSchema,
   labels: labelsSchema,
+  fromSentinels: fromSentinelsSchema.optional(),
 };
 
 export const groupDeclarationShape = {

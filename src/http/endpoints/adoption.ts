@@ -9,9 +9,9 @@ import { checkUsersIn } from '../../core/state/groups/releases.ts';
 import { serveBody } from '../endpoint.ts';
 import { planView } from './groups.ts';
 
-const adoptionView = (group: string, found: Adoption): AdoptionAnswer => ({
+const adoptionView = (found: Adoption): AdoptionAnswer => ({
   ...found,
-  group,
+  settings: [...found.settings],
   servers: [...found.servers],
   sentinels: found.sentinels.map(({ address, id, told, putBack }) => ({
     address,
@@ -31,11 +31,16 @@ export const sentinelMasters = serveBody(ENDPOINTS.sentinelMasters, async ({ bod
 export const groupAdopt = serveBody(ENDPOINTS.groupAdopt, async ({ query, body, by, ports }) => {
   const known = checkUsersIn(ports.face.state(), body.usersIn);
   if (!known.ok) return known;
-  const { sentinel, master, sites, plan: planOnly, alignSettings, ...terms } = body;
+  const { sentinel, master, name, sites, plan: planOnly, alignSettings, ...terms } = body;
   const said = new Map(Object.entries(sites).map(([address, site]) => [address, siteName(site)]));
   const order = {
     sentinel,
-    terms: { ...terms, cluster: clusterName(query.cluster), name: groupName(master) },
+    master,
+    terms: {
+      ...terms,
+      cluster: clusterName(query.cluster),
+      name: name === undefined ? name : groupName(name),
+    },
     said,
     alignSettings,
     planOnly,
@@ -44,7 +49,7 @@ export const groupAdopt = serveBody(ENDPOINTS.groupAdopt, async ({ query, body, 
   const reply = await adopt(order, ports);
   if (!reply.ok) return reply;
   const { value } = reply;
-  const adoption = adoptionView(master, value.adoption);
+  const adoption = adoptionView(value.adoption);
   if (value.kind === 'committed') return accepted({ kind: value.kind, index: value.index, adoption });
   const plan = value.plan === null ? null : planView(value.plan);
   return { ...accepted({ kind: value.kind, adoption, fit: value.fit, plan }), lookedOnly: true as const };

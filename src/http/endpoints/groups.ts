@@ -12,6 +12,7 @@ import type {
   GroupSummary,
   groupDeclarationSchema,
 } from '../../contract/groups.ts';
+import { handBack } from '../../core/adoption/take-over.ts';
 import type { AlertView, EvidenceRow } from '../../core/context/alerts.ts';
 import type { ClientReply, GroupDeclaration, GroupPlan } from '../../core/context/requests.ts';
 import type { ProbeOutcome, ServerReport } from '../../core/detection/evidence.ts';
@@ -183,6 +184,7 @@ function groupDetailView(
     cooldown: cooldownView(group, seen.wallMs),
     owner: group.owner,
     labels: { ...group.labels },
+    ...(group.fromSentinels && { fromSentinels: handBack(group, group.fromSentinels) }),
     alerts: seen.alerts.filter((alert) => alert.group === group.key).map(alertAnswer),
     stale: seen.stale,
   };

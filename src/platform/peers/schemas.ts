@@ -3,6 +3,7 @@
  * checked here, and every field that consensus or a failover decides upon. An invalid message ends its connection, never the
  * process. Unknown fields are passed on.
  */
+
 import { z } from 'zod';
 import type { BrokerSetMessage, CoordinatorMessage } from '../../core/context/messages.ts';
 import type {
@@ -40,6 +41,7 @@ import {
   fileOutcomeSchema,
   releaseOrderSchema,
 } from '../../core/state/groups/file-steering.ts';
+import { takeoverTermsSchema } from '../../core/state/groups/from-sentinels.ts';
 import { memoryLimitSchema, settingValuesSchema } from '../../core/state/groups/server-notes-state.ts';
 import { serverUsersSchema, userRecordSchema } from '../../core/state/groups/user-record.ts';
 import { drillKindSchema } from '../../core/state/site-moves/drill-state.ts';
@@ -516,6 +518,7 @@ const requestSchema = z.discriminatedUnion('type', [
   z.looseObject({
     type: z.literal('takeGroup'),
     group: groupKeySchema,
+    terms: takeoverTermsSchema.optional(),
     preferredMaster: replicaIdSchema.nullable(),
     planOnly: z.boolean(),
     proveWritable: z.boolean().optional(),

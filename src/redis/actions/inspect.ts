@@ -9,7 +9,8 @@ import { SHARED_ACCOUNTS } from '../../core/state/groups/accounts.ts';
 import { syncSetVersionOf } from '../access-rules.ts';
 import { withAsFound } from '../as-found.ts';
 import { countKeys, type InfoFields, majorVersion, serverReport, versionOf } from '../info-report.ts';
-import { failed, type Step, stop, taken } from '../outcome.ts';
+import { lackProblem, tryCommands, unknownCommandIn, WATCH_ADVICE } from '../needed-commands.ts';
+import { failed, type Step, type Stop, stop, taken } from '../outcome.ts';
 import { foreignUsers, type Preparation, proveWritable, readPreparation, readSettings } from '../prepare.ts';
 import { openOwner, openSession, type SteeringSession } from '../steering-session.ts';
 import { applyCarry, readProfile } from './align.ts';
@@ -20,8 +21,7 @@ type Problem = Inspection['problems'][number];
 
 const OLDEST_MAJOR_VERSION = 7;
 
-const NAME_ADVICE =
-  'If pollux has prepared this server, it obeys only under the group name and replica id that it had then';
+const RIGHTS_ADVICE = `Give the nodes an administrator's account as redis.admin. ${WATCH_ADVICE}. If pollux has prepared this server, it obeys only under the group name and replica id that it had then`;
 const PASSWORD_ADVICE =
   "Give the server's password to every node: redis.applicationPassword for the user default, redis.admin for another one";
 
@@ -68,10 +68,10 @@ function persistenceOf(settings: ReadonlyMap<string, string>): Inspection['persi
 /** Sentinels subscribe to their channel on every server that they watch, and name their connections. */
 export async function watchedBySentinel(session: SteeringSession): Promise<Step<boolean>> {
   const subscribers = await session.ask(['PUBSUB', 'NUMSUB', '__sentinel__:hello']);
-  if (!subscribers.ok) return subscribers;
+  if (!subscribers.ok && subscribers.reason !== 'refused') return subscribers;
   const clients = await session.ask(['CLIENT', 'LIST']);
   if (!clients.ok) return clients;
-  const counted = Array.isArray(subscribers.value) ? Number(subscribers.value[1]) : 0;
+  const counted = subscribers.ok && Array.isArray(subscribers.value) ? Number(subscribers.value[1]) : 0;
   return taken(counted > 0 || / name=sentinel-[0-9a-f]+-/.test(String(clients.value)));
 }
 
@@ -91,55 +91,70 @@ function changesFor(
   ];
 }
 
+type Looking = {
+  readonly session: SteeringSession;
+  /** The inspection has opened the session, and closes it. */
+  readonly owned: boolean;
+  /** The operator's account, if the session is logged in with it. */
+  readonly owner: string | null;
+};
+
 /** The account for inspecting: the operator's, or the session's if the operator's has already lost its rights. */
-async function openForLooking(
-  context: ActionContext,
-): Promise<Step<{ session: SteeringSession; owned: boolean }>> {
+async function openForLooking(context: ActionContext): Promise<Step<Looking>> {
   const owner = await openOwner(context.settings, context.target);
   const allowed = owner.ok ? await owner.value.ask(['CONFIG', 'GET', 'save']) : owner;
-  if (owner.ok && allowed.ok) return taken({ session: owner.value, owned: true });
+  if (owner.ok && (allowed.ok || allowed.code === 'commandMissing'))
+    return taken({ session: owner.value, owned: true, owner: context.settings.adminUsername ?? 'default' });
   if (owner.ok) owner.value.close();
-  if (!allowed.ok && /unknown command/i.test(allowed.detail)) {
-    return stop(
-      'refused',
-      'notADataServer',
-      'it does not know CONFIG GET, as a Sentinel does not; name the data server',
-    );
-  }
   if (!allowed.ok && allowed.code !== 'missingPermission' && allowed.code !== 'wrongPassword') return allowed;
   const session = await context.session();
-  if (session.ok) return taken({ session: session.value, owned: false });
+  if (session.ok) return taken({ session: session.value, owned: false, owner: null });
   if (session.code !== 'notPrepared' || allowed.ok) return session;
   // A tier of 793f217 may have prepared it, and was lost. A look renews nothing.
   const older = await openSession(context.settings, { ...context.target, version: SHARED_ACCOUNTS });
-  if (older.ok) return taken({ session: older.value, owned: true });
-  const advice = allowed.code === 'wrongPassword' ? PASSWORD_ADVICE : NAME_ADVICE;
+  if (older.ok) return taken({ session: older.value, owned: true, owner: null });
+  const advice = allowed.code === 'wrongPassword' ? PASSWORD_ADVICE : RIGHTS_ADVICE;
   return { ...allowed, detail: `${allowed.detail}. ${advice}` };
 }
 
-async function look(context: ActionContext, session: SteeringSession): Promise<Step<Inspection>> {
+/** An old server, or one that lacks commands, cannot be asked for more than `INFO` shows. */
+async function look(context: ActionContext, { session, owner }: Looking): Promise<Step<Inspection>> {
   const fields = await session.info([]);
   if (!fields.ok) return fields;
+  if (fields.value.has('sentinel_masters'))
+    return stop(
+      'refused',
+      'notADataServer',
+      'it is a Sentinel; name the data server, or use `pollux group adopt`',
+    );
   const report = serverReport(fields.value);
   if (report === null) return stop('refused', 'notADataServer', 'INFO is not that of a master or a slave');
-  const problems = [...infoProblems(fields.value)];
-  const known = {
+  const known: Inspection = {
     report,
     version: versionOf(fields.value),
     configFile: fields.value.get('config_file') || null,
     keys: countKeys(fields.value),
+    prepared: false,
+    persistence: 'none',
+    watchedBySentinel: false,
+    problems: infoProblems(fields.value),
+    changes: [],
   };
-  if (majorVersion(fields.value) < OLDEST_MAJOR_VERSION) {
-    // Older servers lack the commands for the other questions.
-    return taken({
-      ...known,
-      prepared: false,
-      persistence: 'none',
-      watchedBySentinel: false,
-      problems,
-      changes: [],
-    });
-  }
+  if (majorVersion(fields.value) < OLDEST_MAJOR_VERSION) return taken(known);
+  const tried = await tryCommands(session, owner);
+  if (!tried.ok) return tried;
+  const { problems, warnings } = tried.value;
+  if (problems.length > 0) return taken({ ...known, problems: [...problems, ...known.problems] });
+  const seen = await lookCloser(context, session, { ...known, ...(warnings.length > 0 && { warnings }) });
+  return seen.ok ? withAsFound(context, session, seen.value) : seen;
+}
+
+async function lookCloser(
+  context: ActionContext,
+  session: SteeringSession,
+  known: Inspection,
+): Promise<Step<Inspection>> {
+  const problems = [...known.problems];
   const preparation = await readPreparation(session, context);
   if (!preparation.ok) return preparation;
   const users = await session.askForStrings(['ACL', 'USERS']);
@@ -208,23 +223,30 @@ async function withProcess(
     : outcome;
 }
 
+/** Without `AUTH` or `INFO`, a look fails before any command can be tried. */
+function explained(stopped: Stop): Stop {
+  const name = unknownCommandIn(stopped.detail);
+  return name === null ? stopped : stop('refused', 'commandMissing', lackProblem([name]).message);
+}
+
 export async function inspect(
   context: ActionContext,
   mayWrite: boolean,
   carry?: Carry,
 ): Promise<SteerOutcome> {
   const opened = await openForLooking(context);
-  if (!opened.ok) return withProcess(context, opened);
+  if (!opened.ok) return withProcess(context, explained(opened));
   const { session, owned } = opened.value;
   try {
     const carried = carry === undefined ? taken(null) : await applyCarry(context, session, carry);
     if (!carried.ok)
       return failed({ ...carried, detail: `it did not take what the master has: ${carried.detail}` });
-    const seen = await look(context, session);
-    const looked = seen.ok ? await withAsFound(context, session, seen.value) : seen;
+    const looked = await look(context, opened.value);
     const inspection =
       looked.ok && owned && mayWrite ? await withWritableFile(context, session, looked.value) : looked;
-    return inspection.ok ? { kind: 'inspected', inspection: inspection.value } : failed(inspection);
+    return inspection.ok
+      ? { kind: 'inspected', inspection: inspection.value }
+      : failed(explained(inspection));
   } finally {
     if (owned) session.close();
   }

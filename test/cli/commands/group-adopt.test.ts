@@ -93,12 +93,6 @@ describe('pollux group adopt', () => {
       master: 'orders-a',
       sites: { '127.0.0.1:7102': 'idc-b' },
       watchOnly: false,
-      policy: 'cross-idc',
-      onShortage: 'block',
-      timeFenceSeconds: 3,
-      detectionMs: 1_000,
-      cooldownMs: 60_000,
-      owner: '',
       labels: {},
       plan: true,
     });
@@ -119,6 +113,21 @@ describe('pollux group adopt', () => {
     assert.deepEqual([named.exit, asked(named)], [1, ['plan stock']]);
     const none = await runAgainst(tier({ there: 'stock', masters: ['stock'] }), base);
     assert.deepEqual([none.exit, none.stdout], [0, 'every master is a group already\n']);
+  });
+
+  it('refuses --as for a master that is not meant, and names a --site that places nothing', async () => {
+    for (const naming of ['cache:6379=cache', 'stock=a b', 'stock']) {
+      const said = await runAgainst(tier(), [...base, '--as', naming]);
+      assert.deepEqual([said.exit, asked(said)], [2, []]);
+    }
+    const said = await runAgainst(tier(), [
+      ...base,
+      '--site',
+      '127.0.0.1=idc-a',
+      '--site',
+      '127.0.0.1:710=idc-a',
+    ]);
+    assert.deepEqual(said.stderr.match(/--site \S+/g), ['--site 127.0.0.1:710:']);
   });
 
   it('takes none when one is not fit, and says which', async () => {

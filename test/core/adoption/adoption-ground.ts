@@ -70,6 +70,7 @@ export class Ground {
     };
     const order = {
       sentinel: '10.0.0.1:26379',
+      master: 'orders',
       terms,
       said: new Map(),
       planOnly: false,

@@ -7,6 +7,7 @@ import type {
   MasterSeen,
   SentinelPort,
   SentinelSeen,
+  ServerIds,
   SlaveSeen,
 } from '../../../src/core/adoption/sentinel-port.ts';
 import { LIMITS } from '../../../src/core/primitives/limits.ts';
@@ -91,6 +92,8 @@ export class FakeSentinels implements SentinelPort {
   beforeLook: () => void = () => undefined;
   /** Sentinels that nobody knows and that are connected to each server. */
   strangers: readonly string[] = [];
+  /** Further addresses of data servers, each with the first one. */
+  readonly aliases = new Map<string, string>();
   /** Data servers that do not answer. */
   readonly silent = new Set<string>();
   /** This Sentinel does not let anybody remove a master. */
@@ -186,6 +189,14 @@ export class FakeSentinels implements SentinelPort {
     return accepted([...watching.map(({ id }) => id.slice(0, ID_CHARACTERS)), ...this.strangers]);
   }
 
+  async idsOf(server: string): Promise<Result<ServerIds>> {
+    const first = (address: string): string => this.aliases.get(address) ?? address;
+    const upstream = this.#upstreamOf(first(server));
+    return upstream.ok
+      ? accepted({ incarnation: first(server), lineage: first(upstream.value ?? server) })
+      : upstream;
+  }
+
   async remove(address: string, master: string, password: string | null = null): Promise<Result<null>> {
     this.beforeRemove(address);
     this.told.push(`${address} remove`);
@@ -203,6 +214,7 @@ export class FakeSentinels implements SentinelPort {
       look: (sentinel, master) => this.look(sentinel, master, password),
       slavesOf: (master) => this.slavesOf(master),
       watchersOf: (server) => this.watchersOf(server),
+      idsOf: (server) => this.idsOf(server),
       remove: (sentinel, master) => this.remove(sentinel, master, password),
     };
   }

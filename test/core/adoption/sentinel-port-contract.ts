@@ -135,6 +135,12 @@ export function describeSentinelPort(name: string, makeGround: () => SentinelGro
         const [seen, back] = await Promise.all([settled(port, first, 1, 1), settled(port, second, 1, 1)]);
         assert.deepEqual([seen.others, back.others], [[back.sentinel], [{ id, address: first }]]);
         const { sentinel: third } = known(await port.look(stranger, 'stock'));
+        const ids = (await Promise.all([master, slave, apart].map((one) => port.idsOf(one)))).map(known);
+        assert.equal(new Set(ids.map(({ incarnation }) => incarnation)).size, 3);
+        assert.deepEqual(
+          ids.map(({ lineage }) => lineage === ids[0]?.lineage),
+          [true, true, false],
+        );
         const watchers = async (server: string): Promise<readonly string[]> =>
           [...known(await port.watchersOf(server))].sort();
         const beginnings = [id, back.sentinel.id].map((one) => one.slice(0, 8)).sort();

@@ -70,7 +70,7 @@ describe('POST /v1/sentinels/adopt', () => {
       (await refusal(code, '/v1/sentinels/adopt', { body: { ...body, ...change } })).field;
     assert.equal(await fieldOf('notPlaced', { sites: {} }), 'sites');
     assert.equal(await fieldOf('unknownMaster', { master: 'stock' }), 'master');
-    assert.equal(await fieldOf('invalidRequest', { master: 'a b' }), 'master');
+    assert.equal(await fieldOf('invalidRequest', { master: 'a\nb' }), 'master');
     assert.equal(await fieldOf('invalidRequest', { replicas: [] }), 'replicas');
     const sites = Object.fromEntries(Array.from({ length: 1_025 }, (_, at) => [`10.0.${at}`, 'idc-a']));
     assert.equal(await fieldOf('invalidRequest', { sites }), 'sites');

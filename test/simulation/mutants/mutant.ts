@@ -15,7 +15,7 @@ export type Mutant = Change & {
   readonly name: string;
   /** Where one mistake is held off in several places: the others. */
   readonly also?: readonly Change[];
-  readonly profile: 'consensus' | 'failover' | 'server-clocks';
+  readonly profile: 'consensus' | 'failover' | 'server-clocks' | 'renamed-commands';
   /** Runs within which it must be caught; {@link DEFAULT_SEEDS} where it is left out and there is no scenario. */
   readonly seeds?: number;
   /**

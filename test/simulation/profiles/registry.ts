@@ -1,15 +1,18 @@
 /** The kinds of run that there are. Each seed has one of them, by weight, unless one is asked for by name. */
+
 import { must } from '../../../src/core/primitives/assert.ts';
 import { streamsOf } from '../world/streams.ts';
 import { consensus } from './consensus.ts';
 import { failover } from './failover.ts';
 import type { Profile } from './profile.ts';
+import { renamedCommands } from './renamed-commands.ts';
 import { serverClocks } from './server-clocks.ts';
 
 const PROFILES: readonly { readonly profile: Profile; readonly weight: number }[] = [
   { profile: consensus, weight: 3 },
   { profile: failover, weight: 0.875 },
-  { profile: serverClocks, weight: 0.125 },
+  { profile: serverClocks, weight: 0.09375 },
+  { profile: renamedCommands, weight: 0.03125 },
 ];
 
 export const profileNames: readonly string[] = PROFILES.map(({ profile }) => profile.name);

@@ -50,7 +50,7 @@ const TABLE: Readonly<Record<string, CommandFacts>> = {
   'acl|list': { words: 2, exact: true, categories: ADMIN, whileLoading: true },
   'acl|getuser': { words: 3, exact: true, categories: ADMIN, whileLoading: true },
   'acl|cat': { words: 2, categories: ['slow'], whileLoading: true },
-  'acl|dryrun': { words: 4, categories: ADMIN },
+  'acl|dryrun': { words: 4, categories: ADMIN, whileLoading: true },
   'acl|save': { words: 2, exact: true, categories: ADMIN, whileLoading: true },
   'acl|whoami': { words: 2, exact: true, categories: ['slow'], whileLoading: true },
   'config|get': { words: 3, categories: ADMIN, whileLoading: true },

@@ -262,6 +262,7 @@ export class ServerProcess {
   }
 
   #refusal(session: Session, name: string, command: Command): ErrorReply | null {
+    if (this.settings.lacks(command)) return new ErrorReply(`ERR unknown command '${command[0]}'`);
     const wrong = wrongNumberOfWords(name, command);
     if (wrong !== null) return new ErrorReply(wrong);
     if (session.user === null && name !== 'auth') return new ErrorReply('NOAUTH Authentication required.');

@@ -17,6 +17,7 @@ const DEFAULTS: Readonly<Record<string, string>> = {
   'replica-ignore-maxmemory': 'yes',
   'min-replicas-to-write': '0',
   'min-replicas-max-lag': '10',
+  'rename-command': '',
   'repl-backlog-size': '1048576',
   'repl-backlog-ttl': '3600',
   'repl-diskless-sync': 'yes',
@@ -57,6 +58,11 @@ export class ServerSettings {
 
   isOn(name: string): boolean {
     return this.text(name) === 'yes';
+  }
+
+  /** A model server lacks one command at most. */
+  lacks([name = '']: readonly string[]): boolean {
+    return this.text('rename-command').trim() === name.toUpperCase();
   }
 
   set(name: string, value: string): void {

@@ -99,7 +99,7 @@ export function vantageOf(
   return {
     master: context.evidenceStore.of(ref),
     incarnation,
-    masterAddress: master?.endpoints.replication ?? '',
+    masterAddress: followedAddress(context, group, master?.endpoints.replication ?? ''),
     followers: group.replicas
       .filter((replica) => replica.id !== ref.replica)
       .map((replica) => ({
@@ -112,4 +112,16 @@ export function vantageOf(
     watchingSinceMs: context.watchingSinceMs.get(group.key) ?? now.monotonicMs,
     stalledUntilMs: context.stalledUntilMs,
   };
+}
+
+/** Slaves that somebody else steers may know their master by another name or number. Their lineage shows that it is the same. */
+function followedAddress({ evidenceStore }: Context, group: BrokerGroup, declared: string): string {
+  if (!group.watchOnly) return declared;
+  const followed = group.replicas.flatMap(({ id }) => {
+    const report = evidenceStore.of({ group: group.key, replica: id })?.answered?.report;
+    return report?.lineage === group.reigns.at(-1)?.lineage ? (report?.follows?.address ?? []) : [];
+  });
+  const isUndeclared = (address: string): boolean =>
+    !group.replicas.some(({ endpoints }) => endpoints.replication === address);
+  return followed.includes(declared) ? declared : (followed.find(isUndeclared) ?? declared);
 }

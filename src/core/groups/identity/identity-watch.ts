@@ -101,7 +101,9 @@ function heed(subject: Subject, watch: IdentityWatch, outcome: SteerOutcome): vo
   if (outcome.kind !== 'failed' || outcome.reason !== 'refused') return;
   const probed = subject.context.evidenceStore.of(refOf(subject))?.newest.outcome;
   if (probed?.kind === 'answered') return;
-  setAlert(subject, watch, { cause: 'lockedOut', text: lockedOutText(subject.group, subject.replica) });
+  if (outcome.detail.startsWith('commandMissing:'))
+    setAlert(subject, watch, { cause: 'commandMissing', text: outcome.detail });
+  else setAlert(subject, watch, { cause: 'lockedOut', text: lockedOutText(subject.group, subject.replica) });
   if (isCutOffFromItsGroup(subject)) noteStranger(subject, watch, 'otherServer');
 }
 

@@ -36,6 +36,7 @@ import {
 import { addChange, addRecord, changeRecord, findRecord, historyStep } from '../tier/history.ts';
 import { beingAdopted } from './accounts.ts';
 import { AS_FOUND_LEVEL, asFoundShape } from './as-found.ts';
+import { checkMasterName, FROM_SENTINELS_LEVEL, takeoverTermsSchema } from './from-sentinels.ts';
 import { refuseUnknownReplica, requireGroup } from './group-changes.ts';
 import { beginRelease, recordsAtAdoption } from './releases.ts';
 import { RESTARTS_LEVEL } from './restart-state.ts';
@@ -194,6 +195,7 @@ function checkDeclaration(store: MetadataState, command: GroupAdd): Result<null>
 export function checkGroupAdd(store: MetadataState, command: GroupAdd): Result<null> {
   const checks = [
     () => checkDeclaration(store, command),
+    () => checkMasterName(store.groups.values(), command),
     () => checkSites(store, command),
     () => checkDistinct(command),
     () => checkNotTaken(store, command),
@@ -327,6 +329,7 @@ const groupTakeSchema = z.strictObject({
   type: z.literal('group.take'),
   key: groupKeySchema,
   asFound: asFoundShape.asFound,
+  terms: takeoverTermsSchema.optional(),
   preferredMaster: replicaIdSchema.nullable(),
   users: userRecordSchema.optional(),
   recordId: recordIdSchema,
@@ -335,7 +338,7 @@ const groupTakeSchema = z.strictObject({
 });
 type GroupTake = Replicated<typeof groupTakeSchema>;
 
-/** The rule alone, so that it can be refused before any server is asked. */
+/** The rule alone, so that it can be refused before any server is asked. The result has the command's terms. */
 export function checkGroupTake(store: MetadataState, command: GroupTake): Result<BrokerGroup> {
   const found = requireGroup(store, command.key);
   if (!found.ok) return found;
@@ -353,7 +356,9 @@ export function checkGroupTake(store: MetadataState, command: GroupTake): Result
   }
   if (highestEpoch(group) >= MAX_EPOCH)
     return refused('limitReached', `${group.key} has used up its epochs.`, { field: 'key' });
-  return accepted(group);
+  const taken = { ...group, ...command.terms };
+  const checks = [checkMasterName(store.groups.values(), taken), checkLabels(taken.labels, 'labels')];
+  return checks.find((checked) => !checked.ok) ?? accepted(taken);
 }
 
 export function groupTake(store: MutableMetadata, command: GroupTake): Result<null> {
@@ -405,6 +410,7 @@ export const DECLARATION_COMMANDS = [
       users: USERS_LEVEL,
       asFound: AS_FOUND_LEVEL,
       includes: AS_FOUND_LEVEL,
+      fromSentinels: FROM_SENTINELS_LEVEL,
     },
   }),
   groupCommandRule(groupRemoveSchema, groupRemove, 'routes', { fields: { releasedWallMs: AS_FOUND_LEVEL } }),
@@ -412,6 +418,6 @@ export const DECLARATION_COMMANDS = [
     fields: { usersIn: AS_FOUND_LEVEL, patienceMs: PATIENCE_LEVEL },
   }),
   groupCommandRule(groupTakeSchema, groupTake, 'phase', {
-    fields: { users: USERS_LEVEL, asFound: AS_FOUND_LEVEL },
+    fields: { users: USERS_LEVEL, asFound: AS_FOUND_LEVEL, terms: FROM_SENTINELS_LEVEL },
   }),
 ] as const;

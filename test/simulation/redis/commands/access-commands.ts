@@ -1,6 +1,6 @@
 /** `ACL`: users are created, changed and deleted; a deleted user's connections are gone at once. */
 import type { Command } from '../../../../src/redis/connections.ts';
-import { commandsOf, fullName, wrongNumberOfWords } from '../command-table.ts';
+import { commandsOf, factsOf, fullName, wrongNumberOfWords } from '../command-table.ts';
 import { type AnyReply, ErrorReply, OK } from '../reply.ts';
 import type { ServerProcess } from '../server-process.ts';
 import type { Session } from '../session.ts';
@@ -57,6 +57,8 @@ function dryRun(process: ServerProcess, name: string, command: Command): AnyRepl
   const user = process.access.of(name);
   if (user === null) return new ErrorReply(`ERR User '${name}' not found`);
   const asked = fullName(command);
+  if (process.settings.lacks(command) || factsOf(asked) === null)
+    return new ErrorReply(`ERR Command '${command[0]}' not found`);
   const wrong = wrongNumberOfWords(asked, command);
   if (wrong !== null) return new ErrorReply(wrong);
   return user.may(asked) ? OK : `This user has no permissions to run the '${asked}' command`;

@@ -20,6 +20,18 @@ const newSession = (server: string): Script['steps'] => [
 
 export const ACCESS: readonly Script[] = [
   {
+    name: 'a renamed command is unknown to clients, dry runs and transactions, and known to access rules',
+    steps: [
+      { launch: 'm', config: ['rename-command REPLICAOF ""'] },
+      {
+        on: 'm',
+        send: ['ACL DRYRUN default REPLICAOF NO ONE', 'ACL SETUSER ns-1 +replicaof'],
+        is: ['!ERR', 'OK'],
+      },
+      { on: 'm', send: ['MULTI', 'REPLICAOF NO ONE', 'EXEC'], is: ['OK', '!ERR', '!EXECABORT'] },
+    ],
+  },
+  {
     name: 'a newer session deletes the older one: its connections are reset and cannot come back, on a master and on a replica',
     steps: [
       { launch: 'm' },

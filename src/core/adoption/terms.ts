@@ -1,0 +1,213 @@
+/**
+ * The name and the settings of an adopted group. The operator's options come first, then what a watched group has, then what
+ * the Sentinels were told, then the defaults.
+ */
+import { commandFor } from '../primitives/command-line.ts';
+import { type GroupName, groupKey, groupName } from '../primitives/identifiers.ts';
+import { GROUP_DEFAULTS, LIMITS } from '../primitives/limits.ts';
+import { accepted, type Result, refused } from '../primitives/refusal.ts';
+import { checkMasterName, FROM_SENTINELS_LEVEL } from '../state/groups/from-sentinels.ts';
+import { changeOf, type GroupSettings, PATIENCE_LEVEL, settingsAfter } from '../state/groups/settings.ts';
+import type { BrokerGroup } from '../state/state.ts';
+import type { AdoptionOrder, AdoptionPorts, AdoptionTerms, SentinelSetting } from './course.ts';
+import { SENTINEL_OPTIONS, type SentinelOption } from './sentinel-port.ts';
+import type { Finding, Survey } from './survey.ts';
+
+/** Replica ids are the name and a suffix such as `-1`. */
+const LONGEST_NAME = LIMITS.nameCharacters - `-${LIMITS.replicasPerGroup}`.length;
+/** A name that pollux makes up leaves room for a checksum. */
+const LONGEST_PLAIN_FORM = 100;
+
+const isGroupName = (name: string): boolean =>
+  /^(?!\.{1,2}$)[\w.-]+$/.test(name) && name.length <= LONGEST_NAME;
+
+/** `cache:6379` becomes `cache-6379`. Empty for a name without a Latin letter or a digit. */
+const plainForm = (master: string): string =>
+  master
+    .normalize('NFKD')
+    .replace(/\p{M}/gu, '')
+    .replace(/[^\w.-]+/g, '-')
+    .slice(0, LONGEST_PLAIN_FORM)
+    .replace(/^[.-]+|[.-]+$/g, '');
+
+/** FNV-1a. */
+const checksumOf = (text: string): string =>
+  [...text]
+    .reduce(
+      (sum, character) => Math.imul(sum ^ (character.codePointAt(0) ?? 0), 0x01000193) >>> 0,
+      0x811c9dc5,
+    )
+    .toString(16);
+
+/** A made-up name never takes the name of another group, or of another master of the same Sentinel. */
+async function defaultName(
+  { sentinel, master, terms: { cluster } }: AdoptionOrder,
+  { face, sentinels }: AdoptionPorts,
+): Promise<Result<GroupName>> {
+  const { groups } = face.state();
+  for (const group of groups.values())
+    if (group.cluster === cluster && group.fromSentinels?.name === master) return accepted(group.name);
+  const holderOf = (name: string) => groups.get(groupKey(cluster, groupName(name)));
+  if (isGroupName(master) && holderOf(master)?.fromSentinels === undefined)
+    return accepted(groupName(master));
+  const all = await sentinels.masters(sentinel);
+  if (!all.ok) return all;
+  const plain = plainForm(master);
+  const isFree =
+    plain !== '' &&
+    holderOf(plain) === undefined &&
+    !all.value.names.some((other) => other !== master && plainForm(other) === plain);
+  return accepted(groupName(isFree ? plain : `${plain || 'master'}-${checksumOf(master)}`));
+}
+
+/** A refusal of the name has the field `master`, so that a caller can go on with other masters. */
+export async function nameFor(order: AdoptionOrder, ports: AdoptionPorts): Promise<Result<GroupName>> {
+  const { master, terms } = order;
+  const found = terms.name === undefined ? await defaultName(order, ports) : accepted(terms.name);
+  if (!found.ok) return found;
+  const { featureLevel, groups } = ports.face.state();
+  if (found.value !== master && featureLevel < FROM_SENTINELS_LEVEL) {
+    const why = `${master} would become group ${found.value}, and its clients would not find it. Run \`pollux upgrade finish\` first.`;
+    return refused('upgradeUnfinished', why, { field: 'master' });
+  }
+  const named = { cluster: terms.cluster, name: found.value, fromSentinels: { name: master } };
+  const free = checkMasterName(groups.values(), named);
+  return free.ok ? found : refused(free.refusal.code, free.refusal.message, { field: 'master' });
+}
+
+const DOWN_AFTER = 'down-after-milliseconds';
+
+/** The setting that takes the place of `down-after-milliseconds`. Before an upgrade is finished, that is the detection time. */
+const PATIENCE = {
+  setting: 'patienceMs',
+  title: 'patience',
+  shortestMs: LIMITS.shortestDetectionMs,
+  longestMs: LIMITS.longestPatienceMs,
+} as const;
+const DETECTION = {
+  setting: 'detectionMs',
+  title: 'detection',
+  shortestMs: LIMITS.probesPerDetection * LIMITS.shortestDetectionMs,
+  longestMs: LIMITS.longestDetectionMs,
+} as const;
+
+/** What stands in the place of the other settings. A release gives them back all the same. */
+const REPLACEMENTS: Readonly<Record<Exclude<SentinelOption, typeof DOWN_AFTER> | 'quorum', string>> = {
+  quorum: 'a majority of the nodes, at two sites',
+  'failover-timeout': 'no limit: a failover goes on until it is done',
+  'parallel-syncs': 'all slaves follow at once; full resyncs take turns',
+  'notification-script': 'not run: use the alerts or /metrics',
+  'client-reconfig-script': 'not run: subscribe to +switch-master',
+};
+
+/** No command reads these from a Sentinel. */
+const UNREADABLE: readonly SentinelSetting[] = [
+  {
+    name: 'auth-user, auth-pass',
+    values: [],
+    becomes: 'redis.admin or redis.applicationPassword of the nodes',
+  },
+  { name: 'rename-command', values: [], becomes: 'not used: servers need the standard names' },
+  { name: 'master-reboot-down-after-period', values: [], becomes: 'a restarted master is replaced at once' },
+];
+
+/** Each value with the Sentinels that have it. It is empty where the option is not set. */
+function valuesOf({ seen }: Survey, name: string): SentinelSetting['values'] {
+  const byValue = new Map<string, string[]>();
+  for (const { sentinel, quorum, settings } of seen) {
+    const value =
+      name === 'quorum' ? String(quorum) : (settings.find(([option]) => option === name)?.[1] ?? '');
+    byValue.set(value, [...(byValue.get(value) ?? []), sentinel.address]);
+  }
+  return [...byValue].map(([value, sentinels]) => ({ value, sentinels }));
+}
+
+type Sources = {
+  readonly order: AdoptionOrder;
+  readonly name: GroupName;
+  readonly survey: Survey;
+  readonly watched: BrokerGroup | null;
+  readonly featureLevel: number;
+};
+
+const DEFAULTS: GroupSettings = GROUP_DEFAULTS;
+
+/** Of several values the longest is taken, so that no master is moved which one of the Sentinels would have waited for. */
+function carriedDownAfter({ order, survey, watched, featureLevel }: Sources) {
+  const { setting, title, shortestMs, longestMs } = featureLevel < PATIENCE_LEVEL ? DETECTION : PATIENCE;
+  const carried = (valueMs: number, why: string) => ({
+    change: { [setting]: valueMs },
+    becomes: `${title} ${valueMs} ms${why}`,
+  });
+  const [givenMs, ownMs] = [order.terms[setting], watched?.[setting]];
+  if (givenMs !== undefined) return carried(givenMs, ', as the option says');
+  if (ownMs !== undefined && ownMs !== DEFAULTS[setting]) return carried(ownMs, ', as the watched group has');
+  const values = valuesOf(survey, DOWN_AFTER).map(({ value }) => Math.ceil(Number(value)) || 0);
+  const toldMs = Math.max(...values);
+  if (toldMs <= 0) return { change: {}, becomes: `the default ${title}` };
+  if (toldMs < shortestMs) return carried(shortestMs, ', the least that a group can have');
+  if (toldMs > longestMs) return carried(longestMs, ', the most that a group can have');
+  return carried(toldMs, values.length > 1 ? ', the longest of them' : '');
+}
+
+/** A script may move an address that applications write to, so its end is more than a row of the plan. */
+const scriptFindings = (settings: readonly SentinelSetting[]): Finding[] =>
+  settings
+    .filter(({ name }) => name.endsWith('-script'))
+    .map(({ name, values }) => ({
+      code: 'scriptNotRun',
+      message: `The Sentinels run ${values.flatMap(({ value }) => value || []).join(', ')} as ${name}. Nodes run no scripts: let a subscriber of their events do its work.`,
+      forbids: 'nothing',
+    }));
+
+/** Options that cannot be obeyed. */
+function optionFindings({ order, watched, featureLevel }: Sources, terms: AdoptionTerms): Finding[] {
+  const messages: string[] = [];
+  if (terms.watchOnly && order.alignSettings === true)
+    messages.push('Watching changes no server. Give --align-settings when you take the group over.');
+  if (order.terms.patienceMs !== undefined && featureLevel < PATIENCE_LEVEL)
+    messages.push('Run `pollux upgrade finish` before you give --patience-ms.');
+  if (watched !== null && featureLevel < FROM_SENTINELS_LEVEL) {
+    const changed = Object.entries({ ...terms, watchOnly: true })
+      .filter(([name, value]) => JSON.stringify(value) !== JSON.stringify(Reflect.get(watched, name)))
+      .map(([name]) => name);
+    if (changed.length > 0)
+      messages.push(
+        `The watched group differs in ${changed.join(', ')}. First run \`pollux upgrade finish\`, or \`${commandFor(watched, 'group release')}\`, which changes no server.`,
+      );
+  }
+  return messages.map((message) => ({ code: 'optionRefused', message, forbids: 'everything' }));
+}
+
+export function termsOf(sources: Sources): {
+  readonly terms: AdoptionTerms;
+  readonly settings: readonly SentinelSetting[];
+  readonly findings: readonly Finding[];
+} {
+  const { order, name, survey, watched, featureLevel } = sources;
+  const { cluster, watchOnly, owner, labels } = order.terms;
+  const downAfter = carriedDownAfter(sources);
+  const sentinels = survey.seen.map(({ sentinel: { address }, quorum, settings }) => ({
+    address,
+    quorum,
+    settings,
+  }));
+  const terms = {
+    cluster,
+    name,
+    watchOnly,
+    ...settingsAfter(watched ?? DEFAULTS, changeOf({ ...order.terms, ...downAfter.change })),
+    owner: owner ?? watched?.owner ?? '',
+    labels: { ...watched?.labels, ...labels },
+    ...(featureLevel >= FROM_SENTINELS_LEVEL && { fromSentinels: { name: order.master, sentinels } }),
+  };
+  const becomes = { ...REPLACEMENTS, [DOWN_AFTER]: downAfter.becomes };
+  const settings = (['quorum', ...SENTINEL_OPTIONS] as const)
+    .map((option) => ({ name: option, values: valuesOf(survey, option), becomes: becomes[option] }))
+    .filter(({ values }) => values.some(({ value }) => value !== ''));
+  return {
+    terms,
+    settings: [...settings, ...UNREADABLE],
+    findings: [...(watchOnly ? [] : scriptFindings(settings)), ...optionFindings(sources, terms)],
+  };
+}

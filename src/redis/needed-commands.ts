@@ -1,0 +1,139 @@
+/**
+ * The commands that a managed server has to know, and what an operator is told where one is renamed or forbidden.
+ * `rename-command` takes a command with all its subcommands, and holds for the life of a process.
+ */
+import type { Inspection, SteerOutcome } from '../core/promotion/steering.ts';
+import type { ActionContext } from './actions/context.ts';
+import type { Command } from './connections.ts';
+import { failed, RENAME_ADVICE, type Step, stop, taken } from './outcome.ts';
+import { mayRun } from './prepare.ts';
+import type { SteeringSession } from './steering-session.ts';
+
+type Finding = Inspection['problems'][number];
+
+/** Without one of these a server cannot be fenced, promoted, followed or waited for. A dry run checks the arguments too. */
+export const NEEDED_COMMANDS: readonly Command[] = [
+  ['REPLICAOF', 'NO', 'ONE'],
+  ['CONFIG', 'REWRITE'],
+  ['ACL', 'USERS'],
+  ['CLIENT', 'LIST'],
+  ['MULTI'],
+  ['EXEC'],
+  ['AUTH', 'password'],
+  ['INFO'],
+  ['PING'],
+  ['PSYNC', '?', '-1'],
+  ['REPLCONF'],
+  ['WAIT', '0', '0'],
+];
+
+/** A failover works without these. */
+export const OPTIONAL_COMMANDS: readonly { readonly command: Command; readonly cost: string }[] = [
+  { command: ['SCRIPT', 'KILL'], cost: 'pollux cannot end a script that runs without end' },
+  { command: ['FUNCTION', 'LIST'], cost: 'pollux can neither mark its data nor end a function' },
+  { command: ['HELLO', '2', 'SETNAME', 'name'], cost: 'another tier cannot see that this one watches it' },
+  { command: ['PUBSUB', 'NUMSUB'], cost: 'only the names of their connections show Sentinels' },
+  { command: ['SYNC'], cost: "redis-cli --rdb and Valkey's dual-channel replication fail" },
+];
+
+/** What the operator's account runs on a server before pollux has users there. */
+const OWNER_COMMANDS: readonly Command[] = [
+  ['ACL', 'SETUSER', 'name'],
+  ['ACL', 'USERS'],
+  ['ACL', 'LIST'],
+  ['CONFIG', 'REWRITE'],
+  ['CLIENT', 'LIST'],
+];
+
+export const WATCH_ADVICE = 'A managed service fails over by itself, and can be watched with --watch-only';
+
+/** The command that a server's error calls unknown; null for any other error. */
+export const unknownCommandIn = (error: string): string | null =>
+  /ERR (?:unknown command|Command) ['`](\w{1,32})['`]/.exec(error)?.[1]?.toUpperCase() ?? null;
+
+/** The names of those that the server does not know. None of them is run. */
+async function unknownAmong(session: SteeringSession, commands: readonly Command[]): Promise<Step<string[]>> {
+  const answers = await Promise.all(commands.map((one) => session.ask(['ACL', 'DRYRUN', 'default', ...one])));
+  const errors = answers.filter((answer) => !answer.ok);
+  const unknown = [...new Set(errors.flatMap(({ detail }) => unknownCommandIn(detail) ?? []))];
+  const other = errors.find(({ detail }) => unknownCommandIn(detail) === null);
+  if (other === undefined && !unknown.includes('ACL')) return taken(unknown);
+  if (other !== undefined && other.reason !== 'refused') return other;
+  // Dry runs themselves are missing or forbidden.
+  const names = commands.map(([name = '']) => name);
+  const listed = await session.ask(['COMMAND', 'INFO', ...names]);
+  const entries = listed.ok ? listed.value : null;
+  return taken(Array.isArray(entries) ? names.filter((_, at) => entries[at] === null) : unknown);
+}
+
+const lackText = (names: readonly string[]): string =>
+  `it does not know ${names.join(', ')}, which a failover needs`;
+
+/** No field of `INFO` names a provider reliably. But providers keep both configuration and replication to themselves. */
+export const lackProblem = (names: readonly string[]): Finding =>
+  names.includes('CONFIG') && names.includes('REPLICAOF')
+    ? {
+        code: 'managedService',
+        message: `${lackText(names)}. It looks like a managed service such as ElastiCache, which fails over by itself: watch it with --watch-only. On a server of your own, remove rename-command and restart it`,
+      }
+    : { code: 'commandMissing', message: `${lackText(names)}. ${RENAME_ADVICE}. ${WATCH_ADVICE}` };
+
+/** The users of pollux get their rights from pollux, so only those of the operator's account matter. */
+async function ownerProblems(session: SteeringSession, owner: string): Promise<Step<Finding[]>> {
+  const answers = await Promise.all(OWNER_COMMANDS.map((command) => mayRun(session, owner, command)));
+  const error = answers.find((answer) => !answer.ok);
+  if (error !== undefined && error.code !== 'missingPermission') return error;
+  const forbidden =
+    error === undefined
+      ? OWNER_COMMANDS.filter((_, at) => answers[at]?.ok === true && !answers[at].value)
+      : [['ACL', 'DRYRUN']];
+  if (forbidden.length === 0) return taken([]);
+  const names = forbidden.map((command) => command.slice(0, 2).join(' ')).join(', ');
+  const message = `user ${owner} may not run ${names}, which preparing the server needs. Allow that, or give the nodes another account as redis.admin. ${WATCH_ADVICE}`;
+  return taken([{ code: 'commandForbidden', message }]);
+}
+
+/** For preflight. `owner` is the operator's account, if `session` is logged in with it. */
+export async function tryCommands(
+  session: SteeringSession,
+  owner: string | null,
+): Promise<Step<{ readonly problems: readonly Finding[]; readonly warnings: readonly Finding[] }>> {
+  const all = [...NEEDED_COMMANDS, ...OPTIONAL_COMMANDS.map(({ command }) => command)];
+  const unknown = await unknownAmong(session, all);
+  if (!unknown.ok) return unknown;
+  const lacking = unknown.value.filter((name) => NEEDED_COMMANDS.some(([needed]) => needed === name));
+  if (lacking.length > 0) return taken({ problems: [lackProblem(lacking)], warnings: [] });
+  const problems = owner === null ? taken([]) : await ownerProblems(session, owner);
+  if (!problems.ok) return problems;
+  const warnings = OPTIONAL_COMMANDS.flatMap(({ command: [name = ''], cost }) =>
+    unknown.value.includes(name)
+      ? [{ code: 'optionalCommandMissing', message: `it does not know ${name}, so ${cost}` }]
+      : [],
+  );
+  return taken({ problems: problems.value, warnings });
+}
+
+/**
+ * Fails the revocation of a server that lacks a command, after fencing it as far as it can be. Every new process is revoked
+ * before it joins or is promoted, so such a server does neither. The questions cost a failover no round trip.
+ */
+export async function withCommandsTried(
+  context: ActionContext,
+  revoke: (context: ActionContext) => Promise<SteerOutcome>,
+): Promise<SteerOutcome> {
+  let asked: Promise<Step<string[]>> | undefined;
+  const outcome = await revoke({
+    ...context,
+    session: async () => {
+      const session = await context.session();
+      if (session.ok) asked ??= unknownAmong(session.value, NEEDED_COMMANDS);
+      return session;
+    },
+  });
+  const unknown = await asked;
+  const met = outcome.kind === 'failed' ? unknownCommandIn(outcome.detail) : null;
+  const lacking = unknown?.ok === true ? unknown.value : [met ?? []].flat();
+  if (lacking.length === 0) return outcome;
+  const detail = `${lackText(lacking)}. It neither joins the sync set nor is promoted. ${RENAME_ADVICE}`;
+  return failed(stop('refused', 'commandMissing', detail));
+}
