@@ -181,6 +181,7 @@ export const steeringRules = (password: string): readonly string[] =>
     '+acl|list',
     '+acl|cat',
     '+acl|dryrun',
+    '+command|info',
     '+config|get',
     '+config|set',
     '+client|kill',

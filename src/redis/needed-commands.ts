@@ -2,6 +2,7 @@
  * The commands that a managed server has to know, and what an operator is told where one is renamed or forbidden.
  * `rename-command` takes a command with all its subcommands, and holds for the life of a process.
  */
+import { LIMITS } from '../core/primitives/limits.ts';
 import type { Inspection, SteerOutcome } from '../core/promotion/steering.ts';
 import type { ActionContext } from './actions/context.ts';
 import type { Command } from './connections.ts';
@@ -33,6 +34,7 @@ export const OPTIONAL_COMMANDS: readonly { readonly command: Command; readonly c
   { command: ['FUNCTION', 'LIST'], cost: 'pollux can neither mark its data nor end a function' },
   { command: ['HELLO', '2', 'SETNAME', 'name'], cost: 'another tier cannot see that this one watches it' },
   { command: ['PUBSUB', 'NUMSUB'], cost: 'only the names of their connections show Sentinels' },
+  { command: ['COMMAND', 'INFO'], cost: "its commands are not compared with the master's" },
   { command: ['SYNC'], cost: "redis-cli --rdb and Valkey's dual-channel replication fail" },
 ];
 
@@ -60,10 +62,36 @@ async function unknownAmong(session: SteeringSession, commands: readonly Command
   if (other === undefined && !unknown.includes('ACL')) return taken(unknown);
   if (other !== undefined && other.reason !== 'refused') return other;
   // Dry runs themselves are missing or forbidden.
-  const names = commands.map(([name = '']) => name);
+  return taken(
+    (await unlistedAmong(
+      session,
+      commands.map(([name = '']) => name),
+    )) ?? unknown,
+  );
+}
+
+/** Undefined where the server does not say. */
+async function unlistedAmong(
+  session: SteeringSession,
+  names: readonly string[],
+): Promise<string[] | undefined> {
   const listed = await session.ask(['COMMAND', 'INFO', ...names]);
   const entries = listed.ok ? listed.value : null;
-  return taken(Array.isArray(entries) ? names.filter((_, at) => entries[at] === null) : unknown);
+  return Array.isArray(entries) ? names.filter((_, at) => entries[at] === null) : undefined;
+}
+
+/** The answer is long, and stays true for as long as its connection lasts. */
+const renamedWrites = new WeakMap<SteeringSession, readonly string[] | undefined>();
+
+/** The renamed commands among those that a master sends its slaves. `ACL CAT` still has their standard names. */
+export async function readRenamedWrites(session: SteeringSession): Promise<readonly string[] | undefined> {
+  if (renamedWrites.has(session)) return renamedWrites.get(session);
+  const writes = await session.askForStrings(['ACL', 'CAT', 'write']);
+  if (!writes.ok) return undefined;
+  const names = new Set(writes.value.flatMap((name) => /^[\w.-]{1,64}/.exec(name.toUpperCase()) ?? []));
+  const renamed = await unlistedAmong(session, ['SELECT', ...names].sort().slice(0, LIMITS.comparedCommands));
+  renamedWrites.set(session, renamed);
+  return renamed;
 }
 
 const lackText = (names: readonly string[]): string =>

@@ -72,6 +72,19 @@ test('a new tier gets what operators declared, and no token; a second run finds 
   assert.deepEqual(restore(backupOf(lost), tier), []);
 });
 
+test('a restored group keeps the name and the settings of its Sentinels, and no other group gets that name', () => {
+  const sentinels = [{ address: '10.0.0.1:26379', quorum: 2, settings: [['parallel-syncs', '3'] as const] }];
+  const fromSentinels = { name: 'shop', sentinels };
+  const level = { type: 'tier.raiseLevel', level: 4 } as const;
+  const tier = founded().accept(level);
+  restore(
+    backupOf(new Ledger().accept(bootstrap, level, addGroup('orders', 7_101, { fromSentinels }))),
+    tier,
+  );
+  assert.deepEqual(tier.group().fromSentinels, fromSentinels);
+  assert.throws(() => tier.accept(addGroup('shop', 7_201)), /as main\/shop already/);
+});
+
 test('a group that is newer than the backup is declared above its former epochs too', () => {
   const tier = newTier();
   restore(backupOf(new Ledger().accept(bootstrap)), tier);

@@ -61,7 +61,6 @@ test('an odd name is adopted with its settings, and one that cannot be stops no 
   assert.match(planned.stdout, /^down-after-milliseconds +45000 +patience 45000 ms$/m);
   assert.equal((await adopt('--master', NAME, '--watch-only', '--on-shortage', 'degrade')).code, 0);
   const taken = await adopt('--policy', 'any-one', '--owner', 'shop');
-  console.log(planned.stdout, taken.stdout, taken.stderr); //SHOW
   assert.deepEqual(
     [taken.code, taken.stdout],
     [1, `taken over and active: default/${GROUP}\n`],
@@ -90,7 +89,6 @@ test('clients find it under its old name, in answers and events', async (t) => {
 
 test('the lines of a release give the Sentinel its name and settings back, with the new master', async () => {
   const { stdout } = await pollux('group', 'release', GROUP);
-  console.log(stdout); //SHOW
   const input = `${stdout.match(/SENTINEL .*/g)?.join('\n')}\n`;
   assert.equal(execFileSync('redis-cli', ['-p', String(sentinel.port)], { input }).toString(), 'OK\nOK\n');
   assert.match(
@@ -120,11 +118,15 @@ test('a managed service is refused as one, and can be watched', async (t) => {
   const config = ['CONFIG', 'REPLICAOF', 'SLAVEOF', 'ACL', 'SYNC'].map((name) => `rename-command ${name} ""`);
   const service = await serverFor(t, { config });
   const line = ['group', 'add', 'hosted', '--replica', `${service.address}@idc-a`];
-  console.log((await pollux(...line, '--plan')).stdout); //SHOW
   const refused = await pollux(...line);
   assert.equal(refused.code, 1);
   assert.match(refused.stderr, /looks like a managed service.*--watch-only/);
   assert.equal((await pollux(...line, '--watch-only')).code, 0);
+  const client = service.client();
+  await eventually(
+    'every node probes it',
+    async () => String(await client.call('CLIENT', 'LIST')).split('cmd=info').length > tier.nodes.length,
+  );
   await service.kill();
   await eventually('its death is judged', async () =>
     (await group('hosted')).alerts.some(({ code }) => code === 'wouldHave'),

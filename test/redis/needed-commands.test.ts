@@ -1,11 +1,14 @@
 /** Real servers with commands renamed or forbidden. */
+
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { epoch } from '../../src/core/primitives/identifiers.ts';
+import { differencesOf, gapOf } from '../../src/core/promotion/server-differences.ts';
 import { NEEDED_COMMANDS, OPTIONAL_COMMANDS } from '../../src/redis/needed-commands.ts';
 import type { RedisDriverOptions } from '../../src/redis/redis-driver.ts';
+import { eventually } from '../support/eventually.ts';
 import {
   createTestDriver,
   managedGroup,
@@ -119,4 +122,27 @@ test("the operator's account needs the rights to prepare a server, and not those
   );
   assert.match(await lacking('-acl|dryrun'), /^commandForbidden: .* ACL DRYRUN,/);
   assert.doesNotMatch(await lacking('-replicaof'), /commandForbidden|missingPermission/);
+});
+
+test('a slave that lacks a write command of its master is named, and has a gap once it has dropped one', async (t) => {
+  const master = await serverFor(t, { config: ['repl-diskless-sync-delay 0', ...without('FLUSHALL')] });
+  const slave = await serverFor(t, {
+    config: [`replicaof 127.0.0.1 ${master.port}`, 'rename-command XADD other', ...without('FLUSHALL')],
+  });
+  const driver = createTestDriver(t);
+  const profileOf = async (server: typeof master) => {
+    const outcome = await steer(driver, targetOf(server, 'a'), { kind: 'inspect' });
+    assert.ok(outcome.kind === 'inspected' && outcome.inspection.profile !== undefined);
+    return outcome.inspection.profile;
+  };
+  const client = slave.client();
+  await eventually('the slave has its link', async () => (await client.info()).includes('link_status:up'));
+  const [model, before] = [await profileOf(master), await profileOf(slave)];
+  assert.deepEqual(
+    differencesOf(model, before).map(({ what, cost }) => [what, cost]),
+    [['XADD', 'data']],
+  );
+  assert.equal(gapOf(model, before), null);
+  await master.client().pipeline().xadd('queue', '*', 'a', 'b').wait(1, 0).exec();
+  assert.match(gapOf(model, await profileOf(slave)) ?? '', /rename-command has taken XADD from it/);
 });

@@ -49,6 +49,9 @@ export function planText(paint: Paint, group: PlannedGroup, plan: GroupPlanAnswe
 /** With one of these problems a server was asked only for `INFO`. */
 const SETTINGS_UNREAD = ['versionTooOld', 'commandMissing', 'commandForbidden', 'managedService'];
 
+const isUnread = ({ problems }: { readonly problems: readonly { readonly code: string }[] }): boolean =>
+  problems.some(({ code }) => SETTINGS_UNREAD.includes(code));
+
 function serverTable(paint: Paint, plan: GroupPlanAnswer): string {
   return table(
     paint,
@@ -75,9 +78,7 @@ function serverTable(paint: Paint, plan: GroupPlanAnswer): string {
             inspection.report.role,
             inspection.report.offset,
             inspection.keys,
-            inspection.problems.some(({ code }) => SETTINGS_UNREAD.includes(code))
-              ? 'unknown'
-              : inspection.persistence,
+            isUnread(inspection) ? 'unknown' : inspection.persistence,
             inspection.configFile ?? paint.bad('none'),
             yesNo(inspection.prepared),
           ],
@@ -87,7 +88,7 @@ function serverTable(paint: Paint, plan: GroupPlanAnswer): string {
 
 function changeLines(plan: GroupPlanAnswer): string {
   return plan.servers
-    .filter(({ inspection }) => inspection !== null)
+    .filter(({ inspection }) => inspection !== null && !isUnread(inspection))
     .map(({ replica, inspection }) => {
       const changes = inspection?.changes ?? [];
       if (changes.length === 0) return `${replica}: nothing`;

@@ -317,7 +317,9 @@ async function adoptAll(
           : [];
       return { ...outcome, text: [outcome.text, ...unknown, ...before].join('\n') };
     }
-    const told = options.watchOnly ? 'watched' : `${sentinels.length} Sentinels were told, declared`;
+    const told = options.watchOnly
+      ? 'watched'
+      : `${sentinels.length} ${sentinels.length === 1 ? 'Sentinel was' : 'Sentinels were'} told, declared`;
     for (const note of [told, ...notesOn(answer.value.adoption)]) progress.note(oneLine(`${group}: ${note}`));
     if (!options.wait) {
       adopted.push({ committed: answer.value });

@@ -10,7 +10,7 @@ import { checkMasterName, FROM_SENTINELS_LEVEL } from '../state/groups/from-sent
 import { changeOf, type GroupSettings, PATIENCE_LEVEL, settingsAfter } from '../state/groups/settings.ts';
 import type { BrokerGroup } from '../state/state.ts';
 import type { AdoptionOrder, AdoptionPorts, AdoptionTerms, SentinelSetting } from './course.ts';
-import { SENTINEL_OPTIONS, type SentinelOption } from './sentinel-port.ts';
+import { type MasterSeen, SENTINEL_OPTIONS, type SentinelOption } from './sentinel-port.ts';
 import type { Finding, Survey } from './survey.ts';
 
 /** Replica ids are the name and a suffix such as `-1`. */
@@ -132,6 +132,12 @@ type Sources = {
 
 const DEFAULTS: GroupSettings = GROUP_DEFAULTS;
 
+const longestDownAfterMs = (sentinels: readonly Pick<MasterSeen, 'settings'>[]): number =>
+  Math.max(
+    0,
+    ...sentinels.map(({ settings }) => Number.parseInt(new Map(settings).get(DOWN_AFTER) ?? '', 10) || 0),
+  );
+
 /** Of several values the longest is taken, so that no master is moved which one of the Sentinels would have waited for. */
 function carriedDownAfter({ order, survey, watched, featureLevel }: Sources) {
   const { setting, title, shortestMs, longestMs } = featureLevel < PATIENCE_LEVEL ? DETECTION : PATIENCE;
@@ -141,13 +147,14 @@ function carriedDownAfter({ order, survey, watched, featureLevel }: Sources) {
   });
   const [givenMs, ownMs] = [order.terms[setting], watched?.[setting]];
   if (givenMs !== undefined) return carried(givenMs, ', as the option says');
-  if (ownMs !== undefined && ownMs !== DEFAULTS[setting]) return carried(ownMs, ', as the watched group has');
-  const values = valuesOf(survey, DOWN_AFTER).map(({ value }) => Math.ceil(Number(value)) || 0);
-  const toldMs = Math.max(...values);
+  // A watched group follows its Sentinels, unless an operator has given it another value.
+  const unchosen = [DEFAULTS[setting], longestDownAfterMs(watched?.fromSentinels?.sentinels ?? [])];
+  if (ownMs !== undefined && !unchosen.includes(ownMs)) return carried(ownMs, ', as the watched group has');
+  const toldMs = longestDownAfterMs(survey.seen);
   if (toldMs <= 0) return { change: {}, becomes: `the default ${title}` };
   if (toldMs < shortestMs) return carried(shortestMs, ', the least that a group can have');
   if (toldMs > longestMs) return carried(longestMs, ', the most that a group can have');
-  return carried(toldMs, values.length > 1 ? ', the longest of them' : '');
+  return carried(toldMs, valuesOf(survey, DOWN_AFTER).length > 1 ? ', the longest of them' : '');
 }
 
 /** A script may move an address that applications write to, so its end is more than a row of the plan. */

@@ -45,6 +45,8 @@ export const LIMITS = {
   serverSettings: 64,
   serverSettingsAtOnce: 16,
   serverSettingCharacters: 200,
+  /** Write commands that a server is asked about, so that the answer stays within its limit. */
+  comparedCommands: 320,
   modulesPerServer: 32,
   /** What a group, a broker set and a registration count at least: room for their reigns, epochs and versions to come. */
   groupReservedBytes: 4_096,

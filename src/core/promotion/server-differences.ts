@@ -85,6 +85,18 @@ function moduleDifferences(master: ServerProfile, other: ServerProfile): Differe
   return [...missing, ...unequal];
 }
 
+const missingCommands = (master: ServerProfile, other: ServerProfile): string[] =>
+  (other.renamedWrites ?? []).filter((name) => master.renamedWrites?.includes(name) === false);
+
+const commandDifferences = (master: ServerProfile, other: ServerProfile): Difference[] =>
+  missingCommands(master, other).map((what) => ({
+    code: 'commandDiffers',
+    what,
+    message: `${what} is renamed here and not on the master: it acknowledges that command and drops it`,
+    cost: 'data',
+    remedy: `give it the master's rename-command lines, and ${START_EMPTY}`,
+  }));
+
 /** Releases differ during every rolling upgrade, so they refuse nothing and raise no alert by themselves. */
 function versionDifferences({ version: master }: ServerProfile, { version }: ServerProfile): Difference[] {
   if (version === master) return [];
@@ -102,6 +114,7 @@ function versionDifferences({ version: master }: ServerProfile, { version }: Ser
 export const differencesOf = (master: ServerProfile, other: ServerProfile): Difference[] => [
   ...settingDifferences(master, other),
   ...moduleDifferences(master, other),
+  ...commandDifferences(master, other),
   ...userDifferences(master.users, other.users),
   ...versionDifferences(master, other),
 ];
@@ -133,6 +146,8 @@ export function gapOf(master: ServerProfile, slave: ServerProfile): string | nul
   const dropped = 'it has dropped commands of the master';
   const [module] = missingModules(master, slave);
   if (module !== undefined) return `${dropped}, whose module ${module} it lacks`;
+  const commands = missingCommands(master, slave);
+  if (commands.length > 0) return `${dropped}, and rename-command has taken ${commands.join(', ')} from it`;
   const isOlder = releaseOrder(slave.version) < releaseOrder(master.version);
   return isOlder ? `${dropped}, whose ${versionText(master.version)} is newer than its own version` : null;
 }

@@ -11,6 +11,8 @@ export type ServerProfile = {
   /** The operator's ACL users; null if they are too many. */
   readonly users?: readonly ServerUser[] | null | undefined;
   readonly modules: readonly { readonly name: string; readonly version: string }[];
+  /** Commands that write, and that it does not know by their standard names. Left out where it does not say. */
+  readonly renamedWrites?: readonly string[] | undefined;
   /** The memory that counts against `maxmemory`, without the buffers of clients. */
   readonly dataBytes: number;
   /** The highest database with a key; 0 without keys. */

@@ -251,6 +251,7 @@ const profileSchema = z.looseObject({
   settings: settingValuesSchema,
   modules: z.array(z.looseObject({ name: z.string(), version: z.string() })).max(LIMITS.modulesPerServer),
   users: serverUsersSchema.nullish(),
+  renamedWrites: z.array(z.string()).max(LIMITS.comparedCommands).optional(),
   dataBytes: z.number(),
   highestDatabase: countSchema,
   hasEvictedAlone: z.boolean(),

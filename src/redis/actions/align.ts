@@ -2,6 +2,7 @@
  * Reads a server's profile, and gives it settings of its master. Nothing here uses MULTI, because a master whose memory is
  * full refuses every transaction, and raising its limit has to work then.
  */
+
 import { LIMITS } from '../../core/primitives/limits.ts';
 import type { Carry, ServerProfile } from '../../core/promotion/server-profile.ts';
 import {
@@ -16,6 +17,7 @@ import type { Inheritance, SteerAction, SteerOutcome } from '../../core/promotio
 import type { SettingValues } from '../../core/state/groups/server-notes-state.ts';
 import { type InfoFields, integerField, parseInfo, versionOf } from '../info-report.ts';
 import { setCommand } from '../managed-settings.ts';
+import { readRenamedWrites } from '../needed-commands.ts';
 import { failed, type Step, taken } from '../outcome.ts';
 import { readSettings } from '../prepare.ts';
 import type { SteeringSession } from '../steering-session.ts';
@@ -57,10 +59,11 @@ export async function readProfile(
   session: SteeringSession,
   further: readonly string[] = [],
 ): Promise<Step<ServerProfile>> {
-  const [entries, info, settings] = await Promise.all([
+  const [entries, info, settings, renamedWrites] = await Promise.all([
     readAccessList(session),
     session.ask(['INFO', 'server', 'memory', 'stats', 'replication', 'modules', 'keyspace']),
     readValues(session, [...new Set([...PROFILE_NAMES, ...further])]),
+    readRenamedWrites(session),
   ]);
   if (!entries.ok) return entries;
   if (!info.ok) return info;
@@ -73,6 +76,7 @@ export async function readProfile(
     settings: settings.value,
     users: serverUsers(context, entries.value),
     modules: modulesIn(String(info.value)),
+    ...(renamedWrites && { renamedWrites }),
     dataBytes: dataBytesOf(fields),
     highestDatabase: Number(databases.at(-1) ?? 0),
     hasEvictedAlone: evictsAlone && countField(fields, 'evicted_keys') > 0,

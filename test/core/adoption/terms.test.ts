@@ -94,6 +94,15 @@ test('a watched group is taken with the options that are given, and keeps what i
   );
 });
 
+test('a watched group gets the down-after of the day of its takeover, unless an operator chose its patience', async () => {
+  for (const patienceMs of [undefined, 700]) {
+    const ground = groundAt(4);
+    await adopted(ground, given({ watchOnly: true, patienceMs }));
+    ground.sentinels.say({ settings: [['down-after-milliseconds', '9000']] });
+    assert.equal((await adopted(ground)).group?.patienceMs, patienceMs ?? 9_000);
+  }
+});
+
 test('an option that cannot be obeyed is refused before any Sentinel is told', async () => {
   const ground = groundAt(3);
   const refusal = (order: Partial<AdoptionOrder>) =>

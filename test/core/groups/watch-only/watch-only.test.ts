@@ -63,6 +63,23 @@ test('a death is judged, written down as what would have been done, and left alo
   assert.deepEqual([tier.servers.done, tier.phase()], [[], 'active 1']);
 });
 
+test('slaves that know their master by another address than the declared one testify for it', () => {
+  const tier = new GroupTier();
+  const request = addRequest({ watchOnly: true });
+  assert.ok(request.type === 'addGroup');
+  const replicas = request.declaration.replicas.map((one) => ({
+    ...one,
+    endpoints: { ...one.endpoints, replication: `named-${one.id}:6379` },
+  }));
+  assert.ok(tier.ask(addRequest({ watchOnly: true, replicas })).ok);
+  tier.until(() => tier.phase() === 'active 1', 'the master is seen');
+  tier.tier.run(3_000);
+  tier.servers.kill(M);
+  tier.until(() => tier.alerts.includes('wouldHave'), 'alert', 5_000);
+  tier.tier.run(1_000);
+  assert.match(JSON.stringify(tier.notes.at(-1)?.evidence), /link down at/);
+});
+
 test('what the Sentinels do is followed: the new master is the next reign, by somebody else', () => {
   const tier = watchedGroup();
   tier.servers.kill(M);
