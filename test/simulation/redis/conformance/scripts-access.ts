@@ -22,7 +22,7 @@ export const ACCESS: readonly Script[] = [
   {
     name: 'a renamed command is unknown to clients, dry runs and transactions, and known to access rules',
     steps: [
-      { launch: 'm', config: ['rename-command REPLICAOF ""'] },
+      { launch: 'm', config: ['rename-command REPLICAOF other'] },
       {
         on: 'm',
         send: ['ACL DRYRUN default REPLICAOF NO ONE', 'ACL SETUSER ns-1 +replicaof'],
