@@ -11,8 +11,7 @@ import type { RocketmqAccessAnswer } from '../contract/status.ts';
 import type { SentinelPort } from '../core/adoption/sentinel-port.ts';
 import type { ClientRequest, ReplyValue } from '../core/context/requests.ts';
 import type { NodeFace } from '../core/node/face.ts';
-import type { NodeAlert } from '../core/node/node-health.ts';
-import type { NodeFinding } from '../core/node/node-comparison.ts';
+import type { NodeAlert, NodeFinding } from '../core/node/node-health.ts';
 import type { ClockPort, TimerPort } from '../core/node/ports.ts';
 import { InvariantError } from '../core/primitives/assert.ts';
 import {

@@ -158,7 +158,9 @@ async function openNode(
   });
   clock.follow(runtime);
   const figures = { peers: () => transport.peers(), stateBytes: () => runtime.stateBytes() };
-  const alerts = watchNodeAlerts({ ...figures, face: runtime.face(), clock, logger });
+  const alerts = watchNodeAlerts({ ...figures, face: runtime.face(), clock, logger }, () =>
+    runtime.nodeFindings(),
+  );
   const metrics = nodeMetrics({ ...figures, face: runtime.face(), clock, guards, logger, alerts });
   runtime.face().subscribe((event) => metrics.published(event));
   const parts = { ...shared, runtime, metrics, alerts, transport, secret, voters: membership.voters.length };

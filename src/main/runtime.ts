@@ -7,7 +7,7 @@ import type { LogLevel, TierEvent } from '../core/context/effects.ts';
 import type { ClientReply, ClientRequest, Heartbeat, HeartbeatOrders } from '../core/context/requests.ts';
 import type { BrokerAnswer, RocketmqPort } from '../core/context/rocketmq-port.ts';
 import type { NodeFace } from '../core/node/face.ts';
-import type { NodeFinding } from '../core/node/node-comparison.ts';
+import type { NodeFinding } from '../core/node/node-health.ts';
 import type { NodeLoop } from '../core/node/node-loop.ts';
 import type {
   ClockPort,

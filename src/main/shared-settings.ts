@@ -32,6 +32,8 @@ function redisValues({ redis, sites, nodes, node }: Configuration, password: Pas
     'redis.applicationPassword': applicationPassword && [password(applicationPassword)],
     'redis.sentinels': sentinels && [[sentinels.username, password(sentinels.password)]],
     'redis.tls': redis.tls && true,
+    'redis.tls.serverName': redis.tls ? [redis.tls.serverName] : null,
+    'redis.tls.verifyName': redis.tls ? redis.tls.verifyName !== false : null,
     'redis.trustAddresses': redis.trustAddresses === true,
   };
 }

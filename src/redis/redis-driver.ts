@@ -33,6 +33,7 @@ import { type Credentials, type OpenConnection, openConnection } from './connect
 import { markData, unmarkData } from './data-mark.ts';
 import { probeGrant } from './grant-probe.ts';
 import { REDIS_LIMITS } from './limits.ts';
+import { withCommandsTried } from './needed-commands.ts';
 import { failed, type Step, stop } from './outcome.ts';
 import { createProber, type Prober } from './prober.ts';
 import { type ReadStream, readStream } from './replication-stream.ts';
@@ -93,7 +94,9 @@ function perform(context: ActionContext, action: SteerAction, prober: Prober): P
     case 'take':
       return withUsersRestored(context, (restoring) => take(restoring, action));
     case 'revoke':
-      return withUsersRestored(context, (restoring) => revoke(restoring, action));
+      return withCommandsTried(context, (trying) =>
+        withUsersRestored(trying, (restoring) => revoke(restoring, action)),
+      );
     case 'promote':
       return withPlacesFreed(context, () => promote(context, action));
     case 'grant':
@@ -336,7 +339,7 @@ export function createRedisDriver(options: RedisDriverOptions, ports: RedisDrive
     onObservation: (handler) => prober.onObservation((observation) => handler(access.observed(observation))),
     probeFresh: async (target, timeoutMs) =>
       target.readsGrant
-        ? probeGrant(settings, listeners.openConnection, target, timeoutMs)
+        ? probeGrant(settings, access.openNew, target, timeoutMs)
         : access.observed(await prober.probeFresh(target, timeoutMs)),
     steer: async (request): Promise<SteerResult> => {
       newestTerm = Math.max(newestTerm, request.term);

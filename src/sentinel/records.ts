@@ -6,6 +6,7 @@
 import { splitAddress } from '../core/primitives/address.ts';
 import { InvariantError, unreachable } from '../core/primitives/assert.ts';
 import { waitCountForAnyMaster } from '../core/promotion/write-rule.ts';
+import { patienceOf } from '../core/state/groups/settings.ts';
 import { isCaughtUp, isMasterHidden, masterOf } from '../core/state/queries.ts';
 import type { BrokerGroup, GroupPhase, Replica } from '../core/state/state.ts';
 import { addressOf } from './group-directory.ts';
@@ -63,7 +64,7 @@ const PARALLEL_SYNCS = 1;
 const FAILOVER_TIMEOUT_MS = 180_000;
 
 /** What a Sentinel calls `down-after-milliseconds`. */
-export const downAfterMsOf = (group: BrokerGroup): number => group.patienceMs ?? group.detectionMs;
+export const downAfterMsOf = (group: BrokerGroup): number => group.patienceMs ?? patienceOf(group).busyMs;
 
 /** A verdict takes a majority of all nodes. */
 export const quorumOf = (nodes: number): number => Math.floor(nodes / 2) + 1;

@@ -2,6 +2,7 @@
 
 import { ACCESS } from './catalogue/access.ts';
 
+import { ADOPTION } from './catalogue/adoption.ts';
 import { CLOCK_FAULTS } from './catalogue/clocks.ts';
 import { CRASHES } from './catalogue/crashes.ts';
 import { DISCOVERY } from './catalogue/discovery.ts';
@@ -9,8 +10,8 @@ import { DISKS } from './catalogue/disks.ts';
 import { FILES } from './catalogue/files.ts';
 import { IDENTITIES } from './catalogue/identities.ts';
 import { LINKS } from './catalogue/links.ts';
-import { MOVES } from './catalogue/moves.ts';
 import { MASTERS } from './catalogue/masters.ts';
+import { MOVES } from './catalogue/moves.ts';
 import { NODES } from './catalogue/nodes.ts';
 import { OPERATORS } from './catalogue/operators.ts';
 import { PARTITIONS } from './catalogue/partitions.ts';
@@ -43,6 +44,7 @@ export const FAMILIES: Readonly<Record<string, readonly Fault[]>> = {
   users: USERS,
   files: FILES,
   status: STATUS,
+  adoption: ADOPTION,
   crashes: CRASHES,
 };
 

@@ -96,7 +96,11 @@ async function addGroup(name: string, settings: object = {}, size = 2): Promise<
     const follows =
       number > 1 && 'watchOnly' in settings ? [`replicaof 127.0.0.1 ${server(`${name}-1`).port}`] : [];
     const redis = await startRedis({
-      config: [...SERVER_CONFIG, ...(specialOf('administrator').redisConfig ?? []), ...follows],
+      config: [
+        ...SERVER_CONFIG,
+        ...(specialOf('administrator', tier.directory).redisConfig ?? []),
+        ...follows,
+      ],
     });
     closers.push(() => redis.stop());
     servers.set(id, redis);

@@ -46,6 +46,12 @@ export function planText(paint: Paint, group: PlannedGroup, plan: GroupPlanAnswe
   ].join('');
 }
 
+/** With one of these problems a server was asked only for `INFO`. */
+const SETTINGS_UNREAD = ['versionTooOld', 'commandMissing', 'commandForbidden', 'managedService'];
+
+const isUnread = ({ problems }: { readonly problems: readonly { readonly code: string }[] }): boolean =>
+  problems.some(({ code }) => SETTINGS_UNREAD.includes(code));
+
 export function serverTable(paint: Paint, plan: GroupPlanAnswer): string {
   return table(
     paint,
@@ -72,7 +78,7 @@ export function serverTable(paint: Paint, plan: GroupPlanAnswer): string {
             inspection.report.role,
             inspection.report.offset,
             inspection.keys,
-            inspection.persistence,
+            isUnread(inspection) ? 'unknown' : inspection.persistence,
             inspection.configFile ?? paint.bad('none'),
             yesNo(inspection.prepared),
           ],
@@ -82,7 +88,7 @@ export function serverTable(paint: Paint, plan: GroupPlanAnswer): string {
 
 export function changeLines(plan: GroupPlanAnswer): string {
   return plan.servers
-    .filter(({ inspection }) => inspection !== null)
+    .filter(({ inspection }) => inspection !== null && !isUnread(inspection))
     .map(({ replica, inspection }) => {
       const changes = inspection?.changes ?? [];
       if (changes.length === 0) return `${replica}: nothing`;
@@ -123,7 +129,7 @@ export function survivalTable(paint: Paint, plan: GroupPlanAnswer): string {
 }
 
 /** The terms under which a group is managed, whoever names its servers: its settings, and whose it is. */
-export type GroupTerms = Pick<GroupSettings, 'policy' | 'onShortage'> & {
+export type GroupTerms = {
   readonly owner?: string;
   readonly label?: readonly Pair[];
   readonly watchOnly?: boolean;
@@ -137,8 +143,8 @@ export const alignOption = (): Option =>
 export const alignField = ({ alignSettings }: Pick<GroupTerms, 'alignSettings'>) =>
   alignSettings ? { alignSettings } : {};
 
-export const withGroupTerms = (command: Command): Command =>
-  withSettings(command, 'declaration')
+export const withGroupTerms = (command: Command, use: 'declaration' | 'change' = 'declaration'): Command =>
+  withSettings(command, use)
     .addOption(alignOption())
     .option('--owner <text>', 'who is responsible')
     .option('--label <name=value>', 'repeatable', collect(readPair));
@@ -193,6 +199,7 @@ export async function waitUntilActive(
 export type Waiting = { readonly wait: boolean; readonly waitSeconds: number };
 
 type Options = GroupTerms &
+  Pick<GroupSettings, 'policy' | 'onShortage'> &
   Waiting & {
     readonly replica: ReplicaDeclaration[];
     readonly kind: 'redis' | 'http';

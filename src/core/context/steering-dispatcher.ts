@@ -182,8 +182,7 @@ export function createSteeringDispatcher({ takeId, isWatchOnly, accountsOf }: St
         entry.onOutcome(result.outcome);
         return null;
       }
-      const { ref, action, phaseKey } = entry;
-      return { ref, action, phaseKey, outcome: result.outcome };
+      return { ref: entry.ref, action: entry.action, phaseKey: entry.phaseKey, outcome: result.outcome };
     },
 
     /** Actions that have been out for too long, as failures. */

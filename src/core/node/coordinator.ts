@@ -43,11 +43,11 @@ import { type Command, type CommandType, groupOf } from '../state/command.ts';
 import { findGroup, isLostToOtherTier } from '../state/queries.ts';
 import type { BrokerGroup, MetadataState } from '../state/state.ts';
 import { handleRequest } from './client-requests.ts';
+import { Discovery } from './discovery.ts';
+import { ExpiringStops } from './expiring-stops.ts';
 import { type NodesView, NodeWatch } from './node-health.ts';
 import { type ServerHealth, ServerWatch } from './server-health.ts';
-import { ExpiringStops } from './expiring-stops.ts';
 import { successorOfUnfitLeader } from './unfit-leader.ts';
-import { Discovery } from './discovery.ts';
 import {
   announceGroup,
   dropAlertsOfLostLeader,

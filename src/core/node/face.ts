@@ -17,8 +17,8 @@ import {
 import type { RaftStatus } from '../raft/types.ts';
 import type { BrokerEvidenceRow, BrokerHeard } from '../rocketmq-sets/evidence.ts';
 import type { MetadataState } from '../state/state.ts';
-import type { NodesView } from './node-health.ts';
 import type { MasterStanding } from './discovery.ts';
+import type { NodesView } from './node-health.ts';
 import type { NodeOptions } from './ports.ts';
 import type { ServerHealth } from './server-health.ts';
 

@@ -4,6 +4,7 @@
  */
 import type { NodeName } from '../primitives/identifiers.ts';
 import type { Instant } from '../primitives/instant.ts';
+import type { NodeFinding } from './node-health.ts';
 import type { NodeEffect, NodeOptions, PeerMessage, SharedSettings } from './ports.ts';
 import { PEER_WORD_MS, TierClock } from './tier-clock.ts';
 
@@ -13,13 +14,6 @@ export const DIGEST_MARK = '#';
 
 /** Above the error of a measurement and the tolerance of the tier's clock together. */
 const CLOCK_DIFFERS_MS = 2_000;
-const LOG_EVERY_MS = 500;
-
-export type NodeFinding = {
-  readonly node: NodeName;
-  readonly cause: 'steeringSecretDiffers' | 'configurationDiffers' | 'nodeClockDiffers';
-  readonly message: string;
-};
 
 type Stated = { readonly node: NodeName; readonly value: string };
 /** A node whose value is not that of most nodes. Where there is no such value, each node has a difference. */
@@ -69,8 +63,6 @@ export class NodeComparison {
   readonly #voters: readonly NodeName[];
   readonly #own: SharedSettings;
   readonly #peers = new Map<NodeName, { readonly settings: SharedSettings; readonly atMs: number }>();
-  #logged: readonly NodeFinding[] = [];
-  #loggedMs = Number.NEGATIVE_INFINITY;
 
   constructor({ raft: { self, voters }, sharedSettings = {} }: NodeOptions) {
     this.clock = new TierClock(self, voters.length);
@@ -109,24 +101,6 @@ export class NodeComparison {
       if (Math.abs(aheadMs) < CLOCK_DIFFERS_MS) return found;
       return [...found, { node, cause: 'nodeClockDiffers', message: clockMessage(node, aheadMs) }];
     });
-  }
-
-  /** A log line for each finding that has begun or ended. */
-  logChanges(machine: Instant): readonly NodeEffect[] {
-    if (machine.monotonicMs - this.#loggedMs < LOG_EVERY_MS) return [];
-    const [before, found] = [this.#logged, this.findings(machine)];
-    this.#logged = found;
-    this.#loggedMs = machine.monotonicMs;
-    const isNotIn = (list: readonly NodeFinding[]) => (one: NodeFinding) =>
-      !list.some(({ node, cause }) => node === one.node && cause === one.cause);
-    return [
-      ...found.filter(isNotIn(before)).map(({ node: about, cause, message }): NodeEffect => {
-        return { kind: 'log', level: 'warn', event: 'node.differs', fields: { about, cause, message } };
-      }),
-      ...before.filter(isNotIn(found)).map(({ node: about, cause }): NodeEffect => {
-        return { kind: 'log', level: 'info', event: 'node.differenceEnded', fields: { about, cause } };
-      }),
-    ];
   }
 
   /** The nodes that have the majority's settings for Redis, if this one has not. */

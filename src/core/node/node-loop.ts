@@ -30,7 +30,8 @@ import { Coordinator } from './coordinator.ts';
 import type { MasterStanding } from './discovery.ts';
 import { type NodeStatus, nodeStatus } from './face.ts';
 import { Currency, LeaderWatch, mayDecide } from './leader-watch.ts';
-import { NodeComparison, type NodeFinding } from './node-comparison.ts';
+import { NodeComparison } from './node-comparison.ts';
+import type { NodeFinding } from './node-health.ts';
 import { createPendingRequests, Outgoing, type PendingRequests, Proposals } from './pending-requests.ts';
 import type { NodeEffect, NodeInput, NodeOptions, PeerMessage } from './ports.ts';
 import { RequestRouter } from './request-router.ts';
@@ -151,7 +152,6 @@ export class NodeLoop {
   step(input: NodeInput, machine: Instant): readonly NodeEffect[] {
     const comparison = this.#comparison;
     if (input.kind === 'peer') comparison.heard(input.from, input.message, machine);
-    if (input.kind === 'tick') for (const line of comparison.logChanges(machine)) this.#out.push(line);
     return this.#step(input, this.tierTime(machine)).map((effect) => comparison.annotate(effect, machine));
   }
 

@@ -11,6 +11,7 @@ import {
   type ReplicaRef,
   replicaKey,
   type ServerReport,
+  wasNotAsked,
 } from '../detection/evidence.ts';
 import { silentLinkForMs } from '../detection/suspicion.ts';
 import type { ClusterName, GroupName, NodeName, SiteName } from '../primitives/identifiers.ts';
@@ -85,6 +86,7 @@ function conditionOfReport(group: BrokerGroup, { id, stranger }: Replica, report
   const { follows, role } = report;
   if (stranger != null) return { state: 'failing', detail: "it is not proven to be the group's server" };
   if (report.loading) return { state: 'loading', detail: 'it reads its data in' };
+  if (report.diskFailure !== undefined) return { state: 'failing', detail: 'it cannot write to its disk' };
   // Between two reigns no server has a role or a link.
   if (group.phase.kind !== 'active' || group.master === null) return UP;
   if ((id === group.master) !== (role === 'master'))
@@ -195,6 +197,9 @@ export class ServerWatch {
     const last = this.#last.get(replicaKey(ref));
     if (last !== undefined && now.monotonicMs - last.seenMs < limitMs)
       return conditionOfReport(group, replica, last.report);
+    const unasked = current.map(({ said }) => said).filter(wasNotAsked);
+    if (unasked[0] !== undefined && unasked.length === current.length)
+      return { state: 'unknown', detail: unasked[0].obstacle.detail };
     const watchedMs = now.monotonicMs - (context.watchingSinceMs.get(group.key) ?? Infinity);
     // A witness may have no route to any server.
     const hasVantage = ownMs > -Infinity || told.length > 0;

@@ -14,6 +14,7 @@ import type { Instant } from '../primitives/instant.ts';
 import { LIMITS } from '../primitives/limits.ts';
 import { announcedBy, type CommandType } from '../state/command.ts';
 import { accountsOf } from '../state/groups/accounts.ts';
+import { patienceOf } from '../state/groups/settings.ts';
 import { findGroup, masterOf } from '../state/queries.ts';
 import type { BrokerGroup } from '../state/state.ts';
 
@@ -88,7 +89,11 @@ export function evidenceRows(context: Context, now: Instant): EvidenceRow[] {
       outcome: evidence.newest.outcome,
       ageMs: now.monotonicMs - evidence.newest.atMs,
       answerMs: evidence.answerMs,
-      standing: standingOf(evidence, group.detectionMs, now),
+      standing: standingOf(
+        evidence,
+        evidence.host === 'there' ? patienceOf(group).busyMs : group.detectionMs,
+        now,
+      ),
     });
   }
   for (const { node, ref, said: outcome, seenMs } of context.vantages.all()) {

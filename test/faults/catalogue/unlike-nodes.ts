@@ -50,7 +50,7 @@ async function wrongSteeringSecret(scene: Scene): Promise<void> {
   await scene.failsOver(epoch);
   await master.redis.start();
   await restartWith(scene, odd, right);
-  await isLoggedBy(scene, [scene.nodeAt('witness')], 'node.differenceEnded', 'steeringSecretDiffers');
+  await isLoggedBy(scene, [scene.nodeAt('witness')], 'nodeAlert.lowered', 'steeringSecretDiffers');
 }
 
 async function stopUnderWrongClocks(scene: Scene): Promise<void> {
@@ -70,7 +70,7 @@ async function stopUnderWrongClocks(scene: Scene): Promise<void> {
   await scene.acknowledges();
   assert.match(JSON.stringify((await tier.call('GET', '/v1/automatic-stops')).body), /a switch is replaced/);
   for (const { name } of [leader, asked]) setClock(scratch, name, '+0');
-  await isLoggedBy(scene, [asked], 'node.differenceEnded', leader.name);
+  await isLoggedBy(scene, [asked], 'nodeAlert.lowered', leader.name);
   assert.equal((await tier.call('POST', '/v1/automatic-stops/resume', { scope })).status, 200);
 }
 

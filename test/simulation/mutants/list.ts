@@ -2,6 +2,7 @@
 
 import { ACCESS_MUTANTS } from './access-mutants.ts';
 import { CLOCK_MUTANTS } from './clock-mutants.ts';
+import { COMMAND_MUTANTS } from './command-mutants.ts';
 import { CONSENSUS_MUTANTS } from './consensus-mutants.ts';
 import { DETECTION_MUTANTS } from './detection-mutants.ts';
 import { DISCOVERY_MUTANTS } from './discovery-mutants.ts';
@@ -24,6 +25,7 @@ export const MUTANTS: readonly Mutant[] = [
   ...STATUS_MUTANTS,
   ...NODE_MUTANTS,
   ...DISCOVERY_MUTANTS,
+  ...COMMAND_MUTANTS,
   ...IDENTITY_MUTANTS,
   ...ACCESS_MUTANTS,
   ...RESTART_MUTANTS,

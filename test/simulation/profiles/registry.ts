@@ -1,10 +1,12 @@
 /** The kinds of run that there are. Each seed has one of them, by weight, unless one is asked for by name. */
+
 import { must } from '../../../src/core/primitives/assert.ts';
 import { streamsOf } from '../world/streams.ts';
 import { consensus } from './consensus.ts';
 import { detection } from './detection.ts';
 import { failover } from './failover.ts';
 import type { Profile } from './profile.ts';
+import { renamedCommands } from './renamed-commands.ts';
 import { serverChanges } from './server-changes.ts';
 import { serverClocks } from './server-clocks.ts';
 import { unlikeNodes } from './unlike-nodes.ts';
@@ -14,8 +16,9 @@ const PROFILES: readonly { readonly profile: Profile; readonly weight: number }[
   { profile: failover, weight: 0.625 },
   { profile: serverChanges, weight: 0.125 },
   { profile: detection, weight: 0.125 },
-  { profile: serverClocks, weight: 0.09375 },
+  { profile: serverClocks, weight: 0.0625 },
   { profile: unlikeNodes, weight: 0.03125 },
+  { profile: renamedCommands, weight: 0.03125 },
 ];
 
 export const profileNames: readonly string[] = PROFILES.map(({ profile }) => profile.name);

@@ -1,7 +1,7 @@
 /** What alerts say of a master in doubt. Nobody is told that a server is dead which answers, or to start one that runs. */
 
 import type { Context } from '../../context/context.ts';
-import { isLockedOut } from '../../detection/evidence.ts';
+import { isLockedOut, wasNotAsked } from '../../detection/evidence.ts';
 import { isReceiving } from '../../detection/suspicion.ts';
 import { must } from '../../primitives/assert.ts';
 import { commandFor } from '../../primitives/command-line.ts';
@@ -36,6 +36,9 @@ export function heldAdvice(context: Context, group: BrokerGroup, now: Instant): 
     return `It was restarted. See in 'pollux status' that all nodes are up, or ${move}`;
   if (report?.role === 'slave') return `Stop what steers it, such as a Sentinel or a script. Then ${move}`;
   if (answersWithError(context, group, id)) return `It runs: see its log. If that lasts, ${move}`;
+  const outcome = context.evidenceStore.of({ group: group.key, replica: id })?.newest.outcome;
+  if (wasNotAsked(outcome))
+    return `It may be well: do not restart it. The leader cannot ask it: ${outcome.obstacle.detail}`;
   const feedsSlaves = group.replicas.some((slave) => {
     const said = context.freshReport(group, slave.id, now);
     return said?.follows?.address === endpoints.replication && isReceiving(said);
