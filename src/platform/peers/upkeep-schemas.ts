@@ -1,6 +1,6 @@
 /** The tasks and outcomes of upkeep, as they travel between nodes. */
 import { z } from 'zod';
-import { programsReadSchema } from '../../core/promotion/programs.ts';
+import { LIMITS } from '../../core/primitives/limits.ts';
 import type { Audience, UpkeepAction, UpkeepOutcome } from '../../core/promotion/upkeep.ts';
 import { readerSchema } from '../../core/state/state.ts';
 import {
@@ -10,6 +10,16 @@ import {
   lineageSchema,
   replicaIdSchema,
 } from '../../core/state/state-parts.ts';
+
+const programsReadSchema = z.object({
+  kind: z.literal('programsRead'),
+  errors: z.record(z.string(), countSchema),
+  cachedScripts: countSchema,
+  isNearlyFull: z.boolean(),
+  receivers: z
+    .array(z.object({ id: countSchema, address: z.string(), takesData: z.boolean() }))
+    .max(LIMITS.receiversPerMove),
+});
 
 const taskSchema = z.discriminatedUnion('kind', [
   z.looseObject({ kind: z.literal('readLink'), slave: replicaIdSchema }),
