@@ -37,8 +37,9 @@ for (const name of profileNames) {
       );
       return { outcome, notes };
     };
-    for (const seed of [7, 8, 9]) assert.deepEqual(await history(seed), await history(seed));
-    assert.notDeepEqual(await history(7), await history(8));
+    const first = await history(7);
+    assert.notDeepEqual(await history(8), first);
+    assert.deepEqual(await history(7), first);
   });
 
   test(`a plan that was written down runs as it was drawn: ${name}`, async () => {

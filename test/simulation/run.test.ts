@@ -13,7 +13,7 @@ after(() => rm(directory, { recursive: true, force: true }));
 type Ended = { readonly code: number | null; readonly stdout: string; readonly stderr: string };
 
 function sim(...options: readonly string[]): Promise<Ended> {
-  const command = ['--import', 'tsx', path.join(repositoryRoot, 'test/simulation/run.ts'), ...options];
+  const command = [path.join(repositoryRoot, 'dist/test/simulation/run.js'), ...options];
   const child = spawn(process.execPath, command, { cwd: repositoryRoot });
   const output = { stdout: '', stderr: '' };
   child.stdout.on('data', (chunk) => (output.stdout += String(chunk)));

@@ -71,10 +71,11 @@ describe('/v1/drills', () => {
   });
 
   it('refuses what cannot begin, and what is not there', async () => {
-    const { refusal } = await openListener();
+    const { refusal, node } = await openListener();
     await refusal('unknownSite', path, { body: { ...evacuation, idc: 'witness' } });
     await refusal('invalidRequest', path, { body: { ...evacuation, parallel: 0 } });
     await refusal('notRunning', `${path}/abort`, { body: { idc: 'idc-a' } });
+    node.answer = () => ({ ok: true, value: { kind: 'current', index: node.store.appliedIndex } });
     await refusal('unknownRecord', `${path}/none`);
     await refusal('unauthorized', path, { body: evacuation, token: false });
   });
