@@ -42,7 +42,8 @@ async function loadedBy(...line: readonly string[]): Promise<ReadonlySet<string>
 }
 
 /** All that is loaded before a node is asked. */
-const LIGHT = /^(main\/(?:pollux|version)|cli\/.+|sdk\/.+|core\/primitives\/.+|contract\/choices)$/;
+const LIGHT =
+  /^(main\/(?:pollux|version)|cli\/.+|sdk\/.+|dialing\/.+|core\/primitives\/.+|contract\/choices)$/;
 const heavyOf = (loaded: ReadonlySet<string>): readonly string[] =>
   [...loaded].filter((name) => (name.includes('/') ? !LIGHT.test(name) : name === 'zod'));
 

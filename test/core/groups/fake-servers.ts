@@ -17,6 +17,10 @@ import {
 import type { ProgramsRead } from '../../../src/core/promotion/programs.ts';
 import type { Inspection, SteerOutcome, SteerRequest } from '../../../src/core/promotion/steering.ts';
 
+export type ProgramCounters = {
+  -readonly [Name in Exclude<keyof ProgramsRead, 'errors'>]: ProgramsRead[Name];
+} & { errors: Record<string, number> };
+
 export const [M, A2, B1] = ['m', 'a2', 'b1'].map(replicaId) as [ReplicaId, ReplicaId, ReplicaId];
 const BLACKHOLE = '127.0.0.1:1';
 export const addressOf = (id: ReplicaId): string => `${id}:6379`;
@@ -36,7 +40,7 @@ export type FakeServer = {
   /** Version of the sync set whose producers may write; null: nobody. */
   producer: number | null;
   paused: boolean;
-  readonly programs: ProgramsRead;
+  readonly programs: ProgramCounters;
   /** It takes nothing in although its link is up. */
   lags: boolean;
   /** Nothing arrives of whoever it follows, and its link goes on saying that it is up. */

@@ -12,10 +12,11 @@ import {
   siteName,
 } from '../../../../src/core/primitives/identifiers.ts';
 import { LIMITS } from '../../../../src/core/primitives/limits.ts';
-import { PROGRAMS_LEVEL, type ProgramsRead } from '../../../../src/core/promotion/programs.ts';
+import { PROGRAMS_LEVEL } from '../../../../src/core/promotion/programs.ts';
 import type { Command } from '../../../../src/core/state/command.ts';
 import type { Drill, DrillMove } from '../../../../src/core/state/site-moves/drill-state.ts';
 import { adoptedGroup, declaration, type GroupTier, KEY, NODES } from '../adopted-group.ts';
+import type { ProgramCounters } from '../fake-servers.ts';
 import { A2, addressOf, B1, FakeServers, M } from '../fake-servers.ts';
 import { leadingContext } from '../leading-context.ts';
 
@@ -151,7 +152,7 @@ test('a group that cannot be moved is tried again, listed with its reason, and h
 });
 
 /** Evacuates two groups, while `program` acts on the master of the first one. */
-function evacuateUnder(program: (counters: ProgramsRead, isMoved: boolean) => void): GroupTier {
+function evacuateUnder(program: (counters: ProgramCounters, isMoved: boolean) => void): GroupTier {
   const { tier } = withStock();
   propose(tier, { type: 'tier.raiseLevel', level: PROGRAMS_LEVEL });
   tier.servers.of(M).programs.cachedScripts = 1;
@@ -163,7 +164,7 @@ function evacuateUnder(program: (counters: ProgramsRead, isMoved: boolean) => vo
   return tier;
 }
 
-function count({ errors }: ProgramsRead, code: string): void {
+function count({ errors }: ProgramCounters, code: string): void {
   errors[code] = (errors[code] ?? 0) + 1;
 }
 
