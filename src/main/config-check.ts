@@ -8,6 +8,7 @@ import { createServer } from 'node:net';
 import { dirname, resolve } from 'node:path';
 import { messageOf } from '../backup/backup-file.ts';
 import { blockedPortMessage, isBlockedPort } from '../core/primitives/address.ts';
+import { LIMITS } from '../core/primitives/limits.ts';
 import { diskLogIsEmpty } from '../platform/disk-log/disk-log.ts';
 import { checkCertificates } from './certificate-check.ts';
 import { type Configuration, ConfigurationError, duplicates, hostAndPort, listenersOf } from './config.ts';
@@ -26,13 +27,18 @@ export function isFirstStart({ directory, dataDirectory }: Configuration): boole
 
 const isLoopback = (address: string): boolean => /^(127\.|localhost:|\[::1\])/.test(address);
 
-/** Lines that were copied from another node and not changed, and half a pair. */
+/** Lines that were copied from another node and not changed, a URL that the state cannot hold, and half a pair. */
 function slipsOf({ node, nodes, listen, redis, placeOf }: Configuration): string[] {
   const slips = (['http', 'sentinel', 'rocketmq'] as const).flatMap((field) =>
     duplicates(nodes.map((one) => one[field] ?? one.name)).map(
       (index) => `${placeOf(['nodes', index, field])}: is used twice; each node needs its own address`,
     ),
   );
+  const tooLong = nodes.findIndex(({ http }) => http.length > LIMITS.opaqueCharacters);
+  if (tooLong >= 0)
+    slips.push(
+      `${placeOf(['nodes', tooLong, 'http'])}: is longer than ${LIMITS.opaqueCharacters} characters`,
+    );
   const other = nodes.find(({ name, peer }) => name !== node && peer === listen.peer);
   if (other !== undefined)
     slips.push(

@@ -47,9 +47,7 @@ const member = z.strictObject({
   /** Where the other nodes reach this one. */
   peer: address,
   /** Where clients and operators reach this one. */
-  http: z
-    .url({ protocol: /^https?$/, error: 'has to be a URL, such as http://10.1.0.5:7400' })
-    .max(LIMITS.opaqueCharacters),
+  http: z.url({ protocol: /^https?$/, error: 'has to be a URL, such as http://10.1.0.5:7400' }),
   /** Where Redis clients reach its Sentinel listener; they are not told of a node without it. */
   sentinel: address.optional(),
   /** Where RocketMQ brokers and clients reach its listener; without it they are told the address at which they came in. */

@@ -30,6 +30,9 @@ const timeoutMsOf = (action: SteerAction): number =>
     ? LONG_TIMEOUT_MS
     : STEER_TIMEOUT_MS;
 
+export const SERVER_IS_BUSY =
+  'another action on this server is under way, or this leader lost its lease; try again';
+
 /** No other action waits for the result of these. */
 const givesWay = (action: SteerAction): boolean =>
   action.kind === 'check' || (action.kind === 'upkeep' && action.task.kind !== 'releaseReader');

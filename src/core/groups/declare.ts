@@ -7,6 +7,7 @@ import type { Context } from '../context/context.ts';
 import type { Asker } from '../context/effects.ts';
 import type { ClientReply, ClientRequest, GroupDeclaration, GroupPlan } from '../context/requests.ts';
 import { checkDetection } from '../context/rules.ts';
+import { SERVER_IS_BUSY } from '../context/steering-dispatcher.ts';
 import { must } from '../primitives/assert.ts';
 import { commandFor } from '../primitives/command-line.ts';
 import {
@@ -474,8 +475,7 @@ export function inspectAll(
     const effect = context.leads(now) ? context.dispatcher.issue(where, action, at, next) : null;
     if (effect !== null) context.emit(effect);
     else {
-      const detail = 'another action on this server is under way, or this leader lost its lease; try again';
-      note(id, { kind: 'failed', reason: 'refused', detail });
+      note(id, { kind: 'failed', reason: 'refused', detail: SERVER_IS_BUSY });
     }
   };
   const others = voters

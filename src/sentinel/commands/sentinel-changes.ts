@@ -2,6 +2,7 @@
 import { isIP } from 'node:net';
 import { type AdoptionTerms, declarationOf, placeServers } from '../../core/adoption/course.ts';
 import { isLoopback } from '../../core/adoption/survey.ts';
+import { SERVER_IS_BUSY } from '../../core/context/steering-dispatcher.ts';
 import { clusterName, type GroupName, groupKey, groupName } from '../../core/primitives/identifiers.ts';
 import { GROUP_DEFAULTS, LIMITS } from '../../core/primitives/limits.ts';
 import { changeOf, PATIENCE_LEVEL } from '../../core/state/groups/settings.ts';
@@ -26,6 +27,8 @@ const LARGEST_PORT = 65_535;
 const TAKES_EFFECT_MS = 5_000;
 /** A refused MONITOR waits this long for the same one at another node, which may have been in its way. */
 const RIVAL_MONITOR_MS = 1_000;
+/** Where two preflights have met, the other one may take long, or have been refused too. */
+const AFTER_COLLISION = { waitMs: 5_000, tries: 3 } as const;
 
 /** Digits without a sign except `-`, in 64 bits, as Redis reads numbers; null for anything else. */
 function integerIn(text: string): number | null {
@@ -104,7 +107,12 @@ async function declareOnce(call: Call, named: Named, master: string, by: string)
   const { face, held } = call.listener;
   const key = groupKey(named.cluster, named.name);
   const declared = (): BrokerGroup | undefined => face.state().groups.get(key);
-  const reply = declared() === undefined ? await declare(call, named, master, by) : DUPLICATE;
+  let reply = DUPLICATE;
+  for (let tries = 0; tries < AFTER_COLLISION.tries && declared() === undefined; tries += 1) {
+    reply = await declare(call, named, master, by);
+    if (reply.kind !== 'error' || !reply.text.includes(SERVER_IS_BUSY)) break;
+    await held.until(() => declared() !== undefined, AFTER_COLLISION.waitMs);
+  }
   if (reply !== OK) {
     await held.until(() => declared() !== undefined, RIVAL_MONITOR_MS);
     const group = declared();
