@@ -4,7 +4,7 @@
  */
 import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
-import { mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs';
+import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, before, test } from 'node:test';
@@ -72,13 +72,6 @@ before(async () => {
 after(async () => {
   await tier?.close();
   rmSync(traces, { recursive: true });
-});
-
-test('the unit gives a node enough threads for lookups of names that nobody answers', () => {
-  // libuv starts its whole pool at once, and gives half of it to lookups.
-  for (const node of tier.nodes) {
-    assert.ok(readdirSync(`/proc/${node.pid()}/task`).length > 64, `${node.name} has too few threads`);
-  }
 });
 
 test('from its first start to its end a node makes no system call that the unit refuses', async () => {

@@ -230,6 +230,13 @@ const ONCE_THERE: readonly Omit<Mutant, 'profile'>[] = [
     file: 'src/core/promotion/change-view.ts',
     find: 'restarted(input, member) && askedMs >= granted.versionSinceMs;',
     replace: 'restarted(input, member);',
+    also: [
+      {
+        file: 'src/core/groups/active.ts',
+        find: 'const isDead = isSlaveDead(context, group, id, now);',
+        replace: 'const isDead = false;',
+      },
+    ],
     scenario: 'second-failover-before-anybody-caught-up',
   },
   {
