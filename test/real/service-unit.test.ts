@@ -61,7 +61,6 @@ before(async () => {
     .join(',')}`;
   const traced = [TRACER, '-D', '-f', '--seccomp-bpf', '-q', '-e', 'signal=none', '-e', others];
   tier = await startTier({
-    environment: Object.fromEntries(settingsOf('Environment').map((setting) => setting.split('=', 2))),
     machineFor: async (_site, name) => ({
       address: '127.0.0.1',
       command: (line) => [...traced, '-o', join(traces, name), ...line],
