@@ -78,7 +78,7 @@ if (!(Number.isInteger(lanes) && lanes >= 1 && lanes <= MOST_LANES))
 const faults = chosen([...call.only, ...(call['ever-failed'] ? EVER_FAILED : [])], call.shard);
 if (call.list) {
   for (const { name, layout, policy, what } of faults)
-    process.stdout.write(`${name.padEnd(44)}${layout}  ${policy.padEnd(10)}  ${what}\n`);
+    process.stdout.write(`${name.padEnd(52)}${layout}  ${policy.padEnd(10)}  ${what}\n`);
   process.exit(0);
 }
 const why = await whyNoSites();

@@ -234,7 +234,11 @@ export const remove: Command = {
     if (user.operator === null) return NO_PERMISSION;
     const reply = await listener.face.submit({ type: 'removeGroup', group: group.key, by: user.operator });
     if (!reply.ok && reply.refusal.code !== 'unknownGroup') return refusedBy(reply.refusal);
-    await listener.held.until(() => !listener.face.state().releases.has(group.key), TAKES_EFFECT_MS);
+    // A follower may get the leader's reply before it has applied the removal.
+    await listener.held.until(() => {
+      const { groups, releases } = listener.face.state();
+      return !groups.has(group.key) && !releases.has(group.key);
+    }, TAKES_EFFECT_MS);
     return OK;
   }),
 };
