@@ -17,13 +17,13 @@ export const lastingNeed = (message: string): Need => ({ message, needsOperator:
 /** Whether an operator wants this process out of the sync set. */
 export function isSetAside(
   group: BrokerGroup,
-  process: { readonly replica: ReplicaId; readonly incarnation: Incarnation },
+  server: { readonly replica: ReplicaId; readonly incarnation: Incarnation },
 ): boolean {
-  const replica = findReplica(group, process.replica);
+  const replica = findReplica(group, server.replica);
   if (replica === null) return false;
   return (
     replica.leaving === true ||
-    (replica.drainedBy !== undefined && replica.incarnation === process.incarnation)
+    (replica.drainedBy !== undefined && replica.incarnation === server.incarnation)
   );
 }
 
