@@ -4,6 +4,7 @@
  */
 import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
+import { eventually } from '../support/eventually.ts';
 import { type Ground, prepareGround, TOPIC } from '../support/ground.ts';
 import { runPollux } from '../support/pollux-process.ts';
 import { OBSERVER, pictureOf, type ServerPicture } from '../support/server-picture.ts';
@@ -27,6 +28,11 @@ before(async () => {
   ground = await prepareGround({
     layout: [{ group: GROUP, sites: ['idc-a', 'idc-a', 'idc-b'] }],
     redisConfig: [OBSERVER],
+  });
+  // The time fence is the last thing that changes after a slave has joined.
+  await eventually('the master asks for both slaves', async () => {
+    const [master] = await pictures();
+    return master?.settings['min-replicas-to-write'] === '2';
   });
   stateBefore = await state();
   serversBefore = await pictures();
