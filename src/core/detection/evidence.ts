@@ -172,6 +172,8 @@ export type ReplicaEvidence = {
   readonly host: HostState | null;
   /** When it last gave a report after it was busy. */
   readonly resumedAtMs: number | null;
+  /** When it last answered after its host was found gone. */
+  readonly returnedAtMs: number | null;
   readonly unable: Inability | null;
   readonly flow: Flow | null;
   /** The first answer that showed its present offset. */
@@ -191,6 +193,7 @@ const NOTHING_SEEN: Omit<ReplicaEvidence, 'newest'> = {
   linkedAtMs: null,
   host: null,
   resumedAtMs: null,
+  returnedAtMs: null,
   unable: null,
   flow: null,
   offsetSinceMs: null,
@@ -273,6 +276,7 @@ function absorbAnswer(
       : later(evidence.establishedHeardAtMs, atMs),
     answerMs: smoothed,
     host: null,
+    returnedAtMs: evidence.host === 'gone' ? atMs : evidence.returnedAtMs,
     unable: inabilityAfter(evidence.unable, outcome, atMs),
     link: observation.fresh || (evidence.disconnectedAtMs ?? -Infinity) > atMs ? evidence.link : 'up',
   };

@@ -21,6 +21,12 @@ import type { BrokerGroup } from '../state/state.ts';
 import { compareServers } from './alignment/drift.ts';
 import { keepCheckpoint } from './checkpoints.ts';
 import type { ServerConfirmations } from './detection/confirmation.ts';
+import {
+  hasProcessEnded,
+  isSlaveDead,
+  REMOVE_AFTER_AT_LEAST_MS,
+  removeAfterMs,
+} from './detection/dead-slave.ts';
 import { addStep, noteFencedReturn, recordOfFailover } from './detection/records.ts';
 import { noteFloor, reachableReads, reigningIncarnation, suspectMaster } from './detection/suspicion.ts';
 import { hasMissedTheFence } from './move-readiness.ts';
@@ -40,8 +46,6 @@ import { hasUpkeep } from './upkeep/tasks.ts';
 const ATTACH_SHOWS_MS = 500;
 /** Between two orders to one replica to follow the same master. */
 const REATTACH_MS = 2_000;
-/** A member that is away for shorter than this is waited for, whatever the detection time. */
-const REMOVE_AFTER_AT_LEAST_MS = 2_000;
 /** A member whose link fell silent gets this long to connect again, before the master goes on without it. */
 const RECONNECT_GRACE_MS = 600;
 
@@ -109,31 +113,6 @@ function nextStep(context: Context, group: BrokerGroup, run: GroupRun, now: Inst
     removeAfterMs: removeAfterMs(group),
   });
 }
-
-/**
- * Whether a slave has just died, so that nobody waits for it or believes its last report. Its probe's connection has ended,
- * and a new one was refused. That alone may be a firewall in front of this node, so the master has to have lost as many
- * links of members. After `removeAfterMs` the ordinary rules take over.
- */
-function isSlaveDead(context: Context, group: BrokerGroup, id: ReplicaId, now: Instant): boolean {
-  const evidenceOf = (replica: ReplicaId) => context.evidenceStore.of({ group: group.key, replica });
-  const refuses = (replica: ReplicaId): boolean => {
-    const evidence = evidenceOf(replica);
-    if (evidence?.link !== 'down' || evidence.newest.outcome.kind !== 'refused') return false;
-    return now.monotonicMs - (evidence.disconnectedAtMs ?? 0) < removeAfterMs(group);
-  };
-  if (id === group.master || !refuses(id)) return false;
-  const members = (activeSyncSet(group)?.members ?? []).map(({ replica }) => replica);
-  if (!members.includes(id)) return true;
-  const master = evidenceOf(must(group.master, 'an active group has a master'))?.newest.outcome;
-  return (
-    master?.kind === 'answered' &&
-    master.report.connectedSlaves <= members.filter((one) => !refuses(one)).length
-  );
-}
-
-const removeAfterMs = (group: BrokerGroup): number =>
-  Math.max(REMOVE_AFTER_AT_LEAST_MS, 2 * group.detectionMs);
 
 /** A grant is in memory only: it is gone with the member's process. */
 function chained(
@@ -363,7 +342,7 @@ function commit(
     run.fenced.delete(id);
   }
   for (const id of leaversOf(group, members))
-    if (isSlaveDead(context, group, id, now)) run.returns.delete(id);
+    if (hasProcessEnded(context, group, id, now)) run.returns.delete(id);
   if (step.change === 'remove') noteRemoved(run, leaversOf(group, members), removeAfterMs(group), now);
   context.propose(
     run,

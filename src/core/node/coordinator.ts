@@ -54,6 +54,7 @@ import {
   evidenceRows,
   isDeclared,
   SHARE_INTERVAL_MS,
+  shareLostHost,
   shareWithOthers,
   successorWithBrokerAccess,
   watchTargets,
@@ -247,6 +248,7 @@ export class Coordinator {
     this.#servers.note(ref, outcome, now.monotonicMs);
     noticeLostGrants(context, group, observation);
     context.evidenceStore.record(observation, now);
+    shareLostHost(context, group, observation, () => this.#nodes.nextReport(now));
     if (outcome.kind === 'answered') {
       const run = context.runs.get(group.key);
       const { report } = outcome;

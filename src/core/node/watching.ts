@@ -7,7 +7,13 @@ import { type EvidenceRow, mostUrgent } from '../context/alerts.ts';
 import type { Context } from '../context/context.ts';
 import type { WatchTarget } from '../context/effects.ts';
 import type { CoordinatorMessage, NodeReport } from '../context/messages.ts';
-import type { ReplicaEvidence, ReplicaRef } from '../detection/evidence.ts';
+import {
+  isHostGone,
+  type Observation,
+  type ProbeOutcome,
+  type ReplicaEvidence,
+  type ReplicaRef,
+} from '../detection/evidence.ts';
 import { successorOutsideDrainedIdc } from '../groups/server-changes/stages.ts';
 import type { NodeName } from '../primitives/identifiers.ts';
 import type { Instant } from '../primitives/instant.ts';
@@ -118,11 +124,35 @@ export function evidenceRows(context: Context, now: Instant): EvidenceRow[] {
 
 type SharedObservations = Extract<CoordinatorMessage, { type: 'evidence' }>['observations'];
 
+const HOST_IS_GONE = { kind: 'silent', waitedMs: 0, host: 'gone' } as const;
+
+/** The check of a host ends before the probe that it is about, so the newest outcome may still be an answer. */
+function sharedOutcome(evidence: ReplicaEvidence): ProbeOutcome {
+  const { outcome } = evidence.newest;
+  if (!isHostGone(evidence)) return outcome;
+  return outcome.kind === 'silent' ? { ...HOST_IS_GONE, ...outcome } : HOST_IS_GONE;
+}
+
 const sharedEvidence = (context: Context, now: Instant): SharedObservations =>
   context.portions.next(context.evidenceStore.entries(), SHARED_AT_ONCE).map(({ ref, evidence }) => ({
-    observation: { ref, fresh: false, outcome: evidence.newest.outcome },
+    observation: { ref, fresh: false, outcome: sharedOutcome(evidence) },
     ageMs: now.monotonicMs - evidence.newest.atMs,
   }));
+
+/** Writers may be waiting for a slave whose host is gone, so the leader hears of that out of turn. */
+export function shareLostHost(
+  context: Context,
+  group: BrokerGroup,
+  observation: Observation,
+  report: () => NodeReport,
+): void {
+  const { ref, outcome } = observation;
+  const { leader, leading } = context.leadership;
+  if (outcome.kind !== 'silent' || outcome.host !== 'gone' || ref.replica === group.master) return;
+  if (leader === null || leading || !isHostGone(context.evidenceStore.of(ref))) return;
+  const observations = [{ observation, ageMs: 0 }];
+  context.emit({ kind: 'send', to: leader, message: { type: 'evidence', sender: report(), observations } });
+}
 
 /** Every node tells the others what it sees; the leader, what it makes of it. */
 export function shareWithOthers(context: Context, sender: NodeReport, now: Instant): void {

@@ -145,6 +145,18 @@ export const SERVERS: readonly Fault[] = [
   },
   {
     ...PLAIN,
+    name: 'slave-host-falls-silent',
+    what: 'the host of the slave in the other IDC answers nothing, and the writers go on without it',
+    run: async (scene) => {
+      const { id } = await scene.slaveAt('idc-b');
+      await scene.ground.sites.cut(id, ['idc-a', 'idc-b', 'witness']);
+      await scene.acknowledges();
+      await pause(3_000);
+      await scene.ground.sites.heal();
+    },
+  },
+  {
+    ...PLAIN,
     name: 'master-and-slave-killed-together',
     what: 'the master and the slave that acknowledged with it die at once; the only one left has everything',
     run: async (scene) => {

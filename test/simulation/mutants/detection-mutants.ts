@@ -39,4 +39,16 @@ export const DETECTION_MUTANTS: readonly Mutant[] = [
     replace: 'false',
     scenario: 'master-that-cannot-save',
   },
+  {
+    name: 'wait-for-a-slave-whose-host-is-gone',
+    file: 'src/core/groups/detection/dead-slave.ts',
+    find: ' || hasLostItsHost(context, group, id, now)',
+    replace: '',
+  },
+  {
+    name: 'drop-a-slave-that-was-hidden-with-its-master',
+    file: 'src/core/groups/detection/dead-slave.ts',
+    find: ' || (master.returnedAtMs ?? 0) > heardMs',
+    replace: '',
+  },
 ].map((mutant) => ({ ...mutant, profile: 'detection' as const }));

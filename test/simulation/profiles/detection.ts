@@ -84,6 +84,27 @@ function loseHost({ master }: Stage): void {
   master.dropsConnects = true;
 }
 
+function lastSlaveOf(life: Life): ModelServer {
+  const member = committedOf(life).syncSets.at(-1)?.members.at(-1);
+  return must(life.tier.groups[0]?.byReplica.get(member?.replica ?? ''), 'it has a slave');
+}
+
+async function loseHostOfSlave({ life }: Stage): Promise<void> {
+  const slave = lastSlaveOf(life);
+  const members = () => committedOf(life).syncSets.at(-1)?.members.length;
+  const before = members();
+  slave.stop();
+  slave.dropsConnects = true;
+  const hasLeft = await life.world.runUntil(() => members() !== before, 650);
+  demand(
+    hasLeft || committedOf(life).onShortage === 'block',
+    'no writer waits long for a slave whose host is gone',
+    () => `${slave.address} is still a member`,
+  );
+  slave.dropsConnects = false;
+  slave.continue();
+}
+
 const EPISODES = {
   stalls: {
     play: stays(async (stage) => {
@@ -160,6 +181,15 @@ const EPISODES = {
       return demandPatience(life);
     },
   },
+  slaveHostLost: { writes: 'steady', play: loseHostOfSlave },
+  slaveHiddenFromOneNode: {
+    play: stays(async ({ life }) => {
+      const leader = must(life.world.leader(), 'a leader');
+      life.tier.network.cut(leader.name, lastSlaveOf(life).place, 'steering');
+      await life.world.run(900);
+      life.tier.network.healAll();
+    }),
+  },
   /** The faults of the failover profile, whose own groups have other times. */
   anyFaults: { writes: 'steady', play: ({ life }) => life.liveThroughFaults() },
 } satisfies Record<string, Episode>;
@@ -206,14 +236,7 @@ async function live(plan: Plan, onNote?: OnNote): Promise<LifeReport> {
   master.dropsConnects = false;
   master.continue();
   await life.becomeWhole();
-  life.producers.stop();
-  await world.run(50);
-  for (const oracle of world.judge.oracles) oracle.ended?.();
-  return {
-    steps: world.steps,
-    fingerprint: world.fingerprint,
-    counts: { ...world.counts, ...world.judge.counts },
-  };
+  return life.end();
 }
 
 const prepared = (plan: Plan) => ({ plan, live: (onNote?: OnNote) => live(plan, onNote) });

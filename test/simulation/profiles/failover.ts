@@ -434,23 +434,28 @@ export class Life {
     if (!isHopeless(committed, group))
       throw new Violation('what can be proven is promoted', this.describe(group));
   }
+
+  /** Stops the traffic, and lets every oracle judge the whole run. */
+  async end(): Promise<LifeReport> {
+    this.producers.stop();
+    await this.world.run(50);
+    for (const oracle of this.world.judge.oracles) oracle.ended?.();
+    return this.report();
+  }
+
+  report(): LifeReport {
+    const { steps, fingerprint, counts, judge } = this.world;
+    return { steps, fingerprint, counts: { ...counts, ...judge.counts } };
+  }
 }
 
 async function live(plan: FailoverPlan, onNote?: OnNote): Promise<LifeReport> {
   const life = new Life(plan, onNote);
-  const { world } = life;
   await life.adoptAll();
   await life.liveThroughFaults();
   await life.becomeWhole();
   await life.renewPasswords();
-  life.producers.stop();
-  await world.run(50);
-  for (const oracle of world.judge.oracles) oracle.ended?.();
-  return {
-    steps: world.steps,
-    fingerprint: world.fingerprint,
-    counts: { ...world.counts, ...world.judge.counts },
-  };
+  return life.end();
 }
 
 export const failover: Profile = {

@@ -75,13 +75,7 @@ async function live(plan: Plan, onNote?: OnNote): Promise<LifeReport> {
   world.heal();
   await life.becomeWhole();
   demand(!isNamed(), 'an alert ends with its cause', described);
-  life.producers.stop();
-  for (const oracle of world.judge.oracles) oracle.ended?.();
-  return {
-    steps: world.steps,
-    fingerprint: world.fingerprint,
-    counts: { ...world.counts, ...world.judge.counts },
-  };
+  return life.end();
 }
 
 const prepared = (plan: Plan) => ({ plan, live: (onNote?: OnNote) => live(plan, onNote) });

@@ -272,14 +272,7 @@ async function live(plan: Plan, onNote?: OnNote): Promise<LifeReport> {
   );
   demand(isOver, 'a change of servers ends', () => groups.map((group) => life.describe(group)).join('; '));
   operator.judgeServers();
-  life.producers.stop();
-  await world.run(50);
-  for (const oracle of world.judge.oracles) oracle.ended?.();
-  return {
-    steps: world.steps,
-    fingerprint: world.fingerprint,
-    counts: { ...world.counts, ...world.judge.counts },
-  };
+  return life.end();
 }
 
 const prepared = (plan: Plan) => ({ plan, live: (onNote?: OnNote) => live(plan, onNote) });

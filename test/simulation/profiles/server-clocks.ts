@@ -125,14 +125,7 @@ async function live(plan: Plan, onNote?: OnNote): Promise<LifeReport> {
   for (const server of group.servers) server.clockAheadMs = first.clockAheadMs;
   world.note('the operator synchronises the clocks');
   await life.becomeWhole();
-  life.producers.stop();
-  await world.run(STEP_MS);
-  for (const oracle of world.judge.oracles) oracle.ended?.();
-  return {
-    steps: world.steps,
-    fingerprint: world.fingerprint,
-    counts: { ...world.counts, ...world.judge.counts },
-  };
+  return life.end();
 }
 
 const prepared = (plan: Plan) => ({ plan, live: (onNote?: OnNote) => live(plan, onNote) });

@@ -123,11 +123,7 @@ async function live(plan: Plan, onNote?: OnNote): Promise<LifeReport> {
   life.producers.stop();
   await leadWithOddSetting(world, odd);
   await stopWithOddClock(life, plan, odd);
-  return {
-    steps: world.steps,
-    fingerprint: world.fingerprint,
-    counts: { ...world.counts, ...world.judge.counts },
-  };
+  return life.report();
 }
 
 const prepared = (plan: Plan) => ({ plan, live: (onNote?: OnNote) => live(plan, onNote) });
