@@ -8,7 +8,7 @@ const npm = (...names) => names.map((name) => `(^|/)node_modules/(@types/)?${nam
 const core = (...folders) => folders.map((folder) => `^src/core/${folder}/`);
 
 /** The pure code that listeners and platform may lean on. Consensus and its rules are reached by the node's ports. */
-const edge = core('primitives', 'state', 'detection', 'routing', 'promotion', 'context', 'node');
+const edge = core('primitives', 'streams', 'state', 'detection', 'routing', 'promotion', 'context', 'node');
 
 const connections = '^src/connections/';
 const dialing = '^src/dialing/';
@@ -16,11 +16,13 @@ const dialing = '^src/dialing/';
 const mayImport = {
   'src/core/primitives': [],
   'src/core/raft': core('primitives'),
-  'src/core/state': [...core('primitives'), ...npm('zod')],
+  'src/core/streams': core('primitives'),
+  'src/core/state': [...core('primitives', 'streams'), ...npm('zod')],
   'src/core/detection': core('primitives', 'state'),
   'src/core/routing': core('primitives', 'state'),
   'src/core/promotion': core('primitives', 'state', 'detection'),
-  'src/core/context': core('primitives', 'state', 'detection', 'promotion'),
+  'src/core/sessions': core('primitives', 'streams', 'state', 'routing', 'context'),
+  'src/core/context': core('primitives', 'streams', 'state', 'detection', 'promotion'),
   'src/core/groups': core('primitives', 'state', 'detection', 'promotion', 'context'),
   'src/core/rocketmq-sets': core('primitives', 'state', 'detection', 'context'),
   'src/core/node': core(
@@ -31,10 +33,12 @@ const mayImport = {
     'context',
     'groups',
     'rocketmq-sets',
+    'streams',
+    'sessions',
     'raft',
   ),
   'src/core/adoption': core('primitives', 'state', 'context', 'groups', 'node'),
-  'src/contract': [...core('primitives'), ...npm('zod')],
+  'src/contract': [...core('primitives', 'streams'), ...npm('zod')],
   'src/connections': [...core('primitives', 'routing'), node],
   'src/dialing': [node],
   'src/backup': [
@@ -47,7 +51,7 @@ const mayImport = {
     '^src/backup/',
     connections,
     ...edge,
-    ...core('adoption', 'rocketmq-sets'),
+    ...core('adoption', 'rocketmq-sets', 'sessions'),
     '^src/contract/',
     ...npm('fastify', 'zod'),
     node,
@@ -65,9 +69,15 @@ const mayImport = {
     node,
   ],
   // The npm package `node` stands for the types of Node, which the declarations refer to.
-  'src/sdk': [dialing, ...core('primitives'), '^src/contract/', ...npm('ioredis', 'node'), node],
+  'src/sdk': [
+    dialing,
+    ...core('primitives', 'streams'),
+    '^src/contract/',
+    ...npm('ioredis', 'node', 'uuid', '@standard-schema'),
+    node,
+  ],
   'src/cli': [
-    ...core('primitives'),
+    ...core('primitives', 'streams'),
     '^src/contract/',
     '^src/sdk/admin-client',
     '^src/redis/template-lines',

@@ -88,6 +88,28 @@ const COMMANDS: Readonly<Record<string, readonly Entry[]>> = {
       async () => (await import('./commands/site-moves.ts')).drill,
     ],
   ],
+  'Look after applications:': [
+    [
+      'clients',
+      'producers and consumers that are connected, and the queues that they read',
+      async () => (await import('./commands/clients.ts')).clients,
+    ],
+    [
+      'consumer-group',
+      'consumer groups: declare, set, pause and resume',
+      async () => (await import('./commands/consumer-group.ts')).consumerGroup,
+    ],
+    [
+      'backlog',
+      'what consumer groups have not acknowledged yet, and who holds trimming back',
+      async () => (await import('./commands/backlog.ts')).backlog,
+    ],
+    [
+      'dead-letters',
+      'messages that could not be handled: list, show, resend, drop',
+      async () => (await import('./commands/dead-letters.ts')).deadLetters,
+    ],
+  ],
   'Set up:': [
     [
       'group',

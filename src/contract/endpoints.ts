@@ -10,6 +10,7 @@ import { alignAnswerSchema, alignRequestSchema } from './alignment.ts';
 import { allocationAnswerSchema, allocationQuerySchema, allocationRequestSchema } from './allocation.ts';
 import { backupEndpoints } from './backup.ts';
 import { brokerSetEndpoints } from './broker-set-endpoints.ts';
+import { consumerGroupEndpoints } from './consumer-groups.ts';
 import { drillEndpoints } from './drills.ts';
 import { bare, type EndpointShape, none, ofCluster, read, remove, write } from './endpoint-shapes.ts';
 import { tierEventSchema } from './events.ts';
@@ -47,8 +48,10 @@ import {
   noteSchema,
 } from './scalars.ts';
 import { serverChangeEndpoints } from './server-changes.ts';
+import { sessionEndpoints } from './sessions.ts';
 import { nodeListAnswerSchema, statusAnswerSchema } from './status.ts';
 import { resumeRequestSchema, stopListAnswerSchema, stopRequestSchema } from './stops.ts';
+import { streamEndpoints } from './streams.ts';
 import { tailAnswerSchema, tailQuerySchema } from './tails.ts';
 import { tokenEndpoints } from './tokens.ts';
 import {
@@ -422,6 +425,9 @@ export const ENDPOINTS = {
   ...drillEndpoints,
   ...readerEndpoints,
   ...topicEndpoints,
+  ...sessionEndpoints,
+  ...consumerGroupEndpoints,
+  ...streamEndpoints,
   ...brokerSetEndpoints,
   ...backupEndpoints,
   ...releaseEndpoints,

@@ -17,6 +17,7 @@ import {
   topicNearList,
   topicNearSet,
 } from './endpoints/broker-sets.ts';
+import { consumerGroupHandlers } from './endpoints/consumer-groups.ts';
 import { failoverPlan, replicaRelease } from './endpoints/forced-failover.ts';
 import {
   failover,
@@ -38,6 +39,7 @@ import { passwordChange, passwordFinish, passwordList } from './endpoints/passwo
 import { readerAdd, readerList, readerRemove } from './endpoints/readers.ts';
 import { releaseForget, releaseGet, releaseRetry } from './endpoints/releases.ts';
 import { replicaAdd, replicaOrder } from './endpoints/server-changes.ts';
+import { sessionHandlers } from './endpoints/sessions.ts';
 import {
   drillAbort,
   drillBegin,
@@ -49,6 +51,7 @@ import {
 } from './endpoints/site-moves.ts';
 import { nodes, status } from './endpoints/status.ts';
 import { stopAdd, stopList, stopResume } from './endpoints/stops.ts';
+import { streamHandlers } from './endpoints/streams.ts';
 import { tokenAdd, tokenList, tokenRevoke, tokenRotate } from './endpoints/tokens.ts';
 import {
   consumerGroupAdd,
@@ -115,6 +118,9 @@ export const SERVED_ENDPOINTS: Readonly<Record<Exclude<EndpointName, 'route' | '
   topicRemove,
   consumerGroupList,
   consumerGroupAdd,
+  ...sessionHandlers,
+  ...consumerGroupHandlers,
+  ...streamHandlers,
   allocation,
   allocate: allocateMany,
   brokerSetList,

@@ -6,11 +6,12 @@
  * A reader that lost a connection, or whose server is no longer the master, ends; its consumer starts another one.
  */
 import type { ConnectionOptions } from 'node:tls';
+import { streamKey } from '../core/streams/keys.ts';
 import type { Deliveries } from './deliveries.ts';
 import { pause, SDK_LIMITS } from './limits.ts';
 import { type Connection, classifyError, messageOf, openConnection } from './redis-connection.ts';
 import type { SdkListener } from './sdk-event.ts';
-import { decodeMessage, streamKey } from './stream-message.ts';
+import { decodeMessage } from './stream-message.ts';
 
 /** Where a consumer group that never existed begins: at the oldest message that is kept, or at the next new one. */
 export type StartFrom = 'first' | 'latest';

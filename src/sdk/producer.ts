@@ -8,13 +8,14 @@ import type { ConnectionOptions } from 'node:tls';
 import type { RouteAnswer } from '../contract/routes.ts';
 import { unreachable } from '../core/primitives/assert.ts';
 import type { RefusalCode, Result } from '../core/primitives/refusal.ts';
+import { streamKey } from '../core/streams/keys.ts';
 import { GroupChannels } from './group-channels.ts';
 import { backoffMs, pause, SDK_LIMITS } from './limits.ts';
 import { chooseQueue } from './queue-choice.ts';
 import { RouteClient, type RouteClientOptions } from './route-client.ts';
 import { RouteNews } from './route-news.ts';
 import { type SdkListener, shielded } from './sdk-event.ts';
-import { type EncodedMessage, encodeMessage, type OutgoingMessage, streamKey } from './stream-message.ts';
+import { type EncodedMessage, encodeMessage, type OutgoingMessage } from './stream-message.ts';
 import type { UnknownReason, WriteAttempt } from './write-channel.ts';
 
 export type ProducerOptions = RouteClientOptions & {

@@ -1,9 +1,10 @@
 import assert from 'node:assert/strict';
 import { afterEach, beforeEach, test } from 'node:test';
+import { streamKey } from '../../src/core/streams/keys.ts';
 import { Consumer, type ConsumerOptions } from '../../src/sdk/consumer.ts';
 import type { Delivery } from '../../src/sdk/deliveries.ts';
 import type { SdkEvent } from '../../src/sdk/sdk-event.ts';
-import { encodeMessage, streamKey } from '../../src/sdk/stream-message.ts';
+import { encodeMessage } from '../../src/sdk/stream-message.ts';
 import { eventually } from '../support/eventually.ts';
 import { type RedisServer, startRedis } from '../support/redis-server.ts';
 import { allocationTo, type FakeNode, json, routeAnswer, routeGroup, startFakeNode } from './fake-node.ts';

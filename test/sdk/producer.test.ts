@@ -1,10 +1,11 @@
 import assert from 'node:assert/strict';
 import { afterEach, beforeEach, test } from 'node:test';
 import type { RouteAnswer } from '../../src/contract/routes.ts';
+import { streamKey } from '../../src/core/streams/keys.ts';
 import { SDK_LIMITS } from '../../src/sdk/limits.ts';
 import { Producer, type ProducerOptions, type SendOutcome } from '../../src/sdk/producer.ts';
 import type { SdkEvent } from '../../src/sdk/sdk-event.ts';
-import { decodeMessage, streamKey } from '../../src/sdk/stream-message.ts';
+import { decodeMessage } from '../../src/sdk/stream-message.ts';
 import { eventually } from '../support/eventually.ts';
 import { type RedisServer, startRedis } from '../support/redis-server.ts';
 import {

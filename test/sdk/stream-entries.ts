@@ -1,6 +1,7 @@
 /** What producers have written, read past them. */
 import assert from 'node:assert/strict';
-import { decodeMessage, streamKey } from '../../src/sdk/stream-message.ts';
+import { streamKey } from '../../src/core/streams/keys.ts';
+import { decodeMessage } from '../../src/sdk/stream-message.ts';
 import type { RedisServer } from '../support/redis-server.ts';
 
 const QUEUES = 2;

@@ -1,12 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import fc from 'fast-check';
-import {
-  decodeMessage,
-  encodeMessage,
-  type OutgoingMessage,
-  streamKey,
-} from '../../src/sdk/stream-message.ts';
+import { streamKey } from '../../src/core/streams/keys.ts';
+import { decodeMessage, encodeMessage, type OutgoingMessage } from '../../src/sdk/stream-message.ts';
 
 const onTheWire = (fields: readonly (string | Buffer)[]): readonly Buffer[] =>
   fields.map((field) => (typeof field === 'string' ? Buffer.from(field) : field));

@@ -2,7 +2,7 @@
  * What the surviving servers hold. Every stream is read from the master of its group, entry by entry; a message counts
  * as kept only if it is found there.
  */
-import { streamKey } from '../../src/sdk/stream-message.ts';
+import { streamKey } from '../../src/core/streams/keys.ts';
 import { type Ground, TOPIC } from './ground.ts';
 
 const PAGE = 5_000;

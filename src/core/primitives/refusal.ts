@@ -67,6 +67,16 @@ export const REFUSAL_MEANINGS = {
   memberUnreachable:
     'A node of the tier is not connected to the node that was asked; `pollux upgrade` shows which.',
   noWritableGroup: 'No broker group of the topic can take writes at the moment.',
+  unknownConsumerGroup:
+    'No consumer group of that name is declared; `pollux consumer-group add` declares one.',
+  unknownDeadLetter: 'The consumer group has no dead letter of that id.',
+  notPermitted: 'The permission of the topic, or the rights of the Redis user, forbid this.',
+  invalidMessage: 'The schema of the topic refuses the body of the message.',
+  clockSkew: 'The clock of the client differs much from that of the tier.',
+  staleGeneration: 'Another member reads the queue now, under a newer generation.',
+  subscriptionMismatch: 'The members of the consumer group subscribe to different topics.',
+  brokerFull: 'The Redis server is at or near its memory limit; nothing was written.',
+  messagesTrimmed: 'Messages were removed from the Stream before the consumer group had acknowledged them.',
   internalError: 'The node met a bug of its own and logged it; the outcome is unknown until read back.',
 } as const;
 

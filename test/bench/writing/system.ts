@@ -3,7 +3,7 @@
  * back. A benchmark does the same to both and knows of them no more than this.
  */
 import type { Redis } from 'ioredis';
-import { streamKey } from '../../../src/sdk/stream-message.ts';
+import { streamKey } from '../../../src/core/streams/keys.ts';
 import type { RedisServer } from '../../support/redis-server.ts';
 
 /** How the writer is to find the master; what `processes/writer.ts` parses. */

@@ -7,7 +7,7 @@
  * as a whole, so that no WAIT is answered for a write that another master took.
  */
 import { Redis } from 'ioredis';
-import { streamKey } from '../../../src/sdk/stream-message.ts';
+import { streamKey } from '../../../src/core/streams/keys.ts';
 import type { WritingClient, Written } from './writing-client.ts';
 
 const RECONNECT_MS = 50;

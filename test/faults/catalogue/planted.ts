@@ -2,7 +2,7 @@
  * Faults that no tier could survive, because the harness itself plays against it. They are not part of the catalogue:
  * a test tries them, and their rows have to be red.
  */
-import { streamKey } from '../../../src/sdk/stream-message.ts';
+import { streamKey } from '../../../src/core/streams/keys.ts';
 import { TOPIC } from '../../support/ground.ts';
 import type { Fault } from '../fault.ts';
 

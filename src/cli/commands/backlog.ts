@@ -1,0 +1,4 @@
+/** `pollux backlog`. */
+import type { Complete } from '../register.ts';
+
+export const backlog: Complete = () => undefined;

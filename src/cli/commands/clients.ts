@@ -1,0 +1,4 @@
+/** `pollux clients`. */
+import type { Complete } from '../register.ts';
+
+export const clients: Complete = () => undefined;

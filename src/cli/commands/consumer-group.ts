@@ -1,0 +1,4 @@
+/** `pollux consumer-group`. */
+import type { Complete } from '../register.ts';
+
+export const consumerGroup: Complete = () => undefined;

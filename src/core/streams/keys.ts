@@ -1,0 +1,26 @@
+/**
+ * Where things live on the servers of a broker group. The broker group is not part of a key, because each has servers of its
+ * own. Names cannot hold colons or braces, so no two things share a key.
+ */
+
+/** The Stream of a queue. */
+export const streamKey = (cluster: string, topic: string, queue: number): string =>
+  `pollux:${cluster}:{${topic}}:${queue}`;
+
+/** The hash that says who reads a queue for a consumer group, and under which generation. */
+export const ownerKey = (stream: string, consumerGroup: string): string => `${stream}:owner:${consumerGroup}`;
+
+/** The Stream of what a consumer group has put aside. Each entry has the message's fields and {@link DEAD_LETTER_FIELDS}. */
+export const deadLettersKey = (cluster: string, topic: string, consumerGroup: string): string =>
+  `pollux:${cluster}:{${topic}}:dead:${consumerGroup}`;
+
+export const DEAD_LETTER_FIELDS = {
+  queue: 'deadQueue',
+  entryId: 'deadEntry',
+  attempts: 'deadAttempts',
+  reason: 'deadReason',
+  member: 'deadMember',
+} as const;
+
+/** A dead letter that was sent again names its consumer group in this field. Other groups acknowledge it unhandled. */
+export const ONLY_FOR_FIELD = 'onlyFor';

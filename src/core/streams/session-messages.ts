@@ -1,0 +1,92 @@
+/** What a producer or consumer and the tier say to each other. Each report is complete, so a new leader needs no memory. */
+import type { Refusal } from '../primitives/refusal.ts';
+
+/** Queues of one topic on one broker group. */
+export type QueueSet = { readonly topic: string; readonly group: string; readonly queues: readonly number[] };
+
+/** Upper bounds of the buckets. A histogram has one more count, for everything above. */
+export const BUCKETS = {
+  durationMs: [1, 2, 5, 10, 20, 50, 100, 200, 500, 1_000, 2_000, 5_000, 10_000, 60_000],
+  sizeBytes: [64, 256, 1_024, 4_096, 16_384, 65_536, 262_144],
+} as const;
+
+/** Totals since the session began: of sends for a producer, and of handlers for a consumer. */
+export type Measures = {
+  readonly succeeded: number;
+  readonly failed: number;
+  readonly retried: number;
+  readonly deadLetters: number;
+  readonly durationMs: readonly number[];
+  readonly sizeBytes: readonly number[];
+};
+
+export type ConsumerReport = {
+  readonly consumerGroup: string;
+  /** For people. Two replicas of one deployment may share it. */
+  readonly member: string;
+  /** The newest allocation rule that it knows. */
+  readonly allocationRule: number;
+  /** The queues of its last orders. */
+  readonly assigned: readonly QueueSet[];
+  /** The queues that it has claimed and not yet released. */
+  readonly held: readonly QueueSet[];
+  readonly runningHandlers: number;
+};
+
+export type SessionReport = {
+  /** Random, and new with each producer or consumer. */
+  readonly session: string;
+  /** Rises with each report, because reports may overtake each other. */
+  readonly sequence: number;
+  readonly application: string;
+  readonly version: string;
+  readonly idc: string | null;
+  readonly topics: readonly string[];
+  /** Null for a producer. */
+  readonly consumer: ConsumerReport | null;
+  readonly measures: Measures;
+  /** The answer is held for `holdMs`, or until the orders differ from these. */
+  readonly ordersSeen: string | null;
+  readonly holdMs: number;
+  /** The last report of a session. */
+  readonly isLeaving: boolean;
+};
+
+/** How a consumer group treats a message whose handler fails. */
+export type RetryPolicy = {
+  readonly maxAttempts: number;
+  /** The delay doubles with each attempt. */
+  readonly firstRetryMs: number;
+  readonly longestRetryMs: number;
+  /** After the last attempt, an ordered queue goes on trying, or puts the message aside. */
+  readonly whenOrdered: 'wait' | 'putAside';
+};
+
+export const DEFAULT_RETRY_POLICY: RetryPolicy = {
+  maxAttempts: 16,
+  firstRetryMs: 1_000,
+  longestRetryMs: 300_000,
+  whenOrdered: 'wait',
+};
+
+export type ConsumerOrders = {
+  /** Empty while the member is paused. */
+  readonly queues: readonly QueueSet[];
+  readonly isPaused: boolean;
+  readonly retry: RetryPolicy;
+  /** The group's limit of handlers that one member runs at once. */
+  readonly maxInFlight: number | null;
+};
+
+export type SessionOrders = {
+  /** Opaque; sent back as `ordersSeen`. */
+  readonly orders: string;
+  /** Null for a producer, and while a new leader still gathers reports: go on as before. */
+  readonly consumer: ConsumerOrders | null;
+  /** Differs when a route of the session's topics may differ. */
+  readonly routesIndex: number;
+  /** What is wrong, although the session goes on. */
+  readonly problems: readonly Refusal[];
+  /** The tier's time, by which a client judges its own clock. */
+  readonly wallMs: number;
+};

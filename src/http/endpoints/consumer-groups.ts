@@ -1,0 +1,3 @@
+/** Consumer groups. */
+
+export const consumerGroupHandlers = {};

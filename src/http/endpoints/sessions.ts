@@ -1,0 +1,3 @@
+/** Sessions of producers and consumers. */
+
+export const sessionHandlers = {};

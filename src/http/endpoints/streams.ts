@@ -1,0 +1,3 @@
+/** What Streams hold: backlogs and dead letters. */
+
+export const streamHandlers = {};
