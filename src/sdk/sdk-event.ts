@@ -1,4 +1,9 @@
-/** What an SDK client tells its application beside its answers. The SDK itself never prints. */
+import { inspect } from 'node:util';
+import { unreachable } from '../core/primitives/assert.ts';
+import type { RefusalCode } from '../core/primitives/refusal.ts';
+import { visibleText } from '../core/primitives/visible-text.ts';
+
+/** What an SDK client tells its application beside its answers. Without a listener, failures go to standard error. */
 export type SdkEvent =
   /** A connection to a group's master is ready. */
   | { readonly type: 'connected'; readonly group: string; readonly epoch: number; readonly address: string }
@@ -8,22 +13,37 @@ export type SdkEvent =
   | { readonly type: 'routeChanged'; readonly topic: string; readonly index: number }
   /** Nodes could not be asked, or refused; the client tries again. */
   | { readonly type: 'nodesRefused'; readonly code: string; readonly detail: string }
+  /** Something is wrong that no answer can report. The client goes on as far as it can. */
+  | { readonly type: 'problem'; readonly code: RefusalCode; readonly detail: string }
   /** A send is tried again under the same message id. */
   | { readonly type: 'sendRetried'; readonly id: string; readonly group: string; readonly detail: string }
   /** The queues that a consumer reads have changed. */
   | {
       readonly type: 'allocated';
-      readonly queues: readonly { readonly group: string; readonly queue: number }[];
+      readonly queues: readonly { readonly topic?: string; readonly group: string; readonly queue: number }[];
     }
+  /** An operator has paused this consumer, or resumed it. */
+  | { readonly type: 'paused'; readonly isPaused: boolean }
   /** The consumer group was missing on a master and has been made again, to be read from `fromId`. */
   | { readonly type: 'groupCreated'; readonly group: string; readonly queue: number; readonly fromId: string }
-  /** The application's handler failed; the message stays pending and comes again. */
+  /** The application's handler failed; the message comes again, unless that was its last attempt. */
   | {
       readonly type: 'handlerFailed';
       readonly id: string;
       readonly group: string;
       readonly queue: number;
       readonly error: unknown;
+      readonly attempt?: number;
+    }
+  /** A message was put aside; `pollux dead-letters` shows it. */
+  | {
+      readonly type: 'deadLetter';
+      readonly id: string;
+      readonly topic: string;
+      readonly group: string;
+      readonly queue: number;
+      readonly attempts: number;
+      readonly reason: string;
     }
   /** An entry of the stream is no message of this SDK; it was acknowledged and passed over. */
   | {
@@ -33,15 +53,76 @@ export type SdkEvent =
       readonly entryId: string;
     };
 
+/** Hears the events of a producer or consumer. What it throws is ignored. */
 export type SdkListener = (event: SdkEvent) => void;
 
-/** An application's listener that throws must not stop its traffic. */
-export const shielded =
-  (listener: SdkListener | undefined): SdkListener =>
-  (event) => {
+/** One kind of failure gets one line in this time. */
+const QUIET_MS = 10_000;
+const ERROR_CHARACTERS = 1_000;
+
+/** Whatever an application may throw, as a bounded text. */
+export const describeError = (error: unknown): string =>
+  (error instanceof Error
+    ? `${error.name}: ${error.message}`
+    : typeof error === 'string'
+      ? error
+      : inspect(error, { breakLength: Number.POSITIVE_INFINITY })
+  ).slice(0, ERROR_CHARACTERS);
+
+/** Null for what is no failure, or is mended without anybody's help. */
+function failureOf(event: SdkEvent): string | null {
+  switch (event.type) {
+    case 'problem':
+    case 'nodesRefused':
+      return event.detail;
+    case 'handlerFailed':
+      return `The handler failed on message ${event.id}, attempt ${event.attempt ?? 1}: ${describeError(event.error)}`;
+    case 'deadLetter':
+      return `Message ${event.id} of topic ${event.topic} was put aside; \`pollux dead-letters list\` shows it. ${event.reason}`;
+    case 'malformedEntry':
+      return `Entry ${event.entryId} in queue ${event.queue} of ${event.group} is no message, and was skipped.`;
+    case 'connected':
+    case 'disconnected':
+    case 'routeChanged':
+    case 'sendRetried':
+    case 'allocated':
+    case 'paused':
+    case 'groupCreated':
+      return null;
+    default:
+      return unreachable(event);
+  }
+}
+
+function printFailures(): SdkListener {
+  /** Bounded by the number of codes and event types. */
+  const printed = new Map<string, { readonly atMs: number; skipped: number }>();
+  return (event) => {
+    const failure = failureOf(event);
+    if (failure === null) return;
+    const kind = 'code' in event ? event.code : event.type;
+    const atMs = performance.now();
+    const last = printed.get(kind);
+    if (last !== undefined && atMs - last.atMs < QUIET_MS) {
+      last.skipped += 1;
+      return;
+    }
+    printed.set(kind, { atMs, skipped: 0 });
+    const more =
+      last === undefined || last.skipped === 0 ? '' : ` (and ${last.skipped} more since the last line)`;
+    console.error(visibleText(`pollux: ${kind}: ${failure}${more}`));
+  };
+}
+
+/** The application's listener, or one that prints failures. A listener that throws or rejects must not stop traffic. */
+export function shielded(listener: SdkListener | undefined): SdkListener {
+  const hear: (event: SdkEvent) => unknown = listener ?? printFailures();
+  return (event) => {
     try {
-      listener?.(event);
+      const returned = hear(event);
+      if (returned instanceof Promise) returned.catch(() => undefined);
     } catch {
       // Nobody is left to tell.
     }
   };
+}
