@@ -28,13 +28,18 @@ class ResolvingAgent extends Agent {
     const tls = this.#isSecure ? {} : null;
     const socket = this.#resolver.dial({ host: host ?? '', port: Number(port), tls });
     const late = () => socket.destroy(new Error(`no connection within ${CONNECT_TIMEOUT_MS} ms`));
-    const timer = setTimeout(late, CONNECT_TIMEOUT_MS);
+    const timer = setTimeout(late, CONNECT_TIMEOUT_MS).unref();
     const settled = (): void => clearTimeout(timer);
     return socket.setNoDelay().once('connect', settled).once('close', settled);
   }
 }
 
-function send(resolver: Resolver, agent: Agent, url: URL, init: RequestInit): Promise<IncomingMessage> {
+function send(
+  resolver: Resolver,
+  agent: Agent,
+  url: URL,
+  init: RequestInit & { readonly isBackground: boolean },
+): Promise<IncomingMessage> {
   return new Promise((resolve, reject) => {
     const headers = Object.fromEntries(new Headers(init.headers));
     const sent = request(
@@ -44,6 +49,7 @@ function send(resolver: Resolver, agent: Agent, url: URL, init: RequestInit): Pr
     );
     let isConnected = sent.reusedSocket;
     sent.once('socket', (socket) => {
+      if (init.isBackground) socket.unref();
       if (isConnected) return;
       socket.once(url.protocol === 'https:' ? 'secureConnect' : 'connect', () => {
         isConnected = true;
@@ -61,17 +67,20 @@ function send(resolver: Resolver, agent: Agent, url: URL, init: RequestInit): Pr
   });
 }
 
-/** As much of `fetch` as pollux uses: a URL and a text go in, a status and a body come out. */
-export function fetchThrough(resolver: Resolver): typeof fetch {
+/**
+ * As much of `fetch` as pollux uses: a URL and a text go in, a status and a body come out. A request in the background does
+ * not keep the process alive, which Node's `fetch` cannot offer either.
+ */
+export function fetchThrough(resolver: Resolver, { isBackground = false } = {}): typeof fetch {
   const agents = new Map<string, Agent>(
     (['http:', 'https:'] as const).map((protocol) => [protocol, new ResolvingAgent(resolver, protocol)]),
   );
   return async (input, init = {}) => {
     const url = new URL(String(input));
     const agent = agents.get(url.protocol);
-    if (agent === undefined || isIP(url.hostname) !== 0 || url.hostname.startsWith('['))
-      return fetch(url, init);
-    const answer = await send(resolver, agent, url, init);
+    const isAddress = isIP(url.hostname) !== 0 || url.hostname.startsWith('[');
+    if (agent === undefined || (isAddress && !isBackground)) return fetch(url, init);
+    const answer = await send(resolver, agent, url, { ...init, isBackground });
     const status = answer.statusCode ?? 0;
     if (!WITHOUT_BODY.includes(status) && !REDIRECTS.includes(status))
       return new Response(answer, { status });

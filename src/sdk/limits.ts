@@ -52,6 +52,27 @@ export const SDK_LIMITS = {
   /** Time that a broker has to answer beyond the time that it was asked to block. */
   answerGraceMs: 1_000,
   connectMs: 1_000,
+  /** Node runs a longer timer at once. */
+  longestTimerMs: 2 ** 31 - 1,
+  /** The next node is asked too once this share of `requestTimeoutMs` has passed. */
+  patienceShare: 1 / 6,
+  /** Longest that a node which is down is left alone. */
+  downNodeLongestMs: 1_000,
+  /** The tier holds the answer to a report for this long. Two holds and the patience for three nodes fit into a session. */
+  reportHoldMs: 1_500,
+  /** Beyond the hold: when the next node gets the report too, and when a node is given up. */
+  reportPatienceMs: 250,
+  reportTimeoutMs: 2_000,
+  /** Least time between two reports while nothing changes. */
+  reportGapMs: 500,
+  /** After a report that failed. */
+  reportPauseMs: { first: 25, longest: 1_000 },
+  /** How often a tier without sessions is asked whether it has them now. */
+  noSessionsAgainMs: 2_000,
+  /** Longest that a client waits for the answer to its last report. */
+  leaveMs: 750,
+  /** A client's clock may differ from the tier's by this much before the client is told. */
+  clockSkewMs: 5_000,
 } as const;
 
 /** Resolves after `durationMs`, or as soon as `signal` is aborted. Never rejects. */

@@ -4,7 +4,7 @@
  */
 import type { ErrorAnswer } from '../contract/errors.ts';
 import { blockedPortMessage } from '../core/primitives/address.ts';
-import type { Refusal } from '../core/primitives/refusal.ts';
+import type { Refusal, RefusalCode } from '../core/primitives/refusal.ts';
 import { fetchThrough, NeverSentError } from '../dialing/fetch.ts';
 import { resolver } from '../dialing/resolver.ts';
 import { SDK_LIMITS } from './limits.ts';
@@ -27,6 +27,8 @@ export type NodeQuestion<Answer> = {
   /** Asked for once the question is on its way. */
   readonly schema: () => Promise<AnswerSchema<Answer>>;
   readonly timeoutMs: number;
+  /** Ends the question early, as `unreachable`. */
+  readonly signal?: AbortSignal;
   /** Beside the content type, which follows from `body`. */
   readonly headers?: Readonly<Record<string, string>>;
   /** In place of the SDK's own. */
@@ -50,6 +52,16 @@ const NEVER_SENT = new Set([
   'UND_ERR_CONNECT_TIMEOUT',
 ]);
 
+/** Refusals that may pass by themselves, and that another node may not give. */
+export const PASSING_REFUSALS: ReadonlySet<string> = new Set<RefusalCode>([
+  'noWritableGroup',
+  'noLeader',
+  'notLeader',
+  'overloaded',
+  'timedOut',
+  'stale',
+]);
+
 const resolvingFetch = fetchThrough(resolver);
 
 /** Never rejects. */
@@ -63,10 +75,16 @@ export async function askNode<Answer>(
     detail: `${node}: ${detail}`,
     mayHaveActed,
   });
+  // On Node 20, `AbortSignal.any` lets the garbage collector take a timeout away.
+  const ends = [question.signal];
+  const over = new AbortController();
+  const abort = (): void => over.abort(ends.find((end) => end?.aborted)?.reason);
   try {
+    ends.push(AbortSignal.timeout(Math.ceil(timeoutMs)));
+    for (const end of ends) end?.addEventListener('abort', abort);
     const asked = fetch(new URL(path, node), {
       method,
-      signal: AbortSignal.timeout(timeoutMs),
+      signal: over.signal,
       headers: { ...headers, ...(body === undefined ? {} : { 'content-type': 'application/json' }) },
       ...(body === undefined ? {} : { body: JSON.stringify(body) }),
     });
@@ -87,10 +105,12 @@ export async function askNode<Answer>(
     if (describe(error) === 'bad port')
       return unreachable(blockedPortMessage(Number(new URL(node).port)), false);
     return unreachable(describe(error), !neverSent(error));
+  } finally {
+    for (const end of ends) end?.removeEventListener('abort', abort);
   }
 }
 
-const toRefusal = ({ code, message, field, expected }: ErrorAnswer['error']): Refusal => ({
+export const toRefusal = ({ code, message, field, expected }: ErrorAnswer['error']): Refusal => ({
   code,
   message,
   ...(field === undefined ? {} : { field }),

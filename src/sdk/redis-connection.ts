@@ -35,7 +35,8 @@ export type Connection = {
 
 type Opened =
   | { readonly kind: 'opened'; readonly connection: Connection }
-  | { readonly kind: 'failed'; readonly detail: string };
+  /** `reply`: the server's own words, if it refused the login. */
+  | { readonly kind: 'failed'; readonly detail: string; readonly reply: string | null };
 
 /** The client library takes no resolver, but it takes a socket. */
 const connectorTo = ({ address, tls }: ConnectionTarget): (new () => AbstractConnector) =>
@@ -108,6 +109,7 @@ export async function openConnection(target: ConnectionTarget): Promise<Opened> 
     const detail = error instanceof Error && !/closed/.test(error.message) ? error.message : lastError;
     return {
       kind: 'failed',
+      reply: isDenial(detail) ? detail : null,
       detail: `${target.address} as ${target.username}: ${resolver.whyUnresolved(redis.stream) ?? detail}`,
     };
   } finally {
@@ -150,6 +152,9 @@ type RedisFailure =
  */
 const DEPOSED =
   /^(?:NOAUTH|WRONGPASS|NOPERM|READONLY|MASTERDOWN|LOADING|UNBLOCKED|MISCONF|OOM|ERR WAIT cannot be used)/;
+
+/** Whether a server's error says that the user may not log in, or may not do this. */
+export const isDenial = (reply: string): boolean => /^(?:NOAUTH|WRONGPASS|NOPERM)/.test(reply);
 
 export function classifyError(error: unknown): RedisFailure {
   if (!(error instanceof ReplyError)) return 'lost';

@@ -1,6 +1,6 @@
 /**
  * Asks the nodes where a topic is written and read. Any node will do; the one that answered last is asked first, and
- * the next one when it cannot be reached, is behind what this client has seen, or does not know the topic (it may
+ * the next one when it is slow or down, is behind what this client has seen, or does not know the topic (it may
  * be behind as well). Invariant: the route of a topic never goes back to an older revision.
  */
 import { readFileSync } from 'node:fs';
@@ -12,7 +12,8 @@ import { DEFAULT_CLUSTER } from '../core/primitives/command-line.ts';
 import { accepted, type Refusal, type Result, refused } from '../core/primitives/refusal.ts';
 import { decodeText } from '../core/primitives/saved-text.ts';
 import { backoffMs, pause, SDK_LIMITS } from './limits.ts';
-import { askNode, type NodeAnswer, type NodeQuestion } from './node-http.ts';
+import type { NodeQuestion } from './node-http.ts';
+import { NodeList } from './node-list.ts';
 
 /**
  * The IDC that this process stands in: what the application says, else the environment, else a file that the
@@ -88,7 +89,7 @@ export type RouteClientOptions = {
   readonly cluster?: string;
   /** Left out: POLLUX_IDC, else the file /etc/pollux/idc, else the node decides by the client's address. */
   readonly idc?: string;
-  /** For one node; the next is tried after it. */
+  /** For one node; default 1.5 s. After a sixth of it, the next node is asked too. */
   readonly requestTimeoutMs?: number;
 };
 
@@ -113,7 +114,7 @@ const DEFAULT_REQUEST_TIMEOUT_MS = 1_500;
  */
 export class RouteClient {
   readonly cluster: string;
-  readonly #nodes: readonly string[];
+  readonly #nodes: NodeList;
   readonly #idc: Result<string | null>;
   readonly #requestTimeoutMs: number;
   readonly #routeRevisions = new RevisionKeeper();
@@ -121,13 +122,12 @@ export class RouteClient {
   readonly #routes = new Map<string, RouteAnswer>();
   readonly #underWay = new Map<string, Promise<Result<RouteAnswer>>>();
   readonly #newsUnderWay = new Map<string, Promise<RouteAnswer | null>>();
-  #preferred = 0;
 
   constructor(options: RouteClientOptions) {
     assert(options.nodes.length > 0, 'a client needs the URL of at least one node');
     assert(options.nodes.length <= SDK_LIMITS.nodesPerClient, `at most ${SDK_LIMITS.nodesPerClient} nodes`);
     this.cluster = options.cluster ?? DEFAULT_CLUSTER;
-    this.#nodes = options.nodes;
+    this.#nodes = new NodeList(options.nodes);
     this.#requestTimeoutMs = options.requestTimeoutMs ?? DEFAULT_REQUEST_TIMEOUT_MS;
     this.#idc = ownIdc({ option: options.idc, environment: process.env[IDC_VARIABLE], file: IDC_FILE });
   }
@@ -203,7 +203,7 @@ export class RouteClient {
     const over = new AbortController();
     const hear = async (node: string): Promise<RouteAnswer | null> => {
       for (let attempt = 1; ; attempt += 1) {
-        const asked = await askNode(node, question);
+        const asked = await this.#nodes.ask(node, question);
         if (asked.kind === 'answered' && this.#isNews(asked.answer, known)) {
           this.#remember(topic, asked.answer);
           return asked.answer;
@@ -212,7 +212,7 @@ export class RouteClient {
         if (over.signal.aborted || !isWanted()) return null;
       }
     };
-    const nodes = this.#nodesInTurn().slice(0, SDK_LIMITS.nodesAskedForNews);
+    const nodes = this.#nodes.inTurn().slice(0, SDK_LIMITS.nodesAskedForNews);
     try {
       return await Promise.race([
         ...nodes.map(hear),
@@ -227,11 +227,6 @@ export class RouteClient {
     const isLater =
       revision.incarnation !== known.revision.incarnation || revision.index > known.revision.index;
     return !stale && isLater && this.#routeRevisions.admit(revision);
-  }
-
-  /** The one that answered last comes first. */
-  #nodesInTurn(): readonly string[] {
-    return [...this.#nodes.slice(this.#preferred), ...this.#nodes.slice(0, this.#preferred)];
   }
 
   #routeQuery(idc: string | null): URLSearchParams {
@@ -282,26 +277,23 @@ export class RouteClient {
     question: NodeQuestion<Answer>,
     isEnough: (stale: Answer) => boolean = () => false,
   ): Promise<{ readonly ok: true; readonly value: Answer } | Refused> {
-    let unconfirmed: Answer | null = null;
+    let best: Answer | null = null;
     let refusal: Refusal | null = null;
     let failure: string | null = null;
-    const first = this.#preferred;
-    for (let turn = 0; turn < this.#nodes.length; turn += 1) {
-      const position = (first + turn) % this.#nodes.length;
-      const node = this.#nodes[position] ?? '';
-      const timeoutMs: number =
-        unconfirmed !== null && isEnough(unconfirmed) ? SDK_LIMITS.betterRouteMs : question.timeoutMs;
-      const asked: NodeAnswer<Answer> = await askNode(node, { ...question, timeoutMs });
-      if (asked.kind === 'unreachable') failure = asked.detail;
-      else if (asked.kind === 'refused') refusal = asked.refusal;
-      else if (!revisions.admit(asked.answer.revision)) failure = `${node} is behind what was seen before`;
-      else if (asked.answer.stale) unconfirmed = newer(unconfirmed, asked.answer);
-      else {
-        this.#preferred = position;
-        return { ok: true, value: asked.answer };
-      }
-    }
-    if (unconfirmed !== null) return { ok: true, value: unconfirmed };
+    const patienceMs = question.timeoutMs * SDK_LIMITS.patienceShare;
+    await this.#nodes.search<Answer>({
+      ask: (node, _turn, signal) => this.#nodes.ask(node, { ...question, signal }),
+      patienceMs: () => (best !== null && isEnough(best) ? SDK_LIMITS.betterRouteMs : patienceMs),
+      isEnough: () => best !== null,
+      isFinal: (asked, node) => {
+        if (asked.kind === 'unreachable') failure = asked.detail;
+        else if (asked.kind === 'refused') refusal = asked.refusal;
+        else if (revisions.admit(asked.answer.revision)) best = asked.answer;
+        else failure = `${node} is behind what was seen before`;
+        return best?.stale === false;
+      },
+    });
+    if (best !== null) return { ok: true, value: best };
     if (refusal !== null) return { ok: false, refusal, unanimous: failure === null };
     const message = `No node gave a current answer: ${failure}. Check the list of nodes, and that they run.`;
     return { ...refused('noLeader', message), unanimous: false };
@@ -322,10 +314,3 @@ function withoutDoubtfulMasters(route: RouteAnswer, known: RouteAnswer | null): 
   });
   return { ...route, groups };
 }
-
-const newer = <Answer extends Dated>(left: Answer | null, right: Answer): Answer =>
-  left === null ||
-  left.revision.incarnation !== right.revision.incarnation ||
-  right.revision.index >= left.revision.index
-    ? right
-    : left;

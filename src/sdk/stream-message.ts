@@ -89,3 +89,15 @@ function decodeProperties(text: Buffer | undefined): Readonly<Record<string, str
   );
   return Object.fromEntries(entries);
 }
+
+/** W3C trace context. It travels in the properties of the same names. */
+export type TraceContext = { readonly traceparent: string; readonly tracestate?: string };
+
+/** Version, trace id, parent id, flags. No id is all zeros, and only later versions may have more parts. */
+const TRACEPARENT = /^(?!ff|00.{54})[\da-f]{2}-(?!0{32})[\da-f]{32}-(?!0{16})[\da-f]{16}-[\da-f]{2}(?:-.*)?$/;
+
+/** Null without a valid `traceparent`: the standard says to ignore a malformed one, with its `tracestate`. */
+export function traceOf({ traceparent, tracestate }: Readonly<Record<string, unknown>>): TraceContext | null {
+  if (typeof traceparent !== 'string' || !TRACEPARENT.test(traceparent)) return null;
+  return typeof tracestate === 'string' && tracestate !== '' ? { traceparent, tracestate } : { traceparent };
+}

@@ -1,0 +1,99 @@
+/** The nodes of one client: which to ask first, when to ask the next one too, and which to leave alone for a while. */
+import { setMaxListeners } from 'node:events';
+import { SDK_LIMITS } from './limits.ts';
+import { askNode, type NodeAnswer, type NodeQuestion } from './node-http.ts';
+
+type Outage = { readonly sinceMs: number; readonly nextTryMs: number; readonly detail: string };
+
+type Search<Answer> = {
+  /** `turn` is 0 for the first node. */
+  readonly ask: (node: string, turn: number, signal: AbortSignal) => Promise<NodeAnswer<Answer>>;
+  /** True ends the search, and makes this node the first one next time. */
+  readonly isFinal: (asked: NodeAnswer<Answer>, node: string) => boolean;
+  /** How long a node is waited for before the next one is asked too. */
+  readonly patienceMs: (turn: number) => number;
+  /** True if the answers so far will do, once every node has used up its patience. */
+  readonly isEnough: () => boolean;
+  readonly signal?: AbortSignal;
+};
+
+export class NodeList {
+  readonly #nodes: readonly string[];
+  readonly #outages = new Map<string, Outage>();
+  #preferred = 0;
+
+  constructor(nodes: readonly string[]) {
+    this.#nodes = [...nodes];
+  }
+
+  /** The one that answered last comes first, and those that are down come last. */
+  inTurn(): readonly string[] {
+    return [...this.#nodes.slice(this.#preferred), ...this.#nodes.slice(0, this.#preferred)].sort(
+      (left, right) => Number(this.#outages.has(left)) - Number(this.#outages.has(right)),
+    );
+  }
+
+  /**
+   * Asks a node, unless it is down and was asked a moment ago. The pause grows with the length of the outage, not with the
+   * number of questions. So many topics cost no more requests than one, and the end of a short outage is seen soon.
+   */
+  async ask<Answer>(node: string, question: NodeQuestion<Answer>): Promise<NodeAnswer<Answer>> {
+    const outage = this.#outages.get(node);
+    if (outage !== undefined) {
+      const nowMs = performance.now();
+      if (nowMs < outage.nextTryMs)
+        return { kind: 'unreachable', detail: outage.detail, mayHaveActed: false };
+      const pauseMs = Math.min((nowMs - outage.sinceMs) / 2, SDK_LIMITS.downNodeLongestMs);
+      this.#outages.set(node, { ...outage, nextTryMs: nowMs + pauseMs * (1 - Math.random() / 2) });
+    }
+    const asked = await askNode(node, question);
+    if (asked.kind !== 'unreachable') this.#outages.delete(node);
+    else if (question.signal?.aborted !== true) {
+      const known = this.#outages.get(node) ?? { sinceMs: performance.now(), nextTryMs: 0 };
+      this.#outages.set(node, { ...known, detail: asked.detail });
+    }
+    return asked;
+  }
+
+  /** Asks node after node until an answer is final. A slow node may still answer while the next one is asked. */
+  search<Answer>({ ask, isFinal, patienceMs, isEnough, signal }: Search<Answer>): Promise<void> {
+    const nodes = this.inTurn();
+    const over = new AbortController();
+    setMaxListeners(SDK_LIMITS.nodesPerClient, over.signal);
+    let timer: NodeJS.Timeout | undefined;
+    let turns = 0;
+    let open = 0;
+    return new Promise((resolve) => {
+      const finish = (): void => {
+        clearTimeout(timer);
+        signal?.removeEventListener('abort', finish);
+        if (open > 0) over.abort();
+        resolve();
+      };
+      const askNext = async (): Promise<void> => {
+        const turn = turns;
+        const node = nodes[turn];
+        if (node === undefined) return;
+        turns += 1;
+        open += 1;
+        waitFor(turn);
+        const asked = await ask(node, turn, over.signal);
+        open -= 1;
+        if (over.signal.aborted) return;
+        if (isFinal(asked, node)) {
+          this.#preferred = this.#nodes.indexOf(node);
+          finish();
+        } else if (turns < nodes.length) void askNext();
+        else if (open === 0) finish();
+        else waitFor(turn);
+      };
+      const waitFor = (turn: number): void => {
+        clearTimeout(timer);
+        const goOn = (): void => (turns === nodes.length && isEnough() ? finish() : void askNext());
+        timer = setTimeout(goOn, patienceMs(turn)).unref();
+      };
+      signal?.addEventListener('abort', finish);
+      void askNext();
+    });
+  }
+}

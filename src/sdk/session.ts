@@ -1,0 +1,203 @@
+/**
+ * The session of a producer or consumer with the tier. One report is under way at a time, and the tier holds its answer
+ * until the orders change. This file uses only ports, so the simulator runs it.
+ */
+import { type Instant, pauseMs } from '../core/primitives/instant.ts';
+import type { Refusal } from '../core/primitives/refusal.ts';
+import {
+  BUCKETS,
+  type Measures,
+  type SessionOrders,
+  type SessionReport,
+} from '../core/streams/session-messages.ts';
+import { SDK_LIMITS } from './limits.ts';
+import type { TierPort, TimePort } from './ports.ts';
+
+/** That of package.json, which a bundled application cannot read. A test compares the two. */
+export const SDK_VERSION = '0.1.0';
+
+/** Counts the sends of a producer, or the handlers of a consumer. */
+export class Meter {
+  readonly #totals = { succeeded: 0, failed: 0, retried: 0, deadLetters: 0 };
+  readonly #durationMs = new Array<number>(BUCKETS.durationMs.length + 1).fill(0);
+  readonly #sizeBytes = new Array<number>(BUCKETS.sizeBytes.length + 1).fill(0);
+
+  /** Counts a send or a handler that has ended, also in both histograms. */
+  record(end: 'succeeded' | 'failed', durationMs: number, sizeBytes: number): void {
+    this.#totals[end] += 1;
+    countIn(this.#durationMs, BUCKETS.durationMs, durationMs);
+    countIn(this.#sizeBytes, BUCKETS.sizeBytes, sizeBytes);
+  }
+
+  count(total: 'failed' | 'retried' | 'deadLetters'): void {
+    this.#totals[total] += 1;
+  }
+
+  read(): Measures {
+    return { ...this.#totals, durationMs: [...this.#durationMs], sizeBytes: [...this.#sizeBytes] };
+  }
+}
+
+function countIn(counts: number[], bounds: readonly number[], value: number): void {
+  let bucket = 0;
+  while (value > (bounds[bucket] ?? Number.POSITIVE_INFINITY)) bucket += 1;
+  counts[bucket] = (counts[bucket] ?? 0) + 1;
+}
+
+/** No callback may throw. None but `describe` is called after `leave`. */
+export type SessionSettings = Pick<SessionReport, 'application' | 'idc'> & {
+  /** Called for each report. */
+  readonly describe: () => Pick<SessionReport, 'topics' | 'consumer'>;
+  /** Hears every answer, also an unchanged one. */
+  readonly onOrders: (orders: SessionOrders) => void;
+  /** Hears every report that failed. The session goes on after a growing pause. */
+  readonly onRefusal: (refusal: Refusal) => void;
+  /** Hears a problem of the orders, or `clockSkew`, once when it appears. */
+  readonly onProblem: (problem: Refusal) => void;
+  /** The tier is too old for sessions. Called every `noSessionsAgainMs`, until it is upgraded. */
+  readonly onNoSessions: () => void;
+};
+
+type SessionPorts = { readonly time: TimePort; readonly tier: Pick<TierPort, 'report'> };
+
+export class Session {
+  readonly id: string;
+  readonly meter = new Meter();
+  readonly #settings: SessionSettings;
+  readonly #ports: SessionPorts;
+  #state: 'new' | 'reporting' | 'withoutSessions' | 'left' = 'new';
+  #sequence = 0;
+  #ordersSeen: string | null = null;
+  #failures = 0;
+  /** The tier has not heard the latest change. */
+  #hasNews = true;
+  /** Ends the report or the pause that is under way. */
+  #cancel: () => void = () => undefined;
+  /** What is under way only waits for the tier's news, so the client's own may cut it short. */
+  #isIdle = false;
+  #problems: ReadonlySet<string> = new Set();
+
+  constructor(settings: SessionSettings, ports: SessionPorts) {
+    this.#settings = settings;
+    this.#ports = ports;
+    const word = (): string =>
+      Math.floor(ports.time.random() * 2 ** 32)
+        .toString(16)
+        .padStart(8, '0');
+    this.id = word() + word() + word();
+  }
+
+  /** Further calls do nothing. */
+  start(): void {
+    if (this.#state !== 'new') return;
+    this.#state = 'reporting';
+    this.#reportAfter(0);
+  }
+
+  /** Says that `describe` has changed. Calls of one moment share a report, and a pause after a failure is kept. */
+  reportNow(): void {
+    this.#hasNews = true;
+    if (!this.#isIdle) return;
+    this.#cancel();
+    this.#reportAfter(0);
+  }
+
+  /** Sends the last report, and waits at most `leaveMs` for its answer. */
+  async leave(): Promise<void> {
+    const mayBeKnown = this.#state === 'reporting' && this.#sequence > 0;
+    this.#state = 'left';
+    this.#isIdle = false;
+    this.#cancel();
+    if (!mayBeKnown) return;
+    const over = new AbortController();
+    await new Promise<void>((resolve) => {
+      const cancel = this.#ports.time.after(SDK_LIMITS.leaveMs, resolve);
+      void this.#ports.tier.report(this.#nextReport(0), over.signal).then(cancel).then(resolve);
+    });
+    over.abort();
+  }
+
+  #reportAfter(delayMs: number): void {
+    this.#isIdle = false;
+    this.#cancel = this.#ports.time.after(delayMs, () => void this.#report());
+  }
+
+  #nextReport(holdMs: number): SessionReport {
+    const { application, idc, describe } = this.#settings;
+    this.#sequence += 1;
+    return {
+      session: this.id,
+      sequence: this.#sequence,
+      application,
+      version: SDK_VERSION,
+      idc,
+      ...describe(),
+      measures: this.meter.read(),
+      ordersSeen: this.#ordersSeen,
+      holdMs,
+      isLeaving: this.#state === 'left',
+    };
+  }
+
+  /** A report with news is neither held nor cut short. Otherwise steady news would hide that a node is silent. */
+  async #report(): Promise<void> {
+    const { time, tier } = this.#ports;
+    const isHeld = !this.#hasNews;
+    const over = new AbortController();
+    this.#hasNews = false;
+    this.#isIdle = isHeld;
+    this.#cancel = () => over.abort();
+    const sent = time.now();
+    const answer = await tier.report(this.#nextReport(isHeld ? SDK_LIMITS.reportHoldMs : 0), over.signal);
+    if (over.signal.aborted) return;
+    if (answer.ok) this.#answered(answer.value, sent, isHeld);
+    else this.#refused(answer.refusal);
+  }
+
+  #answered(orders: SessionOrders, sent: Instant, wasHeld: boolean): void {
+    const now = this.#ports.time.now();
+    // A busy tier may answer at once although nothing has changed.
+    const isEarly = wasHeld && orders.orders === this.#ordersSeen;
+    this.#state = 'reporting';
+    this.#failures = 0;
+    this.#ordersSeen = orders.orders;
+    this.#reportAfter(isEarly ? Math.max(0, sent.monotonicMs + SDK_LIMITS.reportGapMs - now.monotonicMs) : 0);
+    this.#isIdle = isEarly;
+    this.#settings.onOrders(orders);
+    this.#tellProblems([...orders.problems, ...clockSkew(sent, orders.wallMs, now)]);
+  }
+
+  #tellProblems(problems: readonly Refusal[]): void {
+    const keyOf = ({ code, message }: Refusal): string => (code === 'clockSkew' ? code : message);
+    const told = this.#problems;
+    this.#problems = new Set(problems.map(keyOf));
+    for (const problem of problems)
+      if (!told.has(keyOf(problem)) && this.#state !== 'left') this.#settings.onProblem(problem);
+  }
+
+  #refused(refusal: Refusal): void {
+    this.#hasNews = true;
+    if (refusal.code === 'upgradeUnfinished' || refusal.code === 'unknownPath') {
+      this.#state = 'withoutSessions';
+      this.#reportAfter(SDK_LIMITS.noSessionsAgainMs);
+      this.#settings.onNoSessions();
+      return;
+    }
+    this.#failures += 1;
+    this.#reportAfter(
+      pauseMs(SDK_LIMITS.reportPauseMs, this.#failures) * (1 - this.#ports.time.random() / 4),
+    );
+    this.#settings.onRefusal(refusal);
+  }
+}
+
+/** The tier read its clock between `sent` and `answered`, so a slow answer never looks like skew. */
+function clockSkew(sent: Instant, tierWallMs: number, answered: Instant): readonly Refusal[] {
+  const aheadMs = sent.wallMs - tierWallMs;
+  const skewMs = Math.max(aheadMs, tierWallMs - answered.wallMs);
+  if (skewMs <= SDK_LIMITS.clockSkewMs) return [];
+  const message =
+    `This machine's clock is ${Math.round(skewMs / 1_000)} s ${aheadMs > 0 ? 'ahead of' : 'behind'} that of the tier. ` +
+    'Delivery goes on, but message ids and times from this machine are off. Check its time service.';
+  return [{ code: 'clockSkew', message }];
+}
