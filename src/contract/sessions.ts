@@ -1,4 +1,207 @@
-/** Sessions of producers and consumers. */
-import type { EndpointShape } from './endpoint-shapes.ts';
+/** Sessions of producers and consumers, the list of them, and previews of who would read which Stream. */
+import { z } from 'zod';
+import { LIMITS } from '../core/primitives/limits.ts';
+import {
+  BUCKETS,
+  REPORT_LIMITS,
+  type SessionOrders,
+  type SessionReport,
+} from '../core/streams/session-messages.ts';
+import { allocatedQueueSchema, memberSchema } from './allocation.ts';
+import { type EndpointShape, none, ofCluster, read } from './endpoint-shapes.ts';
+import { refusalCodeSchema } from './errors.ts';
+import { countSchema, knownNameSchema, millisecondsSchema, nameSchema, wallMsSchema } from './scalars.ts';
 
-export const sessionEndpoints = {} as const satisfies Record<string, EndpointShape>;
+const wordSchema = z.string().max(LIMITS.nameCharacters);
+const totalsShape = {
+  succeeded: countSchema,
+  failed: countSchema,
+  retried: countSchema,
+  deadLetters: countSchema,
+};
+
+const histogramOf = (bounds: readonly number[]) =>
+  z
+    .array(countSchema)
+    .max(bounds.length + 1)
+    .meta({ description: `counts up to ${bounds.join(', ')}, and above` });
+
+const reportedQueuesSchema = z
+  .array(
+    z.strictObject({
+      topic: nameSchema,
+      group: wordSchema,
+      queues: z.array(countSchema).max(LIMITS.queuesPerTopic),
+    }),
+  )
+  .max(REPORT_LIMITS.queueSets);
+
+/** `core/streams/session-messages.ts` explains the fields of reports and orders. */
+const sessionReportSchema = z.strictObject({
+  session: nameSchema,
+  sequence: countSchema,
+  application: wordSchema,
+  version: wordSchema,
+  idc: nameSchema.nullable(),
+  topics: z.array(nameSchema).max(REPORT_LIMITS.topics),
+  consumer: z
+    .strictObject({
+      consumerGroup: nameSchema,
+      member: nameSchema,
+      allocationRule: z.int().min(1),
+      assigned: reportedQueuesSchema,
+      held: reportedQueuesSchema,
+      runningHandlers: countSchema,
+    })
+    .nullable(),
+  measures: z.strictObject({
+    ...totalsShape,
+    durationMs: histogramOf(BUCKETS.durationMs),
+    sizeBytes: histogramOf(BUCKETS.sizeBytes),
+  }),
+  ordersSeen: wordSchema.nullable(),
+  holdMs: z.int().min(0).max(REPORT_LIMITS.holdMs),
+  isLeaving: z.boolean(),
+}) satisfies z.ZodType<SessionReport>;
+
+const listOf = <Item extends z.ZodType>(item: Item) => z.array(item).readonly();
+
+const queuesSchema = listOf(
+  z.object({ topic: knownNameSchema, group: knownNameSchema, queues: listOf(countSchema) }),
+);
+const problemsSchema = listOf(z.object({ code: refusalCodeSchema, message: z.string() }));
+
+export const sessionOrdersSchema = z.object({
+  orders: z.string(),
+  consumer: z
+    .object({
+      queues: queuesSchema,
+      isPaused: z.boolean(),
+      retry: z.object({
+        maxAttempts: countSchema,
+        firstRetryMs: millisecondsSchema,
+        longestRetryMs: millisecondsSchema,
+        whenOrdered: z.enum(['wait', 'putAside']),
+      }),
+      maxInFlight: countSchema.nullable(),
+    })
+    .nullable(),
+  routesIndex: countSchema,
+  problems: problemsSchema,
+  wallMs: wallMsSchema,
+}) satisfies z.ZodType<SessionOrders>;
+
+const clientSchema = z.object({
+  cluster: knownNameSchema,
+  /** Null for a consumer of a release without sessions, as is all else that it does not report. */
+  session: z.string().nullable(),
+  application: z.string().nullable(),
+  version: z.string().nullable(),
+  idc: knownNameSchema.nullable(),
+  topics: listOf(knownNameSchema),
+  heardMsAgo: millisecondsSchema,
+  /** Totals since the client started. */
+  measures: z
+    .object({
+      ...totalsShape,
+      durationMs: histogramOf(BUCKETS.durationMs).readonly(),
+      sizeBytes: histogramOf(BUCKETS.sizeBytes).readonly(),
+    })
+    .nullable(),
+  /** Messages sent or handled, between its last reports. */
+  perSecond: z.number().nullable(),
+  problems: problemsSchema,
+  /** Null for a producer. */
+  consumer: z
+    .object({
+      consumerGroup: knownNameSchema,
+      member: knownNameSchema,
+      allocationRule: countSchema,
+      isDeclared: z.boolean(),
+      isPaused: z.boolean(),
+      /** It takes part in the allocation: it is not paused, refused, leaving or absent. */
+      isActive: z.boolean(),
+      /** It is paused, has given all queues back, and reports no running handler. */
+      isDrained: z.boolean(),
+      /** What it should read. */
+      assigned: queuesSchema,
+      /** What it does read. */
+      held: queuesSchema,
+      runningHandlers: countSchema.nullable(),
+    })
+    .nullable(),
+});
+
+const clientListSchema = z.object({
+  /** False for some seconds after an election: clients may be missing. */
+  isComplete: z.boolean(),
+  clients: listOf(clientSchema),
+  /** Clients that did not fit into the answer. */
+  leftOff: countSchema,
+  /** Consumer groups that have members and no declaration. */
+  undeclared: listOf(z.object({ cluster: knownNameSchema, consumerGroup: knownNameSchema })),
+});
+
+const plannedMembersSchema = z.array(memberSchema).max(LIMITS.consumersPerAllocationPlan);
+
+export const streamPlanRequestSchema = z.strictObject({
+  topic: nameSchema,
+  /** The plan begins with the members that this group has now; with none where it is left out. */
+  consumerGroup: nameSchema.optional(),
+  /** All members afterwards. `join`, `leave` and `leaveIdcs` then change this list. */
+  members: plannedMembersSchema.optional(),
+  join: plannedMembersSchema.default([]),
+  leave: z.array(nameSchema).max(LIMITS.consumersPerAllocationPlan).default([]),
+  leaveIdcs: z.array(nameSchema).max(LIMITS.sites).default([]),
+});
+
+const streamPlanSchema = z.object({
+  topic: knownNameSchema,
+  consumerGroup: knownNameSchema.nullable(),
+  allocationRule: countSchema,
+  /** How many queues of the topic each one reads; null while it is no active member. */
+  members: listOf(
+    z.object({
+      member: knownNameSchema,
+      idc: knownNameSchema.nullable(),
+      before: countSchema.nullable(),
+      after: countSchema.nullable(),
+    }),
+  ),
+  /** The owner of each queue. Members may share a name, so `isMoved` says whether an owner loses it. */
+  queues: listOf(
+    allocatedQueueSchema.extend({
+      before: knownNameSchema.nullable(),
+      after: knownNameSchema.nullable(),
+      isMoved: z.boolean(),
+    }),
+  ),
+  /** Queues of the group's other topics that would move too. */
+  movedInOtherTopics: countSchema,
+  /** IDCs that have queues of the topic, and no member afterwards. */
+  idcsWithoutConsumers: listOf(knownNameSchema),
+});
+
+export type ClientListAnswer = z.infer<typeof clientListSchema>;
+export type StreamPlanAnswer = z.infer<typeof streamPlanSchema>;
+
+export const sessionEndpoints = {
+  /** Applications have no token. A report may be repeated, and nothing of it is replicated. */
+  clientSession: {
+    ...read,
+    ...ofCluster,
+    method: 'POST',
+    path: '/v1/sessions',
+    summary: 'A producer or consumer reports and gets its orders; held open while there is nothing new',
+    body: sessionReportSchema,
+    answer: sessionOrdersSchema,
+  },
+  clientList: {
+    ...read,
+    parameters: none,
+    query: z.strictObject({ cluster: nameSchema.optional(), consumerGroup: nameSchema.optional() }),
+    path: '/v1/clients',
+    summary: 'The producers and consumers that the leader hears from',
+    answer: clientListSchema,
+  },
+} as const satisfies Record<string, EndpointShape>;

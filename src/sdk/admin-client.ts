@@ -134,6 +134,8 @@ const REQUEST_LINES: { readonly [Name in AdminEndpoint]: RequestLine<(typeof END
   topicNearList: 'read GET /v1/topic-nears',
   topicNearSet: 'change POST /v1/topic-nears',
   allocationPlan: 'read POST /v1/allocation-plans',
+  clientSession: 'read POST /v1/sessions',
+  clientList: 'read GET /v1/clients',
   restore: 'change POST /v1/restore',
   releaseGet: 'read GET /v1/groups/:group/release',
   releaseRetry: 'change POST /v1/groups/:group/release',

@@ -85,6 +85,8 @@ export class Context {
   readonly portions = new Portions();
   readonly dispatcher: SteeringDispatcher;
   readonly alerts = createAlertBoard();
+  /** The causes of the alerts that the upkeep of Streams has raised. */
+  readonly streamCauses = new Map<GroupKey, readonly string[]>();
   readonly claims = createPreflightClaims();
   readonly resyncs = new Resyncs();
   readonly runs = new Map<GroupKey, GroupRun>();
@@ -263,6 +265,7 @@ export class Context {
     this.runs.delete(group);
     this.claims.release(group);
     this.alerts.dropGroup(group);
+    this.streamCauses.delete(group);
     this.vantages.keepOnly((ref) => ref.group !== group);
     this.watchingSinceMs.delete(group);
   }

@@ -21,6 +21,7 @@ import type { TakeoverTerms } from '../state/groups/from-sentinels.ts';
 import type { ReplicaAdd, ReplicaOrder } from '../state/groups/server-changes.ts';
 import { SERVER_NOTES_LEVEL, type SettingValues } from '../state/groups/server-notes-state.ts';
 import type { DrillKind } from '../state/site-moves/drill-state.ts';
+import type { SessionReply, SessionRequest, UpkeepRequest } from './session-requests.ts';
 
 /**
  * What brokers and operators ask of a broker set that only a leader can judge, because it takes evidence. Answered with
@@ -280,7 +281,9 @@ export type ClientRequest =
   /** Whether a promotion could be proven lossless if the master died now. */
   | { readonly type: 'assess'; readonly group: GroupKey }
   | { readonly type: 'heartbeat'; readonly heartbeat: Heartbeat }
-  | { readonly type: 'brokerSet'; readonly request: BrokerSetRequest };
+  | { readonly type: 'brokerSet'; readonly request: BrokerSetRequest }
+  | SessionRequest
+  | UpkeepRequest;
 
 export type ReplyValue =
   | { readonly kind: 'committed'; readonly index: number }
@@ -312,7 +315,8 @@ export type ReplyValue =
   | { readonly kind: 'drillPlan'; readonly rows: readonly DrillPlanRow[]; readonly leftOff: number }
   /** `detail` says what is missing; it means nothing where the promotion is provable. */
   | { readonly kind: 'assessment'; readonly provable: boolean; readonly detail: string }
-  | { readonly kind: 'orders'; readonly orders: HeartbeatOrders };
+  | { readonly kind: 'orders'; readonly orders: HeartbeatOrders }
+  | SessionReply;
 
 export type ClientReply = Result<ReplyValue>;
 

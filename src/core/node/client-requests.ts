@@ -4,6 +4,7 @@ import type { Context } from '../context/context.ts';
 import type { Asker } from '../context/effects.ts';
 import type { ClientRequest } from '../context/requests.ts';
 import { proposeForClient } from '../context/rules.ts';
+import type { SessionRequest, UpkeepRequest } from '../context/session-requests.ts';
 import { alignGroup } from '../groups/alignment/align.ts';
 import { addGroup, failover, switchover, takeGroup } from '../groups/declare.ts';
 import { assess } from '../groups/detection/suspicion.ts';
@@ -14,7 +15,7 @@ import { addReplica, orderReplica } from '../groups/server-changes/plans.ts';
 import type { DrillDriver } from '../groups/site-moves/site-moves.ts';
 import { unreachable } from '../primitives/assert.ts';
 import type { Instant } from '../primitives/instant.ts';
-import { accepted } from '../primitives/refusal.ts';
+import { accepted, refused } from '../primitives/refusal.ts';
 import type { BrokerSets } from '../rocketmq-sets/broker-sets.ts';
 import { findGroup } from '../state/queries.ts';
 import type { BrokerGroup } from '../state/state.ts';
@@ -81,13 +82,56 @@ export function handleRequest(parts: RequestParts, asker: Asker, request: Client
     case 'brokerSet':
       brokerSets.request(asker, request.request, now);
       return;
-    case 'readBarrier': {
+    case 'readBarrier':
       // Answered by the node's loop, which knows of read index.
-      const { appliedIndex: index } = context.state();
-      context.emit({ kind: 'reply', asker, reply: accepted({ kind: 'current', index }) });
+      answerCurrent(context, asker);
       return;
-    }
+    default:
+      handleStreamRequest(parts, asker, request, now);
+  }
+}
+
+function handleStreamRequest(
+  { context }: RequestParts,
+  asker: Asker,
+  request: SessionRequest | UpkeepRequest,
+  now: Instant,
+): void {
+  switch (request.type) {
+    case 'clientSession':
+    case 'allocationPoll':
+    case 'clientList':
+      context.emit({
+        kind: 'reply',
+        asker,
+        reply: refused('upgradeUnfinished', 'No sessions are kept yet.'),
+      });
+      return;
+    case 'queuesSeen':
+      answerCurrent(context, asker);
+      return;
+    case 'streamAlerts':
+      setStreamAlerts(context, request, now);
+      answerCurrent(context, asker);
+      return;
     default:
       unreachable(request);
   }
+}
+
+function answerCurrent(context: Context, asker: Asker): void {
+  const { appliedIndex: index } = context.state();
+  context.emit({ kind: 'reply', asker, reply: accepted({ kind: 'current', index }) });
+}
+
+function setStreamAlerts(
+  context: Context,
+  { group, alerts }: Extract<UpkeepRequest, { type: 'streamAlerts' }>,
+  now: Instant,
+): void {
+  if (findGroup(context.state(), group) === null) return;
+  const messages = new Map(alerts.map(({ cause, message }) => [cause, message]));
+  for (const cause of new Set([...(context.streamCauses.get(group) ?? []), ...messages.keys()]))
+    context.setAlert({ group, code: 'deviation', replica: null, cause }, messages.get(cause) ?? null, now);
+  context.streamCauses.set(group, [...messages.keys()]);
 }

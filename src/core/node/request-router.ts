@@ -30,6 +30,9 @@ export function checkRequest(request: ClientRequest): Result<null> {
       return checkCommand(request.command);
     case 'brokerSet':
       return checkBrokerSetRequest(request.request);
+    case 'streamAlerts':
+    case 'queuesSeen':
+      return refused('noLeader', 'This node does not lead, and the leader looks at the Streams itself.');
     default:
       return accepted(null);
   }

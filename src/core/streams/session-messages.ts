@@ -90,3 +90,12 @@ export type SessionOrders = {
   /** The tier's time, by which a client judges its own clock. */
   readonly wallMs: number;
 };
+
+/**
+ * The newest allocation rule of this release. Rule 1 deals each topic by itself, and is that of consumers without a session.
+ * Rule 2 evens out the queues of all topics together.
+ */
+export const ALLOCATION_RULE = 2;
+
+/** What one report may say. */
+export const REPORT_LIMITS = { topics: 1_024, queueSets: 4_096, holdMs: 2_000 } as const;

@@ -13,6 +13,7 @@ import type {
   Heartbeat,
 } from '../../core/context/requests.ts';
 import type { BrokerAnswer, BrokerAsk } from '../../core/context/rocketmq-port.ts';
+import type { UpkeepRequest } from '../../core/context/session-requests.ts';
 import type {
   Observation,
   ProbeOutcome,
@@ -66,6 +67,7 @@ import {
   siteNameSchema,
   textSchema,
 } from '../../core/state/state-parts.ts';
+import { sessionRequestSchemas } from './session-schemas.ts';
 import { audienceSchema, upkeepActionSchema, upkeepOutcomeSchemas } from './upkeep-schemas.ts';
 
 const termSchema: z.ZodType<Term> = countSchema.transform((value) => term(value));
@@ -574,6 +576,7 @@ const requestSchema = z.discriminatedUnion('type', [
   z.looseObject({ type: z.literal('assess'), group: groupKeySchema }),
   z.looseObject({ type: z.literal('heartbeat'), heartbeat: heartbeatSchema }),
   z.looseObject({ type: z.literal('brokerSet'), request: brokerSetRequestSchema }),
+  ...sessionRequestSchemas,
 ]) satisfies z.ZodType<ClientRequest>;
 
 /** Nothing is decided upon a reply: it goes to the listener that asked. */
@@ -594,6 +597,9 @@ const replySchema = z.discriminatedUnion('ok', [
         'drillPlan',
         'assessment',
         'orders',
+        'sessionOrders',
+        'polledShares',
+        'clientList',
       ]),
     }),
   }),
@@ -632,7 +638,7 @@ const everythingIsListed: readonly [
     z.infer<typeof raftSchema>['type']
   >,
   Listed<CoordinatorMessage['type'], z.infer<typeof coordinatorSchema>['type']>,
-  Listed<ClientRequest['type'], z.infer<typeof requestSchema>['type']>,
+  Listed<Exclude<ClientRequest, UpkeepRequest>['type'], z.infer<typeof requestSchema>['type']>,
   Listed<SteerAction['kind'], z.infer<typeof actionSchema>['kind']>,
 ] = [true, true, true, true, true];
 void everythingIsListed;

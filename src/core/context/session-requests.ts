@@ -1,0 +1,89 @@
+/** What a node is asked about producers, consumers and their Streams. `core/sessions` answers at the leader. */
+import type { ClusterName, GroupKey } from '../primitives/identifiers.ts';
+import type { Refusal } from '../primitives/refusal.ts';
+import type { Measures, QueueSet, SessionOrders, SessionReport } from '../streams/session-messages.ts';
+
+export type ListedMember = { readonly member: string; readonly idc: string | null };
+
+/** `POST /v1/allocation/:topic` with a consumer group: a preview, or a consumer without a session. */
+export type AllocationPoll = {
+  readonly type: 'allocationPoll';
+  readonly cluster: ClusterName;
+  readonly consumerGroup: string;
+  readonly topic: string;
+  readonly members: readonly ListedMember[];
+};
+
+/** Anybody may send these, so they have places of their own on the way to the leader. */
+export type SessionRequest =
+  | { readonly type: 'clientSession'; readonly cluster: ClusterName; readonly report: SessionReport }
+  | AllocationPoll
+  | {
+      readonly type: 'clientList';
+      readonly cluster: ClusterName | null;
+      readonly consumerGroup: string | null;
+    };
+
+/** How far the consumer groups have read one Stream. */
+export type QueueSeen = {
+  readonly topic: string;
+  readonly queue: number;
+  readonly lastId: string;
+  readonly consumerGroups: readonly {
+    readonly name: string;
+    readonly lastDeliveredId: string;
+    readonly pending: number;
+  }[];
+};
+
+/** What the upkeep of Streams tells its own node. A node that does not lead refuses it. */
+export type UpkeepRequest =
+  /** All alerts about the Streams of a broker group, one for each cause. Their code is `deviation`. */
+  | {
+      readonly type: 'streamAlerts';
+      readonly group: GroupKey;
+      readonly alerts: readonly { readonly cause: string; readonly message: string }[];
+    }
+  /** Any part of the Streams of a broker group, just read at its master. */
+  | { readonly type: 'queuesSeen'; readonly group: GroupKey; readonly queues: readonly QueueSeen[] };
+
+/** `contract/sessions.ts` explains the fields. */
+export type ClientRow = {
+  readonly cluster: string;
+  readonly session: string | null;
+  readonly application: string | null;
+  readonly version: string | null;
+  readonly idc: string | null;
+  readonly topics: readonly string[];
+  readonly heardMsAgo: number;
+  readonly measures: Measures | null;
+  readonly perSecond: number | null;
+  readonly problems: readonly Refusal[];
+  readonly consumer: {
+    readonly consumerGroup: string;
+    readonly member: string;
+    readonly allocationRule: number;
+    readonly isDeclared: boolean;
+    readonly isPaused: boolean;
+    readonly isActive: boolean;
+    readonly isDrained: boolean;
+    readonly assigned: readonly QueueSet[];
+    readonly held: readonly QueueSet[];
+    readonly runningHandlers: number | null;
+  } | null;
+};
+
+export type ClientList = {
+  readonly isComplete: boolean;
+  readonly clients: readonly ClientRow[];
+  readonly leftOff: number;
+  readonly undeclared: readonly { readonly cluster: string; readonly consumerGroup: string }[];
+};
+
+export type PolledShare = { readonly member: string; readonly queues: readonly QueueSet[] };
+
+export type SessionReply =
+  | { readonly kind: 'sessionOrders'; readonly orders: SessionOrders }
+  /** Null: the listed members share the whole topic, as in a preview. */
+  | { readonly kind: 'polledShares'; readonly shares: readonly PolledShare[] | null }
+  | { readonly kind: 'clientList'; readonly list: ClientList };
