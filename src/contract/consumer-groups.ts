@@ -1,4 +1,157 @@
-/** Consumer groups. */
-import type { EndpointShape } from './endpoint-shapes.ts';
+/** Declared consumer groups: their owner, how they retry, and which of their members are paused. */
+import { z } from 'zod';
+import { LIMITS } from '../core/primitives/limits.ts';
+import { bare, type EndpointShape, none, ofCluster, read, remove, write } from './endpoint-shapes.ts';
+import {
+  clusterQuerySchema,
+  committedSchema,
+  countSchema,
+  knownNameSchema,
+  labelsSchema,
+  nameSchema,
+  noteSchema,
+  wallMsSchema,
+} from './scalars.ts';
+import { labelsChangeSchema } from './topics.ts';
 
-export const consumerGroupEndpoints = {} as const satisfies Record<string, EndpointShape>;
+const delayMsSchema = z.int().min(1).max(LIMITS.longestRetryDelayMs);
+
+const retryShape = {
+  maxAttempts: z.int().min(1).max(LIMITS.attemptsPerMessage),
+  /** The delay doubles with each attempt. */
+  firstRetryMs: delayMsSchema,
+  longestRetryMs: delayMsSchema,
+  /** After the last attempt, an ordered queue goes on trying, or puts the message aside. */
+  whenOrdered: z.enum(['wait', 'putAside']),
+};
+
+/** The messages of these topics are kept for the group, even before its first member has started. */
+const topicsSchema = z.array(nameSchema).max(LIMITS.topicsPerConsumerGroup);
+/** Handlers that one member runs at once. */
+const maxInFlightSchema = z.int().min(1).max(LIMITS.handlersPerMember);
+
+const declarationSchema = z.strictObject({
+  name: nameSchema,
+  owner: noteSchema.default(''),
+  labels: labelsSchema.default({}),
+  topics: topicsSchema.optional(),
+  retry: z.strictObject(retryShape).partial().optional(),
+  maxInFlight: maxInFlightSchema.optional(),
+});
+
+/** What is left out stays. Null brings the default back. `topics` replaces the whole list. */
+const changeSchema = z.strictObject({
+  owner: noteSchema.optional(),
+  labels: labelsChangeSchema.optional(),
+  topics: topicsSchema.optional(),
+  retry: z
+    .strictObject({
+      maxAttempts: retryShape.maxAttempts.nullish(),
+      firstRetryMs: delayMsSchema.nullish(),
+      longestRetryMs: delayMsSchema.nullish(),
+      whenOrdered: retryShape.whenOrdered.nullish(),
+    })
+    .optional(),
+  maxInFlight: maxInFlightSchema.nullish(),
+});
+
+const scopeSchema = z.discriminatedUnion('kind', [
+  z.strictObject({ kind: z.literal('group') }),
+  z.strictObject({ kind: z.literal('idc'), idc: nameSchema }),
+  z.strictObject({ kind: z.literal('member'), member: nameSchema }),
+]);
+
+const pauseAnswerSchema = z.object({
+  scope: z.discriminatedUnion('kind', [
+    z.object({ kind: z.literal('group') }),
+    z.object({ kind: z.literal('idc'), idc: knownNameSchema }),
+    z.object({ kind: z.literal('member'), member: knownNameSchema }),
+  ]),
+  by: z.string(),
+  reason: z.string(),
+  sinceWallMs: wallMsSchema,
+});
+
+/** The optional fields are missing until the tier's upgrade is finished. */
+const answerSchema = z.object({
+  cluster: knownNameSchema,
+  name: knownNameSchema,
+  owner: z.string(),
+  labels: z.record(z.string(), z.string()),
+  allocationPolicy: z.literal('byIdc'),
+  /** True while the whole group is paused. */
+  paused: z.boolean(),
+  pauses: z.array(pauseAnswerSchema).optional(),
+  topics: z.array(knownNameSchema).optional(),
+  /** With the defaults filled in. */
+  retry: z.object(retryShape).optional(),
+  /** Null: each member decides. */
+  maxInFlight: countSchema.nullish(),
+});
+
+export type ConsumerGroupAnswer = z.infer<typeof answerSchema>;
+
+const ofConsumerGroup = {
+  parameters: z.strictObject({ consumerGroup: nameSchema }),
+  query: clusterQuerySchema,
+  path: '/v1/consumer-groups/:consumerGroup',
+} as const;
+
+export const consumerGroupEndpoints = {
+  consumerGroupList: {
+    ...read,
+    parameters: none,
+    query: z.strictObject({ cluster: nameSchema.optional() }),
+    path: '/v1/consumer-groups',
+    summary: 'Consumer groups of a cluster, or of all clusters',
+    answer: z.object({ consumerGroups: z.array(answerSchema), refusesUndeclared: z.boolean().optional() }),
+  },
+  consumerGroupAdd: {
+    ...write,
+    ...ofCluster,
+    path: '/v1/consumer-groups',
+    summary: 'Declare a consumer group',
+    body: declarationSchema,
+    answer: committedSchema,
+    successStatus: 201,
+  },
+  consumerGroupGet: { ...read, ...ofConsumerGroup, summary: 'One consumer group', answer: answerSchema },
+  consumerGroupChange: {
+    ...write,
+    ...ofConsumerGroup,
+    method: 'PATCH',
+    summary: 'Change the owner, labels, topics, retries or limit of handlers; null brings a default back',
+    body: changeSchema,
+    answer: committedSchema,
+  },
+  consumerGroupRemove: {
+    ...remove,
+    ...ofConsumerGroup,
+    summary: 'Remove the declaration of a consumer group; its place in the Streams stays',
+    answer: committedSchema,
+  },
+  consumerGroupPause: {
+    ...write,
+    ...ofConsumerGroup,
+    path: '/v1/consumer-groups/:consumerGroup/pause',
+    summary: 'Take the queues away from all members, from those of an IDC, or from one',
+    body: z.strictObject({ scope: scopeSchema, reason: noteSchema.default('') }),
+    answer: committedSchema,
+  },
+  consumerGroupResume: {
+    ...write,
+    ...ofConsumerGroup,
+    path: '/v1/consumer-groups/:consumerGroup/resume',
+    summary: 'Lift the pause of exactly this scope; with "scope": null, all pauses of the group',
+    body: z.strictObject({ scope: scopeSchema.nullable() }),
+    answer: committedSchema,
+  },
+  consumerGroupPolicySet: {
+    ...write,
+    ...bare,
+    path: '/v1/consumer-group-policy',
+    summary: 'Refuse or allow consumer groups that nobody declared, in all clusters',
+    body: z.strictObject({ refusesUndeclared: z.boolean() }),
+    answer: committedSchema,
+  },
+} as const satisfies Record<string, EndpointShape>;

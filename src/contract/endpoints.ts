@@ -55,9 +55,8 @@ import { streamEndpoints } from './streams.ts';
 import { tailAnswerSchema, tailQuerySchema } from './tails.ts';
 import { tokenEndpoints } from './tokens.ts';
 import {
-  consumerGroupDeclarationSchema,
-  consumerGroupListAnswerSchema,
   topicAnswerSchema,
+  topicChangeSchema,
   topicDeclarationSchema,
   topicListAnswerSchema,
 } from './topics.ts';
@@ -365,22 +364,14 @@ const topicEndpoints = {
     summary: 'Remove a topic; data on the brokers stays',
     answer: committedSchema,
   },
-  consumerGroupList: {
-    ...read,
-    parameters: none,
-    query: z.strictObject({ cluster: nameSchema.optional() }),
-    path: '/v1/consumer-groups',
-    summary: 'Consumer groups of a cluster, or of all clusters',
-    answer: consumerGroupListAnswerSchema,
-  },
-  consumerGroupAdd: {
+  topicChange: {
     ...write,
-    ...ofCluster,
-    path: '/v1/consumer-groups',
-    summary: 'Declare a consumer group',
-    body: consumerGroupDeclarationSchema,
+    ...ofTopic,
+    method: 'PATCH',
+    path: '/v1/topics/:topic',
+    summary: 'Change the retention, owner or labels of a topic; null brings a default back',
+    body: topicChangeSchema,
     answer: committedSchema,
-    successStatus: 201,
   },
   route: {
     ...read,
@@ -398,7 +389,7 @@ const topicEndpoints = {
     summary: 'Which member reads which queues, by IDC',
     answer: allocationAnswerSchema,
   },
-  /** Computes and stores nothing, so it needs no token although it is a POST. */
+  /** Consumers without a session call this, and applications have no token. */
   allocate: {
     ...ofTopic,
     method: 'POST',

@@ -9,6 +9,7 @@ export type { AllocationAnswer } from './allocation.ts';
 export type { AllocationPlanAnswer } from './allocation-plan.ts';
 export type { BrokerSetRecordAnswer } from './broker-set-history.ts';
 export type { BrokerSetDetail, BrokerSetSummary } from './broker-sets.ts';
+export type { ConsumerGroupAnswer } from './consumer-groups.ts';
 export type { DrillDetail, DrillPlanAnswer, DrillRequest, DrillSummary, IdcAnswer } from './drills.ts';
 export {
   type AnswerOf,
@@ -29,5 +30,5 @@ export type { Committed, Revision } from './scalars.ts';
 export type { NodeAnswer, StatusAnswer } from './status.ts';
 export type { StopAnswer } from './stops.ts';
 export type { TailAnswer } from './tails.ts';
-export type { ConsumerGroupAnswer, TopicAnswer, TopicDeclaration } from './topics.ts';
+export type { TopicAnswer, TopicDeclaration } from './topics.ts';
 export type { UpgradeAnswer } from './upgrade.ts';

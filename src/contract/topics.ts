@@ -2,7 +2,14 @@
 import { z } from 'zod';
 import { LIMITS } from '../core/primitives/limits.ts';
 import { NEAR_RULES } from './choices.ts';
-import { knownNameSchema, labelsSchema, nameSchema, noteSchema, permissionSchema } from './scalars.ts';
+import {
+  countSchema,
+  knownNameSchema,
+  labelsSchema,
+  nameSchema,
+  noteSchema,
+  permissionSchema,
+} from './scalars.ts';
 
 const queueCountSchema = z.int().min(1).max(LIMITS.queuesPerTopic);
 
@@ -11,6 +18,14 @@ export const topicQueuesSchema = z.strictObject({
   readQueues: queueCountSchema,
   writeQueues: queueCountSchema,
 });
+
+export const retentionShape = {
+  /** How long messages stay that all consumer groups have acknowledged. */
+  keepAcknowledgedMs: countSchema.max(LIMITS.longestRetentionMs),
+  /** These two drop messages whether they were read or not. */
+  maxAgeMs: z.int().min(1).max(LIMITS.longestRetentionMs),
+  maxBytes: z.int().min(1),
+};
 
 export const topicDeclarationSchema = z.strictObject({
   name: nameSchema,
@@ -21,6 +36,23 @@ export const topicDeclarationSchema = z.strictObject({
   attributes: labelsSchema.default({}),
   owner: noteSchema.default(''),
   labels: labelsSchema.default({}),
+  retention: z.strictObject(retentionShape).partial().optional(),
+});
+
+/** Null removes a label; those that are left out stay. */
+export const labelsChangeSchema = z.record(labelsSchema.keyType, labelsSchema.valueType.nullable());
+
+/** What is left out stays. Null brings the default back. */
+export const topicChangeSchema = z.strictObject({
+  owner: noteSchema.optional(),
+  labels: labelsChangeSchema.optional(),
+  retention: z
+    .strictObject({
+      keepAcknowledgedMs: retentionShape.keepAcknowledgedMs.nullish(),
+      maxAgeMs: retentionShape.maxAgeMs.nullish(),
+      maxBytes: retentionShape.maxBytes.nullish(),
+    })
+    .optional(),
 });
 
 export const topicAnswerSchema = z.object({
@@ -34,29 +66,17 @@ export const topicAnswerSchema = z.object({
   source: z.enum(['declared', 'reported']),
   owner: z.string(),
   labels: z.record(z.string(), z.string()),
+  /** Null is no limit. Missing until the tier's upgrade is finished: nothing is trimmed before that. */
+  retention: z
+    .object({
+      keepAcknowledgedMs: countSchema,
+      maxAgeMs: countSchema.nullable(),
+      maxBytes: countSchema.nullable(),
+    })
+    .optional(),
 });
 
 export const topicListAnswerSchema = z.object({ topics: z.array(topicAnswerSchema) });
 
 export type TopicDeclaration = z.input<typeof topicDeclarationSchema>;
 export type TopicAnswer = z.infer<typeof topicAnswerSchema>;
-
-/** Consumer groups, declared with an owner. */
-export const consumerGroupDeclarationSchema = z.strictObject({
-  name: nameSchema,
-  owner: noteSchema.default(''),
-  labels: labelsSchema.default({}),
-});
-
-const consumerGroupAnswerSchema = z.object({
-  cluster: knownNameSchema,
-  name: knownNameSchema,
-  owner: z.string(),
-  labels: z.record(z.string(), z.string()),
-  allocationPolicy: z.literal('byIdc'),
-  paused: z.boolean(),
-});
-
-export const consumerGroupListAnswerSchema = z.object({ consumerGroups: z.array(consumerGroupAnswerSchema) });
-
-export type ConsumerGroupAnswer = z.infer<typeof consumerGroupAnswerSchema>;

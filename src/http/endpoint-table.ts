@@ -53,14 +53,7 @@ import { nodes, status } from './endpoints/status.ts';
 import { stopAdd, stopList, stopResume } from './endpoints/stops.ts';
 import { streamHandlers } from './endpoints/streams.ts';
 import { tokenAdd, tokenList, tokenRevoke, tokenRotate } from './endpoints/tokens.ts';
-import {
-  consumerGroupAdd,
-  consumerGroupList,
-  topicAdd,
-  topicGet,
-  topicList,
-  topicRemove,
-} from './endpoints/topics.ts';
+import { topicAdd, topicChange, topicGet, topicList, topicRemove } from './endpoints/topics.ts';
 import { upgrade, upgradeFinish } from './endpoints/upgrade.ts';
 
 export const SERVED_ENDPOINTS: Readonly<Record<Exclude<EndpointName, 'route' | 'events'>, ServedEndpoint>> = {
@@ -116,8 +109,7 @@ export const SERVED_ENDPOINTS: Readonly<Record<Exclude<EndpointName, 'route' | '
   topicAdd,
   topicGet,
   topicRemove,
-  consumerGroupList,
-  consumerGroupAdd,
+  topicChange,
   ...sessionHandlers,
   ...consumerGroupHandlers,
   ...streamHandlers,

@@ -1,11 +1,10 @@
 /** Command lines that operators are shown to copy: they mean the group that they were shown for, in any cluster. */
-import type { ClusterName, GroupName } from './identifiers.ts';
 
 /** The cluster that is meant where none is named. */
 export const DEFAULT_CLUSTER = 'default';
 
 export function commandFor(
-  { name, cluster }: { readonly name: GroupName; readonly cluster: ClusterName },
+  { name, cluster }: { readonly name: string; readonly cluster: string },
   command: string,
   ...options: readonly string[]
 ): string {

@@ -147,6 +147,16 @@ export const LIMITS = {
   queuesPerTopic: 1_024,
   consumerGroups: 20_000,
   membersPerConsumerGroup: 10_000,
+  topicsPerConsumerGroup: 256,
+  pausesPerConsumerGroup: 64,
+  /** The most that the settings of a consumer group may say. */
+  attemptsPerMessage: 1_000_000,
+  longestRetryDelayMs: 86_400_000,
+  handlersPerMember: 65_536,
+  /** How long a topic without a setting keeps what all consumer groups have acknowledged. */
+  defaultKeepAcknowledgedMs: 600_000,
+  /** Fifty years, which the command line calls `forever`. */
+  longestRetentionMs: 50 * 365 * 86_400_000,
   /** RocketMQ broker sets of the Controller, and of the NameServer. */
   brokerSets: 4_096,
   /** Stops of automatic action; there is one a scope. */

@@ -25,6 +25,7 @@ import { BROKER_SET_COMMANDS } from './rocketmq/broker-set-command.ts';
 import { DRILL_COMMANDS } from './site-moves/drills.ts';
 import type { MutableMetadata } from './state.ts';
 import type { Replicated } from './state-parts.ts';
+import { CONSUMER_GROUP_COMMANDS } from './tier/consumer-groups.ts';
 import { HISTORY_COMMANDS } from './tier/history-commands.ts';
 import { RESTORE_COMMANDS } from './tier/restore.ts';
 import { STOP_COMMANDS } from './tier/stops.ts';
@@ -51,6 +52,7 @@ const [first, ...others] = [
   ...HISTORY_COMMANDS,
   ...STOP_COMMANDS,
   ...TOPIC_COMMANDS,
+  ...CONSUMER_GROUP_COMMANDS,
   ...DRILL_COMMANDS,
   ...RESTORE_COMMANDS,
   ...BROKER_SET_COMMANDS,

@@ -29,6 +29,7 @@ import {
 } from './state-field.ts';
 import {
   addressSchema,
+  CONSUMERS_LEVEL,
   clusterNameSchema,
   consumerGroupNameSchema,
   countSchema,
@@ -342,6 +343,14 @@ export type Release = Replicated<typeof releaseSchema>;
 
 // Topics and consumer groups.
 
+/** `retentionOf` fills in the defaults. */
+export const retentionSchema = z.strictObject({
+  keepAcknowledgedMs: countSchema.max(LIMITS.longestRetentionMs).optional(),
+  /** These two drop messages whether they were read or not. */
+  maxAgeMs: z.int().min(1).max(LIMITS.longestRetentionMs).optional(),
+  maxBytes: z.int().min(1).optional(),
+});
+
 export const topicSchema = z.strictObject({
   cluster: clusterNameSchema,
   name: topicNameSchema,
@@ -356,17 +365,47 @@ export const topicSchema = z.strictObject({
   source: z.literal('declared'),
   owner: textSchema,
   labels: labelsSchema,
+  retention: retentionSchema.optional(),
 });
 export type Topic = Replicated<typeof topicSchema>;
 export type TopicQueues = Topic['queues'][number];
 
-const consumerGroupSchema = z.strictObject({
+const retryDelayMsSchema = z.int().min(1).max(LIMITS.longestRetryDelayMs);
+
+/** `retryPolicyOf` fills in the defaults. */
+export const retrySchema = z.strictObject({
+  maxAttempts: z.int().min(1).max(LIMITS.attemptsPerMessage).optional(),
+  firstRetryMs: retryDelayMsSchema.optional(),
+  longestRetryMs: retryDelayMsSchema.optional(),
+  whenOrdered: z.enum(['wait', 'putAside']).optional(),
+});
+
+export const pauseScopeSchema = z.discriminatedUnion('kind', [
+  z.strictObject({ kind: z.literal('group') }),
+  z.strictObject({ kind: z.literal('idc'), idc: siteNameSchema }),
+  z.strictObject({ kind: z.literal('member'), member: opaqueSchema }),
+]);
+
+const pauseSchema = z.strictObject({
+  scope: pauseScopeSchema,
+  by: textSchema,
+  reason: textSchema,
+  sinceWallMs: wallMsSchema,
+});
+
+export const consumerGroupSchema = z.strictObject({
   cluster: clusterNameSchema,
   name: consumerGroupNameSchema,
   owner: textSchema,
   labels: labelsSchema,
   allocationPolicy: z.literal('byIdc'),
+  /** Released nodes write it. `pauses` says who is paused. */
   paused: z.literal(false),
+  pauses: z.array(pauseSchema).optional(),
+  /** Their messages are kept for the group even before its first member has started. It may read others too. */
+  topics: z.array(topicNameSchema).max(LIMITS.topicsPerConsumerGroup).optional(),
+  retry: retrySchema.optional(),
+  maxInFlight: z.int().min(1).max(LIMITS.handlersPerMember).optional(),
 });
 export type ConsumerGroup = Replicated<typeof consumerGroupSchema>;
 
@@ -408,6 +447,12 @@ const historyChangeSchema = z.strictObject({
     'tokenRotated',
     'tokenRevoked',
     'returnRuleSet',
+    'topicSet',
+    'consumerGroupAdded',
+    'consumerGroupSet',
+    'consumerGroupRemoved',
+    'consumersPaused',
+    'consumersResumed',
   ]),
   by: textSchema,
   detail: detailSchema,
@@ -517,6 +562,8 @@ export const STATE_FIELDS = {
   topics: valuesBy(topicSchema, clusterKey),
   /** Key: `cluster/consumerGroup`. */
   consumerGroups: valuesBy(consumerGroupSchema, clusterKey),
+  /** Whether consumer groups have to be declared before they read. */
+  refusesUndeclared: fromLevel(CONSUMERS_LEVEL, single(z.boolean(), false)),
   stops: list(automaticStopSchema),
   /** IDCs that are not active. */
   idcStates: pairs(siteNameSchema, closedIdcSchema),

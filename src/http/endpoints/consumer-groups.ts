@@ -1,3 +1,149 @@
-/** Consumer groups. */
+/** Consumer groups: list, show, declare, change, remove, pause and resume. */
+import type { ConsumerGroupAnswer } from '../../contract/consumer-groups.ts';
+import { ENDPOINTS } from '../../contract/endpoints.ts';
+import {
+  clusterName,
+  consumerGroupName,
+  siteName,
+  type TopicName,
+  topicName,
+} from '../../core/primitives/identifiers.ts';
+import { accepted, type Result } from '../../core/primitives/refusal.ts';
+import type { ConsumerGroup, MetadataState } from '../../core/state/state.ts';
+import { CONSUMERS_LEVEL } from '../../core/state/state-parts.ts';
+import { requireConsumerGroup, retryPolicyOf } from '../../core/state/tier/consumer-groups.ts';
+import type { PauseScope } from '../../core/streams/pauses.ts';
+import {
+  type HttpListenerPorts,
+  propose,
+  readBarrier,
+  requireTopic,
+  serve,
+  serveBody,
+  withFieldNamed,
+} from '../endpoint.ts';
+import { inCluster } from './topics.ts';
 
-export const consumerGroupHandlers = {};
+const hasSettings = ({ featureLevel }: MetadataState): boolean => featureLevel >= CONSUMERS_LEVEL;
+
+function consumerGroupView(state: MetadataState, group: ConsumerGroup): ConsumerGroupAnswer {
+  const { pauses = [], topics = [], maxInFlight = null, retry: _, ...declared } = group;
+  if (!hasSettings(state)) return declared;
+  return {
+    ...declared,
+    paused: pauses.some(({ scope }) => scope.kind === 'group'),
+    pauses: [...pauses],
+    topics: [...topics],
+    retry: retryPolicyOf(group),
+    maxInFlight,
+  };
+}
+
+const consumerGroupList = serve(ENDPOINTS.consumerGroupList, ({ query, ports: { face } }) => {
+  const state = face.state();
+  const groups = [...state.consumerGroups.values()].filter(inCluster(query.cluster));
+  return accepted({
+    consumerGroups: groups.map((group) => consumerGroupView(state, group)),
+    ...(hasSettings(state) && { refusesUndeclared: state.refusesUndeclared }),
+  });
+});
+
+const consumerGroupGet = serve(ENDPOINTS.consumerGroupGet, ({ parameters, query, ports: { face } }) => {
+  const state = face.state();
+  const group = requireConsumerGroup(state, query.cluster, parameters.consumerGroup);
+  return group.ok ? accepted(consumerGroupView(state, group.value)) : group;
+});
+
+/** Refuses a mistyped topic. No rule of the state does, because a group keeps naming a topic that is removed. */
+async function knownTopics(
+  ports: HttpListenerPorts,
+  cluster: string,
+  names: readonly string[] | undefined,
+): Promise<Result<{ readonly topics?: readonly TopicName[] }>> {
+  if (names === undefined) return accepted({});
+  for (const [position, name] of names.entries()) {
+    if (requireTopic(ports.face.state(), cluster, name).ok) continue;
+    // It may have been declared through another node just now.
+    const current = await readBarrier(ports);
+    const topic = current.ok ? requireTopic(ports.face.state(), cluster, name) : current;
+    if (!topic.ok) return withFieldNamed(topic, 'topic', `topics.${position}`);
+  }
+  return accepted({ topics: [...new Set(names)].sort().map(topicName) });
+}
+
+const consumerGroupAdd = serveBody(ENDPOINTS.consumerGroupAdd, async ({ query, body, by, ports }) => {
+  const { name, topics, ...settings } = body;
+  const known = await knownTopics(ports, query.cluster, topics);
+  if (!known.ok) return known;
+  return propose(ports, {
+    type: 'consumerGroup.add',
+    cluster: clusterName(query.cluster),
+    name: consumerGroupName(name),
+    ...settings,
+    ...known.value,
+    ...(hasSettings(ports.face.state()) && { author: { by, wallMs: ports.clock.now().wallMs } }),
+  });
+});
+
+type ChangeCall = {
+  readonly parameters: { readonly consumerGroup: string };
+  readonly query: { readonly cluster: string };
+  readonly by: string;
+  readonly ports: HttpListenerPorts;
+};
+
+/** Which group is changed, by whom and when. */
+const changeOf = ({ parameters, query, by, ports }: ChangeCall) => ({
+  cluster: clusterName(query.cluster),
+  name: consumerGroupName(parameters.consumerGroup),
+  by,
+  wallMs: ports.clock.now().wallMs,
+});
+
+const consumerGroupChange = serveBody(ENDPOINTS.consumerGroupChange, async (call) => {
+  const { topics, ...settings } = call.body;
+  const known = await knownTopics(call.ports, call.query.cluster, topics);
+  if (!known.ok) return known;
+  return propose(call.ports, { type: 'consumerGroup.set', ...changeOf(call), ...settings, ...known.value });
+});
+
+const consumerGroupRemove = serve(ENDPOINTS.consumerGroupRemove, (call) =>
+  propose(call.ports, { type: 'consumerGroup.remove', ...changeOf(call) }),
+);
+
+const scopeOf = (scope: PauseScope) =>
+  scope.kind === 'idc' ? { ...scope, idc: siteName(scope.idc) } : scope;
+
+const consumerGroupPause = serveBody(ENDPOINTS.consumerGroupPause, (call) => {
+  const { scope, reason } = call.body;
+  return propose(call.ports, {
+    type: 'consumerGroup.pause',
+    ...changeOf(call),
+    scope: scopeOf(scope),
+    reason,
+  });
+});
+
+const consumerGroupResume = serveBody(ENDPOINTS.consumerGroupResume, (call) => {
+  const { scope } = call.body;
+  return propose(call.ports, {
+    type: 'consumerGroup.resume',
+    ...changeOf(call),
+    scope: scope && scopeOf(scope),
+  });
+});
+
+const consumerGroupPolicySet = serveBody(ENDPOINTS.consumerGroupPolicySet, ({ body, by, ports }) =>
+  propose(ports, { type: 'consumerGroup.setUndeclared', ...body, by, wallMs: ports.clock.now().wallMs }),
+);
+
+export const consumerGroupHandlers = {
+  consumerGroupList,
+  consumerGroupAdd,
+  consumerGroupGet,
+  consumerGroupChange,
+  consumerGroupRemove,
+  consumerGroupPause,
+  consumerGroupResume,
+  consumerGroupPolicySet,
+};

@@ -46,10 +46,12 @@ export const historyList = serve(ENDPOINTS.historyList, ({ query, ports: { face 
   return accepted({ records: records.slice(-query.limit).reverse().map(historyView) });
 });
 
-const changeView = ({ change }: HistoryChange) =>
-  change === 'tokenAdded' || change === 'tokenRotated' || change === 'tokenRevoked'
-    ? ({ change: 'groupSet', kind: change } as const)
-    : { change };
+const RELEASED_CHANGES = ENDPOINTS.changeList.answer.shape.changes.element.shape.change.options;
+
+function changeView({ change }: HistoryChange) {
+  const released = RELEASED_CHANGES.find((one) => one === change);
+  return released === undefined ? ({ change: 'groupSet', kind: change } as const) : { change: released };
+}
 
 export const changeList = serve(ENDPOINTS.changeList, ({ query, ports: { face } }) =>
   accepted({

@@ -1,14 +1,17 @@
-/** Topics and consumer groups: list, show, declare, remove. */
+/** Topics: list, show, declare, change, remove. */
 
 import { ENDPOINTS } from '../../contract/endpoints.ts';
-import type { ConsumerGroupAnswer, TopicAnswer } from '../../contract/topics.ts';
-import { clusterName, consumerGroupName, topicName } from '../../core/primitives/identifiers.ts';
+import type { TopicAnswer } from '../../contract/topics.ts';
+import { clusterName, topicName } from '../../core/primitives/identifiers.ts';
 import { accepted } from '../../core/primitives/refusal.ts';
-import type { ConsumerGroup, Topic } from '../../core/state/state.ts';
+import type { MetadataState, Topic } from '../../core/state/state.ts';
+import { CONSUMERS_LEVEL } from '../../core/state/state-parts.ts';
+import { retentionOf } from '../../core/state/tier/topics.ts';
 import { keyOf, keyParts, propose, requireTopic, serve, serveBody, withFieldNamed } from '../endpoint.ts';
 
-const topicView = (topic: Topic): TopicAnswer => ({
+const topicView = ({ featureLevel }: MetadataState, { retention, ...topic }: Topic): TopicAnswer => ({
   ...topic,
+  ...(featureLevel >= CONSUMERS_LEVEL && { retention: retentionOf({ retention }) }),
   queues: topic.queues.map(({ group, readQueues, writeQueues }) => ({
     group: keyParts(group).group,
     readQueues,
@@ -16,24 +19,24 @@ const topicView = (topic: Topic): TopicAnswer => ({
   })),
 });
 
-const consumerGroupView = (group: ConsumerGroup): ConsumerGroupAnswer => ({ ...group });
-
-const inCluster =
+export const inCluster =
   (cluster: string | undefined) =>
   (one: { readonly cluster: string }): boolean =>
     cluster === undefined || one.cluster === cluster;
 
-export const topicList = serve(ENDPOINTS.topicList, ({ query, ports: { face } }) =>
-  accepted({ topics: [...face.state().topics.values()].filter(inCluster(query.cluster)).map(topicView) }),
-);
+export const topicList = serve(ENDPOINTS.topicList, ({ query, ports: { face } }) => {
+  const state = face.state();
+  const topics = [...state.topics.values()].filter(inCluster(query.cluster));
+  return accepted({ topics: topics.map((topic) => topicView(state, topic)) });
+});
 
 export const topicGet = serve(ENDPOINTS.topicGet, ({ parameters, query, ports: { face } }) => {
   const topic = requireTopic(face.state(), query.cluster, parameters.topic);
-  return topic.ok ? accepted(topicView(topic.value)) : topic;
+  return topic.ok ? accepted(topicView(face.state(), topic.value)) : topic;
 });
 
 export const topicAdd = serveBody(ENDPOINTS.topicAdd, ({ query, body, ports }) => {
-  const { name, queues, permission, order, near, attributes, owner, labels } = body;
+  const { name, queues, permission, order, near, attributes, owner, labels, retention } = body;
   const topic = {
     cluster: clusterName(query.cluster),
     name: topicName(name),
@@ -49,6 +52,7 @@ export const topicAdd = serveBody(ENDPOINTS.topicAdd, ({ query, body, ports }) =
     source: 'declared' as const,
     owner,
     labels,
+    ...(retention && { retention }),
   };
   return propose(ports, { type: 'topic.add', topic }, 'topic');
 });
@@ -62,17 +66,13 @@ export const topicRemove = serve(ENDPOINTS.topicRemove, async ({ parameters, que
   return withFieldNamed(removed, 'name', 'topic');
 });
 
-export const consumerGroupList = serve(ENDPOINTS.consumerGroupList, ({ query, ports: { face } }) => {
-  const groups = [...face.state().consumerGroups.values()].filter(inCluster(query.cluster));
-  return accepted({ consumerGroups: groups.map(consumerGroupView) });
-});
-
-export const consumerGroupAdd = serveBody(ENDPOINTS.consumerGroupAdd, ({ query, body, ports }) =>
+export const topicChange = serveBody(ENDPOINTS.topicChange, ({ parameters, query, body, by, ports }) =>
   propose(ports, {
-    type: 'consumerGroup.add',
+    type: 'topic.set',
     cluster: clusterName(query.cluster),
-    name: consumerGroupName(body.name),
-    owner: body.owner,
-    labels: body.labels,
+    name: topicName(parameters.topic),
+    ...body,
+    by,
+    wallMs: ports.clock.now().wallMs,
   }),
 );

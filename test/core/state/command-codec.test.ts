@@ -31,6 +31,8 @@ import {
   promote,
 } from './ledger.ts';
 
+const ofBilling = { cluster: MAIN, name: consumerGroupName('billing'), by: 'ann', wallMs: 1 };
+
 const everyCommand: { readonly [Type in Command['type']]: Extract<Command, { type: Type }> } = {
   'tier.bootstrap': bootstrap,
   'token.add': { type: 'token.add', token: bootstrap.token },
@@ -353,6 +355,17 @@ const everyCommand: { readonly [Type in Command['type']]: Extract<Command, { typ
     owner: 'billing',
     labels: {},
   },
+  'consumerGroup.set': { type: 'consumerGroup.set', ...ofBilling, retry: { maxAttempts: null } },
+  'consumerGroup.remove': { type: 'consumerGroup.remove', ...ofBilling },
+  'consumerGroup.pause': { type: 'consumerGroup.pause', ...ofBilling, scope: { kind: 'group' }, reason: '' },
+  'consumerGroup.resume': { type: 'consumerGroup.resume', ...ofBilling, scope: null },
+  'consumerGroup.setUndeclared': {
+    type: 'consumerGroup.setUndeclared',
+    refusesUndeclared: true,
+    by: 'ann',
+    wallMs: 1,
+  },
+  'topic.set': { type: 'topic.set', ...ofBilling, name: topicName('paid'), retention: { maxBytes: 1 } },
   'automatic.stop': {
     type: 'automatic.stop',
     stop: { scope: { kind: 'all' }, by: 'o', reason: 'r', sinceWallMs: 1, untilWallMs: 2 },

@@ -1,20 +1,35 @@
-/** Topics and consumer groups of the clusters whose broker groups pollux manages. */
+/** Topics of the clusters whose broker groups pollux manages. */
 import { z } from 'zod';
 import type { GroupKey } from '../../primitives/identifiers.ts';
 import { LIMITS } from '../../primitives/limits.ts';
 import { accepted, type Result, refused } from '../../primitives/refusal.ts';
-import { checkClusters, checkLabels } from '../clusters.ts';
+import { checkLabels } from '../clusters.ts';
 import { commandRule } from '../command-rule.ts';
-import { consumerGroupKey, topicKey } from '../queries.ts';
-import { type MutableMetadata, type Topic, topicSchema } from '../state.ts';
+import { topicKey } from '../queries.ts';
+import { type MutableMetadata, retentionSchema, type Topic, topicSchema } from '../state.ts';
 import {
+  CONSUMERS_LEVEL,
   clusterNameSchema,
-  consumerGroupNameSchema,
-  labelsSchema,
   type Replicated,
   textSchema,
   topicNameSchema,
+  wallMsSchema,
 } from '../state-parts.ts';
+import { addChange } from './history.ts';
+import { differencesText, labelsPatchSchema, patched, unlessEmpty } from './patches.ts';
+
+type Retention = {
+  readonly keepAcknowledgedMs: number;
+  /** Null: no limit. */
+  readonly maxAgeMs: number | null;
+  readonly maxBytes: number | null;
+};
+
+export const retentionOf = ({ retention }: Pick<Topic, 'retention'>): Retention => ({
+  keepAcknowledgedMs: retention?.keepAcknowledgedMs ?? LIMITS.defaultKeepAcknowledgedMs,
+  maxAgeMs: retention?.maxAgeMs ?? null,
+  maxBytes: retention?.maxBytes ?? null,
+});
 
 /** Declares a topic. Its groups are of its own cluster. */
 const topicAddSchema = z.strictObject({
@@ -85,35 +100,47 @@ export function topicRemove(store: MutableMetadata, { cluster, name }: TopicRemo
     : refused('unknownTopic', `No topic ${topicKey(cluster, name)} is declared.`, { field: 'name' });
 }
 
-/** Declares a consumer group. */
-const consumerGroupAddSchema = z.strictObject({
-  type: z.literal('consumerGroup.add'),
-  cluster: clusterNameSchema,
-  name: consumerGroupNameSchema,
-  owner: textSchema,
-  labels: labelsSchema,
+/** Changes what it names (`patches.ts`). */
+const topicSetSchema = topicRemoveSchema.extend({
+  type: z.literal('topic.set'),
+  owner: textSchema.optional(),
+  labels: labelsPatchSchema.optional(),
+  retention: z
+    .strictObject({
+      keepAcknowledgedMs: retentionSchema.shape.keepAcknowledgedMs.nullish(),
+      maxAgeMs: retentionSchema.shape.maxAgeMs.nullish(),
+      maxBytes: retentionSchema.shape.maxBytes.nullish(),
+    })
+    .optional(),
+  by: textSchema,
+  wallMs: wallMsSchema,
 });
-type ConsumerGroupAdd = Replicated<typeof consumerGroupAddSchema>;
 
-export function consumerGroupAdd(store: MutableMetadata, command: ConsumerGroupAdd): Result<null> {
-  const { cluster, name, owner, labels } = command;
-  const key = consumerGroupKey(cluster, name);
-  if (store.consumerGroups.has(key)) {
-    return refused('duplicateName', `Consumer group ${key} exists already.`, { field: 'name' });
-  }
-  if (store.consumerGroups.size >= LIMITS.consumerGroups) {
-    return refused('limitReached', `The tier holds ${LIMITS.consumerGroups} consumer groups already.`);
-  }
-  const clusters = checkClusters(store, cluster);
-  if (!clusters.ok) return clusters;
+function topicSet(store: MutableMetadata, command: Replicated<typeof topicSetSchema>): Result<null> {
+  const { owner, by, wallMs } = command;
+  const key = topicKey(command.cluster, command.name);
+  const topic = store.topics.get(key);
+  if (topic === undefined) return refused('unknownTopic', `No topic ${key} is declared.`, { field: 'topic' });
+  const labels = patched(topic.labels, command.labels);
   const labelled = checkLabels(labels, 'labels');
   if (!labelled.ok) return labelled;
-  store.consumerGroups.set(key, { cluster, name, owner, labels, allocationPolicy: 'byIdc', paused: false });
+  const retention = unlessEmpty(patched(topic.retention ?? {}, command.retention));
+  const changed = patched(topic, { owner, labels, retention });
+  const differences = differencesText(topic, changed);
+  if (differences === '') return accepted(null);
+  store.topics.set(key, changed);
+  addChange(store, {
+    scope: { kind: 'all' },
+    change: 'topicSet',
+    by,
+    detail: `${key}: ${differences}`,
+    wallMs,
+  });
   return accepted(null);
 }
 
 export const TOPIC_COMMANDS = [
-  commandRule(topicAddSchema, topicAdd, 'routes'),
+  commandRule(topicAddSchema, topicAdd, 'routes', { fields: { 'topic.retention': CONSUMERS_LEVEL } }),
   commandRule(topicRemoveSchema, topicRemove, 'routes'),
-  commandRule(consumerGroupAddSchema, consumerGroupAdd, 'nothing'),
+  commandRule(topicSetSchema, topicSet, 'nothing', { command: CONSUMERS_LEVEL }),
 ] as const;

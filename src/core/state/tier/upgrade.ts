@@ -6,18 +6,38 @@ import { z } from 'zod';
 import type { NodeName } from '../../primitives/identifiers.ts';
 import { accepted, type Result, refused } from '../../primitives/refusal.ts';
 import { commandRule } from '../command-rule.ts';
-import type { MetadataState, MutableMetadata } from '../state.ts';
-import { FEATURE_LEVEL, featureLevelSchema, type Replicated } from '../state-parts.ts';
+import { type MetadataState, type MutableMetadata, retentionSchema } from '../state.ts';
+import { CONSUMERS_LEVEL, FEATURE_LEVEL, featureLevelSchema, type Replicated } from '../state-parts.ts';
 
-/** All members know this level. {@link planRaise} sees to that, since the tier's own level cannot. */
+/**
+ * All members know this level, and so the optional fields. {@link planRaise} sees to that, since the tier's own level cannot.
+ * Those fields count only in the command that reaches {@link CONSUMERS_LEVEL}.
+ */
 const raiseLevelSchema = z.strictObject({
   type: z.literal('tier.raiseLevel'),
   level: featureLevelSchema,
+  /** Said by the founder of a new tier. */
+  refusesUndeclared: z.literal(true).optional(),
+  /** For all topics that exist. Trimming begins with the level, so a later command might come too late. */
+  keepAcknowledgedMs: retentionSchema.shape.keepAcknowledgedMs,
 });
 type RaiseLevel = Replicated<typeof raiseLevelSchema>;
 
 /** Accepted again, so that an operator who never heard the answer may ask once more. */
-function raiseLevel(store: MutableMetadata, { level }: RaiseLevel): Result<null> {
+function raiseLevel(store: MutableMetadata, command: RaiseLevel): Result<null> {
+  const { level, refusesUndeclared = false, keepAcknowledgedMs } = command;
+  if (store.featureLevel < CONSUMERS_LEVEL && level >= CONSUMERS_LEVEL) {
+    store.refusesUndeclared = refusesUndeclared;
+    if (keepAcknowledgedMs !== undefined)
+      for (const [key, topic] of store.topics)
+        store.topics.set(key, { ...topic, retention: { keepAcknowledgedMs } });
+  } else if (keepAcknowledgedMs !== undefined) {
+    return refused(
+      'invalidRequest',
+      'The tier trims already, and no topic was changed. `pollux topic set TOPIC --keep-acknowledged DURATION` changes one.',
+      { field: 'keepAcknowledgedMs' },
+    );
+  }
   store.featureLevel = Math.max(store.featureLevel, level);
   return accepted(null);
 }

@@ -1,0 +1,246 @@
+/** Declared consumer groups with their settings and pauses, and what the tier does about undeclared ones. */
+import { z } from 'zod';
+import { commandFor } from '../../primitives/command-line.ts';
+import { clusterName, consumerGroupName } from '../../primitives/identifiers.ts';
+import { LIMITS } from '../../primitives/limits.ts';
+import { accepted, type Result, refused } from '../../primitives/refusal.ts';
+import { coversMember, type MemberPlace, pauseScopeText } from '../../streams/pauses.ts';
+import {
+  type ConsumerOrders,
+  DEFAULT_RETRY_POLICY,
+  type RetryPolicy,
+} from '../../streams/session-messages.ts';
+import { checkClusters, checkLabels } from '../clusters.ts';
+import { commandRule } from '../command-rule.ts';
+import { consumerGroupKey, findConsumerGroup } from '../queries.ts';
+import {
+  type ConsumerGroup,
+  consumerGroupSchema,
+  type HistoryChange,
+  type MetadataState,
+  type MutableMetadata,
+  pauseScopeSchema,
+  retrySchema,
+} from '../state.ts';
+import { CONSUMERS_LEVEL, type Replicated, textSchema, wallMsSchema } from '../state-parts.ts';
+import { addChange } from './history.ts';
+import { differencesText, labelsPatchSchema, patched, unlessEmpty } from './patches.ts';
+
+export function requireConsumerGroup(
+  state: MetadataState,
+  cluster: string,
+  name: string,
+): Result<ConsumerGroup> {
+  const group = findConsumerGroup(state, clusterName(cluster), consumerGroupName(name));
+  if (group !== null) return accepted(group);
+  const command = commandFor({ cluster, name }, 'consumer-group add');
+  return refused(
+    'unknownConsumerGroup',
+    `Consumer group ${cluster}/${name} is not declared; \`${command}\` declares it.`,
+    { field: 'consumerGroup' },
+  );
+}
+
+/** A default delay gives way to the other delay where only that one was set. */
+export function retryPolicyOf({ retry }: Pick<ConsumerGroup, 'retry'>): RetryPolicy {
+  if (retry === undefined) return DEFAULT_RETRY_POLICY;
+  const policy = patched(DEFAULT_RETRY_POLICY, retry);
+  const firstRetryMs = retry.firstRetryMs ?? Math.min(policy.firstRetryMs, policy.longestRetryMs);
+  return { ...policy, firstRetryMs, longestRetryMs: Math.max(firstRetryMs, policy.longestRetryMs) };
+}
+
+/** On which terms a member reads. An undeclared group has the defaults, unless the tier refuses it. */
+export function termsOf(
+  state: MetadataState,
+  cluster: string,
+  consumerGroup: string,
+  member: MemberPlace,
+): Result<Omit<ConsumerOrders, 'queues'>> {
+  const found = requireConsumerGroup(state, cluster, consumerGroup);
+  if (!found.ok && state.refusesUndeclared) return found;
+  const group: Partial<ConsumerGroup> = found.ok ? found.value : {};
+  return accepted({
+    isPaused: group.pauses?.some(({ scope }) => coversMember(scope, member)) ?? false,
+    retry: retryPolicyOf(group),
+    maxInFlight: group.maxInFlight ?? null,
+  });
+}
+
+const authorShape = { by: textSchema, wallMs: wallMsSchema };
+/** What every change of a declared group says. */
+const changeSchema = consumerGroupSchema.pick({ cluster: true, name: true }).extend(authorShape);
+
+function record(
+  store: MutableMetadata,
+  { cluster, name, by, wallMs }: Replicated<typeof changeSchema>,
+  change: HistoryChange['change'],
+  ...details: readonly string[]
+): void {
+  const detail = [consumerGroupKey(cluster, name), ...details].filter((part) => part !== '').join(': ');
+  addChange(store, { scope: { kind: 'all' }, change, by, detail, wallMs });
+}
+
+/** Stores the group if it is within its limits. */
+function put(store: MutableMetadata, group: ConsumerGroup): Result<null> {
+  const labelled = checkLabels(group.labels, 'labels');
+  if (!labelled.ok) return labelled;
+  const { firstRetryMs = 0, longestRetryMs = Number.POSITIVE_INFINITY } = group.retry ?? {};
+  if (firstRetryMs > longestRetryMs) {
+    const why = `The first delay of a retry (${firstRetryMs} ms) is above the longest (${longestRetryMs} ms).`;
+    return refused('invalidRequest', why, { field: 'retry' });
+  }
+  if ((group.pauses?.length ?? 0) > LIMITS.pausesPerConsumerGroup) {
+    const why = `A consumer group has at most ${LIMITS.pausesPerConsumerGroup} pauses; resume members that are gone.`;
+    return refused('limitReached', why);
+  }
+  store.consumerGroups.set(consumerGroupKey(group.cluster, group.name), group);
+  return accepted(null);
+}
+
+/** Declares a consumer group. Without an author the history says nothing of it. Only a restore brings pauses. */
+const addSchema = consumerGroupSchema
+  .omit({ allocationPolicy: true, paused: true })
+  .extend({ type: z.literal('consumerGroup.add'), author: z.strictObject(authorShape).optional() });
+
+function add(store: MutableMetadata, command: Replicated<typeof addSchema>): Result<null> {
+  const { type: _, author, ...declared } = command;
+  const key = consumerGroupKey(declared.cluster, declared.name);
+  if (store.consumerGroups.has(key)) {
+    return refused('duplicateName', `Consumer group ${key} exists already.`, { field: 'name' });
+  }
+  if (store.consumerGroups.size >= LIMITS.consumerGroups) {
+    return refused('limitReached', `The tier holds ${LIMITS.consumerGroups} consumer groups already.`);
+  }
+  const clusters = checkClusters(store, declared.cluster);
+  if (!clusters.ok) return clusters;
+  const stored = put(store, { ...declared, allocationPolicy: 'byIdc', paused: false });
+  if (stored.ok && author !== undefined) record(store, { ...declared, ...author }, 'consumerGroupAdded');
+  return stored;
+}
+
+/** Changes what it names (`patches.ts`). `topics` replaces the whole list. */
+const setSchema = changeSchema.extend({
+  type: z.literal('consumerGroup.set'),
+  owner: textSchema.optional(),
+  labels: labelsPatchSchema.optional(),
+  topics: consumerGroupSchema.shape.topics,
+  retry: z
+    .strictObject({
+      maxAttempts: retrySchema.shape.maxAttempts.nullish(),
+      firstRetryMs: retrySchema.shape.firstRetryMs.nullish(),
+      longestRetryMs: retrySchema.shape.longestRetryMs.nullish(),
+      whenOrdered: retrySchema.shape.whenOrdered.nullish(),
+    })
+    .optional(),
+  maxInFlight: consumerGroupSchema.shape.maxInFlight.nullish(),
+});
+
+function set(store: MutableMetadata, command: Replicated<typeof setSchema>): Result<null> {
+  const found = requireConsumerGroup(store, command.cluster, command.name);
+  if (!found.ok) return found;
+  const group = found.value;
+  const changed = patched(group, {
+    owner: command.owner,
+    labels: patched(group.labels, command.labels),
+    topics: command.topics && unlessEmpty(command.topics),
+    retry: unlessEmpty(patched(group.retry ?? {}, command.retry)),
+    maxInFlight: command.maxInFlight,
+  });
+  const stored = put(store, changed);
+  const differences = differencesText(group, changed);
+  if (stored.ok && differences !== '') record(store, command, 'consumerGroupSet', differences);
+  return stored;
+}
+
+/** Removes the declaration. What the Streams know of the group stays. */
+const removeSchema = changeSchema.extend({ type: z.literal('consumerGroup.remove') });
+
+function remove(store: MutableMetadata, command: Replicated<typeof removeSchema>): Result<null> {
+  const found = requireConsumerGroup(store, command.cluster, command.name);
+  if (!found.ok) return found;
+  store.consumerGroups.delete(consumerGroupKey(command.cluster, command.name));
+  record(store, command, 'consumerGroupRemoved');
+  return accepted(null);
+}
+
+type Scope = Replicated<typeof pauseScopeSchema>;
+
+const isSameScope = (one: Scope, other: Scope): boolean => pauseScopeText(one) === pauseScopeText(other);
+
+function checkScope({ sites }: MetadataState, scope: Scope | null): Result<null> {
+  return scope?.kind === 'idc' && sites.get(scope.idc)?.kind !== 'idc'
+    ? refused('unknownSite', `${scope.idc} is not an IDC of this tier.`, { field: 'scope.idc' })
+    : accepted(null);
+}
+
+/** There is one pause a scope. Asked for again, it stays as it is, unless there is a new reason. */
+const pauseSchema = changeSchema.extend({
+  type: z.literal('consumerGroup.pause'),
+  scope: pauseScopeSchema,
+  reason: textSchema,
+});
+
+function pause(store: MutableMetadata, command: Replicated<typeof pauseSchema>): Result<null> {
+  const { scope, reason, by, wallMs } = command;
+  const found = requireConsumerGroup(store, command.cluster, command.name);
+  if (!found.ok) return found;
+  const checked = checkScope(store, scope);
+  if (!checked.ok) return checked;
+  const { pauses = [] } = found.value;
+  const former = pauses.find((one) => isSameScope(one.scope, scope));
+  if (former !== undefined && (reason === '' || reason === former.reason)) return accepted(null);
+  const added = { scope, reason, by, sinceWallMs: former?.sinceWallMs ?? wallMs };
+  const stored = put(store, { ...found.value, pauses: [...pauses.filter((one) => one !== former), added] });
+  if (stored.ok) record(store, command, 'consumersPaused', pauseScopeText(scope), reason);
+  return stored;
+}
+
+/** Lifts the pause of exactly this scope, or with null all pauses. Nothing paused there is no error. */
+const resumeSchema = changeSchema.extend({
+  type: z.literal('consumerGroup.resume'),
+  scope: pauseScopeSchema.nullable(),
+});
+
+function resume(store: MutableMetadata, command: Replicated<typeof resumeSchema>): Result<null> {
+  const { scope } = command;
+  const found = requireConsumerGroup(store, command.cluster, command.name);
+  if (!found.ok) return found;
+  const { pauses = [] } = found.value;
+  const left = scope === null ? [] : pauses.filter((one) => !isSameScope(one.scope, scope));
+  if (left.length === pauses.length) return checkScope(store, scope);
+  const stored = put(store, patched(found.value, { pauses: unlessEmpty(left) }));
+  if (stored.ok)
+    record(store, command, 'consumersResumed', scope === null ? 'all pauses' : pauseScopeText(scope));
+  return stored;
+}
+
+/** Whether the tier refuses undeclared consumer groups, in all clusters. */
+const setUndeclaredSchema = z.strictObject({
+  type: z.literal('consumerGroup.setUndeclared'),
+  refusesUndeclared: z.boolean(),
+  ...authorShape,
+});
+
+function setUndeclared(
+  store: MutableMetadata,
+  { refusesUndeclared, by, wallMs }: Replicated<typeof setUndeclaredSchema>,
+): Result<null> {
+  if (refusesUndeclared === store.refusesUndeclared) return accepted(null);
+  store.refusesUndeclared = refusesUndeclared;
+  const detail = `undeclared consumer groups are ${refusesUndeclared ? 'refused' : 'allowed'}`;
+  addChange(store, { scope: { kind: 'all' }, change: 'consumerGroupSet', by, detail, wallMs });
+  return accepted(null);
+}
+
+const level = CONSUMERS_LEVEL;
+
+export const CONSUMER_GROUP_COMMANDS = [
+  commandRule(addSchema, add, 'nothing', {
+    fields: { topics: level, retry: level, maxInFlight: level, pauses: level, author: level },
+  }),
+  commandRule(setSchema, set, 'nothing', { command: level }),
+  commandRule(removeSchema, remove, 'nothing', { command: level }),
+  commandRule(pauseSchema, pause, 'nothing', { command: level }),
+  commandRule(resumeSchema, resume, 'nothing', { command: level }),
+  commandRule(setUndeclaredSchema, setUndeclared, 'nothing', { command: level }),
+] as const;
