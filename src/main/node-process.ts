@@ -64,6 +64,8 @@ export type ProcessPorts = {
   readonly onFatal: (message: string) => void;
   /** An operator has said that this node's former data directory is gone for good; see first-start.ts. */
   readonly isReplacement?: boolean;
+  /** The tier is to allow consumer groups that nobody declared. */
+  readonly autoDeclare: boolean;
   /** A person reads what is printed, and no journal keeps it. */
   readonly isTerminal: boolean;
   /** Of the configuration, for the log. */
@@ -179,7 +181,7 @@ async function openNode(
   const measuring = measureAlong(runtime, metrics, asking);
   const backups = scheduleBackups(configuration, parts);
   const bindTier = (tierId: string): Promise<void> => taking.settled().then(() => log.bindTier(tierId));
-  const founding = { ownTierId, peers: () => transport.peers() };
+  const founding = { ownTierId, autoDeclare: ports.autoDeclare, peers: () => transport.peers() };
   const ties = { ...identity, ...founding, face: runtime.face(), bindTier, candidate, print, isTerminal };
   const untie = tieToTier({ ...ties, onFatal: fatal });
   return {

@@ -17,6 +17,7 @@ const serve = new Command('serve')
   .option('--rejoin', 'once, for a node whose data directory is lost or damaged: it begins with an empty one')
   .option('--check', 'only say whether a node could start with this file on this machine')
   .option('--keep-steering-secret', 'once, to found a tier with the short steering secret of a former one')
+  .option('--auto-declare', 'for development: the tier allows consumer groups that nobody declared')
   .action(async (options: ServeOptions & { readonly check?: true }) => {
     // Loading the server takes a while, and a rotation of logs must not end it meanwhile.
     if (options.check !== true) process.on('SIGHUP', () => undefined);

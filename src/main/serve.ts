@@ -53,6 +53,7 @@ export type ServeOptions = {
   readonly config: string;
   readonly rejoin?: true;
   readonly keepSteeringSecret?: true;
+  readonly autoDeclare?: true;
 };
 
 export async function serveNode(options: ServeOptions): Promise<number> {
@@ -83,6 +84,7 @@ export async function serveNode(options: ServeOptions): Promise<number> {
       },
       onFatal: (message) => fail(message, EXIT_FATAL),
       isReplacement: rejoin === true,
+      autoDeclare: options.autoDeclare === true,
     });
   } catch (error) {
     const expected = error instanceof ConfigurationError;

@@ -6,7 +6,7 @@ import type { ClientReply, ClientRequest } from '../core/context/requests.ts';
 import type { NodeFace } from '../core/node/face.ts';
 import type { NodeName } from '../core/primitives/identifiers.ts';
 import type { MetadataState } from '../core/state/state.ts';
-import { FEATURE_LEVEL } from '../core/state/state-parts.ts';
+import { CONSUMERS_LEVEL, FEATURE_LEVEL } from '../core/state/state-parts.ts';
 import { memberReleases, type PeerRelease, planRaise } from '../core/state/tier/upgrade.ts';
 import type { Logger } from '../platform/logger.ts';
 import { type JoiningNode, joinCommand, lostDiskMessage } from './join-gate.ts';
@@ -58,6 +58,8 @@ export class TierMark {
 type Founding = {
   /** What the tier is called if this process founded it. */
   readonly ownTierId: string;
+  /** `pollux serve --auto-declare`. Without it, a new tier refuses undeclared consumer groups. */
+  readonly autoDeclare?: boolean;
   readonly peers: () => ReadonlyMap<NodeName, PeerRelease>;
 };
 
@@ -80,12 +82,42 @@ export class FirstRaise {
     state: Pick<MetadataState, 'tierId' | 'featureLevel' | 'members'>,
     nowMs: number,
   ): ClientRequest | 'wait' | 'done' {
-    const { ownTierId, peers } = this.#founding;
+    const { ownTierId, peers, autoDeclare } = this.#founding;
     if (state.tierId !== ownTierId || state.featureLevel >= FEATURE_LEVEL) return 'done';
     const raise = planRaise(memberReleases(state, { node: this.#node, release: '' }, peers()));
     if (!raise.ok || nowMs < this.#retryMs) return 'wait';
     this.#retryMs = nowMs + RETRY_INTERVAL_MS;
-    return { type: 'propose', command: raise.value };
+    return {
+      type: 'propose',
+      command: autoDeclare ? raise.value : { ...raise.value, refusesUndeclared: true },
+    };
+  }
+}
+
+/** What `--auto-declare` does to a tier that was founded without it. It acts once a start, so an operator can overrule it. */
+class AutoDeclare {
+  #isDone: boolean;
+  #retryMs = Number.NEGATIVE_INFINITY;
+
+  constructor(isWanted: boolean) {
+    this.#isDone = !isWanted;
+  }
+
+  isDone(): boolean {
+    return this.#isDone;
+  }
+
+  async look(face: NodeFace, nowMs: number): Promise<void> {
+    if (this.#isDone || face.state().featureLevel < CONSUMERS_LEVEL || nowMs < this.#retryMs) return;
+    this.#retryMs = nowMs + RETRY_INTERVAL_MS;
+    // A node that still replays its log knows the policy of the past.
+    const current = await face.submit({ type: 'readBarrier' });
+    if (!current.ok) return;
+    this.#isDone ||= !face.state().refusesUndeclared;
+    if (this.#isDone) return;
+    const author = { by: `--auto-declare of ${face.status().node}`, wallMs: Date.now() };
+    const command = { type: 'consumerGroup.setUndeclared', refusesUndeclared: false, ...author } as const;
+    if ((await face.submit({ type: 'propose', command })).ok) this.#isDone = true;
   }
 }
 
@@ -106,6 +138,7 @@ export function tieToTier(ports: TierTiesPorts): () => void {
   const { face, bindTier, candidate, dataDirectory, print, onFatal, logger } = ports;
   const mark = new TierMark(ports);
   const firstRaise = new FirstRaise(ports.node, ports);
+  const autoDeclare = new AutoDeclare(ports.autoDeclare === true);
   let boundTo: string | null = null;
   let isTokenJudged = candidate.isMade;
   const end = (): void => clearInterval(timer);
@@ -130,7 +163,8 @@ export function tieToTier(ports: TierTiesPorts): () => void {
     const raising = firstRaise.look(state, performance.now());
     const next =
       typeof raising === 'string' ? mark.look(state, face.isCurrent(), performance.now()) : raising;
-    if (next === 'done' && raising === 'done' && isTokenJudged) end();
+    autoDeclare.look(face, performance.now()).catch((error: unknown) => onFatal(String(error)));
+    if (next === 'done' && raising === 'done' && isTokenJudged && autoDeclare.isDone()) end();
     if (typeof next === 'string') return;
     face.submit(next).then(
       (reply) => {

@@ -24,6 +24,7 @@ describe('tier ties', () => {
     face: FakeNode,
     bind: (tierId: string) => Promise<void> = async () => undefined,
     ownTierId = 'another tier',
+    autoDeclare = false,
   ) {
     const seen = { bound: [] as string[], printed: [] as string[], fatal: [] as string[] };
     const sha256 = createHash('sha256').update(TOKEN).digest('hex');
@@ -33,6 +34,7 @@ describe('tier ties', () => {
       directoryId: 'directory-1',
       dataDirectory: directory,
       ownTierId,
+      autoDeclare,
       peers: () => face.peers,
       bindTier: (tierId) => {
         seen.bound.push(tierId);
@@ -76,6 +78,7 @@ describe('tier ties', () => {
     assert.equal(face.store.featureLevel, 0, 'one is missing');
     face.peers = new Map([other, witness].map((name) => [name, current]));
     await eventually('the level is raised', () => face.store.featureLevel === FEATURE_LEVEL);
+    assert.equal(face.store.refusesUndeclared, true);
 
     untie();
     const joined = fakeNode();
@@ -84,6 +87,24 @@ describe('tier ties', () => {
     await eventually('the mark is left', () => joined.store.joined.has(SELF));
     await new Promise((done) => setTimeout(done, 2 * MARK_LOOK_INTERVAL_MS));
     assert.equal(joined.store.featureLevel, 0);
+  });
+
+  test('--auto-declare allows undeclared consumer groups, in a new tier and in one that refused them', async () => {
+    const founder = fakeNode();
+    const current = { connected: true, release: '1.2.3', featureLevel: FEATURE_LEVEL };
+    founder.peers = new Map(['node-b', 'node-w'].map((name) => [nodeName(name), current]));
+    founder.answer = () => accepted({ kind: 'current', index: 1 });
+    tie(founder, undefined, 'tier-1', true);
+    await eventually('the level is raised', () => founder.store.featureLevel === FEATURE_LEVEL);
+    assert.deepEqual([founder.store.refusesUndeclared, founder.store.changes], [false, []]);
+
+    untie();
+    const strict = fakeNode();
+    strict.apply({ type: 'tier.raiseLevel', level: FEATURE_LEVEL, refusesUndeclared: true });
+    strict.answer = founder.answer;
+    tie(strict, undefined, 'another tier', true);
+    await eventually('they are allowed', () => !strict.store.refusesUndeclared);
+    assert.equal(strict.store.changes.at(-1)?.by, '--auto-declare of node-a');
   });
 
   test('a mark that is refused is asked for again', async () => {
