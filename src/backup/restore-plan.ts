@@ -5,6 +5,7 @@
 import { randomUUID } from 'node:crypto';
 import { isDeepStrictEqual } from 'node:util';
 import { epoch, type GroupKey, parseGroupKey } from '../core/primitives/identifiers.ts';
+import { LIMITS } from '../core/primitives/limits.ts';
 import { accepted, type Result, refused } from '../core/primitives/refusal.ts';
 import { applyCommand } from '../core/state/apply.ts';
 import { type Command, checkLevel } from '../core/state/command.ts';
@@ -20,7 +21,9 @@ import type {
   MutableMetadata,
   RestoredReigns,
   StopScope,
+  Topic,
 } from '../core/state/state.ts';
+import { CONSUMERS_LEVEL } from '../core/state/state-parts.ts';
 import { lowestTerm } from '../core/state/tier/restore.ts';
 import type { Backup } from './backup-file.ts';
 
@@ -65,6 +68,8 @@ type Item = {
   readonly add: Command | string;
   /** Left out where `add` overwrites. */
   readonly overwrite?: Command | string;
+  /** Shown with a step that is carried out. */
+  readonly detail?: string;
 };
 
 type Sides = {
@@ -194,28 +199,88 @@ function* itemsOf<Key extends string, Value>(
     yield { kind, name: key, saved: value, held: present?.get(key), ...commandsOf(value, key) };
 }
 
-const topics = (sides: Sides): Iterable<Item> =>
-  itemsOf(
-    'topic',
-    sides,
-    (state) => state.topics,
-    (topic) => ({
+/** The patch that turns the fields of `held` into those of `saved`. */
+const patchTo = <Values extends object>(saved: Values | undefined, held: Values | undefined) => ({
+  ...Object.fromEntries(Object.keys(held ?? {}).map((name) => [name, null])),
+  ...saved,
+});
+
+/** What `topic.set` cannot change. */
+const fixedPartOf = (topic: Topic | undefined) => ({ ...topic, owner: '', labels: {}, retention: {} });
+
+/** A tier that never trimmed may hold messages that somebody counts on, and a restore must not remove them. */
+function savedTopic({ saved, held }: Sides, topic: Topic, present: Topic | undefined): Topic {
+  if (saved.featureLevel >= CONSUMERS_LEVEL || held.featureLevel < CONSUMERS_LEVEL) return topic;
+  const retention =
+    present === undefined ? { keepAcknowledgedMs: LIMITS.longestRetentionMs } : present.retention;
+  return { ...topic, ...(retention && { retention }) };
+}
+
+function* topics(sides: Sides): Generator<Item> {
+  for (const [key, original] of sides.saved.topics) {
+    const held = sides.held.topics.get(key);
+    const topic = savedTopic(sides, original, held);
+    const { cluster, name, owner } = topic;
+    const patches = {
+      labels: patchTo(topic.labels, held?.labels),
+      retention: patchTo(topic.retention, held?.retention),
+    };
+    yield {
+      kind: 'topic',
+      name: key,
+      saved: topic,
+      held,
       add: { type: 'topic.add', topic },
-      overwrite: 'it differs; remove it first to get that of the backup',
-    }),
-  );
+      overwrite:
+        sides.held.featureLevel >= CONSUMERS_LEVEL && isDeepStrictEqual(fixedPartOf(topic), fixedPartOf(held))
+          ? { type: 'topic.set', cluster, name, owner, ...patches, ...sides.author }
+          : 'it differs; remove it first to get that of the backup',
+      ...(topic !== original &&
+        held === undefined && { detail: 'never trimmed, until `pollux topic set --keep-acknowledged`' }),
+    };
+  }
+}
+
+/** A new tier refuses undeclared groups from its start. It must not shut out those that the lost tier allowed. */
+function* undeclaredGroups({ saved, held, author }: Sides): Generator<Item> {
+  const { refusesUndeclared } = saved;
+  if (refusesUndeclared === held.refusesUndeclared) return;
+  yield {
+    kind: 'policy',
+    name: `${refusesUndeclared ? 'refuse' : 'allow'} undeclared consumer groups`,
+    saved: refusesUndeclared,
+    held: saved.tierId === held.tierId ? held.refusesUndeclared : undefined,
+    add: { type: 'consumerGroup.setUndeclared', refusesUndeclared, ...author },
+  };
+}
+
+/** A tier that has the group knows better than a backup who is paused. */
+function* consumerGroups({ saved, held, author }: Sides): Generator<Item> {
+  for (const [key, group] of saved.consumerGroups) {
+    const { allocationPolicy: _policy, paused: _paused, ...declared } = group;
+    const { cluster, name, owner, topics = [], maxInFlight = null } = group;
+    const present = held.consumerGroups.get(key);
+    const patches = {
+      labels: patchTo(group.labels, present?.labels),
+      retry: patchTo(group.retry, present?.retry),
+    };
+    yield {
+      kind: 'consumer group',
+      name: key,
+      saved: { ...group, pauses: [] },
+      held: present && { ...present, pauses: [] },
+      add: { type: 'consumerGroup.add', ...declared },
+      overwrite:
+        held.featureLevel >= CONSUMERS_LEVEL
+          ? { type: 'consumerGroup.set', cluster, name, owner, topics, maxInFlight, ...patches, ...author }
+          : 'it differs',
+      ...(present === undefined && group.pauses && { detail: 'paused as in the backup' }),
+    };
+  }
+}
 
 function* configuration(sides: Sides): Generator<Item> {
   const { saved, author } = sides;
-  yield* itemsOf(
-    'consumer group',
-    sides,
-    (state) => state.consumerGroups,
-    ({ cluster, name, owner, labels }) => ({
-      add: { type: 'consumerGroup.add', cluster, name, owner, labels },
-      overwrite: 'it differs',
-    }),
-  );
   yield* itemsOf(
     'key-value',
     sides,
@@ -284,6 +349,19 @@ function* brakes(sides: Sides): Generator<Item> {
   );
 }
 
+/** Consumer groups come before topics, so that their pauses and their hold on messages count from the start. */
+const ITEM_SOURCES = [
+  groups,
+  serverChanges,
+  readers,
+  brokerSets,
+  brakes,
+  consumerGroups,
+  undeclaredGroups,
+  topics,
+  configuration,
+];
+
 function tryOn(copy: MutableMetadata, command: Command): Result<null> {
   const known = checkLevel(command, copy.featureLevel);
   return known.ok
@@ -306,7 +384,7 @@ function stepFor(item: Item, copy: MutableMetadata, { overwrite }: RestoreOption
   if (!isMissing && !overwrite) return without('keep', 'it differs; --overwrite takes that of the backup');
   const tried = tryOn(copy, command);
   if (!tried.ok) return without('refused', tried.refusal.message);
-  return { kind, name, action: isMissing ? 'add' : 'overwrite', detail: '', command };
+  return { kind, name, action: isMissing ? 'add' : 'overwrite', detail: item.detail ?? '', command };
 }
 
 function needsTakeover(sides: Sides, options: RestoreOptions): boolean {
@@ -361,9 +439,7 @@ export function planRestore(backup: Backup, tier: Backup, options: RestoreOption
   const items =
     options.topics.length > 0
       ? [...topics(sides)].filter(({ name }) => options.topics.includes(name))
-      : [groups, serverChanges, readers, brokerSets, brakes, topics, configuration].flatMap((of) => [
-          ...of(sides),
-        ]);
+      : ITEM_SOURCES.flatMap((of) => [...of(sides)]);
   const steps = items
     .filter(({ saved, held }) => !isDeepStrictEqual(saved, held))
     .map((item) => stepFor(item, tier.state, options));

@@ -2,10 +2,11 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { Backup } from '../../src/backup/backup-file.ts';
 import { planRestore, type RestoreOptions } from '../../src/backup/restore-plan.ts';
-import { nodeName } from '../../src/core/primitives/identifiers.ts';
+import { consumerGroupName, nodeName, topicName } from '../../src/core/primitives/identifiers.ts';
+import { LIMITS } from '../../src/core/primitives/limits.ts';
 import { encodeSnapshot, restoreSnapshot } from '../../src/core/state/snapshot.ts';
 import { applyId, BROKER_A, elect, IDC_A, registerBroker } from '../core/state/broker-set-fixture.ts';
-import { addGroup, addTopic, bootstrap, Ledger, ORDERS, reigning } from '../core/state/ledger.ts';
+import { addGroup, addTopic, bootstrap, Ledger, MAIN, ORDERS, reigning } from '../core/state/ledger.ts';
 
 const [NIGHT, DAY] = ['2026-01-01T00:00:00.000Z', '2026-01-01T12:00:00.000Z'];
 const SECONDS_AT_DAY = 365.5 * 86_400;
@@ -156,4 +157,64 @@ test('a new tier gets the readers back; the same tier revives none that was remo
   assert.deepEqual(restore(backup, founded().accept(level)), ['add group', 'add reader']);
   tier.accept({ type: 'reader.remove', key: ORDERS, name: 'backup', ...author });
   assert.deepEqual(restore(backup, tier), ['skip reader']);
+});
+
+const strict = { type: 'tier.raiseLevel', level: 5, refusesUndeclared: true } as const;
+const billing = { cluster: MAIN, name: consumerGroupName('billing') };
+
+const withConsumers = (): Ledger =>
+  reigning().accept(
+    strict,
+    addTopic('paid', { retention: { maxAgeMs: 5 } }),
+    {
+      type: 'consumerGroup.add',
+      ...billing,
+      owner: 'ann',
+      labels: {},
+      topics: [topicName('paid')],
+      retry: { maxAttempts: 3 },
+    },
+    { type: 'consumerGroup.pause', ...billing, ...author, scope: { kind: 'group' }, reason: 'deployment' },
+  );
+
+test('a new tier gets retention, consumer groups with their pauses, and the refusal of undeclared ones', () => {
+  const night = backupOf(withConsumers());
+  const tier = founded().accept({ type: 'tier.raiseLevel', level: 5 });
+  assert.deepEqual(restore(night, tier), ['add group', 'add consumer group', 'add policy', 'add topic']);
+  for (const field of ['topics', 'consumerGroups', 'refusesUndeclared'] as const)
+    assert.deepEqual(tier.store[field], night.state[field], field);
+  assert.deepEqual(restore(night, tier), []);
+});
+
+test('overwriting takes back settings of topics and consumer groups, and pauses nobody', () => {
+  const tier = withConsumers();
+  const night = backupOf(tier);
+  tier.accept(
+    { type: 'consumerGroup.resume', ...billing, ...author, scope: null },
+    {
+      type: 'consumerGroup.set',
+      ...billing,
+      ...author,
+      labels: { a: 'b' },
+      retry: { firstRetryMs: 1 },
+      maxInFlight: 2,
+    },
+    { type: 'consumerGroup.setUndeclared', refusesUndeclared: false, ...author },
+    { type: 'topic.set', cluster: MAIN, name: topicName('paid'), ...author, retention: { maxBytes: 1 } },
+  );
+  assert.deepEqual(restore(night, tier), ['keep consumer group', 'keep policy', 'keep topic']);
+  restore(night, tier, { overwrite: true });
+  assert.deepEqual(restore(night, tier), []);
+  assert.equal(tier.store.consumerGroups.get('main/billing')?.pauses, undefined);
+});
+
+test('after the restore of an older backup, no consumer is refused and no message is trimmed', () => {
+  const night = backupOf(reigning().accept(addTopic('paid')));
+  const tier = founded().accept(strict);
+  restore(night, tier);
+  assert.equal(tier.store.refusesUndeclared, false);
+  assert.deepEqual(tier.store.topics.get('main/paid')?.retention, {
+    keepAcknowledgedMs: LIMITS.longestRetentionMs,
+  });
+  assert.deepEqual(restore(night, tier), []);
 });

@@ -41,7 +41,10 @@ const STEP_TYPES = [
   'group.set',
   'brokerSet.setPolicy',
   'topic.add',
+  'topic.set',
   'consumerGroup.add',
+  'consumerGroup.set',
+  'consumerGroup.setUndeclared',
   'keyValue.set',
   'naming.putKeyValue',
   'naming.setTopicNear',
@@ -51,11 +54,11 @@ const STEP_TYPES = [
 ] as const satisfies readonly CommandType[];
 type Step = Extract<Command, { type: (typeof STEP_TYPES)[number] | 'group.add' }>;
 
-/** Any other declaration of a group would fence its servers without a preflight. */
+/** Any other declaration of a group would fence its servers without a preflight. An `author` could name anybody. */
 const isStep = (command: Command): command is Step =>
   command.type === 'group.add'
     ? command.preferredMaster === null && command.watchOnly === (command.restored === undefined)
-    : STEP_TYPES.some((type) => type === command.type);
+    : !('author' in command) && STEP_TYPES.some((type) => type === command.type);
 
 export const restore = serveBody(ENDPOINTS.restore, async ({ body, by, ports }) => {
   if (body.tierId !== ports.face.state().tierId) {
