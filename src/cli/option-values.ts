@@ -99,15 +99,37 @@ export function readSeconds(text: string): number {
 
 /** `off`, or whole seconds; 0 is off. */
 export const readTimeFence = (text: string): number => (text === 'off' ? 0 : readCount(1)(text));
-const UNITS_MS: Readonly<Record<string, number>> = { s: 1_000, m: 60_000, h: 3_600_000, d: 86_400_000 };
 
-/** `90s`, `30m`, `2h`, `3d`; as milliseconds. */
+/** A capital `M` is no unit: whoever means months by it must not get minutes. */
+const UNITS_MS: readonly (readonly [spellings: RegExp, unitMs: number])[] = [
+  [/^(ms|milliseconds?)$/i, 1],
+  [/^(s|secs?|seconds?)$/i, 1_000],
+  [/^m$/, 60_000],
+  [/^(mins?|minutes?)$/i, 60_000],
+  [/^(h|hrs?|hours?)$/i, 3_600_000],
+  [/^(d|days?)$/i, 86_400_000],
+  [/^(w|weeks?)$/i, 7 * 86_400_000],
+  [/^(y|years?)$/i, 365 * 86_400_000],
+];
+const AMOUNT = /(\d{1,12}(?:\.\d+)?)\s*([a-z]+)\s*/giy;
+
+/** `500ms`, `90s`, `1h30m`, `1.5h`, `3 days`; as milliseconds. */
 export function readDuration(text: string): number {
-  const match = /^(\d{1,6})([smhd])$/.exec(text);
-  const unitMs = UNITS_MS[match?.[2] ?? ''];
-  if (match === null || unitMs === undefined || Number(match[1]) === 0)
-    throw wrong(text, 'NUMBER followed by s, m, h or d, such as 2h');
-  return Number(match[1]) * unitMs;
+  let totalMs = 0;
+  for (const [, count, unit = ''] of text.trim().matchAll(AMOUNT))
+    totalMs += Number(count) * (UNITS_MS.find(([spellings]) => spellings.test(unit))?.[1] ?? Number.NaN);
+  if (text.trim().replace(AMOUNT, '') !== '' || !(totalMs >= 1))
+    throw wrong(text, 'NUMBER above 0 followed by ms, s, m, h, d or w, such as 2h');
+  return Math.round(totalMs);
+}
+
+/** `512MB`, `1.5 GiB`, `2g`; as bytes. Every unit is a power of 1024, as `mb` and `gb` are in redis.conf. */
+export function readSize(text: string): number {
+  const [, count, prefix = 'b'] = /^(\d+(?:\.\d+)?)\s*(?:([kmgt])i?b?|b|bytes?)$/i.exec(text.trim()) ?? [];
+  const bytes = Math.round(Number(count) * 1_024 ** 'bkmgt'.indexOf(prefix.toLowerCase()));
+  if (!Number.isSafeInteger(bytes) || bytes < 1)
+    throw wrong(text, 'NUMBER above 0 followed by B, KB, MB, GB or TB, such as 512MB');
+  return bytes;
 }
 
 /** Requests go to `/v1` at the root. Any other path would be dropped, and the token sent to whatever answers there. */

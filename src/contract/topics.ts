@@ -19,10 +19,10 @@ export const topicQueuesSchema = z.strictObject({
   writeQueues: queueCountSchema,
 });
 
-export const retentionShape = {
-  /** How long messages stay that all consumer groups have acknowledged. */
+const retentionShape = {
+  /** Messages that all consumer groups have acknowledged stay until they are this old. */
   keepAcknowledgedMs: countSchema.max(LIMITS.longestRetentionMs),
-  /** These two drop messages whether they were read or not. */
+  /** These two drop messages whether they were read or not. The bytes count on each broker group. */
   maxAgeMs: z.int().min(1).max(LIMITS.longestRetentionMs),
   maxBytes: z.int().min(1),
 };

@@ -1,5 +1,6 @@
 /** Which release runs on each node, and the end of an upgrade. */
 import { z } from 'zod';
+import { LIMITS } from '../core/primitives/limits.ts';
 import { bare, type EndpointShape, read, write } from './endpoint-shapes.ts';
 import { committedSchema, countSchema, knownNameSchema } from './scalars.ts';
 
@@ -35,6 +36,15 @@ export const upgradeEndpoints = {
     ...bare,
     path: '/v1/upgrade/finish',
     summary: 'Use what the new release brings, once it runs on all nodes; none can go back after that',
+    query: z.strictObject({
+      /** Set for every topic that exists, in the same step in which the tier begins to trim. */
+      keepAcknowledgedMs: z
+        .string()
+        .regex(/^\d+$/, { error: 'a whole number of milliseconds' })
+        .transform(Number)
+        .pipe(z.number().max(LIMITS.longestRetentionMs))
+        .optional(),
+    }),
     body: null,
     answer: committedSchema,
   },

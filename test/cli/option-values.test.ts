@@ -9,6 +9,7 @@ import {
   readNodeUrl,
   readPair,
   readReplica,
+  readSize,
   readTopicQueues,
 } from '../../src/cli/option-values.ts';
 
@@ -69,6 +70,10 @@ describe('other values', () => {
       ['90s', '30m', '2h', '3d'].map(readDuration),
       [90_000, 1_800_000, 7_200_000, 259_200_000],
     );
+    for (const text of ['1h30m', '1.5H', ' 90 min ', '1 hour 30 minutes', '5400000ms'])
+      assert.equal(readDuration(text), 5_400_000, text);
+    for (const text of ['1536MB', '1.5 GiB', '1.5g', '1536Mi', '1610612736B'])
+      assert.equal(readSize(text), 1.5 * 2 ** 30, text);
     assert.equal(readNodeUrl('http://127.0.0.1:7400'), 'http://127.0.0.1:7400/');
   });
 
@@ -81,7 +86,8 @@ describe('other values', () => {
       () => readCount(1)('1.5'),
       () => readDuration('2'),
       () => readDuration('0h'),
-      () => readDuration('2 h'),
+      ...['1M', '1 month', '1,5h', '-1h', '1h30', ''].map((text) => () => readDuration(text)),
+      ...['512', '0MB', '1,5GB', '-1GB', '1PB', '99999TB'].map((text) => () => readSize(text)),
       () => readNodeUrl('127.0.0.1:7400'),
       () => readNodeUrl('file:///etc/passwd'),
     ]) {

@@ -3,13 +3,79 @@ import { Argument, Command, Option } from 'commander';
 import { NEAR_RULES, PERMISSIONS, TOPIC_NEAR_RULES } from '../../contract/choices.ts';
 import type { TopicAnswer, TopicDeclaration } from '../../contract/topics.ts';
 import { must } from '../../core/primitives/assert.ts';
-import { collect, type Pair, readPair, readTopicQueues } from '../option-values.ts';
+import { LIMITS } from '../../core/primitives/limits.ts';
+import { collect, type Pair, readDuration, readPair, readSize, readTopicQueues } from '../option-values.ts';
 import { done, failed, failureOutcome } from '../outcome.ts';
 import { type Invocation, type Register, subcommands } from '../register.ts';
+import {
+  exactDurationText,
+  ifAnySet,
+  inChange,
+  inDeclaration,
+  keepText,
+  NO_LIMIT,
+  type OwnerOptions,
+  orUnset,
+  ownerChangeOf,
+  pairsText,
+  readKeepTime,
+  type Setting,
+  sizeText,
+  withOwnerChange,
+} from '../setting-options.ts';
 import { facts, type Paint, section, table } from '../terminal.ts';
 import { yesNo } from '../words.ts';
 
-type AddOptions = {
+type RetentionOptions = {
+  readonly keepAcknowledged?: Setting;
+  readonly maxAge?: Setting;
+  readonly maxBytes?: Setting;
+};
+
+const withRetention = (command: Command): Command =>
+  command
+    .option(
+      '--keep-acknowledged <duration>',
+      `age up to which acknowledged messages stay, such as 0, 2h or forever (default: ${exactDurationText(LIMITS.defaultKeepAcknowledgedMs)})`,
+      orUnset(readKeepTime),
+    )
+    .option(
+      '--max-age <duration>',
+      'drop older messages even if unread, such as 7d; or none',
+      orUnset(readDuration, 'forever', ...NO_LIMIT),
+    )
+    .option(
+      '--max-bytes <size>',
+      'memory on each broker group, above which the oldest messages are dropped even if unread, such as 2GB; or none',
+      orUnset(readSize, ...NO_LIMIT),
+    );
+
+const retentionFrom = <Value>(options: RetentionOptions, convert: (setting: Setting | undefined) => Value) =>
+  ifAnySet({
+    keepAcknowledgedMs: convert(options.keepAcknowledged),
+    maxAgeMs: convert(options.maxAge),
+    maxBytes: convert(options.maxBytes),
+  });
+
+type DropLimits = Readonly<Record<'maxAgeMs' | 'maxBytes', number | null | undefined>>;
+
+/** When unread messages are dropped; null for never. */
+function dropText({ maxAgeMs, maxBytes }: DropLimits): string | null {
+  const conditions = [
+    ...(maxAgeMs ? [`when they are ${exactDurationText(maxAgeMs)} old`] : []),
+    ...(maxBytes ? [`when the topic takes more than ${sizeText(maxBytes)} on a broker group`] : []),
+  ];
+  return conditions.length === 0 ? null : `dropped ${conditions.join(', or ')}`;
+}
+
+function dropWarning(paint: Paint, limits: DropLimits | undefined): string {
+  const dropped = limits === undefined ? null : dropText(limits);
+  return dropped === null
+    ? ''
+    : `\n${paint.warning('warning:')} messages that nobody has read are ${dropped}`;
+}
+
+type AddOptions = RetentionOptions & {
   readonly queues: TopicDeclaration['queues'];
   readonly permission: (typeof PERMISSIONS)[number];
   readonly order?: boolean;
@@ -21,50 +87,82 @@ type AddOptions = {
 
 const topicAdd = (register: Register): Command =>
   register<AddOptions>(
-    new Command('add')
-      .description('declare a topic')
-      .argument('<topic>')
-      .requiredOption(
-        '--queues <group=count>',
-        'GROUP=QUEUES, or GROUP=READ/WRITE to shrink a topic, repeatable',
-        collect(readTopicQueues),
-      )
-      .addOption(
-        new Option('--permission <permission>', 'what clients may do')
-          .choices(PERMISSIONS)
-          .default('readWrite'),
-      )
-      .option('--order', 'the topic is ordered')
-      .addOption(
-        new Option('--near <rule>', "strict: never brokers of another IDC than the client's")
-          .choices(NEAR_RULES)
-          .default('prefer'),
-      )
-      .option('--owner <text>', 'who is responsible')
-      .option('--label <name=value>', 'repeatable', collect(readPair))
-      .option('--attribute <name=value>', 'repeatable', collect(readPair)),
-    async ({ client, cluster, progress }, line) => {
+    withRetention(
+      new Command('add')
+        .description('declare a topic')
+        .argument('<topic>')
+        .requiredOption(
+          '--queues <group=count>',
+          'GROUP=QUEUES, or GROUP=READ/WRITE to shrink a topic, repeatable',
+          collect(readTopicQueues),
+        )
+        .addOption(
+          new Option('--permission <permission>', 'what clients may do')
+            .choices(PERMISSIONS)
+            .default('readWrite'),
+        )
+        .option('--order', 'the topic is ordered')
+        .addOption(
+          new Option('--near <rule>', "strict: never brokers of another IDC than the client's")
+            .choices(NEAR_RULES)
+            .default('prefer'),
+        )
+        .option('--owner <text>', 'who is responsible')
+        .option('--label <name=value>', 'repeatable', collect(readPair))
+        .option('--attribute <name=value>', 'repeatable', collect(readPair)),
+    ),
+    async ({ client, cluster, paint, progress }, line) => {
       const name = must(line.positionals[0], 'commander requires the topic');
-      const { label = [], attribute = [], order = false, owner = '', ...declared } = line.options;
+      const {
+        label = [],
+        attribute = [],
+        order = false,
+        owner = '',
+        queues,
+        permission,
+        near,
+      } = line.options;
+      const retention = retentionFrom(line.options, inDeclaration);
       const answer = await progress.during(
         `declaring ${name}`,
         client.call('topicAdd', {
           query: { cluster },
           body: {
             name,
-            ...declared,
+            queues,
+            permission,
+            near,
             order,
             owner,
             labels: Object.fromEntries(label),
             attributes: Object.fromEntries(attribute),
+            retention,
           },
         }),
       );
       if (!answer.ok) return failureOutcome(answer.failure);
       return done(
         answer.value,
-        `topic ${cluster}/${name} is declared; 'pollux route ${name} --idc IDC' shows its route`,
+        `topic ${cluster}/${name} is declared; 'pollux route ${name} --idc IDC' shows its route${dropWarning(paint, retention)}`,
       );
+    },
+  );
+
+const topicSet = (register: Register): Command =>
+  register<RetentionOptions & OwnerOptions>(
+    withOwnerChange(withRetention(new Command('set')))
+      .description('change the retention, owner or labels of a topic; what is left out stays')
+      .argument('<topic>'),
+    async ({ client, cluster, paint, progress }, { positionals: [name], options }) => {
+      const topic = must(name, 'commander requires the topic');
+      const body = ifAnySet({ ...ownerChangeOf(options), retention: retentionFrom(options, inChange) });
+      if (body === undefined) return failed('usage', 'say what is to change; --help lists the settings');
+      const answer = await progress.during(
+        `changing ${topic}`,
+        client.call('topicChange', { parameters: { topic }, query: { cluster }, body }),
+      );
+      if (!answer.ok) return failureOutcome(answer.failure);
+      return done(answer.value, `topic ${cluster}/${topic} is changed${dropWarning(paint, body.retention)}`);
     },
   );
 
@@ -174,10 +272,13 @@ const topicShow = (register: Register): Command =>
     },
   );
 
-const pairs = (values: Readonly<Record<string, string>>): string =>
-  Object.entries(values)
-    .map(([name, value]) => `${name}=${value}`)
-    .join(', ') || '-';
+const retentionFacts = ({ retention }: TopicAnswer): [name: string, value: string][] =>
+  retention === undefined
+    ? []
+    : [
+        ['acknowledged messages', keepText(retention.keepAcknowledgedMs)],
+        ['unread messages', dropText(retention) ?? 'kept'],
+      ];
 
 function topicText(paint: Paint, topic: TopicAnswer): string {
   const head = facts([
@@ -187,8 +288,9 @@ function topicText(paint: Paint, topic: TopicAnswer): string {
     ['near', topic.near],
     ['source', topic.source],
     ['owner', topic.owner === '' ? '-' : topic.owner],
-    ['labels', pairs(topic.labels)],
-    ['attributes', pairs(topic.attributes)],
+    ['labels', pairsText(topic.labels)],
+    ['attributes', pairsText(topic.attributes)],
+    ...retentionFacts(topic),
   ]);
   const queues = table(
     paint,
@@ -202,4 +304,4 @@ function topicText(paint: Paint, topic: TopicAnswer): string {
   return `${head}\n${section(paint, 'QUEUES', queues)}`;
 }
 
-export const topic = subcommands(topicList, topicShow, topicAdd, topicRemove, topicNear);
+export const topic = subcommands(topicList, topicShow, topicAdd, topicSet, topicRemove, topicNear);

@@ -1,8 +1,10 @@
 /** `pollux upgrade`: which release runs on each node, what to do next, and the end of an upgrade. */
 import { Command } from 'commander';
 import type { UpgradeAnswer } from '../../contract/upgrade.ts';
+import { LIMITS } from '../../core/primitives/limits.ts';
 import { done, failureOutcome } from '../outcome.ts';
 import type { Complete, Register } from '../register.ts';
+import { keepText, readKeepTime } from '../setting-options.ts';
 import { facts, type Paint, table } from '../terminal.ts';
 
 export const upgrade: Complete = (command, register) => {
@@ -14,14 +16,24 @@ export const upgrade: Complete = (command, register) => {
 };
 
 const finish = (register: Register): Command =>
-  register(
-    new Command('finish').description(
-      'use what the new release brings; no node can go back to its former release after that',
-    ),
-    async ({ client, progress }) => {
-      const answer = await progress.during('finishing the upgrade', client.call('upgradeFinish', {}));
+  register<{ readonly keepAcknowledged?: number }>(
+    new Command('finish')
+      .description('use what the new release brings; no node can go back to its former release after that')
+      .option(
+        '--keep-acknowledged <duration>',
+        `keep the acknowledged messages of all topics, such as 30d or forever; else they are ${keepText(LIMITS.defaultKeepAcknowledgedMs)}`,
+        readKeepTime,
+      ),
+    async ({ client, progress }, { options: { keepAcknowledged } }) => {
+      const query = { keepAcknowledgedMs: keepAcknowledged?.toString() };
+      const answer = await progress.during('finishing the upgrade', client.call('upgradeFinish', { query }));
       if (!answer.ok) return failureOutcome(answer.failure);
-      return done(answer.value, 'the upgrade is finished: the tier uses all that its nodes know');
+      const lines = [
+        'the upgrade is finished: the tier uses all that its nodes know',
+        `messages that all consumer groups have acknowledged are ${keepText(keepAcknowledged ?? LIMITS.defaultKeepAcknowledgedMs)}`,
+        "'pollux topic set TOPIC --keep-acknowledged DURATION' gives a topic another time",
+      ];
+      return done(answer.value, lines.join('\n'));
     },
   );
 

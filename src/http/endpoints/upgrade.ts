@@ -1,9 +1,11 @@
 /** Which release runs on each node, and the end of an upgrade. */
 
 import { ENDPOINTS } from '../../contract/endpoints.ts';
+import { LIMITS } from '../../core/primitives/limits.ts';
 import { accepted } from '../../core/primitives/refusal.ts';
 import { withOlderFiles } from '../../core/state/groups/accounts.ts';
 import type { MetadataState } from '../../core/state/state.ts';
+import { CONSUMERS_LEVEL } from '../../core/state/state-parts.ts';
 import { isUpgraded, type MemberRelease, memberReleases, planRaise } from '../../core/state/tier/upgrade.ts';
 import { type HttpListenerPorts, propose, serve } from '../endpoint.ts';
 
@@ -12,6 +14,10 @@ const membersOf = ({ face, version, peers }: HttpListenerPorts): readonly Member
 
 const FINISH =
   'Run `pollux upgrade finish` once the new release has proven itself. No node can go back to its former release after that.';
+
+const TRIMMING =
+  `From then on, messages that all consumer groups have acknowledged are trimmed when they are ${LIMITS.defaultKeepAcknowledgedMs / 60_000} minutes old. ` +
+  'To keep them, add `--keep-acknowledged 30d` or `--keep-acknowledged forever`.';
 
 const SERVERS_NAMED = 10;
 
@@ -30,7 +36,8 @@ function afterFinish(state: MetadataState): string {
 function nextStepOf(state: MetadataState, finished: boolean, members: readonly MemberRelease[]): string {
   if (finished) return afterFinish(state);
   const raise = planRaise(members);
-  return raise.ok ? FINISH : raise.refusal.message;
+  if (!raise.ok) return raise.refusal.message;
+  return state.featureLevel < CONSUMERS_LEVEL && state.topics.size > 0 ? `${FINISH} ${TRIMMING}` : FINISH;
 }
 
 export const upgrade = serve(ENDPOINTS.upgrade, ({ ports }) => {
@@ -45,12 +52,12 @@ export const upgrade = serve(ENDPOINTS.upgrade, ({ ports }) => {
   });
 });
 
-export const upgradeFinish = serve(ENDPOINTS.upgradeFinish, async ({ ports }) => {
+export const upgradeFinish = serve(ENDPOINTS.upgradeFinish, async ({ query, ports }) => {
   const members = membersOf(ports);
   const state = ports.face.state();
   // Asked again, it is answered as done, whoever is connected by now.
   if (isUpgraded(state, members))
-    return propose(ports, { type: 'tier.raiseLevel', level: state.featureLevel });
+    return propose(ports, { type: 'tier.raiseLevel', level: state.featureLevel, ...query });
   const raise = planRaise(members);
-  return raise.ok ? propose(ports, raise.value) : raise;
+  return raise.ok ? propose(ports, { ...raise.value, ...query }) : raise;
 });

@@ -39,7 +39,14 @@ test('upgrade shows a line for each node, and what to do next', async () => {
 test('upgrade finish asks for it once', async () => {
   const ended = await runAgainst(() => json({ kind: 'committed', index: 7 }), ['upgrade', 'finish']);
   assert.equal(ended.exit, 0, ended.stderr);
-  assert.equal(ended.stdout, 'the upgrade is finished: the tier uses all that its nodes know\n');
+  assert.equal(
+    ended.stdout,
+    lines(
+      'the upgrade is finished: the tier uses all that its nodes know',
+      'messages that all consumer groups have acknowledged are trimmed when they are 10 min old',
+      "'pollux topic set TOPIC --keep-acknowledged DURATION' gives a topic another time",
+    ),
+  );
   assert.deepEqual(
     ended.requests.map(({ url }) => url.pathname),
     ['/v1/upgrade/finish'],

@@ -23,6 +23,9 @@ const raiseLevelSchema = z.strictObject({
 });
 type RaiseLevel = Replicated<typeof raiseLevelSchema>;
 
+const isKeptByAll = ({ topics }: MetadataState, keepMs: number): boolean =>
+  [...topics.values()].every(({ retention }) => retention?.keepAcknowledgedMs === keepMs);
+
 /** Accepted again, so that an operator who never heard the answer may ask once more. */
 function raiseLevel(store: MutableMetadata, command: RaiseLevel): Result<null> {
   const { level, refusesUndeclared = false, keepAcknowledgedMs } = command;
@@ -31,7 +34,7 @@ function raiseLevel(store: MutableMetadata, command: RaiseLevel): Result<null> {
     if (keepAcknowledgedMs !== undefined)
       for (const [key, topic] of store.topics)
         store.topics.set(key, { ...topic, retention: { keepAcknowledgedMs } });
-  } else if (keepAcknowledgedMs !== undefined) {
+  } else if (keepAcknowledgedMs !== undefined && !isKeptByAll(store, keepAcknowledgedMs)) {
     return refused(
       'invalidRequest',
       'The tier trims already, and no topic was changed. `pollux topic set TOPIC --keep-acknowledged DURATION` changes one.',

@@ -1,15 +1,19 @@
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
 import { must } from '../../../../src/core/primitives/assert.ts';
-import {
-  clusterName,
-  consumerGroupName,
-  groupKey,
-  groupName,
-  topicName,
-} from '../../../../src/core/primitives/identifiers.ts';
+import { clusterName, groupKey, groupName, topicName } from '../../../../src/core/primitives/identifiers.ts';
 import { LIMITS } from '../../../../src/core/primitives/limits.ts';
-import { addGroup, addTopic, type CommandOf, declared, Ledger, labelsOf, MAIN, ORDERS } from '../ledger.ts';
+import { retentionOf } from '../../../../src/core/state/tier/topics.ts';
+import {
+  addGroup,
+  addTopic,
+  type CommandOf,
+  declared,
+  type Ledger,
+  labelsOf,
+  MAIN,
+  ORDERS,
+} from '../ledger.ts';
 
 describe('topic add', () => {
   const STOCK = groupKey(MAIN, groupName('stock'));
@@ -84,45 +88,34 @@ describe('topic remove', () => {
   });
 });
 
-describe('consumer group add', () => {
-  const add = (
-    name: string,
-    changes: Partial<CommandOf<'consumerGroup.add'>> = {},
-  ): CommandOf<'consumerGroup.add'> => ({
-    type: 'consumerGroup.add',
+describe('retention', () => {
+  const raise = { type: 'tier.raiseLevel', level: 5 } as const;
+  const change = {
+    type: 'topic.set',
     cluster: MAIN,
-    name: consumerGroupName(name),
-    owner: 'billing',
-    labels: {},
-    ...changes,
+    name: topicName('created'),
+    by: 'ann',
+    wallMs: 1,
+  } as const;
+  const retention = ({ store }: Ledger) => retentionOf(must(store.topics.get('main/created'), 'declared'));
+
+  test('a change leaves alone what it does not name, and the history has what differs', () => {
+    const ledger = declared().accept(raise, addTopic('created', { retention: { maxAgeMs: 9, maxBytes: 7 } }));
+    assert.deepEqual(retention(ledger), { keepAcknowledgedMs: 600_000, maxAgeMs: 9, maxBytes: 7 });
+    ledger.accept({ ...change, retention: { keepAcknowledgedMs: 0, maxAgeMs: null } }, change);
+    assert.deepEqual(retention(ledger), { keepAcknowledgedMs: 0, maxAgeMs: null, maxBytes: 7 });
+    assert.deepEqual(
+      ledger.store.changes.map(({ detail }) => detail),
+      ['main/created: retention.keepAcknowledgedMs unset -> 0; retention.maxAgeMs 9 -> unset'],
+    );
+    ledger.refuse({ ...change, name: topicName('typo') }, 'unknownTopic', 'topic');
+    ledger.refuse({ ...change, labels: labelsOf(LIMITS.labelsPerObject + 1) }, 'limitReached', 'labels');
   });
 
-  test('a consumer group is declared once a cluster', () => {
-    const ledger = new Ledger().accept(add('billing'));
-    assert.deepEqual(ledger.store.consumerGroups.get('main/billing'), {
-      cluster: 'main',
-      name: 'billing',
-      owner: 'billing',
-      labels: {},
-      allocationPolicy: 'byIdc',
-      paused: false,
-    });
-    ledger.refuse(add('billing'), 'duplicateName', 'name');
-    ledger.accept(add('billing', { cluster: clusterName('spare') }));
-  });
-
-  test('labels, clusters and consumer groups are limited', () => {
-    const ledger = new Ledger();
-    ledger.refuse(add('a', { labels: labelsOf(LIMITS.labelsPerObject + 1) }), 'limitReached', 'labels');
-    for (let number = 0; number < LIMITS.clusters; number += 1) {
-      ledger.accept(add('a', { cluster: clusterName(`cluster-${number}`) }));
-    }
-    ledger.refuse(add('a'), 'limitReached', 'cluster');
-    const one = must(ledger.store.consumerGroups.get('cluster-0/a'), 'declared above');
-    while (ledger.store.consumerGroups.size < LIMITS.consumerGroups) {
-      const name = consumerGroupName(`g-${ledger.store.consumerGroups.size}`);
-      ledger.store.consumerGroups.set(`cluster-0/${name}`, { ...one, name });
-    }
-    ledger.refuse(add('b', { cluster: clusterName('cluster-0') }), 'limitReached');
+  test('the command that starts trimming can keep the messages of all topics, and no later one', () => {
+    const keeping = { ...raise, keepAcknowledgedMs: 5 };
+    const ledger = declared().accept(addTopic(), keeping, keeping);
+    assert.equal(retention(ledger).keepAcknowledgedMs, 5);
+    ledger.refuse({ ...raise, keepAcknowledgedMs: 6 }, 'invalidRequest', 'keepAcknowledgedMs');
   });
 });

@@ -1,0 +1,91 @@
+/** Options that topics and consumer groups share: owner and labels, and settings that a word takes away again. */
+import type { Command } from 'commander';
+import { LIMITS } from '../core/primitives/limits.ts';
+import { collect, type Pair, readDuration, readPair } from './option-values.ts';
+
+/** Stands for null, which commander would turn into an empty text. */
+const UNSET = 'unset';
+export type Setting = number | typeof UNSET;
+
+/** Reads a value, or one of `words`, which take the setting away. */
+export const orUnset =
+  (read: (text: string) => number, ...words: readonly string[]) =>
+  (text: string): Setting =>
+    ['default', ...words].includes(text.trim().toLowerCase()) ? UNSET : read(text);
+
+export const NO_LIMIT = ['none', 'off', 'unlimited'] as const;
+
+/** A setting as a change has it. A declaration leaves out what is not set. */
+export const inChange = (setting: Setting | undefined): number | null | undefined =>
+  setting === UNSET ? null : setting;
+export const inDeclaration = (setting: Setting | undefined): number | undefined =>
+  inChange(setting) ?? undefined;
+
+/** Nodes of older releases refuse a field that they do not know, even an empty one. */
+export const ifAnySet = <Values extends object>(values: Values): Values | undefined =>
+  Object.values(values).some((value) => value !== undefined) ? values : undefined;
+
+/** How long acknowledged messages are kept: a duration, `0` or `forever`. */
+export function readKeepTime(text: string): number {
+  if (/^\s*0\s*[a-z]*\s*$/.test(text)) return 0;
+  return text.trim().toLowerCase() === 'forever' ? LIMITS.longestRetentionMs : readDuration(text);
+}
+
+export type OwnerOptions = {
+  readonly owner?: string;
+  readonly label?: readonly Pair[];
+  readonly removeLabel?: readonly string[];
+};
+
+export const withOwner = (command: Command): Command =>
+  command
+    .option('--owner <text>', 'who is responsible')
+    .option('--label <name=value>', 'repeatable', collect(readPair));
+
+export const withOwnerChange = (command: Command): Command =>
+  withOwner(command).option('--remove-label <name>', 'repeatable', collect(String));
+
+export const ownerChangeOf = ({ owner, label = [], removeLabel = [] }: OwnerOptions) => ({
+  owner,
+  labels: ifAnySet(
+    Object.fromEntries<string | null>([...removeLabel.map((name) => [name, null] as const), ...label]),
+  ),
+});
+
+export const pairsText = (values: Readonly<Record<string, string>>): string =>
+  Object.entries(values)
+    .map(([name, value]) => `${name}=${value}`)
+    .join(', ') || '-';
+
+const TIME_UNITS = [
+  ['d', 86_400_000],
+  ['h', 3_600_000],
+  ['min', 60_000],
+  ['s', 1_000],
+] as const;
+
+/** A duration that somebody has set: exact, and in a form that can be typed again. */
+export function exactDurationText(durationMs: number): string {
+  if (durationMs === LIMITS.longestRetentionMs) return 'forever';
+  const [unit, unitMs] = TIME_UNITS.find(([, unitMs]) => durationMs > 0 && durationMs % unitMs === 0) ?? [
+    'ms',
+    1,
+  ];
+  return `${durationMs / unitMs} ${unit}`;
+}
+
+/** What becomes of messages that all consumer groups have acknowledged. */
+export function keepText(keepMs: number): string {
+  if (keepMs === LIMITS.longestRetentionMs) return 'kept forever';
+  return keepMs === 0 ? 'trimmed at once' : `trimmed when they are ${exactDurationText(keepMs)} old`;
+}
+
+const SIZE_UNITS = ['B', 'KiB', 'MiB', 'GiB', 'TiB'];
+
+export function sizeText(bytes: number): string {
+  const power = Math.max(
+    0,
+    SIZE_UNITS.findLastIndex((_, position) => bytes >= 1_024 ** position),
+  );
+  return `${Number((bytes / 1_024 ** power).toFixed(2))} ${SIZE_UNITS[power]}`;
+}
