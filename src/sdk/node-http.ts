@@ -110,7 +110,7 @@ export async function askNode<Answer>(
   }
 }
 
-export const toRefusal = ({ code, message, field, expected }: ErrorAnswer['error']): Refusal => ({
+const toRefusal = ({ code, message, field, expected }: ErrorAnswer['error']): Refusal => ({
   code,
   message,
   ...(field === undefined ? {} : { field }),

@@ -1,7 +1,7 @@
 /**
  * Delayed messages. They wait in one sorted set on the servers of their broker group, and are replicated like any write. The
  * score is the due time in microseconds of the server's clock. The member is the key of the queue and the fields of the
- * entry, each as `<bytes>:<text>`. So a send that is repeated while its message waits adds nothing.
+ * entry, each as `<bytes>:<text>`. So a send that is repeated while its message waits replaces it.
  */
 
 export const DELAYED_LIMITS = {
@@ -19,11 +19,14 @@ export const delayedKey = (cluster: string): string => `pollux:${cluster}:delaye
 const CLOCK = `local time = redis.call('TIME')
 local function after(ms) return string.format('%.0f', time[1] * 1e6 + time[2] + ms * 1e3) end`;
 
-/** ARGV: the delay in milliseconds, the key of the queue, the fields. Answers an empty text: there is no entry id yet. */
+/**
+ * ARGV: the delay in milliseconds, the key of the queue, the fields. Answers an empty text: there is no entry id yet.
+ * A repeated send writes a new score, because on newer servers a WAIT covers only what its own connection has changed.
+ */
 export const SCHEDULE_SCRIPT = `${CLOCK}
 local parts = {}
 for i = 2, #ARGV do parts[i - 1] = #ARGV[i] .. ':' .. ARGV[i] end
-redis.call('ZADD', KEYS[1], 'NX', after(ARGV[1]), table.concat(parts))
+redis.call('ZADD', KEYS[1], after(ARGV[1]), table.concat(parts))
 return ''`;
 
 /** Only reads. Answers how many messages are due, and how many wait in all. */

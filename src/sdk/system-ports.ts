@@ -1,0 +1,128 @@
+/** The ports of `ports.ts` on real clocks and sockets. */
+import { basename } from 'node:path';
+import type { ConnectionOptions } from 'node:tls';
+import { sessionOrdersSchema } from '../contract/sessions.ts';
+import { LIMITS } from '../core/primitives/limits.ts';
+import { accepted, type Result, refused } from '../core/primitives/refusal.ts';
+import type { SessionOrders } from '../core/streams/session-messages.ts';
+import { fetchThrough } from '../dialing/fetch.ts';
+import { resolver } from '../dialing/resolver.ts';
+import { SDK_LIMITS } from './limits.ts';
+import { askNode, PASSING_REFUSALS } from './node-http.ts';
+import { NodeList } from './node-list.ts';
+import type { BrokerAnswer, BrokerLink, BrokerReply, OpenBrokerLink, TierPort, TimePort } from './ports.ts';
+import { type Connection, classifyError, messageOf, openConnection } from './redis-connection.ts';
+import type { RouteClient } from './route-client.ts';
+
+/** Timers and requests in the background do not keep the process alive. */
+type Presence = { readonly isBackground?: boolean };
+
+/** The name of an application that gives none: that of its package under npm, else that of its script. */
+export function defaultApplication(): string {
+  const name = process.env['npm_package_name'] || basename(process.argv[1] ?? '');
+  return (
+    name
+      .match(/\w[\w.-]*/g)
+      ?.join('-')
+      .slice(0, LIMITS.nameCharacters) ?? 'node'
+  );
+}
+
+export const systemTime = ({ isBackground = false }: Presence = {}): TimePort => ({
+  now: () => ({ monotonicMs: performance.now(), wallMs: Date.now() }),
+  random: Math.random,
+  after: (delayMs, action) => {
+    // A timer takes at least a millisecond. An immediate in the background would not wake the event loop.
+    if (delayMs <= 0 && !isBackground) {
+      const immediate = setImmediate(action);
+      return () => clearImmediate(immediate);
+    }
+    const timer = setTimeout(action, Math.min(delayMs, SDK_LIMITS.longestTimerMs));
+    if (isBackground) timer.unref();
+    return () => clearTimeout(timer);
+  },
+});
+
+const backgroundFetch = fetchThrough(resolver, { isBackground: true });
+
+/** A report that is overdue at one node goes to the others as well, so it reaches the leader before its session ends. */
+export function systemTier(
+  nodes: readonly string[],
+  routes: RouteClient,
+  { isBackground = false }: Presence = {},
+): Pick<TierPort, 'report' | 'route'> {
+  const list = new NodeList(nodes);
+  const question = {
+    method: 'POST',
+    path: `/v1/sessions?${new URLSearchParams({ cluster: routes.cluster })}`,
+    schema: async () => sessionOrdersSchema,
+    ...(isBackground ? { fetch: backgroundFetch } : {}),
+  };
+  return {
+    route: (topic) => routes.refresh(topic),
+    report: async (report, signal) => {
+      const holdMs = (turn: number): number => (turn === 0 ? report.holdMs : 0);
+      let result: Result<SessionOrders> | null = null;
+      let failure = 'the report was cancelled';
+      await list.search({
+        signal,
+        // The session has a growing pause of its own, so nodes that were down are asked too.
+        ask: (node, turn, over) =>
+          askNode(node, {
+            ...question,
+            body: { ...report, holdMs: holdMs(turn) },
+            timeoutMs: holdMs(turn) + SDK_LIMITS.reportTimeoutMs,
+            signal: over,
+          }),
+        patienceMs: (turn) => holdMs(turn) + SDK_LIMITS.reportPatienceMs,
+        // Without a leader, it is better to ask again soon than to wait for silent nodes.
+        isEnough: () => result !== null,
+        isFinal: (asked) => {
+          if (asked.kind === 'unreachable') {
+            failure = asked.detail;
+            return false;
+          }
+          result = asked.kind === 'answered' ? accepted(asked.answer) : { ok: false, refusal: asked.refusal };
+          return result.ok || !PASSING_REFUSALS.has(result.refusal.code);
+        },
+      });
+      return (
+        result ??
+        refused('noLeader', `No node answered: ${failure}. Check the list of nodes, and that they run.`)
+      );
+    },
+  };
+}
+
+/** A call on a link has no time limit: its caller closes a link that stays silent. */
+export const systemLinks =
+  ({ password, tls }: { readonly password?: string; readonly tls?: ConnectionOptions }): OpenBrokerLink =>
+  async (target) => {
+    const opened = await openConnection({ ...target, password: password ?? '', tls: tls ?? null });
+    if (opened.kind === 'opened') return { kind: 'answered', value: linkOver(opened.connection) };
+    return opened.reply === null
+      ? { kind: 'lost', detail: opened.detail }
+      : { kind: 'refused', detail: opened.reply };
+  };
+
+function linkOver({ redis, close }: Connection): BrokerLink {
+  const answered = (value: unknown): BrokerAnswer<BrokerReply> => ({
+    kind: 'answered',
+    value: value as BrokerReply,
+  });
+  const failed = (error: unknown): BrokerAnswer<BrokerReply> => ({
+    kind: classifyError(error) === 'lost' ? 'lost' : 'refused',
+    detail: messageOf(error),
+  });
+  return {
+    close,
+    call: ([name = '', ...words]) => {
+      // Calls of one moment leave in one packet.
+      if (redis.stream.writableCorked === 0) {
+        redis.stream.cork();
+        process.nextTick(() => redis.stream.uncork());
+      }
+      return redis.callBuffer(String(name), words).then(answered, failed);
+    },
+  };
+}
