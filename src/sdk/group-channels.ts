@@ -26,6 +26,8 @@ type Slot = {
   readonly channels: Map<number, WriteChannel>;
 };
 
+const NO_GROUPS: ReadonlySet<string> = new Set();
+
 export class GroupChannels {
   readonly #settings: ChannelPoolSettings;
   readonly #slots = new Map<string, Slot>();
@@ -62,8 +64,13 @@ export class GroupChannels {
     }
   }
 
-  /** Groups whose channel closed unasked within the last moment. Bounded by the groups that routes named. */
+  avoid(group: string): void {
+    this.#failedUntilMs.set(group, performance.now() + SDK_LIMITS.avoidFailedGroupMs);
+  }
+
+  /** Groups that were full, or whose channel closed unasked, within the last moment. Bounded by the groups that routes named. */
   recentlyFailed(): ReadonlySet<string> {
+    if (this.#failedUntilMs.size === 0) return NO_GROUPS;
     const nowMs = performance.now();
     for (const [group, untilMs] of this.#failedUntilMs)
       if (untilMs <= nowMs) this.#failedUntilMs.delete(group);
@@ -100,7 +107,7 @@ export class GroupChannels {
       onOpen: () => onEvent({ type: 'connected', group, epoch, address }),
       onClose: (detail) => {
         const isCurrent = this.#slots.get(group)?.channels.get(place) === channel;
-        if (isCurrent) this.#failedUntilMs.set(group, performance.now() + SDK_LIMITS.avoidFailedGroupMs);
+        if (isCurrent) this.avoid(group);
         onEvent({ type: 'disconnected', group, epoch, detail });
       },
     });

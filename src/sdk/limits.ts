@@ -18,6 +18,20 @@ export const SDK_LIMITS = {
   /** Messages and bytes that share one WAIT. */
   messagesPerBatch: 256,
   bytesPerBatch: 2 * 1024 * 1024,
+  /** One `sendBatch`. It shares one WAIT also beyond the two limits above. */
+  bytesPerCall: 4 * 1024 * 1024,
+  /** `ready` waits while so many bytes are under way. */
+  highWaterBytes: 64 * 1024 * 1024,
+  memory: {
+    /** Producers stop at this share of `maxmemory`. The rest is for consumers and dead letters. */
+    fullShare: 0.9,
+    /** A connection reads the server's memory again after this share of what was free, these bytes, or this time. */
+    sharePerReading: 1 / 64,
+    bytesPerReading: 2 * 1024 * 1024,
+    readingMs: 100,
+    /** For a moment a write is in the input buffer, in the Stream and in the replication backlog, each rounded up. */
+    copiesOfWrite: 4,
+  },
   /** Attempts of one send, whatever time is left. */
   attemptsPerSend: 100,
   /** First and longest pause between two attempts; each pause is about twice the one before. */

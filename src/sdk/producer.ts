@@ -2,23 +2,56 @@
  * Sends messages to the Streams of the nearest writable broker group. A message is called acknowledged only when the
  * group's write policy is met; every other end says whether it may have been written. Errors are values.
  */
-import { randomUUID } from 'node:crypto';
 import { setMaxListeners } from 'node:events';
 import type { ConnectionOptions } from 'node:tls';
-import type { RouteAnswer } from '../contract/routes.ts';
-import { unreachable } from '../core/primitives/assert.ts';
-import type { RefusalCode, Result } from '../core/primitives/refusal.ts';
-import { streamKey } from '../core/streams/keys.ts';
-import { GroupChannels } from './group-channels.ts';
-import { backoffMs, pause, SDK_LIMITS } from './limits.ts';
-import { chooseQueue } from './queue-choice.ts';
+import type { StandardSchemaV1 } from '@standard-schema/spec';
+import { must } from '../core/primitives/assert.ts';
+import type { Refusal, Result } from '../core/primitives/refusal.ts';
+import { pause, SDK_LIMITS } from './limits.ts';
+import { parseBody } from './message-schema.ts';
+import { idOf, readMessage, readOptions, readSignal, wrongInput } from './producer-input.ts';
+import { ProducerSession } from './producer-session.ts';
 import { RouteClient, type RouteClientOptions } from './route-client.ts';
-import { RouteNews } from './route-news.ts';
 import { type SdkListener, shielded } from './sdk-event.ts';
-import { type EncodedMessage, encodeMessage, type OutgoingMessage } from './stream-message.ts';
-import type { UnknownReason, WriteAttempt } from './write-channel.ts';
+import {
+  ABORTED,
+  type Call,
+  CLOSED,
+  type Send,
+  SendAttempts,
+  type SendOutcome,
+  type SendRefusal,
+} from './send-attempts.ts';
+import { onAbort, unlessAborted } from './signals.ts';
+import type { OutgoingMessage } from './stream-message.ts';
+import { defaultApplication } from './system-ports.ts';
 
-export type ProducerOptions = RouteClientOptions & {
+export type { SendOutcome };
+
+/** A Standard Schema, such as one of zod, for each topic with typed messages. */
+export type TopicSchemas = Readonly<Record<string, StandardSchemaV1>>;
+
+/** The body of a topic's messages: the input of its schema, or else a text or bytes. */
+export type BodyOf<Schemas extends TopicSchemas, Topic extends string> = Topic extends keyof Schemas
+  ? StandardSchemaV1.InferInput<Schemas[Topic]>
+  : string | Uint8Array;
+
+/** Of one call of `send` or `sendBatch`. */
+export type SendOptions = {
+  /** Ends the call at once: as `refused` with the code `aborted`, or as `unknown` if the message has left already. */
+  readonly signal?: AbortSignal | undefined;
+};
+
+/** What a {@link Producer} is made with. */
+export type ProducerOptions<Schemas extends TopicSchemas = Record<never, never>> = RouteClientOptions & {
+  /** Shown by `pollux clients`; by default the name of the npm package, or of the script. */
+  readonly application?: string;
+  /** The bodies of these topics are checked, and travel as JSON. */
+  readonly schemas?: Schemas;
+  /** `ready` waits while this many messages are under way; default 1,000. */
+  readonly highWaterMark?: number;
+  /** Closes the producer, as `close` does. */
+  readonly signal?: AbortSignal;
   /** Password of the brokers' applications; left out where they need none. */
   readonly password?: string;
   /** Of connections to the brokers; left out: without TLS. */
@@ -34,54 +67,9 @@ export type ProducerOptions = RouteClientOptions & {
   readonly retryUnknown?: boolean;
   /** How often the routes in use are asked for again, so that traffic returns to a near group; default 2 s. */
   readonly routePollMs?: number;
-  /** Hears of connections, new routes and repeated sends, for logs and metrics. */
+  /** Hears of connections, new routes, repeated sends and problems. Without it, problems go to standard error. */
   readonly onEvent?: SdkListener;
 };
-
-/** How a send ended. Switch over `kind`; only `acknowledged` is a promise. */
-export type SendOutcome =
-  /** Held by as many replicas as the group's policy asks for. `id` is the message id, `entryId` that in the Stream. */
-  | {
-      readonly kind: 'acknowledged';
-      readonly id: string;
-      readonly group: string;
-      readonly queue: number;
-      readonly epoch: number;
-      readonly entryId: string;
-    }
-  /** It may have been written, at least once; read back, or send again under the same id. */
-  | { readonly kind: 'unknown'; readonly id: string; readonly reason: UnknownReason; readonly detail: string }
-  /** It was certainly not written. */
-  | {
-      readonly kind: 'refused';
-      readonly id: string;
-      readonly code: RefusalCode | 'closed';
-      readonly message: string;
-    };
-
-type Unsettled = Extract<SendOutcome, { kind: 'unknown' | 'refused' }>;
-
-/** Everything that stays the same over the attempts of one send. */
-type Sending = {
-  readonly id: string;
-  readonly topic: string;
-  readonly key: string | undefined;
-  readonly turn: number;
-  readonly encoded: EncodedMessage;
-  readonly deadlineMs: number;
-};
-
-type Verdict = { readonly settled: SendOutcome } | { readonly tryAgain: Unsettled };
-
-/** Refusals that may pass by themselves. */
-const PASSING: ReadonlySet<RefusalCode> = new Set<RefusalCode>([
-  'noWritableGroup',
-  'noLeader',
-  'notLeader',
-  'overloaded',
-  'timedOut',
-  'stale',
-]);
 
 const CLOSE_TIMEOUT_MS = 5_000;
 
@@ -92,188 +80,240 @@ const CLOSE_TIMEOUT_MS = 5_000;
  * @example
  * const producer = new Producer({ nodes: ['http://127.0.0.1:7400'], idc: 'idc-a' });
  * const outcome = await producer.send('orders', { body: 'hello', key: 'customer-7' });
- * if (outcome.kind !== 'acknowledged') console.error(outcome);
+ * console.log(outcome.kind);
+ * await producer.close();
  */
-export class Producer {
-  readonly #routes: RouteClient;
-  readonly #channels: GroupChannels;
-  readonly #news: RouteNews;
-  readonly #sendTimeoutMs: number;
-  readonly #retryUnknown: boolean;
+export class Producer<Schemas extends TopicSchemas = Record<never, never>> {
+  readonly #options: ReturnType<typeof readOptions>;
+  readonly #schemas: ReadonlyMap<string, StandardSchemaV1>;
   readonly #onEvent: SdkListener;
+  readonly #session: ProducerSession;
+  readonly #attempts: SendAttempts;
   readonly #closing = new AbortController();
-  readonly #sends = new Set<Promise<SendOutcome>>();
-  readonly #topicsInUse = new Set<string>();
-  readonly #poll: NodeJS.Timeout;
-  #closed = false;
+  readonly #drained = new AbortController();
+  readonly #forgetSignal: (() => void) | undefined;
+  readonly #underWay = { messages: 0, bytes: 0 };
+  /** The callers of `ready`, oldest first. */
+  readonly #waiting = new Set<() => void>();
+  #isAdmitting = false;
+  #isClosed = false;
+  #left: Promise<void> | null = null;
   #turn = 0;
 
-  /** Connects with the first send. Throws InvariantError when `nodes` is empty or too long. */
-  constructor(options: ProducerOptions) {
+  /**
+   * Connects with the first send. Throws InvariantError when `nodes` is no list, empty or too long. With any other wrong
+   * option, every send is refused with `invalidRequest`.
+   */
+  constructor(options: ProducerOptions<Schemas>) {
+    const routes = new RouteClient(options);
     // Every topic with an overdue write waits for it; Node would warn of a leak in the application's own output.
-    setMaxListeners(SDK_LIMITS.messagesInFlight, this.#closing.signal);
-    this.#routes = new RouteClient(options);
-    this.#sendTimeoutMs = options.sendTimeoutMs ?? 10_000;
-    this.#retryUnknown = options.retryUnknown ?? true;
-    this.#onEvent = shielded(options.onEvent);
-    this.#channels = new GroupChannels({
+    setMaxListeners(SDK_LIMITS.messagesInFlight, this.#closing.signal, this.#drained.signal);
+    this.#options = readOptions(options);
+    this.#schemas = new Map(Object.entries(options.schemas ?? {}));
+    this.#onEvent = shielded(typeof options.onEvent === 'function' ? options.onEvent : undefined);
+    this.#session = new ProducerSession(
+      options.application ?? defaultApplication(),
+      options.nodes,
+      routes,
+      this.#onEvent,
+    );
+    this.#attempts = new SendAttempts(routes, this.#session, {
+      ...this.#options.numbers,
       password: options.password ?? '',
-      tls: options.tls ?? null,
-      waitRoundMs: options.waitRoundMs ?? 500,
+      tls: options.tls || null,
+      retryUnknown: options.retryUnknown ?? true,
       onEvent: this.#onEvent,
+      closing: this.#closing.signal,
     });
-    this.#news = new RouteNews(this.#routes, (route) => this.#learn(route), this.#closing.signal);
-    this.#poll = setInterval(() => this.#pollRoutes(), options.routePollMs ?? 2_000);
-    this.#poll.unref();
+    if (options.signal instanceof AbortSignal)
+      this.#forgetSignal = onAbort(options.signal, () => void this.close());
   }
 
   /**
    * Sends one message, again where that may help, until it is acknowledged or `sendTimeoutMs` is over. Never rejects:
    * look at `kind` of the outcome. Messages of one key keep their order when each send is awaited before the next.
    */
-  send(topic: string, message: OutgoingMessage): Promise<SendOutcome> {
-    const id = message.id ?? randomUUID();
-    if (this.#closed) return Promise.resolve(closedOutcome(id));
-    if (this.#sends.size >= SDK_LIMITS.messagesInFlight) {
-      const text = `${SDK_LIMITS.messagesInFlight} messages are under way; await some of them first.`;
-      return Promise.resolve({ kind: 'refused', id, code: 'overloaded', message: text });
-    }
-    const encoded = encodeMessage(id, message, Date.now());
-    if (!encoded.ok) return Promise.resolve({ kind: 'refused', id, ...encoded.refusal });
-    this.#turn += 1;
-    const deadlineMs = performance.now() + this.#sendTimeoutMs;
-    const send = this.#attempts({
-      id,
-      topic,
-      key: message.key,
-      turn: this.#turn,
-      encoded: encoded.value,
-      deadlineMs,
+  send<Topic extends string>(
+    topic: Topic,
+    message: OutgoingMessage<BodyOf<Schemas, Topic>>,
+    options?: SendOptions,
+  ): Promise<SendOutcome> {
+    return this.#send(topic, [message], options).then(([outcome]) =>
+      must(outcome, 'a message has an outcome'),
+    );
+  }
+
+  /**
+   * Sends up to 10,000 messages and 4 MiB, with one WAIT for each broker group that they go to. If one message is bad,
+   * all are refused. A failure on the way may still hit only some, so each has its own outcome, in the same order.
+   */
+  sendBatch<Topic extends string>(
+    topic: Topic,
+    messages: readonly OutgoingMessage<BodyOf<Schemas, Topic>>[],
+    options?: SendOptions,
+  ): Promise<SendOutcome[]> {
+    if (!Array.isArray(messages))
+      return Promise.resolve(
+        this.#refuse([idOf(messages)], wrongInput('messages', messages, 'an array').refusal),
+      );
+    return messages.length === 0 ? Promise.resolve([]) : this.#send(topic, [...messages], options);
+  }
+
+  /**
+   * Resolves when fewer than `highWaterMark` messages and 64 MiB are under way, or the producer is closed. Await it right
+   * before each send that you do not await itself.
+   */
+  ready(): Promise<void> {
+    return new Promise((resolve) => {
+      this.#waiting.add(resolve);
+      void this.#admit();
     });
-    this.#sends.add(send);
-    void send.finally(() => this.#sends.delete(send));
-    return send;
   }
 
   /** Takes no more messages, lets those under way end for at most `timeoutMs`, and closes all connections. */
   async close(timeoutMs = CLOSE_TIMEOUT_MS): Promise<void> {
-    this.#closed = true;
-    clearInterval(this.#poll);
-    const drained = new AbortController();
-    void Promise.allSettled(this.#sends).then(() => drained.abort());
-    await pause(timeoutMs, drained.signal);
+    this.#isClosed = true;
+    this.#forgetSignal?.();
+    this.#count(0, 0);
+    await pause(Math.min(timeoutMs, SDK_LIMITS.longestTimerMs), this.#drained.signal);
     this.#closing.abort();
-    this.#channels.close();
-    await Promise.allSettled(this.#sends);
+    await new Promise<void>((resolve) => onAbort(this.#drained.signal, resolve));
+    this.#left ??= this.#session.leave();
+    await this.#left;
   }
 
-  /** An attempt that may have written outweighs later ones that certainly did not. */
-  async #attempts(sending: Sending): Promise<SendOutcome> {
-    let unknown: Unsettled | null = null;
-    let last: Unsettled = closedOutcome(sending.id);
-    let tried: RouteAnswer | null = null;
-    for (let attempt = 1; attempt <= SDK_LIMITS.attemptsPerSend; attempt += 1) {
-      const route = await this.#routeOf(sending.topic, attempt > 1, tried);
-      if (route.ok) tried = route.value;
-      const verdict = route.ok
-        ? await this.#attempt(sending, route.value)
-        : refusedVerdict(sending.id, route.refusal);
-      if ('settled' in verdict) {
-        return verdict.settled.kind === 'refused' ? (unknown ?? verdict.settled) : verdict.settled;
-      }
-      last = verdict.tryAgain;
-      if (last.kind === 'unknown') unknown = last;
-      const pauseMs = backoffMs(attempt);
-      if (this.#closing.signal.aborted || performance.now() + pauseMs >= sending.deadlineMs) break;
-      await this.#news.pause(sending.topic, pauseMs);
+  /** Closes the producer at the end of an `await using` block. */
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.close();
+  }
+
+  async #send(topic: string, messages: readonly unknown[], options: unknown): Promise<SendOutcome[]> {
+    const ids = messages.map(idOf);
+    const signal = readSignal(options);
+    if (this.#isClosed) return this.#refuse(ids, CLOSED);
+    if (!this.#options.checked.ok) return this.#refuse(ids, this.#options.checked.refusal);
+    if (!signal.ok) return this.#refuse(ids, signal.refusal);
+    const schema = this.#schemas.get(topic);
+    const sends: Send[] = [];
+    let bytes = 0;
+    for (const id of ids) {
+      const message = readMessage(id, messages[sends.length], schema);
+      if (!message.ok) return this.#refuse(ids, placed(message.refusal, sends.length, ids.length));
+      if (message.value.hasLostTrace) this.#tell(LOST_TRACE);
+      sends.push({ id, message: message.value, outcome: null, next: 'afterPause' });
+      bytes += message.value.encoded.bytes;
     }
-    return unknown ?? last;
+    const excess = this.#excess(sends.length, bytes);
+    if (excess !== null) return this.#refuse(ids, excess);
+    this.#turn += 1;
+    const startedMs = performance.now();
+    const deadlineMs = startedMs + this.#options.numbers.sendTimeoutMs;
+    const call = { topic, sends, turn: this.#turn, deadlineMs, signal: signal.value, full: null };
+    this.#count(sends.length, bytes);
+    try {
+      const refusal = schema === undefined ? null : await this.#validate(call, schema);
+      if (refusal !== null) return this.#refuse(ids, refusal);
+      await this.#attempts.run(call);
+      const durationMs = performance.now() - startedMs;
+      return sends.map((send) => this.#conclude(call, send, durationMs));
+    } finally {
+      this.#count(-sends.length, -bytes);
+    }
   }
 
-  async #attempt(sending: Sending, route: RouteAnswer): Promise<Verdict> {
-    const { id, topic, key, turn, encoded, deadlineMs } = sending;
-    const avoided = this.#channels.recentlyFailed();
-    const choice = chooseQueue({ route, key, turn, avoided });
-    if (!choice.ok) return refusedVerdict(id, choice.refusal);
-    const { group, queue } = choice.value;
-    const channel = this.#channels.channelFor(route.revision.incarnation, group, queue);
-    const write = channel.write({
-      key: streamKey(this.#routes.cluster, topic, queue),
-      fields: encoded.fields,
-      bytes: encoded.bytes,
-      deadlineMs,
-    });
-    const written = await this.#news.during(topic, write);
-    if (written.kind !== 'acknowledged') return this.#judge(id, group.group, written);
-    const { entryId } = written;
+  #excess(messages: number, bytes: number): Refusal | null {
+    const { messagesInFlight, bytesPerCall } = SDK_LIMITS;
+    if (messages > messagesInFlight || bytes > bytesPerCall) {
+      const expected = `at most ${messagesInFlight} messages and ${bytesPerCall} bytes`;
+      const message = `The batch has ${messages} messages and ${bytes} bytes. Split it into batches of ${expected}.`;
+      return { code: 'bodyTooLarge', message, field: 'messages', expected };
+    }
+    if (this.#underWay.messages + messages <= messagesInFlight) return null;
     return {
-      settled: { kind: 'acknowledged', id, group: group.group, queue, epoch: channel.terms.epoch, entryId },
+      code: 'overloaded',
+      message: `${this.#underWay.messages} messages are under way; await some of them, or \`ready()\`, first.`,
     };
   }
 
-  #judge(id: string, group: string, attempt: Exclude<WriteAttempt, { kind: 'acknowledged' }>): Verdict {
-    const { detail } = attempt;
-    switch (attempt.kind) {
-      case 'unknown': {
-        const outcome = { kind: 'unknown', id, reason: attempt.reason, detail } as const;
-        if (!this.#retryUnknown) return { settled: outcome };
-        this.#onEvent({ type: 'sendRetried', id, group, detail });
-        return { tryAgain: outcome };
-      }
-      case 'notWritten': {
-        if (!attempt.mayHelp)
-          return { settled: { kind: 'refused', id, code: 'brokerRefused', message: detail } };
-        this.#onEvent({ type: 'sendRetried', id, group, detail });
-        return { tryAgain: { kind: 'refused', id, code: 'brokerUnreachable', message: detail } };
-      }
-      default:
-        return unreachable(attempt);
-    }
+  /** The schema judges the JSON that consumers will get, so it refuses here what it would refuse there. */
+  async #validate({ sends, signal }: Call, schema: StandardSchemaV1): Promise<SendRefusal | null> {
+    const checks = sends.map(({ message }) => parseBody(schema, String(message.body)));
+    if (checks.every((check): check is Result<unknown> => 'ok' in check)) return firstRefusal(checks);
+    const late = new AbortController();
+    const timer = setTimeout(() => late.abort(), this.#options.numbers.sendTimeoutMs);
+    const results = await unlessAborted(Promise.all(checks), [late.signal, this.#closing.signal, signal]);
+    clearTimeout(timer);
+    if (results !== null) return firstRefusal(results);
+    if (late.signal.aborted)
+      return { code: 'timedOut', message: 'The schema did not answer within `sendTimeoutMs`.' };
+    return this.#closing.signal.aborted ? CLOSED : ABORTED;
   }
 
-  /**
-   * The route that is known; a fresh one where there is none, and before another attempt where none was heard of since
-   * the last.
-   */
-  async #routeOf(topic: string, again: boolean, tried: RouteAnswer | null): Promise<Result<RouteAnswer>> {
-    if (this.#topicsInUse.size < SDK_LIMITS.topicsPerClient) this.#topicsInUse.add(topic);
-    const known = this.#routes.known(topic);
-    if (known !== null && (!again || known !== tried)) return { ok: true, value: known };
-    const route = await this.#routes.refresh(topic);
-    if (!route.ok) {
-      this.#onEvent({ type: 'nodesRefused', code: route.refusal.code, detail: route.refusal.message });
-    } else if (known?.revision.index !== route.value.revision.index) {
-      this.#onEvent({ type: 'routeChanged', topic, index: route.value.revision.index });
-    }
-    return route;
+  #conclude({ signal }: Call, send: Send, durationMs: number): SendOutcome {
+    const outcome = must(send.outcome, 'attempts end with an outcome');
+    const end = outcome.kind === 'acknowledged' ? 'succeeded' : 'failed';
+    this.#session.meter.record(end, durationMs, send.message.encoded.bytes);
+    if (outcome.kind === 'refused') this.#tell(outcome);
+    else if (outcome.kind === 'unknown' && signal?.aborted !== true)
+      this.#tell({
+        code: 'timedOut',
+        message: `Message ${send.id} may or may not be written: ${outcome.detail}.`,
+      });
+    return outcome;
   }
 
-  #learn(route: RouteAnswer): void {
-    this.#onEvent({ type: 'routeChanged', topic: route.topic, index: route.revision.index });
-    this.#channels.learn(route);
+  #refuse(ids: readonly string[], refusal: SendRefusal): SendOutcome[] {
+    this.#tell(refusal);
+    return ids.map((id) => {
+      this.#session.meter.count('failed');
+      return { kind: 'refused', id, ...refusal };
+    });
   }
 
-  #pollRoutes(): void {
-    const topics = [...this.#topicsInUse];
-    this.#topicsInUse.clear();
-    for (const topic of topics) {
-      if (this.#routes.known(topic) === null) continue;
-      void this.#routes.refresh(topic);
+  /** An application may never look at its outcomes. */
+  #tell({ code, message }: SendRefusal): void {
+    if (code !== 'aborted')
+      this.#onEvent({ type: 'problem', code: code === 'closed' ? 'notRunning' : code, detail: message });
+  }
+
+  #count(messages: number, bytes: number): void {
+    this.#underWay.messages += messages;
+    this.#underWay.bytes += bytes;
+    if (this.#isClosed && this.#underWay.messages === 0) this.#drained.abort();
+    if (this.#waiting.size > 0) void this.#admit();
+  }
+
+  /** Lets one caller of `ready` go on at a time, so that its send is counted before the next one is judged. */
+  async #admit(): Promise<void> {
+    if (this.#isAdmitting) return;
+    this.#isAdmitting = true;
+    await null;
+    const mark = Math.min(this.#options.numbers.highWaterMark, SDK_LIMITS.messagesInFlight);
+    for (const resolve of this.#waiting) {
+      const { messages, bytes } = this.#underWay;
+      if (!this.#isClosed && (messages >= mark || bytes >= SDK_LIMITS.highWaterBytes)) break;
+      this.#waiting.delete(resolve);
+      resolve();
+      await null;
     }
+    this.#isAdmitting = false;
   }
 }
 
-const closedOutcome = (id: string): Unsettled => ({
-  kind: 'refused',
-  id,
-  code: 'closed',
-  message: 'The producer was closed.',
-});
+const LOST_TRACE: Refusal = {
+  code: 'invalidRequest',
+  message: '`trace.traceparent` is no W3C trace context. The message is sent without it.',
+};
 
-function refusedVerdict(
-  id: string,
-  { code, message }: { readonly code: RefusalCode; readonly message: string },
-): Verdict {
-  const outcome = { kind: 'refused', id, code, message } as const;
-  return PASSING.has(code) ? { tryAgain: outcome } : { settled: outcome };
+/** Names the message for which a whole batch is refused. */
+function placed(refusal: Refusal, index: number, messages: number): Refusal {
+  if (messages === 1) return refusal;
+  const message = `Nothing of the batch was sent, because of its message at index ${index}. ${refusal.message}`;
+  return { ...refusal, message, field: `${index}.${refusal.field}` };
+}
+
+function firstRefusal(results: readonly Result<unknown>[]): Refusal | null {
+  for (const [index, result] of results.entries())
+    if (!result.ok) return placed(result.refusal, index, results.length);
+  return null;
 }

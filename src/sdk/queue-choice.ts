@@ -17,8 +17,13 @@ export type ChoiceInput = {
   readonly avoided: ReadonlySet<string>;
 };
 
-/** Refused with noWritableGroup, which may pass, as a group that fails over takes no writes for a while. */
+/** Refused with notPermitted, or with noWritableGroup, which may pass, as a group that fails over takes no writes for a while. */
 export function chooseQueue({ route, key, turn, avoided }: ChoiceInput): Result<QueueChoice> {
+  if (route.permission === 'read')
+    return refused(
+      'notPermitted',
+      `Topic ${route.topic} has the permission \`read\`, so it takes no messages.`,
+    );
   if (route.near === 'strict' && !route.groups.some((group) => group.near)) {
     return refused(
       'noWritableGroup',

@@ -103,6 +103,19 @@ type Dated = { readonly revision: Revision; readonly stale: boolean };
 
 const DEFAULT_REQUEST_TIMEOUT_MS = 1_500;
 
+/** An option with which no question could ever be answered. */
+function wrongOption(nodes: readonly string[], requestTimeoutMs: number): Refusal | null {
+  const wrong = (field: string, expected: string): Refusal => ({
+    code: 'invalidRequest',
+    message: `\`${field}\` has to be ${expected}.`,
+    field,
+    expected,
+  });
+  if (!nodes.some((node) => URL.canParse(node) && /^https?:$/.test(new URL(node).protocol)))
+    return wrong('nodes', 'a list of URLs such as http://127.0.0.1:7400');
+  return requestTimeoutMs >= 1 ? null : wrong('requestTimeoutMs', 'a number of at least 1');
+}
+
 /**
  * Looks up where a topic is written and read, for applications that talk to the brokers themselves. Producers and
  * consumers have one inside.
@@ -117,6 +130,7 @@ export class RouteClient {
   readonly #nodes: NodeList;
   readonly #idc: Result<string | null>;
   readonly #requestTimeoutMs: number;
+  readonly #wrongOption: Refusal | null;
   readonly #routeRevisions = new RevisionKeeper();
   readonly #allocationRevisions = new RevisionKeeper();
   readonly #routes = new Map<string, RouteAnswer>();
@@ -124,12 +138,24 @@ export class RouteClient {
   readonly #newsUnderWay = new Map<string, Promise<RouteAnswer | null>>();
 
   constructor(options: RouteClientOptions) {
+    assert(
+      Array.isArray(options?.nodes),
+      "the option `nodes` has to be a list, such as ['http://127.0.0.1:7400']",
+    );
     assert(options.nodes.length > 0, 'a client needs the URL of at least one node');
     assert(options.nodes.length <= SDK_LIMITS.nodesPerClient, `at most ${SDK_LIMITS.nodesPerClient} nodes`);
     this.cluster = options.cluster ?? DEFAULT_CLUSTER;
     this.#nodes = new NodeList(options.nodes);
-    this.#requestTimeoutMs = options.requestTimeoutMs ?? DEFAULT_REQUEST_TIMEOUT_MS;
-    this.#idc = ownIdc({ option: options.idc, environment: process.env[IDC_VARIABLE], file: IDC_FILE });
+    this.#requestTimeoutMs = Math.min(
+      Number(options.requestTimeoutMs ?? DEFAULT_REQUEST_TIMEOUT_MS),
+      SDK_LIMITS.longestTimerMs,
+    );
+    this.#wrongOption = wrongOption(options.nodes, this.#requestTimeoutMs);
+    this.#idc = ownIdc({
+      option: options.idc ?? undefined,
+      environment: process.env[IDC_VARIABLE],
+      file: IDC_FILE,
+    });
   }
 
   /** The IDC that this client stands in; null when the nodes are to decide. */
@@ -141,6 +167,7 @@ export class RouteClient {
   known(topic: string): RouteAnswer | null {
     const route = this.#routes.get(topic);
     if (route === undefined) return null;
+    if (this.#routes.size === 1) return route;
     // Used again: moved to the end, so that the first one is the longest unused.
     this.#routes.delete(topic);
     this.#routes.set(topic, route);
@@ -277,6 +304,7 @@ export class RouteClient {
     question: NodeQuestion<Answer>,
     isEnough: (stale: Answer) => boolean = () => false,
   ): Promise<{ readonly ok: true; readonly value: Answer } | Refused> {
+    if (this.#wrongOption !== null) return { ok: false, refusal: this.#wrongOption, unanimous: true };
     let best: Answer | null = null;
     let refusal: Refusal | null = null;
     let failure: string | null = null;

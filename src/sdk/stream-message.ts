@@ -1,21 +1,28 @@
 /**
  * A message as the fields of one Stream entry: `id`, `born` (milliseconds since 1970-01-01 UTC), `body`, and `key` and
- * `properties` (a JSON object of strings) where there are any. Fields that are not known are ignored.
+ * `properties` (a JSON object of strings) where there are any. A delayed one has `delay`, in milliseconds.
+ * Fields that are not known are ignored.
  */
 import { accepted, type Result, refused } from '../core/primitives/refusal.ts';
 import { SDK_LIMITS } from './limits.ts';
 
 /** What `Producer.send` takes. */
-export type OutgoingMessage = {
-  readonly body: string | Uint8Array;
+export type OutgoingMessage<Body = string | Uint8Array> = {
+  /** A text or bytes; on a topic with a schema, a value that the schema takes. */
+  readonly body: Body;
   /** Messages of one key go to the same queue while the set of queues stays the same. */
   readonly key?: string;
   /** Short texts beside the body, such as a trace id; at most 64. */
   readonly properties?: Readonly<Record<string, string>>;
-  /** Made up when left out. Every attempt to send carries the same one, so that consumers may deduplicate. */
+  /** A UUIDv7 when left out. Every attempt to send carries the same one, so that consumers may deduplicate. */
   readonly id?: string;
+  /** The message joins its queue this much later, by the server's clock; at most 366 days. With 0 or less it does so at once. */
+  readonly delayMs?: number;
+  /** Anything with `traceparent` and `tracestate`: the headers of a request, or the `trace` of a delivery. */
+  readonly trace?: Readonly<Record<string, unknown>> | null;
 };
 
+/** A message as a consumer gets it. */
 export type ReceivedMessage = {
   /** The same each time that the message is delivered. */
   readonly id: string;
@@ -31,7 +38,9 @@ export type EncodedMessage = { readonly fields: readonly (string | Buffer)[]; re
 /** Refused with invalidRequest (no id, too many properties) or bodyTooLarge. */
 export function encodeMessage(
   id: string,
-  message: OutgoingMessage,
+  message: Pick<OutgoingMessage, 'body'> & {
+    readonly [Field in 'key' | 'properties' | 'delayMs']?: OutgoingMessage[Field] | undefined;
+  },
   bornWallMs: number,
 ): Result<EncodedMessage> {
   const properties = Object.keys(message.properties ?? {}).length;
@@ -39,22 +48,27 @@ export function encodeMessage(
     return refused('invalidRequest', 'A message id must not be empty.', { field: 'id', expected: 'text' });
   if (properties > SDK_LIMITS.propertiesPerMessage) {
     const expected = `at most ${SDK_LIMITS.propertiesPerMessage} properties`;
-    return refused('invalidRequest', `The message has ${properties} properties.`, {
+    return refused('invalidRequest', `The message has ${properties} properties; it may have ${expected}.`, {
       field: 'properties',
       expected,
     });
   }
-  const body = typeof message.body === 'string' ? Buffer.from(message.body) : Buffer.from(message.body);
+  // Bytes are copied, because the application may reuse them while the message is under way.
+  const body = typeof message.body === 'string' ? message.body : Buffer.from(message.body);
   const fields: (string | Buffer)[] = ['id', id, 'born', String(bornWallMs), 'body', body];
   if (message.key !== undefined) fields.push('key', message.key);
   if (properties > 0) fields.push('properties', JSON.stringify(message.properties));
+  if ((message.delayMs ?? 0) > 0) fields.push('delay', String(message.delayMs));
   const bytes = fields.reduce(
     (sum, field) => sum + (typeof field === 'string' ? Buffer.byteLength(field) : field.length),
     0,
   );
   if (bytes > SDK_LIMITS.messageBytes) {
     const expected = `at most ${SDK_LIMITS.messageBytes} bytes with key and properties`;
-    return refused('bodyTooLarge', `The message has ${bytes} bytes.`, { field: 'body', expected });
+    return refused('bodyTooLarge', `The message has ${bytes} bytes; it may have ${expected}.`, {
+      field: 'body',
+      expected,
+    });
   }
   return accepted({ fields, bytes });
 }

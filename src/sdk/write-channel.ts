@@ -8,7 +8,9 @@
  */
 import type { ConnectionOptions } from 'node:tls';
 import { SDK_LIMITS } from './limits.ts';
-import { type Connection, classifyError, messageOf, openConnection } from './redis-connection.ts';
+import { MemoryGauge } from './memory-gauge.ts';
+import { type Connection, classifyError, isDenial, messageOf, openConnection } from './redis-connection.ts';
+import { onAbort } from './signals.ts';
 
 export type ChannelTerms = {
   readonly group: string;
@@ -29,19 +31,22 @@ export type ChannelSettings = {
 };
 
 export type WriteRequest = {
-  readonly key: string;
-  readonly fields: readonly (string | Buffer)[];
+  /** The server answers it with a text. */
+  readonly command: 'XADD' | 'EVAL';
+  readonly words: (string | Buffer)[];
   readonly bytes: number;
-  /** On the clock of `performance.now()`. */
-  readonly deadlineMs: number;
+  /** Writes of the same call are never split over batches. The deadline is on the clock of `performance.now()`. */
+  readonly call: { readonly deadlineMs: number; readonly signal?: AbortSignal | undefined };
 };
+
+type NotWrittenCode = 'brokerUnreachable' | 'brokerRefused' | 'brokerFull' | 'notPermitted';
 
 export type WriteAttempt =
   | { readonly kind: 'acknowledged'; readonly entryId: string }
   /** It may be on the master, on some replicas, or nowhere. */
   | { readonly kind: 'unknown'; readonly reason: UnknownReason; readonly detail: string }
-  /** It is certainly not in the stream. `mayHelp`: another attempt, by a newer route, can succeed. */
-  | { readonly kind: 'notWritten'; readonly mayHelp: boolean; readonly detail: string };
+  /** It is certainly not in the stream. After `brokerRefused`, another attempt would get the same answer. */
+  | { readonly kind: 'notWritten'; readonly code: NotWrittenCode; readonly detail: string };
 
 /**
  * Why nobody knows whether a message is safe: its connection broke, too few replicas had it in time, or nothing was
@@ -51,6 +56,8 @@ export type UnknownReason = 'connectionLost' | 'tooFewReplicas' | 'timedOut';
 
 type Pending = WriteRequest & {
   readonly settle: (attempt: WriteAttempt) => void;
+  deadlineMs: number;
+  mayBeWritten: boolean;
   entryId: string;
   /** How often the master refused it for want of slaves. */
   refusals: number;
@@ -66,6 +73,7 @@ export class WriteChannel {
   /** On the master; waiting for enough replicas. */
   #written: Pending[] = [];
   #connection: Connection | null = null;
+  readonly #memory = new MemoryGauge();
   /** Since when every write was refused for want of slaves; null while the master takes writes. */
   #shortSinceMs: number | null = null;
   #lastShortMs = 0;
@@ -94,12 +102,33 @@ export class WriteChannel {
   /** Never rejects. Settles at the latest a WAIT round and the grace time after the deadline. */
   write(request: WriteRequest): Promise<WriteAttempt> {
     if (this.#state !== 'open') {
-      return Promise.resolve({ kind: 'notWritten', mayHelp: true, detail: 'the connection was closed' });
+      return Promise.resolve({
+        kind: 'notWritten',
+        code: 'brokerUnreachable',
+        detail: 'the connection was closed',
+      });
     }
-    return new Promise((settle) => {
-      this.#queue.push({ ...request, settle, entryId: '', refusals: 0 });
+    const { command, words, bytes, call } = request;
+    const { deadlineMs, signal } = call;
+    let forget: (() => void) | undefined;
+    const attempt = new Promise<WriteAttempt>((settle) => {
+      const write = {
+        command,
+        words,
+        bytes,
+        call,
+        settle,
+        deadlineMs,
+        mayBeWritten: false,
+        entryId: '',
+        refusals: 0,
+      };
+      this.#queue.push(write);
       this.#wake?.();
+      this.#wake = null;
+      forget = signal && onAbort(signal, () => withdraw(write));
     });
+    return forget === undefined ? attempt : attempt.finally(forget);
   }
 
   /** Takes no more writes and closes once those that it has are settled. */
@@ -125,7 +154,11 @@ export class WriteChannel {
       name: `pollux-producer-${group}`,
     });
     if (opened.kind === 'failed') {
-      this.#fail('connectionLost', opened.detail);
+      this.#fail(
+        'connectionLost',
+        opened.detail,
+        opened.reply === null ? 'brokerUnreachable' : 'notPermitted',
+      );
       return;
     }
     if (this.#state === 'closed') {
@@ -152,6 +185,13 @@ export class WriteChannel {
   }
 
   async #round(connection: Connection): Promise<void> {
+    this.#dropExpired();
+    if (this.#queue.length > 0 && !this.#memory.covers(this.#callAt(0).bytes, performance.now())) {
+      const read = this.#readMemory(connection);
+      // A server without a limit is only watched for getting one, which costs no round trip.
+      if (this.#memory.mayHaveLimit) await this.#answerWithin(0, read);
+      this.#dropExpired();
+    }
     const batch = this.#takeBatch();
     if (batch.length + this.#written.length === 0) return;
     const nowMs = performance.now();
@@ -164,36 +204,68 @@ export class WriteChannel {
     const waitMs = Math.max(1, Math.min(roundMs, Math.ceil(latestMs - nowMs)));
     const session = connection.sessions();
     const pipeline = connection.redis.pipeline();
-    for (const { key, fields } of batch) pipeline.call('XADD', key, '*', ...fields);
+    for (const write of batch) {
+      pipeline.call(write.command, write.words);
+      write.mayBeWritten = true;
+    }
     pipeline.call('WAIT', this.terms.waitCount, waitMs);
     // From here on the batch may be on the master, whatever becomes of the replies.
     this.#written.push(...batch);
-    const timer = setTimeout(() => {
-      this.#fail('timedOut', `no answer within ${waitMs + SDK_LIMITS.answerGraceMs} ms`);
-    }, waitMs + SDK_LIMITS.answerGraceMs);
-    let replies: readonly Reply[];
-    try {
-      replies = (await pipeline.exec()) ?? [];
-    } catch (error) {
-      replies = [];
-      this.#fail('connectionLost', messageOf(error));
-    } finally {
-      clearTimeout(timer);
-    }
+    const replies = (await this.#answerWithin(waitMs, pipeline.exec())) ?? [];
     if (connection.sessions() !== session) this.#fail('connectionLost', 'the connection changed');
     this.#takeReplies(batch, replies);
   }
 
-  #takeBatch(): readonly Pending[] {
-    this.#dropExpired();
-    let bytes = 0;
-    let count = 0;
-    for (const write of this.#queue) {
-      bytes += write.bytes;
-      if (count >= SDK_LIMITS.messagesPerBatch || (count > 0 && bytes > SDK_LIMITS.bytesPerBatch)) break;
-      count += 1;
+  /** Closes the channel if the answer fails, or takes more than the grace time beyond `blockMs`. */
+  async #answerWithin<Answer>(blockMs: number, answer: Promise<Answer>): Promise<Answer | null> {
+    const limitMs = blockMs + SDK_LIMITS.answerGraceMs;
+    const timer = setTimeout(() => this.#fail('timedOut', `no answer within ${limitMs} ms`), limitMs);
+    try {
+      return await answer;
+    } catch (error) {
+      this.#fail('connectionLost', messageOf(error));
+      return null;
+    } finally {
+      clearTimeout(timer);
     }
-    return this.#queue.splice(0, count);
+  }
+
+  /** Whatever keeps a server from answering INFO shows again at the write, or is no reason to refuse that. */
+  async #readMemory({ redis }: Connection): Promise<void> {
+    this.#memory.read(await redis.info('memory').catch(() => ''), performance.now());
+  }
+
+  /** Where the writes of one call end in the queue, and their size. */
+  #callAt(start: number): { readonly end: number; readonly bytes: number } {
+    const call = this.#queue[start]?.call;
+    let end = start;
+    let bytes = 0;
+    for (; end < this.#queue.length && this.#queue[end]?.call === call; end += 1)
+      bytes += this.#queue[end]?.bytes ?? 0;
+    return { end, bytes };
+  }
+
+  /** Takes whole calls from the queue, and refuses those at its head for which the server has no room. */
+  #takeBatch(): readonly Pending[] {
+    const nowMs = performance.now();
+    let [first, end, bytes] = [0, 0, 0];
+    while (end < this.#queue.length) {
+      const next = this.#callAt(end);
+      const isBeyond =
+        next.end - first > SDK_LIMITS.messagesPerBatch ||
+        bytes + next.bytes > SDK_LIMITS.bytesPerBatch ||
+        (this.#memory.mayHaveLimit && !this.#memory.covers(next.bytes, nowMs));
+      if (isBeyond && end > first) break;
+      end = next.end;
+      if (this.#memory.fits(next.bytes)) {
+        this.#memory.add(next.bytes);
+        bytes += next.bytes;
+      } else first = end;
+    }
+    const taken = this.#queue.splice(0, end);
+    for (const { settle } of taken.splice(0, first))
+      settle({ kind: 'notWritten', code: 'brokerFull', detail: this.#memory.describe() });
+    return taken;
   }
 
   /** A write that waited out its deadline behind slow ones is not sent any more: its caller has given up. */
@@ -203,7 +275,7 @@ export class WriteChannel {
     if (expired.length === 0) return;
     this.#queue = this.#queue.filter((write) => write.deadlineMs > nowMs);
     for (const { settle } of expired)
-      settle({ kind: 'notWritten', mayHelp: true, detail: 'its time was over before its turn' });
+      settle({ kind: 'notWritten', code: 'brokerUnreachable', detail: 'its time was over before its turn' });
   }
 
   /** XADD replies in order, then the count of replicas. Nothing of a closed channel is looked at any more. */
@@ -228,12 +300,15 @@ export class WriteChannel {
       }
       // The server answered with an error: this write did not happen.
       refused.add(write);
+      write.mayBeWritten = false;
       if (failure === 'short') {
         short.push(write);
         continue;
       }
-      write.settle({ kind: 'notWritten', mayHelp: failure !== 'rejected', detail: messageOf(error) });
-      if (failure !== 'rejected') deposed = messageOf(error);
+      const detail = messageOf(error);
+      const code = failure === 'rejected' ? 'brokerRefused' : codeOf(detail);
+      write.settle({ kind: 'notWritten', code, detail });
+      if (code !== 'brokerRefused' && code !== 'brokerFull') deposed = detail;
     }
     this.#written = this.#written.filter((one) => !refused.has(one));
     this.#queue.unshift(...short);
@@ -278,13 +353,13 @@ export class WriteChannel {
       const again = replicas >= this.terms.waitCount && write.refusals <= SDK_LIMITS.retriesAtOnce;
       if (again && write.deadlineMs > nowMs) continue;
       settled.add(write);
-      write.settle({ kind: 'notWritten', mayHelp: true, detail });
+      write.settle({ kind: 'notWritten', code: 'brokerUnreachable', detail });
     }
     this.#queue = this.#queue.filter((write) => !settled.has(write));
     return nowMs - this.#shortSinceMs > SDK_LIMITS.shortForMs ? detail : null;
   }
 
-  #fail(reason: UnknownReason, detail: string): void {
+  #fail(reason: UnknownReason, detail: string, code: NotWrittenCode = 'brokerUnreachable'): void {
     if (this.#state === 'closed') return;
     this.#state = 'closed';
     const written = this.#written;
@@ -294,7 +369,23 @@ export class WriteChannel {
     this.#connection?.close();
     this.#wake?.();
     for (const write of written) write.settle({ kind: 'unknown', reason, detail });
-    for (const { settle } of queue) settle({ kind: 'notWritten', mayHelp: true, detail });
+    for (const { settle } of queue) settle({ kind: 'notWritten', code, detail });
     this.#settings.onClose(detail);
   }
+}
+
+function codeOf(reply: string): NotWrittenCode {
+  if (reply.startsWith('OOM')) return 'brokerFull';
+  return isDenial(reply) ? 'notPermitted' : 'brokerUnreachable';
+}
+
+/** Its caller has given up. With its deadline over, the write is neither sent nor waited for again. */
+function withdraw(write: Pending): void {
+  const detail = 'the send was aborted';
+  write.deadlineMs = 0;
+  write.settle(
+    write.mayBeWritten
+      ? { kind: 'unknown', reason: 'timedOut', detail }
+      : { kind: 'notWritten', code: 'brokerUnreachable', detail },
+  );
 }

@@ -4,6 +4,7 @@ import { once } from 'node:events';
 import { createServer, type IncomingMessage, type ServerResponse } from 'node:http';
 import type { AllocationAnswer } from '../../src/contract/allocation.ts';
 import type { RouteAnswer, RouteGroup } from '../../src/contract/routes.ts';
+import type { SessionOrders, SessionReport } from '../../src/core/streams/session-messages.ts';
 
 export type FakeAnswer =
   | { readonly kind: 'json'; readonly status: number; readonly value: unknown }
@@ -12,7 +13,7 @@ export type FakeAnswer =
 
 export type FakeNode = {
   readonly url: string;
-  /** Method, path with query, and body of every request so far. */
+  /** Method, path with query, and body of every request so far, but for the reports of sessions. */
   readonly requests: {
     readonly method: string;
     readonly url: URL;
@@ -22,6 +23,9 @@ export type FakeNode = {
   answerWith(
     answer: (request: { readonly method: string; readonly url: URL; readonly body: string }) => FakeAnswer,
   ): void;
+  readonly reports: SessionReport[];
+  /** Until this is called, the node is one of a release without sessions. */
+  ordersWith(answer: (report: SessionReport) => FakeAnswer): void;
   stop(): Promise<void>;
 };
 
@@ -34,6 +38,17 @@ export async function startFakeNode(
 ): Promise<FakeNode> {
   let current: Parameters<FakeNode['answerWith']>[0] = answer;
   const requests: FakeNode['requests'] = [];
+  const reports: SessionReport[] = [];
+  let orders: Parameters<FakeNode['ordersWith']>[0] = () => refusal('unknownPath');
+  const answerTo = (request: FakeNode['requests'][number]): FakeAnswer => {
+    if (request.url.pathname !== '/v1/sessions') {
+      requests.push(request);
+      return current(request);
+    }
+    const report: SessionReport = JSON.parse(request.body);
+    reports.push(report);
+    return orders(report);
+  };
   const handle = async (request: IncomingMessage, response: ServerResponse): Promise<void> => {
     let body = '';
     for await (const chunk of request) body += String(chunk);
@@ -43,13 +58,18 @@ export async function startFakeNode(
       body,
       authorization: request.headers.authorization,
     };
-    requests.push(received);
-    const given = current(received);
+    const given = answerTo(received);
     if (given.kind === 'silence') return;
     response.writeHead(given.kind === 'json' ? given.status : 200, { 'content-type': 'application/json' });
     response.end(given.kind === 'json' ? JSON.stringify(given.value) : given.text);
   };
-  const server = createServer((request, response) => void handle(request, response));
+  const server = createServer(
+    (request, response) =>
+      void handle(request, response).catch((error) => {
+        // A client may cancel a request half-way.
+        if (request.complete) throw error;
+      }),
+  );
   server.listen(0, '127.0.0.1');
   await once(server, 'listening');
   const address = server.address();
@@ -59,6 +79,10 @@ export async function startFakeNode(
     requests,
     answerWith: (next) => {
       current = next;
+    },
+    reports,
+    ordersWith: (next) => {
+      orders = next;
     },
     stop: async () => {
       server.closeAllConnections();
@@ -130,3 +154,12 @@ export function allocationTo(member: string, index: number, groups: readonly Rou
     unowned: [],
   };
 }
+
+export const producerOrders = (changes: Partial<SessionOrders> = {}): SessionOrders => ({
+  orders: '1',
+  consumer: null,
+  routesIndex: 1,
+  problems: [],
+  wallMs: Date.now(),
+  ...changes,
+});

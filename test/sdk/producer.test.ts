@@ -56,6 +56,7 @@ function producer(options: Partial<ProducerOptions> = {}): Producer {
     idc: 'idc-a',
     sendTimeoutMs: 5_000,
     waitRoundMs: 100,
+    onEvent: () => undefined,
     ...options,
   });
   return keep(made, (started) => started.close(0));

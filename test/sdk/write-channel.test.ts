@@ -42,7 +42,12 @@ describe('a master without its slaves', () => {
   afterEach(() => mock.restoreAll());
   const refusedBy = async (channel: WriteChannel): Promise<void> => {
     const deadlineMs = performance.now() + 10_000;
-    const attempt = await channel.write({ key: 's', fields: ['body', 'b'], bytes: 5, deadlineMs });
+    const attempt = await channel.write({
+      command: 'XADD',
+      words: ['s', '*', 'body', 'b'],
+      bytes: 5,
+      call: { deadlineMs },
+    });
     assert.equal(attempt.kind, 'notWritten', JSON.stringify(attempt));
   };
 

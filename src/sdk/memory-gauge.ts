@@ -1,0 +1,53 @@
+/**
+ * Keeps one connection's writes away from a server's `maxmemory`. At that limit Redis evicts whole Streams, or refuses the
+ * commands of consumers, who alone can make room. Other producers write too, so a reading of INFO is good only for a moment
+ * and for a small share of the free memory.
+ */
+import { SDK_LIMITS } from './limits.ts';
+
+const { fullShare, sharePerReading, bytesPerReading, readingMs, copiesOfWrite } = SDK_LIMITS.memory;
+
+const megabytes = (bytes: number): string => (bytes / 2 ** 20).toFixed(1);
+
+export class MemoryGauge {
+  #readAtMs = Number.NEGATIVE_INFINITY;
+  #usedBytes = 0;
+  /** 0 before the first reading. */
+  #limitBytes = 0;
+  #writtenBytes = 0;
+
+  get mayHaveLimit(): boolean {
+    return this.#limitBytes !== Number.POSITIVE_INFINITY;
+  }
+
+  /** Takes the answer to INFO MEMORY. A server that does not tell counts as one without a limit. */
+  read(info: string, nowMs: number): void {
+    const field = (name: string): number => Number(new RegExp(`^${name}:(\\d+)`, 'm').exec(info)?.[1] ?? 0);
+    this.#usedBytes = field('used_memory') - field('mem_not_counted_for_evict');
+    this.#limitBytes = field('maxmemory') || Number.POSITIVE_INFINITY;
+    this.#readAtMs = nowMs;
+    this.#writtenBytes = 0;
+  }
+
+  /** Whether the last reading is good for so many more bytes. */
+  covers(bytes: number, nowMs: number): boolean {
+    const shareBytes = Math.min((this.#limitBytes - this.#usedBytes) * sharePerReading, bytesPerReading);
+    return nowMs - this.#readAtMs < readingMs && this.#writtenBytes + bytes <= shareBytes && this.fits(bytes);
+  }
+
+  fits(bytes: number): boolean {
+    const newBytes = this.#writtenBytes + bytes;
+    return (
+      this.#usedBytes + newBytes <= this.#limitBytes * fullShare &&
+      this.#usedBytes + newBytes * copiesOfWrite <= this.#limitBytes
+    );
+  }
+
+  add(bytes: number): void {
+    this.#writtenBytes += bytes;
+  }
+
+  describe(): string {
+    return `it uses ${megabytes(this.#usedBytes)} of ${megabytes(this.#limitBytes)} MiB, and producers leave ${100 - fullShare * 100}% free`;
+  }
+}

@@ -1,0 +1,65 @@
+/** A producer's session. It runs in the background; only the first delayed message waits for it. */
+import type { Refusal } from '../core/primitives/refusal.ts';
+import { REPORT_LIMITS } from '../core/streams/session-messages.ts';
+import { pause, SDK_LIMITS } from './limits.ts';
+import { PASSING_REFUSALS } from './node-http.ts';
+import type { RouteClient } from './route-client.ts';
+import type { SdkListener } from './sdk-event.ts';
+import { type Meter, Session } from './session.ts';
+import { systemTier, systemTime } from './system-ports.ts';
+
+const NOT_UPGRADED: Refusal = {
+  code: 'upgradeUnfinished',
+  message:
+    'This tier would never deliver a delayed message. Upgrade its nodes, then run `pollux upgrade finish`.',
+};
+
+const unconfirmed = (why: string): string =>
+  `The tier has not confirmed that it delivers delayed messages. ${why}`;
+
+export class ProducerSession {
+  readonly meter: Meter;
+  /** Null once the tier has taken a report: sessions and delayed delivery come with the same feature level. */
+  delayRefusal: Refusal | null = { code: 'noLeader', message: unconfirmed('No node has answered yet.') };
+  readonly #session: Session;
+  readonly #topics = new Set<string>();
+
+  constructor(application: string, nodes: readonly string[], routes: RouteClient, onEvent: SdkListener) {
+    const onProblem = ({ code, message }: Refusal): void =>
+      onEvent({ type: 'problem', code, detail: message });
+    const presence = { isBackground: true };
+    this.#session = new Session(
+      {
+        application,
+        idc: routes.idc.ok ? routes.idc.value : null,
+        describe: () => ({ topics: [...this.#topics], consumer: null }),
+        onProblem,
+        onOrders: () => {
+          this.delayRefusal = null;
+        },
+        onNoSessions: () => {
+          this.delayRefusal = NOT_UPGRADED;
+        },
+        onRefusal: (refusal) => {
+          this.delayRefusal &&= { code: refusal.code, message: unconfirmed(refusal.message) };
+          if (!PASSING_REFUSALS.has(refusal.code)) onProblem(refusal);
+        },
+      },
+      { time: systemTime(presence), tier: systemTier(nodes, routes, presence) },
+    );
+    this.meter = this.#session.meter;
+  }
+
+  /** The session begins with the first topic that has a route. */
+  use(topic: string): void {
+    if (this.#topics.size < REPORT_LIMITS.topics) this.#topics.add(topic);
+    this.#session.start();
+  }
+
+  async leave(): Promise<void> {
+    // Nothing else may be left to keep the process alive while its application awaits this.
+    const left = new AbortController();
+    void this.#session.leave().then(() => left.abort());
+    await pause(SDK_LIMITS.leaveMs, left.signal);
+  }
+}

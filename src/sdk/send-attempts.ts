@@ -1,0 +1,252 @@
+/**
+ * Takes checked messages to their queues: a route, a write, and further attempts where they may help.
+ *
+ * Invariant: once an attempt may have written a message, no later refusal makes its outcome `refused`.
+ */
+import type { RouteAnswer } from '../contract/routes.ts';
+import { nameSchema } from '../contract/scalars.ts';
+import { type RefusalCode, type Result, refused } from '../core/primitives/refusal.ts';
+import { delayedKey, SCHEDULE_SCRIPT } from '../core/streams/delayed.ts';
+import { streamKey } from '../core/streams/keys.ts';
+import { type ChannelPoolSettings, GroupChannels } from './group-channels.ts';
+import { backoffMs, SDK_LIMITS } from './limits.ts';
+import { PASSING_REFUSALS } from './node-http.ts';
+import { type CheckedMessage, wrongInput } from './producer-input.ts';
+import type { ProducerSession } from './producer-session.ts';
+import { chooseQueue, type QueueChoice } from './queue-choice.ts';
+import type { RouteClient } from './route-client.ts';
+import { RouteNews } from './route-news.ts';
+import { unlessAborted } from './signals.ts';
+import type { UnknownReason, WriteAttempt, WriteChannel } from './write-channel.ts';
+
+/** How a send ended. Switch over `kind`; only `acknowledged` is a promise. */
+export type SendOutcome =
+  /** Held by as many replicas as the group's policy asks for. `id` is the message id, `entryId` that in the Stream. */
+  | {
+      readonly kind: 'acknowledged';
+      readonly id: string;
+      readonly group: string;
+      readonly queue: number;
+      readonly epoch: number;
+      /** Empty for a delayed message, which is not in its Stream yet. */
+      readonly entryId: string;
+    }
+  /** It may have been written, at least once; read back, or send again under the same id. */
+  | { readonly kind: 'unknown'; readonly id: string; readonly reason: UnknownReason; readonly detail: string }
+  /** It was certainly not written. */
+  | {
+      readonly kind: 'refused';
+      readonly id: string;
+      readonly code: RefusalCode | 'closed' | 'aborted';
+      readonly message: string;
+      /** Path of the wrong input, such as `body.cents`; in a batch `3.body.cents`. */
+      readonly field?: string;
+      readonly expected?: string;
+    };
+
+export type SendRefusal = Omit<Extract<SendOutcome, { kind: 'refused' }>, 'kind' | 'id'>;
+
+export const CLOSED: SendRefusal = { code: 'closed', message: 'The producer was closed.' };
+export const ABORTED: SendRefusal = {
+  code: 'aborted',
+  message: 'The send was aborted before it was written.',
+};
+
+/** One message on its way. */
+export type Send = {
+  readonly id: string;
+  readonly message: CheckedMessage;
+  /** Of its attempts so far. */
+  outcome: SendOutcome | null;
+  next: 'afterPause' | 'elsewhere' | 'never';
+};
+
+/** One call of `send` or `sendBatch`. */
+export type Call = {
+  readonly topic: string;
+  readonly sends: readonly Send[];
+  /** Chooses the queue of its messages without a key. */
+  readonly turn: number;
+  readonly deadlineMs: number;
+  readonly signal: AbortSignal | undefined;
+  /** The broker groups that had no room since the last pause, each with the reason. */
+  full: Map<string, string> | null;
+};
+
+type Settings = ChannelPoolSettings & {
+  readonly retryUnknown: boolean;
+  readonly routePollMs: number;
+  readonly closing: AbortSignal;
+};
+
+function refuse(send: Send, refusal: SendRefusal, mayPass = PASSING_REFUSALS.has(refusal.code)): void {
+  if (send.outcome?.kind !== 'unknown') send.outcome = { kind: 'refused', id: send.id, ...refusal };
+  send.next = mayPass ? 'afterPause' : 'never';
+}
+
+export class SendAttempts {
+  readonly #routes: RouteClient;
+  readonly #session: ProducerSession;
+  readonly #settings: Settings;
+  readonly #channels: GroupChannels;
+  readonly #news: RouteNews;
+  readonly #topicsInUse = new Set<string>();
+
+  constructor(routes: RouteClient, session: ProducerSession, settings: Settings) {
+    this.#routes = routes;
+    this.#session = session;
+    this.#settings = settings;
+    this.#channels = new GroupChannels(settings);
+    this.#news = new RouteNews(routes, (route) => this.#learn(route), settings.closing);
+    const poll = setInterval(() => this.#pollRoutes(), settings.routePollMs).unref();
+    settings.closing.addEventListener('abort', () => {
+      clearInterval(poll);
+      this.#channels.close();
+    });
+  }
+
+  /** Gives every message of the call its outcome. Never rejects. */
+  async run(call: Call): Promise<void> {
+    const { topic, signal } = call;
+    const { closing } = this.#settings;
+    const isOver = (): boolean => closing.aborted || signal?.aborted === true;
+    if (this.#topicsInUse.size < SDK_LIMITS.topicsPerClient) this.#topicsInUse.add(topic);
+    let open = call.sends;
+    let failed: RouteAnswer | null = null;
+    for (let attempt = 1; attempt <= SDK_LIMITS.attemptsPerSend && !isOver(); attempt += 1) {
+      const known = this.#routes.known(topic);
+      const route: Result<RouteAnswer> | null =
+        known !== null && known !== failed
+          ? { ok: true, value: known }
+          : await unlessAborted(this.#freshRoute(topic, known), [closing, signal]);
+      if (route === null || isOver()) break;
+      if (route.ok) await this.#news.during(topic, this.#attempt(call, open, route.value));
+      else for (const send of open) refuse(send, route.refusal);
+      open = open.filter(({ next }) => next !== 'never');
+      if (open.length === 0) return;
+      if (open.every(({ next }) => next === 'elsewhere')) continue;
+      if (route.ok) failed = route.value;
+      call.full = null;
+      const pauseMs = backoffMs(attempt);
+      if (isOver() || performance.now() + pauseMs >= call.deadlineMs) break;
+      await unlessAborted(this.#news.pause(topic, pauseMs), [signal]);
+    }
+    for (const send of open) {
+      if (signal?.aborted === true) refuse(send, ABORTED);
+      else if (send.outcome === null) refuse(send, CLOSED);
+    }
+  }
+
+  /** The messages for one broker group go over one connection, so they share a WAIT. */
+  #attempt(call: Call, sends: readonly Send[], route: RouteAnswer): Promise<unknown> {
+    const obstacle = sends.some(({ message }) => message.delayMs > 0) ? this.#session.delayRefusal : null;
+    const channels: WriteChannel[] = [];
+    const writes: Promise<void>[] = [];
+    for (const send of sends) {
+      const choice =
+        obstacle === null ? this.#choose(call, send, route) : refused(obstacle.code, obstacle.message);
+      if (!choice.ok) {
+        refuse(send, choice.refusal);
+        continue;
+      }
+      const { group, queue } = choice.value;
+      const shared = channels.find(({ terms }) => terms.group === group.group);
+      const channel = shared ?? this.#channels.channelFor(route.revision.incarnation, group, queue);
+      if (shared === undefined) channels.push(channel);
+      writes.push(this.#write(call, send, channel, queue));
+    }
+    return (writes.length === 1 && writes[0]) || Promise.all(writes);
+  }
+
+  #choose({ turn, full }: Call, { message: { key } }: Send, route: RouteAnswer): Result<QueueChoice> {
+    const failed = this.#channels.recentlyFailed();
+    if (full === null) return chooseQueue({ route, key, turn, avoided: failed });
+    for (const avoided of [new Set([...failed, ...full.keys()]), new Set(full.keys())]) {
+      const choice = chooseQueue({ route, key, turn, avoided });
+      if (!choice.ok || !full.has(choice.value.group.group)) return choice;
+    }
+    const advice = '`pollux backlog` shows who holds messages back; let them catch up, or raise `maxmemory`.';
+    return refused('brokerFull', [...full.values(), advice].join(' '));
+  }
+
+  #write(call: Call, send: Send, channel: WriteChannel, queue: number): Promise<void> {
+    const { cluster } = this.#routes;
+    const { encoded, delayMs } = send.message;
+    const stream = streamKey(cluster, call.topic, queue);
+    const write = channel.write({
+      command: delayMs > 0 ? 'EVAL' : 'XADD',
+      words:
+        delayMs > 0
+          ? [SCHEDULE_SCRIPT, '1', delayedKey(cluster), String(delayMs), stream, ...encoded.fields]
+          : [stream, '*', ...encoded.fields],
+      bytes: encoded.bytes,
+      call,
+    });
+    const { group, epoch } = channel.terms;
+    return write.then((attempt) => {
+      if (attempt.kind !== 'acknowledged') return this.#judge(call, send, group, attempt);
+      send.outcome = { kind: 'acknowledged', id: send.id, group, queue, epoch, entryId: attempt.entryId };
+      send.next = 'never';
+    });
+  }
+
+  #judge(
+    call: Call,
+    send: Send,
+    group: string,
+    attempt: Exclude<WriteAttempt, { kind: 'acknowledged' }>,
+  ): void {
+    const { id } = send;
+    const { detail } = attempt;
+    if (attempt.kind === 'unknown') {
+      send.outcome = { kind: 'unknown', id, reason: attempt.reason, detail };
+      send.next = this.#settings.retryUnknown ? 'afterPause' : 'never';
+    } else if (attempt.code === 'brokerFull') {
+      const message = `The master of broker group ${group} has no room: ${detail}.`;
+      refuse(send, { code: 'brokerFull', message });
+      send.next = 'elsewhere';
+      call.full = (call.full ?? new Map()).set(group, message);
+      this.#channels.avoid(group);
+      return;
+    } else {
+      // A deposed master denies its users too, so a denial is believed only when the time is over.
+      const message =
+        attempt.code === 'notPermitted'
+          ? `${detail} Check \`password\`, and \`pollux group show ${group}\`.`
+          : detail;
+      refuse(send, { code: attempt.code, message }, attempt.code !== 'brokerRefused');
+    }
+    if (send.next === 'never' || call.signal?.aborted === true) return;
+    this.#session.meter.count('retried');
+    this.#settings.onEvent({ type: 'sendRetried', id, group, detail });
+  }
+
+  async #freshRoute(topic: string, known: RouteAnswer | null): Promise<Result<RouteAnswer>> {
+    const name = nameSchema.safeParse(topic);
+    if (!name.success) return wrongInput('topic', topic, name.error.issues[0]?.message ?? 'a name');
+    const route = await this.#routes.refresh(topic);
+    if (!route.ok) {
+      this.#settings.onEvent({
+        type: 'nodesRefused',
+        code: route.refusal.code,
+        detail: route.refusal.message,
+      });
+      return route;
+    }
+    this.#session.use(topic);
+    const { index } = route.value.revision;
+    if (known?.revision.index !== index) this.#settings.onEvent({ type: 'routeChanged', topic, index });
+    return route;
+  }
+
+  #learn(route: RouteAnswer): void {
+    this.#settings.onEvent({ type: 'routeChanged', topic: route.topic, index: route.revision.index });
+    this.#channels.learn(route);
+  }
+
+  #pollRoutes(): void {
+    for (const topic of this.#topicsInUse)
+      if (this.#routes.known(topic) !== null) void this.#routes.refresh(topic);
+    this.#topicsInUse.clear();
+  }
+}
