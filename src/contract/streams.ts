@@ -1,4 +1,133 @@
 /** What Streams hold: backlogs and dead letters. */
-import type { EndpointShape } from './endpoint-shapes.ts';
+import { z } from 'zod';
+import { DEAD_LETTERS_PER_REQUEST } from '../core/streams/dead-letters.ts';
+import { type EndpointShape, none, read, remove, write } from './endpoint-shapes.ts';
+import {
+  brokerNameSchema,
+  clusterQuerySchema,
+  countSchema,
+  countText,
+  knownNameSchema,
+  millisecondsSchema,
+  nameSchema,
+  wallMsSchema,
+} from './scalars.ts';
 
-export const streamEndpoints = {} as const satisfies Record<string, EndpointShape>;
+const pageShape = {
+  next: z.string().nullable().meta({ description: 'the `after` of the next page; null on the last one' }),
+  problems: z
+    .array(z.object({ code: z.string(), message: z.string() }))
+    .meta({ description: 'why broker groups are missing from this answer' }),
+};
+
+const consumerBacklogSchema = z.object({
+  consumerGroup: knownNameSchema,
+  owner: z.string().nullable().meta({ description: 'null for a group that nobody has declared' }),
+  unread: countSchema,
+  isEstimate: z.boolean().meta({ description: '`unread` was too large to count in time' }),
+  pending: countSchema.meta({ description: 'read, and not yet acknowledged' }),
+  oldestAgeMs: millisecondsSchema.nullable().meta({ description: 'of its oldest unacknowledged message' }),
+  deadLetters: countSchema,
+  holdsRetention: z.boolean().meta({ description: 'that message is old enough to be trimmed' }),
+  readers: z
+    .array(z.object({ session: z.string(), member: z.string(), renewal: z.string() }))
+    .meta({
+      description: 'who has claimed queues, and not released them; `renewal` changes while that member lives',
+    }),
+});
+
+const backlogSchema = z.object({
+  topic: knownNameSchema,
+  group: knownNameSchema,
+  messages: countSchema,
+  bytes: countSchema,
+  dropped: countSchema.meta({ description: 'unacknowledged messages that a retention limit has removed' }),
+  consumerGroups: z.array(consumerBacklogSchema),
+});
+
+const idExpected = 'the id of a dead letter, such as orders-a:1767225600000-0';
+const deadLetterIdSchema = z
+  .string({ error: idExpected })
+  .regex(/^[\w%|.:@+=-]{1,255}:(?:0|[1-9]\d{0,18})-(?:0|[1-9]\d{0,18})$/, { error: idExpected })
+  .meta({ description: idExpected });
+
+const deadLetterSchema = z.object({
+  id: z.string(),
+  deadWallMs: wallMsSchema,
+  queue: countSchema,
+  attempts: countSchema,
+  reason: z.string(),
+  member: z.string(),
+  messageId: z.string(),
+  key: z.string().nullable(),
+  properties: z.string().nullable().meta({ description: 'as stored: a JSON object' }),
+  bodyBytes: countSchema,
+  bodyBase64: z.string(),
+});
+
+export type BacklogAnswer = z.infer<typeof backlogSchema>;
+export type DeadLetterAnswer = z.infer<typeof deadLetterSchema>;
+
+/** Any program may make a group on a Stream, with more characters than a declared name has. */
+const subscriptionSchema = z.strictObject({ topic: nameSchema, consumerGroup: brokerNameSchema });
+const ofSubscription = { parameters: subscriptionSchema, query: clusterQuerySchema } as const;
+
+const settling = {
+  ...write,
+  ...ofSubscription,
+  body: z.strictObject({ ids: z.array(deadLetterIdSchema).min(1).max(DEAD_LETTERS_PER_REQUEST) }),
+  answer: z.object({ count: countSchema }),
+} as const;
+
+export const streamEndpoints = {
+  backlogList: {
+    ...read,
+    path: '/v1/backlogs',
+    summary: 'What each topic holds on each broker group, and what its consumer groups have not acknowledged',
+    parameters: none,
+    query: clusterQuerySchema.extend({
+      topic: nameSchema.optional(),
+      consumerGroup: brokerNameSchema.optional(),
+      after: nameSchema.optional(),
+    }),
+    answer: z.object({ backlogs: z.array(backlogSchema), ...pageShape }),
+  },
+  backlogForget: {
+    ...remove,
+    ...ofSubscription,
+    path: '/v1/backlogs/:topic/:consumerGroup',
+    summary: 'Take an abandoned consumer group off the Streams of a topic, so that it holds no message back',
+    answer: z.object({ queues: countSchema }),
+  },
+  deadLetterList: {
+    ...read,
+    needsToken: true,
+    path: '/v1/dead-letters/:topic/:consumerGroup',
+    summary: 'What a consumer group has put aside, oldest first; long fields are cut',
+    parameters: subscriptionSchema,
+    query: clusterQuerySchema.extend({
+      after: deadLetterIdSchema.optional(),
+      limit: countText(1, DEAD_LETTERS_PER_REQUEST).default(50),
+    }),
+    answer: z.object({ deadLetters: z.array(deadLetterSchema), total: countSchema, ...pageShape }),
+  },
+  deadLetterGet: {
+    ...read,
+    needsToken: true,
+    path: '/v1/dead-letters/:topic/:consumerGroup/messages/:id',
+    summary: 'One dead letter in full',
+    parameters: subscriptionSchema.extend({ id: deadLetterIdSchema }),
+    query: clusterQuerySchema,
+    answer: deadLetterSchema,
+  },
+  deadLetterResend: {
+    ...settling,
+    path: '/v1/dead-letters/:topic/:consumerGroup/resend',
+    summary: 'Move dead letters to the end of their queues, for this consumer group only',
+  },
+  deadLetterDrop: {
+    ...settling,
+    path: '/v1/dead-letters/:topic/:consumerGroup/drop',
+    summary: 'Delete dead letters for good',
+  },
+} as const satisfies Record<string, EndpointShape>;

@@ -10,6 +10,7 @@ import type { Committed } from '../contract/scalars.ts';
 import type { RocketmqAccessAnswer } from '../contract/status.ts';
 import type { SentinelPort } from '../core/adoption/sentinel-port.ts';
 import type { ClientRequest, ReplyValue } from '../core/context/requests.ts';
+import type { StreamsPort } from '../core/context/streams-port.ts';
 import type { NodeFace } from '../core/node/face.ts';
 import type { NodeAlert, NodeFinding } from '../core/node/node-health.ts';
 import type { ClockPort, TimerPort } from '../core/node/ports.ts';
@@ -48,6 +49,8 @@ export type HttpListenerPorts = {
   readonly sealPassword: ((group: GroupKey, password: string) => SealedPassword) | null;
   /** Asks real Sentinels, whose groups can be adopted. */
   readonly sentinels: SentinelPort;
+  /** Missing on a node without settings for Redis. */
+  readonly streams?: StreamsPort | undefined;
   /** IDC of a client's IP address by the node's table of ranges; null where none fits. */
   readonly idcOfAddress: (address: string) => SiteName | null;
   /** Encrypts a text under the steering secret; missing on a node without one. */

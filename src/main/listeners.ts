@@ -11,9 +11,11 @@ import { collectLessOften } from '../platform/garbage-collection.ts';
 import { createLogThrottle } from '../platform/log-throttle.ts';
 import type { Logger } from '../platform/logger.ts';
 import type { TcpTransport } from '../platform/peers/transport.ts';
+import { openConnection } from '../redis/connections.ts';
 import type { RedisDriverOptions } from '../redis/redis-driver.ts';
 import { sealText } from '../redis/sealed-text.ts';
 import { createSentinelClient } from '../redis/sentinel-client.ts';
+import { createStreamsPort } from '../redis/streams/requests.ts';
 import { sealPassword } from '../redis/users/server-users.ts';
 import { createRocketmqListener, type RocketmqListener } from '../rocketmq/listener/listener.ts';
 import {
@@ -133,6 +135,7 @@ function httpListenerOf(
     rocketmqAccess: guards.rocketmqAccess(),
     nodeFindings: () => runtime.nodeFindings(),
     sealPassword: settings && ((group, password) => sealPassword({ settings, target: { group } }, password)),
+    streams: settings === null ? undefined : createStreamsPort(settings, { face, clock, openConnection }),
     nodeAlerts: ports.alerts.list,
     peers: () => transport.peers(),
     metrics: () => metrics.text(),

@@ -21,7 +21,9 @@ import { openTailArchive } from '../platform/disk-log/tail-archive.ts';
 import { keepLargeHeapTight } from '../platform/garbage-collection.ts';
 import { createLogger, type Logger, type NodeLogger } from '../platform/logger.ts';
 import { type TcpTransport, type TcpTransportOptions, tcpTransport } from '../platform/peers/transport.ts';
+import { openConnection } from '../redis/connections.ts';
 import { createRedisDriver } from '../redis/redis-driver.ts';
+import { startStreamUpkeep } from '../redis/streams/upkeep.ts';
 import { BrokerClient } from '../rocketmq/client/broker-client.ts';
 import { measuredDrivers } from './broker-measures.ts';
 import { type Configuration, ConfigurationError, hostAndPort } from './config.ts';
@@ -179,7 +181,7 @@ async function openNode(
   print(`${self} at ${siteOf(configuration)} listens on ${httpUrl}`);
   guards.announce(print);
   const measuring = measureAlong(runtime, metrics, asking);
-  const backups = scheduleBackups(configuration, parts);
+  const chores = [...scheduleBackups(configuration, parts), ...keepStreams(configuration, parts)];
   const bindTier = (tierId: string): Promise<void> => taking.settled().then(() => log.bindTier(tierId));
   const founding = { ownTierId, autoDeclare: ports.autoDeclare, peers: () => transport.peers() };
   const ties = { ...identity, ...founding, face: runtime.face(), bindTier, candidate, print, isTerminal };
@@ -192,7 +194,7 @@ async function openNode(
       await taking.settled();
       if (gracefully) await handOver(runtime);
       measuring.stop();
-      await closeAll(runtime, [...listeners.all, ...drivers.values(), rocketmq, transport, log, ...backups]);
+      await closeAll(runtime, [...listeners.all, ...drivers.values(), rocketmq, transport, log, ...chores]);
     },
   };
 }
@@ -211,6 +213,16 @@ function scheduleBackups(
     logger,
   };
   return [new BackupSchedule({ ...backups, directory: resolve(directory, backups.directory) }, ports)];
+}
+
+/** Empty on a node without settings for Redis. */
+function keepStreams(
+  configuration: Configuration,
+  { runtime, clock, logger, secret }: Parameters<typeof openListeners>[1],
+): readonly ReturnType<typeof startStreamUpkeep>[] {
+  const settings = redisSettingsOf(configuration, secret);
+  const ports = { face: runtime.face(), clock, logger, timers: systemTimers, openConnection };
+  return settings === null ? [] : [startStreamUpkeep(settings, ports)];
 }
 
 /** How this node reaches brokers, by their kind. */

@@ -45,6 +45,8 @@ export const SAVED_USER_PREFIX = 'pollux-saved:';
 export const isSavedUser = (userName: string): boolean => userName.startsWith(SAVED_USER_PREFIX);
 /** Looks at a server for a moment, beside the session that steers it. */
 export const VISITOR_USER = 'pollux-visitor';
+/** Trims and reads the Streams on a master (`streams/`). */
+export const STREAMS_USER = 'pollux-streams';
 /** With a tier's id, the name of the disabled user that marks its servers. */
 export const TIER_MARK_PREFIX = 'pollux-tier-';
 /** Begins the name of the disabled user that marks a raised `maxclients` (`actions/room.ts`). */
@@ -80,6 +82,8 @@ const isProducerUser = (userName: string): boolean => /^w-\d+$/.test(userName);
 /** Users that replicate from this server or write to it. Deleting them stops acknowledgements. */
 export const isGrant = (userName: string): boolean =>
   isReplicationUser(userName) || isProducerUser(userName) || isReaderUser(userName);
+/** Users that a fence deletes, and that no file may hold. */
+export const endsWithFence = (userName: string): boolean => isGrant(userName) || userName === STREAMS_USER;
 export const isPolluxUser = (userName: string): boolean =>
   userName === KEEPER_USER ||
   userName === PROBE_USER ||
@@ -90,7 +94,7 @@ export const isPolluxUser = (userName: string): boolean =>
   sessionOrderOf(userName) !== null ||
   isSavedUser(userName) ||
   isExporterUser(userName) ||
-  isGrant(userName);
+  endsWithFence(userName);
 
 /** Commands that change who replicates from whom, or that undo a fence. Most of them are in `@admin`. */
 export const DANGEROUS_TO_REPLICATION: readonly string[] = [
@@ -222,6 +226,14 @@ export const writerRules = (password: string): readonly string[] =>
     '+multi',
     '+exec',
     '+discard',
+  );
+
+export const streamsRules = (password: string): readonly string[] =>
+  fresh(
+    password,
+    '~pollux:*',
+    ...['+info', '+time', '+wait', '+eval', '+exists', '+del', '+memory|usage'],
+    ...['+@stream', '+@hash', '+@sortedset'],
   );
 
 /** Valkey's dual-channel replication fetches its snapshot with `SYNC`. */

@@ -37,6 +37,11 @@ export class AnswerReader {
   readonly #lists: { readonly length: number; readonly values: Value[] }[] = [];
   #used = { bytes: 0, values: 0 };
   #error: WholeAnswer['error'] = null;
+  readonly #encoding: 'utf8' | 'latin1';
+
+  constructor(encoding: 'utf8' | 'latin1' = 'utf8') {
+    this.#encoding = encoding;
+  }
 
   take(chunk: Buffer): void {
     this.#unread = this.#unread.length === 0 ? chunk : Buffer.concat([this.#unread, chunk]);
@@ -61,7 +66,7 @@ export class AnswerReader {
     if (text.filled < text.bytes.length) return UNFINISHED;
     this.#text = null;
     if (text.bytes.at(-1) !== LINE_FEED) return NOT_REDIS;
-    return this.#add(text.bytes.toString('utf8', 0, text.filled - LINE_END_BYTES));
+    return this.#add(text.bytes.toString(this.#encoding, 0, text.filled - LINE_END_BYTES));
   }
 
   #readLine(limit: AnswerLimit): Reading | null {

@@ -26,6 +26,8 @@ export type ConnectionSettings = {
   readonly timeoutMs: number;
   /** Which of a name's addresses is tried first; by default the one that worked last. */
   readonly addressIndex?: number | undefined;
+  /** Answers hold data of applications: they may be longer, and each character of a text is one byte. */
+  readonly readsData?: boolean;
 };
 
 export type Connection = {
@@ -124,12 +126,15 @@ type Batch = {
 /** Pairs the commands on one socket with their answers. */
 class Exchange {
   readonly #socket: Socket;
-  readonly #reader = new AnswerReader();
+  readonly #reader: AnswerReader;
+  readonly #limitOf: typeof limitOf;
   readonly #batches: Batch[] = [];
   #ended: { readonly why: string; readonly isLost: boolean } | null = null;
   #onLost: ((error: string) => void) | null = null;
 
-  constructor(socket: Socket) {
+  constructor(socket: Socket, readsData: boolean) {
+    this.#reader = new AnswerReader(readsData ? 'latin1' : 'utf8');
+    this.#limitOf = readsData ? () => REDIS_LIMITS.dataAnswer : limitOf;
     this.#socket = socket;
     socket.on('data', (chunk: Buffer) => this.#read(chunk));
     socket.on('error', ({ message }) => this.#end(message, true));
@@ -169,7 +174,7 @@ class Exchange {
       const { commands, answers } = batch;
       // Before EXEC a transaction is answered by one line for each command.
       const isQueued = answers.length < commands.length - 1;
-      const reading = this.#reader.next(isQueued ? ONE_LINE : limitOf(commands.at(-1) ?? []));
+      const reading = this.#reader.next(isQueued ? ONE_LINE : this.#limitOf(commands.at(-1) ?? []));
       if (reading.kind === 'broken') this.#end(reading.why, true);
       if (reading.kind !== 'whole') return;
       if (answers.push(reading) === commands.length) this.#batches.shift()?.settle(answers);
@@ -186,8 +191,8 @@ class Exchange {
   }
 }
 
-function connectionOn(socket: Socket): Connection {
-  const exchange = new Exchange(socket);
+function connectionOn(socket: Socket, { readsData = false }: ConnectionSettings): Connection {
+  const exchange = new Exchange(socket, readsData);
   return {
     call: async (command, timeoutMs) => {
       const sent = await exchange.send([command], timeoutMs);
@@ -225,7 +230,7 @@ async function connectAndLogIn(socket: Socket, settings: ConnectionSettings): Pr
     socket.once('close', () => resolve(connectFailure(null, settings.timeoutMs)));
   });
   if (notConnected !== null) return notConnected;
-  const connection = connectionOn(socket);
+  const connection = connectionOn(socket, settings);
   const { credentials, tls, timeoutMs } = settings;
   if (credentials === null && tls === null) return { ok: true, value: connection };
   // With TLS 1.3 only the first answer shows whether the server has accepted this node's certificate.

@@ -12,6 +12,8 @@ export const REDIS_LIMITS = {
   listAnswer: { bytes: 4 * 1024 * 1024, values: 160_000 },
   /** The answer to `CLIENT LIST`: one text, with about 400 bytes for each client. */
   clientsAnswer: { bytes: 32 * 1024 * 1024, values: 0 },
+  /** An answer with messages of applications. One message has at most 1 MB. */
+  dataAnswer: { bytes: 4 * 1024 * 1024, values: 160_000 },
   /** A status or an error; also all that a server says before it streams. */
   answerLineBytes: 4 * 1024,
   /** Lists within each other in one answer. */

@@ -9,7 +9,7 @@ import { type IncludedUsers, includedUsersSchema } from '../core/state/groups/as
 import {
   type AccessEntry,
   closeOtherAccounts,
-  isGrant,
+  endsWithFence,
   isPolluxUser,
   isSavedUser,
   KEEPER_USER,
@@ -147,7 +147,7 @@ export async function writeServerFile(
   const written = await withWriter(settings, target, async (writer, users) => {
     const sessions = users.filter((name) => sessionOrderOf(name) !== null);
     const answer = await writer.transact([
-      ...deleteUsers([...sessions, ...users.filter(isGrant)]),
+      ...deleteUsers([...sessions, ...users.filter(endsWithFence)]),
       ...accountCommands(settings, target, [KEEPER_USER, PROBE_USER]),
       DISABLE_WRITER,
       setCommand([

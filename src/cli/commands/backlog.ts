@@ -1,4 +1,134 @@
-/** `pollux backlog`. */
-import type { Complete } from '../register.ts';
+/** `pollux backlog`: what topics hold, and who has not acknowledged it. */
+import { Command } from 'commander';
+import type { AnswerOf, QueryInputOf } from '../../contract/endpoints.ts';
+import type { BacklogAnswer } from '../../contract/streams.ts';
+import { sizeText } from '../../core/primitives/size-text.ts';
+import type { AdminAnswer } from '../../sdk/admin-client.ts';
+import { done, EXIT, failureOutcome, type Outcome } from '../outcome.ts';
+import type { Complete, Invocation, Register } from '../register.ts';
+import { lineList, type Paint, section, table } from '../terminal.ts';
+import { counted, durationText } from '../words.ts';
 
-export const backlog: Complete = () => undefined;
+type Backlogs = Omit<AnswerOf<'backlogList'>, 'next'>;
+
+/** All pages. */
+export async function askForBacklogs(
+  { client, cluster, progress }: Invocation,
+  filter: Pick<QueryInputOf<'backlogList'>, 'topic' | 'consumerGroup'>,
+): Promise<AdminAnswer<Backlogs>> {
+  const all: Backlogs = { backlogs: [], problems: [] };
+  const from = async (after: string | undefined): Promise<AdminAnswer<Backlogs>> => {
+    const page = await client.call('backlogList', { query: { cluster, ...filter, after } });
+    if (!page.ok) return page;
+    const { backlogs, problems, next } = page.value;
+    all.backlogs.push(...backlogs);
+    all.problems.push(
+      ...problems.filter((one) => !all.problems.some(({ message }) => message === one.message)),
+    );
+    return next === null ? { ...page, value: all } : from(next);
+  };
+  return progress.during('counting messages', from(undefined));
+}
+
+/** An answer that lacks a broker group is shown, and is a failure all the same. */
+export function doneAsFarAsRead<Answer extends Pick<Backlogs, 'problems'>>(
+  answer: Answer,
+  text: string,
+): Outcome {
+  if (answer.problems.length === 0) return done(answer, text);
+  const lines = answer.problems.map(({ code, message }) => `  ${code}: ${message}`);
+  return {
+    exit: EXIT.refused,
+    json: answer,
+    shown: text,
+    text: lineList(['pollux: some broker groups could not be read', ...lines]),
+  };
+}
+
+export const ownerText = (owner: string | null): string => owner ?? '(not declared)';
+
+function backlogText(paint: Paint, backlogs: readonly BacklogAnswer[]): string {
+  const topics = table(
+    paint,
+    ['TOPIC', 'GROUP', 'MESSAGES', 'SIZE', 'DROPPED UNREAD', 'HELD BACK BY'],
+    backlogs.map(({ topic, group, messages, bytes, dropped, consumerGroups }) => [
+      topic,
+      group,
+      String(messages),
+      sizeText(bytes),
+      dropped === 0 ? '0' : paint.bad(String(dropped)),
+      consumerGroups.length === 0 && messages > 0
+        ? paint.warning('(nobody reads it)')
+        : consumerGroups
+            .flatMap((one) => (one.holdsRetention ? paint.warning(one.consumerGroup) : []))
+            .join(', '),
+    ]),
+  );
+  const rows = backlogs.flatMap(({ topic, group, consumerGroups }) =>
+    consumerGroups.map((one) => [
+      topic,
+      group,
+      one.consumerGroup,
+      `${one.isEstimate ? '~' : ''}${one.unread}`,
+      String(one.pending),
+      one.oldestAgeMs === null ? '' : durationText(one.oldestAgeMs),
+      String(one.deadLetters),
+      ownerText(one.owner),
+    ]),
+  );
+  const headings = [
+    'TOPIC',
+    'GROUP',
+    'CONSUMER GROUP',
+    'UNREAD',
+    'PENDING',
+    'OLDEST',
+    'DEAD LETTERS',
+    'OWNER',
+  ];
+  return rows.length === 0
+    ? topics
+    : `${topics}\n${section(paint, 'CONSUMER GROUPS', table(paint, headings, rows))}`;
+}
+
+const backlogList = (register: Register): Command =>
+  register<{ readonly consumerGroup?: string }>(
+    new Command('list')
+      .description('messages, backlogs and who holds trimming back; the default')
+      .argument('[topic]')
+      .option('--consumer-group <name>', 'only this one'),
+    async (invocation, { positionals: [topic], options: { consumerGroup } }) => {
+      const answer = await askForBacklogs(invocation, { topic, consumerGroup });
+      if (!answer.ok) return failureOutcome(answer.failure);
+      const { backlogs } = answer.value;
+      const nothing = `found no queues ${consumerGroup === undefined ? 'on managed Redis groups' : `that ${consumerGroup} reads`} in the cluster '${invocation.cluster}'`;
+      return doneAsFarAsRead(
+        answer.value,
+        backlogs.length === 0 ? nothing : backlogText(invocation.paint, backlogs),
+      );
+    },
+  );
+
+const backlogForget = (register: Register): Command =>
+  register(
+    new Command('forget')
+      .description('take an abandoned consumer group off a topic; what only it has not read is then trimmed')
+      .argument('<topic>')
+      .argument('<consumer-group>'),
+    async ({ client, cluster, progress }, { positionals: [topic = '', consumerGroup = ''] }) => {
+      const answer = await progress.during(
+        `forgetting ${consumerGroup}`,
+        client.call('backlogForget', { parameters: { topic, consumerGroup }, query: { cluster } }),
+      );
+      return answer.ok
+        ? done(
+            answer.value,
+            `${consumerGroup} is forgotten on ${counted(answer.value.queues, 'queue')} of ${topic}`,
+          )
+        : failureOutcome(answer.failure);
+    },
+  );
+
+export const backlog: Complete = (command, register) => {
+  command.addCommand(backlogList(register), { isDefault: true }).addCommand(backlogForget(register));
+};

@@ -1,4 +1,203 @@
-/** `pollux dead-letters`. */
-import type { Complete } from '../register.ts';
+/** `pollux dead-letters`: messages that a consumer group has put aside. */
+import { isUtf8 } from 'node:buffer';
+import { Command } from 'commander';
+import type { DeadLetterAnswer } from '../../contract/streams.ts';
+import { commandFor } from '../../core/primitives/command-line.ts';
+import { DEAD_LETTERS_PER_REQUEST } from '../../core/streams/dead-letters.ts';
+import type { AdminFailure } from '../../sdk/admin-client.ts';
+import { readCount } from '../option-values.ts';
+import { done, failed, failureOutcome, type Outcome } from '../outcome.ts';
+import { type Invocation, type Register, subcommands } from '../register.ts';
+import { facts, section, table } from '../terminal.ts';
+import { counted, timeText } from '../words.ts';
+import { askForBacklogs, doneAsFarAsRead, ownerText } from './backlog.ts';
 
-export const deadLetters: Complete = () => undefined;
+const SHOWN = { reasonCharacters: 80, binaryBytes: 1_024 } as const;
+
+type Subscription = { readonly topic: string; readonly consumerGroup: string };
+
+async function overview(invocation: Invocation, topic: string | undefined): Promise<Outcome> {
+  const answer = await askForBacklogs(invocation, { topic });
+  if (!answer.ok) return failureOutcome(answer.failure);
+  const counts = answer.value.backlogs.flatMap((backlog) =>
+    backlog.consumerGroups
+      .filter((one) => one.deadLetters > 0)
+      .map(({ consumerGroup, owner, deadLetters: count }) => ({
+        topic: backlog.topic,
+        group: backlog.group,
+        consumerGroup,
+        owner,
+        count,
+      })),
+  );
+  const rows = table(
+    invocation.paint,
+    ['TOPIC', 'CONSUMER GROUP', 'GROUP', 'DEAD LETTERS', 'OWNER'],
+    counts.map((one) => [one.topic, one.consumerGroup, one.group, String(one.count), ownerText(one.owner)]),
+  );
+  return doneAsFarAsRead(
+    { counts, problems: answer.value.problems },
+    counts.length === 0
+      ? 'found no dead letters'
+      : `${rows}\n'pollux dead-letters list TOPIC CONSUMER-GROUP' lists them`,
+  );
+}
+
+const rowOf = ({ id, deadWallMs, attempts, messageId, reason }: DeadLetterAnswer): readonly string[] => [
+  id,
+  timeText(deadWallMs),
+  String(attempts),
+  messageId,
+  reason.length > SHOWN.reasonCharacters ? `${reason.slice(0, SHOWN.reasonCharacters)}...` : reason,
+];
+
+const list = (register: Register): Command =>
+  register<{ readonly limit: number; readonly after?: string }>(
+    new Command('list')
+      .description('the dead letters of a consumer group, oldest first; without one: who has how many')
+      .argument('[topic]')
+      .argument('[consumer-group]')
+      .option('--limit <count>', `at most ${DEAD_LETTERS_PER_REQUEST}`, readCount(1), 50)
+      .option('--after <id>', 'go on behind this one'),
+    async (invocation, { positionals: [topic, consumerGroup], options: { limit, after } }) => {
+      if (topic === undefined || consumerGroup === undefined) return overview(invocation, topic);
+      const { client, cluster, paint, progress } = invocation;
+      const query = { cluster, limit: String(limit), after };
+      const answer = await progress.during(
+        'reading dead letters',
+        client.call('deadLetterList', { parameters: { topic, consumerGroup }, query }),
+      );
+      if (!answer.ok) return failureOutcome(answer.failure);
+      const { deadLetters: found, total, next } = answer.value;
+      if (found.length === 0)
+        return doneAsFarAsRead(answer.value, `found no ${total > 0 ? 'further ' : ''}dead letters`);
+      const rows = table(paint, ['ID', 'PUT ASIDE', 'ATTEMPTS', 'MESSAGE', 'REASON'], found.map(rowOf));
+      const more = commandFor(
+        { name: topic, cluster },
+        'dead-letters list',
+        consumerGroup,
+        `--after ${next}`,
+      );
+      return doneAsFarAsRead(
+        answer.value,
+        `${rows}\n${found.length} of ${total}${next === null ? '' : `; more: ${more}`}`,
+      );
+    },
+  );
+
+/** Text is escaped when it is printed, like all text from outside. Anything else is shown in hexadecimal. */
+function bodySection(body: Buffer): readonly [heading: string, text: string] {
+  const size = counted(body.length, 'byte');
+  if (isUtf8(body) && !body.includes(0)) return [`BODY, ${size}`, body.toString()];
+  const hex = body.toString('hex', 0, SHOWN.binaryBytes);
+  const lines = (hex.match(/.{1,64}/g) ?? []).map((line) => line.replace(/..(?=.)/g, '$& '));
+  if (body.length > SHOWN.binaryBytes) lines.push('... --json has all of it, in base64');
+  return [`BODY, ${size}, in hexadecimal`, lines.join('\n')];
+}
+
+const ofSubscription = (name: string, description: string): Command =>
+  new Command(name).description(description).argument('<topic>').argument('<consumer-group>');
+
+const show = (register: Register): Command =>
+  register(
+    ofSubscription('show', 'one dead letter, with its reason and its body').argument('<id>'),
+    async (
+      { client, cluster, paint, progress },
+      { positionals: [topic = '', consumerGroup = '', id = ''] },
+    ) => {
+      const answer = await progress.during(
+        `reading ${id}`,
+        client.call('deadLetterGet', { parameters: { topic, consumerGroup, id }, query: { cluster } }),
+      );
+      if (!answer.ok) return failureOutcome(answer.failure);
+      const letter = answer.value;
+      const head = facts([
+        ['dead letter', letter.id],
+        [
+          'put aside',
+          `${timeText(letter.deadWallMs)} by ${letter.member}, after ${counted(letter.attempts, 'attempt')}`,
+        ],
+        ['reason', letter.reason],
+        ['queue', String(letter.queue)],
+        ['message', letter.messageId],
+        ['key', letter.key ?? '-'],
+        ['properties', letter.properties ?? '-'],
+      ]);
+      return done(
+        letter,
+        `${head}\n${section(paint, ...bodySection(Buffer.from(letter.bodyBase64, 'base64')))}`,
+      );
+    },
+  );
+
+const ACTIONS = {
+  resend: { endpoint: 'deadLetterResend', doing: 'resending', did: 'resent' },
+  drop: { endpoint: 'deadLetterDrop', doing: 'dropping', did: 'dropped' },
+} as const;
+type Action = (typeof ACTIONS)[keyof typeof ACTIONS];
+
+const settledText = ({ did }: Action, count: number): string => `${did} ${counted(count, 'dead letter')}`;
+
+/** It takes as many as there were at first, because a resent message may fail and come back meanwhile. */
+async function settleAll(
+  { client, cluster }: Invocation,
+  action: Action,
+  parameters: Subscription,
+): Promise<Outcome> {
+  let count = 0;
+  let left = Infinity;
+  const stopped = (failure: AdminFailure): Outcome => ({
+    ...failureOutcome(failure),
+    ...(count === 0 ? {} : { shown: `${settledText(action, count)} before this:` }),
+  });
+  for (;;) {
+    const query = { cluster, limit: String(Math.min(left, DEAD_LETTERS_PER_REQUEST)) };
+    const page = await client.call('deadLetterList', { parameters, query });
+    if (!page.ok) return stopped(page.failure);
+    const { deadLetters: found, total, problems } = page.value;
+    if (found.length > 0) {
+      const body = { ids: found.map(({ id }) => id) };
+      const answer = await client.call(action.endpoint, { parameters, query: { cluster }, body });
+      if (!answer.ok) return stopped(answer.failure);
+      count += answer.value.count;
+    }
+    left = Math.min(left, total) - found.length;
+    if (left <= 0 || found.length === 0)
+      return doneAsFarAsRead({ count, problems }, settledText(action, count));
+  }
+}
+
+const settling =
+  (name: keyof typeof ACTIONS, description: string) =>
+  (register: Register): Command =>
+    register<{ readonly all?: boolean }>(
+      ofSubscription(name, description)
+        .argument('[id...]')
+        .option('--all', 'all that the group has of this topic'),
+      async (
+        invocation,
+        { positionals: [topic = '', consumerGroup = '', ...ids], options: { all = false } },
+      ) => {
+        const hasIds = ids.length > 0;
+        if (all === hasIds) return failed('usage', 'give either ids of dead letters or --all');
+        const { client, cluster, progress } = invocation;
+        const action = ACTIONS[name];
+        const parameters = { topic, consumerGroup };
+        const doing = `${action.doing} dead letters`;
+        if (all) return progress.during(doing, settleAll(invocation, action, parameters));
+        const answer = await progress.during(
+          doing,
+          client.call(action.endpoint, { parameters, query: { cluster }, body: { ids } }),
+        );
+        return answer.ok
+          ? done(answer.value, settledText(action, answer.value.count))
+          : failureOutcome(answer.failure);
+      },
+    );
+
+export const deadLetters = subcommands(
+  list,
+  show,
+  settling('resend', 'move dead letters to the end of their queues, for this consumer group only'),
+  settling('drop', 'delete dead letters for good'),
+);

@@ -24,3 +24,6 @@ export const DEAD_LETTER_FIELDS = {
 
 /** A dead letter that was sent again names its consumer group in this field. Other groups acknowledge it unhandled. */
 export const ONLY_FOR_FIELD = 'onlyFor';
+
+/** A hash. Its field `messages` counts what a retention limit took from a queue before every group had acknowledged it. */
+export const droppedKey = (stream: string): string => `${stream}:dropped`;

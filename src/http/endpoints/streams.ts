@@ -1,3 +1,85 @@
-/** What Streams hold: backlogs and dead letters. */
+/** What Streams hold: backlogs and dead letters. The node that is asked reads the masters itself. */
+import { ENDPOINTS } from '../../contract/endpoints.ts';
+import type { StreamsPort, Subscription } from '../../core/context/streams-port.ts';
+import { accepted, type Result, refused } from '../../core/primitives/refusal.ts';
+import { CONSUMERS_LEVEL } from '../../core/state/state-parts.ts';
+import { type HttpListenerPorts, readBarrier, requireTopic, serve, serveBody } from '../endpoint.ts';
+import { listClients } from './sessions.ts';
 
-export const streamHandlers = {};
+/** The barrier keeps a node that lags away from former masters and from released servers. */
+async function currentStreams(ports: HttpListenerPorts): Promise<Result<StreamsPort>> {
+  const current = await readBarrier(ports);
+  if (!current.ok) return current;
+  if (ports.face.state().featureLevel < CONSUMERS_LEVEL)
+    return refused('upgradeUnfinished', 'Nodes read Streams only after `pollux upgrade finish`.');
+  return ports.streams === undefined
+    ? refused(
+        'brokerUnreachable',
+        `${ports.face.status().node} has no \`redis\` section in its configuration. Ask another node, with --node.`,
+      )
+    : accepted(ports.streams);
+}
+
+type SubscriptionCall = {
+  readonly parameters: { readonly topic: string; readonly consumerGroup: string };
+  readonly query: { readonly cluster: string };
+  readonly ports: HttpListenerPorts;
+};
+
+async function withSubscription<Value>(
+  { parameters, query, ports }: SubscriptionCall,
+  work: (streams: StreamsPort, of: Subscription) => Promise<Result<Value>>,
+): Promise<Result<Value>> {
+  const streams = await currentStreams(ports);
+  if (!streams.ok) return streams;
+  const topic = requireTopic(ports.face.state(), query.cluster, parameters.topic);
+  return topic.ok
+    ? work(streams.value, { topic: topic.value, consumerGroup: parameters.consumerGroup })
+    : topic;
+}
+
+/** A running consumer would make its group again, and read everything a second time. */
+async function checkAbandoned(
+  ports: HttpListenerPorts,
+  { topic, consumerGroup }: Subscription,
+): Promise<Result<null>> {
+  const list = await listClients(ports, { cluster: topic.cluster, consumerGroup });
+  if (!list.ok) return list;
+  if (!list.value.isComplete)
+    return refused('noLeader', 'A new leader does not know yet which consumers run. Try again shortly.');
+  const running = list.value.clients.find(({ topics }) => topics.includes(topic.name))?.consumer ?? null;
+  return running === null
+    ? accepted(null)
+    : refused(
+        'invalidRequest',
+        `${consumerGroup} is not abandoned: its member ${running.member} runs. Stop its consumers first; \`pollux clients\` lists them.`,
+      );
+}
+
+export const streamHandlers = {
+  backlogList: serve(ENDPOINTS.backlogList, async ({ query, ports }) => {
+    const streams = await currentStreams(ports);
+    if (!streams.ok) return streams;
+    const topic =
+      query.topic === undefined ? null : requireTopic(ports.face.state(), query.cluster, query.topic);
+    return topic?.ok === false ? topic : streams.value.backlogs(query);
+  }),
+  backlogForget: serve(ENDPOINTS.backlogForget, (call) =>
+    withSubscription(call, async (streams, of) => {
+      const abandoned = await checkAbandoned(call.ports, of);
+      return abandoned.ok ? streams.forget(of) : abandoned;
+    }),
+  ),
+  deadLetterList: serve(ENDPOINTS.deadLetterList, (call) =>
+    withSubscription(call, (streams, of) => streams.deadLetters(of, call.query)),
+  ),
+  deadLetterGet: serve(ENDPOINTS.deadLetterGet, (call) =>
+    withSubscription(call, (streams, of) => streams.deadLetter(of, call.parameters.id)),
+  ),
+  deadLetterResend: serveBody(ENDPOINTS.deadLetterResend, (call) =>
+    withSubscription(call, (streams, of) => streams.settle(of, 'resend', call.body.ids)),
+  ),
+  deadLetterDrop: serveBody(ENDPOINTS.deadLetterDrop, (call) =>
+    withSubscription(call, (streams, of) => streams.settle(of, 'drop', call.body.ids)),
+  ),
+};

@@ -4,7 +4,7 @@
  */
 import type { ServerReport } from '../../core/detection/evidence.ts';
 import type { SteerAction, SteerOutcome } from '../../core/promotion/steering.ts';
-import { closeOtherAccounts, isGrant, isPolluxUser, restrictedRules } from '../access-rules.ts';
+import { closeOtherAccounts, endsWithFence, isPolluxUser, restrictedRules } from '../access-rules.ts';
 import type { Command } from '../connections.ts';
 import { FENCED_SETTINGS, PING_PERIOD, setCommand } from '../managed-settings.ts';
 import { done, failed, type Step, stop, taken } from '../outcome.ts';
@@ -31,7 +31,7 @@ type FenceOptions = {
  * account too, and an open connection would keep them at the old master.
  */
 export function fenceCommands(settings: DriverSettings, options: FenceOptions): readonly Command[] {
-  const grants = options.users.filter(isGrant);
+  const grants = options.users.filter(endsWithFence);
   const applications = options.users.filter((name) => !isPolluxUser(name));
   const { host, port } = settings.blackhole;
   const commands: Command[] = [];

@@ -211,7 +211,7 @@ const SERVERS: readonly Omit<Mutant, 'profile'>[] = [
   {
     name: 'persist-a-grant',
     file: 'src/redis/server-file.ts',
-    find: '      ...deleteUsers([...sessions, ...users.filter(isGrant)]),\n',
+    find: '      ...deleteUsers([...sessions, ...users.filter(endsWithFence)]),\n',
     replace: '',
   },
 ];

@@ -1,0 +1,166 @@
+/** What the upkeep of one master has found, as alerts. `deploy/metrics-and-alerts.md` lists the causes. */
+import { commandFor } from '../../core/primitives/command-line.ts';
+import { sizeText } from '../../core/primitives/size-text.ts';
+import type { BrokerGroup, MetadataState, Topic } from '../../core/state/state.ts';
+import type { InfoFields } from '../info-report.ts';
+import { ownerOf, sum } from './catalog.ts';
+import { STREAM_LIMITS } from './limits.ts';
+import { type Hold, limitsOf, type Retained } from './retention.ts';
+
+/** What the last look found of a topic that has Streams on this master. */
+export type TopicFindings = Pick<Retained, 'hold' | 'nearLimit'> & {
+  readonly topic: Topic;
+  readonly hasReaders: boolean;
+  /** Sizes are measured only while memory is short, and are 0 otherwise. */
+  readonly bytes: number;
+  readonly deadLetters: readonly {
+    readonly consumerGroup: string;
+    readonly count: number;
+    readonly bytes: number;
+  }[];
+};
+
+export type ShortMemory = {
+  readonly usedBytes: number;
+  readonly limitBytes: number;
+  /** Null without `maxmemory`: the limit is then the memory of the host. */
+  readonly policy: string | null;
+};
+
+type Findings = {
+  readonly state: MetadataState;
+  readonly group: BrokerGroup;
+  readonly topics: readonly TopicFindings[];
+  readonly dropped: readonly { readonly topic: Topic; readonly messages: number }[];
+  readonly memory: ShortMemory | null;
+  readonly delayedBytes: number;
+  readonly heldMs: number;
+  readonly failure: string | null;
+};
+
+/** Null while there is enough. */
+export function shortMemoryOf(info: InfoFields): ShortMemory | null {
+  const bytes = (name: string): number => Number(info.get(name) ?? 0);
+  const usedBytes = bytes('used_memory') - bytes('mem_not_counted_for_evict');
+  const limitBytes = bytes('maxmemory') || bytes('total_system_memory');
+  const policy = bytes('maxmemory') > 0 ? (info.get('maxmemory_policy') ?? '') : null;
+  return limitBytes > 0 && usedBytes >= STREAM_LIMITS.warningShare * limitBytes
+    ? { usedBytes, limitBytes, policy }
+    : null;
+}
+
+function named(state: MetadataState, topic: Topic, consumerGroup: string): string {
+  const owner = ownerOf(state, topic, consumerGroup);
+  if (owner === null) return `${consumerGroup} (not declared)`;
+  return `${consumerGroup} (${owner === '' ? 'no owner' : `owner: ${owner}`})`;
+}
+
+const holderText = (state: MetadataState, topic: Topic, hold: Hold | null): string =>
+  hold === null || hold.consumerGroup === null
+    ? 'No consumer group reads it.'
+    : `Consumer group ${named(state, topic, hold.consumerGroup)} has not acknowledged its oldest messages.`;
+
+/** Any program may name a group, and operators paste commands into a shell. */
+const asArgument = (name: string | null): string =>
+  name !== null && /^\w[\w.:@+=%-]*$/.test(name) ? name : 'CONSUMER-GROUP';
+
+const heldText = (state: MetadataState, topic: Topic, hold: Hold): string =>
+  `${holderText(state, topic, hold)} Start, resume or add consumers. Only if the group is abandoned: ${commandFor(topic, 'backlog forget', asArgument(hold.consumerGroup))}`;
+
+function whyKept(state: MetadataState, { topic, hold, hasReaders }: TopicFindings): string {
+  if (!hasReaders)
+    return `No consumer group reads it, so it keeps everything. Start a consumer, or accept losses: ${commandFor(topic, 'topic set', '--max-bytes SIZE')}`;
+  const { keepMs } = limitsOf(topic);
+  if (hold !== null && hold.ageMs >= Math.min(keepMs, STREAM_LIMITS.laggingMs))
+    return heldText(state, topic, hold);
+  return `It keeps acknowledged messages for ${Math.round(keepMs / 1_000)} s. Shorten that: ${commandFor(topic, 'topic set', '--keep-acknowledged TIME')}`;
+}
+
+/** Names the largest user of the memory. */
+function memoryReason({ state, topics, delayedBytes }: Findings, usedBytes: number): string {
+  const users = [
+    {
+      bytes: delayedBytes,
+      text: () => `Delayed messages take ${sizeText(delayedBytes)} until they are due.`,
+    },
+    ...topics.flatMap((one) => [
+      {
+        bytes: one.bytes,
+        text: () => `Topic ${one.topic.name} takes ${sizeText(one.bytes)}. ${whyKept(state, one)}`,
+      },
+      ...one.deadLetters.map(({ consumerGroup, bytes }) => ({
+        bytes,
+        text: () =>
+          `Dead letters of ${named(state, one.topic, consumerGroup)} take ${sizeText(bytes)}: ${commandFor(one.topic, 'dead-letters list', asArgument(consumerGroup))}`,
+      })),
+    ]),
+  ];
+  const knownBytes = sum(users.map(({ bytes }) => bytes));
+  return knownBytes < STREAM_LIMITS.blamedShare * usedBytes
+    ? `Declared topics take only ${sizeText(knownBytes)}; the rest is other keys, removed topics and buffers.`
+    : users.reduce((largest, one) => (one.bytes > largest.bytes ? one : largest)).text();
+}
+
+function memoryText(findings: Findings): string | null {
+  const { group, memory } = findings;
+  if (memory === null) return null;
+  const used = `${group.master} uses ${sizeText(memory.usedBytes)} of`;
+  const setLimit = commandFor(group, 'group align', '--set maxmemory=BYTES');
+  const head =
+    memory.policy === null
+      ? `${used} its host's ${sizeText(memory.limitBytes)}, and has no limit (${setLimit} sets one).`
+      : `${used} its maxmemory of ${sizeText(memory.limitBytes)}, near which sends are refused (${setLimit} gives it more).`;
+  return `${head} ${memoryReason(findings, memory.usedBytes)}`;
+}
+
+/** Streams have no expiry, so the `volatile` policies leave them alone. */
+const evictionText = ({ group, memory }: Findings): string | null =>
+  memory?.policy?.startsWith('allkeys') === true
+    ? `${group.master} is near maxmemory, and its policy ${memory.policy} evicts whole queues with their unread messages. Have it refuse writes instead: ${commandFor(group, 'group align', '--set maxmemory-policy=noeviction')}`
+    : null;
+
+/** The first cases in full, and how many more there are. */
+function listed<Case>(cases: readonly Case[], textOf: (one: Case) => string): string | null {
+  const texts = cases.slice(0, STREAM_LIMITS.casesPerAlert).map(textOf);
+  if (cases.length > texts.length) texts.push(`${cases.length - texts.length} more: pollux backlog`);
+  return texts.length === 0 ? null : texts.join(' ; ');
+}
+
+export function alertsOf(
+  findings: Findings,
+): readonly { readonly cause: string; readonly message: string }[] {
+  const { state, topics, failure } = findings;
+  const held = topics.flatMap(({ topic, hold }) =>
+    hold?.consumerGroup && hold.ageMs >= limitsOf(topic).keepMs + findings.heldMs ? { topic, hold } : [],
+  );
+  const piles = topics.flatMap(({ topic, deadLetters }) =>
+    deadLetters
+      .filter(({ count }) => count >= STREAM_LIMITS.deadLettersForAlert)
+      .map((pile) => ({ topic, ...pile })),
+  );
+  const messages = {
+    memoryNearLimit: memoryText(findings),
+    evictsQueues: evictionText(findings),
+    retentionHeld: listed(
+      held,
+      ({ topic, hold }) => `Topic ${topic.name} cannot be trimmed. ${heldText(state, topic, hold)}`,
+    ),
+    retentionNearLimit: listed(
+      topics.filter(({ nearLimit }) => nearLimit !== null),
+      ({ topic, hold, nearLimit }) =>
+        `Topic ${topic.name} is reaching its ${nearLimit} limit, beyond which unread messages are dropped. ${holderText(state, topic, hold)} Start, resume or add consumers, or raise the limit: ${commandFor(topic, 'topic set', nearLimit === 'age' ? '--max-age TIME' : '--max-bytes SIZE')}`,
+    ),
+    messagesDropped: listed(
+      findings.dropped,
+      ({ topic, messages: count }) =>
+        `The retention limit of topic ${topic.name} has dropped ${count} of its unacknowledged messages. See who lags: ${commandFor(topic, 'backlog')}`,
+    ),
+    deadLettersPileUp: listed(
+      piles,
+      ({ topic, consumerGroup, count }) =>
+        `Consumer group ${named(state, topic, consumerGroup)} has ${count} dead letters of topic ${topic.name}. Read their reasons, then resend or drop them: ${commandFor(topic, 'dead-letters list', asArgument(consumerGroup))}`,
+    ),
+    upkeepFails: failure,
+  };
+  return Object.entries(messages).flatMap(([cause, message]) => (message === null ? [] : { cause, message }));
+}

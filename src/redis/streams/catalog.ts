@@ -1,0 +1,134 @@
+/** Which Streams exist and who reads them, by the replicated state and by the servers. */
+import { z } from 'zod';
+import type { QueueSeen } from '../../core/context/session-requests.ts';
+import type { GroupKey } from '../../core/primitives/identifiers.ts';
+import { accepted, type Result } from '../../core/primitives/refusal.ts';
+import { topicKey } from '../../core/state/queries.ts';
+import type { MetadataState, Topic } from '../../core/state/state.ts';
+import { streamKey } from '../../core/streams/keys.ts';
+import { allOf, entryIdReply, integerReply, type MasterSession, textReply } from './master-session.ts';
+
+export const sum = (values: readonly number[]): number => values.reduce((total, value) => total + value, 0);
+
+export function isManagedRedis(state: MetadataState, key: GroupKey): boolean {
+  const group = state.groups.get(key);
+  return group?.kind === 'redis' && !group.watchOnly;
+}
+
+export const managedGroupsOf = (state: MetadataState, topic: Topic): readonly GroupKey[] =>
+  topic.queues.map(({ group }) => group).filter((key) => isManagedRedis(state, key));
+
+export function queueCountOn(topic: Topic, key: GroupKey): number {
+  const queues = topic.queues.find(({ group }) => group === key);
+  return queues === undefined ? 0 : Math.max(queues.readQueues, queues.writeQueues);
+}
+
+/** Null for a consumer group that nobody has declared. */
+export const ownerOf = (state: MetadataState, { cluster }: Topic, consumerGroup: string): string | null =>
+  state.consumerGroups.get(`${cluster}/${consumerGroup}`)?.owner ?? null;
+
+/** Groups the values of a map of the state. Values are replaced when they change, so comparing them saves most rebuilds. */
+function indexOf<Value, Key>(
+  state: () => MetadataState,
+  mapOf: (state: MetadataState) => ReadonlyMap<string, Value>,
+  keysOf: (value: Value) => readonly Key[],
+): () => ReadonlyMap<Key, readonly Value[]> {
+  let appliedIndex = -1;
+  let indexed: readonly Value[] = [];
+  let index = new Map<Key, Value[]>();
+  return () => {
+    if (state().appliedIndex === appliedIndex) return index;
+    appliedIndex = state().appliedIndex;
+    const values = [...mapOf(state()).values()];
+    if (values.length === indexed.length && values.every((value, at) => value === indexed[at])) return index;
+    indexed = values;
+    index = new Map();
+    for (const value of values)
+      for (const key of keysOf(value)) {
+        if (!index.has(key)) index.set(key, []);
+        index.get(key)?.push(value);
+      }
+    return index;
+  };
+}
+
+export type Catalog = {
+  topicsByGroup(): ReadonlyMap<GroupKey, readonly Topic[]>;
+  /** The consumer groups that are declared with this topic. */
+  declaredFor(topic: Topic): readonly string[];
+};
+
+export function catalogOf(state: () => MetadataState): Catalog {
+  const declared = indexOf(
+    state,
+    ({ consumerGroups }) => consumerGroups,
+    ({ cluster, topics = [] }) => topics.map((topic) => topicKey(cluster, topic)),
+  );
+  return {
+    topicsByGroup: indexOf(
+      state,
+      ({ topics }) => topics,
+      ({ queues }) => queues.map(({ group }) => group),
+    ),
+    declaredFor: (topic) =>
+      (declared().get(topicKey(topic.cluster, topic.name)) ?? []).map(({ name }) => name),
+  };
+}
+
+export type FoundStream = Pick<QueueSeen, 'queue' | 'consumerGroups'> & {
+  readonly key: string;
+  readonly length: number;
+};
+
+/** Each group is a list of names and values in turn. */
+const groupsReply = z.array(
+  z
+    .array(z.unknown())
+    .transform((flat): unknown => {
+      const field = (name: string): unknown => flat.find((_, at) => at % 2 === 1 && flat[at - 1] === name);
+      return { name: field('name'), pending: field('pending'), lastDeliveredId: field('last-delivered-id') };
+    })
+    .pipe(z.object({ name: textReply, pending: integerReply, lastDeliveredId: entryIdReply })),
+);
+
+/** The Streams that a topic has on one master. It provokes no error there, and an unused topic costs one command. */
+export async function findStreams(session: MasterSession, topic: Topic): Promise<Result<FoundStream[]>> {
+  const keys = Array.from({ length: queueCountOn(topic, session.group.key) }, (_, queue) =>
+    streamKey(topic.cluster, topic.name, queue),
+  );
+  if (!session.hasKeys || keys.length === 0) return accepted([]);
+  const existing = await session.ask(['EXISTS', ...keys], integerReply);
+  if (!existing.ok) return existing;
+  if (existing.value === 0) return accepted([]);
+  const found = await allOf(
+    keys.map(async (key, queue): Promise<Result<FoundStream[]>> => {
+      const exists =
+        existing.value === keys.length ? existing : await session.ask(['EXISTS', key], integerReply);
+      if (!exists.ok) return exists;
+      if (exists.value === 0) return accepted([]);
+      const [length, groups] = await Promise.all([
+        session.ask(['XLEN', key], integerReply),
+        session.ask(['XINFO', 'GROUPS', key], groupsReply),
+      ]);
+      if (!length.ok) return length;
+      return groups.ok
+        ? accepted([{ key, queue, length: length.value, consumerGroups: groups.value }])
+        : groups;
+    }),
+  );
+  return found.ok ? accepted(found.value.flat()) : found;
+}
+
+export const consumerGroupsOn = (streams: readonly FoundStream[]): readonly string[] => [
+  ...new Set(streams.flatMap(({ consumerGroups }) => consumerGroups.map(({ name }) => name))),
+];
+
+/** A count that is nil where its key is missing. */
+export const countReply = z.coerce.number().int().min(0);
+
+export const measure = (
+  session: MasterSession,
+  keys: readonly string[],
+  samples: number,
+): Promise<Result<number[]>> =>
+  allOf(keys.map((key) => session.ask(['MEMORY', 'USAGE', key, 'SAMPLES', String(samples)], countReply)));

@@ -1,0 +1,53 @@
+/** The pace of the upkeep. Tests and the simulator may set another. */
+export const UPKEEP_TIMING = {
+  /** Between two rounds on one master. A topic that changes is tended in each. */
+  roundMs: 1_000,
+  /** A quiet topic is looked at no more often than this. */
+  sweepMs: 5_000,
+  /** Between two looks at delayed messages, while any wait. */
+  delayedMs: 100,
+  /** A topic's alert stands for this long before an unacknowledged message is dropped. */
+  noticeMs: 10_000,
+  /** The alert about dropped messages outlasts the last drop by this. */
+  droppedShownMs: 600_000,
+  /** Failovers and elections end sooner, and need no further alert. */
+  failingMs: 30_000,
+  /** A consumer group may hold trimming back for this long without an alert. */
+  heldMs: 3_600_000,
+};
+export type UpkeepTiming = Readonly<typeof UPKEEP_TIMING>;
+
+export const STREAM_LIMITS = {
+  /** Queues of the whole tier in one round: this many that change, and as many quiet ones. */
+  queuesPerRound: 2_000,
+  /** With more masters that carry topics, rounds take longer. */
+  mastersPerRound: 200,
+  topicsAtOnce: 64,
+  /** For one queue in one round. */
+  scriptsPerQueue: 100,
+  movesAtOnce: 8,
+  countsAtOnce: 4,
+  commandTimeoutMs: 5_000,
+  /** Time for slaves to confirm an operator's change. */
+  confirmTimeoutMs: 3_000,
+  /** Alerts begin at this share of `maxmemory` or of a retention limit. */
+  warningShare: 0.8,
+  /** Messages are named as the reason for short memory from this share of it. */
+  blamedShare: 0.2,
+  /** With short memory, a consumer group that is this far behind is named before the time that messages are kept. */
+  laggingMs: 5_000,
+  casesPerAlert: 3,
+  /** Of one consumer group and topic on one master. */
+  deadLettersForAlert: 100,
+  /** Blocks of about 4 kB from which a server works out the size of a Stream. */
+  sizeSamples: { forPeople: 200, forLimit: 25_000 },
+  /** A Stream takes about this much however few messages it has, so no size limit cuts it further. */
+  leastQueueBytes: 8 * 1024,
+  /** Requests at one node: this many for backlogs, which need no token, and as many others. */
+  requestsAtOnce: 4,
+  backlogPage: { queues: 2_000, masters: 64 },
+  /** What one request cannot count in this time is estimated. */
+  countingMs: 3_000,
+  /** A list of dead letters has this much of each field. */
+  previewBytes: 256,
+} as const;

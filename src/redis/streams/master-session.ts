@@ -1,0 +1,188 @@
+/**
+ * A connection to the master of a managed group, as the user that may touch the keys `pollux:*`. The keeper makes that user
+ * in memory, and only on the very process that reigns for this tier. A server without keys gets no user.
+ */
+import type { ConnectionOptions } from 'node:tls';
+import { z } from 'zod';
+import type { NodeFace } from '../../core/node/face.ts';
+import type { ClockPort } from '../../core/node/ports.ts';
+import type { GroupKey } from '../../core/primitives/identifiers.ts';
+import { accepted, type Result, refused } from '../../core/primitives/refusal.ts';
+import { reigningMaster, writeTermsOf } from '../../core/routing/route.ts';
+import { accountsVersionOf } from '../../core/state/groups/accounts.ts';
+import type { BrokerGroup, Replica } from '../../core/state/state.ts';
+import { derivePassword, KEEPER_USER, STREAMS_USER, streamsRules } from '../access-rules.ts';
+import type { Command, Connection, OpenConnection } from '../connections.ts';
+import { type InfoFields, parseInfo } from '../info-report.ts';
+import { REDIS_LIMITS } from '../limits.ts';
+import { type CallFailure, RENAME_ADVICE } from '../outcome.ts';
+import { otherTierMarks } from '../tier-mark.ts';
+import { STREAM_LIMITS } from './limits.ts';
+
+export type AccessSettings = { readonly steeringSecret: string; readonly tls: ConnectionOptions | null };
+export type AccessPorts = {
+  readonly face: Pick<NodeFace, 'state' | 'status' | 'isCurrent'>;
+  readonly clock: ClockPort;
+  readonly openConnection: OpenConnection;
+};
+
+export const integerReply = z.number();
+export const bytesReply = z.string().transform((text) => Buffer.from(text, 'latin1'));
+export const textReply = bytesReply.transform(String);
+export const entryIdReply = z.string().regex(/^\d{1,20}-\d{1,20}$/);
+const timeReply = z
+  .tuple([z.coerce.number(), z.coerce.number()])
+  .transform(([seconds, microseconds]) => seconds * 1_000 + Math.floor(microseconds / 1_000));
+
+/** When an entry was written, by its master's clock. */
+export const wallMsOf = (entryId: string): number => Number.parseInt(entryId, 10);
+
+/** All values, or the first refusal. */
+export async function allOf<Value>(work: readonly Promise<Result<Value>>[]): Promise<Result<Value[]>> {
+  const values: Value[] = [];
+  for (const result of await Promise.all(work)) {
+    if (!result.ok) return result;
+    values.push(result.value);
+  }
+  return accepted(values);
+}
+
+/** Scripts are sent in full. A missed hash would count as an error of programs after a planned move. */
+export const script = (source: string, keys: readonly string[], values: readonly string[]): Command => [
+  'EVAL',
+  source,
+  String(keys.length),
+  ...keys,
+  ...values,
+];
+
+type Reign = { readonly group: BrokerGroup; readonly master: Replica };
+
+const notActive = (key: GroupKey): Result<never> =>
+  refused('notActive', `${key} has no master at the moment, or is changing it. Try again shortly.`);
+
+function refusalOf(
+  { face }: AccessPorts,
+  { group, master }: Reign,
+  { kind, detail }: CallFailure,
+): Result<never> {
+  const server = `${master.id}, the master of ${group.name}`;
+  if (kind !== 'answeredError')
+    return refused('brokerUnreachable', `${face.status().node} gets no answer from ${server}: ${detail}.`);
+  if (/\bOOM\b/.test(detail))
+    return refused('brokerFull', `The memory of ${server}, is full; \`pollux status\` says what helps.`);
+  const advice = /unknown (Redis )?command/i.test(detail) ? ` ${RENAME_ADVICE}.` : '';
+  return refused('brokerRefused', `${server}, refuses ${detail.replace(/\.$/, '')}.${advice}`);
+}
+
+export class MasterSession {
+  readonly #ports: AccessPorts;
+  readonly #reign: Reign;
+  readonly #connection: Connection;
+  readonly #password: string;
+  #hasKeys = false;
+
+  private constructor(ports: AccessPorts, reign: Reign, connection: Connection, password: string) {
+    this.#ports = ports;
+    this.#reign = reign;
+    this.#connection = connection;
+    this.#password = password;
+  }
+
+  /** Call {@link MasterSession.look} before anything else. */
+  static async open(
+    settings: AccessSettings,
+    ports: AccessPorts,
+    key: GroupKey,
+  ): Promise<Result<MasterSession>> {
+    const state = ports.face.state();
+    const group = state.groups.get(key);
+    const master = group === undefined ? null : reigningMaster(group);
+    if (group === undefined || master === null) return notActive(key);
+    const scope = { group: key, replica: master.id, version: accountsVersionOf(state) };
+    const passwordOf = (user: string): string => derivePassword(settings.steeringSecret, scope, user);
+    const opened = await ports.openConnection({
+      address: master.endpoints.client,
+      credentials: { username: KEEPER_USER, password: passwordOf(KEEPER_USER) },
+      tls: settings.tls,
+      timeoutMs: REDIS_LIMITS.steerConnectTimeoutMs,
+      readsData: true,
+    });
+    return opened.ok
+      ? accepted(new MasterSession(ports, { group, master }, opened.value, passwordOf(STREAMS_USER)))
+      : refusalOf(ports, { group, master }, opened);
+  }
+
+  get group(): BrokerGroup {
+    return this.#reign.group;
+  }
+
+  /** False until a look has found a key. No key may be asked for until then. */
+  get hasKeys(): boolean {
+    return this.#hasKeys;
+  }
+
+  isOpen(): boolean {
+    return this.#connection.isOpen() && this.#currentGroup() !== null;
+  }
+
+  close(): void {
+    this.#connection.close();
+  }
+
+  /** Reads the server's `INFO`, and gains access to its keys once it has any. */
+  async look(): Promise<Result<InfoFields>> {
+    const text = await this.ask(['INFO', 'server', 'replication', 'memory', 'keyspace'], textReply);
+    if (!text.ok) return text;
+    const info = parseInfo(text.value);
+    if (info.get('role') !== 'master' || info.get('run_id') !== this.#reign.master.incarnation)
+      return notActive(this.group.key);
+    const entered = this.#hasKeys || !info.has('db0') ? text : await this.#enter();
+    return entered.ok ? accepted(info) : entered;
+  }
+
+  /** Sends nothing once the reign has ended, the group is released, or this node cannot tell. */
+  async ask<Value>(command: Command, reply: z.ZodType<Value>): Promise<Result<Value>> {
+    if (this.#currentGroup() === null) return notActive(this.group.key);
+    if (!this.#ports.face.isCurrent())
+      return refused('stale', 'This node cannot confirm that it is current. Ask another one, with --node.');
+    const answer = await this.#connection.call(command, STREAM_LIMITS.commandTimeoutMs);
+    if (!answer.ok) return refusalOf(this.#ports, this.#reign, answer);
+    const parsed = reply.safeParse(answer.value);
+    return parsed.success
+      ? accepted(parsed.data)
+      : refused('brokerRefused', `${this.#reign.master.id} answers ${command[0]} in an unknown form.`);
+  }
+
+  /** Ages are measured on the clock that made the entry ids. */
+  wallMs(): Promise<Result<number>> {
+    return this.ask(['TIME'], timeReply);
+  }
+
+  /** Whether the writes of this connection have reached as many slaves as the write policy asks for. */
+  async isConfirmed(): Promise<boolean> {
+    const wanted = (): number => {
+      const group = this.#currentGroup();
+      return (group && writeTermsOf(group))?.waitCount ?? Number.MAX_SAFE_INTEGER;
+    };
+    const wait = ['WAIT', String(wanted()), String(STREAM_LIMITS.confirmTimeoutMs)];
+    const slaves = await this.ask(wait, integerReply);
+    return slaves.ok && slaves.value >= wanted();
+  }
+
+  async #enter(): Promise<Result<unknown>> {
+    const users = await this.ask(['ACL', 'USERS'], z.array(textReply));
+    if (!users.ok) return users;
+    if (otherTierMarks(users.value, this.#ports.face.state().tierId ?? '').length > 0)
+      return notActive(this.group.key);
+    const made = await this.ask(['ACL', 'SETUSER', STREAMS_USER, ...streamsRules(this.#password)], textReply);
+    const login = made.ok ? await this.ask(['AUTH', STREAMS_USER, this.#password], textReply) : made;
+    this.#hasKeys = login.ok;
+    return login;
+  }
+
+  #currentGroup(): BrokerGroup | null {
+    const group = this.#ports.face.state().groups.get(this.group.key);
+    return group?.epoch === this.group.epoch && reigningMaster(group) !== null ? group : null;
+  }
+}

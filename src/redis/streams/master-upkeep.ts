@@ -1,0 +1,389 @@
+/** The leader's work on the Streams of one broker group. Each group has its own rounds, so a silent master delays no other. */
+import { z } from 'zod';
+import type { NodeFace } from '../../core/node/face.ts';
+import type { TimerPort } from '../../core/node/ports.ts';
+import type { GroupKey } from '../../core/primitives/identifiers.ts';
+import { accepted, type Refusal, type Result, refused } from '../../core/primitives/refusal.ts';
+import { findTopic } from '../../core/state/queries.ts';
+import type { Topic } from '../../core/state/state.ts';
+import { COUNT_DUE_SCRIPT, DELAYED_LIMITS, delayedKey, MOVE_DUE_SCRIPT } from '../../core/streams/delayed.ts';
+import { deadLettersKey } from '../../core/streams/keys.ts';
+import type { DriverLogger } from '../redis-driver.ts';
+import { alertsOf, type ShortMemory, shortMemoryOf, type TopicFindings } from './alerts.ts';
+import { countDeadLetters } from './backlogs.ts';
+import {
+  type Catalog,
+  consumerGroupsOn,
+  type FoundStream,
+  findStreams,
+  managedGroupsOf,
+  measure,
+  queueCountOn,
+  sum,
+} from './catalog.ts';
+import { STREAM_LIMITS, type UpkeepTiming } from './limits.ts';
+import {
+  type AccessPorts,
+  type AccessSettings,
+  allOf,
+  integerReply,
+  MasterSession,
+  script,
+  textReply,
+} from './master-session.ts';
+import { applyRetention, NOTHING_RETAINED, type Retained } from './retention.ts';
+
+export type UpkeepPorts = AccessPorts & {
+  readonly face: Pick<NodeFace, 'submit'>;
+  readonly timers: TimerPort;
+  readonly logger: Pick<DriverLogger, 'warn'>;
+};
+
+type Shared = UpkeepPorts & {
+  readonly settings: AccessSettings;
+  readonly timing: UpkeepTiming;
+  readonly catalog: Catalog;
+  /** This one among them. */
+  readonly masters: ReadonlyMap<GroupKey, MasterUpkeep>;
+};
+
+/** Kept for each topic that has Streams here. */
+type TopicRun = {
+  consumerGroups: readonly string[] | null;
+  messages: number;
+  findings: TopicFindings | null;
+  failure: Refusal | null;
+  /** Since when the leader shows that the topic is near a limit. */
+  warnedSinceMs: number | null;
+  dropped: { readonly messages: number; readonly atMs: number } | null;
+};
+
+const NEW_RUN: Readonly<TopicRun> = {
+  consumerGroups: null,
+  messages: 0,
+  findings: null,
+  failure: null,
+  warnedSinceMs: null,
+  dropped: null,
+};
+
+const movedReply = z.tuple([integerReply, integerReply, textReply]);
+
+export class MasterUpkeep {
+  readonly #key: GroupKey;
+  readonly #shared: Shared;
+  /** A topic whose settings change is a new value, so it starts afresh and gets a new notice. */
+  readonly #runs = new Map<Topic, TopicRun>();
+  /** Topics that were seen to have no Stream here. */
+  readonly #unused = new WeakSet<Topic>();
+  /** Topics for the next round, the longest waiting first. */
+  readonly #busy = new Set<Topic>();
+  readonly #stopTimers = new Map<unknown, () => void>();
+  #sweep = { position: 0, beganMs: -Infinity };
+  #session: MasterSession | null = null;
+  #isEmpty = false;
+  #memory: ShortMemory | null = null;
+  #delayedBytes = 0;
+  #failure: Refusal | null = null;
+  #delayedFailure: { readonly text: string; readonly atMs: number } | null = null;
+  #failingSinceMs: number | null = null;
+  #hasAlerts = false;
+  #isClosed = false;
+
+  constructor(key: GroupKey, shared: Shared) {
+    this.#key = key;
+    this.#shared = shared;
+    this.#repeat(() => this.#round(), 0);
+    this.#repeat(() => this.#deliverDelayed(), shared.timing.delayedMs);
+  }
+
+  close(): void {
+    this.#isClosed = true;
+    for (const stop of this.#stopTimers.values()) stop();
+    this.#session?.close();
+    if (this.#hasAlerts)
+      void this.#shared.face.submit({ type: 'streamAlerts', group: this.#key, alerts: [] });
+  }
+
+  /** `step` returns the pause before its next run. */
+  #repeat(step: () => Promise<number>, delayMs: number): void {
+    if (this.#isClosed) return;
+    const run = (): void => void step().then((pauseMs) => this.#repeat(step, pauseMs * this.#stretch()));
+    this.#stopTimers.set(step, this.#shared.timers.after(delayMs, run));
+  }
+
+  #stretch(): number {
+    return Math.max(1, this.#shared.masters.size / STREAM_LIMITS.mastersPerRound);
+  }
+
+  #nowMs(): number {
+    return this.#shared.clock.now().monotonicMs;
+  }
+
+  #isInForce(topic: Topic): boolean {
+    return findTopic(this.#shared.face.state(), topic.cluster, topic.name) === topic;
+  }
+
+  async #round(): Promise<number> {
+    for (const topic of this.#runs.keys()) if (!this.#isInForce(topic)) this.#runs.delete(topic);
+    const tended = await this.#tendMaster();
+    this.#failure = tended.ok ? null : tended.refusal;
+    if (!tended.ok) this.#memory = null;
+    if (this.#isClosed) this.#session?.close();
+    else await this.#showAlerts();
+    const { roundMs, sweepMs } = this.#shared.timing;
+    return this.#failure?.code === 'brokerRefused' ? sweepMs : roundMs;
+  }
+
+  async #connect(): Promise<Result<MasterSession>> {
+    if (this.#session?.isOpen() === true && this.#failure === null) return accepted(this.#session);
+    this.#session?.close();
+    const opened = await MasterSession.open(this.#shared.settings, this.#shared, this.#key);
+    this.#session = opened.ok ? opened.value : null;
+    if (this.#isClosed) this.#session?.close();
+    return opened;
+  }
+
+  async #tendMaster(): Promise<Result<unknown>> {
+    const opened = await this.#connect();
+    if (!opened.ok) return opened;
+    const session = opened.value;
+    const info = await session.look();
+    if (!info.ok) return info;
+    const memory = shortMemoryOf(info.value);
+    // The alert about memory needs the sizes of quiet topics too.
+    if (memory !== null && this.#memory === null) this.#sweep.beganMs = -Infinity;
+    this.#memory = memory;
+    this.#isEmpty = !session.hasKeys;
+    if (this.#isEmpty) return info;
+    this.#delayedBytes = sum(await this.#sizesOf(session, [delayedKey(session.group.cluster)]));
+    const topics = this.#dueTopics();
+    for (let at = 0; at < topics.length; at += STREAM_LIMITS.topicsAtOnce) {
+      const now = await session.wallMs();
+      if (!now.ok) return now;
+      const batch = topics.slice(at, at + STREAM_LIMITS.topicsAtOnce);
+      await Promise.all(batch.map((topic) => this.#tendTopic(session, topic, now.value)));
+    }
+    return info;
+  }
+
+  /** Busy topics, and the next part of the sweep over all. Each has this master's share of the tier's budget. */
+  #dueTopics(): readonly Topic[] {
+    const { masters, catalog, timing } = this.#shared;
+    const budget = (STREAM_LIMITS.queuesPerRound * this.#stretch()) / masters.size;
+    const withinBudget = (topics: Iterable<Topic>): Topic[] => {
+      const taken: Topic[] = [];
+      let queues = 0;
+      for (const topic of topics) {
+        if (queues >= budget) break;
+        queues += queueCountOn(topic, this.#key);
+        taken.push(topic);
+      }
+      return taken;
+    };
+    const all = catalog.topicsByGroup().get(this.#key) ?? [];
+    if (this.#sweep.position >= all.length && this.#nowMs() - this.#sweep.beganMs >= timing.sweepMs)
+      this.#sweep = { position: 0, beganMs: this.#nowMs() };
+    const swept = withinBudget(all.slice(this.#sweep.position, this.#sweep.position + Math.ceil(budget)));
+    this.#sweep.position += swept.length;
+    const busy = withinBudget(this.#busy);
+    for (const topic of busy) this.#busy.delete(topic);
+    return [...new Set([...busy, ...swept])].filter((topic) => this.#isInForce(topic));
+  }
+
+  async #tendTopic(session: MasterSession, topic: Topic, serverWallMs: number): Promise<void> {
+    const streams = await findStreams(session, topic);
+    if (streams.ok && streams.value.length === 0) {
+      this.#runs.delete(topic);
+      this.#unused.add(topic);
+      return;
+    }
+    const run = this.#runs.get(topic) ?? { ...NEW_RUN };
+    this.#runs.set(topic, run);
+    this.#unused.delete(topic);
+    run.consumerGroups = streams.ok ? consumerGroupsOn(streams.value) : null;
+    const tended = streams.ok
+      ? await this.#tendStreams({ session, topic, serverWallMs }, run, streams.value)
+      : streams;
+    run.failure = tended.ok ? null : tended.refusal;
+  }
+
+  /** The consumer groups on all masters of the topic. Null while one of them has not had its first look. */
+  #foundGroups(topic: Topic): Result<readonly string[] | null> {
+    const found: (readonly string[] | null)[] = [];
+    for (const key of managedGroupsOf(this.#shared.face.state(), topic)) {
+      const other = this.#shared.masters.get(key);
+      if (other === undefined) return accepted(null);
+      const run = other.#runs.get(topic);
+      const names = other.#isEmpty || other.#unused.has(topic) ? [] : (run?.consumerGroups ?? null);
+      const failure = other === this ? null : other.#failure;
+      // Without a master nobody can make a consumer group, so the last look still holds.
+      if (failure !== null && (names === null || failure.code !== 'notActive'))
+        return refused(failure.code, `Its consumer groups on ${key} are not known. ${failure.message}`);
+      if (names === null) other.#busy.add(topic);
+      found.push(names);
+    }
+    return accepted(found.includes(null) ? null : found.flatMap((names) => names ?? []));
+  }
+
+  async #tendStreams(
+    place: { readonly session: MasterSession; readonly topic: Topic; readonly serverWallMs: number },
+    run: TopicRun,
+    streams: readonly FoundStream[],
+  ): Promise<Result<unknown>> {
+    const { session, topic } = place;
+    const { catalog, timing } = this.#shared;
+    const found = this.#foundGroups(topic);
+    const everywhere = found.ok ? found.value : null;
+    const names = everywhere ?? consumerGroupsOn(streams);
+    const knownGroups = (): readonly string[] => [...new Set([...names, ...catalog.declaredFor(topic)])];
+    const keys = streams.filter(({ length }) => length > 0).map(({ key }) => key);
+    const retained =
+      everywhere === null
+        ? accepted(NOTHING_RETAINED)
+        : await applyRetention({
+            ...place,
+            streams: keys,
+            knownGroups,
+            mayDrop: () =>
+              this.#isInForce(topic) && this.#nowMs() - (run.warnedSinceMs ?? Infinity) >= timing.noticeMs,
+            onDropped: (messages) => this.#noteDropped(topic, run, messages),
+          });
+    const { hold, nearLimit, removed, lastIds } = retained.ok ? retained.value : NOTHING_RETAINED;
+    const deadLetters = await this.#deadLettersOf(session, topic, knownGroups());
+    if (!deadLetters.ok) return deadLetters;
+    const bytes = sum(await this.#sizesOf(session, keys));
+    const hasReaders = knownGroups().length > 0;
+    run.findings = { topic, hold, nearLimit, bytes, hasReaders, deadLetters: deadLetters.value };
+    const messages = sum(streams.map(({ length }) => length));
+    if (messages !== run.messages || removed > 0 || nearLimit !== null || everywhere === null)
+      this.#busy.add(topic);
+    run.messages = messages;
+    this.#tellPositions(topic, streams, lastIds);
+    return found.ok ? retained : found;
+  }
+
+  /** The leader learns from them which consumers without a session really read. */
+  #tellPositions(topic: Topic, streams: readonly FoundStream[], lastIds: Retained['lastIds']): void {
+    const queues = streams.flatMap(({ key, queue, length, consumerGroups }) => {
+      const lastId = length === 0 ? '0-0' : lastIds.get(key);
+      return lastId === undefined ? [] : { topic: topic.name, queue, lastId, consumerGroups };
+    });
+    if (queues.length > 0) void this.#shared.face.submit({ type: 'queuesSeen', group: this.#key, queues });
+  }
+
+  #noteDropped(topic: Topic, run: TopicRun, messages: number): void {
+    run.dropped = { messages: (run.dropped?.messages ?? 0) + messages, atMs: this.#nowMs() };
+    const fields = { event: 'retention.dropped', group: this.#key, topic: topic.name, messages };
+    this.#shared.logger.warn(fields, 'a retention limit dropped unacknowledged messages');
+  }
+
+  /** Only the text of the alert about memory needs them, so a failure counts as no size. */
+  async #sizesOf(session: MasterSession, keys: readonly string[]): Promise<readonly number[]> {
+    if (this.#memory === null) return [];
+    const sizes = await measure(session, keys, STREAM_LIMITS.sizeSamples.forPeople);
+    return sizes.ok ? sizes.value : [];
+  }
+
+  #deadLettersOf(
+    session: MasterSession,
+    topic: Topic,
+    names: readonly string[],
+  ): Promise<Result<TopicFindings['deadLetters']>> {
+    return allOf(
+      names.map(async (consumerGroup) => {
+        const count = await countDeadLetters(session, topic, consumerGroup);
+        if (!count.ok) return count;
+        const bytes = sum(
+          await this.#sizesOf(session, [deadLettersKey(topic.cluster, topic.name, consumerGroup)]),
+        );
+        return accepted({ consumerGroup, count: count.value, bytes });
+      }),
+    );
+  }
+
+  async #deliverDelayed(): Promise<number> {
+    const session = this.#session;
+    const { roundMs, delayedMs } = this.#shared.timing;
+    if (session === null || !session.hasKeys || !session.isOpen()) return roundMs;
+    const moved = await moveDueMessages(session);
+    if (!moved.ok) {
+      const text = `Delayed messages are not delivered. ${moved.refusal.message}`;
+      this.#delayedFailure = { text, atMs: this.#nowMs() };
+      return roundMs;
+    }
+    return { none: roundMs, waiting: delayedMs, due: 0 }[moved.value];
+  }
+
+  #failureText(): string | null {
+    if (this.#failure !== null)
+      return this.#failure.code === 'notActive'
+        ? null
+        : `Queues are not trimmed, and delayed messages are not delivered. ${this.#failure.message}`;
+    for (const [{ name }, { failure }] of this.#runs)
+      if (failure !== null) return `Topic ${name} is not trimmed. ${failure.message}`;
+    // A refused message is tried again only after a pause, so its failure has to outlast that.
+    const delayed = this.#delayedFailure;
+    return delayed !== null && this.#nowMs() - delayed.atMs < this.#shared.timing.failingMs / 2
+      ? delayed.text
+      : null;
+  }
+
+  async #showAlerts(): Promise<void> {
+    const { face, timing } = this.#shared;
+    const group = face.state().groups.get(this.#key);
+    if (group === undefined) return;
+    const nowMs = this.#nowMs();
+    const failure = this.#failureText();
+    this.#failingSinceMs = failure === null ? null : (this.#failingSinceMs ?? nowMs);
+    const runs = [...this.#runs];
+    const alerts = alertsOf({
+      state: face.state(),
+      group,
+      topics: runs.flatMap(([, { findings }]) => findings ?? []),
+      dropped: runs.flatMap(([topic, { dropped }]) =>
+        dropped !== null && nowMs - dropped.atMs < timing.droppedShownMs ? { topic, ...dropped } : [],
+      ),
+      memory: this.#memory,
+      delayedBytes: this.#delayedBytes,
+      heldMs: timing.heldMs,
+      failure: nowMs - (this.#failingSinceMs ?? nowMs) >= timing.failingMs ? failure : null,
+    });
+    if (alerts.length === 0 && !this.#hasAlerts) return;
+    this.#hasAlerts = true;
+    const shown = await face.submit({ type: 'streamAlerts', group: this.#key, alerts });
+    if (shown.ok) this.#hasAlerts = alerts.length > 0;
+    for (const [topic, run] of runs) this.#noteWarning(topic, run, shown.ok);
+  }
+
+  /** An alert names only a few topics, so the log names each. */
+  #noteWarning(topic: Topic, run: TopicRun, isShown: boolean): void {
+    const limit = run.findings?.nearLimit ?? null;
+    if (limit === null) run.warnedSinceMs = null;
+    if (limit === null || !isShown || run.warnedSinceMs !== null) return;
+    run.warnedSinceMs = this.#nowMs();
+    const fields = { event: 'retention.nearLimit', group: this.#key, topic: topic.name, limit };
+    this.#shared.logger.warn(fields, 'a retention limit is about to drop unacknowledged messages');
+  }
+}
+
+/** Answers what is left. It only reads while nothing is due. */
+async function moveDueMessages(session: MasterSession): Promise<Result<'none' | 'waiting' | 'due'>> {
+  const key = delayedKey(session.group.cluster);
+  const exists = await session.ask(['EXISTS', key], integerReply);
+  if (!exists.ok) return exists;
+  if (exists.value === 0) return accepted('none');
+  const counts = await session.ask(script(COUNT_DUE_SCRIPT, [key], []), z.array(integerReply));
+  if (!counts.ok) return counts;
+  const [due = 0] = counts.value;
+  if (due === 0) return accepted('waiting');
+  // Several moves travel together, because the master may stand in the other IDC.
+  const length = Math.min(Math.ceil(due / DELAYED_LIMITS.messagesPerMove), STREAM_LIMITS.movesAtOnce);
+  const moves = await allOf(
+    Array.from({ length }, () => session.ask(script(MOVE_DUE_SCRIPT, [key], []), movedReply)),
+  );
+  if (!moves.ok) return moves;
+  const error = moves.value.find(([, , text]) => text !== '')?.[2];
+  if (error !== undefined) return refused('brokerRefused', `A queue refuses them: ${error}`);
+  return accepted(moves.value.at(-1)?.[1] === 0 ? 'waiting' : 'due');
+}

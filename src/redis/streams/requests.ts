@@ -1,0 +1,318 @@
+/** Serves what operators ask of Streams, at any node. Each request has connections of its own, which end with it. */
+import type {
+  Backlog,
+  BacklogPage,
+  BacklogQuery,
+  DeadLetterPage,
+  DeadLetterQuery,
+  StreamsPort,
+  Subscription,
+} from '../../core/context/streams-port.ts';
+import { commandFor } from '../../core/primitives/command-line.ts';
+import type { GroupKey } from '../../core/primitives/identifiers.ts';
+import { accepted, type Refusal, type Result, refused } from '../../core/primitives/refusal.ts';
+import type { MetadataState, Topic } from '../../core/state/state.ts';
+import { deadLettersKey, ownerKey } from '../../core/streams/keys.ts';
+import type { Command } from '../connections.ts';
+import { countDeadLetters, readBacklog } from './backlogs.ts';
+import {
+  type Catalog,
+  catalogOf,
+  consumerGroupsOn,
+  type FoundStream,
+  findStreams,
+  managedGroupsOf,
+  ownerOf,
+  sum,
+} from './catalog.ts';
+import {
+  findDeadLetter,
+  inListOrder,
+  listDeadLetters,
+  partsOfId,
+  refuseUnknownDeadLetter,
+  settleCommand,
+} from './dead-letters.ts';
+import { STREAM_LIMITS } from './limits.ts';
+import {
+  type AccessPorts,
+  type AccessSettings,
+  allOf,
+  integerReply,
+  MasterSession,
+} from './master-session.ts';
+
+type Work<Value> = (session: MasterSession) => Promise<Result<Value>>;
+
+/** What one request works with. */
+type Visit = AccessPorts & {
+  readonly catalog: Catalog;
+  atMaster<Value>(key: GroupKey, work: Work<Value>): Promise<Result<Value>>;
+};
+
+function withOtherNodes({ face }: AccessPorts, refusal: Refusal): Result<never> {
+  if (refusal.code !== 'brokerUnreachable') return { ok: false, refusal };
+  const { sites, members } = face.state();
+  const { node, site } = face.status();
+  const other = [...members.values()].find((one) => one.name !== node && sites.get(one.site)?.kind === 'idc');
+  const why =
+    sites.get(site)?.kind === 'witness' ? ' It is the witness, which may have no route to servers.' : '';
+  const next = other === undefined ? '' : ` Ask another node: --node ${other.httpUrl}`;
+  return refused(refusal.code, `${refusal.message}${why}${next}`);
+}
+
+async function enter(
+  settings: AccessSettings,
+  ports: AccessPorts,
+  key: GroupKey,
+): Promise<Result<MasterSession>> {
+  const opened = await MasterSession.open(settings, ports, key);
+  if (!opened.ok) return withOtherNodes(ports, opened.refusal);
+  const looked = await opened.value.look();
+  if (looked.ok) return opened;
+  opened.value.close();
+  return looked;
+}
+
+/** Runs a bounded number of requests at once. */
+function visitsOf(settings: AccessSettings, ports: AccessPorts, catalog: Catalog) {
+  let running = 0;
+  return async <Value>(request: (visit: Visit) => Promise<Result<Value>>): Promise<Result<Value>> => {
+    if (running >= STREAM_LIMITS.requestsAtOnce)
+      return refused(
+        'overloaded',
+        `This node reads Streams for ${running} requests already. Try again shortly.`,
+      );
+    running += 1;
+    const sessions = new Map<GroupKey, Promise<Result<MasterSession>>>();
+    const atMaster: Visit['atMaster'] = async (key, work) => {
+      const opening = sessions.get(key) ?? enter(settings, ports, key);
+      sessions.set(key, opening);
+      const session = await opening;
+      return session.ok ? work(session.value) : session;
+    };
+    try {
+      return await request({ ...ports, catalog, atMaster });
+    } finally {
+      running -= 1;
+      for (const session of await Promise.all(sessions.values())) if (session.ok) session.value.close();
+    }
+  };
+}
+
+const atEachMaster = <Value>(visit: Visit, topic: Topic, work: Work<Value>): Promise<Result<Value>>[] =>
+  managedGroupsOf(visit.face.state(), topic).map((key) => visit.atMaster(key, work));
+
+const valuesOf = <Value>(results: readonly Result<Value>[]): Value[] =>
+  results.flatMap((one) => (one.ok ? [one.value] : []));
+
+const problemsOf = (results: readonly Result<unknown>[]): Refusal[] => [
+  ...new Map(
+    results.flatMap((one) => (one.ok ? [] : [[one.refusal.message, one.refusal] as const])),
+  ).values(),
+];
+
+type Part = { readonly session: MasterSession; readonly streams: readonly FoundStream[] };
+
+const partsOf = (visit: Visit, topic: Topic): Promise<Result<Part>>[] =>
+  atEachMaster(visit, topic, async (session) => {
+    const streams = await findStreams(session, topic);
+    return streams.ok ? accepted({ session, streams: streams.value }) : streams;
+  });
+
+function pageOfTopics(state: MetadataState, { cluster, topic, after = '' }: BacklogQuery) {
+  const wanted = [...state.topics.values()]
+    .filter((one) => one.cluster === cluster && one.name > after && (topic ?? one.name) === one.name)
+    .sort((one, other) => (one.name < other.name ? -1 : 1));
+  const topics: Topic[] = [];
+  const masters = new Set<GroupKey>();
+  let queues = 0;
+  for (const one of wanted) {
+    if (queues >= STREAM_LIMITS.backlogPage.queues || masters.size >= STREAM_LIMITS.backlogPage.masters)
+      return { topics, next: topics.at(-1)?.name ?? null };
+    topics.push(one);
+    queues += sum(one.queues.map(({ readQueues, writeQueues }) => Math.max(readQueues, writeQueues)));
+    for (const { group } of one.queues) masters.add(group);
+  }
+  return { topics, next: null };
+}
+
+async function backlogs(visit: Visit, query: BacklogQuery): Promise<Result<BacklogPage>> {
+  const { face, clock, catalog } = visit;
+  const untilMs = clock.now().monotonicMs + STREAM_LIMITS.countingMs;
+  const ofTopic = async (topic: Topic): Promise<Result<Backlog>[]> => {
+    const parts = await Promise.all(partsOf(visit, topic));
+    const found = consumerGroupsOn(valuesOf(parts).flatMap(({ streams }) => streams));
+    const consumerGroups = [...new Set([...found, ...catalog.declaredFor(topic)])]
+      .filter((name) => (query.consumerGroup ?? name) === name)
+      .sort()
+      .map((consumerGroup) => ({ consumerGroup, owner: ownerOf(face.state(), topic, consumerGroup) }));
+    if (query.consumerGroup !== undefined && consumerGroups.length === 0)
+      return parts.filter((part) => !part.ok);
+    return Promise.all(
+      parts.map((part) => (part.ok ? readBacklog({ ...part.value, topic, consumerGroups, inTurn }) : part)),
+    );
+  };
+  const lanes: Promise<unknown>[] = Array.from({ length: STREAM_LIMITS.countsAtOnce }, () =>
+    Promise.resolve(),
+  );
+  const inTurn = <Value>(count: () => Promise<Value>): Promise<Value | null> => {
+    const turn = Promise.resolve(lanes.shift()).then(() =>
+      clock.now().monotonicMs < untilMs ? count() : null,
+    );
+    lanes.push(turn);
+    return turn;
+  };
+  const { topics, next } = pageOfTopics(face.state(), query);
+  const results = (await Promise.all(topics.map(ofTopic))).flat();
+  return accepted({ backlogs: valuesOf(results), next, problems: problemsOf(results) });
+}
+
+type Change = { readonly session: MasterSession; readonly command: Command };
+
+/** Returns the sum of the answers, once the changes would survive a failover. */
+async function change(changes: readonly Change[]): Promise<Result<number>> {
+  const answers = await Promise.all(
+    changes.map(({ session, command }) => session.ask(command, integerReply)),
+  );
+  const count = sum(valuesOf(answers));
+  const problems = problemsOf(answers);
+  const [refusal] = problems;
+  if (refusal !== undefined)
+    return count === 0 && problems.every(({ code }) => code !== 'brokerUnreachable')
+      ? { ok: false, refusal }
+      : refused(
+          'timedOut',
+          `${refusal.message} A part may be done: look at what is left, and repeat it for that.`,
+        );
+  const sessions = [...new Set(changes.map(({ session }) => session))];
+  const confirmed = await Promise.all(sessions.map((session) => session.isConfirmed()));
+  return confirmed.includes(false)
+    ? refused(
+        'timedOut',
+        'The master has done it, but too few slaves have confirmed that. A failover may undo it.',
+      )
+    : accepted(count);
+}
+
+const refuseUnknownGroup = ({ topic, consumerGroup }: Subscription): Result<never> =>
+  refused(
+    'unknownConsumerGroup',
+    `No queue of topic ${topic.name} has a consumer group ${consumerGroup}; \`${commandFor(topic, 'backlog')}\` shows all.`,
+  );
+
+async function forget(
+  visit: Visit,
+  { topic, consumerGroup }: Subscription,
+): Promise<Result<{ queues: number }>> {
+  if (visit.catalog.declaredFor(topic).includes(consumerGroup))
+    return refused(
+      'invalidRequest',
+      `${consumerGroup} is declared with topic ${topic.name}, and would still hold it back. First change its topics with \`pollux consumer-group set\`, or run: ${commandFor({ ...topic, name: consumerGroup }, 'consumer-group remove')}`,
+    );
+  const parts = await allOf(partsOf(visit, topic));
+  if (!parts.ok) return parts;
+  const letters = await allOf(
+    parts.value.map(({ session }) => countDeadLetters(session, topic, consumerGroup)),
+  );
+  if (!letters.ok) return letters;
+  if (sum(letters.value) > 0)
+    return refused(
+      'invalidRequest',
+      `${consumerGroup} still has dead letters of topic ${topic.name}. Look at them, and drop them first: ${commandFor(topic, 'dead-letters drop', consumerGroup, '--all')}`,
+    );
+  const queues = parts.value.flatMap(({ session, streams }) =>
+    streams
+      .filter((stream) => consumerGroupsOn([stream]).includes(consumerGroup))
+      .map(({ key }) => ({ session, key })),
+  );
+  if (queues.length === 0) return refuseUnknownGroup({ topic, consumerGroup });
+  const deadLetters = deadLettersKey(topic.cluster, topic.name, consumerGroup);
+  // The group goes last, so that a second try finds what an interrupted one has left.
+  const changed = await change(
+    queues.flatMap(({ session, key }) => [
+      { session, command: ['DEL', ownerKey(key, consumerGroup), deadLetters] },
+      { session, command: ['XGROUP', 'DESTROY', key, consumerGroup] },
+    ]),
+  );
+  return changed.ok ? accepted({ queues: queues.length }) : changed;
+}
+
+async function deadLetters(
+  visit: Visit,
+  of: Subscription,
+  { after, limit }: DeadLetterQuery,
+): Promise<Result<DeadLetterPage>> {
+  const results = await Promise.all(
+    atEachMaster(visit, of.topic, async (session) => {
+      const total = await countDeadLetters(session, of.topic, of.consumerGroup);
+      if (!total.ok) return total;
+      const page = await listDeadLetters(session, of, after, Math.min(total.value, limit + 1));
+      return page.ok ? accepted({ total: total.value, page: page.value }) : page;
+    }),
+  );
+  const parts = valuesOf(results);
+  const problems = problemsOf(results);
+  if (parts.length === 0 && problems[0] !== undefined) return { ok: false, refusal: problems[0] };
+  const total = sum(parts.map((part) => part.total));
+  const isKnown = total > 0 || ownerOf(visit.face.state(), of.topic, of.consumerGroup) !== null;
+  // An empty list for a mistyped name would read as good news.
+  const found = isKnown ? null : await allOf(partsOf(visit, of.topic));
+  if (
+    found?.ok &&
+    !consumerGroupsOn(found.value.flatMap(({ streams }) => streams)).includes(of.consumerGroup)
+  )
+    return refuseUnknownGroup(of);
+  const all = parts.flatMap(({ page }) => page).sort(inListOrder);
+  const next = all.length > limit ? (all[limit - 1]?.id ?? null) : null;
+  return accepted({ deadLetters: all.slice(0, limit), total, next, problems });
+}
+
+async function atMasterOf<Value>(
+  visit: Visit,
+  of: Subscription,
+  id: string,
+  work: Work<Value>,
+): Promise<Result<Value>> {
+  const key = managedGroupsOf(visit.face.state(), of.topic).find(
+    (one) => one === `${of.topic.cluster}/${partsOfId(id).group}`,
+  );
+  return key === undefined ? refuseUnknownDeadLetter(of, id) : visit.atMaster(key, work);
+}
+
+/** Finds all of them before it changes any. */
+async function settle(
+  visit: Visit,
+  of: Subscription,
+  action: 'resend' | 'drop',
+  ids: readonly string[],
+): Promise<Result<{ count: number }>> {
+  const changes = await allOf(
+    [...new Set(ids)].map((id) =>
+      atMasterOf(visit, of, id, async (session) => {
+        const found = await findDeadLetter(session, of, id, { isWhole: false });
+        return found.ok
+          ? accepted({ session, command: settleCommand(session, of, action, found.value) })
+          : found;
+      }),
+    ),
+  );
+  const count = changes.ok ? await change(changes.value) : changes;
+  return count.ok ? accepted({ count: count.value }) : count;
+}
+
+export function createStreamsPort(settings: AccessSettings, ports: AccessPorts): StreamsPort {
+  const catalog = catalogOf(() => ports.face.state());
+  const forAnybody = visitsOf(settings, ports, catalog);
+  const forOperator = visitsOf(settings, ports, catalog);
+  return {
+    backlogs: (query) => forAnybody((visit) => backlogs(visit, query)),
+    forget: (of) => forOperator((visit) => forget(visit, of)),
+    deadLetters: (of, query) => forOperator((visit) => deadLetters(visit, of, query)),
+    deadLetter: (of, id) =>
+      forOperator((visit) =>
+        atMasterOf(visit, of, id, (session) => findDeadLetter(session, of, id, { isWhole: true })),
+      ),
+    settle: (of, action, ids) => forOperator((visit) => settle(visit, of, action, ids)),
+  };
+}

@@ -1,0 +1,161 @@
+/** Applies a topic's retention to its Streams on one master. */
+import { z } from 'zod';
+import { accepted, type Result } from '../../core/primitives/refusal.ts';
+import type { Topic } from '../../core/state/state.ts';
+import { retentionOf } from '../../core/state/tier/topics.ts';
+import { droppedKey } from '../../core/streams/keys.ts';
+import { DROP_SCRIPT, TRIM_SCRIPT } from '../../core/streams/trimming.ts';
+import { measure, sum } from './catalog.ts';
+import { STREAM_LIMITS } from './limits.ts';
+import {
+  allOf,
+  entryIdReply,
+  integerReply,
+  type MasterSession,
+  script,
+  textReply,
+  wallMsOf,
+} from './master-session.ts';
+
+export type RetentionTask = {
+  readonly session: MasterSession;
+  readonly topic: Topic;
+  /** Those that hold messages. */
+  readonly streams: readonly string[];
+  readonly serverWallMs: number;
+  /** Asked before each script, so that a new declaration holds at once. */
+  knownGroups(): readonly string[];
+  /** Whether operators have had their notice. */
+  mayDrop(): boolean;
+  onDropped(messages: number): void;
+};
+
+/** The oldest unacknowledged message. `consumerGroup` is null where no group reads the topic. */
+export type Hold = { readonly consumerGroup: string | null; readonly ageMs: number };
+
+type Trimmed = {
+  readonly removed: number;
+  readonly hold: Hold | null;
+  /** By Stream. */
+  readonly lastIds: ReadonlyMap<string, string>;
+};
+export type Retained = Trimmed & { readonly nearLimit: 'age' | 'size' | null };
+
+export const NOTHING_RETAINED: Retained = { removed: 0, hold: null, lastIds: new Map(), nearLimit: null };
+
+const trimReply = z.tuple([
+  integerReply,
+  integerReply,
+  entryIdReply.nullable(),
+  textReply.nullable(),
+  entryIdReply,
+]);
+const dropReply = z.tuple([integerReply, integerReply, integerReply]);
+
+/** Entries below this id have at least that age. */
+const idAtAge = ({ serverWallMs }: RetentionTask, ageMs: number): string =>
+  `${Math.max(0, serverWallMs - ageMs + 1)}-0`;
+
+async function trimStream(task: RetentionTask, stream: string, keepMs: number): Promise<Result<Trimmed>> {
+  let removed = 0;
+  for (let scripts = 1; ; scripts += 1) {
+    const values = [idAtAge(task, keepMs), ...task.knownGroups()];
+    const answer = await task.session.ask(script(TRIM_SCRIPT, [stream], values), trimReply);
+    if (!answer.ok) return answer;
+    const [count, more, oldest, consumerGroup, lastId] = answer.value;
+    removed += count;
+    if (more === 1 && scripts < STREAM_LIMITS.scriptsPerQueue) continue;
+    const hold = oldest === null ? null : { consumerGroup, ageMs: task.serverWallMs - wallMsOf(oldest) };
+    return accepted({ removed, hold, lastIds: new Map([[stream, lastId]]) });
+  }
+}
+
+async function trim(task: RetentionTask, keepMs: number): Promise<Result<Trimmed>> {
+  const all = await allOf(task.streams.map((stream) => trimStream(task, stream, keepMs)));
+  if (!all.ok) return all;
+  const holds = all.value.flatMap(({ hold }) => hold ?? []).sort((one, other) => other.ageMs - one.ageMs);
+  return accepted({
+    removed: sum(all.value.map(({ removed }) => removed)),
+    hold: holds[0] ?? null,
+    lastIds: new Map(all.value.flatMap(({ lastIds }) => [...lastIds])),
+  });
+}
+
+async function drop(
+  task: RetentionTask,
+  stream: string,
+  maxAgeMs: number,
+  bytes: number,
+): Promise<Result<null>> {
+  let bytesLeft = bytes;
+  for (let scripts = 0; scripts < STREAM_LIMITS.scriptsPerQueue && task.mayDrop(); scripts += 1) {
+    const values = [idAtAge(task, maxAgeMs), String(bytesLeft), ...task.knownGroups()];
+    const answer = await task.session.ask(
+      script(DROP_SCRIPT, [stream, droppedKey(stream)], values),
+      dropReply,
+    );
+    if (!answer.ok) return answer;
+    const [dropped, more, left] = answer.value;
+    if (dropped > 0) task.onDropped(dropped);
+    if (more === 0) break;
+    bytesLeft = left;
+  }
+  return accepted(null);
+}
+
+/** The size to which the largest queues are cut, so that all fit. A small queue loses nothing for a large one. */
+function queueAllowance(sizes: readonly number[], maxBytes: number): number {
+  let bytesLeft = maxBytes;
+  for (const [at, size] of sizes.toSorted((one, other) => one - other).entries()) {
+    const share = Math.floor(bytesLeft / (sizes.length - at));
+    if (size > share) return Math.max(share, STREAM_LIMITS.leastQueueBytes);
+    bytesLeft -= size;
+  }
+  return Infinity;
+}
+
+/** Near the size limit, acknowledged messages give way before their time. Returns the sizes after that. */
+async function makeRoom(task: RetentionTask, maxBytes: number): Promise<Result<readonly number[]>> {
+  if (maxBytes === Infinity) return accepted([]);
+  const sizes = () => measure(task.session, task.streams, STREAM_LIMITS.sizeSamples.forLimit);
+  const before = await sizes();
+  if (!before.ok || sum(before.value) < STREAM_LIMITS.warningShare * maxBytes) return before;
+  const trimmed = await trim(task, 0);
+  if (!trimmed.ok) return trimmed;
+  return trimmed.value.removed === 0 ? before : sizes();
+}
+
+/** A limit that is not set is infinite. */
+export function limitsOf(topic: Topic): {
+  keepMs: number;
+  maxAgeMs: number;
+  maxBytes: number;
+  isLimited: boolean;
+} {
+  const retention = retentionOf(topic);
+  const maxAgeMs = retention.maxAgeMs ?? Infinity;
+  const maxBytes = retention.maxBytes ?? Infinity;
+  const isLimited = maxAgeMs < Infinity || maxBytes < Infinity;
+  return { keepMs: Math.min(retention.keepAcknowledgedMs, maxAgeMs), maxAgeMs, maxBytes, isLimited };
+}
+
+export async function applyRetention(task: RetentionTask): Promise<Result<Retained>> {
+  const { keepMs, maxAgeMs, maxBytes, isLimited } = limitsOf(task.topic);
+  if (!isLimited && task.knownGroups().length === 0) return accepted(NOTHING_RETAINED);
+  const trimmed = await trim(task, keepMs);
+  if (!trimmed.ok) return trimmed;
+  const sizes = await makeRoom(task, maxBytes);
+  if (!sizes.ok) return sizes;
+  const { hold } = trimmed.value;
+  const used = { age: (hold?.ageMs ?? 0) / maxAgeMs, size: sum(sizes.value) / maxBytes };
+  const nearLimit = used.age > used.size ? 'age' : 'size';
+  if (hold === null || used[nearLimit] < STREAM_LIMITS.warningShare)
+    return accepted({ ...trimmed.value, nearLimit: null });
+  if (used[nearLimit] >= 1) {
+    const allowance = queueAllowance(sizes.value, maxBytes);
+    const excessAt = (at: number): number => Math.max(0, (sizes.value[at] ?? 0) - allowance);
+    const dropped = await allOf(task.streams.map((stream, at) => drop(task, stream, maxAgeMs, excessAt(at))));
+    if (!dropped.ok) return dropped;
+  }
+  return accepted({ ...trimmed.value, nearLimit });
+}

@@ -1,0 +1,47 @@
+/** Keeps the Streams of all managed Redis groups while this node leads. A new leader needs nothing of its predecessor. */
+import type { GroupKey } from '../../core/primitives/identifiers.ts';
+import { CONSUMERS_LEVEL } from '../../core/state/state-parts.ts';
+import { catalogOf, isManagedRedis } from './catalog.ts';
+import { UPKEEP_TIMING, type UpkeepTiming } from './limits.ts';
+import type { AccessSettings } from './master-session.ts';
+import { MasterUpkeep, type UpkeepPorts } from './master-upkeep.ts';
+
+export function startStreamUpkeep(
+  settings: AccessSettings & { readonly timing?: Partial<UpkeepTiming> },
+  ports: UpkeepPorts,
+): { close(): Promise<void> } {
+  const { face, timers } = ports;
+  const timing = { ...UPKEEP_TIMING, ...settings.timing };
+  const catalog = catalogOf(() => face.state());
+  const masters = new Map<GroupKey, MasterUpkeep>();
+  const keepOnly = (keys: readonly GroupKey[]): void => {
+    const wanted = new Set(keys);
+    for (const [key, master] of masters)
+      if (!wanted.has(key)) {
+        master.close();
+        masters.delete(key);
+      }
+    for (const key of wanted)
+      if (!masters.has(key))
+        masters.set(key, new MasterUpkeep(key, { ...ports, settings, timing, catalog, masters }));
+  };
+  let lastTerm = 0;
+  const follow = (): void => {
+    const { role, term } = face.status();
+    // Alerts end with a term, and so does the notice that they gave.
+    if (term !== lastTerm) keepOnly([]);
+    lastTerm = term;
+    // Nodes of lower levels would take the user of the upkeep for one of the operator's.
+    const isInCharge = role === 'leader' && face.state().featureLevel >= CONSUMERS_LEVEL;
+    const keys = isInCharge ? [...catalog.topicsByGroup().keys()] : [];
+    keepOnly(keys.filter((key) => isManagedRedis(face.state(), key)));
+    stopTimer = timers.after(timing.roundMs, follow);
+  };
+  let stopTimer = timers.after(timing.roundMs, follow);
+  return {
+    close: async () => {
+      stopTimer();
+      keepOnly([]);
+    },
+  };
+}
