@@ -45,6 +45,8 @@ const NEXT_STEPS: Readonly<Record<string, string>> = {
     "give the operator token by --token-file FILE, POLLUX_TOKEN_FILE or POLLUX_TOKEN; the tier's first token is the file 'operator-token' in the data directory of the node that founded the tier",
   unknownGroup: "'pollux group list' shows the groups; --cluster chooses another cluster",
   unknownTopic: "'pollux topic list' shows the topics; --cluster chooses another cluster",
+  unknownConsumerGroup:
+    "'pollux consumer-group list' shows the consumer groups; --cluster chooses another cluster",
   unknownReplica: "'pollux group show GROUP' lists its replicas",
   unknownSite: "'pollux status' lists the sites",
   unknownMaster: 'without --master, all masters that the Sentinel watches are meant',
@@ -93,15 +95,14 @@ export function failureOutcome(failure: AdminFailure): Outcome {
   }
 }
 
+/** Why a question got no answer, within a line of something else. */
+export function failureText(failure: AdminFailure): string {
+  if (failure.kind === 'refused') return `${failure.refusal.code}: ${failure.refusal.message}`;
+  return failure.kind === 'unreachable' ? failure.details.join('; ') : failure.detail;
+}
+
 /** What was begun is not known to go on, where nobody showed it: the last answer says why. */
 export function neverShown(what: string, withinSeconds: number, failure: AdminFailure | null): string {
-  const why =
-    failure === null
-      ? 'no answer came'
-      : failure.kind === 'refused'
-        ? `${failure.refusal.code}: ${failure.refusal.message}`
-        : failure.kind === 'unreachable'
-          ? failure.details.join('; ')
-          : failure.detail;
+  const why = failure === null ? 'no answer came' : failureText(failure);
   return `no node showed ${what} within ${withinSeconds} s: ${oneLine(why)}`;
 }

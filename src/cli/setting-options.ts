@@ -79,13 +79,3 @@ export function keepText(keepMs: number): string {
   if (keepMs === LIMITS.longestRetentionMs) return 'kept forever';
   return keepMs === 0 ? 'trimmed at once' : `trimmed when they are ${exactDurationText(keepMs)} old`;
 }
-
-const SIZE_UNITS = ['B', 'KiB', 'MiB', 'GiB', 'TiB'];
-
-export function sizeText(bytes: number): string {
-  const power = Math.max(
-    0,
-    SIZE_UNITS.findLastIndex((_, position) => bytes >= 1_024 ** position),
-  );
-  return `${Number((bytes / 1_024 ** power).toFixed(2))} ${SIZE_UNITS[power]}`;
-}

@@ -30,6 +30,9 @@ export type Progress = {
   note(line: string): void;
 };
 
+/** For a part of some work whose progress is shown already. */
+export const NO_PROGRESS: Progress = { during: (_, work) => work, note: () => undefined };
+
 export function progressOn(io: Pick<CliIo, 'stderr' | 'isTTY'>): Progress {
   const clear = io.isTTY ? '\r\u001b[2K' : '';
   return {

@@ -55,6 +55,7 @@ const TEXTS = [
 
 /** Of Redis, of RocketMQ, and of brokers that send heartbeats. */
 const [GROUP, BROKER_SET, HTTP_GROUP] = ['__proto__', 'toString', 'valueOf'];
+const CONSUMER_GROUP = 'isPrototypeOf';
 
 /** Free fields whose text no page shows afterwards, each with the reason. */
 const NOT_SHOWN: readonly RegExp[] = [
@@ -68,8 +69,9 @@ const NOT_SHOWN: readonly RegExp[] = [
   // Kept only where it ends a cool-down, and then as the reason of a stop is.
   /^groupAcknowledge\.body\.note$/,
   // Compared, and forgotten.
-  /^heartbeat\.body\.ordersSeen$/,
+  /^(heartbeat|clientSession)\.body\.ordersSeen$/,
   /^restore\.body\.tierId$/,
+  /^clientSession\.body\.consumer\.assigned\./,
 ];
 
 let ground: Ground;
@@ -149,6 +151,13 @@ async function examplesFor(endpoint: string): Promise<Examples> {
     token: `${serial}-a-token-for-any-text-0123456789`,
     site: 'idc-a',
     preferredIdc: 'idc-a',
+    ...(endpoint.startsWith('consumerGroup') && { consumerGroup: CONSUMER_GROUP }),
+    ...(endpoint === 'clientSession' && {
+      session: `session-${serial}`,
+      idc: 'idc-a',
+      topics: [TOPIC],
+      consumerGroup: CONSUMER_GROUP,
+    }),
     ...(endpoint === 'drillBegin' ? { plan: true, idc: 'idc-a' } : {}),
   };
 }
@@ -171,6 +180,7 @@ async function storedPages(): Promise<string> {
 async function allPages(group: string): Promise<string> {
   const pages = await Promise.all([
     send(ENDPOINTS.historyList, {}),
+    send(ENDPOINTS.clientList, {}),
     ...[group, HTTP_GROUP].map((name) => send(ENDPOINTS.groupGet, { parameters: { group: name } })),
   ]);
   return pages.map(({ json }) => json).join('\n') + (await storedPages());
@@ -209,6 +219,7 @@ before(async () => {
     body: { name: HTTP_GROUP, kind: 'http', policy: 'async', replicas },
   });
   assert.ok(added.ok, added.json);
+  assert.ok((await send(ENDPOINTS.consumerGroupAdd, { body: { name: CONSUMER_GROUP } })).ok);
 });
 after(() => ground?.close());
 
@@ -282,6 +293,8 @@ test('every text field of the HTTP contract', async (t) => {
       await eventually(`${path} is shown unchanged`, async () => holds(await allPages(added), sent));
       if (name === 'heartbeat') await printed('group', 'show', HTTP_GROUP);
       if (name === 'groupAdd') await printed('group', 'show', added);
+      if (name === 'clientSession') await printed('clients');
+      if (name.startsWith('consumerGroup')) await printed('consumer-group', 'show', CONSUMER_GROUP);
       if (name === 'topicAdd') await printed('topic', 'show', added);
     }
   }
@@ -361,12 +374,13 @@ test('the errors of a server', async () => {
 });
 
 test('all of it is text on the command line, in HTTP answers, logs, metrics and redis.conf', async () => {
-  for (const noun of ['group', 'topic', 'broker-set', 'history', 'drill', 'token'])
+  for (const noun of ['group', 'topic', 'broker-set', 'history', 'drill', 'token', 'backlog'])
     await printed(noun, 'list');
   for (const line of [
     ['status'],
     ['history', 'changes', '--limit', '100'],
     ['topic', 'near'],
+    ['consumer-group', 'list'],
     ['stop-automatic', '--list'],
   ])
     assert.match(await printed(...line), /\\u001b\[31m.*\\r\\nFORGED\\u202e/);

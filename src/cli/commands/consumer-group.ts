@@ -1,4 +1,390 @@
-/** `pollux consumer-group`. */
-import type { Complete } from '../register.ts';
+/** `pollux consumer-group`: declares consumer groups, changes their settings, and adopts those that nobody declared. */
+import { Argument, Command, Option } from 'commander';
+import type { ConsumerGroupAnswer } from '../../contract/consumer-groups.ts';
+import { must } from '../../core/primitives/assert.ts';
+import { commandFor } from '../../core/primitives/command-line.ts';
+import { pauseScopeText } from '../../core/streams/pauses.ts';
+import { DEFAULT_RETRY_POLICY, type RetryPolicy } from '../../core/streams/session-messages.ts';
+import type { AdminFailure } from '../../sdk/admin-client.ts';
+import { readCount, readDuration } from '../option-values.ts';
+import { done, EXIT, failed, failureOutcome, failureText, type Outcome } from '../outcome.ts';
+import { type CommandLine, type Invocation, type Register, subcommands } from '../register.ts';
+import {
+  exactDurationText,
+  ifAnySet,
+  inChange,
+  inDeclaration,
+  NO_LIMIT,
+  type OwnerOptions,
+  orUnset,
+  ownerChangeOf,
+  pairsText,
+  type Setting,
+  withOwner,
+  withOwnerChange,
+} from '../setting-options.ts';
+import { facts, lineList, NO_PROGRESS, type Paint, section, table } from '../terminal.ts';
+import { counted } from '../words.ts';
+import { askForBacklogs } from './backlog.ts';
+import { pause, pauseTable, resume } from './consumer-group-pauses.ts';
 
-export const consumerGroup: Complete = () => undefined;
+const nameOf = ({ positionals: [name] }: CommandLine): string =>
+  must(name, 'commander requires the consumer group');
+
+const WHEN_ORDERED = { wait: 'wait', 'put-aside': 'putAside' } as const;
+
+type SettingOptions = OwnerOptions & {
+  /** False with `--no-topic`. */
+  readonly topic?: string[] | false;
+  readonly maxAttempts?: Setting;
+  readonly firstRetry?: Setting;
+  readonly longestRetry?: Setting;
+  readonly whenOrdered?: keyof typeof WHEN_ORDERED;
+  readonly maxInFlight?: Setting;
+};
+
+function withSettings(command: Command): Command {
+  const { maxAttempts, firstRetryMs, longestRetryMs } = DEFAULT_RETRY_POLICY;
+  const [count, duration] = [orUnset(readCount(1)), orUnset(readDuration)];
+  return command
+    .argument('<consumer-group>')
+    .option(
+      '--topic <topic>',
+      'keep its messages for the group even before the first member starts, repeatable',
+      (text, earlier: SettingOptions['topic']) => [...(earlier || []), ...text.split(/\s*,\s*/)],
+    )
+    .option(
+      '--max-attempts <count>',
+      `attempts before a message becomes a dead letter (default: ${maxAttempts})`,
+      count,
+    )
+    .option(
+      '--first-retry <duration>',
+      `delay after the first failure; it doubles each time (default: ${exactDurationText(firstRetryMs)})`,
+      duration,
+    )
+    .option(
+      '--longest-retry <duration>',
+      `longest delay (default: ${exactDurationText(longestRetryMs)})`,
+      duration,
+    )
+    .addOption(
+      new Option(
+        '--when-ordered <choice>',
+        'what an ordered queue does after the last attempt; wait, the default, goes on trying',
+      ).choices(Object.keys(WHEN_ORDERED)),
+    )
+    .option(
+      '--max-in-flight <count>',
+      'most handlers that one member runs at once; or none',
+      orUnset(readCount(1), ...NO_LIMIT),
+    );
+}
+
+const settingsFrom = <Value>(options: SettingOptions, convert: (setting: Setting | undefined) => Value) => ({
+  topics: options.topic === false ? [] : options.topic,
+  retry: ifAnySet({
+    maxAttempts: convert(options.maxAttempts),
+    firstRetryMs: convert(options.firstRetry),
+    longestRetryMs: convert(options.longestRetry),
+    whenOrdered: options.whenOrdered && WHEN_ORDERED[options.whenOrdered],
+  }),
+  maxInFlight: convert(options.maxInFlight),
+});
+
+const add = (register: Register): Command =>
+  register<SettingOptions>(
+    withSettings(withOwner(new Command('add').description('declare a consumer group'))),
+    async ({ client, cluster, progress }, line) => {
+      const name = nameOf(line);
+      const { owner, label = [] } = line.options;
+      const body = {
+        name,
+        owner,
+        labels: Object.fromEntries(label),
+        ...settingsFrom(line.options, inDeclaration),
+      };
+      const answer = await progress.during(
+        `declaring ${name}`,
+        client.call('consumerGroupAdd', { query: { cluster }, body }),
+      );
+      if (!answer.ok) return failureOutcome(answer.failure);
+      return done(answer.value, `consumer group ${cluster}/${name} is declared`);
+    },
+  );
+
+const set = (register: Register): Command =>
+  register<SettingOptions>(
+    withSettings(
+      withOwnerChange(new Command('set').description('change a consumer group; what is left out stays')),
+    )
+      .option('--no-topic', 'declare no topic any more')
+      .addHelpText(
+        'after',
+        "\n--topic replaces all topics of the group. 'default' in place of a count or duration resets it.",
+      ),
+    async ({ client, cluster, progress }, line) => {
+      const consumerGroup = nameOf(line);
+      const body = ifAnySet({ ...ownerChangeOf(line.options), ...settingsFrom(line.options, inChange) });
+      if (body === undefined) return failed('usage', 'say what is to change; --help lists the settings');
+      const answer = await progress.during(
+        `changing ${consumerGroup}`,
+        client.call('consumerGroupChange', { parameters: { consumerGroup }, query: { cluster }, body }),
+      );
+      if (!answer.ok) return failureOutcome(answer.failure);
+      const topics =
+        body.topics === undefined ? '' : `; its topics are now: ${body.topics.join(', ') || 'none'}`;
+      return done(answer.value, `consumer group ${cluster}/${consumerGroup} is changed${topics}`);
+    },
+  );
+
+const remove = (register: Register): Command =>
+  register(
+    new Command('remove')
+      .description('remove a declaration with its settings and pauses; the place in the Streams stays')
+      .argument('<consumer-group>'),
+    async ({ client, cluster, progress }, line) => {
+      const name = nameOf(line);
+      const answer = await progress.during(
+        `removing ${name}`,
+        client.call('consumerGroupRemove', { parameters: { consumerGroup: name }, query: { cluster } }),
+      );
+      if (!answer.ok) return failureOutcome(answer.failure);
+      const lines = [
+        `consumer group ${cluster}/${name} is no longer declared`,
+        `topics that it has read keep their messages for it until '${commandFor({ cluster, name }, 'backlog forget TOPIC')}'`,
+      ];
+      return done(answer.value, lineList(lines));
+    },
+  );
+
+const pausedText = (paint: Paint, { pauses = [] }: ConsumerGroupAnswer): string =>
+  pauses.length === 0 ? 'no' : paint.warning(pauses.map(({ scope }) => pauseScopeText(scope)).join(', '));
+
+const retryFacts = (retry: RetryPolicy): [name: string, value: string][] => [
+  ['attempts', `${retry.maxAttempts}, then a dead letter`],
+  [
+    'retry delay',
+    `${exactDurationText(retry.firstRetryMs)}, doubling up to ${exactDurationText(retry.longestRetryMs)}`,
+  ],
+  [
+    'ordered queues',
+    retry.whenOrdered === 'wait' ? 'wait, and go on trying' : 'put the message aside, and go on',
+  ],
+];
+
+const show = (register: Register): Command =>
+  register(
+    new Command('show')
+      .description('the settings and pauses of one consumer group')
+      .argument('<consumer-group>'),
+    async ({ client, cluster, paint, progress }, line) => {
+      const consumerGroup = nameOf(line);
+      const answer = await progress.during(
+        `asking for ${consumerGroup}`,
+        client.call('consumerGroupGet', { parameters: { consumerGroup }, query: { cluster } }),
+      );
+      if (!answer.ok) return failureOutcome(answer.failure);
+      const group = answer.value;
+      const head = facts([
+        ['consumer group', `${cluster}/${group.name}`],
+        ['owner', group.owner || '-'],
+        ['labels', pairsText(group.labels)],
+        ['topics', group.topics?.join(', ') || '-'],
+        ...retryFacts(group.retry ?? DEFAULT_RETRY_POLICY),
+        ['handlers', group.maxInFlight ? `at most ${group.maxInFlight} a member` : 'as each member says'],
+        ['paused', pausedText(paint, group)],
+      ]);
+      return done(group, `${head}\n${section(paint, 'PAUSES', pauseTable(paint, group))}`);
+    },
+  );
+
+type Undeclared = {
+  readonly cluster: string;
+  readonly name: string;
+  readonly topics: readonly string[];
+  readonly hasMembers: boolean;
+};
+/** `gaps` says why there may be more. */
+type Search = { readonly undeclared: readonly Undeclared[]; readonly gaps: readonly string[] };
+
+/** Looks among the clients that are connected, and on the Streams for groups whose members do not run now. */
+async function findUndeclared(invocation: Invocation): Promise<Search> {
+  const { client, cluster, progress } = invocation;
+  const [sessions, streams] = await progress.during(
+    'looking for undeclared consumer groups',
+    Promise.all([
+      client.call('clientList', { query: { cluster } }),
+      askForBacklogs({ ...invocation, progress: NO_PROGRESS }, {}),
+    ]),
+  );
+  const gaps = new Set(
+    streams.ok ? streams.value.problems.map(({ message }) => message) : [failureText(streams.failure)],
+  );
+  if (!sessions.ok) gaps.add(failureText(sessions.failure));
+  else if (!sessions.value.isComplete) gaps.add('A new leader has not heard from all clients yet.');
+  const running = new Set(
+    sessions.ok ? sessions.value.undeclared.map(({ consumerGroup }) => consumerGroup) : [],
+  );
+  const topicsOf = new Map([...running].map((name) => [name, new Set<string>()]));
+  for (const { consumer, topics } of sessions.ok ? sessions.value.clients : [])
+    for (const topic of topics) topicsOf.get(consumer?.consumerGroup ?? '')?.add(topic);
+  for (const { topic, consumerGroups } of streams.ok ? streams.value.backlogs : []) {
+    for (const { consumerGroup, owner } of consumerGroups)
+      if (owner === null)
+        topicsOf.set(consumerGroup, (topicsOf.get(consumerGroup) ?? new Set<string>()).add(topic));
+  }
+  const undeclared = [...topicsOf].map(([name, topics]) => ({
+    cluster,
+    name,
+    topics: [...topics].sort(),
+    hasMembers: running.has(name),
+  }));
+  return { undeclared: undeclared.sort(byName), gaps: [...gaps] };
+}
+
+const byName = (one: { readonly name: string }, other: { readonly name: string }): number =>
+  one.name < other.name ? -1 : 1;
+
+function searchText(paint: Paint, { undeclared, gaps }: Search): string {
+  const rows = undeclared.map(({ cluster, name, topics, hasMembers }) => [
+    `${cluster}/${name}`,
+    topics.join(', '),
+    hasMembers ? 'running' : 'none',
+  ]);
+  const found = rows.length === 0 ? '' : table(paint, ['CONSUMER GROUP', 'TOPICS', 'MEMBERS'], rows);
+  return (
+    section(paint, 'NOT DECLARED', found) + section(paint, 'UNDECLARED GROUPS MAY BE MISSING', lineList(gaps))
+  );
+}
+
+const adoptHint = (cluster: string): string =>
+  `'${commandFor({ cluster, name: 'adopt' }, 'consumer-group')}' declares them`;
+
+const policyText = (refuses: boolean): string =>
+  `the tier ${refuses ? 'refuses' : 'allows'} undeclared consumer groups`;
+
+const list = (register: Register): Command =>
+  register(
+    new Command('list').description('the consumer groups of the cluster, undeclared ones too'),
+    async (invocation) => {
+      const { client, cluster, paint, progress } = invocation;
+      const answer = await progress.during(
+        'asking for the consumer groups',
+        client.call('consumerGroupList', { query: { cluster } }),
+      );
+      if (!answer.ok) return failureOutcome(answer.failure);
+      const { consumerGroups, refusesUndeclared = false } = answer.value;
+      const search = await findUndeclared(invocation);
+      const rows = consumerGroups
+        .toSorted(byName)
+        .map((group) => [
+          `${cluster}/${group.name}`,
+          group.topics?.join(', ') ?? '',
+          pausedText(paint, group),
+          group.owner,
+        ]);
+      const declared =
+        rows.length === 0
+          ? `no consumer groups are declared in the cluster '${cluster}'; 'pollux consumer-group add' declares one`
+          : table(paint, ['CONSUMER GROUP', 'TOPICS', 'PAUSED', 'OWNER'], rows);
+      const next = search.undeclared.length === 0 ? '' : `; ${adoptHint(cluster)}`;
+      return done(
+        { ...answer.value, ...search },
+        `${declared}\n${searchText(paint, search)}\n${policyText(refusesUndeclared)}${next}`,
+      );
+    },
+  );
+
+/** Declares no topics: a group that is on a Stream holds its messages already. */
+async function adoptAll(invocation: Invocation, { owner, label = [] }: OwnerOptions): Promise<Outcome> {
+  const { client, cluster, paint, progress } = invocation;
+  const reached = await progress.during(
+    'asking for the consumer groups',
+    client.call('consumerGroupList', { query: { cluster } }),
+  );
+  if (!reached.ok) return failureOutcome(reached.failure);
+  const { undeclared, gaps } = await findUndeclared(invocation);
+  const adopted: string[] = [];
+  const problems = [...gaps];
+  const declareEach = async (): Promise<AdminFailure | null> => {
+    for (const { name } of undeclared) {
+      const body = { name, owner, labels: Object.fromEntries(label) };
+      const answer = await client.call('consumerGroupAdd', { query: { cluster }, body });
+      // Any program can make a group on a Stream, also with a name that cannot be declared.
+      if (answer.ok) adopted.push(name);
+      else if (answer.failure.kind !== 'refused' || answer.failure.refusal.field !== 'name')
+        return answer.failure;
+      else if (answer.failure.refusal.code !== 'duplicateName')
+        problems.push(`${name}: ${failureText(answer.failure)}`);
+    }
+    return null;
+  };
+  const failure = await progress.during(
+    `declaring ${counted(undeclared.length, 'consumer group')}`,
+    declareEach(),
+  );
+  const shown =
+    lineList(adopted.map((name) => `consumer group ${cluster}/${name} is declared`)) ||
+    'no consumer group was adopted';
+  if (failure !== null) return { ...failureOutcome(failure), shown };
+  if (problems.length > 0) {
+    const text = section(paint, 'UNDECLARED GROUPS MAY BE LEFT', lineList(problems));
+    return { exit: EXIT.refused, json: { adopted, problems }, shown, text };
+  }
+  const next = reached.value.refusesUndeclared
+    ? ''
+    : "; 'pollux consumer-group undeclared refuse' keeps it so";
+  return done(
+    { adopted, problems },
+    `${shown}\nall consumer groups of the cluster '${cluster}' are declared${next}`,
+  );
+}
+
+const adopt = (register: Register): Command =>
+  register<OwnerOptions>(
+    withOwner(new Command('adopt').description("declare all groups that 'list' shows as not declared")),
+    (invocation, { options }) => adoptAll(invocation, options),
+  );
+
+/** Why refusing undeclared groups might stop an application, in any cluster. Null where nothing speaks against it. */
+async function objection(invocation: Invocation): Promise<Outcome | null> {
+  const { client, paint, progress } = invocation;
+  const groups = await progress.during('asking for the clusters', client.call('groupList', {}));
+  if (!groups.ok) return failureOutcome(groups.failure);
+  for (const cluster of new Set(groups.value.groups.map((group) => group.cluster))) {
+    const search = await findUndeclared({ ...invocation, cluster });
+    if (search.undeclared.length + search.gaps.length === 0) continue;
+    const next = search.undeclared.length > 0 ? adoptHint(cluster) : 'try again when that is put right';
+    const text = `pollux: nothing was changed, because undeclared groups would stop reading\n  next: ${next}; --force refuses them all the same`;
+    return { exit: EXIT.refused, json: search, shown: searchText(paint, search).trimStart(), text };
+  }
+  return null;
+}
+
+const undeclared = (register: Register): Command =>
+  register<{ readonly force?: true }>(
+    new Command('undeclared')
+      .description('refuse or allow consumer groups that nobody declared, in all clusters')
+      .addArgument(new Argument('<policy>', 'what the tier does').choices(['refuse', 'allow']))
+      .option('--force', 'refuse them although some exist'),
+    async (invocation, { positionals: [policy], options: { force = false } }) => {
+      const { client, cluster, progress } = invocation;
+      const refusesUndeclared = policy === 'refuse';
+      const before = await progress.during(
+        'asking for the policy',
+        client.call('consumerGroupList', { query: { cluster } }),
+      );
+      if (!before.ok) return failureOutcome(before.failure);
+      const isStricter = refusesUndeclared && before.value.refusesUndeclared === false;
+      const against = isStricter && !force ? await objection(invocation) : null;
+      if (against !== null) return against;
+      const answer = await progress.during(
+        'changing the policy',
+        client.call('consumerGroupPolicySet', { body: { refusesUndeclared } }),
+      );
+      return answer.ok ? done(answer.value, policyText(refusesUndeclared)) : failureOutcome(answer.failure);
+    },
+  );
+
+export const consumerGroup = subcommands(list, show, add, set, remove, pause, resume, adopt, undeclared);

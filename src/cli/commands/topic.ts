@@ -4,6 +4,7 @@ import { NEAR_RULES, PERMISSIONS, TOPIC_NEAR_RULES } from '../../contract/choice
 import type { TopicAnswer, TopicDeclaration } from '../../contract/topics.ts';
 import { must } from '../../core/primitives/assert.ts';
 import { LIMITS } from '../../core/primitives/limits.ts';
+import { sizeText } from '../../core/primitives/size-text.ts';
 import { collect, type Pair, readDuration, readPair, readSize, readTopicQueues } from '../option-values.ts';
 import { done, failed, failureOutcome } from '../outcome.ts';
 import { type Invocation, type Register, subcommands } from '../register.ts';
@@ -20,7 +21,6 @@ import {
   pairsText,
   readKeepTime,
   type Setting,
-  sizeText,
   withOwnerChange,
 } from '../setting-options.ts';
 import { facts, type Paint, section, table } from '../terminal.ts';

@@ -149,6 +149,8 @@ export const LIMITS = {
   membersPerConsumerGroup: 10_000,
   topicsPerConsumerGroup: 256,
   pausesPerConsumerGroup: 64,
+  /** The owner of a queue begins no handler later than this after its last renewal. */
+  queueLeaseMs: 4_000,
   /** The most that the settings of a consumer group may say. */
   attemptsPerMessage: 1_000_000,
   longestRetryDelayMs: 86_400_000,

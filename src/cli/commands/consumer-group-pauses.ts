@@ -1,0 +1,175 @@
+/** `pollux consumer-group pause` and `resume`: traffic is taken out before a deployment, and given back after it. */
+import { setTimeout as sleep } from 'node:timers/promises';
+import { Command, Option } from 'commander';
+import type { ConsumerGroupAnswer } from '../../contract/consumer-groups.ts';
+import type { Committed } from '../../contract/scalars.ts';
+import { must } from '../../core/primitives/assert.ts';
+import { commandFor } from '../../core/primitives/command-line.ts';
+import { type PauseScope, pauseScopeText } from '../../core/streams/pauses.ts';
+import { readSeconds } from '../option-values.ts';
+import { done, EXIT, failed, failureOutcome, type Outcome } from '../outcome.ts';
+import { type Finding, PauseWatch } from '../pause-watch.ts';
+import type { Invocation, Register } from '../register.ts';
+import { lineList, oneLine, type Paint, section, table } from '../terminal.ts';
+import { timeText } from '../words.ts';
+
+const LOOK_INTERVAL_MS = 250;
+const NOTE_INTERVAL_MS = 1_000;
+
+type Options = {
+  readonly idc?: string;
+  readonly member?: string;
+  readonly wait?: true;
+  readonly waitSeconds: number;
+};
+
+const withScope = (command: Command, waitsUntil: string): Command =>
+  command
+    .argument('<consumer-group>')
+    .addOption(new Option('--idc <idc>', 'only the members in this IDC').conflicts('member'))
+    .option('--member <name>', 'only the members of this name')
+    .option('--wait', `return when ${waitsUntil}`)
+    .addOption(
+      new Option('--wait-seconds <seconds>', 'how long to wait at most')
+        .argParser(readSeconds)
+        .default(300)
+        .implies({ wait: true }),
+    );
+
+function scopeOf({ idc, member }: Options): PauseScope {
+  if (idc !== undefined) return { kind: 'idc', idc };
+  return member === undefined ? { kind: 'group' } : { kind: 'member', member };
+}
+
+function resumeCommand(cluster: string, name: string, scope: PauseScope): string {
+  const options =
+    scope.kind === 'group' ? [] : [`--${scope.kind}`, scope.kind === 'idc' ? scope.idc : scope.member];
+  return commandFor({ cluster, name }, 'consumer-group resume', ...options);
+}
+
+export function pauseTable(paint: Paint, { pauses = [] }: Pick<ConsumerGroupAnswer, 'pauses'>): string {
+  const rows = pauses.map(({ scope, sinceWallMs, by, reason }) => [
+    pauseScopeText(scope),
+    timeText(sinceWallMs),
+    by,
+    reason,
+  ]);
+  return rows.length === 0 ? '' : table(paint, ['WHO', 'SINCE', 'BY', 'REASON'], rows);
+}
+
+/** Looks until there is an end or the time is over, and says meanwhile what it waits for. */
+async function follow(
+  { progress }: Invocation,
+  waitSeconds: number,
+  look: () => Promise<Finding>,
+): Promise<Finding> {
+  const startedMs = performance.now();
+  let said = { text: '', atMs: startedMs };
+  for (;;) {
+    const finding = await look();
+    const nowMs = performance.now();
+    if (finding.kind !== 'waiting' || nowMs - startedMs >= waitSeconds * 1_000) return finding;
+    if (finding.text !== said.text && nowMs - said.atMs >= NOTE_INTERVAL_MS) {
+      progress.note(finding.text);
+      said = { text: finding.text, atMs: nowMs };
+    }
+    await sleep(LOOK_INTERVAL_MS);
+  }
+}
+
+/** `shown` says what was committed, which holds however the wait has ended. */
+function outcomeOf(paint: Paint, committed: Committed, shown: string, finding: Finding): Outcome {
+  switch (finding.kind) {
+    case 'done': {
+      const { text, warnings } = finding;
+      const lines = [text, ...warnings.map((warning) => `${paint.warning('warning:')} ${warning}`)];
+      return done({ committed, warnings }, `${shown}\n${lineList(lines)}`);
+    }
+    case 'waiting':
+      return {
+        ...failed(
+          'outcomeUnknown',
+          `the time is over: ${oneLine(finding.text)}\n  next: the same command waits on`,
+        ),
+        shown,
+      };
+    case 'unknowable':
+      return { ...failed('outcomeUnknown', oneLine(finding.text)), shown };
+    case 'overruled':
+      return {
+        exit: EXIT.refused,
+        json: { error: { code: 'notRunning', message: finding.text } },
+        text: `pollux: ${finding.text}`,
+        shown,
+      };
+  }
+}
+
+export const pause = (register: Register): Command =>
+  register<Options & { readonly reason?: string }>(
+    withScope(new Command('pause'), 'the last handler of the paused members has ended')
+      .description('take the queues away from all members or some; the others take them over')
+      .option('--reason <text>', 'shown to everybody who looks'),
+    async (invocation, { positionals: [name], options }) => {
+      const { client, cluster, paint, progress } = invocation;
+      const consumerGroup = must(name, 'commander requires the consumer group');
+      const scope = scopeOf(options);
+      const answer = await progress.during(
+        `pausing ${consumerGroup}`,
+        client.call('consumerGroupPause', {
+          parameters: { consumerGroup },
+          query: { cluster },
+          body: { scope, reason: options.reason },
+        }),
+      );
+      if (!answer.ok) return failureOutcome(answer.failure);
+      const shown = `${cluster}/${consumerGroup} is paused for ${pauseScopeText(scope)}; '${resumeCommand(cluster, consumerGroup, scope)}' lifts that`;
+      if (!options.wait) return done(answer.value, shown);
+      const watch = new PauseWatch(invocation, consumerGroup, scope);
+      const following = follow(invocation, options.waitSeconds, () => watch.drained(performance.now()));
+      return outcomeOf(
+        paint,
+        answer.value,
+        shown,
+        await progress.during('waiting for the last handler', following),
+      );
+    },
+  );
+
+export const resume = (register: Register): Command =>
+  register<Options & { readonly all?: true }>(
+    withScope(new Command('resume'), 'the members read their queues')
+      .description('lift the pause that was made with the same options')
+      .addOption(new Option('--all', 'lift every pause of the group').conflicts(['idc', 'member'])),
+    async (invocation, { positionals: [name], options }) => {
+      const { client, cluster, paint, progress } = invocation;
+      const consumerGroup = must(name, 'commander requires the consumer group');
+      const scope = scopeOf(options);
+      const request = { parameters: { consumerGroup }, query: { cluster } };
+      const before = await progress.during(
+        `asking for ${consumerGroup}`,
+        client.call('consumerGroupGet', request),
+      );
+      if (!before.ok) return failureOutcome(before.failure);
+      const answer = await progress.during(
+        `resuming ${consumerGroup}`,
+        client.call('consumerGroupResume', { ...request, body: { scope: options.all ? null : scope } }),
+      );
+      if (!answer.ok) return failureOutcome(answer.failure);
+      const { pauses = [] } = before.value;
+      const who = pauseScopeText(scope);
+      const left = options.all ? [] : pauses.filter((one) => pauseScopeText(one.scope) !== who);
+      const head = `${cluster}/${consumerGroup} ${left.length < pauses.length ? 'is resumed' : 'had no pause'} for ${who}`;
+      const shown =
+        `${head}\n${section(paint, 'STILL PAUSED (--all lifts every pause)', pauseTable(paint, { pauses: left }))}`.trimEnd();
+      if (!options.wait) return done(answer.value, shown);
+      const watch = new PauseWatch(invocation, consumerGroup, scope);
+      const following = follow(invocation, options.waitSeconds, () => watch.reading());
+      return outcomeOf(
+        paint,
+        answer.value,
+        shown,
+        await progress.during('waiting for the members', following),
+      );
+    },
+  );

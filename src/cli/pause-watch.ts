@@ -1,0 +1,164 @@
+/**
+ * Judges whether a pause, or its end, has reached the members of a consumer group. The leader's list of clients is not enough
+ * for a pause: a member that cannot reach the tier is missing there, and reads on. So the Streams are asked too.
+ */
+import type { ClientListAnswer } from '../contract/sessions.ts';
+import type { BacklogAnswer } from '../contract/streams.ts';
+import { LIMITS } from '../core/primitives/limits.ts';
+import { coversMember, type PauseScope, pauseScopeText } from '../core/streams/pauses.ts';
+import type { QueueSet } from '../core/streams/session-messages.ts';
+import { askForBacklogs } from './commands/backlog.ts';
+import { failureText } from './outcome.ts';
+import type { Invocation } from './register.ts';
+import { NO_PROGRESS } from './terminal.ts';
+import { counted } from './words.ts';
+
+/** `unknowable`: more waiting would not tell. `overruled`: another command stands against this one. */
+export type Finding =
+  | { readonly kind: 'done'; readonly text: string; readonly warnings: readonly string[] }
+  | { readonly kind: 'waiting' | 'unknowable' | 'overruled'; readonly text: string };
+
+type Client = ClientListAnswer['clients'][number];
+type Member = Pick<Client, 'session' | 'idc'> & NonNullable<Client['consumer']>;
+type Reader = BacklogAnswer['consumerGroups'][number]['readers'][number];
+
+const MEMBERS_NAMED = 5;
+
+function namesOf(members: readonly { readonly member: string }[]): string {
+  const names = [...new Set(members.map(({ member }) => member))].sort();
+  const more = names.length > MEMBERS_NAMED ? ` and ${names.length - MEMBERS_NAMED} more` : '';
+  return names.slice(0, MEMBERS_NAMED).join(', ') + more;
+}
+
+const waiting = (text: string): Finding => ({ kind: 'waiting', text });
+
+const queuesOf = (sets: readonly QueueSet[]): string[] =>
+  sets.flatMap(({ topic, group, queues }) => queues.map((queue) => `${topic}/${group}/${queue}`));
+
+function holdsItsQueues({ assigned, held }: Member): boolean {
+  const own = new Set(queuesOf(held));
+  return queuesOf(assigned).every((queue) => own.has(queue));
+}
+
+export class PauseWatch {
+  readonly #invocation: Invocation;
+  readonly #consumerGroup: string;
+  readonly #scope: PauseScope;
+  /** The leases of owners that the tier does not hear from, and since when they are unchanged. */
+  #leases: { readonly renewals: string; readonly sinceMs: number } | null = null;
+  #hasSeenMembers = false;
+
+  constructor(invocation: Invocation, consumerGroup: string, scope: PauseScope) {
+    this.#invocation = { ...invocation, progress: NO_PROGRESS };
+    this.#consumerGroup = consumerGroup;
+    this.#scope = scope;
+  }
+
+  /** Whether the last handler of the paused members has ended. */
+  async drained(nowMs: number): Promise<Finding> {
+    const members = await this.#members();
+    if ('kind' in members) return members;
+    const covered = members.filter((member) => coversMember(this.#scope, member));
+    this.#hasSeenMembers ||= covered.length > 0;
+    if (covered.some(({ isPaused }) => !isPaused) && (await this.#isLifted()))
+      return { kind: 'overruled', text: 'somebody has lifted the pause meanwhile' };
+    const busy = covered.filter(({ isDrained }) => !isDrained);
+    if (busy.length === 0) return this.#drainedOnStreams(members, nowMs);
+    const handlers = busy.reduce((sum, { runningHandlers }) => sum + (runningHandlers ?? 0), 0);
+    const queues = queuesOf(busy.flatMap(({ held }) => held)).length;
+    return waiting(
+      `${counted(handlers, 'handler')} and ${counted(queues, 'queue')} left at ${namesOf(busy)}`,
+    );
+  }
+
+  /** Whether the resumed members have claimed their queues. */
+  async reading(): Promise<Finding> {
+    const members = await this.#members();
+    if ('kind' in members) return members;
+    const covered = members.filter((member) => coversMember(this.#scope, member));
+    if (covered.length > 0 && covered.every(({ isPaused }) => isPaused))
+      return { kind: 'overruled', text: 'another pause still covers these members' };
+    const active = covered.filter(({ isActive }) => isActive);
+    if (active.length === 0) return waiting('no such member is connected');
+    const late = active.filter((member) => !holdsItsQueues(member));
+    if (late.length > 0) return waiting(`queues are still to be claimed by ${namesOf(late)}`);
+    const queues = queuesOf(active.flatMap(({ held }) => held)).length;
+    return { kind: 'done', text: `${counted(queues, 'queue')} claimed by ${namesOf(active)}`, warnings: [] };
+  }
+
+  /** All members of the group, or why they are not known. */
+  async #members(): Promise<readonly Member[] | Finding> {
+    const { client, cluster } = this.#invocation;
+    const answer = await client.call('clientList', {
+      query: { cluster, consumerGroup: this.#consumerGroup },
+    });
+    if (!answer.ok) return waiting(`the members are not known: ${failureText(answer.failure)}`);
+    const { isComplete, leftOff, clients } = answer.value;
+    if (!isComplete) return waiting('a new leader has not heard from all members yet');
+    if (leftOff > 0)
+      return { kind: 'unknowable', text: `the tier's list leaves off ${counted(leftOff, 'member')}` };
+    return clients.flatMap(({ session, idc, consumer }) =>
+      consumer === null ? [] : { ...consumer, session, idc },
+    );
+  }
+
+  async #isLifted(): Promise<boolean> {
+    const { client, cluster } = this.#invocation;
+    const group = await client.call('consumerGroupGet', {
+      parameters: { consumerGroup: this.#consumerGroup },
+      query: { cluster },
+    });
+    if (!group.ok)
+      return group.failure.kind === 'refused' && group.failure.refusal.code === 'unknownConsumerGroup';
+    return !group.value.pauses?.some(({ scope }) => pauseScopeText(scope) === pauseScopeText(this.#scope));
+  }
+
+  async #drainedOnStreams(members: readonly Member[], nowMs: number): Promise<Finding> {
+    const scope = this.#scope;
+    const streams = await askForBacklogs(this.#invocation, { consumerGroup: this.#consumerGroup });
+    if (!streams.ok) return waiting(`the Streams cannot be read: ${failureText(streams.failure)}`);
+    const { backlogs, problems } = streams.value;
+    const onStreams = backlogs.flatMap(({ consumerGroups }) => consumerGroups);
+    const heard = new Set(members.map(({ session }) => session));
+    // The Streams do not say in which IDC an owner runs.
+    const unheard = onStreams
+      .flatMap(({ readers }) => readers)
+      .filter(
+        ({ session, member }) => !heard.has(session) && (scope.kind !== 'member' || scope.member === member),
+      );
+    if (unheard.length > 0 && !this.#haveLapsed(unheard, nowMs))
+      return waiting(`queues are owned by ${namesOf(unheard)}, of whom the tier hears nothing`);
+    const older = members.filter((member) => member.session === null && coversMember(scope, member));
+    if (older.length > 0) {
+      const why = `the older SDK of ${namesOf(older)} reports no handlers`;
+      // Pending messages tell of handlers only where no other member reads, or takes them over.
+      if (scope.kind !== 'group' || problems.length > 0)
+        return {
+          kind: 'unknowable',
+          text: `the paused members have no queues any more, but ${why}; some may still run`,
+        };
+      const pending = onStreams.reduce((sum, one) => sum + one.pending, 0);
+      if (pending > 0) return waiting(`${counted(pending, 'message')} not acknowledged yet, and ${why}`);
+    }
+    const warnings = [
+      ...(this.#hasSeenMembers
+        ? []
+        : ["the pause covers no member that is connected; 'pollux clients' lists them"]),
+      ...(unheard.length === 0
+        ? []
+        : [`taken for dead, as neither the tier nor Redis hears from them: ${namesOf(unheard)}`]),
+      ...problems.map(({ message }) => `members that cannot reach the tier may have been missed: ${message}`),
+    ];
+    return { kind: 'done', text: 'no handler runs any more', warnings };
+  }
+
+  /** An owner that has renewed nothing for a whole lease begins no handler. */
+  #haveLapsed(owners: readonly Reader[], nowMs: number): boolean {
+    const renewals = owners
+      .map(({ session, renewal }) => `${session} ${renewal}`)
+      .sort()
+      .join();
+    if (this.#leases?.renewals !== renewals) this.#leases = { renewals, sinceMs: nowMs };
+    return nowMs - this.#leases.sinceMs > LIMITS.queueLeaseMs;
+  }
+}
