@@ -1,6 +1,7 @@
 /**
  * Allocation of a topic's queues by IDC. GET takes `members=m1@idc-a,m2@idc-b`; POST takes them in the body, with the
- * allocation before, from which the fewest queues are then moved. Nothing is stored by either.
+ * allocation before, from which the fewest queues are then moved. Consumers without a session repeat a POST with
+ * `consumerGroup` and without `previous`. They become members of that group, and are answered their share of it.
  */
 import { z } from 'zod';
 import { LIMITS } from '../core/primitives/limits.ts';

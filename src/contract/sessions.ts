@@ -144,7 +144,7 @@ const clientListSchema = z.object({
 
 const plannedMembersSchema = z.array(memberSchema).max(LIMITS.consumersPerAllocationPlan);
 
-export const streamPlanRequestSchema = z.strictObject({
+const streamPlanRequestSchema = z.strictObject({
   topic: nameSchema,
   /** The plan begins with the members that this group has now; with none where it is left out. */
   consumerGroup: nameSchema.optional(),
@@ -203,5 +203,14 @@ export const sessionEndpoints = {
     path: '/v1/clients',
     summary: 'The producers and consumers that the leader hears from',
     answer: clientListSchema,
+  },
+  streamPlan: {
+    ...read,
+    ...ofCluster,
+    method: 'POST',
+    path: '/v1/stream-allocation-plans',
+    summary: 'Which queues of a Streams topic would move if members joined or left; stores nothing',
+    body: streamPlanRequestSchema,
+    answer: streamPlanSchema,
   },
 } as const satisfies Record<string, EndpointShape>;

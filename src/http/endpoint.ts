@@ -77,6 +77,8 @@ type RawCall = {
   readonly body: unknown;
   /** Id of the operator's token; empty where the endpoint needs none. */
   readonly by: string;
+  /** The caller's IP address. */
+  readonly address: string;
 };
 
 type Call<Parameters, Query, Body> = {
@@ -84,6 +86,7 @@ type Call<Parameters, Query, Body> = {
   readonly query: Query;
   readonly body: Body;
   readonly by: string;
+  readonly address: string;
   readonly ports: HttpListenerPorts;
 };
 
@@ -116,7 +119,7 @@ export function serve<Parameters extends z.ZodType, Query extends z.ZodType, Ans
     async run(raw, ports) {
       const head = parseHead(endpoint, raw);
       if (!head.ok) return head;
-      return handler({ ...head.value, body: null, by: raw.by, ports });
+      return handler({ ...head.value, body: null, by: raw.by, address: raw.address, ports });
     },
   };
 }
@@ -138,7 +141,7 @@ export function serveBody<
       if (!head.ok) return head;
       const body = parsePart('body', endpoint.body, raw.body ?? {});
       if (!body.ok) return body;
-      return handler({ ...head.value, body: body.value, by: raw.by, ports });
+      return handler({ ...head.value, body: body.value, by: raw.by, address: raw.address, ports });
     },
   };
 }

@@ -11,6 +11,7 @@ import { MEDIA_TYPES, openApiDocument } from '../contract/open-api.ts';
 import { LIMITS } from '../core/primitives/limits.ts';
 import { type Refusal, refused } from '../core/primitives/refusal.ts';
 import { visibleJson } from '../core/primitives/visible-text.ts';
+import { SESSION_LIMITS } from '../core/sessions/limits.ts';
 import { Authorization } from './authorization.ts';
 import { HttpConnections, JSON_TYPE, listenOnRestOfLocalhost } from './connections.ts';
 import { type HttpListenerPorts, parsePart, type ServedEndpoint } from './endpoint.ts';
@@ -141,10 +142,16 @@ function registerEndpoints(server: FastifyInstance, ports: HttpListenerPorts): v
   const requests = new InFlight(LIMITS.requestsInFlight, 'requests');
   const heartbeats = new InFlight(LIMITS.heartbeatsHeld, 'heartbeats');
   const tails = new InFlight(LIMITS.tailsReadAtOnce, 'readings of kept tails');
+  const reports = new InFlight(SESSION_LIMITS.forwards, 'reports of clients');
+  const lists = new InFlight(SESSION_LIMITS.listsAtOnce, 'lists of clients');
   const authorization = new Authorization(ports.face);
   const ofTheirOwn = new Map([
     ['heartbeat', heartbeats],
     ['tailGet', tails],
+    ['clientSession', reports],
+    ['allocate', reports],
+    ['clientList', lists],
+    ['streamPlan', lists],
   ]);
   for (const [name, served] of Object.entries(SERVED_ENDPOINTS)) {
     registerEndpoint(server, ports, served, ofTheirOwn.get(name) ?? requests, authorization);
@@ -175,7 +182,8 @@ function registerEndpoint(
       if (!query.ok) return sendRefusal(reply, query.refusal);
       const unwanted = refuseUnwantedBody(endpoint, request.body);
       if (unwanted !== null) return sendRefusal(reply, unwanted);
-      const raw = { parameters: request.params, query: query.value, body: request.body };
+      const address = request.raw.socket.remoteAddress ?? '';
+      const raw = { parameters: request.params, query: query.value, body: request.body, address };
       const outcome = await inFlight.run(() =>
         authorization.run(endpoint, request.headers.authorization, (by) => run({ ...raw, by }, ports)),
       );

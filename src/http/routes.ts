@@ -182,6 +182,12 @@ const REMEMBERED_URL_CHARACTERS = 512;
 /** A URL contains no space, so these keys never equal a URL. */
 const placedKey = (url: string, idc: SiteName | null): string => `${url} ${idc ?? ''}`;
 
+/** IDC of a client that named none. The witness site is no IDC, so its clients are near to nothing. */
+export function idcOfClient(ports: HttpListenerPorts, address: string | undefined): SiteName | null {
+  const idc = address === undefined ? null : ports.idcOfAddress(address);
+  return idc !== null && ports.face.state().sites.get(idc)?.kind === 'idc' ? idc : null;
+}
+
 export class RouteAnswers {
   readonly #ports: HttpListenerPorts;
   readonly #news: RouteNews;
@@ -203,7 +209,9 @@ export class RouteAnswers {
   ready(url: string, address: string | undefined): ReadyRoute | null {
     const entry = this.#entries.get(url);
     if (entry === undefined) return null;
-    const placed = entry.byAddress ? this.#entries.get(placedKey(url, this.#idcOf(address))) : entry;
+    const placed = entry.byAddress
+      ? this.#entries.get(placedKey(url, idcOfClient(this.#ports, address)))
+      : entry;
     if (placed === undefined || placed.body === null) return null;
     const { face } = this.#ports;
     return placed.revision === face.routesRevision() && face.isCurrent() ? placed.body : null;
@@ -224,7 +232,9 @@ export class RouteAnswers {
       if (!barrier.ok) return barrier;
     }
     const { face } = this.#ports;
-    const query = byAddress ? { ...asked.value.query, idc: this.#idcOf(address) } : asked.value.query;
+    const query = byAddress
+      ? { ...asked.value.query, idc: idcOfClient(this.#ports, address) }
+      : asked.value.query;
     const revision = face.routesRevision();
     const current = face.isCurrent();
     // After a read barrier the answer is current, whatever happens to the leader from then on.
@@ -260,12 +270,6 @@ export class RouteAnswers {
       linearizable: consistency === 'linearizable',
       hold: after === undefined || holdMs === 0 ? null : { after, holdMs },
     });
-  }
-
-  /** IDC of a client that named none. The witness site is no IDC, so its clients are near to nothing. */
-  #idcOf(address: string | undefined): SiteName | null {
-    const idc = address === undefined ? null : this.#ports.idcOfAddress(address);
-    return idc !== null && this.#ports.face.state().sites.get(idc)?.kind === 'idc' ? idc : null;
   }
 
   /** Removes the oldest entry. A busy URL comes back with its next request. */

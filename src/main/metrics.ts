@@ -5,6 +5,7 @@
 
 import type { TierEvent } from '../core/context/effects.ts';
 import type { BrokerAnswer } from '../core/context/rocketmq-port.ts';
+import type { ClientFigures } from '../core/context/session-requests.ts';
 import type { Observation } from '../core/detection/evidence.ts';
 import type { NodeFace } from '../core/node/face.ts';
 import type { NodeAlert } from '../core/node/node-health.ts';
@@ -269,6 +270,7 @@ export function nodeMetrics(sources: MetricSources): NodeMetrics {
       setHealth(measures, face, alerts?.list() ?? []);
       setEvidence(measures, face);
       setPeers(measures, peers());
+      if (face.clientFigures !== undefined) setClients(measures, face.clientFigures());
       guards?.show(measures);
       if (logger !== undefined) setLogger(measures, logger.figures());
       if (stateBytes !== undefined) setBudget(measures, stateBytes());
@@ -288,6 +290,19 @@ export function nodeMetrics(sources: MetricSources): NodeMetrics {
     },
     stalled: (stalledMs) => measures.add('pollux_stalled_seconds_total', {}, stalledMs / 1_000),
   };
+}
+
+function setClients(measures: Measures, figures: ClientFigures): void {
+  for (const [role, count] of Object.entries(figures.clients))
+    measures.set('pollux_clients', { role }, count);
+  for (const [state, count] of Object.entries(figures.queues))
+    measures.set('pollux_consumer_queues', { state }, count);
+  for (const [role, outcomes] of Object.entries(figures.messages)) {
+    for (const [outcome, count] of Object.entries(outcomes))
+      measures.setTotal('pollux_client_messages_total', { role, outcome }, count);
+  }
+  measures.setTotal('pollux_clients_refused_total', {}, figures.refusedClients);
+  measures.setTotal('pollux_consumer_queue_moves_total', {}, figures.movedQueues);
 }
 
 function setLogger(measures: Measures, { waitingBytes, droppedLines }: OutputFigures): void {

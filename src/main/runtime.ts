@@ -180,6 +180,7 @@ export class Runtime {
       nodeHealth: () => this.#loop.nodeHealth(now()),
       serverHealth: () => this.#loop.serverHealth(now()),
       alerts: () => this.#loop.alerts(),
+      clientFigures: () => this.#loop.clientFigures(),
       brokerHeard: (heard) => this.input({ kind: 'broker', heard }),
       submit: (request) => this.#submit(request),
       subscribe: (listener) => {

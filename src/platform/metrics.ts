@@ -109,6 +109,31 @@ export const METRICS = {
     labels: [],
   },
   pollux_topics: { kind: 'gauge', help: 'Topics of the tier.', labels: [] },
+  pollux_clients: {
+    kind: 'gauge',
+    help: 'Producers, consumers, and listed consumers without a session; on the leader.',
+    labels: ['role'],
+  },
+  pollux_clients_refused_total: {
+    kind: 'counter',
+    help: 'Reports of clients for which the leader had no room.',
+    labels: [],
+  },
+  pollux_client_messages_total: {
+    kind: 'counter',
+    help: 'Sends and handlers that clients reported while this node led.',
+    labels: ['role', 'outcome'],
+  },
+  pollux_consumer_queues: {
+    kind: 'gauge',
+    help: 'Queues that sessions should read, that they hold, and that no member may read; on the leader.',
+    labels: ['state'],
+  },
+  pollux_consumer_queue_moves_total: {
+    kind: 'counter',
+    help: 'Queues that this node took from an active member.',
+    labels: [],
+  },
   pollux_state_bytes: {
     kind: 'gauge',
     help: 'Bytes of the replicated state, by share of its budget.',

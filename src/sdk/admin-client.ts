@@ -149,6 +149,7 @@ const REQUEST_LINES: { readonly [Name in AdminEndpoint]: RequestLine<(typeof END
   allocationPlan: 'read POST /v1/allocation-plans',
   clientSession: 'read POST /v1/sessions',
   clientList: 'read GET /v1/clients',
+  streamPlan: 'read POST /v1/stream-allocation-plans',
   restore: 'change POST /v1/restore',
   releaseGet: 'read GET /v1/groups/:group/release',
   releaseRetry: 'change POST /v1/groups/:group/release',

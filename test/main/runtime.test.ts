@@ -63,6 +63,7 @@ function scenery(
     brokerEvidence: () => [],
     nodeHealth: () => assert.fail('nobody asks'),
     serverHealth: () => [],
+    clientFigures: () => assert.fail('nobody asks for metrics'),
     alerts: () => [],
     status: () => ({
       node: SELF,

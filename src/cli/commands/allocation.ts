@@ -4,16 +4,17 @@ import { Command, InvalidArgumentError, Option } from 'commander';
 import type { AllocationAnswer } from '../../contract/allocation.ts';
 import type { AllocationPlanAnswer } from '../../contract/allocation-plan.ts';
 import { STOCK_STRATEGIES, TOPIC_NEAR_RULES } from '../../contract/choices.ts';
+import type { StreamPlanAnswer } from '../../contract/sessions.ts';
 import { must } from '../../core/primitives/assert.ts';
 import { decodeText } from '../../core/primitives/saved-text.ts';
 import { collect, readMember } from '../option-values.ts';
-import { done, EXIT, failureOutcome, type Outcome } from '../outcome.ts';
-import { type Complete, type Register, subcommands } from '../register.ts';
+import { done, EXIT, failed, failureOutcome, type Outcome } from '../outcome.ts';
+import { type Complete, type Invocation, type Register, subcommands } from '../register.ts';
 import { facts, oneLine, type Paint, section, table } from '../terminal.ts';
-import { yesNo } from '../words.ts';
+import { counted, countText, yesNo } from '../words.ts';
 
 /** `0-3 7`: runs of queue numbers. */
-function runsText(numbers: readonly number[]): string {
+export function runsText(numbers: readonly number[]): string {
   const runs: { first: number; last: number }[] = [];
   for (const number of [...numbers].sort((left, right) => left - right)) {
     const run = runs.at(-1);
@@ -59,7 +60,8 @@ export const allocation: Complete = (command, register) =>
         client.call('allocate', {
           parameters: { topic },
           query: { cluster },
-          body: { members: member, ...(consumerGroup === undefined ? {} : { consumerGroup }) },
+          // With `previous` the tier never takes the request for a consumer's, however often it is repeated.
+          body: { members: member, previous: [], ...(consumerGroup === undefined ? {} : { consumerGroup }) },
         }),
       );
       return answer.ok
@@ -144,7 +146,11 @@ function readBrokerIdc(text: string): BrokerIdc {
 }
 
 type PlanOptions = {
-  readonly consumers: readonly ListedConsumer[];
+  readonly consumers?: readonly ListedConsumer[];
+  readonly consumerGroup?: string;
+  readonly join?: ReturnType<typeof readMember>[];
+  readonly leave?: string[];
+  readonly leaveIdc?: string[];
   readonly strategy: Strategy;
   readonly near?: (typeof TOPIC_NEAR_RULES)[number];
   readonly zoneMode?: boolean;
@@ -154,21 +160,47 @@ type PlanOptions = {
   readonly consumerIdc?: string[];
 };
 
+const streamsOption = (flags: string, help: string): Option =>
+  new Option(flags, `Streams: ${help}`).conflicts([
+    'strategy',
+    'near',
+    'zoneMode',
+    'brokerIdc',
+    'room',
+    'consumerIdc',
+  ]);
+
 /**
- * `pollux plan allocation`: which queues the stock strategies of RocketMQ would give the consumers of a group by the routes
- * that they get here, and which queues nobody, or more than one, would read.
+ * `pollux plan allocation`. For Streams: which queues would move if members came or went. For RocketMQ: what its stock
+ * strategies would give each consumer by the route that it gets here, and which queues nobody, or more than one, would read.
  */
 const planAllocation = (register: Register): Command =>
   register<PlanOptions>(
     new Command('allocation')
-      .description('which queues of a RocketMQ topic each consumer would read, which nobody, and which two')
+      .description(
+        'which queues of a topic each consumer would read, which would move, and which nobody would read',
+      )
       .argument('<topic>')
-      .requiredOption(
+      .option(
         '--consumers <list|file>',
         'CLIENT-ID@IDC, separated by commas or a line each; :zone behind it where it asks for its zone',
         readConsumers,
       )
-      .option('--strategy <name>', 'allocation strategy of the consumers', readStrategy, 'AVG')
+      .addOption(streamsOption('--consumer-group <name>', 'begin with the members that this group has now'))
+      .addOption(
+        streamsOption('--join <member@idc>', 'a member that starts, repeatable').argParser(
+          collect(readMember),
+        ),
+      )
+      .addOption(
+        streamsOption('--leave <member>', 'a member that stops, repeatable').argParser(collect(String)),
+      )
+      .addOption(
+        streamsOption('--leave-idc <idc>', 'all members of an IDC stop, repeatable').argParser(
+          collect(String),
+        ),
+      )
+      .option('--strategy <name>', 'RocketMQ: allocation strategy of the consumers', readStrategy, 'AVG')
       .addOption(
         new Option(
           '--near <rule>',
@@ -187,25 +219,103 @@ const planAllocation = (register: Register): Command =>
         'MACHINE_ROOM: an IDC whose queues the consumers read, repeatable (default: their own)',
         collect((text: string) => text),
       ),
-    async ({ client, paint, progress }, { positionals: [name], options }) => {
+    (invocation, { positionals: [name], options }) => {
       const topic = must(name, 'commander requires the topic');
-      const { consumers, strategy, near, zoneMode = false, brokerIdc = [], room = [], consumerIdc } = options;
-      const answer = await progress.during(
+      return invocation.progress.during(
         `planning the allocation of ${topic}`,
-        client.call('allocationPlan', {
-          body: {
-            topic,
-            consumers: consumers.map((one) => ({ ...one, zoneMode: zoneMode || one.zoneMode })),
-            strategy,
-            rooms: [...brokerIdc, ...room],
-            ...(near === undefined ? {} : { near }),
-            ...(consumerIdc === undefined ? {} : { consumerIdcs: consumerIdc }),
-          },
-        }),
+        planTopic(invocation, topic, options),
       );
-      return answer.ok ? planOutcome(paint, answer.value) : failureOutcome(answer.failure);
     },
   );
+
+/** A bare list of consumers is meant for the RocketMQ topic of that name, if there is one. */
+async function planTopic(
+  { client, cluster, paint }: Invocation,
+  topic: string,
+  options: PlanOptions,
+): Promise<Outcome> {
+  const { consumers, consumerGroup, join, leave, leaveIdc } = options;
+  if ((consumers ?? consumerGroup ?? join) === undefined)
+    return failed('usage', 'name the consumers with --consumers, or for Streams with --consumer-group');
+  const members = consumers?.map(({ clientId, idc }) => ({ member: clientId, idc }));
+  const body = { topic, consumerGroup, members, join, leave, leaveIdcs: leaveIdc };
+  if (consumers !== undefined && (consumerGroup ?? join ?? leave ?? leaveIdc) === undefined) {
+    const { strategy, near, zoneMode = false, brokerIdc = [], room = [], consumerIdc } = options;
+    const stock = await client.call('allocationPlan', {
+      body: {
+        topic,
+        consumers: consumers.map((one) => ({ ...one, zoneMode: zoneMode || one.zoneMode })),
+        strategy,
+        rooms: [...brokerIdc, ...room],
+        ...(near === undefined ? {} : { near }),
+        ...(consumerIdc === undefined ? {} : { consumerIdcs: consumerIdc }),
+      },
+    });
+    if (stock.ok) return planOutcome(paint, stock.value);
+    const isUnknown = stock.failure.kind === 'refused' && stock.failure.refusal.code === 'unknownTopic';
+    const isOfStreams =
+      isUnknown && (await client.call('topicGet', { parameters: { topic }, query: { cluster } })).ok;
+    if (!isOfStreams) return failureOutcome(stock.failure);
+  }
+  const answer = await client.call('streamPlan', { query: { cluster }, body });
+  if (!answer.ok) return failureOutcome(answer.failure);
+  const shown = streamPlanText(paint, answer.value);
+  if (answer.value.queues.every(({ after }) => after !== null)) return done(answer.value, shown);
+  return {
+    exit: EXIT.refused,
+    json: answer.value,
+    text: 'pollux: not every queue would have a reader',
+    shown,
+  };
+}
+
+function streamPlanText(paint: Paint, plan: StreamPlanAnswer): string {
+  const moved = counted(plan.queues.filter(({ isMoved }) => isMoved).length, 'queue');
+  const head = facts([
+    ['topic', `${plan.topic}, ${counted(plan.queues.length, 'queue')} to read`],
+    ...(plan.consumerGroup === null ? [] : [['consumer group', plan.consumerGroup] as const]),
+    ['allocation rule', String(plan.allocationRule)],
+    [
+      'would move',
+      plan.movedInOtherTopics === 0 ? moved : `${moved}, and ${plan.movedInOtherTopics} of other topics`,
+    ],
+    ['IDCs without consumers', plan.idcsWithoutConsumers.map(paint.warning).join(', ') || 'none'],
+  ]);
+  const members = plan.members.map(({ member, idc, before, after }) => [
+    member,
+    idc ?? '',
+    countText(before),
+    countText(after),
+  ]);
+  const alike = new Map<string, { readonly cells: readonly string[]; readonly queues: Queues }>();
+  for (const queue of plan.queues) {
+    const cells = [
+      queue.idc ?? '',
+      queue.before ?? '',
+      queue.after ?? paint.bad('(nobody)'),
+      yesNo(queue.isMoved),
+    ];
+    const row = alike.get(cells.join()) ?? { cells, queues: [] };
+    row.queues.push(queue);
+    alike.set(cells.join(), row);
+  }
+  const owners = [...alike.values()].map(({ cells, queues }) => [...cells, runs(queues)]);
+  return [
+    `${head}\n`,
+    section(
+      paint,
+      'QUEUES PER MEMBER',
+      members.length === 0 ? '' : table(paint, ['MEMBER', 'IDC', 'BEFORE', 'AFTER'], members),
+    ),
+    section(
+      paint,
+      'OWNERS',
+      owners.length === 0 ? '' : table(paint, ['IDC', 'BEFORE', 'AFTER', 'MOVES', 'QUEUES'], owners),
+    ),
+  ]
+    .join('')
+    .trimEnd();
+}
 
 function planOutcome(paint: Paint, plan: AllocationPlanAnswer): Outcome {
   const shown = planText(paint, plan);

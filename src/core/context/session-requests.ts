@@ -24,6 +24,9 @@ export type SessionRequest =
       readonly consumerGroup: string | null;
     };
 
+export const isSessionRequest = (request: { readonly type: string }): request is SessionRequest =>
+  request.type === 'clientSession' || request.type === 'allocationPoll' || request.type === 'clientList';
+
 /** How far the consumer groups have read one Stream. */
 export type QueueSeen = {
   readonly topic: string;
@@ -87,3 +90,14 @@ export type SessionReply =
   /** Null: the listed members share the whole topic, as in a preview. */
   | { readonly kind: 'polledShares'; readonly shares: readonly PolledShare[] | null }
   | { readonly kind: 'clientList'; readonly list: ClientList };
+
+type Counts = Readonly<Record<string, number>>;
+
+/** For `/metrics`. No key is a name that a client chose. Totals count while this node leads. */
+export type ClientFigures = {
+  readonly clients: Counts;
+  readonly queues: Counts;
+  readonly messages: Readonly<Record<'producer' | 'consumer', Counts>>;
+  readonly movedQueues: number;
+  readonly refusedClients: number;
+};

@@ -15,8 +15,9 @@ import { addReplica, orderReplica } from '../groups/server-changes/plans.ts';
 import type { DrillDriver } from '../groups/site-moves/site-moves.ts';
 import { unreachable } from '../primitives/assert.ts';
 import type { Instant } from '../primitives/instant.ts';
-import { accepted, refused } from '../primitives/refusal.ts';
+import { accepted } from '../primitives/refusal.ts';
 import type { BrokerSets } from '../rocketmq-sets/broker-sets.ts';
+import type { SessionRegistry } from '../sessions/registry.ts';
 import { findGroup } from '../state/queries.ts';
 import type { BrokerGroup } from '../state/state.ts';
 
@@ -24,6 +25,7 @@ export type RequestParts = {
   readonly context: Context;
   readonly drills: DrillDriver;
   readonly brokerSets: BrokerSets;
+  readonly sessions: SessionRegistry;
   readonly reconcile: (group: BrokerGroup) => void;
   /** The time at the newest input: what a request began goes on long after it came. */
   readonly newest: () => Instant;
@@ -92,7 +94,7 @@ export function handleRequest(parts: RequestParts, asker: Asker, request: Client
 }
 
 function handleStreamRequest(
-  { context }: RequestParts,
+  { context, sessions }: RequestParts,
   asker: Asker,
   request: SessionRequest | UpkeepRequest,
   now: Instant,
@@ -101,13 +103,10 @@ function handleStreamRequest(
     case 'clientSession':
     case 'allocationPoll':
     case 'clientList':
-      context.emit({
-        kind: 'reply',
-        asker,
-        reply: refused('upgradeUnfinished', 'No sessions are kept yet.'),
-      });
+      sessions.request(asker, request, now);
       return;
     case 'queuesSeen':
+      sessions.queuesSeen(request.group, request.queues, now);
       answerCurrent(context, asker);
       return;
     case 'streamAlerts':

@@ -38,6 +38,7 @@ import { accepted, type Result, refused } from '../primitives/refusal.ts';
 import type { SteerRequest, SteerResult } from '../promotion/steering.ts';
 import { BrokerSets } from '../rocketmq-sets/broker-sets.ts';
 import type { BrokerHeard } from '../rocketmq-sets/evidence.ts';
+import { SessionRegistry } from '../sessions/registry.ts';
 import type { AppliedCommand } from '../state/apply.ts';
 import { type Command, type CommandType, groupOf } from '../state/command.ts';
 import { findGroup, isLostToOtherTier } from '../state/queries.ts';
@@ -70,6 +71,7 @@ const SWEEP_INTERVAL_MS = 20;
 
 export class Coordinator {
   readonly discovery: Discovery;
+  readonly sessions: SessionRegistry;
   readonly #context: Context;
   readonly #confirmations: ServerConfirmations;
   readonly #relay: Relay<string, RelayedAction>;
@@ -100,6 +102,7 @@ export class Coordinator {
     this.#nodes = new NodeWatch(this.#context, restartedMs);
     this.#servers = new ServerWatch(this.#context);
     this.discovery = new Discovery(this.#context);
+    this.sessions = new SessionRegistry(this.#context);
     this.#relay = new Relay(this.#context);
     this.#releases = createReleases(this.#context);
     this.#redisReleases = new RedisReleases(this.#context);
@@ -160,6 +163,7 @@ export class Coordinator {
       shareWithOthers(this.#context, this.#nodes.nextReport(now), now);
       dropAlertsOfLostLeader(this.#context, now);
     }
+    this.sessions.tick(now);
     return this.#context.takeEffects();
   }
 
@@ -176,6 +180,7 @@ export class Coordinator {
     this.#drills.clear();
     this.#brokerSets.clear();
     this.#expiringStops.clear();
+    this.sessions.clear();
     for (const [key, { move }] of context.runs)
       if (move?.asker != null) context.moveAskers.set(`pausing ${key}`, move.asker);
     context.runs.clear();
@@ -219,12 +224,14 @@ export class Coordinator {
     this.#redisReleases.applied(command, now);
     this.#drills.applied(command, now);
     this.#brokerSets.applied(command, result, index, now);
+    if (result.ok) this.sessions.applied(command, index);
     return context.takeEffects();
   }
 
   /** The whole state was replaced by a snapshot. */
   restored(now: Instant): CoordinatorEffect[] {
     this.#context.runs.clear();
+    this.sessions.restored();
     this.#watchAll(now);
     return this.#context.takeEffects();
   }
@@ -351,7 +358,7 @@ export class Coordinator {
     const context = this.#context;
     this.#now = now;
     const reconcile = (group: BrokerGroup): void => this.#reconcile(group, now);
-    const parts = { context, drills: this.#drills, brokerSets: this.#brokerSets };
+    const parts = { context, drills: this.#drills, brokerSets: this.#brokerSets, sessions: this.sessions };
     handleRequest({ ...parts, reconcile, newest: () => this.#now }, asker, request, now);
     return context.takeEffects();
   }

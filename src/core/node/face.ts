@@ -7,6 +7,7 @@ import type { AlertView, EvidenceRow } from '../context/alerts.ts';
 import type { TierEvent } from '../context/effects.ts';
 import type { BrokerRef } from '../context/messages.ts';
 import type { ClientReply, ClientRequest } from '../context/requests.ts';
+import type { ClientFigures } from '../context/session-requests.ts';
 import {
   term as asTerm,
   type GroupKey,
@@ -55,6 +56,8 @@ export type NodeFace = {
   serverHealth(): readonly ServerHealth[];
   /** What needs an operator, newest first; the leader's view, elsewhere as it last told. */
   alerts(): readonly AlertView[];
+  /** Of the producers and consumers that this node hears from as the leader. */
+  clientFigures?(): ClientFigures;
   /** A sign of a RocketMQ broker at a listener of this node; nobody waits for it. */
   brokerHeard(heard: BrokerHeard): void;
   submit(request: ClientRequest): Promise<ClientReply>;

@@ -13,6 +13,7 @@
 import type { Asker, CoordinatorEffect } from '../context/effects.ts';
 import type { BrokerRef } from '../context/messages.ts';
 import type { ClientRequest } from '../context/requests.ts';
+import type { ClientFigures } from '../context/session-requests.ts';
 import { assert, unreachable } from '../primitives/assert.ts';
 import { term as asTerm, type GroupKey, type NodeName } from '../primitives/identifiers.ts';
 import type { Instant } from '../primitives/instant.ts';
@@ -144,6 +145,7 @@ export class NodeLoop {
       takeId: () => this.#takeId(),
       checkLevel: this.#checkLevel,
       unappended: () => this.#proposals.count,
+      isCurrent: (at) => this.isCurrent(at),
       decide: (asker, request, at) => this.#decide(asker, request, at),
     });
   }
@@ -257,6 +259,10 @@ export class NodeLoop {
     return this.#coordinator.alerts();
   }
 
+  clientFigures(): ClientFigures {
+    return this.#coordinator.sessions.figures();
+  }
+
   #handle(input: NodeInput, now: Instant): void {
     switch (input.kind) {
       case 'tick':
@@ -326,6 +332,7 @@ export class NodeLoop {
     this.#raft.raiseTerm(lowestTerm(this.state()), now.monotonicMs);
     this.#raft.tick(now.monotonicMs);
     for (const { asker, reply } of this.#pending.expire(now.monotonicMs)) this.#out.answer(asker, reply);
+    this.#clients.tick(now);
     this.#noticeLeadership(now);
     this.#giveWay(now);
     this.#askHowCurrent(now);
@@ -517,6 +524,7 @@ export class NodeLoop {
     if (lostHere) this.#out.answerAll(this.#pending.leadershipLost());
     if (leaderChanged) {
       this.#currency.leaderChanged();
+      this.#clients.leaderChanged();
       const event = { type: 'leadership', index: commitIndex, leader, term } as const;
       this.#out.push({ kind: 'publish', event });
     }

@@ -11,14 +11,18 @@ import {
   checkBrokerSetRequest,
   type ReplyValue,
 } from '../context/requests.ts';
+import { isSessionRequest, type SessionRequest } from '../context/session-requests.ts';
 import type { Instant } from '../primitives/instant.ts';
 import { accepted, type Result, refused } from '../primitives/refusal.ts';
 import type { RaftCore } from '../raft/raft-core.ts';
+import { LEADER_CHANGED } from '../sessions/registry.ts';
 import type { Command } from '../state/command.ts';
 import { checkCommand } from '../state/command-codec.ts';
+import { CONSUMERS_LEVEL } from '../state/state-parts.ts';
 import type { AppliedState } from './applied-state.ts';
 import { mayDecide } from './leader-watch.ts';
 import type { Outgoing, PendingRequests } from './pending-requests.ts';
+import { SessionForwards } from './session-forwards.ts';
 
 /**
  * Whether a request can be passed on at all. Listeners submit what users wrote. A node that receives a message that it
@@ -57,12 +61,15 @@ type RequestRouterParts = {
   readonly checkLevel: (command: Command) => Result<null>;
   /** How many commands wait for the next append, and are not in `pending` yet. */
   readonly unappended: () => number;
+  /** Whether the applied state is known to be the tier's. */
+  readonly isCurrent: (now: Instant) => boolean;
   /** The leader's own answer. */
   readonly decide: (asker: Asker, request: ClientRequest, now: Instant) => void;
 };
 
 export class RequestRouter {
   readonly #parts: RequestRouterParts;
+  readonly #sessionForwards = new SessionForwards();
 
   constructor(parts: RequestRouterParts) {
     this.#parts = parts;
@@ -70,6 +77,11 @@ export class RequestRouter {
 
   request(asker: Asker, request: ClientRequest, now: Instant): void {
     const { raft, pending, applied, out, unappended, checkLevel, decide } = this.#parts;
+    if (isSessionRequest(request)) {
+      const routed = this.#routeSession(asker, request, now);
+      if (!routed.ok) out.answer(asker, routed);
+      return;
+    }
     const known =
       request.type === 'propose'
         ? checkLevel(request.command)
@@ -95,6 +107,8 @@ export class RequestRouter {
   /** What the leader made of a request that was passed on. */
   forwardReply(forwardId: number, reply: ClientReply, now: Instant): void {
     const { pending, out } = this.#parts;
+    const client = this.#sessionForwards.take(forwardId);
+    if (client !== null) out.answer(client, reply);
     const waiting = pending.takeForward(forwardId);
     if (waiting === null) return;
     if (reply.ok && isTrueOnceApplied(reply.value)) this.#awaitApplied(reply.value, waiting.asker, now);
@@ -127,6 +141,44 @@ export class RequestRouter {
   applied(): void {
     const { pending, applied, out } = this.#parts;
     out.answerAll(pending.applied(applied.state().appliedIndex));
+  }
+
+  tick(now: Instant): void {
+    for (const asker of this.#sessionForwards.takeOverdue(now.monotonicMs))
+      this.#parts.out.answer(
+        asker,
+        refused('noLeader', 'The leader did not answer in time; try again shortly.'),
+      );
+  }
+
+  /** Clients have to report to the next leader before it ends its gathering. */
+  leaderChanged(): void {
+    for (const asker of this.#sessionForwards.takeAll()) this.#parts.out.answer(asker, LEADER_CHANGED);
+  }
+
+  #routeSession(asker: Asker, request: SessionRequest, now: Instant): Result<null> {
+    const { raft, applied, out, takeId, isCurrent, decide } = this.#parts;
+    if (applied.state().featureLevel < CONSUMERS_LEVEL) {
+      // A node that is behind must not send clients back to reading without a session.
+      if (!isCurrent(now)) return refused('noLeader', NO_LEADER);
+      const why = 'The tier keeps no sessions before its upgrade is finished: run `pollux upgrade finish`.';
+      return refused('upgradeUnfinished', why);
+    }
+    const status = raft.status();
+    if (status.role === 'leader') {
+      if (!mayDecide(status, applied.state())) return refused('noLeader', TAKING_OVER);
+      decide(asker, request, now);
+      return accepted(null);
+    }
+    if (status.leader === null || asker.kind === 'peer') return refused('noLeader', NO_LEADER);
+    const forwardId = takeId();
+    if (!this.#sessionForwards.add(forwardId, asker, request, now.monotonicMs))
+      return refused(
+        'overloaded',
+        'Too many reports of clients are under way on this node; try another one.',
+      );
+    out.push({ kind: 'send', to: status.leader, message: { kind: 'forward', forwardId, request } });
+    return accepted(null);
   }
 
   #passOn(asker: Asker, request: ClientRequest, now: Instant): void {

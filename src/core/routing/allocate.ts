@@ -183,7 +183,7 @@ function previousOwners(previous: Allocation | undefined, seats: readonly Seat[]
   return owners;
 }
 
-function pushTo<Key, Value>(map: Map<Key, Value[]>, key: Key, value: Value): void {
+export function pushTo<Key, Value>(map: Map<Key, Value[]>, key: Key, value: Value): void {
   const values = map.get(key);
   if (values === undefined) map.set(key, [value]);
   else values.push(value);

@@ -4,6 +4,9 @@ import type { Refusal } from '../primitives/refusal.ts';
 /** Queues of one topic on one broker group. */
 export type QueueSet = { readonly topic: string; readonly group: string; readonly queues: readonly number[] };
 
+export const queueCount = (sets: readonly QueueSet[]): number =>
+  sets.reduce((count, { queues }) => count + queues.length, 0);
+
 /** Upper bounds of the buckets. A histogram has one more count, for everything above. */
 export const BUCKETS = {
   durationMs: [1, 2, 5, 10, 20, 50, 100, 200, 500, 1_000, 2_000, 5_000, 10_000, 60_000],
@@ -81,7 +84,7 @@ export type ConsumerOrders = {
 export type SessionOrders = {
   /** Opaque; sent back as `ordersSeen`. */
   readonly orders: string;
-  /** Null for a producer, and while a new leader still gathers reports: go on as before. */
+  /** Null for a producer, and until the leader has dealt queues to this member: go on as before. */
   readonly consumer: ConsumerOrders | null;
   /** Differs when a route of the session's topics may differ. */
   readonly routesIndex: number;

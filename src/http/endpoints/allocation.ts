@@ -1,11 +1,17 @@
-/** Allocates the queues of a topic to the consumers that a request names. Nothing is stored. */
+/** Allocates the queues of a topic to the consumers that a request names. */
 
 import type { z } from 'zod';
 import type { AllocationAnswer } from '../../contract/allocation.ts';
 import type { allocationPlanRequestSchema } from '../../contract/allocation-plan.ts';
 import { ENDPOINTS } from '../../contract/endpoints.ts';
 import { unreachable } from '../../core/primitives/assert.ts';
-import { type GroupName, groupName, memberId, siteName } from '../../core/primitives/identifiers.ts';
+import {
+  clusterName,
+  type GroupName,
+  groupName,
+  memberId,
+  siteName,
+} from '../../core/primitives/identifiers.ts';
 import { accepted, type Result, refused } from '../../core/primitives/refusal.ts';
 import {
   type Allocation,
@@ -19,8 +25,17 @@ import {
   type StockStrategy,
 } from '../../core/routing/allocation-plan.ts';
 import { restoredPart } from '../../core/routing/route.ts';
+import { POLL_LIMITS } from '../../core/sessions/limits.ts';
 import type { MetadataState } from '../../core/state/state.ts';
-import { type HttpListenerPorts, requireIdc, requireTopic, serve, serveBody } from '../endpoint.ts';
+import { CONSUMERS_LEVEL } from '../../core/state/state-parts.ts';
+import {
+  type HttpListenerPorts,
+  requireIdc,
+  requireTopic,
+  serve,
+  serveBody,
+  unexpectedReply,
+} from '../endpoint.ts';
 
 type Wanted = {
   readonly cluster: string;
@@ -39,7 +54,7 @@ export const allocation = serve(ENDPOINTS.allocation, ({ parameters, query, port
   }),
 );
 
-export const allocateMany = serveBody(ENDPOINTS.allocate, ({ parameters, query, body, ports }) => {
+export const allocateMany = serveBody(ENDPOINTS.allocate, async ({ parameters, query, body, ports }) => {
   const previous =
     body.previous === undefined
       ? undefined
@@ -50,14 +65,49 @@ export const allocateMany = serveBody(ENDPOINTS.allocate, ({ parameters, query, 
           })),
           unowned: [],
         };
-  return allocate(ports, {
+  const preview = allocate(ports, {
     cluster: query.cluster,
     topic: parameters.topic,
     consumerGroup: body.consumerGroup,
     members: body.members,
     previous,
   });
+  return preview.ok && previous === undefined ? await coordinated(ports, preview.value) : preview;
 });
+
+/** The request may be the poll of a consumer without a session. It then gets only its share of the group's queues. */
+async function coordinated(
+  { face }: HttpListenerPorts,
+  preview: AllocationAnswer,
+): Promise<Result<AllocationAnswer>> {
+  const { cluster, topic, consumerGroup, assignments } = preview;
+  const isPoll =
+    consumerGroup !== null && assignments.length > 0 && assignments.length <= POLL_LIMITS.listedMembers;
+  if (!isPoll || face.state().featureLevel < CONSUMERS_LEVEL) return accepted(preview);
+  const members = assignments.map(({ member, idc }) => ({ member, idc }));
+  const reply = await face.submit({
+    type: 'allocationPoll',
+    cluster: clusterName(cluster),
+    consumerGroup,
+    topic,
+    members,
+  });
+  if (!reply.ok) return reply;
+  if (reply.value.kind !== 'polledShares') return unexpectedReply('allocationPoll', reply.value);
+  if (reply.value.shares === null) return accepted(preview);
+  const shares = new Map(reply.value.shares.map(({ member, queues }) => [member, queues]));
+  const idcOf = new Map(assignments.flatMap(({ queues }) => queues).map(({ group, idc }) => [group, idc]));
+  const queuesOf = (member: string): AllocationAnswer['unowned'] =>
+    (shares.get(member) ?? [])
+      .toSorted((left, right) => (left.group < right.group ? -1 : 1))
+      .flatMap(({ group, queues }) =>
+        queues.map((queue) => ({ group, queue, idc: idcOf.get(group) ?? null })),
+      );
+  return accepted({
+    ...preview,
+    assignments: members.map((one) => ({ ...one, queues: queuesOf(one.member) })),
+  });
+}
 
 function allocate({ face }: HttpListenerPorts, wanted: Wanted): Result<AllocationAnswer> {
   const state = face.state();

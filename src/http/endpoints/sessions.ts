@@ -2,10 +2,19 @@
 import { ENDPOINTS } from '../../contract/endpoints.ts';
 import type { ClientList } from '../../core/context/session-requests.ts';
 import { clusterName } from '../../core/primitives/identifiers.ts';
-import { accepted, type Result } from '../../core/primitives/refusal.ts';
-import { type HttpListenerPorts, requireIdc, serve, serveBody, unexpectedReply } from '../endpoint.ts';
+import { accepted, type Result, refused } from '../../core/primitives/refusal.ts';
+import { planStreams } from '../../core/sessions/plan.ts';
+import {
+  type HttpListenerPorts,
+  requireIdc,
+  requireTopic,
+  serve,
+  serveBody,
+  unexpectedReply,
+} from '../endpoint.ts';
+import { idcOfClient } from '../routes.ts';
 
-const clientSession = serveBody(ENDPOINTS.clientSession, async ({ query, body, ports }) => {
+const clientSession = serveBody(ENDPOINTS.clientSession, async ({ query, body, address, ports }) => {
   const state = ports.face.state();
   // A node that has just started knows no IDC yet.
   const known =
@@ -14,7 +23,7 @@ const clientSession = serveBody(ENDPOINTS.clientSession, async ({ query, body, p
   const reply = await ports.face.submit({
     type: 'clientSession',
     cluster: clusterName(query.cluster),
-    report: body,
+    report: { ...body, idc: body.idc ?? idcOfClient(ports, address) },
   });
   if (!reply.ok) return reply;
   return reply.value.kind === 'sessionOrders'
@@ -42,4 +51,32 @@ export async function listClients(
 
 const clientList = serve(ENDPOINTS.clientList, ({ query, ports }) => listClients(ports, query));
 
-export const sessionHandlers = { clientSession, clientList };
+const streamPlan = serveBody(ENDPOINTS.streamPlan, async ({ query: { cluster }, body, ports }) => {
+  const { consumerGroup, members = [], join, leaveIdcs } = body;
+  const list =
+    consumerGroup === undefined ? accepted(null) : await listClients(ports, { cluster, consumerGroup });
+  if (!list.ok) return list;
+  const { isComplete = true, leftOff = 0, clients = [] } = list.value ?? {};
+  if (!isComplete)
+    return refused(
+      'noLeader',
+      'The leader is new and does not know all members yet; try again in a few seconds.',
+    );
+  if (leftOff > 0) return refused('limitReached', 'The consumer group is too large for a plan.');
+  const state = ports.face.state();
+  const topic = requireTopic(state, cluster, body.topic);
+  if (!topic.ok) return topic;
+  const named = { members: members.map(({ idc }) => idc), join: join.map(({ idc }) => idc), leaveIdcs };
+  for (const [field, idcs] of Object.entries(named)) {
+    for (const idc of new Set(idcs)) {
+      const known = idc === null ? accepted(null) : requireIdc(state, idc, field);
+      if (!known.ok) return known;
+    }
+  }
+  const plan = planStreams(state, topic.value, clients, body);
+  return plan.ok
+    ? accepted({ topic: body.topic, consumerGroup: consumerGroup ?? null, ...plan.value })
+    : plan;
+});
+
+export const sessionHandlers = { clientSession, clientList, streamPlan };

@@ -1,0 +1,189 @@
+/**
+ * The consumers without a session that read one topic for one consumer group. Each polls with a list of members, and reads
+ * what the answer gives its own name. It says neither which of them it is, nor what it reads, and it claims nothing.
+ * So the leader remembers what it has answered, and time alone frees a queue.
+ */
+import type { Asker } from '../context/effects.ts';
+import type { ListedMember, PolledShare, QueueSeen } from '../context/session-requests.ts';
+import { pauseMs } from '../primitives/instant.ts';
+import { pushTo } from '../routing/allocate.ts';
+import { type Member, type Queue, queueKey, setsOf } from './dealing.ts';
+import { POLL_LIMITS } from './limits.ts';
+
+export type PolledList = {
+  readonly members: readonly ListedMember[];
+  readonly bytes: number;
+  /** Polls that are still needed before it counts as that of running consumers. */
+  pollsMissing: number;
+  heardMs: number;
+  /** Waits since `heardMs`, and may be a preview. */
+  waiting: Asker | null;
+};
+
+type Progress = {
+  readonly position: string;
+  readonly hasPending: boolean;
+  readonly changedMs: number;
+  readonly behindSinceMs: number | null;
+};
+
+/** A member was told to read a queue, and may do so until `untilMs`. */
+type Grant = { readonly queue: Queue; readonly member: string; untilMs: number; progress: Progress | null };
+
+/** The order of the members does not matter. */
+export const listKey = (members: readonly ListedMember[]): string =>
+  members
+    .map(({ member, idc }) => `${member}@${idc ?? ''}`)
+    .sort()
+    .join();
+
+/** No session has this id, because names have no slash. */
+export const pollerId = (topic: string, member: string): string => `${topic}/${member}`;
+
+export class Pollers {
+  readonly lists = new Map<string, PolledList>();
+  readonly topic: string;
+  readonly #wanted = new Map<string, readonly Queue[]>();
+  readonly #grants = new Map<string, Grant>();
+  /** `untilMs` is null while the member is tried again. */
+  readonly #absences = new Map<string, { readonly times: number; untilMs: number | null }>();
+
+  constructor(topic: string) {
+    this.topic = topic;
+  }
+
+  /** The lists of running consumers. */
+  running(): PolledList[] {
+    return [...this.lists.values()].filter(({ pollsMissing }) => pollsMissing === 0);
+  }
+
+  isUnused(nowMs: number): boolean {
+    return this.running().length === 0 && this.granted(nowMs).size === 0;
+  }
+
+  asMember({ member, idc }: ListedMember): Member {
+    const previous = setsOf(this.#wanted.get(member) ?? []);
+    return {
+      id: pollerId(this.topic, member),
+      idc,
+      topics: [this.topic],
+      allocationRule: 1,
+      hasSession: false,
+      previous,
+    };
+  }
+
+  /** Takes over what a deal gives the members of these lists. */
+  want(lists: readonly PolledList[], shares: ReadonlyMap<string, readonly Queue[]>): void {
+    for (const { member } of lists.flatMap(({ members }) => members))
+      this.#wanted.set(member, shares.get(pollerId(this.topic, member)) ?? []);
+  }
+
+  /** What these members may read from now on: their wanted queues that nobody else may still be reading. */
+  grant(
+    members: readonly ListedMember[],
+    isOfSession: (key: string) => boolean,
+    nowMs: number,
+  ): PolledShare[] {
+    const untilMs = nowMs + POLL_LIMITS.silenceMs;
+    return members.map(({ member }) => {
+      const queues: Queue[] = [];
+      for (const queue of this.#wanted.get(member) ?? []) {
+        const key = queueKey(queue);
+        const grant = this.#grantOf(key, nowMs);
+        if (grant === null ? isOfSession(key) : grant.member !== member) continue;
+        this.#grants.set(key, { queue, member, untilMs, progress: grant?.progress ?? null });
+        queues.push(queue);
+      }
+      return { member, queues: setsOf(queues) };
+    });
+  }
+
+  /** Null where none of these consumers may be reading the queue. */
+  readUntilMs(queue: Queue, nowMs: number): number | null {
+    return this.#grantOf(queueKey(queue), nowMs)?.untilMs ?? null;
+  }
+
+  /** By member. */
+  granted(nowMs: number): ReadonlyMap<string, readonly Grant[]> {
+    const byMember = new Map<string, Grant[]>();
+    for (const [key, grant] of this.#grants) {
+      if (grant.untilMs > nowMs) pushTo(byMember, grant.member, grant);
+      else this.#grants.delete(key);
+    }
+    return byMember;
+  }
+
+  forget(key: string): void {
+    this.lists.delete(key);
+    const listed = new Set(
+      [...this.lists.values()].flatMap(({ members }) => members.map(({ member }) => member)),
+    );
+    for (const byMember of [this.#wanted, this.#absences])
+      for (const member of byMember.keys()) if (!listed.has(member)) byMember.delete(member);
+  }
+
+  /** Somebody sends the list, so where all of its members seem absent, none counts as such. */
+  present(members: readonly ListedMember[]): readonly ListedMember[] {
+    const present = members.filter(({ member }) => this.#absences.get(member)?.untilMs == null);
+    return present.length > 0 ? present : members;
+  }
+
+  /** True if an absent member is to be tried again. */
+  endAbsences(nowMs: number): boolean {
+    const ended = [...this.#absences.values()].filter(({ untilMs }) => untilMs !== null && untilMs <= nowMs);
+    for (const absence of ended) absence.untilMs = null;
+    return ended.length > 0;
+  }
+
+  /** Judges by the Streams of a broker group which members do not run. True if that has changed. */
+  noteProgress(consumerGroup: string, group: string, queues: readonly QueueSeen[], nowMs: number): boolean {
+    let hasChanged = false;
+    const behindMs = new Map<string, number>();
+    for (const seen of queues) {
+      const grant = this.#grantOf(queueKey({ ...seen, group }), nowMs);
+      if (grant === null) continue;
+      const { member, progress: before } = grant;
+      grant.progress = progressOf(before, seen, consumerGroup, nowMs);
+      const { position, behindSinceMs } = grant.progress;
+      if (before !== null && before.position !== position && this.#absences.delete(member)) hasChanged = true;
+      if (behindSinceMs !== null)
+        behindMs.set(member, Math.max(behindMs.get(member) ?? 0, nowMs - behindSinceMs));
+    }
+    for (const [member, grants] of this.granted(nowMs)) {
+      const isBusy = grants.some(({ progress }) => progress?.hasPending === true);
+      const quietMs =
+        nowMs - Math.max(...grants.map(({ progress }) => progress?.changedMs ?? Number.NEGATIVE_INFINITY));
+      const patienceMs = isBusy ? POLL_LIMITS.unreadWithPendingMs : POLL_LIMITS.unreadMs;
+      const absence = this.#absences.get(member);
+      if (Math.min(quietMs, behindMs.get(member) ?? 0) < patienceMs || absence?.untilMs != null) continue;
+      const times = (absence?.times ?? 0) + 1;
+      this.#absences.set(member, { times, untilMs: nowMs + pauseMs(POLL_LIMITS.absenceMs, times) });
+      hasChanged = true;
+    }
+    return hasChanged;
+  }
+
+  #grantOf(key: string, nowMs: number): Grant | null {
+    const grant = this.#grants.get(key);
+    return grant !== undefined && grant.untilMs > nowMs ? grant : null;
+  }
+}
+
+function progressOf(
+  before: Progress | null,
+  seen: QueueSeen,
+  consumerGroup: string,
+  nowMs: number,
+): Progress {
+  const { lastDeliveredId = '0-0', pending = 0 } =
+    seen.consumerGroups.find(({ name }) => name === consumerGroup) ?? {};
+  const position = `${lastDeliveredId} ${pending}`;
+  const isBehind = lastDeliveredId !== seen.lastId || pending > 0;
+  return {
+    position,
+    hasPending: pending > 0,
+    changedMs: before?.position === position ? before.changedMs : nowMs,
+    behindSinceMs: isBehind ? (before?.behindSinceMs ?? nowMs) : null,
+  };
+}

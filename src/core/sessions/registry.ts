@@ -1,0 +1,455 @@
+/**
+ * The producers and consumers that the leader hears from. Nothing here is replicated: each report is complete, and a new
+ * leader gathers them before it deals. A request costs time for its own client only. Deals and the answers that they cause
+ * wait for a tick, which does a bounded amount of both.
+ */
+import type { Context } from '../context/context.ts';
+import type { Asker } from '../context/effects.ts';
+import type { ClientReply } from '../context/requests.ts';
+import type {
+  AllocationPoll,
+  ClientFigures,
+  ClientList,
+  ClientRow,
+  QueueSeen,
+  SessionRequest,
+} from '../context/session-requests.ts';
+import { unreachable } from '../primitives/assert.ts';
+import { type ClusterName, type GroupKey, topicName } from '../primitives/identifiers.ts';
+import type { Instant } from '../primitives/instant.ts';
+import { accepted, type Result, refused } from '../primitives/refusal.ts';
+import { pushTo } from '../routing/allocate.ts';
+import type { Command } from '../state/command.ts';
+import { findGroup, findTopic } from '../state/queries.ts';
+import { CONSUMERS_LEVEL } from '../state/state-parts.ts';
+import { queueCount, type SessionOrders, type SessionReport } from '../streams/session-messages.ts';
+import { POLL_LIMITS, SESSION_LIMITS } from './limits.ts';
+import { listKey, type PolledList, Pollers } from './pollers.ts';
+import { type Enrolled, Roster } from './roster.ts';
+import { TopicNews } from './topic-news.ts';
+
+type Session = {
+  readonly cluster: ClusterName;
+  report: SessionReport;
+  /** Null for a producer. */
+  place: { readonly roster: Roster; readonly member: Enrolled } | null;
+  bytes: number;
+  heardMs: number;
+  /** Waits since `heardMs`. */
+  waiting: Asker | null;
+  rate: { readonly sinceMs: number; readonly succeeded: number; readonly perSecond: number | null };
+};
+
+const OUTCOMES = ['succeeded', 'failed', 'retried', 'deadLetters'] as const;
+const noOutcomes = () => ({ succeeded: 0, failed: 0, retried: 0, deadLetters: 0 });
+
+const WHOLE_TOPIC: ClientReply = accepted({ kind: 'polledShares', shares: null });
+export const LEADER_CHANGED = refused(
+  'noLeader',
+  'Leadership moved; nothing was changed. Try again shortly.',
+);
+
+const rosterKey = (cluster: string, consumerGroup: string): string => `${cluster}/${consumerGroup}`;
+const sessionKey = (cluster: string, consumerGroup: string, session: string): string =>
+  `${rosterKey(cluster, consumerGroup)}/${session}`;
+
+export class SessionRegistry {
+  readonly #context: Pick<Context, 'state' | 'emit' | 'leads'>;
+  readonly #sessions = new Map<string, Session>();
+  readonly #rosters = new Map<string, Roster>();
+  readonly #toDeal = new Set<Roster>();
+  /** Sessions whose held answer may be due. */
+  readonly #toAnswer = new Set<Session>();
+  readonly #totals = { producer: noOutcomes(), consumer: noOutcomes(), movedQueues: 0, refusedClients: 0 };
+  #used = { clients: 0, bytes: 0 };
+  #news: TopicNews;
+  #hasStateChanged = false;
+  /** Null until this node leads a tier that has sessions. */
+  #gathersUntilMs: number | null = null;
+  #sweptMs = Number.NEGATIVE_INFINITY;
+  #listensSinceMs = Number.NEGATIVE_INFINITY;
+  #nextDealMs = Number.NEGATIVE_INFINITY;
+
+  constructor(context: Pick<Context, 'state' | 'emit' | 'leads'>) {
+    this.#context = context;
+    this.#news = new TopicNews(context.state);
+  }
+
+  request(asker: Asker, request: SessionRequest, now: Instant): void {
+    switch (request.type) {
+      case 'clientSession': {
+        const topics = [...new Set(request.report.topics)];
+        this.#report(asker, request.cluster, { ...request.report, topics }, now);
+        return;
+      }
+      case 'allocationPoll':
+        this.#poll(asker, request, now.monotonicMs);
+        return;
+      case 'clientList':
+        this.#reply(asker, accepted({ kind: 'clientList', list: this.#list(request, now) }));
+        return;
+      default:
+        unreachable(request);
+    }
+  }
+
+  tick(now: Instant): void {
+    const nowMs = now.monotonicMs;
+    if (this.#context.state().featureLevel < CONSUMERS_LEVEL) return;
+    if (nowMs - this.#sweptMs >= SESSION_LIMITS.sweepMs) this.#sweep(nowMs);
+    if (this.#context.leads(now) && !this.#isGathering(nowMs)) this.#dealSome(nowMs);
+    let looks = 0;
+    for (const session of this.#toAnswer) {
+      this.#toAnswer.delete(session);
+      this.#answerIfDue(session, now);
+      looks += 1;
+      if (looks === SESSION_LIMITS.answersPerTick) return;
+    }
+  }
+
+  /** A command was accepted. */
+  applied(command: Command, index: number): void {
+    if (this.#news.applied(command, index) || command.type.startsWith('consumerGroup.'))
+      this.#hasStateChanged = true;
+  }
+
+  /** The whole state was replaced by a snapshot. */
+  restored(): void {
+    this.#news = new TopicNews(this.#context.state);
+  }
+
+  queuesSeen(key: GroupKey, queues: readonly QueueSeen[], now: Instant): void {
+    const group = findGroup(this.#context.state(), key);
+    const byTopic = new Map<string, QueueSeen[]>();
+    for (const queue of queues) pushTo(byTopic, queue.topic, queue);
+    for (const roster of this.#rosters.values()) {
+      if (roster.cluster !== group?.cluster) continue;
+      for (const [topic, pollers] of roster.pollers) {
+        const seen = byTopic.get(topic);
+        if (seen !== undefined && pollers.noteProgress(roster.name, group.name, seen, now.monotonicMs))
+          this.#toDeal.add(roster);
+      }
+    }
+  }
+
+  /** Leadership has changed. Whoever waits is sent on at once. */
+  clear(): void {
+    for (const { waiting } of this.#sessions.values()) this.#reply(waiting, LEADER_CHANGED);
+    for (const { pollers } of this.#rosters.values())
+      for (const { lists } of pollers.values())
+        for (const { waiting } of lists.values()) this.#reply(waiting, LEADER_CHANGED);
+    for (const kept of [this.#sessions, this.#rosters, this.#toDeal, this.#toAnswer]) kept.clear();
+    this.#used = { clients: 0, bytes: 0 };
+    this.#gathersUntilMs = null;
+  }
+
+  figures(): ClientFigures {
+    const clients = { producer: 0, consumer: 0, sessionless: 0 };
+    const queues = { assigned: 0, held: 0, unread: 0 };
+    for (const { report, place } of this.#sessions.values()) {
+      if (!report.isLeaving) clients[place === null ? 'producer' : 'consumer'] += 1;
+      queues.assigned += queueCount(place?.member.wanted ?? []);
+      queues.held += queueCount(report.consumer?.held ?? []);
+    }
+    for (const { pollers, unreadQueues } of this.#rosters.values()) {
+      queues.unread += unreadQueues;
+      for (const { members } of [...pollers.values()].flatMap((ofTopic) => ofTopic.running()))
+        clients.sessionless += members.length;
+    }
+    const { producer, consumer, ...counts } = this.#totals;
+    return { clients, queues, messages: { producer, consumer }, ...counts };
+  }
+
+  #report(asker: Asker, cluster: ClusterName, report: SessionReport, now: Instant): void {
+    const key = sessionKey(cluster, report.consumer?.consumerGroup ?? '', report.session);
+    const known = this.#sessions.get(key);
+    // A session that has left is kept for its time of silence, so that an overtaken report does not bring it back.
+    if (known !== undefined && report.sequence < known.report.sequence) {
+      this.#send(asker, known, this.#ordersOf(known, now));
+      return;
+    }
+    const taken = this.#take(known, cluster, report, now.monotonicMs);
+    if (!taken.ok) {
+      this.#reply(asker, taken);
+      return;
+    }
+    const session = taken.value;
+    this.#sessions.set(key, session);
+    if (session.waiting !== null) this.#send(session.waiting, session, this.#ordersOf(session, now));
+    session.waiting = asker;
+    this.#answerIfDue(session, now);
+  }
+
+  #take(
+    known: Session | undefined,
+    cluster: ClusterName,
+    report: SessionReport,
+    nowMs: number,
+  ): Result<Session> {
+    const { consumer, idc, topics, isLeaving, measures } = report;
+    const moreTopics = topics.length - (known?.report.topics.length ?? 0);
+    if (
+      consumer !== null &&
+      this.#rosters.get(rosterKey(cluster, consumer.consumerGroup))?.hasRoomFor(moreTopics) === false
+    ) {
+      const why = `The members of a consumer group have at most ${SESSION_LIMITS.subscriptionsPerGroup} subscriptions together; split the group.`;
+      return refused('limitReached', why, { field: 'topics' });
+    }
+    const bytes = JSON.stringify(report).length;
+    const share = known === undefined && consumer === null ? SESSION_LIMITS.shareOpenToProducers : 1;
+    const room = this.#reserve(known === undefined ? 1 : 0, bytes - (known?.bytes ?? 0), share);
+    if (!room.ok) return room;
+    const rate = { sinceMs: nowMs, succeeded: measures.succeeded, perSecond: null };
+    const session: Session = known ?? {
+      cluster,
+      report,
+      place: null,
+      bytes,
+      heardMs: nowMs,
+      waiting: null,
+      rate,
+    };
+    this.#count(session, report, nowMs);
+    session.report = report;
+    session.bytes = bytes;
+    session.heardMs = nowMs;
+    if (consumer !== null) {
+      const roster = this.#rosterOf(cluster, consumer.consumerGroup, nowMs);
+      const { member, needsDeal } = roster.enrol(report.session, { ...consumer, idc, topics, isLeaving });
+      session.place = { roster, member };
+      if (needsDeal) this.#toDeal.add(roster);
+    }
+    return accepted(session);
+  }
+
+  /** Only growth between two reports counts, because an earlier leader has counted the rest. */
+  #count(session: Session, { measures, consumer }: SessionReport, nowMs: number): void {
+    const totals = this.#totals[consumer === null ? 'producer' : 'consumer'];
+    for (const outcome of OUTCOMES)
+      totals[outcome] += Math.max(0, measures[outcome] - session.report.measures[outcome]);
+    const passedMs = nowMs - session.rate.sinceMs;
+    if (passedMs < SESSION_LIMITS.rateMs) return;
+    const perSecond = (Math.max(0, measures.succeeded - session.rate.succeeded) * 1_000) / passedMs;
+    session.rate = { sinceMs: nowMs, succeeded: measures.succeeded, perSecond };
+  }
+
+  /** New clients get only a part of the bytes, so that the reports of known ones can grow. */
+  #reserve(clients: number, bytes: number, share: number): Result<null> {
+    const used = { clients: this.#used.clients + clients, bytes: this.#used.bytes + bytes };
+    const mostBytes = clients > 0 ? SESSION_LIMITS.bytesOpenToNewClients : SESSION_LIMITS.bytes;
+    if (used.clients <= share * SESSION_LIMITS.clients && used.bytes <= share * mostBytes) {
+      this.#used = used;
+      return accepted(null);
+    }
+    this.#totals.refusedClients += 1;
+    const why = `The leader keeps ${this.#used.clients} clients with ${this.#used.bytes} bytes of reports, and has no room for this one; \`pollux clients\` lists them.`;
+    return refused('limitReached', why);
+  }
+
+  #release({ bytes }: { readonly bytes: number }): void {
+    this.#used = { clients: this.#used.clients - 1, bytes: this.#used.bytes - bytes };
+  }
+
+  #rosterOf(cluster: ClusterName, name: string, nowMs: number): Roster {
+    const known = this.#rosters.get(rosterKey(cluster, name));
+    if (known !== undefined) return known;
+    const roster = new Roster(this.#context.state, cluster, name, this.#isGathering(nowMs));
+    this.#rosters.set(rosterKey(cluster, name), roster);
+    this.#toDeal.add(roster);
+    return roster;
+  }
+
+  /** Without topics nobody has queues, so a new tier does not wait. */
+  #isGathering(nowMs: number): boolean {
+    this.#gathersUntilMs ??= nowMs + (this.#context.state().topics.size === 0 ? 0 : SESSION_LIMITS.silenceMs);
+    return nowMs < this.#gathersUntilMs;
+  }
+
+  /**
+   * A preview and a consumer's first poll are the same request. Where their answers would differ, the answer is held: a
+   * preview waits for it, and a consumer gives up and asks again.
+   */
+  #poll(asker: Asker, { cluster, consumerGroup, topic, members }: AllocationPoll, nowMs: number): void {
+    const key = listKey(members);
+    const known = this.#rosters.get(rosterKey(cluster, consumerGroup))?.pollers.get(topic)?.lists.get(key);
+    const bytes = known?.bytes ?? JSON.stringify(members).length + this.#grantBytes(cluster, topic);
+    const room = known === undefined ? this.#reserve(1, bytes, 1) : accepted(null);
+    if (!room.ok) {
+      this.#reply(asker, room);
+      return;
+    }
+    const roster = this.#rosterOf(cluster, consumerGroup, nowMs);
+    const pollers = roster.pollers.get(topic) ?? new Pollers(topic);
+    const list: PolledList = known ?? {
+      members,
+      bytes,
+      pollsMissing: POLL_LIMITS.pollsOfAMember,
+      heardMs: nowMs,
+      waiting: null,
+    };
+    roster.pollers.set(topic, pollers);
+    pollers.lists.set(key, list);
+    if (list.pollsMissing === 1) this.#toDeal.add(roster);
+    list.pollsMissing = Math.max(0, list.pollsMissing - 1);
+    list.heardMs = nowMs;
+    if (list.pollsMissing === 0 || list.waiting !== null) {
+      const reply = roster.sharesOf(pollers, list, nowMs);
+      for (const one of [list.waiting, asker]) this.#reply(one, reply);
+      list.waiting = null;
+    } else if (roster.admitAlone(pollers, list, nowMs)) {
+      list.pollsMissing = 1;
+      this.#reply(asker, WHOLE_TOPIC);
+    } else list.waiting = asker;
+  }
+
+  /** A short poll makes the leader remember up to all queues of its topic. */
+  #grantBytes(cluster: ClusterName, topic: string): number {
+    const queues = findTopic(this.#context.state(), cluster, topicName(topic))?.queues ?? [];
+    return queues.reduce((bytes, { readQueues }) => bytes + readQueues * POLL_LIMITS.bytesPerQueue, 0);
+  }
+
+  #sweep(nowMs: number): void {
+    if (nowMs - this.#sweptMs > SESSION_LIMITS.stallMs) this.#listensSinceMs = nowMs;
+    this.#sweptMs = nowMs;
+    for (const [key, session] of this.#sessions) {
+      const { waiting, heardMs, report, place } = session;
+      if (waiting !== null) {
+        if (this.#hasStateChanged || nowMs >= heardMs + report.holdMs) this.#toAnswer.add(session);
+      } else if (this.#silentMs(session, nowMs) >= SESSION_LIMITS.silenceMs) {
+        this.#sessions.delete(key);
+        this.#release(session);
+        place?.roster.enrolled.delete(report.session);
+        if (place !== null && !report.isLeaving) this.#toDeal.add(place.roster);
+      }
+    }
+    for (const [key, roster] of this.#rosters) {
+      for (const pollers of roster.pollers.values()) this.#sweepPollers(roster, pollers, nowMs);
+      if (this.#hasStateChanged || nowMs >= roster.dealAgainMs) this.#toDeal.add(roster);
+      if (roster.enrolled.size > 0 || roster.pollers.size > 0) continue;
+      this.#rosters.delete(key);
+      this.#toDeal.delete(roster);
+    }
+    this.#hasStateChanged = false;
+  }
+
+  #sweepPollers(roster: Roster, pollers: Pollers, nowMs: number): void {
+    for (const [key, list] of pollers.lists) {
+      if (this.#silentMs(list, nowMs) < POLL_LIMITS.previewHoldMs) continue;
+      this.#reply(list.waiting, WHOLE_TOPIC);
+      list.waiting = null;
+      if (this.#silentMs(list, nowMs) < POLL_LIMITS.silenceMs) continue;
+      pollers.forget(key);
+      this.#release(list);
+      this.#toDeal.add(roster);
+    }
+    if (pollers.endAbsences(nowMs)) this.#toDeal.add(roster);
+    if (pollers.lists.size === 0) roster.pollers.delete(pollers.topic);
+  }
+
+  #silentMs({ heardMs }: { readonly heardMs: number }, nowMs: number): number {
+    return nowMs - Math.max(heardMs, this.#listensSinceMs);
+  }
+
+  /** A pause follows each deal, as long as the deal was large. Joins during that pause share the next one. */
+  #dealSome(nowMs: number): void {
+    this.#nextDealMs = Math.max(this.#nextDealMs, nowMs - SESSION_LIMITS.dealBurstMs);
+    for (const roster of this.#toDeal) {
+      if (this.#nextDealMs > nowMs) return;
+      this.#toDeal.delete(roster);
+      const { work, moved } = roster.deal(nowMs);
+      this.#nextDealMs += work / SESSION_LIMITS.dealtPerMs;
+      this.#totals.movedQueues += moved;
+      for (const id of roster.enrolled.keys()) {
+        const session = this.#sessions.get(sessionKey(roster.cluster, roster.name, id));
+        if (session?.waiting != null) this.#toAnswer.add(session);
+      }
+    }
+  }
+
+  #answerIfDue(session: Session, now: Instant): void {
+    const { waiting, heardMs, report } = session;
+    if (waiting === null) return;
+    const orders = this.#ordersOf(session, now);
+    const isKnown = orders.ok && orders.value.orders === report.ordersSeen;
+    if (isKnown && !report.isLeaving && now.monotonicMs < heardMs + report.holdMs) return;
+    session.waiting = null;
+    this.#send(waiting, session, orders);
+  }
+
+  #ordersOf({ cluster, report, place }: Session, { wallMs }: Instant): Result<SessionOrders> {
+    const consumer = place?.roster.ordersOf(place.member) ?? accepted(null);
+    if (!consumer.ok) return consumer;
+    const { routesIndex, problems } = this.#news.of(cluster, report);
+    const all = [...(place?.roster.problemsOf(place.member) ?? []), ...problems];
+    const content = {
+      consumer: consumer.value,
+      routesIndex,
+      problems: all.slice(0, SESSION_LIMITS.problemsPerSession),
+    };
+    return accepted({ orders: fingerprint(JSON.stringify(content)), ...content, wallMs });
+  }
+
+  #send(asker: Asker, { place }: Session, orders: Result<SessionOrders>): void {
+    if (place !== null && orders.ok) place.member.sent = orders.value.consumer?.queues ?? [];
+    this.#reply(asker, orders.ok ? accepted({ kind: 'sessionOrders', orders: orders.value }) : orders);
+  }
+
+  #reply(asker: Asker | null, reply: ClientReply): void {
+    if (asker !== null) this.#context.emit({ kind: 'reply', asker, reply });
+  }
+
+  #list(query: Extract<SessionRequest, { type: 'clientList' }>, now: Instant): ClientList {
+    const isAsked = (cluster: string, name: string | undefined): boolean =>
+      (query.cluster ?? cluster) === cluster && (query.consumerGroup ?? name) === name;
+    const rosters = [...this.#rosters.values()].filter(({ cluster, name }) => isAsked(cluster, name));
+    const rows = rosters.flatMap((roster) => [...roster.pollerRows(now.monotonicMs)]);
+    for (const session of this.#sessions.values()) {
+      const { consumer, isLeaving } = session.report;
+      const isGone = isLeaving && (consumer?.runningHandlers ?? 0) === 0;
+      if (!isGone && isAsked(session.cluster, consumer?.consumerGroup)) rows.push(this.#rowOf(session, now));
+    }
+    let bytes = 0;
+    const cut = rows.findIndex((row) => {
+      bytes += JSON.stringify(row).length;
+      return bytes > SESSION_LIMITS.listBytes;
+    });
+    const clients = cut < 0 ? rows : rows.slice(0, cut);
+    const used = new Set(
+      rows.map(({ cluster, consumer }) => rosterKey(cluster, consumer?.consumerGroup ?? '')),
+    );
+    return {
+      isComplete: !this.#isGathering(now.monotonicMs),
+      clients,
+      leftOff: rows.length - clients.length,
+      undeclared: rosters
+        .filter(({ cluster, name, isDeclared }) => !isDeclared && used.has(rosterKey(cluster, name)))
+        .map(({ cluster, name }) => ({ cluster, consumerGroup: name })),
+    };
+  }
+
+  #rowOf(kept: Session, now: Instant): ClientRow {
+    const { cluster, place, heardMs, rate } = kept;
+    const { session, application, version, idc, topics, measures, ordersSeen } = kept.report;
+    const orders = this.#ordersOf(kept, now);
+    return {
+      cluster,
+      session,
+      application,
+      version,
+      idc,
+      topics,
+      heardMsAgo: now.monotonicMs - heardMs,
+      measures,
+      perSecond: rate.perSecond,
+      problems: orders.ok ? orders.value.problems : [orders.refusal],
+      consumer: place?.roster.viewOf(place.member, orders.ok && orders.value.orders === ordersSeen) ?? null,
+    };
+  }
+}
+
+/** FNV-1a and the length. A collision only delays new orders until the hold ends. */
+function fingerprint(text: string): string {
+  let hash = 0x811c9dc5;
+  for (let at = 0; at < text.length; at += 1) hash = Math.imul(hash ^ text.charCodeAt(at), 0x01000193);
+  return `${(hash >>> 0).toString(36)}-${text.length}`;
+}

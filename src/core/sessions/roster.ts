@@ -1,0 +1,308 @@
+/**
+ * The members of one consumer group, and what each should read. Between two sessions the claim on the server decides when a
+ * queue changes hands. A consumer without a session claims nothing, so here the roster withholds the queue until it is free.
+ */
+import type { ClientReply } from '../context/requests.ts';
+import type { ClientRow, ListedMember } from '../context/session-requests.ts';
+import { commandFor } from '../primitives/command-line.ts';
+import { type ClusterName, consumerGroupName } from '../primitives/identifiers.ts';
+import { accepted, type Refusal, type Result, refused } from '../primitives/refusal.ts';
+import { findConsumerGroup } from '../state/queries.ts';
+import type { MetadataState } from '../state/state.ts';
+import { termsOf } from '../state/tier/consumer-groups.ts';
+import {
+  type ConsumerOrders,
+  type ConsumerReport,
+  type QueueSet,
+  queueCount,
+  type SessionReport,
+} from '../streams/session-messages.ts';
+import { type Deal, deal, type Member, type Queue, queueKey, queuesIn, setsOf } from './dealing.ts';
+import { SESSION_LIMITS } from './limits.ts';
+import type { PolledList, Pollers } from './pollers.ts';
+
+/** A consumer with a session. */
+export type Enrolled = {
+  report: ConsumerReport & Pick<SessionReport, 'idc' | 'topics' | 'isLeaving'>;
+  wanted: readonly QueueSet[];
+  /** The part of `wanted` that it may read now; null before its first deal. */
+  ordered: readonly QueueSet[] | null;
+  /** The queues of the last answer, which it may claim before it reports again. */
+  sent: readonly QueueSet[];
+  isShareCut: boolean;
+};
+
+const GATHERING = 'A new leader gathers the members of the consumer group; try again shortly.';
+
+export class Roster {
+  readonly cluster: ClusterName;
+  readonly name: string;
+  /** By session. */
+  readonly enrolled = new Map<string, Enrolled>();
+  /** By topic. */
+  readonly pollers = new Map<string, Pollers>();
+  /** When the first withheld queue is free. */
+  dealAgainMs = Number.POSITIVE_INFINITY;
+  readonly #state: () => MetadataState;
+  /** The members may have queues from an earlier leader, and there was no deal since. */
+  #isInherited: boolean;
+  #last: Pick<Deal, 'unread' | 'topicsOverLimit'> = { unread: 0, topicsOverLimit: new Set() };
+  /** A topic that only some of the sessions subscribe to. */
+  #unsharedTopic: string | undefined;
+
+  constructor(state: () => MetadataState, cluster: ClusterName, name: string, isInherited: boolean) {
+    this.#state = state;
+    this.cluster = cluster;
+    this.name = name;
+    this.#isInherited = isInherited;
+  }
+
+  get isDeclared(): boolean {
+    return findConsumerGroup(this.#state(), this.cluster, consumerGroupName(this.name)) !== null;
+  }
+
+  get unreadQueues(): number {
+    return this.#last.unread;
+  }
+
+  /** Whether a session may subscribe to so many more topics. */
+  hasRoomFor(topics: number): boolean {
+    if (topics <= 0) return true;
+    let subscriptions = topics;
+    for (const { report } of this.enrolled.values()) subscriptions += report.topics.length;
+    return subscriptions <= SESSION_LIMITS.subscriptionsPerGroup;
+  }
+
+  /** `needsDeal`: the report changes who takes part. */
+  enrol(
+    session: string,
+    report: Enrolled['report'],
+  ): { readonly member: Enrolled; readonly needsDeal: boolean } {
+    const known = this.enrolled.get(session);
+    const member = known ?? { report, wanted: report.assigned, ordered: null, sent: [], isShareCut: false };
+    const needsDeal = known === undefined || standingOf(known.report) !== standingOf(report);
+    member.report = report;
+    this.enrolled.set(session, member);
+    return { member, needsDeal };
+  }
+
+  deal(nowMs: number): Deal {
+    if (this.#isInherited) {
+      // Consumers without a session read what no session has.
+      const taken = this.#queuesOfSessions();
+      for (const pollers of this.pollers.values())
+        this.#presume(pollers, [...pollers.lists.values()], taken, nowMs);
+      this.#isInherited = false;
+    }
+    const members: Member[] = [...this.pollers.values()].flatMap((pollers) =>
+      this.#active(pollers, pollers.running()).map((listed) => pollers.asMember(listed)),
+    );
+    for (const [id, { report, wanted }] of this.enrolled) {
+      const { idc, topics, allocationRule } = report;
+      if (!report.isLeaving && this.#mayRead(report))
+        members.push({ id, idc, topics, allocationRule, hasSession: true, previous: wanted });
+    }
+    const dealt = deal(this.#state(), this.cluster, members);
+    for (const pollers of this.pollers.values()) pollers.want(pollers.running(), dealt.shares);
+    this.dealAgainMs = Number.POSITIVE_INFINITY;
+    for (const [id, member] of this.enrolled) this.#order(member, dealt.shares.get(id) ?? [], nowMs);
+    this.#last = { unread: dealt.unread, topicsOverLimit: dealt.topicsOverLimit };
+    this.#unsharedTopic = unsharedTopic(members.filter(({ hasSession }) => hasSession));
+    return dealt;
+  }
+
+  /** Null: go on as before. A pause does not wait for a deal. */
+  ordersOf({ report, ordered }: Enrolled): Result<ConsumerOrders | null> {
+    const terms = this.#termsOf(report);
+    if (!terms.ok) return terms;
+    const queues = terms.value.isPaused || report.isLeaving ? [] : ordered;
+    return accepted(queues === null ? null : { ...terms.value, queues });
+  }
+
+  problemsOf({ report, isShareCut }: Enrolled): Refusal[] {
+    const problems: Refusal[] = [];
+    if (this.#unsharedTopic !== undefined) {
+      const message =
+        `Only some members of consumer group ${this.name} subscribe to ${this.#unsharedTopic}, and only they read it. ` +
+        `Give all members the same topics; \`${commandFor(this, 'clients --consumer-group')}\` shows them.`;
+      problems.push({ code: 'subscriptionMismatch', message });
+    }
+    const unread = report.topics.find((topic) => this.#last.topicsOverLimit.has(topic));
+    if (unread !== undefined) {
+      const message = `Consumer group ${this.name} has over ${SESSION_LIMITS.queuesPerGroup} queues, so nobody reads ${unread}. Split the group.`;
+      problems.push({ code: 'limitReached', message });
+    }
+    if (isShareCut) {
+      const message = `Member ${report.member} has more queues than it can report, so nobody reads some of them. Start more members.`;
+      problems.push({ code: 'limitReached', message });
+    }
+    return problems;
+  }
+
+  /** Gives a new list the whole topic where nobody else reads it. A preview and a consumer then get the same answer. */
+  admitAlone(pollers: Pollers, list: PolledList, nowMs: number): boolean {
+    if (this.#isInherited || !pollers.isUnused(nowMs) || !list.members.every((one) => this.#mayRead(one)))
+      return false;
+    if ([...this.enrolled.values()].some(({ report }) => report.topics.includes(pollers.topic))) return false;
+    this.#presume(pollers, [list], new Set(), nowMs);
+    return true;
+  }
+
+  /** The answer for consumers without a session. After a refusal they go on with the queues that they have. */
+  sharesOf(pollers: Pollers, list: PolledList, nowMs: number): ClientReply {
+    if (this.#isInherited) return refused('noLeader', GATHERING);
+    const terms = this.#termsOf({ member: '', idc: null });
+    // They do not know the code `unknownConsumerGroup`.
+    if (!terms.ok && pollers.granted(nowMs).size === 0)
+      return refused('invalidRequest', terms.refusal.message, { field: 'consumerGroup' });
+    let taken: ReadonlySet<string> | undefined;
+    const isOfSession = (key: string): boolean => {
+      taken ??= this.#queuesOfSessions();
+      return taken.has(key);
+    };
+    return accepted({
+      kind: 'polledShares',
+      shares: pollers.grant(this.#active(pollers, [list]), isOfSession, nowMs),
+    });
+  }
+
+  viewOf({ report, wanted }: Enrolled, hasSeenOrders: boolean): ClientRow['consumer'] {
+    const { allocationRule, held, runningHandlers, isLeaving } = report;
+    const common = this.#commonView(report);
+    return {
+      ...common,
+      allocationRule,
+      isActive: !isLeaving && this.#mayRead(report),
+      isDrained: common.isPaused && hasSeenOrders && queueCount(held) === 0 && runningHandlers === 0,
+      assigned: wanted,
+      held,
+      runningHandlers,
+    };
+  }
+
+  /** One row for each listed member and topic. */
+  *pollerRows(nowMs: number): Generator<ClientRow> {
+    for (const pollers of this.pollers.values()) {
+      const lists = pollers.running();
+      const active = new Set(this.#active(pollers, lists).map(({ member }) => member));
+      const granted = pollers.granted(nowMs);
+      const named = lists.flatMap(({ members, heardMs }) =>
+        members.map((listed) => [listed.member, { listed, heardMs }] as const),
+      );
+      for (const { listed, heardMs } of new Map(named).values()) {
+        const { idc, topics, allocationRule, previous } = pollers.asMember(listed);
+        const held = setsOf(granted.get(listed.member)?.map(({ queue }) => queue) ?? []);
+        const terms = this.#termsOf(listed);
+        const common = this.#commonView(listed);
+        yield {
+          cluster: this.cluster,
+          ...UNREPORTED,
+          idc,
+          topics,
+          heardMsAgo: nowMs - heardMs,
+          problems: terms.ok ? [] : [terms.refusal],
+          consumer: {
+            ...common,
+            allocationRule,
+            isActive: active.has(listed.member),
+            isDrained: common.isPaused && held.length === 0 && !this.#isInherited,
+            assigned: previous,
+            held,
+            runningHandlers: null,
+          },
+        };
+      }
+    }
+  }
+
+  #commonView(listed: ListedMember) {
+    const terms = this.#termsOf(listed);
+    return {
+      consumerGroup: this.name,
+      member: listed.member,
+      isDeclared: this.isDeclared,
+      isPaused: terms.ok && terms.value.isPaused,
+    };
+  }
+
+  #order(member: Enrolled, share: readonly Queue[], nowMs: number): void {
+    const free = share.filter((queue) => {
+      const untilMs = this.pollers.get(queue.topic)?.readUntilMs(queue, nowMs) ?? null;
+      if (untilMs !== null) this.dealAgainMs = Math.min(this.dealAgainMs, untilMs);
+      return untilMs === null;
+    });
+    member.wanted = setsOf(share);
+    const sets = free.length === share.length ? member.wanted : setsOf(free);
+    member.ordered = withinShareBytes(sets);
+    member.isShareCut = member.ordered.length < sets.length;
+  }
+
+  /** Notes that these lists read all queues of their topic but the taken ones. */
+  #presume(pollers: Pollers, lists: readonly PolledList[], taken: ReadonlySet<string>, nowMs: number): void {
+    const active = this.#active(pollers, lists);
+    const members = active.map((listed) => pollers.asMember(listed));
+    pollers.want(lists, deal(this.#state(), this.cluster, members, taken).shares);
+    pollers.grant(active, () => false, nowMs);
+  }
+
+  /** Each name once. A listed colleague that has a session now was upgraded, and polls no more. */
+  #active(pollers: Pollers, lists: readonly PolledList[]): ListedMember[] {
+    const active = new Map<string, ListedMember>();
+    const upgraded = new Set<string>();
+    if (lists.some(({ members }) => members.length > 1))
+      for (const { report } of this.enrolled.values())
+        if (report.topics.includes(pollers.topic)) upgraded.add(report.member);
+    for (const { members } of lists) {
+      const polling = members.length === 1 ? members : members.filter(({ member }) => !upgraded.has(member));
+      for (const listed of pollers.present(polling))
+        if (this.#mayRead(listed)) active.set(listed.member, listed);
+    }
+    return [...active.values()];
+  }
+
+  /** What sessions read, or may be about to claim. */
+  #queuesOfSessions(): ReadonlySet<string> {
+    const keys = new Set<string>();
+    for (const { report, ordered, sent } of this.enrolled.values()) {
+      const sets = report.isLeaving
+        ? report.held
+        : [...report.held, ...report.assigned, ...sent, ...(ordered ?? [])];
+      for (const queue of queuesIn(sets.filter(({ topic }) => this.pollers.has(topic))))
+        keys.add(queueKey(queue));
+    }
+    return keys;
+  }
+
+  #termsOf(member: ListedMember): ReturnType<typeof termsOf> {
+    return termsOf(this.#state(), this.cluster, this.name, member);
+  }
+
+  #mayRead(member: ListedMember): boolean {
+    const terms = this.#termsOf(member);
+    return terms.ok && !terms.value.isPaused;
+  }
+}
+
+const UNREPORTED = { session: null, application: null, version: null, measures: null, perSecond: null };
+
+/** All of a report that a deal depends on. */
+const standingOf = ({ member, idc, allocationRule, isLeaving, topics }: Enrolled['report']): string =>
+  `${member} ${idc} ${allocationRule} ${isLeaving} ${topics.join()}`;
+
+function unsharedTopic(members: readonly Member[]): string | undefined {
+  const subscribers = new Map<string, number>();
+  for (const { topics } of members)
+    for (const topic of topics) subscribers.set(topic, (subscribers.get(topic) ?? 0) + 1);
+  return [...subscribers.keys()].sort().find((topic) => subscribers.get(topic) !== members.length);
+}
+
+const SET_BYTES = '{"topic":"","group":"","queues":[]},'.length;
+const QUEUE_BYTES = '999,'.length;
+
+function withinShareBytes(sets: readonly QueueSet[]): readonly QueueSet[] {
+  let bytes = 0;
+  return sets.filter(({ topic, group, queues }) => {
+    bytes += SET_BYTES + topic.length + group.length + QUEUE_BYTES * queues.length;
+    return bytes <= SESSION_LIMITS.shareBytes;
+  });
+}
