@@ -35,16 +35,31 @@ export function chooseQueue({ route, key, turn, avoided }: ChoiceInput): Result<
     );
   }
   if (route.order && key !== undefined) return chooseOrdered(route, key);
+  const candidates = avoided.size === 0 ? usualCandidatesOf(route) : candidatesOf(route, avoided);
+  const choice = pick(candidates, key === undefined ? turn : hashOf(key));
+  if (choice === null)
+    return refused('noWritableGroup', `No broker group of topic ${route.topic} takes writes now.`);
+  return accepted(choice);
+}
+
+function candidatesOf(route: RouteAnswer, avoided: ReadonlySet<string>): readonly RouteGroup[] {
   const writable = route.groups.filter(
     (group) => group.writable && group.master !== null && group.write !== null,
   );
   const near = writable.filter((group) => group.near);
   const tried = (groups: readonly RouteGroup[]) => groups.filter((group) => !avoided.has(group.group));
-  const candidates = [tried(near), tried(writable), near, writable].find((groups) => groups.length > 0) ?? [];
-  const choice = pick(candidates, key === undefined ? turn : hashOf(key));
-  if (choice === null)
-    return refused('noWritableGroup', `No broker group of topic ${route.topic} takes writes now.`);
-  return accepted(choice);
+  return [tried(near), tried(writable), near, writable].find((groups) => groups.length > 0) ?? [];
+}
+
+/** While no group is avoided, all messages of a route have the same candidates. */
+const usualCandidates = new WeakMap<RouteAnswer, readonly RouteGroup[]>();
+
+function usualCandidatesOf(route: RouteAnswer): readonly RouteGroup[] {
+  const known = usualCandidates.get(route);
+  if (known !== undefined) return known;
+  const candidates = candidatesOf(route, new Set());
+  usualCandidates.set(route, candidates);
+  return candidates;
 }
 
 function chooseOrdered(route: RouteAnswer, key: string): Result<QueueChoice> {

@@ -6,7 +6,7 @@
 
 import type { Socket } from 'node:net';
 import type { ConnectionOptions } from 'node:tls';
-import { AbstractConnector, Redis, ReplyError } from 'ioredis';
+import { AbstractConnector, Command, Pipeline, Redis, ReplyError } from 'ioredis';
 import { splitAddress } from '../core/primitives/address.ts';
 import { resolver } from '../dialing/resolver.ts';
 import { SDK_LIMITS } from './limits.ts';
@@ -128,6 +128,46 @@ export async function openConnection(target: ConnectionTarget): Promise<Opened> 
       close,
     },
   };
+}
+
+export type Reply = readonly [error: Error | null, value: unknown];
+
+const AS_TEXT = { replyEncoding: 'utf8' } as const;
+/** What stands before a word of each small length. */
+const WORD_HEADS = Array.from({ length: 256 }, (_, bytes) => `\r\n$${bytes}\r\n`);
+
+/** The library flattens and converts the words of each command, which takes a quarter of a producer's time. */
+class FlatCommand extends Command {
+  constructor(name: string, words: (string | Buffer)[]) {
+    super(name, [], AS_TEXT);
+    this.args = words;
+  }
+
+  override toWritable(): string | Buffer {
+    const chunks: Buffer[] = [];
+    let text = `*${this.args.length + 1}${WORD_HEADS[this.name.length]}${this.name}`;
+    for (const word of this.args as (string | Buffer)[]) {
+      const bytes = Buffer.byteLength(word);
+      text += WORD_HEADS[bytes] ?? `\r\n$${bytes}\r\n`;
+      if (typeof word === 'string') text += word;
+      else {
+        chunks.push(Buffer.from(text), word);
+        text = '';
+      }
+    }
+    text += '\r\n';
+    return chunks.length === 0 ? text : Buffer.concat([...chunks, Buffer.from(text)]);
+  }
+}
+
+/** Sends the commands as one pipeline. */
+export function sendTogether(
+  { redis }: Connection,
+  commands: readonly { readonly command: string; readonly words: (string | Buffer)[] }[],
+): Promise<readonly Reply[] | null> {
+  const pipeline = new Pipeline(redis);
+  for (const { command, words } of commands) pipeline.sendCommand(new FlatCommand(command, words));
+  return pipeline.exec();
 }
 
 /**

@@ -167,8 +167,8 @@ export class RouteClient {
   known(topic: string): RouteAnswer | null {
     const route = this.#routes.get(topic);
     if (route === undefined) return null;
-    if (this.#routes.size === 1) return route;
-    // Used again: moved to the end, so that the first one is the longest unused.
+    if (this.#routes.size < SDK_LIMITS.topicsPerClient) return route;
+    // Once the map is full, a route in use moves to its end, for the first one is forgotten next.
     this.#routes.delete(topic);
     this.#routes.set(topic, route);
     return route;

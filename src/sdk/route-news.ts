@@ -6,11 +6,16 @@ import type { RouteAnswer } from '../contract/routes.ts';
 import { backoffMs, pause, SDK_LIMITS } from './limits.ts';
 import type { RouteClient } from './route-client.ts';
 
+/** Writes to one topic that began at the same moment. They share a timer. */
+type Watch = { writes: number; readonly settled: () => void };
+
 export class RouteNews {
   readonly #routes: RouteClient;
   readonly #onNews: (route: RouteAnswer) => void;
   readonly #closing: AbortSignal;
-  /** Writes that are overdue, by topic; those with any are followed. */
+  /** The watches of this moment, by topic. */
+  readonly #watches = new Map<string, Watch>();
+  /** Watches that are overdue, by topic; those with any are followed. */
   readonly #overdue = new Map<string, number>();
   /** Attempts that wait for their turn, by topic. */
   readonly #pausing = new Map<string, number>();
@@ -24,18 +29,32 @@ export class RouteNews {
   }
 
   /** What the write settles to. Once that takes long, news of its topic are waited for beside it. */
-  async during<Value>(topic: string, write: Promise<Value>): Promise<Value> {
+  during<Value>(topic: string, write: Promise<Value>): Promise<Value> {
+    const watch = this.#watches.get(topic) ?? this.#watch(topic);
+    watch.writes += 1;
+    void write.then(watch.settled, watch.settled);
+    return write;
+  }
+
+  #watch(topic: string): Watch {
     let isOverdue = false;
     const timer = setTimeout(() => {
       isOverdue = true;
       this.#count(topic, 1);
     }, SDK_LIMITS.newsAfterMs);
-    try {
-      return await write;
-    } finally {
-      clearTimeout(timer);
-      if (isOverdue) this.#count(topic, -1);
-    }
+    const watch: Watch = {
+      writes: 0,
+      settled: () => {
+        watch.writes -= 1;
+        if (watch.writes > 0) return;
+        this.#watches.delete(topic);
+        clearTimeout(timer);
+        if (isOverdue) this.#count(topic, -1);
+      },
+    };
+    this.#watches.set(topic, watch);
+    process.nextTick(() => this.#watches.delete(topic));
+    return watch;
   }
 
   /** A pause before another attempt, cut short by news of the topic. */

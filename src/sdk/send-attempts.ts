@@ -174,7 +174,7 @@ export class SendAttempts {
     const { encoded, delayMs } = send.message;
     const stream = streamKey(cluster, call.topic, queue);
     const write = channel.write({
-      command: delayMs > 0 ? 'EVAL' : 'XADD',
+      command: delayMs > 0 ? 'eval' : 'xadd',
       words:
         delayMs > 0
           ? [SCHEDULE_SCRIPT, '1', delayedKey(cluster), String(delayMs), stream, ...encoded.fields]

@@ -89,7 +89,7 @@ export function decodeMessage(fields: readonly Buffer[]): ReceivedMessage | null
   return { id: id.toString(), key: values.get('key')?.toString() ?? null, body, properties, bornWallMs };
 }
 
-function decodeProperties(text: Buffer | undefined): Readonly<Record<string, string>> | null {
+export function decodeProperties(text: Buffer | undefined): Readonly<Record<string, string>> | null {
   if (text === undefined) return {};
   let value: unknown;
   try {

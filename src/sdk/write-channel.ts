@@ -9,7 +9,15 @@
 import type { ConnectionOptions } from 'node:tls';
 import { SDK_LIMITS } from './limits.ts';
 import { MemoryGauge } from './memory-gauge.ts';
-import { type Connection, classifyError, isDenial, messageOf, openConnection } from './redis-connection.ts';
+import {
+  type Connection,
+  classifyError,
+  isDenial,
+  messageOf,
+  openConnection,
+  type Reply,
+  sendTogether,
+} from './redis-connection.ts';
 import { onAbort } from './signals.ts';
 
 export type ChannelTerms = {
@@ -32,7 +40,7 @@ export type ChannelSettings = {
 
 export type WriteRequest = {
   /** The server answers it with a text. */
-  readonly command: 'XADD' | 'EVAL';
+  readonly command: 'xadd' | 'eval';
   readonly words: (string | Buffer)[];
   readonly bytes: number;
   /** Writes of the same call are never split over batches. The deadline is on the clock of `performance.now()`. */
@@ -62,7 +70,6 @@ type Pending = WriteRequest & {
   /** How often the master refused it for want of slaves. */
   refusals: number;
 };
-type Reply = readonly [error: Error | null, value: unknown];
 
 export class WriteChannel {
   readonly terms: ChannelTerms;
@@ -203,15 +210,11 @@ export class WriteChannel {
     // WAIT takes 0 for "for ever".
     const waitMs = Math.max(1, Math.min(roundMs, Math.ceil(latestMs - nowMs)));
     const session = connection.sessions();
-    const pipeline = connection.redis.pipeline();
-    for (const write of batch) {
-      pipeline.call(write.command, write.words);
-      write.mayBeWritten = true;
-    }
-    pipeline.call('WAIT', this.terms.waitCount, waitMs);
+    const wait = { command: 'WAIT', words: [String(this.terms.waitCount), String(waitMs)] };
     // From here on the batch may be on the master, whatever becomes of the replies.
+    for (const write of batch) write.mayBeWritten = true;
     this.#written.push(...batch);
-    const replies = (await this.#answerWithin(waitMs, pipeline.exec())) ?? [];
+    const replies = (await this.#answerWithin(waitMs, sendTogether(connection, [...batch, wait]))) ?? [];
     if (connection.sessions() !== session) this.#fail('connectionLost', 'the connection changed');
     this.#takeReplies(batch, replies);
   }

@@ -43,7 +43,7 @@ describe('a master without its slaves', () => {
   const refusedBy = async (channel: WriteChannel): Promise<void> => {
     const deadlineMs = performance.now() + 10_000;
     const attempt = await channel.write({
-      command: 'XADD',
+      command: 'xadd',
       words: ['s', '*', 'body', 'b'],
       bytes: 5,
       call: { deadlineMs },
