@@ -7,11 +7,19 @@
 export type { AllocationAnswer } from '../contract/allocation.ts';
 export type { RouteAnswer, RouteGroup } from '../contract/routes.ts';
 export type { Refusal, RefusalCode, Result } from '../core/primitives/refusal.ts';
-export { Consumer, type ConsumerOptions } from './consumer.ts';
-export type { Delivery, Handler } from './deliveries.ts';
-export type { StartFrom } from './group-reader.ts';
-export { Producer, type ProducerOptions, type SendOutcome } from './producer.ts';
+export { Consumer } from './consumer.ts';
+export type { Delivery, Handler, StartFrom } from './consuming/delivery.ts';
+export type { LoopDelivery } from './consuming/message-loop.ts';
+export type { ConsumerInit, ConsumerOptions } from './consuming/options.ts';
+export {
+  type BodyOf,
+  Producer,
+  type ProducerOptions,
+  type SendOptions,
+  type SendOutcome,
+  type TopicSchemas,
+} from './producer.ts';
 export { type Member, RouteClient, type RouteClientOptions } from './route-client.ts';
 export type { SdkEvent, SdkListener } from './sdk-event.ts';
-export type { OutgoingMessage } from './stream-message.ts';
+export type { OutgoingMessage, ReceivedMessage, TraceContext } from './stream-message.ts';
 export type { UnknownReason } from './write-channel.ts';

@@ -1,8 +1,7 @@
 import assert from 'node:assert/strict';
 import { afterEach, beforeEach, test } from 'node:test';
 import { streamKey } from '../../src/core/streams/keys.ts';
-import { Consumer, type ConsumerOptions } from '../../src/sdk/consumer.ts';
-import type { Delivery } from '../../src/sdk/deliveries.ts';
+import { Consumer, type ConsumerOptions, type Delivery } from '../../src/sdk/index.ts';
 import type { SdkEvent } from '../../src/sdk/sdk-event.ts';
 import { encodeMessage } from '../../src/sdk/stream-message.ts';
 import { eventually } from '../support/eventually.ts';
@@ -21,7 +20,7 @@ const keep = <Thing>(thing: Thing, stop: (thing: Thing) => Promise<void>): Thing
 };
 
 const redis = async (config: readonly string[] = []): Promise<RedisServer> =>
-  keep(await startRedis({ config }), (server) => server.stop());
+  keep(await startRedis({ config: ['user w-1 on nopass ~* +@all', ...config] }), (server) => server.stop());
 
 /** Route and allocation of one group with two queues, both for member `m1` unless said. */
 function serve(index: number, address: string | null, epoch = 1, member = 'm1', order = false): void {

@@ -1,0 +1,263 @@
+/**
+ * The scripts by which a consumer owns a queue and reads it. The README of this folder gives the rules and the fields.
+ * All of them run at `maxmemory`, because only consuming lets a full server trim.
+ */
+import { DEAD_LETTER_FIELDS, ONLY_FOR_FIELD } from './keys.ts';
+
+/** All owners read under this Redis consumer name, so a hand-over moves nothing. No member's name has a colon. */
+export const OWNER_CONSUMER = 'pollux:owner';
+
+/** Begins the error of a script whose caller does not own the queue. */
+export const STALE_GENERATION = 'STALEGENERATION';
+
+/** The highest epoch times this is still an exact number. */
+const GENERATIONS_PER_EPOCH = 1_000_000;
+
+/** A new master may lack the last claims, so each reign begins above all generations of the one before. */
+export const firstGenerationOf = (epoch: number): number => epoch * GENERATIONS_PER_EPOCH + 1;
+
+/** ARGV begins with the consumer group and the session. */
+const COMMON = `#!lua flags=allow-oom
+local call, unpack = redis.call, unpack or table.unpack
+local group, session, reader = ARGV[1], ARGV[2], '${OWNER_CONSUMER}'
+local function decimal(number) return string.format('%.0f', number) end
+local function words(text)
+  local list, count = {}, 0
+  for word in string.gmatch(text, '[^ ]+') do count = count + 1; list[count] = word end
+  return list
+end
+local function field(list, name)
+  for index = 1, #list, 2 do if list[index] == name then return list[index + 1] end end
+end
+local function groupOf(stream)
+  for _, found in ipairs(call('XINFO', 'GROUPS', stream)) do
+    if field(found, 'name') == group then return found end
+  end
+end
+local function owns(owner, generation)
+  local found = call('HMGET', owner, 'session', 'generation')
+  return found[1] == session and found[2] == generation
+end
+`;
+
+/** KEYS begin with the Stream and its owner key. ARGV[3] is the caller's generation. */
+const AS_OWNER = `${COMMON}
+local stream, owner = KEYS[1], KEYS[2]
+if not owns(owner, ARGV[3]) then return {err = '${STALE_GENERATION} the queue has another owner'} end
+`;
+
+/**
+ * KEYS: Stream and owner key of each queue. ARGV: the member, then for each queue the lowest generation, the mark that
+ * stood still for a lease, and where a new group starts (`first`, `at MS` or `ago MS`).
+ * Answers for each queue `held, mark`, or `free|own|expired, generation, the id at which the group was made`.
+ */
+export const CLAIM = `${COMMON}
+local function makeGroup(stream, start)
+  if call('EXISTS', stream) == 1 and groupOf(stream) then return '' end
+  local id = '0'
+  if start[1] ~= 'first' then
+    local lastMs = tonumber(start[2]) - 1
+    if start[1] == 'ago' then
+      local time = call('TIME')
+      lastMs = tonumber(time[1]) * 1000.0 + math.floor(tonumber(time[2]) / 1000) - tonumber(start[2])
+    end
+    -- The id of an entry, because an id beyond the end would hide later messages.
+    local last = call('XREVRANGE', stream, decimal(math.max(lastMs, 0)), '-', 'COUNT', '1')[1]
+    if last then id = last[1] end
+  end
+  call('XGROUP', 'CREATE', stream, group, id, 'MKSTREAM')
+  return id
+end
+local function claim(stream, owner, lowest, expired, start)
+  local found = call('HMGET', owner, 'session', 'generation', 'renewals')
+  local mark = (found[2] or '') .. '/' .. (found[3] or '')
+  local was = not found[1] and 'free' or found[1] == session and 'own' or mark == expired and 'expired'
+  if not was then return {'held', mark} end
+  -- A group that existed once may have been anywhere.
+  local madeAt = makeGroup(stream, words(found[2] and 'first' or start))
+  local generation = decimal(math.max(tonumber(found[2] or '0') + (was == 'own' and 0.0 or 1.0), lowest))
+  call('HSET', owner, 'session', session, 'member', ARGV[3], 'generation', generation)
+  call('HINCRBY', owner, 'renewals', '1')
+  return {was, generation, madeAt}
+end
+local answers = {}
+for index = 1, #KEYS / 2 do
+  local at = 3 * index + 1
+  answers[index] = claim(KEYS[2 * index - 1], KEYS[2 * index], tonumber(ARGV[at]), ARGV[at + 1], ARGV[at + 2])
+end
+return answers`;
+
+/**
+ * KEYS as for a claim. ARGV: for each queue the generation, and the entries in the owner's hands. Their idle time starts
+ * again, so that no XAUTOCLAIM takes them. Answers 1 for each queue that is still the caller's.
+ */
+export const RENEW = `${COMMON}
+local answers = {}
+for index = 1, #KEYS / 2 do
+  answers[index] = 0
+  if owns(KEYS[2 * index], ARGV[2 * index + 1]) then
+    answers[index] = 1
+    call('HINCRBY', KEYS[2 * index], 'renewals', '1')
+    for _, id in ipairs(words(ARGV[2 * index + 2])) do
+      call('XCLAIM', KEYS[2 * index - 1], group, reader, '0', id, 'JUSTID')
+    end
+  end
+end
+return answers`;
+
+/**
+ * Takes over what consumers of earlier releases left pending, and deletes their names. ARGV: the member, whose own
+ * entries are taken at once, the idle time for all others, and a count. Answers the entries adopted, and those trimmed.
+ */
+export const ADOPT = `${AS_OWNER}
+local adopted, trimmed = 0, 0
+for _, consumer in ipairs(call('XINFO', 'CONSUMERS', stream, group)) do
+  local name, room = field(consumer, 'name'), tonumber(ARGV[6]) - adopted - trimmed
+  if name ~= reader and room > 0 then
+    local left = call('XPENDING', stream, group, 'IDLE', name == ARGV[4] and '0' or ARGV[5], '-', '+', decimal(room), name)
+    for _, pending in ipairs(left) do
+      local claimed = call('XCLAIM', stream, group, reader, '0', pending[1], 'RETRYCOUNT', '1', 'JUSTID')
+      if claimed[1] then adopted = adopted + 1 else trimmed = trimmed + 1 end
+    end
+    if #left == field(consumer, 'pending') then call('XGROUP', 'DELCONSUMER', stream, group, name) end
+  end
+end
+return {adopted, trimmed}`;
+
+/** ARGV: the id after which the page begins, and its length. Answers as XPENDING does. */
+export const LIST_PENDING = `${AS_OWNER}
+return call('XPENDING', stream, group, '(' .. ARGV[4], '+', ARGV[5], reader)`;
+
+/**
+ * Nested replies cost more than all else in a take, so entries are packed into two strings. The heads have for each entry
+ * its id and a space. Then follows `!` for no message, `>` for another group's, or the length of the body and the texts id,
+ * born, key and properties. A length ends with a colon. A text is its length and its bytes, or `-` if it is missing.
+ */
+const PACK = `
+local heads, bodies, packed, bytes, rest = {}, {}, 0, 0, {}
+local lengths = setmetatable({}, {__index = function(known, length)
+  known[length] = decimal(length) .. ':'
+  return known[length]
+end})
+local function pack(entry)
+  if bytes >= maxBytes then rest[#rest + 1] = entry[1]; return end
+  local fields, id, born, body, key, properties, onlyFor, head = entry[2]
+  for index = 1, #fields, 2 do
+    local name = fields[index]
+    if name == 'id' then id = fields[index + 1]
+    elseif name == 'born' then born = fields[index + 1]
+    elseif name == 'body' then body = fields[index + 1]
+    elseif name == 'key' then key = fields[index + 1]
+    elseif name == 'properties' then properties = fields[index + 1]
+    elseif name == '${ONLY_FOR_FIELD}' then onlyFor = fields[index + 1] end
+  end
+  if onlyFor and onlyFor ~= group then head, body = entry[1] .. ' >', ''
+  elseif not (id and born and body) then head, body = entry[1] .. ' !', ''
+  else
+    head = entry[1] .. ' ' .. lengths[#body] .. lengths[#id] .. id .. lengths[#born] .. born
+      .. (key and lengths[#key] or '-') .. (key or '') .. (properties and lengths[#properties] or '-') .. (properties or '')
+  end
+  packed, bytes = packed + 1, bytes + #head + #body
+  heads[packed], bodies[packed] = head, body
+end
+`;
+
+/** Counts how many entries the group has passed, because Redis 7.0 does not replicate its own count. */
+const TAKE_NEW = `
+local function takeNew()
+  local before = field(groupOf(stream) or {}, 'last-delivered-id')
+  local first, last, read = nil, before, 0
+  repeat
+    local wanted = math.min(count - read, 64)
+    local found = call('XREADGROUP', 'GROUP', group, reader, 'COUNT', decimal(wanted), 'STREAMS', stream, '>')
+    local entries = found and found[1][2] or {}
+    for index = 1, #entries do pack(entries[index]) end
+    if entries[1] then first, last, read = first or entries[1][1], entries[#entries][1], read + #entries end
+    state = #entries < wanted and 'drained' or 'more'
+  until state == 'drained' or read >= count or bytes >= maxBytes
+  local about = call('XINFO', 'STREAM', stream)
+  local added, oldest = field(about, 'entries-added'), field(about, 'first-entry')
+  newest = field(about, 'last-generated-id')
+  if last == newest then state = 'drained' end
+  local noted = call('HMGET', owner, 'position', 'positionId')
+  local position = noted[2] == before and tonumber(noted[1])
+  if not oldest or oldest[1] == first then
+    local removed = added - field(about, 'length')
+    trimmed, position = math.max(removed - (position or removed), 0), removed
+  end
+  position = state == 'drained' and added or position and position + read
+  if position and (decimal(position) ~= noted[1] or last ~= noted[2]) then
+    call('HSET', owner, 'position', decimal(position), 'positionId', last)
+  end
+end
+`;
+
+/**
+ * Acknowledges, then takes. ARGV: the entries to acknowledge, a count, a number of bytes, the pending entries to take again
+ * (none: new ones), and `ordered`. Answers heads, bodies, the pending entries beyond the bytes, how many entries were
+ * trimmed unhandled, `drained|more|blocked`, and the newest id of the Stream.
+ */
+export const TAKE = `${AS_OWNER}
+if ARGV[4] ~= '' then call('XACK', stream, group, unpack(words(ARGV[4]))) end
+local count, maxBytes, trimmed, state, newest = tonumber(ARGV[5]), tonumber(ARGV[6]), 0, 'more', ''
+${PACK}${TAKE_NEW}
+local function takeAgain(id)
+  if bytes >= maxBytes then rest[#rest + 1] = id; return end
+  local entry = call('XRANGE', stream, id, id)[1]
+  if not entry then
+    trimmed = trimmed + 1
+    call('XACK', stream, group, id)
+  elseif call('XPENDING', stream, group, id, id, '1', reader)[1] then pack(entry) end
+end
+local function othersHaveEntries()
+  for _, consumer in ipairs(call('XPENDING', stream, group)[4] or {}) do
+    if consumer[1] ~= reader then return true end
+  end
+end
+if ARGV[7] ~= '' then
+  for _, id in ipairs(words(ARGV[7])) do takeAgain(id) end
+elseif count > 0 then
+  if ARGV[8] == 'ordered' and othersHaveEntries() then state = 'blocked' else takeNew() end
+end
+return {table.concat(heads), table.concat(bodies), rest, trimmed, state, newest}`;
+
+/** ARGV: pairs of an entry and its new delivery count. Answers the entries that were trimmed meanwhile. */
+export const NOTE_ATTEMPTS = `${AS_OWNER}
+local trimmed = {}
+for index = 4, #ARGV, 2 do
+  local id = ARGV[index]
+  local claimed = call('XCLAIM', stream, group, reader, '0', id, 'RETRYCOUNT', ARGV[index + 1], 'JUSTID')
+  if not claimed[1] and not call('XRANGE', stream, id, id)[1] then trimmed[#trimmed + 1] = id end
+end
+return trimmed`;
+
+/**
+ * KEYS[3]: the dead letters. ARGV: entry, queue, attempts, reason, member, and the most dead letters and bytes.
+ * Answers `putAside`, `full` (nothing was changed), `trimmed`, or `settled` for an entry that is not pending.
+ */
+export const PUT_ASIDE = `${AS_OWNER}
+local id = ARGV[4]
+local entry = call('XRANGE', stream, id, id)[1]
+if not entry then call('XACK', stream, group, id); return 'trimmed' end
+if not call('XPENDING', stream, group, id, id, '1')[1] then return 'settled' end
+local bytes = redis.pcall('MEMORY', 'USAGE', KEYS[3])
+if call('XLEN', KEYS[3]) >= tonumber(ARGV[9]) or type(bytes) == 'number' and bytes >= tonumber(ARGV[10]) then
+  return 'full'
+end
+local fields = {}
+local function add(name, value) fields[#fields + 1] = name; fields[#fields + 1] = value end
+for index = 1, #entry[2], 2 do
+  if entry[2][index] ~= '${ONLY_FOR_FIELD}' then add(entry[2][index], entry[2][index + 1]) end
+end
+add('${DEAD_LETTER_FIELDS.entryId}', id)
+add('${DEAD_LETTER_FIELDS.queue}', ARGV[5])
+add('${DEAD_LETTER_FIELDS.attempts}', ARGV[6])
+add('${DEAD_LETTER_FIELDS.reason}', ARGV[7])
+add('${DEAD_LETTER_FIELDS.member}', ARGV[8])
+call('XADD', KEYS[3], '*', unpack(fields))
+call('XACK', stream, group, id)
+return 'putAside'`;
+
+/** The generation stays, so that the next one is higher. */
+export const RELEASE = `${AS_OWNER}
+return call('HDEL', owner, 'session', 'member')`;

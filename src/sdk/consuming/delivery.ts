@@ -1,0 +1,52 @@
+/** What a consumer is given, and what it gives to its handler. */
+import type { StandardSchemaV1 } from '@standard-schema/spec';
+import type { SdkListener } from '../sdk-event.ts';
+import type { ReceivedMessage, TraceContext } from '../stream-message.ts';
+import type { ConsumerTimes } from './limits.ts';
+
+/** A message as a handler gets it, and where it was read. */
+export type Delivery<Value = unknown> = ReceivedMessage & {
+  readonly topic: string;
+  /** The broker group. */
+  readonly group: string;
+  readonly queue: number;
+  /** Its id in the Stream of the queue. */
+  readonly entryId: string;
+  /** Begins at 1, and counts on after restarts and hand-overs. */
+  readonly attempt: number;
+  /** Rises with each owner of the queue. A database can refuse writes that carry a lower one than it has seen. */
+  readonly generation: number;
+  /** Aborted when another member may get the message: the lease has ended, or `close` has given up waiting. */
+  readonly signal: AbortSignal;
+  /** The W3C trace context among the properties, if there is a valid one. */
+  readonly trace: TraceContext | null;
+  /** What the option `schema` made of the JSON body; undefined without a schema. */
+  readonly value: Value;
+};
+
+/** Ends when the message is done with. One that throws or rejects gets the message again. */
+export type Handler<Value = unknown> = (message: Delivery<Value>) => void | Promise<void>;
+
+/** Where a new consumer group begins: at the oldest message kept (`earliest`, or `first`), at the next one, or at a time. */
+export type StartFrom = 'earliest' | 'first' | 'latest' | Date;
+
+/** The options of a consumer after they were checked. */
+export type MemberSettings = {
+  readonly cluster: string;
+  readonly idc: string | null;
+  readonly topics: readonly string[];
+  readonly consumerGroup: string;
+  readonly member: string;
+  readonly application: string;
+  readonly handler: Handler;
+  /** Must not throw. */
+  readonly onEvent: SdkListener;
+  readonly schema?: StandardSchemaV1 | undefined;
+  /** Left out: the user that the route names. */
+  readonly username?: string | undefined;
+  readonly startFrom?: StartFrom | undefined;
+  readonly maxInFlight?: number | undefined;
+  readonly maxPrefetch?: number | undefined;
+  readonly maxBufferedBytes?: number | undefined;
+  readonly times?: Partial<ConsumerTimes>;
+};

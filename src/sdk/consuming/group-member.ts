@@ -1,0 +1,304 @@
+/**
+ * One member of a consumer group. It learns from the tier which queues it should read and where their masters are, and
+ * hands both to a reader for each broker group. It uses only ports, so the simulator runs it.
+ */
+import type { RouteAnswer, RouteGroup } from '../../contract/routes.ts';
+import { pauseMs } from '../../core/primitives/instant.ts';
+import type { Refusal, Result } from '../../core/primitives/refusal.ts';
+import {
+  ALLOCATION_RULE,
+  type ConsumerOrders,
+  type ConsumerReport,
+  DEFAULT_RETRY_POLICY,
+  type QueueSet,
+  type SessionOrders,
+} from '../../core/streams/session-messages.ts';
+import type { OpenBrokerLink, TierPort, TimePort } from '../ports.ts';
+import { Session } from '../session.ts';
+import type { MemberSettings } from './delivery.ts';
+import { HandlerPool } from './handler-pool.ts';
+import { CONSUMER_TIMES } from './limits.ts';
+import { type Master, MasterReader, type WantedQueue } from './master-reader.ts';
+import type { Start } from './queue-store.ts';
+import type { MemberContext, QueuePlace } from './queue-work.ts';
+import { Sleeper } from './waiting.ts';
+
+type MemberPorts = {
+  readonly time: TimePort;
+  readonly tier: TierPort;
+  readonly openLink: OpenBrokerLink;
+  /** This member's queues of a topic, from a tier that is too old for sessions. */
+  readonly allocate?: (topic: string) => Promise<Result<readonly QueuePlace[]>>;
+};
+
+const placesOf = (sets: readonly QueueSet[]): readonly QueuePlace[] =>
+  sets.flatMap(({ topic, group, queues }) => queues.map((queue) => ({ topic, group, queue })));
+
+function setsOf(places: readonly QueuePlace[]): readonly QueueSet[] {
+  const sets = new Map<string, QueueSet & { readonly queues: number[] }>();
+  for (const { topic, group, queue } of places) {
+    const set = sets.get(`${topic}/${group}`) ?? { topic, group, queues: [] as number[] };
+    sets.set(`${topic}/${group}`, set);
+    set.queues.push(queue);
+  }
+  return [...sets.values()];
+}
+
+const masterOf = ({ epoch, master, write }: RouteGroup): Master | null =>
+  master === null || write === null
+    ? null
+    : { epoch, address: master.address, user: write.user, waitCount: write.waitCount };
+
+const isNewer = (one: RouteAnswer, other: RouteAnswer): boolean =>
+  ((one.revision.restoredEpoch ?? 0) - (other.revision.restoredEpoch ?? 0) ||
+    one.revision.index - other.revision.index) > 0;
+
+export class GroupMember {
+  readonly #settings: MemberSettings;
+  readonly #ports: MemberPorts;
+  readonly #context: MemberContext;
+  readonly #session: Session;
+  readonly #routes = new Map<string, RouteAnswer>();
+  /** Bounded by the broker groups that routes have named. */
+  readonly #readers = new Map<string, MasterReader>();
+  /** One for each topic, so that a missing topic does not slow the others. */
+  readonly #routeSleepers: ReadonlyMap<string, Sleeper>;
+  readonly #closeSleeper: Sleeper;
+  #orders: ConsumerOrders = { queues: [], isPaused: false, retry: DEFAULT_RETRY_POLICY, maxInFlight: null };
+  #toldQueues: string | null = null;
+  #routesIndex: number | null = null;
+  #hasSessions = true;
+  #startedAtMs: number | null = null;
+  #isAdjustmentPlanned = false;
+  #closing: Promise<void> | null = null;
+
+  constructor(settings: MemberSettings, ports: MemberPorts) {
+    const { time } = ports;
+    const times = { ...CONSUMER_TIMES, ...settings.times };
+    const tell = ({ code, message }: Refusal): void =>
+      settings.onEvent({ type: 'problem', code, detail: message });
+    this.#settings = settings;
+    this.#ports = ports;
+    this.#routeSleepers = new Map(settings.topics.map((topic) => [topic, new Sleeper(time)]));
+    this.#closeSleeper = new Sleeper(time);
+    this.#session = new Session(
+      {
+        application: settings.application,
+        idc: settings.idc,
+        describe: () => ({ topics: settings.topics, consumer: this.#report() }),
+        onOrders: (orders) => this.#onOrders(orders),
+        onRefusal: (refusal) => this.#onRefusal(refusal),
+        onProblem: tell,
+        onNoSessions: () => {
+          if (this.#hasSessions) this.#refreshRoutes();
+          this.#hasSessions = false;
+        },
+      },
+      ports,
+    );
+    const pool = new HandlerPool(settings, time, times.paceMs);
+    this.#context = {
+      settings,
+      times,
+      time,
+      pool,
+      meter: this.#session.meter,
+      retry: () => this.#orders.retry,
+      tell,
+    };
+  }
+
+  /** Further calls do nothing. */
+  start(): void {
+    if (this.#startedAtMs !== null || this.#closing !== null) return;
+    this.#startedAtMs = this.#ports.time.now().monotonicMs;
+    this.#session.start();
+    for (const [topic, sleeper] of this.#routeSleepers) void this.#followRoute(topic, sleeper);
+  }
+
+  /** Begins no more handlers, waits for those that run, releases the queues and ends the session. */
+  close(timeoutMs = this.#context.times.closeMs): Promise<void> {
+    this.#closing ??= this.#close(timeoutMs);
+    return this.#closing;
+  }
+
+  async #close(timeoutMs: number): Promise<void> {
+    const readers = [...this.#readers.values()];
+    this.#refreshRoutes();
+    for (const reader of readers) reader.assign([], 'stopping');
+    if (readers.some(({ isEmpty }) => !isEmpty)) await this.#closeSleeper.sleep(timeoutMs);
+    const message = 'The consumer was closed before the handler ended, so the message comes again.';
+    if (this.#context.pool.running > 0) this.#context.tell({ code: 'timedOut', message });
+    for (const reader of readers) reader.abandon({ code: 'timedOut', message });
+    await this.#session.leave();
+  }
+
+  #report(): ConsumerReport {
+    return {
+      consumerGroup: this.#settings.consumerGroup,
+      member: this.#settings.member,
+      allocationRule: ALLOCATION_RULE,
+      assigned: this.#orders.queues,
+      held: setsOf([...this.#readers.values()].flatMap((reader) => reader.held())),
+      runningHandlers: this.#context.pool.running,
+    };
+  }
+
+  #onOrders({ consumer, routesIndex }: SessionOrders): void {
+    this.#hasSessions = true;
+    if (this.#routesIndex !== routesIndex) this.#refreshRoutes();
+    this.#routesIndex = routesIndex;
+    if (consumer !== null) this.#obey(consumer);
+  }
+
+  /** Any other refusal leaves the last orders in force. */
+  #onRefusal({ code, message }: Refusal): void {
+    if (this.#closing !== null) return;
+    this.#settings.onEvent({ type: 'nodesRefused', code, detail: message });
+    if (code === 'unknownConsumerGroup' && this.#orders.queues.length > 0)
+      this.#obey({ ...this.#orders, queues: [] });
+  }
+
+  #obey(orders: ConsumerOrders): void {
+    if (this.#closing !== null) return;
+    const { onEvent } = this.#settings;
+    const isPauseNews = orders.isPaused !== this.#orders.isPaused;
+    const queues = JSON.stringify(orders.queues);
+    const areQueuesNews = queues !== this.#toldQueues;
+    this.#orders = orders;
+    this.#toldQueues = queues;
+    this.#context.pool.limitTo(orders.maxInFlight);
+    if (isPauseNews || areQueuesNews) this.#adjustReaders();
+    if (isPauseNews) onEvent({ type: 'paused', isPaused: orders.isPaused });
+    if (areQueuesNews) onEvent({ type: 'allocated', queues: placesOf(orders.queues) });
+  }
+
+  #refreshRoutes(): void {
+    for (const sleeper of this.#routeSleepers.values()) sleeper.wake();
+  }
+
+  async #followRoute(topic: string, sleeper: Sleeper): Promise<void> {
+    const { time, times } = this.#context;
+    let failures = 0;
+    while (this.#closing === null) {
+      const refusal = await this.#refresh(topic);
+      if (this.#closing !== null) return;
+      if (refusal === null) {
+        failures = 0;
+        await sleeper.sleep(times.refreshMs);
+        continue;
+      }
+      failures += 1;
+      this.#settings.onEvent({ type: 'nodesRefused', code: refusal.code, detail: refusal.message });
+      const pauses = refusal.code === 'notActive' ? times.masterPauseMs : times.refusedPauseMs;
+      await sleeper.sleep(pauseMs(pauses, failures) * (1 - time.random() / 2));
+    }
+  }
+
+  /** Null if all of this member's queues of the topic can be read. */
+  async #refresh(topic: string): Promise<Refusal | null> {
+    const answer = await this.#ports.tier.route(topic);
+    if (!answer.ok) return answer.refusal;
+    if (this.#closing !== null) return null;
+    const route = answer.value;
+    const before = this.#routes.get(topic);
+    this.#routes.set(topic, route);
+    if (JSON.stringify(before) !== JSON.stringify(route)) this.#planAdjustment();
+    const { index } = route.revision;
+    if (before?.revision.index !== index) this.#settings.onEvent({ type: 'routeChanged', topic, index });
+    if (route.permission === 'write')
+      return {
+        code: 'notPermitted',
+        message: `Topic ${topic} has the permission \`write\`, so nobody may read it.`,
+      };
+    const refusal = this.#hasSessions ? null : await this.#allocate(topic);
+    if (refusal !== null) return refusal;
+    const waiting = this.#orders.queues.find((set) => {
+      if (set.topic !== topic) return false;
+      const shown = route.groups.find(({ group }) => group === set.group);
+      return shown === undefined ? route.near !== 'strict' : shown.master === null;
+    });
+    return waiting === undefined
+      ? null
+      : { code: 'notActive', message: `Broker group ${waiting.group} has no master at the moment.` };
+  }
+
+  /** Such a tier may be unable to show dead letters, so no attempt is the last. */
+  async #allocate(topic: string): Promise<Refusal | null> {
+    const answer = await this.#ports.allocate?.(topic);
+    if (answer === undefined || this.#hasSessions) return null;
+    if (!answer.ok) return answer.refusal;
+    const { claimIdleMs } = this.#context.times;
+    const queues = this.#settings.topics.flatMap((one) =>
+      one === topic ? setsOf(answer.value) : this.#orders.queues.filter((set) => set.topic === one),
+    );
+    const retry = {
+      ...DEFAULT_RETRY_POLICY,
+      maxAttempts: Number.POSITIVE_INFINITY,
+      longestRetryMs: claimIdleMs,
+    };
+    this.#obey({ queues, isPaused: false, retry, maxInFlight: null });
+    return null;
+  }
+
+  /** The routes of many topics change together. */
+  #planAdjustment(): void {
+    if (this.#isAdjustmentPlanned) return;
+    this.#isAdjustmentPlanned = true;
+    this.#ports.time.after(0, () => {
+      this.#isAdjustmentPlanned = false;
+      this.#adjustReaders();
+    });
+  }
+
+  #adjustReaders(): void {
+    const groups = new Map<string, { route: RouteAnswer; shown: RouteGroup; wanted: WantedQueue[] }>();
+    for (const route of this.#routes.values()) {
+      for (const shown of route.groups) {
+        const known = groups.get(shown.group);
+        if (known === undefined || isNewer(route, known.route))
+          groups.set(shown.group, { route, shown, wanted: [] });
+      }
+    }
+    for (const place of placesOf(this.#orders.queues)) {
+      const route = this.#routes.get(place.topic);
+      // The route of a strict topic leaves out the groups of other IDCs.
+      if (route?.groups.some(({ group }) => group === place.group) && route.permission !== 'write')
+        groups.get(place.group)?.wanted.push({ ...place, isOrdered: route.order });
+    }
+    for (const group of new Set([...groups.keys(), ...this.#readers.keys()])) {
+      // A listener may have closed the consumer.
+      if (this.#closing !== null) return;
+      const reader = this.#readerOf(group);
+      const { shown, wanted = [] } = groups.get(group) ?? {};
+      if (shown !== undefined) reader.follow(masterOf(shown));
+      if (this.#closing === null) reader.assign(wanted, this.#orders.isPaused ? 'stopping' : 'draining');
+    }
+  }
+
+  #readerOf(group: string): MasterReader {
+    const { consumerGroup, member } = this.#settings;
+    const reader =
+      this.#readers.get(group) ??
+      new MasterReader(group, this.#context, {
+        claimant: { consumerGroup, member, session: this.#session.id },
+        openLink: this.#ports.openLink,
+        start: () => this.#start(),
+        onDoubt: () => this.#refreshRoutes(),
+        onHeldChanged: () => {
+          if (this.#closing === null) this.#session.reportNow();
+          else if ([...this.#readers.values()].every(({ isEmpty }) => isEmpty)) this.#closeSleeper.wake();
+        },
+      });
+    this.#readers.set(group, reader);
+    return reader;
+  }
+
+  /** `latest` is the moment of `start`, so a queue that is claimed late skips nothing that was sent since. */
+  #start(): Start {
+    const { startFrom } = this.#settings;
+    if (typeof startFrom === 'object') return { kind: 'at', ms: startFrom.getTime() };
+    if (startFrom !== 'latest') return { kind: 'first', ms: 0 };
+    return { kind: 'ago', ms: Math.floor(this.#ports.time.now().monotonicMs - (this.#startedAtMs ?? 0)) };
+  }
+}

@@ -1,0 +1,246 @@
+/**
+ * Shares one consumer's handlers and memory among its queues, in turn. It fetches ahead only what was lately handled in
+ * `paceMs`, so a slow consumer leaves its backlog at the broker.
+ */
+import type { TimePort } from '../ports.ts';
+import type { MemberSettings } from './delivery.ts';
+import { CONSUMER_LIMITS } from './limits.ts';
+
+/** How many handlers ended in this period or in the last one, whichever is more. */
+export class Pace {
+  readonly #periodMs: number;
+  #period = 0;
+  #current = 0;
+  #last = 0;
+
+  constructor(periodMs: number) {
+    this.#periodMs = periodMs;
+  }
+
+  add(nowMs: number): void {
+    this.at(nowMs);
+    this.#current += 1;
+  }
+
+  at(nowMs: number): number {
+    const period = Math.floor(nowMs / this.#periodMs);
+    if (period !== this.#period) {
+      this.#last = period === this.#period + 1 ? this.#current : 0;
+      this.#current = 0;
+      this.#period = period;
+    }
+    return Math.max(this.#current, this.#last);
+  }
+}
+
+export type Room = { readonly count: number; readonly bytes: number };
+
+/** A handler's place, kept for a message that may have ended a process. */
+export type Trial = {
+  /** The handler was called, so the next trial may be prepared. */
+  begun(): void;
+  end(): void;
+};
+
+export type PooledQueue = {
+  /** Makes the queue's next call to its broker, if there is one to make. */
+  advance(): void;
+  /** False if no message can begin now. */
+  beginNext(): boolean;
+  /** `alone`: no other trial of that kind may run beside it. */
+  wantedTrial(): 'alone' | 'ordinary' | null;
+  grantTrial(trial: Trial): void;
+};
+
+export class HandlerPool {
+  readonly #time: TimePort;
+  readonly #ownLimit: number;
+  readonly #maxPrefetch: number;
+  readonly #maxBytes: number;
+  readonly #pace: Pace;
+  readonly #changed = new Set<PooledQueue>();
+  readonly #awaitingRoom = new Set<PooledQueue>();
+  readonly #awaitingHandler = new Set<PooledQueue>();
+  readonly #awaitingTrial = new Set<PooledQueue>();
+  #limit: number;
+  #running = 0;
+  /** Messages in memory, and room that takes under way may fill. */
+  #held = 0;
+  #reserved = 0;
+  #bytes = 0;
+  #preparedTrial: Trial | null = null;
+  #loneTrial: Trial | null = null;
+  #isFilling = false;
+  #isTurnPlanned = false;
+
+  constructor(settings: MemberSettings, time: TimePort, paceMs: number) {
+    this.#time = time;
+    this.#ownLimit = Math.min(
+      settings.maxInFlight ?? CONSUMER_LIMITS.defaultInFlight,
+      CONSUMER_LIMITS.mostInFlight,
+    );
+    this.#limit = this.#ownLimit;
+    this.#maxPrefetch = settings.maxPrefetch ?? CONSUMER_LIMITS.defaultPrefetch;
+    this.#maxBytes = settings.maxBufferedBytes ?? CONSUMER_LIMITS.defaultBufferedBytes;
+    this.#pace = new Pace(paceMs);
+  }
+
+  get running(): number {
+    return this.#running;
+  }
+
+  get limit(): number {
+    return this.#limit;
+  }
+
+  /** The lower of the group's limit and the member's own is in force. */
+  limitTo(groupLimit: number | null): void {
+    const before = this.#limit;
+    this.#limit = Math.min(this.#ownLimit, groupLimit ?? this.#ownLimit);
+    if (this.#limit > before) this.#planTurn();
+  }
+
+  /** Advances the queue in the next turn, so that handlers which end together share one call. */
+  advanceSoon(queue: PooledQueue): void {
+    this.#changed.add(queue);
+    this.#planTurn();
+  }
+
+  /** Room for a take. Without any, the queue is advanced when its turn has come. */
+  reserve(queue: PooledQueue, wanted: number, usableAtOnce: number, bytesEach: number): Room | null {
+    const [first = queue] = this.#awaitingRoom;
+    const freeBytes = this.#maxBytes - this.#bytes;
+    const count = Math.min(this.#countFor(wanted, usableAtOnce), Math.ceil(freeBytes / bytesEach));
+    if (first !== queue || count <= 0) {
+      this.#awaitingRoom.add(queue);
+      return null;
+    }
+    this.#awaitingRoom.delete(queue);
+    const { fewest, most } = CONSUMER_LIMITS.bytesPerTake;
+    const bytes = Math.min(freeBytes, most, Math.max(fewest, 2 * count * bytesEach));
+    const room = { count: Math.min(count, Math.ceil(bytes / bytesEach)), bytes };
+    this.#reserved += room.count;
+    this.#bytes += bytes;
+    return room;
+  }
+
+  unreserve({ count, bytes }: Room): void {
+    this.#reserved -= count;
+    this.#bytes -= bytes;
+    this.#planTurn();
+  }
+
+  /** The queue gives up its place in the line for room. */
+  withdraw(queue: PooledQueue): void {
+    if (this.#awaitingRoom.delete(queue)) this.#planTurn();
+  }
+
+  hold(bytes: number): void {
+    this.#held += 1;
+    this.#bytes += bytes;
+  }
+
+  drop(bytes: number): void {
+    this.#held -= 1;
+    this.#bytes -= bytes;
+    this.#planTurn();
+  }
+
+  /** The queue has messages that can begin. */
+  offer(queue: PooledQueue): void {
+    this.#awaitingHandler.add(queue);
+  }
+
+  /** The queue has fetched more, and lets those go first that wait already. */
+  offerLast(queue: PooledQueue): void {
+    this.#awaitingHandler.delete(queue);
+    this.#awaitingHandler.add(queue);
+  }
+
+  askForTrial(queue: PooledQueue): void {
+    this.#awaitingTrial.add(queue);
+  }
+
+  handlerBegan(): void {
+    this.#running += 1;
+  }
+
+  handlerEnded(nowMs: number): void {
+    this.#running -= 1;
+    this.#pace.add(nowMs);
+  }
+
+  /** Begins handlers while there are places. */
+  fill(): void {
+    if (this.#isFilling) return;
+    this.#isFilling = true;
+    if (this.#awaitingTrial.size > 0) this.#prepareTrial();
+    for (const queue of this.#awaitingHandler) {
+      if (this.#freePlaces() <= 0) break;
+      while (this.#freePlaces() > 0) {
+        if (queue.beginNext()) continue;
+        this.#awaitingHandler.delete(queue);
+        break;
+      }
+    }
+    this.#isFilling = false;
+  }
+
+  #freePlaces(): number {
+    return this.#limit - this.#running - (this.#preparedTrial === null ? 0 : 1);
+  }
+
+  #countFor(wanted: number, usableAtOnce: number): number {
+    const ahead = Math.min(this.#maxPrefetch, this.#pace.at(this.#time.now().monotonicMs));
+    const free = this.#limit + ahead - this.#held - this.#reserved;
+    // A sliver of a large window is not worth a call.
+    if (free > 0 && free >= Math.min(wanted, ahead / 4)) return Math.min(wanted, free);
+    // Ordered queues behind slow handlers may fill the window, and must not leave the other places empty.
+    return this.#awaitingHandler.size > 0
+      ? 0
+      : Math.min(wanted, usableAtOnce, this.#freePlaces() - this.#reserved);
+  }
+
+  /** One at a time, so that a crash charges no message whose handler was not called. */
+  #prepareTrial(): void {
+    for (const queue of this.#awaitingTrial) {
+      if (this.#preparedTrial !== null || this.#freePlaces() <= 0) return;
+      const wanted = queue.wantedTrial();
+      if (wanted === 'alone' && this.#loneTrial !== null) continue;
+      this.#awaitingTrial.delete(queue);
+      if (wanted === null) continue;
+      const trial: Trial = {
+        begun: () => {
+          if (this.#preparedTrial === trial) this.#preparedTrial = null;
+          this.#planTurn();
+        },
+        end: () => {
+          if (this.#loneTrial === trial) this.#loneTrial = null;
+          trial.begun();
+        },
+      };
+      this.#preparedTrial = trial;
+      if (wanted === 'alone') this.#loneTrial = trial;
+      queue.grantTrial(trial);
+    }
+  }
+
+  #planTurn(): void {
+    if (this.#isTurnPlanned) return;
+    this.#isTurnPlanned = true;
+    this.#time.after(0, () => this.#turn());
+  }
+
+  #turn(): void {
+    this.#isTurnPlanned = false;
+    this.fill();
+    for (const queue of this.#awaitingRoom) {
+      queue.advance();
+      if (this.#awaitingRoom.has(queue)) break;
+    }
+    const changed = [...this.#changed];
+    this.#changed.clear();
+    for (const queue of changed) queue.advance();
+    this.fill();
+  }
+}

@@ -1,0 +1,429 @@
+/**
+ * The queues of all topics on one broker group. It has three connections to the master: one takes and acknowledges, one
+ * claims and renews, and one blocks until there are new entries. When one of them fails, all are opened anew, and every
+ * queue is claimed again.
+ */
+import { type Instant, pauseMs } from '../../core/primitives/instant.ts';
+import type { Refusal } from '../../core/primitives/refusal.ts';
+import { firstGenerationOf } from '../../core/streams/ownership-scripts.ts';
+import type { OpenBrokerLink } from '../ports.ts';
+import { describeError } from '../sdk-event.ts';
+import { CONSUMER_LIMITS } from './limits.ts';
+import { PlainStore } from './plain-store.ts';
+import { type QueueHost, QueueReader } from './queue-reader.ts';
+import { type Claim, type Claimant, type QueueStore, type Start, scriptStore } from './queue-store.ts';
+import type { MemberContext, QueuePlace } from './queue-work.ts';
+import { answerOf, BrokerError, isRefusal, listOf, Sleeper, TimedLink } from './waiting.ts';
+
+/** The tier deletes `user` before `waitCount` stops being right. */
+export type Master = {
+  readonly epoch: number;
+  readonly address: string;
+  readonly user: string;
+  readonly waitCount: number;
+};
+
+export type WantedQueue = QueuePlace & { readonly isOrdered: boolean };
+
+type MasterHost = {
+  readonly claimant: Claimant;
+  readonly openLink: OpenBrokerLink;
+  start(): Start;
+  onHeldChanged(): void;
+  /** The route may be out of date. */
+  onDoubt(): void;
+};
+
+/** One try at a master, from opening its connections to the first failure. */
+type Connections = {
+  readonly master: Master;
+  readonly links: Set<TimedLink>;
+  readonly leaseSleeper: Sleeper;
+  readonly wakeSleeper: Sleeper;
+  /** The link of the blocking read that is under way. */
+  blocked: TimedLink | null;
+  renewedAtMs: number;
+};
+
+const DENIED = /NOPERM|ACL failure|user executing the script|unknown command/i;
+const RIGHTS = '+@stream +@hash +eval +evalsha +exists +time +wait +memory|usage ~pollux:*';
+
+const keyOf = ({ topic, queue }: QueuePlace): string => `${topic}/${queue}`;
+
+function* batchesOf<Item>(items: readonly Item[]): Generator<readonly Item[]> {
+  const size = CONSUMER_LIMITS.queuesPerCall;
+  for (let at = 0; at < items.length; at += size) yield items.slice(at, at + size);
+}
+
+export class MasterReader implements QueueHost {
+  readonly #group: string;
+  readonly #context: MemberContext;
+  readonly #host: MasterHost;
+  readonly #queues = new Map<string, QueueReader>();
+  /** Streams on which the consumer group was seen. Bounded by the queues of the topics. */
+  readonly #knownStreams = new Set<string>();
+  /** The mark of each other owner, and since when it has stood still. */
+  readonly #marks = new Map<QueueReader, { readonly mark: string; readonly sinceMs: number }>();
+  #wanted: ReadonlyMap<string, WantedQueue> = new Map();
+  #master: Master | null = null;
+  #connections: Connections | null = null;
+  /** When the last renewal that the slaves confirmed was sent. */
+  #leasedAt: Instant | null = null;
+  #cancelExpiry: (() => void) | null = null;
+  #cancelReconnect: (() => void) | null = null;
+  #failures = 0;
+  #failingSinceMs: number | null = null;
+  #claimRounds = 0;
+  #mayRunScripts = true;
+
+  constructor(group: string, context: MemberContext, host: MasterHost) {
+    this.#group = group;
+    this.#context = context;
+    this.#host = host;
+  }
+
+  get isEmpty(): boolean {
+    return this.#queues.size === 0;
+  }
+
+  held(): readonly QueuePlace[] {
+    return [...this.#queues.values()].filter(({ isHeld }) => isHeld).map(({ place }) => place);
+  }
+
+  /** Null between two reigns. */
+  follow(master: Master | null): void {
+    if (JSON.stringify(master) === JSON.stringify(this.#master)) return;
+    this.#disconnect('the route has changed');
+    if (master?.epoch !== this.#master?.epoch) this.#marks.clear();
+    this.#master = master;
+    this.#failures = 0;
+    this.#failingSinceMs = null;
+    this.#connect();
+  }
+
+  assign(wanted: readonly WantedQueue[], othersLeave: 'draining' | 'stopping'): void {
+    this.#wanted = new Map(wanted.map((queue) => [keyOf(queue), queue]));
+    for (const [key, queue] of this.#queues) if (!this.#wanted.has(key)) queue.leave(othersLeave);
+    for (const queue of wanted) this.#read(queue);
+    this.#connect();
+  }
+
+  /** Releases nothing, so that handlers which still run have a lease's time to end. */
+  abandon(reason: Refusal): void {
+    this.#wanted = new Map();
+    for (const queue of [...this.#queues.values()]) {
+      queue.abortHandlers(reason);
+      queue.end();
+    }
+  }
+
+  /** The monotonic clock stands still while a machine sleeps, so the wall clock has to agree. */
+  hasLease(now: Instant): boolean {
+    const since = this.#leasedAt;
+    if (since === null) return false;
+    return Math.max(now.monotonicMs - since.monotonicMs, now.wallMs - since.wallMs) < this.#usedLeaseMs();
+  }
+
+  onDrained(): void {
+    if (this.#mayRunScripts) this.#connections?.wakeSleeper.wake();
+  }
+
+  onOwnerChanged(): void {
+    this.#host.onHeldChanged();
+  }
+
+  onEnded(queue: QueueReader): void {
+    this.#queues.delete(keyOf(queue.place));
+    this.#marks.delete(queue);
+    const wantedAgain = this.#wanted.get(keyOf(queue.place));
+    if (wantedAgain !== undefined) this.#read(wantedAgain);
+    if (this.isEmpty) {
+      this.#disconnect(null);
+      this.#cancelExpiry?.();
+    }
+    this.#host.onHeldChanged();
+  }
+
+  onFailure(error: unknown): void {
+    const { time, times, settings, tell } = this.#context;
+    const detail = error instanceof BrokerError ? error.message : describeError(error);
+    this.#disconnect(detail);
+    this.#failures += 1;
+    if (!(error instanceof BrokerError)) tell({ code: 'internalError', message: detail });
+    else if (
+      this.#mayRunScripts &&
+      isRefusal(error, DENIED) &&
+      (settings.username !== undefined || /unknown/.test(detail))
+    ) {
+      this.#mayRunScripts = false;
+      const message = `The Redis user may not run the consumer's scripts on ${this.#group}. Reading goes on without generations and dead letters. Grant \`${RIGHTS}\`, and restart. Redis said: ${detail}`;
+      tell({ code: 'notPermitted', message });
+    } else this.#tellIfLasting(problemOf(this.#group, error));
+    this.#host.onDoubt();
+    if (this.isEmpty) return;
+    const delayMs = pauseMs(times.connectPauseMs, this.#failures) * (1 - time.random() / 2);
+    this.#cancelReconnect = time.after(delayMs, () => {
+      this.#cancelReconnect = null;
+      this.#connect();
+    });
+  }
+
+  /** In a failover, logins and writes fail for a moment. That needs nobody's help. */
+  #tellIfLasting(problem: Refusal): void {
+    const nowMs = this.#context.time.now().monotonicMs;
+    this.#failingSinceMs ??= nowMs;
+    if (nowMs - this.#failingSinceMs >= this.#context.times.leaseMs / 2) this.#context.tell(problem);
+  }
+
+  #usedLeaseMs(): number {
+    return this.#context.times.leaseMs * CONSUMER_LIMITS.usedPartOfLease;
+  }
+
+  #read({ isOrdered, ...place }: WantedQueue): void {
+    const known = this.#queues.get(keyOf(place));
+    const queue = known ?? new QueueReader(place, this.#context, this);
+    this.#queues.set(keyOf(place), queue);
+    if (!queue.read(isOrdered) && known !== undefined) return;
+    this.#claimRounds = 0;
+    this.#connections?.leaseSleeper.wake();
+  }
+
+  #connect(): void {
+    if (this.#master === null || this.isEmpty || this.#connections !== null || this.#cancelReconnect !== null)
+      return;
+    const connections: Connections = {
+      master: this.#master,
+      links: new Set(),
+      leaseSleeper: new Sleeper(this.#context.time),
+      wakeSleeper: new Sleeper(this.#context.time),
+      blocked: null,
+      renewedAtMs: Number.NEGATIVE_INFINITY,
+    };
+    this.#connections = connections;
+    Promise.all([this.#keepLeases(connections), this.#wakeQueues(connections)]).catch((error) => {
+      if (connections === this.#connections) this.onFailure(error);
+    });
+  }
+
+  #disconnect(detail: string | null): void {
+    const connections = this.#connections;
+    this.#connections = null;
+    this.#cancelReconnect?.();
+    this.#cancelReconnect = null;
+    if (connections === null) return;
+    for (const link of connections.links) link.close();
+    connections.leaseSleeper.wake();
+    connections.wakeSleeper.wake();
+    for (const queue of this.#queues.values()) queue.disconnect();
+    const { epoch } = connections.master;
+    if (detail !== null)
+      this.#context.settings.onEvent({ type: 'disconnected', group: this.#group, epoch, detail });
+  }
+
+  #check(connections: Connections): void {
+    if (connections !== this.#connections) throw new BrokerError('lost', 'the connection was closed');
+  }
+
+  async #open(connections: Connections, purpose: string): Promise<TimedLink> {
+    const { time, times, settings } = this.#context;
+    const { address, user } = connections.master;
+    const name = `pollux-consumer-${purpose}-${this.#group}`;
+    const opened = await this.#host.openLink({ address, username: settings.username ?? user, name });
+    const link = new TimedLink(answerOf(opened), time, times.answerMs);
+    connections.links.add(link);
+    if (connections !== this.#connections) link.close();
+    return link;
+  }
+
+  async #keepLeases(connections: Connections): Promise<void> {
+    const { time, times, settings } = this.#context;
+    const { epoch, address } = connections.master;
+    const [work, leases] = await Promise.all([
+      this.#open(connections, 'take'),
+      this.#open(connections, 'lease'),
+    ]);
+    this.#check(connections);
+    const { claimant } = this.#host;
+    const store = this.#mayRunScripts
+      ? scriptStore(work, leases, claimant)
+      : new PlainStore(work, claimant, time);
+    settings.onEvent({ type: 'connected', group: this.#group, epoch, address });
+    const renewMs = Math.min(times.renewMs, Math.max(times.pollMs, times.claimIdleMs / 3));
+    const openedMs = time.now().monotonicMs;
+    while (connections === this.#connections) {
+      const sent = time.now();
+      const isRenewal = sent.monotonicMs - connections.renewedAtMs >= renewMs;
+      if (isRenewal) await this.#renew(connections, store, sent.monotonicMs - renewMs / 2);
+      const hasClaimed = await this.#claim(connections, store);
+      if (isRenewal || hasClaimed) {
+        const isConfirmed = await this.#waitForSlaves(connections, leases);
+        this.#check(connections);
+        if (!isConfirmed) connections.renewedAtMs = Number.NEGATIVE_INFINITY;
+        else {
+          if (isRenewal) this.#extendLease(connections, sent);
+          for (const queue of this.#queues.values()) queue.confirm();
+          // Takes may still fail after the first round.
+          if (sent.monotonicMs - openedMs >= renewMs) [this.#failures, this.#failingSinceMs] = [0, null];
+        }
+      }
+      this.#claimRounds += 1;
+      const isClaiming = [...this.#queues.values()].some(({ needsClaim }) => needsClaim);
+      const leftMs = Math.max(1, Math.ceil(connections.renewedAtMs + renewMs - time.now().monotonicMs));
+      await connections.leaseSleeper.sleep(
+        isClaiming ? Math.min(leftMs, pauseMs(times.claimPauseMs, this.#claimRounds)) : leftMs,
+      );
+    }
+  }
+
+  async #renew(connections: Connections, store: QueueStore, takenBeforeMs: number): Promise<void> {
+    const renewals = [...this.#queues.values()].flatMap((queue) => {
+      const renewal = queue.renewal(takenBeforeMs);
+      return renewal === null ? [] : [{ ...renewal, queue }];
+    });
+    for (const batch of batchesOf(renewals)) {
+      const areOwn = await store.renew(batch);
+      this.#check(connections);
+      for (const [at, { queue }] of batch.entries()) if (areOwn[at] !== true) queue.lose();
+    }
+  }
+
+  /** True if it got any queue. */
+  async #claim(connections: Connections, store: QueueStore): Promise<boolean> {
+    const { time, settings } = this.#context;
+    let hasClaimed = false;
+    const queues = [...this.#queues.values()].filter(({ needsClaim }) => needsClaim);
+    for (const queue of queues) queue.claiming();
+    for (const batch of batchesOf(queues)) {
+      const answers = await store.claim(batch.map((queue) => this.#claimFor(queue, connections.master)));
+      for (const [at, answer] of answers.entries()) {
+        this.#check(connections);
+        const queue = batch[at];
+        if (queue === undefined) continue;
+        this.#knownStreams.add(queue.stream);
+        if (answer.was === 'held') {
+          if (this.#marks.get(queue)?.mark !== answer.mark)
+            this.#marks.set(queue, { mark: answer.mark, sinceMs: time.now().monotonicMs });
+          queue.claimRefused();
+          continue;
+        }
+        hasClaimed = true;
+        this.#marks.delete(queue);
+        queue.claimed(store, answer);
+        const fromId = answer.groupMadeAt;
+        if (fromId !== null)
+          settings.onEvent({ type: 'groupCreated', group: this.#group, queue: queue.place.queue, fromId });
+      }
+    }
+    if (hasClaimed) {
+      // The blocking read does not cover the new queues.
+      connections.blocked?.close();
+      connections.blocked = null;
+    }
+    return hasClaimed;
+  }
+
+  #claimFor(queue: QueueReader, { epoch }: Master): Claim {
+    const { time, times } = this.#context;
+    const seen = this.#marks.get(queue);
+    const hasExpired = seen !== undefined && time.now().monotonicMs - seen.sinceMs >= times.leaseMs;
+    return {
+      stream: queue.stream,
+      lowestGeneration: Math.max(firstGenerationOf(epoch), queue.generation ?? 0),
+      expiredMark: hasExpired ? seen.mark : null,
+      start: this.#knownStreams.has(queue.stream) ? { kind: 'first', ms: 0 } : this.#host.start(),
+    };
+  }
+
+  /** A deposed master has no slaves, so nobody gets a lease there. */
+  async #waitForSlaves(connections: Connections, leases: TimedLink): Promise<boolean> {
+    const { waitCount } = connections.master;
+    const { waitMs } = this.#context.times;
+    if (waitCount === 0 || !this.#mayRunScripts) return true;
+    const count = Number(await leases.call(['WAIT', waitCount, waitMs], waitMs));
+    if (count >= waitCount) return true;
+    this.#host.onDoubt();
+    this.#tellIfLasting({
+      code: 'notActive',
+      message: `Only ${count} of ${waitCount} slaves confirm writes on ${this.#group}, so reading waits. \`pollux group show ${this.#group}\` says why.`,
+    });
+    return false;
+  }
+
+  #extendLease(connections: Connections, sent: Instant): void {
+    const { time } = this.#context;
+    connections.renewedAtMs = sent.monotonicMs;
+    this.#leasedAt = sent;
+    this.#cancelExpiry?.();
+    const leftMs = Math.max(0, sent.monotonicMs + this.#usedLeaseMs() - time.now().monotonicMs);
+    this.#cancelExpiry = time.after(leftMs, () => {
+      const message = `The lease on ${this.#group} has ended, so another member may get this message.`;
+      for (const queue of this.#queues.values()) queue.abortHandlers({ code: 'staleGeneration', message });
+    });
+  }
+
+  /** The read covers busy queues too, because they may run dry while it blocks. */
+  async #wakeQueues(connections: Connections): Promise<void> {
+    const { times } = this.#context;
+    let link: TimedLink | null = null;
+    while (connections === this.#connections) {
+      const queues = [...this.#queues.values()].filter(({ watch }) => watch !== null);
+      if (!this.#mayRunScripts) {
+        for (const queue of queues) queue.wake(null);
+        await connections.wakeSleeper.sleep(times.pollMs);
+      } else if (link === null) link = await this.#open(connections, 'wake');
+      else if (queues.every(({ watch }) => watch?.hasNews))
+        await connections.wakeSleeper.sleep(times.blockMs);
+      else {
+        connections.blocked = link;
+        let isUseful = true;
+        try {
+          isUseful = await this.#awaitEntries(link, queues);
+        } catch (error) {
+          if (connections.blocked === link) throw error;
+        }
+        if (connections.blocked !== link) {
+          connections.links.delete(link);
+          link = null;
+        }
+        connections.blocked = null;
+        if (!isUseful) await connections.wakeSleeper.sleep(times.wakePauseMs);
+      }
+    }
+  }
+
+  /** False if only queues that knew of new entries have ended the read. */
+  async #awaitEntries(link: TimedLink, queues: readonly QueueReader[]): Promise<boolean> {
+    const { blockMs } = this.#context.times;
+    const byStream = new Map(queues.map((queue) => [queue.stream, queue]));
+    const ids = queues.map(({ watch }) => watch?.newestId ?? '$');
+    const reply = await link.call(
+      ['XREAD', 'COUNT', 1, 'BLOCK', blockMs, 'STREAMS', ...byStream.keys(), ...ids],
+      blockMs,
+    );
+    let isUseful = reply === null;
+    for (const [stream, entries] of listOf(reply).map(listOf)) {
+      const [entryId] = listOf(listOf(entries)[0]);
+      if (entryId !== undefined && byStream.get(String(stream))?.wake(String(entryId))) isUseful = true;
+    }
+    return isUseful;
+  }
+}
+
+function problemOf(group: string, { kind, message: detail }: BrokerError): Refusal {
+  const master = `The master of ${group}`;
+  if (kind === 'lost') return { code: 'brokerUnreachable', message: `${master} does not answer: ${detail}` };
+  if (/WRONGPASS|NOAUTH/.test(detail))
+    return {
+      code: 'notPermitted',
+      message: `${master} refuses the login. Check the options \`username\` and \`password\`. Redis said: ${detail}`,
+    };
+  if (DENIED.test(detail))
+    return {
+      code: 'notPermitted',
+      message: `${master} refuses to be read. The Redis user needs \`${RIGHTS}\`. Redis said: ${detail}`,
+    };
+  return {
+    code: /^OOM/.test(detail) ? 'brokerFull' : 'brokerRefused',
+    message: `${master} answers: ${detail}`,
+  };
+}

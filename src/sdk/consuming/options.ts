@@ -1,0 +1,174 @@
+/** The options of a consumer. Plain JavaScript may pass anything, so each is checked. */
+import { hostname } from 'node:os';
+import type { ConnectionOptions } from 'node:tls';
+import type { StandardSchemaV1 } from '@standard-schema/spec';
+import { nameSchema } from '../../contract/scalars.ts';
+import { LIMITS } from '../../core/primitives/limits.ts';
+import { accepted, type Result, refused } from '../../core/primitives/refusal.ts';
+import { REPORT_LIMITS } from '../../core/streams/session-messages.ts';
+import { SDK_LIMITS } from '../limits.ts';
+import { isSchema } from '../message-schema.ts';
+import { wrongInput } from '../producer-input.ts';
+import type { Member, RouteClientOptions } from '../route-client.ts';
+import type { SdkListener } from '../sdk-event.ts';
+import { defaultApplication } from '../system-ports.ts';
+import type { Handler, MemberSettings, StartFrom } from './delivery.ts';
+import { CONSUMER_TIMES } from './limits.ts';
+
+/** What `new Consumer` takes. */
+export type ConsumerInit<Value = unknown> = RouteClientOptions & {
+  /** Give this or `topics`. */
+  readonly topic?: string;
+  /** Several topics share the connections and the handlers. */
+  readonly topics?: readonly string[];
+  /** Members of one consumer group share the messages of a topic; each group gets all of them. */
+  readonly consumerGroup: string;
+  /** Names this consumer to operators; default: the host name. Several consumers may share a name. */
+  readonly member?: string;
+  /** Shown by `pollux clients`; default: the name of the package or script. */
+  readonly application?: string;
+  /** All members, this one included. Only a tier whose upgrade is not finished uses it. */
+  readonly members?: readonly Member[];
+  /** Resolves when the message is done with. Leave it out to read with `for await`. */
+  readonly handler?: Handler<Value>;
+  /** Any Standard Schema. It checks the JSON body, and its output is `message.value`. */
+  readonly schema?: StandardSchemaV1<unknown, Value>;
+  /** Closes the consumer. */
+  readonly signal?: AbortSignal;
+  /** A Redis user of your own. Left out: the tier's user for clients, which has the password of `default`. */
+  readonly username?: string;
+  readonly password?: string;
+  /** Of connections to the brokers; left out: without TLS. */
+  readonly tls?: ConnectionOptions;
+  /** Where a consumer group that never existed begins; default `earliest`. */
+  readonly startFrom?: StartFrom;
+  /** Handlers that run at once; default 64. Messages of an ordered topic run one after the other for each queue. */
+  readonly maxInFlight?: number;
+  /** Most messages that are fetched ahead of the handlers; default 4,096. */
+  readonly maxPrefetch?: number;
+  /** Nothing is fetched while running and fetched messages have this size; default 32 MiB. */
+  readonly maxBufferedBytes?: number;
+  /** Longest that one read blocks; default 1 s. */
+  readonly blockMs?: number;
+  /** How often the route is asked for; default 2 s, and at once when the tier has news. */
+  readonly refreshMs?: number;
+  /** What a consumer of an earlier release leaves pending for so long is taken over; default 30 s. */
+  readonly claimIdleMs?: number;
+  /** Hears of connections, queues and failures. Left out: failures go to standard error. */
+  readonly onEvent?: SdkListener;
+};
+
+/** The options of a named member that reads one topic with a handler. */
+export type ConsumerOptions<Value = unknown> = ConsumerInit<Value> & {
+  readonly topic: string;
+  readonly member: string;
+  readonly handler: Handler<Value>;
+};
+
+type Rule = readonly [expected: string, accepts: (value: unknown) => boolean];
+
+const isName = (value: unknown): boolean => nameSchema.safeParse(value).success;
+const NAME: Rule = [nameSchema.description ?? 'a name', isName];
+const TEXT: Rule = [
+  'a text',
+  (value) => typeof value === 'string' || typeof value === 'number' || Buffer.isBuffer(value),
+];
+const FUNCTION: Rule = ['a function', (value) => typeof value === 'function'];
+
+/** Numbers often come from the environment, as text. */
+const numberFrom = (least: number): Rule => [
+  `a number of at least ${least}`,
+  (value) =>
+    (typeof value === 'number' || (typeof value === 'string' && value.trim() !== '')) &&
+    Number(value) >= least,
+];
+
+const RULES: Readonly<Record<Exclude<keyof ConsumerInit, keyof RouteClientOptions>, Rule>> = {
+  topic: NAME,
+  topics: [
+    `an array of 1 to ${REPORT_LIMITS.topics} names of topics`,
+    (value) =>
+      Array.isArray(value) && value.length > 0 && value.length <= REPORT_LIMITS.topics && value.every(isName),
+  ],
+  consumerGroup: NAME,
+  member: NAME,
+  application: [
+    `a text of at most ${LIMITS.nameCharacters} characters`,
+    (value) => typeof value === 'string' && value.length <= LIMITS.nameCharacters,
+  ],
+  members: [
+    'an array of { member, idc }',
+    (value) => Array.isArray(value) && value.every((one) => isName(one?.member)),
+  ],
+  handler: FUNCTION,
+  schema: ['a Standard Schema, such as one of zod', isSchema],
+  signal: ['an AbortSignal', (value) => value instanceof AbortSignal],
+  username: TEXT,
+  password: TEXT,
+  tls: ['an object with the options of tls.connect', (value) => typeof value === 'object' || value === true],
+  startFrom: [
+    "'earliest', 'latest' or a valid Date",
+    (value) =>
+      value instanceof Date
+        ? !Number.isNaN(value.getTime())
+        : value === 'earliest' || value === 'first' || value === 'latest',
+  ],
+  maxInFlight: numberFrom(1),
+  maxPrefetch: numberFrom(0),
+  maxBufferedBytes: numberFrom(1),
+  blockMs: numberFrom(0),
+  refreshMs: numberFrom(0),
+  claimIdleMs: numberFrom(0),
+  onEvent: FUNCTION,
+};
+
+/** Also turns Infinity into a number that timers and Redis take. */
+const whole = (value: number | undefined): number | undefined =>
+  value == null ? undefined : Math.min(Math.floor(Number(value)), SDK_LIMITS.longestTimerMs);
+
+const invalid = (field: string, found: string, expected: string): Result<never> =>
+  refused('invalidRequest', `The option \`${field}\` ${found}; expected ${expected}.`, { field, expected });
+
+/** Refused with invalidRequest. Null counts as left out. */
+export function checkOptions(
+  options: ConsumerInit,
+): Result<Omit<MemberSettings, 'cluster' | 'idc' | 'handler' | 'onEvent'>> {
+  const given: Readonly<Record<string, unknown>> = options;
+  for (const [field, [expected, accepts]] of Object.entries(RULES)) {
+    const value = given[field];
+    if ((value == null && field !== 'consumerGroup') || accepts(value)) continue;
+    return wrongInput(field, value, expected);
+  }
+  const { topic, topics, consumerGroup, members, username } = options;
+  if ((topic == null) === (topics == null))
+    return invalid(
+      'topic',
+      topic == null ? 'is missing' : 'stands beside `topics`',
+      'either `topic` or `topics`',
+    );
+  const member =
+    options.member ??
+    (hostname()
+      .replace(/[^\w.-]/g, '-')
+      .slice(0, LIMITS.nameCharacters) ||
+      'consumer');
+  if (members?.every((one) => one.member !== member))
+    return invalid('members', `lacks ${member}`, 'all members of the consumer group, this one included');
+  return accepted({
+    topics: topic == null ? [...new Set(topics)] : [topic],
+    consumerGroup,
+    member,
+    application: options.application ?? defaultApplication(),
+    schema: options.schema ?? undefined,
+    username: username && username !== 'default' ? username : undefined,
+    startFrom: options.startFrom ?? undefined,
+    maxInFlight: whole(options.maxInFlight),
+    maxPrefetch: whole(options.maxPrefetch),
+    maxBufferedBytes: whole(options.maxBufferedBytes),
+    times: {
+      blockMs: whole(options.blockMs) || CONSUMER_TIMES.blockMs,
+      refreshMs: whole(options.refreshMs) ?? CONSUMER_TIMES.refreshMs,
+      claimIdleMs: whole(options.claimIdleMs) ?? CONSUMER_TIMES.claimIdleMs,
+    },
+  });
+}

@@ -1,0 +1,170 @@
+/**
+ * For a Redis user that may not run the scripts. It needs only the commands of earlier releases, and promises what they
+ * did: every message at least once. Nothing compares generations, and attempts are counted in memory.
+ */
+import { ONLY_FOR_FIELD } from '../../core/streams/keys.ts';
+import type { BrokerReply, TimePort } from '../ports.ts';
+import { decodeMessage } from '../stream-message.ts';
+import { CONSUMER_LIMITS } from './limits.ts';
+import type {
+  Attempts,
+  Claim,
+  ClaimAnswer,
+  Claimant,
+  Entry,
+  Hold,
+  Pending,
+  QueueStore,
+  Renewal,
+  Take,
+  Taken,
+} from './queue-store.ts';
+import { isRefusal, listOf, type TimedLink } from './waiting.ts';
+
+const LAST_SEQUENCE = 2n ** 64n - 1n;
+
+function idBefore(entryId: string): string {
+  const [ms = 0n, sequence = 0n] = entryId.split('-').map(BigInt);
+  return sequence > 0n ? `${ms}-${sequence - 1n}` : `${ms - 1n}-${LAST_SEQUENCE}`;
+}
+
+const idOf = (entry: BrokerReply | undefined): string => String(listOf(entry)[0] ?? '0');
+
+export class PlainStore implements QueueStore {
+  readonly #link: TimedLink;
+  readonly #group: string;
+  readonly #member: string;
+  readonly #time: TimePort;
+  /** By Stream and entry, for pending entries of claimed queues. */
+  readonly #notes = new Map<string, Map<string, Attempts & { readonly atMs: number }>>();
+
+  constructor(link: TimedLink, { consumerGroup, member }: Claimant, time: TimePort) {
+    this.#link = link;
+    this.#group = consumerGroup;
+    this.#member = member;
+    this.#time = time;
+  }
+
+  claim(claims: readonly Claim[]): Promise<readonly ClaimAnswer[]> {
+    return Promise.all(
+      claims.map(async (claim): Promise<ClaimAnswer> => {
+        this.#notes.set(claim.stream, new Map());
+        const groupMadeAt = await this.#makeGroup(claim);
+        return { was: 'own', generation: claim.lowestGeneration, groupMadeAt };
+      }),
+    );
+  }
+
+  async renew(renewals: readonly Renewal[]): Promise<readonly boolean[]> {
+    try {
+      for (const { stream, entryIds } of renewals)
+        if (entryIds.length > 0)
+          await this.#link.call(['XCLAIM', stream, this.#group, this.#member, 0, ...entryIds, 'JUSTID']);
+    } catch (error) {
+      if (!isRefusal(error, /^NOPERM/)) throw error;
+    }
+    return renewals.map(() => true);
+  }
+
+  async adopt({ stream }: Hold, idleMs: number): ReturnType<QueueStore['adopt']> {
+    const found = { adopted: 0, trimmed: 0 };
+    let cursor = '0-0';
+    do {
+      const command = ['XAUTOCLAIM', stream, this.#group, this.#member, idleMs, cursor, 'JUSTID'];
+      const [next, adopted, trimmed] = listOf(await this.#link.call(command));
+      found.adopted += listOf(adopted).length;
+      found.trimmed += listOf(trimmed).length;
+      cursor = String(next);
+    } while (cursor !== '0-0');
+    return found;
+  }
+
+  async pending({ stream }: Hold, afterId: string): Promise<readonly Pending[]> {
+    const entries = await this.#read(stream, CONSUMER_LIMITS.idsPerCall, afterId);
+    const nowMs = this.#time.now().monotonicMs;
+    return entries.map(idOf).map((entryId) => {
+      const { attempts = 0, atMs = nowMs } = this.#notes.get(stream)?.get(entryId) ?? {};
+      return { entryId, attempts, isOpen: false, idleMs: nowMs - atMs };
+    });
+  }
+
+  async take({ stream }: Hold, { acknowledged, again, count }: Take): Promise<Taken> {
+    if (acknowledged.length > 0) await this.#link.call(['XACK', stream, this.#group, ...acknowledged]);
+    for (const entryId of acknowledged) this.#notes.get(stream)?.delete(entryId);
+    const readAgain = async (entryId: string): Promise<readonly BrokerReply[]> =>
+      (await this.#read(stream, 1, idBefore(entryId))).filter((entry) => idOf(entry) === entryId);
+    const isNew = again.length === 0 && count > 0;
+    const found = isNew
+      ? await this.#read(stream, count, '>')
+      : (await Promise.all(again.map(readAgain))).flat();
+    const entries = found.map((entry) => this.#entryOf(entry));
+    return {
+      entries,
+      rest: [],
+      trimmed: 0,
+      state: found.length < count ? 'drained' : 'more',
+      newestId: null,
+    };
+  }
+
+  async note({ stream }: Hold, notes: readonly Attempts[]): Promise<readonly string[]> {
+    const atMs = this.#time.now().monotonicMs;
+    for (const note of notes) this.#notes.get(stream)?.set(note.entryId, { ...note, atMs });
+    return [];
+  }
+
+  async putAside(): Promise<'unable'> {
+    return 'unable';
+  }
+
+  async release({ stream }: Hold): Promise<void> {
+    this.#notes.delete(stream);
+  }
+
+  async #makeGroup({ stream, start }: Claim): Promise<string | null> {
+    const newestBefore = [
+      'XREVRANGE',
+      stream,
+      start.kind === 'at' ? Math.max(0, start.ms - 1) : '+',
+      '-',
+      'COUNT',
+      1,
+    ];
+    const fromId = start.kind === 'first' ? '0' : idOf(listOf(await this.#link.call(newestBefore))[0]);
+    try {
+      await this.#link.call(['XGROUP', 'CREATE', stream, this.#group, fromId, 'MKSTREAM']);
+      return fromId;
+    } catch (error) {
+      if (isRefusal(error, /^BUSYGROUP/)) return null;
+      throw error;
+    }
+  }
+
+  async #read(stream: string, count: number, afterId: string): Promise<readonly BrokerReply[]> {
+    const command = [
+      'XREADGROUP',
+      'GROUP',
+      this.#group,
+      this.#member,
+      'COUNT',
+      count,
+      'STREAMS',
+      stream,
+      afterId,
+    ];
+    const [found] = listOf(await this.#link.call(command));
+    return listOf(listOf(found)[1]);
+  }
+
+  #entryOf(entry: BrokerReply): Entry {
+    const fields = listOf(listOf(entry)[1]).filter((field) => Buffer.isBuffer(field));
+    const isForAnother = fields.some(
+      (name, at) => at % 2 === 0 && String(name) === ONLY_FOR_FIELD && String(fields[at + 1]) !== this.#group,
+    );
+    return {
+      entryId: idOf(entry),
+      message: isForAnother ? 'forAnotherGroup' : (decodeMessage(fields) ?? 'malformed'),
+      bytes: fields.reduce((sum, field) => sum + field.length, 0),
+    };
+  }
+}

@@ -1,0 +1,78 @@
+/** The pending entries of a queue that wait at the broker for an attempt. Only their ids are kept here. */
+import { pauseMs } from '../../core/primitives/instant.ts';
+import type { RetryPolicy } from '../../core/streams/session-messages.ts';
+import { CONSUMER_LIMITS } from './limits.ts';
+import type { Attempts, Pending } from './queue-store.ts';
+
+export type Waiting = Attempts & { readonly dueMs: number };
+
+export const retryDelayMs = ({ firstRetryMs, longestRetryMs }: RetryPolicy, attempts: number): number =>
+  firstRetryMs === 0 ? 0 : pauseMs({ first: firstRetryMs, longest: longestRetryMs }, attempts);
+
+type Circumstances = {
+  readonly isOrdered: boolean;
+  /** The owner before may have crashed over one of the entries. */
+  readonly wasAbandoned: boolean;
+  readonly retry: RetryPolicy;
+  readonly nowMs: number;
+};
+
+/** Both lists are sorted by due time. In an ordered queue they are sorted by id, and the suspects come first. */
+export class Postponed {
+  /** Their attempts are written down before they begin. */
+  suspects: Waiting[] = [];
+  #others: Waiting[] = [];
+
+  get size(): number {
+    return this.suspects.length + this.#others.length;
+  }
+
+  /** Replaces both lists. The idle time of an entry that failed is the time since then. */
+  load(pending: readonly Pending[], { isOrdered, wasAbandoned, retry, nowMs }: Circumstances): void {
+    const suspected = new Set(this.suspects.map(({ entryId }) => entryId));
+    this.suspects = [];
+    this.#others = [];
+    let unattempted = 0;
+    for (const { entryId, attempts, isOpen, idleMs } of pending) {
+      if (attempts === 0) unattempted += 1;
+      const mayHaveRun = wasAbandoned && (attempts > 0 || unattempted <= CONSUMER_LIMITS.suspectsPerQueue);
+      const isSuspect =
+        (isOpen || mayHaveRun || suspected.has(entryId)) && !(isOrdered && this.#others.length > 0);
+      const dueMs = attempts === 0 || isOpen ? nowMs : nowMs + retryDelayMs(retry, attempts) - idleMs;
+      (isSuspect ? this.suspects : this.#others).push({ entryId, attempts, isOpen, dueMs });
+    }
+    if (isOrdered) return;
+    for (const list of [this.suspects, this.#others]) list.sort((left, right) => left.dueMs - right.dueMs);
+  }
+
+  /** For a queue without order. */
+  add(one: Waiting): void {
+    let [low, high] = [0, this.#others.length];
+    while (low < high) {
+      const middle = (low + high) >> 1;
+      if ((this.#others[middle]?.dueMs ?? 0) <= one.dueMs) low = middle + 1;
+      else high = middle;
+    }
+    this.#others.splice(low, 0, one);
+  }
+
+  /** For entries that are due, and come before all others. */
+  putBack(waiting: readonly Waiting[]): void {
+    this.#others.unshift(...waiting);
+  }
+
+  countDue(nowMs: number, most: number): number {
+    let count = 0;
+    while (count < most && (this.#others[count]?.dueMs ?? Number.POSITIVE_INFINITY) <= nowMs) count += 1;
+    return count;
+  }
+
+  remove(count: number): readonly Waiting[] {
+    return this.#others.splice(0, count);
+  }
+
+  /** When the first of each list is due. */
+  dueTimesMs(): readonly number[] {
+    return [this.suspects[0], this.#others[0]].flatMap((first) => (first === undefined ? [] : [first.dueMs]));
+  }
+}

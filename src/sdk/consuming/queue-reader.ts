@@ -1,0 +1,609 @@
+/**
+ * One queue, from its claim to its release. It has one step under way at its broker at a time, so the steps need no
+ * locks. `#nextStep` gives their order. The reader of its master claims, renews and wakes it.
+ */
+import type { Instant } from '../../core/primitives/instant.ts';
+import type { Refusal } from '../../core/primitives/refusal.ts';
+import { deadLettersKey, streamKey } from '../../core/streams/keys.ts';
+import { STALE_GENERATION } from '../../core/streams/ownership-scripts.ts';
+import type { PooledQueue, Room, Trial } from './handler-pool.ts';
+import { CONSUMER_LIMITS } from './limits.ts';
+import { Postponed, retryDelayMs, type Waiting } from './postponed.ts';
+import type { Claimed, Hold, Pending, QueueStore, Renewal, Taken } from './queue-store.ts';
+import { type Job, type MemberContext, type QueuePlace, QueueWork } from './queue-work.ts';
+import { BrokerError, isRefusal } from './waiting.ts';
+
+/** What a queue needs of the reader of its master. */
+export type QueueHost = {
+  hasLease(now: Instant): boolean;
+  onDrained(): void;
+  onOwnerChanged(): void;
+  onEnded(queue: QueueReader): void;
+  onFailure(error: unknown): void;
+};
+
+/** One claim on one connection, with all that is true only there. */
+type Tenure = Hold & {
+  readonly store: QueueStore;
+  /** Entries that are acknowledged without a handler. */
+  readonly skipped: string[];
+  /** The slaves have the claim. */
+  isConfirmed: boolean;
+  isBusy: boolean;
+  isReleasing: boolean;
+  needsListing: boolean;
+  isListingCut: boolean;
+  hasNews: boolean;
+  /** An entry beyond this id is news. */
+  newestId: string;
+  sweepAtMs: number;
+};
+
+const STALE = new RegExp(STALE_GENERATION);
+const NO_ROOM: Room = { count: 0, bytes: 0 };
+const CRASH_REASON = 'The process ended, or lost its queue, while the handler ran.';
+
+function isLater(entryId: string, otherId: string): boolean {
+  const [ms = 0n, sequence = 0n, otherMs = 0n, otherSequence = 0n] = `${entryId}-${otherId}`
+    .split('-')
+    .map(BigInt);
+  return ms === otherMs ? sequence > otherSequence : ms > otherMs;
+}
+
+export class QueueReader implements PooledQueue {
+  readonly place: QueuePlace;
+  readonly stream: string;
+  readonly #context: MemberContext;
+  readonly #host: QueueHost;
+  readonly #work: QueueWork;
+  readonly #postponed = new Postponed();
+  /** `draining`: fetched messages still begin. `stopping`: running ones end. */
+  #stage: 'reading' | 'draining' | 'stopping' | 'ended' = 'reading';
+  #isOrdered = false;
+  #tenure: Tenure | null = null;
+  /** Outlasts a lost connection. Null while the queue is not known to be this member's. */
+  #generation: number | null = null;
+  #isClaiming = false;
+  #wasAbandoned = false;
+  #trial: Trial | null = null;
+  #lastTake = { count: 0, bytesEach: 1, wasNew: true };
+  #alarm: { readonly atMs: number; readonly cancel: () => void } | null = null;
+  #cancelStageTimer: () => void = () => undefined;
+
+  constructor(place: QueuePlace, context: MemberContext, host: QueueHost) {
+    this.place = place;
+    this.stream = streamKey(context.settings.cluster, place.topic, place.queue);
+    this.#context = context;
+    this.#host = host;
+    this.#work = new QueueWork(place, context, {
+      generationAt: (now) => this.#generationAt(now),
+      onJobEnded: (wasSkipped) => {
+        if (wasSkipped && this.#tenure !== null) this.#tenure.needsListing = true;
+        if (this.#isOrdered) context.pool.offer(this);
+        context.pool.advanceSoon(this);
+        context.pool.fill();
+      },
+    });
+  }
+
+  get generation(): number | null {
+    return this.#generation;
+  }
+
+  get isHeld(): boolean {
+    return this.#generation !== null || this.#work.running.size > 0;
+  }
+
+  /** A queue that is being handed over is claimed again after a failover, so that its handlers keep their messages. */
+  get needsClaim(): boolean {
+    return this.#tenure === null && (this.#stage === 'reading' || this.#generation !== null);
+  }
+
+  /** Null while there is no reason to wait for new entries. */
+  get watch(): Readonly<Pick<Tenure, 'newestId' | 'hasNews'>> | null {
+    return this.#stage === 'reading' ? this.#tenure : null;
+  }
+
+  /** True if that is a change. */
+  read(isOrdered: boolean): boolean {
+    if (this.#stage === 'reading' && isOrdered === this.#isOrdered) return false;
+    this.#isOrdered = isOrdered;
+    if (this.#tenure !== null) this.#tenure.needsListing = true;
+    this.#enter('reading');
+    return true;
+  }
+
+  /** Takes no more, lets handlers end, and releases the queue. */
+  leave(how: 'draining' | 'stopping'): void {
+    if (this.#stage === how || this.#stage === 'stopping' || this.#stage === 'ended') return;
+    const { time, times, tell } = this.#context;
+    this.#enter(how);
+    const message = `The hand-over of ${this.#name()} has waited ${times.slowHandOverMs / 1_000} s for a handler. Nobody reads the queue until it ends.`;
+    this.#cancelStageTimer =
+      how === 'draining'
+        ? time.after(times.drainMs, () => this.leave('stopping'))
+        : time.after(times.slowHandOverMs, () => tell({ code: 'timedOut', message }));
+  }
+
+  /** The queue does not end before the answer, or nobody would release it. */
+  claiming(): void {
+    this.#isClaiming = true;
+  }
+
+  claimRefused(): void {
+    this.#isClaiming = false;
+    this.lose();
+    if (this.#stage !== 'reading') this.#resume();
+  }
+
+  claimed(store: QueueStore, { generation, was }: Claimed): void {
+    if (was !== 'own' && this.#generation !== null && generation > this.#generation) this.lose();
+    this.#isClaiming = false;
+    this.#generation = generation;
+    this.#wasAbandoned ||= was === 'expired';
+    this.#tenure = {
+      stream: this.stream,
+      generation,
+      store,
+      skipped: [],
+      isConfirmed: false,
+      isBusy: false,
+      isReleasing: false,
+      needsListing: true,
+      isListingCut: false,
+      hasNews: true,
+      newestId: '0-0',
+      sweepAtMs: Number.NEGATIVE_INFINITY,
+    };
+    this.#host.onOwnerChanged();
+  }
+
+  /** The slaves have the claim, or its renewal. */
+  confirm(): void {
+    if (this.#tenure === null) return;
+    this.#tenure.isConfirmed = true;
+    this.#resume();
+  }
+
+  /** Null without a claim. It names the entries that were fetched before that time. */
+  renewal(takenBeforeMs: number): Renewal | null {
+    if (this.#tenure === null) return null;
+    const jobs = this.#work.currentJobs().filter(({ takenAtMs }) => takenAtMs < takenBeforeMs);
+    return {
+      stream: this.stream,
+      generation: this.#tenure.generation,
+      entryIds: jobs.map(({ entryId }) => entryId),
+    };
+  }
+
+  /** The Stream has that entry, or may have new ones. True if this ends the queue's rest. */
+  wake(entryId: string | null): boolean {
+    const tenure = this.#tenure;
+    if (tenure === null || (entryId !== null && !isLater(entryId, tenure.newestId))) return false;
+    tenure.newestId = entryId ?? tenure.newestId;
+    if (tenure.hasNews) return false;
+    tenure.hasNews = true;
+    this.advance();
+    return true;
+  }
+
+  /** The connection has ended. The queue has to be claimed again. */
+  disconnect(): void {
+    this.#tenure = null;
+    this.#isClaiming = false;
+    this.#work.carryOver();
+    this.#trial?.end();
+    this.#trial = null;
+    this.#setAlarm(Number.POSITIVE_INFINITY, 0);
+    this.#context.pool.advanceSoon(this);
+  }
+
+  /** The broker names another owner. */
+  lose(): void {
+    if (this.#generation === null || this.#tenure?.isReleasing === true) return;
+    const problem: Refusal = {
+      code: 'staleGeneration',
+      message: `This member lost ${this.#name()}, which it read under generation ${this.#generation}. It was suspended or cut off for too long. The next owner repeats what was not acknowledged.`,
+    };
+    this.#generation = null;
+    this.disconnect();
+    this.abortHandlers(problem);
+    this.#context.tell(problem);
+    this.#host.onOwnerChanged();
+  }
+
+  abortHandlers(reason: Refusal): void {
+    this.#work.abortRunning(reason);
+  }
+
+  end(): void {
+    if (this.#stage === 'ended') return;
+    this.#generation = null;
+    this.#enter('ended');
+    this.disconnect();
+    this.#host.onEnded(this);
+  }
+
+  advance(): void {
+    const tenure = this.#tenure;
+    if (tenure === null) {
+      this.#context.pool.withdraw(this);
+      if (this.#stage !== 'reading' && this.#work.running.size === 0 && !this.#isClaiming) this.end();
+    } else if (!tenure.isBusy) {
+      const step = this.#nextStep(tenure, this.#context.time.now());
+      if (step !== null) void this.#await(tenure, step);
+    }
+  }
+
+  beginNext(): boolean {
+    const job = this.#work.ready[0];
+    if (job === undefined || this.#isOrderInTheWay()) return false;
+    const now = this.#context.time.now();
+    const generation = this.#generationAt(now);
+    if (generation === null) return false;
+    this.#work.ready.shift();
+    this.#work.run(job, generation, now.monotonicMs, null);
+    return true;
+  }
+
+  wantedTrial(): 'alone' | 'ordinary' | null {
+    const [suspect] = this.#postponed.suspects;
+    if (suspect === undefined || this.#isOrderInTheWay() || this.#tenure?.needsListing !== false) return null;
+    const now = this.#context.time.now();
+    if (suspect.dueMs > now.monotonicMs || !this.#mayTake(now)) return null;
+    return suspect.isOpen || suspect.attempts + 1 >= this.#context.retry().maxAttempts ? 'alone' : 'ordinary';
+  }
+
+  grantTrial(trial: Trial): void {
+    this.#trial = trial;
+    this.#context.pool.advanceSoon(this);
+  }
+
+  #enter(stage: 'reading' | 'draining' | 'stopping' | 'ended'): void {
+    this.#cancelStageTimer();
+    this.#stage = stage;
+    this.#context.pool.advanceSoon(this);
+  }
+
+  #resume(): void {
+    if (this.#work.ready.length > 0) this.#context.pool.offer(this);
+    this.#context.pool.advanceSoon(this);
+  }
+
+  #generationAt(now: Instant): number | null {
+    const tenure = this.#tenure;
+    if (tenure === null || tenure.isReleasing || this.#stage === 'stopping') return null;
+    return tenure.isConfirmed && this.#host.hasLease(now) ? tenure.generation : null;
+  }
+
+  #mayTake(now: Instant): boolean {
+    return this.#stage === 'reading' && this.#generationAt(now) !== null;
+  }
+
+  #isOrderInTheWay(): boolean {
+    const { running, failed } = this.#work;
+    return this.#isOrdered && (running.size > 0 || failed.length > 0 || this.#tenure?.needsListing === true);
+  }
+
+  #nextStep(tenure: Tenure, now: Instant): (() => Promise<void>) | null {
+    const { pool } = this.#context;
+    const work = this.#work;
+    if (this.#stage === 'stopping') work.dropReady();
+    if (tenure.isListingCut && this.#postponed.size === 0) tenure.needsListing = true;
+    if (work.failed.length > 0) return () => this.#reportFailures(tenure);
+    const trial = this.#trial;
+    if (trial !== null) return () => this.#runTrial(tenure, trial);
+    if (this.#mayTake(now) && now.monotonicMs >= tenure.sweepAtMs) return () => this.#sweep(tenure);
+    if (tenure.isConfirmed && tenure.needsListing) return () => this.#listPending(tenure);
+    if (this.wantedTrial() !== null) pool.askForTrial(this);
+    const fetch = this.#planFetch(tenure, now);
+    if (fetch !== null) return fetch;
+    if (work.handled.length + tenure.skipped.length > 0)
+      return async () => void (await this.#take(tenure, [], NO_ROOM));
+    if (this.#stage !== 'reading' && work.ready.length + work.running.size === 0)
+      return () => this.#release(tenure);
+    const timesMs = [tenure.sweepAtMs, ...this.#postponed.dueTimesMs()];
+    this.#setAlarm(Math.min(...timesMs.filter((atMs) => atMs > now.monotonicMs)), now.monotonicMs);
+    return null;
+  }
+
+  async #await(tenure: Tenure, step: () => Promise<void>): Promise<void> {
+    tenure.isBusy = true;
+    // A broker that stays silent must not hold up the queues behind this one.
+    this.#context.pool.withdraw(this);
+    try {
+      await step();
+    } catch (error) {
+      if (tenure !== this.#tenure) return;
+      if (!isRefusal(error, STALE)) this.#host.onFailure(error);
+      else if (tenure.isReleasing) this.end();
+      else this.lose();
+      return;
+    }
+    tenure.isBusy = false;
+    // The next take leaves first, so that the broker works while the handlers do.
+    this.advance();
+    this.#resume();
+  }
+
+  /** An answer that arrives after its tenure must change nothing. */
+  #check(tenure: Tenure): void {
+    if (tenure !== this.#tenure) throw new BrokerError('lost', 'the claim has ended');
+  }
+
+  #setAlarm(atMs: number, nowMs: number): void {
+    if (this.#alarm?.atMs === atMs) return;
+    this.#alarm?.cancel();
+    this.#alarm = null;
+    if (!Number.isFinite(atMs)) return;
+    const cancel = this.#context.time.after(Math.ceil(atMs - nowMs), () => {
+      this.#alarm = null;
+      this.#resume();
+    });
+    this.#alarm = { atMs, cancel };
+  }
+
+  #planFetch(tenure: Tenure, now: Instant): (() => Promise<void>) | null {
+    const { pool } = this.#context;
+    const { ready, running, pace } = this.#work;
+    const postponed = this.#postponed;
+    const { fewest, growth, most } = CONSUMER_LIMITS.entriesPerTake;
+    const atOnce = this.#isOrdered ? 1 : pool.limit;
+    const space = Math.min(atOnce + pace.at(now.monotonicMs) - running.size, 2 * most) - ready.length;
+    const wanted = Math.min(space, most, Math.max(fewest, growth * this.#lastTake.count));
+    const due =
+      this.#isOrdered && postponed.suspects.length > 0 ? 0 : postponed.countDue(now.monotonicMs, wanted);
+    const hasNew =
+      tenure.hasNews && postponed.size < (this.#isOrdered ? 1 : CONSUMER_LIMITS.postponedPerQueue);
+    if (!this.#mayTake(now) || wanted <= 0 || (due === 0 && !hasNew)) {
+      pool.withdraw(this);
+      return null;
+    }
+    // Retries and new messages take turns.
+    const isNew = hasNew && (due === 0 || !this.#lastTake.wasNew);
+    const room = pool.reserve(this, isNew ? wanted : due, atOnce, this.#lastTake.bytesEach);
+    return room === null ? null : () => this.#fetch(tenure, isNew ? [] : postponed.remove(room.count), room);
+  }
+
+  /** Every take also acknowledges what has been handled. */
+  async #take(tenure: Tenure, again: readonly { readonly entryId: string }[], room: Room): Promise<Taken> {
+    const handled = this.#work.handled.slice(0, CONSUMER_LIMITS.idsPerCall).map(({ entryId }) => entryId);
+    const taken = await tenure.store.take(tenure, {
+      acknowledged: handled.concat(tenure.skipped.splice(0)),
+      again: again.map(({ entryId }) => entryId),
+      ...room,
+      isOrdered: this.#isOrdered,
+    });
+    this.#check(tenure);
+    this.#work.handled.splice(0, handled.length);
+    this.#tellTrimmed(taken.trimmed);
+    return taken;
+  }
+
+  async #fetch(tenure: Tenure, again: readonly Waiting[], room: Room): Promise<void> {
+    const { pool, time, times } = this.#context;
+    const wasNew = again.length === 0;
+    if (wasNew) tenure.hasNews = false;
+    let taken: Taken;
+    try {
+      taken = await this.#take(tenure, again, room);
+    } finally {
+      pool.unreserve(room);
+    }
+    this.#check(tenure);
+    const nowMs = time.now().monotonicMs;
+    const known = new Map(again.map((waiting) => [waiting.entryId, waiting]));
+    let bytes = 0;
+    for (const job of this.#jobsOf(tenure, taken, known)) {
+      bytes += job.bytes;
+      pool.hold(job.bytes);
+      this.#work.ready.push(job);
+    }
+    const count = taken.entries.length;
+    this.#lastTake = {
+      count,
+      wasNew,
+      bytesEach: bytes > 0 ? Math.ceil(bytes / count) : this.#lastTake.bytesEach,
+    };
+    if (bytes > 0) pool.offerLast(this);
+    this.#postponed.putBack(
+      taken.rest.map(
+        (entryId) => known.get(entryId) ?? { entryId, attempts: 0, isOpen: false, dueMs: nowMs },
+      ),
+    );
+    if (!wasNew) return;
+    if (taken.newestId !== null && isLater(taken.newestId, tenure.newestId)) tenure.newestId = taken.newestId;
+    if (taken.state === 'more') tenure.hasNews = true;
+    else if (taken.state === 'blocked') tenure.sweepAtMs = Math.min(tenure.sweepAtMs, nowMs + times.pollMs);
+    else {
+      // What has not shown up by now is acknowledged, or was lost with a master.
+      if (this.#postponed.size === 0) this.#work.carried.clear();
+      this.#host.onDrained();
+    }
+  }
+
+  #jobsOf(tenure: Tenure, { entries }: Taken, known: ReadonlyMap<string, Waiting>): readonly Job[] {
+    const work = this.#work;
+    const { group, queue } = this.place;
+    const takenAtMs = this.#context.time.now().monotonicMs;
+    const jobs: Job[] = [];
+    work.nextBatch();
+    for (const { entryId, message, bytes } of entries) {
+      if (typeof message === 'string') {
+        tenure.skipped.push(entryId);
+        if (message === 'malformed')
+          this.#context.settings.onEvent({ type: 'malformedEntry', group, queue, entryId });
+        continue;
+      }
+      if (work.carried.size > 0) {
+        if (work.recognizes(entryId, message)) continue;
+        // Once an ordered queue repeats a message, it repeats all that follow, so that the newest comes last.
+        if (this.#isOrdered) work.carried.clear();
+      }
+      const attempt = known.size === 0 ? 1 : (known.get(entryId)?.attempts ?? 0) + 1;
+      jobs.push({ entryId, message, bytes, takenAtMs, attempt, isCurrent: true, outcome: null, abort: null });
+    }
+    return jobs;
+  }
+
+  /** Also looks for new entries, because no blocking read notices that an operator has moved the group back. */
+  async #sweep(tenure: Tenure): Promise<void> {
+    const { time, times } = this.#context;
+    const { adopted, trimmed } = await tenure.store.adopt(tenure, times.claimIdleMs);
+    this.#tellTrimmed(trimmed);
+    tenure.needsListing ||= adopted > 0;
+    tenure.hasNews = true;
+    const isFullPage = adopted + trimmed === CONSUMER_LIMITS.idsPerCall;
+    const pauseMs = Math.max(times.pollMs, Math.min(times.sweepMs, times.claimIdleMs));
+    tenure.sweepAtMs = time.now().monotonicMs + (isFullPage ? times.pollMs : pauseMs);
+  }
+
+  async #listPending(tenure: Tenure): Promise<void> {
+    const pending: Pending[] = [];
+    let page: readonly Pending[];
+    do {
+      page = await tenure.store.pending(tenure, pending.at(-1)?.entryId ?? '0-0');
+      pending.push(...page);
+      tenure.isListingCut = page.length === CONSUMER_LIMITS.idsPerCall;
+    } while (tenure.isListingCut && pending.length < CONSUMER_LIMITS.postponedPerQueue);
+    await this.#recognizeCarried(tenure, pending);
+    this.#check(tenure);
+    if (this.#isOrdered) this.#work.dropReady();
+    const inHand = new Set([...this.#work.currentJobs().map(({ entryId }) => entryId), ...tenure.skipped]);
+    this.#postponed.load(
+      pending.filter(({ entryId }) => !inHand.has(entryId)),
+      {
+        isOrdered: this.#isOrdered,
+        wasAbandoned: this.#wasAbandoned,
+        retry: this.#context.retry(),
+        nowMs: this.#context.time.now().monotonicMs,
+      },
+    );
+    this.#wasAbandoned = false;
+    tenure.needsListing = false;
+  }
+
+  /** Needs no room, so that handlers which fill the pool can still be acknowledged. */
+  async #recognizeCarried(tenure: Tenure, pending: readonly Pending[]): Promise<void> {
+    const { carried } = this.#work;
+    const ids = pending.map(({ entryId }) => entryId);
+    const gap = this.#isOrdered ? ids.findIndex((entryId) => !carried.has(entryId)) : -1;
+    let again: readonly string[] =
+      gap < 0 ? ids.filter((entryId) => carried.has(entryId)) : ids.slice(0, gap);
+    while (again.length > 0) {
+      const take = {
+        acknowledged: [],
+        again,
+        count: 0,
+        bytes: CONSUMER_LIMITS.bytesPerTake.most,
+        isOrdered: false,
+      };
+      const { entries, rest } = await tenure.store.take(tenure, take);
+      this.#check(tenure);
+      for (const { entryId, message } of entries) {
+        const isKnown = typeof message !== 'string' && this.#work.recognizes(entryId, message);
+        if (!isKnown && this.#isOrdered) return;
+      }
+      again = rest;
+    }
+  }
+
+  /** Writes the attempt of a suspect down, and then calls its handler. */
+  async #runTrial(tenure: Tenure, trial: Trial): Promise<void> {
+    const { pool, time } = this.#context;
+    let isRunning = false;
+    this.#trial = null;
+    try {
+      const suspect = this.wantedTrial() === null ? undefined : this.#postponed.suspects.shift();
+      if (suspect === undefined) return;
+      const taken = await this.#take(tenure, [suspect], { count: 1, bytes: 1 });
+      this.#check(tenure);
+      const [job] = this.#jobsOf(tenure, taken, new Map([[suspect.entryId, suspect]]));
+      if (job === undefined) return;
+      if (suspect.isOpen && this.#isLast(suspect.attempts, false)) {
+        this.#work.file({ ...job, attempt: suspect.attempts }, { reason: CRASH_REASON, isFinal: true });
+        return;
+      }
+      await tenure.store.note(tenure, [{ entryId: job.entryId, attempts: job.attempt, isOpen: true }]);
+      this.#check(tenure);
+      const now = time.now();
+      if (this.#generationAt(now) === null) {
+        this.#postponed.suspects.unshift(suspect);
+        await tenure.store.note(tenure, [suspect]);
+        return;
+      }
+      isRunning = true;
+      pool.hold(job.bytes);
+      this.#work.run(job, tenure.generation, now.monotonicMs, trial);
+    } finally {
+      if (!isRunning) trial.end();
+    }
+  }
+
+  #isLast(attempt: number, isFinal: boolean): boolean {
+    const { maxAttempts, whenOrdered } = this.#context.retry();
+    return (isFinal || attempt >= maxAttempts) && !(this.#isOrdered && whenOrdered === 'wait');
+  }
+
+  async #reportFailures(tenure: Tenure): Promise<void> {
+    const jobs = this.#work.failed.slice(0, CONSUMER_LIMITS.idsPerCall);
+    const areGone = await Promise.all(
+      jobs.map(
+        (job) =>
+          this.#isLast(job.attempt, job.outcome.isFinal) && this.#putAside(tenure, job, job.outcome.reason),
+      ),
+    );
+    const notes = jobs
+      .filter((_, at) => !areGone[at])
+      .map(({ entryId, attempt }) => ({ entryId, attempts: attempt, isOpen: false }));
+    const trimmed = new Set(notes.length > 0 ? await tenure.store.note(tenure, notes) : []);
+    this.#check(tenure);
+    this.#work.failed.splice(0, jobs.length);
+    this.#tellTrimmed(trimmed.size);
+    if (this.#isOrdered) {
+      tenure.needsListing ||= notes.length > 0;
+      return;
+    }
+    const nowMs = this.#context.time.now().monotonicMs;
+    for (const note of notes)
+      if (!trimmed.has(note.entryId))
+        this.#postponed.add({ ...note, dueMs: nowMs + retryDelayMs(this.#context.retry(), note.attempts) });
+  }
+
+  /** False if the entry is still pending. */
+  async #putAside(tenure: Tenure, job: Job, reason: string): Promise<boolean> {
+    const { settings, meter, tell } = this.#context;
+    const { topic, queue, group } = this.place;
+    const { entryId, attempt: attempts } = job;
+    const key = deadLettersKey(settings.cluster, topic, settings.consumerGroup);
+    const answer = await tenure.store.putAside(tenure, { key, entryId, queue, attempts, reason });
+    if (answer === 'trimmed') this.#tellTrimmed(1);
+    else if (answer === 'putAside') {
+      meter.count('deadLetters');
+      settings.onEvent({ type: 'deadLetter', id: job.message.id, ...this.place, attempts, reason });
+    } else if (answer === 'full') {
+      const message = `The dead letters of ${settings.consumerGroup} for topic ${topic} on ${group} are full, so message ${job.message.id} is tried again. Make room with \`pollux dead-letters resend\` or \`drop\`.`;
+      tell({ code: 'limitReached', message });
+    }
+    return answer !== 'full' && answer !== 'unable';
+  }
+
+  async #release(tenure: Tenure): Promise<void> {
+    tenure.isReleasing = true;
+    await tenure.store.release(tenure);
+    this.#check(tenure);
+    this.end();
+  }
+
+  #tellTrimmed(count: number): void {
+    if (count === 0) return;
+    this.#context.tell({
+      code: 'messagesTrimmed',
+      message: `${count === 1 ? '1 message was' : `${count} messages were`} removed from ${this.#name()} before ${this.#context.settings.consumerGroup} had handled all. Reading goes on. Check the retention of the topic.`,
+    });
+  }
+
+  #name(): string {
+    return `queue ${this.place.queue} of topic ${this.place.topic} on ${this.place.group}`;
+  }
+}

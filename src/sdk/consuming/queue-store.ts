@@ -1,0 +1,252 @@
+/** What a consumer asks of one master, and how the ownership scripts answer it. */
+import { isAscii } from 'node:buffer';
+import { ownerKey } from '../../core/streams/keys.ts';
+import {
+  ADOPT,
+  CLAIM,
+  LIST_PENDING,
+  NOTE_ATTEMPTS,
+  PUT_ASIDE,
+  RELEASE,
+  RENEW,
+  TAKE,
+} from '../../core/streams/ownership-scripts.ts';
+import type { BrokerReply } from '../ports.ts';
+import { decodeProperties, type ReceivedMessage } from '../stream-message.ts';
+import { CONSUMER_LIMITS } from './limits.ts';
+import { listOf, type TimedLink, type Words } from './waiting.ts';
+
+export type Claimant = { readonly consumerGroup: string; readonly session: string; readonly member: string };
+
+/** `at`: a wall time. `ago`: so long before now, by the server's clock. */
+export type Start = { readonly kind: 'first' | 'at' | 'ago'; readonly ms: number };
+
+export type Claim = {
+  readonly stream: string;
+  readonly lowestGeneration: number;
+  /** The mark of an owner that has renewed nothing for a lease. */
+  readonly expiredMark: string | null;
+  readonly start: Start;
+};
+
+export type Claimed = {
+  readonly was: 'free' | 'own' | 'expired';
+  readonly generation: number;
+  readonly groupMadeAt: string | null;
+};
+
+export type ClaimAnswer = Claimed | { readonly was: 'held'; readonly mark: string };
+
+export type Hold = { readonly stream: string; readonly generation: number };
+export type Renewal = Hold & { readonly entryIds: readonly string[] };
+
+/** How often an entry's handler has begun. `isOpen`: nobody saw the last attempt end. */
+export type Attempts = { readonly entryId: string; readonly attempts: number; readonly isOpen: boolean };
+export type Pending = Attempts & { readonly idleMs: number };
+
+export type Take = {
+  readonly acknowledged: readonly string[];
+  /** Pending entries. Without any, `count` new ones are taken. */
+  readonly again: readonly string[];
+  readonly count: number;
+  /** The entry that reaches this is the last. */
+  readonly bytes: number;
+  readonly isOrdered: boolean;
+};
+
+export type Entry = {
+  readonly entryId: string;
+  readonly message: ReceivedMessage | 'malformed' | 'forAnotherGroup';
+  readonly bytes: number;
+};
+
+export type Taken = {
+  readonly entries: readonly Entry[];
+  /** Pending now, but beyond the bytes. */
+  readonly rest: readonly string[];
+  readonly trimmed: number;
+  /** `blocked`: a consumer of an earlier release still has entries of this ordered queue. */
+  readonly state: 'drained' | 'more' | 'blocked';
+  readonly newestId: string | null;
+};
+
+type DeadLetter = {
+  readonly key: string;
+  readonly entryId: string;
+  readonly queue: number;
+  readonly attempts: number;
+  readonly reason: string;
+};
+
+/** Every method may reject with BrokerError. */
+export type QueueStore = {
+  claim(claims: readonly Claim[]): Promise<readonly ClaimAnswer[]>;
+  renew(renewals: readonly Renewal[]): Promise<readonly boolean[]>;
+  adopt(hold: Hold, idleMs: number): Promise<{ readonly adopted: number; readonly trimmed: number }>;
+  /** One page, oldest first. */
+  pending(hold: Hold, afterId: string): Promise<readonly Pending[]>;
+  take(hold: Hold, take: Take): Promise<Taken>;
+  /** Answers the entries that were trimmed meanwhile. */
+  note(hold: Hold, notes: readonly Attempts[]): Promise<readonly string[]>;
+  putAside(hold: Hold, letter: DeadLetter): Promise<'putAside' | 'full' | 'trimmed' | 'settled' | 'unable'>;
+  release(hold: Hold): Promise<void>;
+};
+
+/** A WAIT blocks its connection, so claims and renewals have one of their own. */
+export function scriptStore(work: TimedLink, leases: TimedLink, claimant: Claimant): QueueStore {
+  const { consumerGroup, session, member } = claimant;
+  const { idsPerCall, deadLetters, deadLetterBytes } = CONSUMER_LIMITS;
+  const keysOf = ({ stream }: Claim | Hold): Words => [stream, ownerKey(stream, consumerGroup)];
+  const asOwner = (script: string, hold: Hold, values: Words, keys: Words = []): Promise<BrokerReply> =>
+    work.run(script, [...keysOf(hold), ...keys], [consumerGroup, session, hold.generation, ...values]);
+  return {
+    claim: async (claims) => {
+      const values = claims.flatMap(({ lowestGeneration, expiredMark, start }) => [
+        lowestGeneration,
+        expiredMark ?? '',
+        `${start.kind} ${start.ms}`,
+      ]);
+      const reply = await leases.run(CLAIM, claims.flatMap(keysOf), [
+        consumerGroup,
+        session,
+        member,
+        ...values,
+      ]);
+      return listOf(reply).map(claimAnswerOf);
+    },
+    renew: async (renewals) => {
+      const values = renewals.flatMap(({ generation, entryIds }) => [generation, entryIds.join(' ')]);
+      const reply = await leases.run(RENEW, renewals.flatMap(keysOf), [consumerGroup, session, ...values]);
+      return listOf(reply).map((answer) => answer === 1);
+    },
+    adopt: async (hold, idleMs) => {
+      const [adopted, trimmed] = listOf(await asOwner(ADOPT, hold, [member, idleMs, idsPerCall]));
+      return { adopted: Number(adopted), trimmed: Number(trimmed) };
+    },
+    pending: async (hold, afterId) =>
+      listOf(await asOwner(LIST_PENDING, hold, [afterId, idsPerCall])).map(pendingOf),
+    take: async (hold, { acknowledged, again, count, bytes, isOrdered }) => {
+      const values = [acknowledged.join(' '), count, bytes, again.join(' '), isOrdered ? 'ordered' : ''];
+      return takenOf(await asOwner(TAKE, hold, values));
+    },
+    note: async (hold, notes) => {
+      const values = notes.flatMap((note) => [note.entryId, deliveryCountOf(note)]);
+      return listOf(await asOwner(NOTE_ATTEMPTS, hold, values)).map(String);
+    },
+    putAside: async (hold, { key, entryId, queue, attempts, reason }) => {
+      const values = [entryId, queue, attempts, reason, member, deadLetters, deadLetterBytes];
+      const answer = String(await asOwner(PUT_ASIDE, hold, values, [key]));
+      return answer === 'putAside' || answer === 'trimmed' || answer === 'settled' ? answer : 'full';
+    },
+    release: async (hold) => void (await asOwner(RELEASE, hold, [])),
+  };
+}
+
+function claimAnswerOf(reply: BrokerReply): ClaimAnswer {
+  const [was, value = '', madeAt] = listOf(reply).map(String);
+  return was === 'free' || was === 'own' || was === 'expired'
+    ? { was, generation: Number(value), groupMadeAt: madeAt || null }
+    : { was: 'held', mark: value };
+}
+
+/** Redis's delivery count holds the attempts: 1 when fetched, 2n while attempt n is open, and 2n + 1 after it failed. */
+const deliveryCountOf = ({ attempts, isOpen }: Attempts): number => 2 * attempts + (isOpen ? 0 : 1);
+
+function pendingOf(reply: BrokerReply): Pending {
+  const [entryId, , idleMs, deliveries] = listOf(reply);
+  return {
+    entryId: String(entryId),
+    idleMs: Number(idleMs),
+    attempts: Math.floor(Number(deliveries) / 2),
+    isOpen: Number(deliveries) % 2 === 0,
+  };
+}
+
+function takenOf(reply: BrokerReply): Taken {
+  const [heads, bodies, rest, trimmed, stateWord, newestId] = listOf(reply);
+  const state = String(stateWord);
+  return {
+    entries: Buffer.isBuffer(heads) && Buffer.isBuffer(bodies) ? new PackedEntries(heads, bodies).all() : [],
+    rest: listOf(rest).map(String),
+    trimmed: Number(trimmed),
+    state: state === 'drained' || state === 'blocked' ? state : 'more',
+    newestId: String(newestId) || null,
+  };
+}
+
+const ZERO = '0'.charCodeAt(0);
+const COLON = ':'.charCodeAt(0);
+
+/** Reads the two strings of a take; `PACK` among the scripts gives their format. */
+class PackedEntries {
+  readonly #heads: Buffer;
+  readonly #bodies: Buffer;
+  /** One character for each byte. Slicing it is much cheaper than decoding each text. */
+  readonly #characters: string;
+  readonly #isAscii: boolean;
+  #at = 0;
+  #bodyAt = 0;
+
+  constructor(heads: Buffer, bodies: Buffer) {
+    this.#heads = heads;
+    this.#bodies = bodies;
+    this.#characters = heads.toString('latin1');
+    this.#isAscii = isAscii(heads);
+  }
+
+  all(): readonly Entry[] {
+    const entries: Entry[] = [];
+    while (this.#at < this.#heads.length) {
+      const before = this.#at + this.#bodyAt;
+      const entryId = this.#characters.slice(this.#at, this.#characters.indexOf(' ', this.#at));
+      this.#at += entryId.length + 1;
+      const message = this.#message();
+      entries.push({ entryId, message, bytes: this.#at + this.#bodyAt - before });
+    }
+    return entries;
+  }
+
+  #message(): Entry['message'] {
+    if (this.#skips('!')) return 'malformed';
+    if (this.#skips('>')) return 'forAnotherGroup';
+    const body = this.#bodies.subarray(this.#bodyAt, this.#bodyAt + this.#length());
+    this.#bodyAt += body.length;
+    const id = this.#text();
+    const bornWallMs = Number(this.#text());
+    const key = this.#skips('-') ? null : this.#text();
+    const properties = this.#skips('-') ? {} : decodeProperties(this.#heads.subarray(this.#pass(), this.#at));
+    return properties === null || !Number.isFinite(bornWallMs)
+      ? 'malformed'
+      : { id, key, body, properties, bornWallMs };
+  }
+
+  #skips(sign: string): boolean {
+    if (this.#characters[this.#at] !== sign) return false;
+    this.#at += 1;
+    return true;
+  }
+
+  #length(): number {
+    let length = 0;
+    for (;;) {
+      const byte = this.#heads[this.#at] ?? COLON;
+      this.#at += 1;
+      if (byte === COLON) return length;
+      length = 10 * length + byte - ZERO;
+    }
+  }
+
+  /** Goes past a text, and answers where it began. */
+  #pass(): number {
+    const length = this.#length();
+    this.#at += length;
+    return this.#at - length;
+  }
+
+  #text(): string {
+    const from = this.#pass();
+    return this.#isAscii
+      ? this.#characters.slice(from, this.#at)
+      : this.#heads.toString('utf8', from, this.#at);
+  }
+}
