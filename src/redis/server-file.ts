@@ -156,9 +156,8 @@ export async function writeServerFile(
         ['masteruser', ''],
         ['masterauth', ''],
       ]),
-      ...(followed === undefined
-        ? []
-        : [['REPLICAOF', settings.blackhole.host, String(settings.blackhole.port)]]),
+      // Also on a fenced server: somebody may have attached it by hand a moment ago.
+      ['REPLICAOF', settings.blackhole.host, String(settings.blackhole.port)],
       ...createUsers(copies),
       ...write.value.commands,
       ...deleteUsers(namesOf(copies)),
