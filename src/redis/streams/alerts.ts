@@ -11,7 +11,7 @@ import { type Hold, limitsOf, type Retained } from './retention.ts';
 export type TopicFindings = Pick<Retained, 'hold' | 'nearLimit'> & {
   readonly topic: Topic;
   readonly hasReaders: boolean;
-  /** Sizes are measured only while memory is short, and are 0 otherwise. */
+  /** Measured only while memory is short, and 0 otherwise. */
   readonly bytes: number;
   readonly deadLetters: readonly {
     readonly consumerGroup: string;
@@ -133,9 +133,10 @@ export function alertsOf(
   const held = topics.flatMap(({ topic, hold }) =>
     hold?.consumerGroup && hold.ageMs >= limitsOf(topic).keepMs + findings.heldMs ? { topic, hold } : [],
   );
+  const most = STREAM_LIMITS.deadLettersForAlert;
   const piles = topics.flatMap(({ topic, deadLetters }) =>
     deadLetters
-      .filter(({ count }) => count >= STREAM_LIMITS.deadLettersForAlert)
+      .filter(({ count, bytes }) => count >= most.count || bytes >= most.bytes)
       .map((pile) => ({ topic, ...pile })),
   );
   const messages = {

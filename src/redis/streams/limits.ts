@@ -38,7 +38,7 @@ export const STREAM_LIMITS = {
   laggingMs: 5_000,
   casesPerAlert: 3,
   /** Of one consumer group and topic on one master. */
-  deadLettersForAlert: 100,
+  deadLettersForAlert: { count: 100, bytes: 16 * 1024 * 1024 },
   /** Blocks of about 4 kB from which a server works out the size of a Stream. */
   sizeSamples: { forPeople: 200, forLimit: 25_000 },
   /** A Stream takes about this much however few messages it has, so no size limit cuts it further. */

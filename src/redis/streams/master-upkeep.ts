@@ -45,6 +45,8 @@ type Shared = UpkeepPorts & {
   readonly catalog: Catalog;
   /** This one among them. */
   readonly masters: ReadonlyMap<GroupKey, MasterUpkeep>;
+  /** A master's part of the tier's budget, from 0 to 1. */
+  shareOf(key: GroupKey): number;
 };
 
 /** Kept for each topic that has Streams here. */
@@ -126,6 +128,7 @@ export class MasterUpkeep {
 
   async #round(): Promise<number> {
     for (const topic of this.#runs.keys()) if (!this.#isInForce(topic)) this.#runs.delete(topic);
+    for (const topic of this.#busy) if (!this.#isInForce(topic)) this.#busy.delete(topic);
     const tended = await this.#tendMaster();
     this.#failure = tended.ok ? null : tended.refusal;
     if (!tended.ok) this.#memory = null;
@@ -156,7 +159,8 @@ export class MasterUpkeep {
     this.#memory = memory;
     this.#isEmpty = !session.hasKeys;
     if (this.#isEmpty) return info;
-    this.#delayedBytes = sum(await this.#sizesOf(session, [delayedKey(session.group.cluster)]));
+    this.#delayedBytes =
+      memory === null ? 0 : await this.#bytesOf(session, [delayedKey(session.group.cluster)]);
     const topics = this.#dueTopics();
     for (let at = 0; at < topics.length; at += STREAM_LIMITS.topicsAtOnce) {
       const now = await session.wallMs();
@@ -169,8 +173,8 @@ export class MasterUpkeep {
 
   /** Busy topics, and the next part of the sweep over all. Each has this master's share of the tier's budget. */
   #dueTopics(): readonly Topic[] {
-    const { masters, catalog, timing } = this.#shared;
-    const budget = (STREAM_LIMITS.queuesPerRound * this.#stretch()) / masters.size;
+    const { shareOf, catalog, timing } = this.#shared;
+    const budget = STREAM_LIMITS.queuesPerRound * this.#stretch() * shareOf(this.#key);
     const withinBudget = (topics: Iterable<Topic>): Topic[] => {
       const taken: Topic[] = [];
       let queues = 0;
@@ -188,7 +192,7 @@ export class MasterUpkeep {
     this.#sweep.position += swept.length;
     const busy = withinBudget(this.#busy);
     for (const topic of busy) this.#busy.delete(topic);
-    return [...new Set([...busy, ...swept])].filter((topic) => this.#isInForce(topic));
+    return [...new Set([...busy, ...swept])];
   }
 
   async #tendTopic(session: MasterSession, topic: Topic, serverWallMs: number): Promise<void> {
@@ -220,7 +224,6 @@ export class MasterUpkeep {
       // Without a master nobody can make a consumer group, so the last look still holds.
       if (failure !== null && (names === null || failure.code !== 'notActive'))
         return refused(failure.code, `Its consumer groups on ${key} are not known. ${failure.message}`);
-      if (names === null) other.#busy.add(topic);
       found.push(names);
     }
     return accepted(found.includes(null) ? null : found.flatMap((names) => names ?? []));
@@ -238,6 +241,7 @@ export class MasterUpkeep {
     const names = everywhere ?? consumerGroupsOn(streams);
     const knownGroups = (): readonly string[] => [...new Set([...names, ...catalog.declaredFor(topic)])];
     const keys = streams.filter(({ length }) => length > 0).map(({ key }) => key);
+    const drops: number[] = [];
     const retained =
       everywhere === null
         ? accepted(NOTHING_RETAINED)
@@ -247,20 +251,29 @@ export class MasterUpkeep {
             knownGroups,
             mayDrop: () =>
               this.#isInForce(topic) && this.#nowMs() - (run.warnedSinceMs ?? Infinity) >= timing.noticeMs,
-            onDropped: (messages) => this.#noteDropped(topic, run, messages),
+            onDropped: (messages) => drops.push(messages),
           });
+    if (drops.length > 0) this.#noteDropped(topic, run, sum(drops));
     const { hold, nearLimit, removed, lastIds } = retained.ok ? retained.value : NOTHING_RETAINED;
     const deadLetters = await this.#deadLettersOf(session, topic, knownGroups());
     if (!deadLetters.ok) return deadLetters;
-    const bytes = sum(await this.#sizesOf(session, keys));
+    const bytes = this.#memory === null ? 0 : await this.#bytesOf(session, keys);
     const hasReaders = knownGroups().length > 0;
     run.findings = { topic, hold, nearLimit, bytes, hasReaders, deadLetters: deadLetters.value };
     const messages = sum(streams.map(({ length }) => length));
     if (messages !== run.messages || removed > 0 || nearLimit !== null || everywhere === null)
-      this.#busy.add(topic);
+      this.#markBusy(topic);
     run.messages = messages;
     this.#tellPositions(topic, streams, lastIds);
     return found.ok ? retained : found;
+  }
+
+  /** On all its masters, because trimming here depends on the consumer groups there. */
+  #markBusy(topic: Topic): void {
+    for (const { group } of topic.queues) {
+      const master = this.#shared.masters.get(group);
+      if (master !== undefined) master.#busy.add(topic);
+    }
   }
 
   /** The leader learns from them which consumers without a session really read. */
@@ -278,11 +291,10 @@ export class MasterUpkeep {
     this.#shared.logger.warn(fields, 'a retention limit dropped unacknowledged messages');
   }
 
-  /** Only the text of the alert about memory needs them, so a failure counts as no size. */
-  async #sizesOf(session: MasterSession, keys: readonly string[]): Promise<readonly number[]> {
-    if (this.#memory === null) return [];
+  /** Only alerts need it, so a failure counts as no size. */
+  async #bytesOf(session: MasterSession, keys: readonly string[]): Promise<number> {
     const sizes = await measure(session, keys, STREAM_LIMITS.sizeSamples.forPeople);
-    return sizes.ok ? sizes.value : [];
+    return sizes.ok ? sum(sizes.value) : 0;
   }
 
   #deadLettersOf(
@@ -294,9 +306,8 @@ export class MasterUpkeep {
       names.map(async (consumerGroup) => {
         const count = await countDeadLetters(session, topic, consumerGroup);
         if (!count.ok) return count;
-        const bytes = sum(
-          await this.#sizesOf(session, [deadLettersKey(topic.cluster, topic.name, consumerGroup)]),
-        );
+        const key = deadLettersKey(topic.cluster, topic.name, consumerGroup);
+        const bytes = count.value === 0 ? 0 : await this.#bytesOf(session, [key]);
         return accepted({ consumerGroup, count: count.value, bytes });
       }),
     );

@@ -1,7 +1,7 @@
 /** Keeps the Streams of all managed Redis groups while this node leads. A new leader needs nothing of its predecessor. */
 import type { GroupKey } from '../../core/primitives/identifiers.ts';
 import { CONSUMERS_LEVEL } from '../../core/state/state-parts.ts';
-import { catalogOf, isManagedRedis } from './catalog.ts';
+import { catalogOf, isManagedRedis, sum } from './catalog.ts';
 import { UPKEEP_TIMING, type UpkeepTiming } from './limits.ts';
 import type { AccessSettings } from './master-session.ts';
 import { MasterUpkeep, type UpkeepPorts } from './master-upkeep.ts';
@@ -14,7 +14,13 @@ export function startStreamUpkeep(
   const timing = { ...UPKEEP_TIMING, ...settings.timing };
   const catalog = catalogOf(() => face.state());
   const masters = new Map<GroupKey, MasterUpkeep>();
+  const topicsOn = (key: GroupKey): number => catalog.topicsByGroup().get(key)?.length ?? 0;
+  let topicsOnAll = 1;
+  // One half is shared equally, so that a master with many topics starves no other.
+  const shareOf = (key: GroupKey): number =>
+    (1 / masters.size + Math.min(1, topicsOn(key) / topicsOnAll)) / 2;
   const keepOnly = (keys: readonly GroupKey[]): void => {
+    topicsOnAll = Math.max(1, sum(keys.map(topicsOn)));
     const wanted = new Set(keys);
     for (const [key, master] of masters)
       if (!wanted.has(key)) {
@@ -23,7 +29,7 @@ export function startStreamUpkeep(
       }
     for (const key of wanted)
       if (!masters.has(key))
-        masters.set(key, new MasterUpkeep(key, { ...ports, settings, timing, catalog, masters }));
+        masters.set(key, new MasterUpkeep(key, { ...ports, settings, timing, catalog, masters, shareOf }));
   };
   let lastTerm = 0;
   const follow = (): void => {
