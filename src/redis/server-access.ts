@@ -169,12 +169,19 @@ export class ServerAccess {
 
   async #dial(server: Server): Promise<void> {
     server.dialDueMs = Number.POSITIVE_INFINITY;
-    const opened = await this.openNew({
+    const settings = {
       address: server.target.address,
       credentials: this.#probeLogin(server),
       tls: this.#settings.tls,
       timeoutMs: REDIS_LIMITS.steerConnectTimeoutMs,
-    });
+    };
+    const hadFailed = server.failed !== null;
+    let opened = await this.openNew(settings);
+    // Fencing ends a connection that is just logging in. Only a second attempt tells that from a full server.
+    if (!opened.ok && !hadFailed && opened.obstacle === undefined && isTurnedAway(opened.detail)) {
+      server.failed = null;
+      opened = await this.openNew(settings);
+    }
     server.dialDueMs = opened.ok ? 0 : this.#nowMs() + REDIS_LIMITS.standingRetryMs;
     if (!opened.ok) return;
     if (this.#needsPlace(server) && server.standing?.isOpen() !== true) this.#keep(server, opened.value);
