@@ -10,7 +10,14 @@ import {
 import { allocatedQueueSchema, memberSchema } from './allocation.ts';
 import { type EndpointShape, none, ofCluster, read } from './endpoint-shapes.ts';
 import { refusalCodeSchema } from './errors.ts';
-import { countSchema, knownNameSchema, millisecondsSchema, nameSchema, wallMsSchema } from './scalars.ts';
+import {
+  brokerNameSchema,
+  countSchema,
+  knownNameSchema,
+  millisecondsSchema,
+  nameSchema,
+  wallMsSchema,
+} from './scalars.ts';
 
 const wordSchema = z.string().max(LIMITS.nameCharacters);
 const totalsShape = {
@@ -30,7 +37,7 @@ const reportedQueuesSchema = z
   .array(
     z.strictObject({
       topic: nameSchema,
-      group: wordSchema,
+      group: brokerNameSchema,
       queues: z.array(countSchema).max(LIMITS.queuesPerTopic),
     }),
   )

@@ -16,7 +16,9 @@ describe('the table of endpoints', () => {
   it('has a schema for exactly the parameters of each path', () => {
     for (const [name, { path, parameters }] of endpoints) {
       const names = [...path.matchAll(/:(\w+)/g)].map(([, parameter]) => parameter ?? '');
-      const given = Object.fromEntries(names.map((parameter) => [parameter, 'x']));
+      const given = Object.fromEntries(
+        names.map((parameter) => [parameter, name === 'deadLetterGet' && parameter === 'id' ? 'x:1-0' : 'x']),
+      );
       assert.ok(parameters.safeParse(given).success, name);
       for (const missing of names) {
         const { [missing]: _left, ...rest } = given;
@@ -50,7 +52,7 @@ describe('the table of endpoints', () => {
     const closed = endpoints.filter(([, { method, needsToken }]) => method === 'GET' && needsToken);
     assert.deepEqual(
       closed.map(([name]) => name),
-      ['tailGet', 'tokenList', 'passwordList', 'backup'],
+      ['tailGet', 'tokenList', 'passwordList', 'deadLetterList', 'deadLetterGet', 'backup'],
     );
     assert.ok(endpoints.every(([, { changes, needsToken }]) => needsToken || !changes));
   });

@@ -15,6 +15,7 @@ import { readConfiguration } from '../../src/main/config.ts';
 import { Guards } from '../../src/main/guards.ts';
 import { brokerSetMeasures, nodeMetrics, setBrokerSets } from '../../src/main/metrics.ts';
 import { createMetrics, METRICS } from '../../src/platform/metrics.ts';
+import { World } from '../core/sessions/fixture.ts';
 import {
   addressOf,
   alterSyncStateSet,
@@ -307,6 +308,7 @@ describe('node metrics', () => {
 
   test('every metric of the list has a value', async () => {
     const { node, metrics, page } = scenery();
+    Object.assign(node, { clientFigures: () => new World().registry.figures() });
     metrics.persisted(1, 1);
     metrics.stalled(1);
     metrics.observed(silent);

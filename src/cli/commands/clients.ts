@@ -58,21 +58,10 @@ function clientsText(paint: Paint, list: ClientListAnswer, cluster: string, opti
     ),
     block(
       'CONSUMERS',
-      [
-        'GROUP',
-        'MEMBER',
-        'APPLICATION',
-        'IDC',
-        'VERSION',
-        'TOPICS',
-        'STATE',
-        'QUEUES',
-        'RUNNING',
-        ...MEASURE_HEADINGS,
-        'DEAD',
-      ],
+      ['GROUP', 'MEMBER', 'APPLICATION', 'IDC', 'VERSION', 'TOPICS', 'STATE', 'QUEUES', 'RUNNING'],
       consumers.map((one) => consumerCells(paint, one)),
     ),
+    block('HANDLERS', ['GROUP', 'MEMBER', ...MEASURE_HEADINGS, 'DEAD'], consumers.flatMap(handlerRows)),
     block(
       'QUEUES',
       ['GROUP', 'MEMBER', 'TOPIC', 'BROKER GROUP', 'READS', 'SHOULD READ'],
@@ -106,10 +95,13 @@ function consumerCells(paint: Paint, one: Consumer): string[] {
     state === 'reading' ? paint.good(state) : paint.warning(state),
     held === assigned ? String(held) : `${held} -> ${assigned}`,
     countText(one.runningHandlers),
-    ...measureCells(one),
-    countText(one.measures?.deadLetters ?? null),
   ];
 }
+
+const handlerRows = (one: Consumer): string[][] =>
+  one.measures === null
+    ? []
+    : [[one.consumerGroup, one.member, ...measureCells(one), String(one.measures.deadLetters)]];
 
 function stateOf({ session, problems, isPaused, isDrained, isActive, held, assigned }: Consumer): string {
   if (problems.some(({ code }) => code === 'unknownConsumerGroup')) return 'refused';

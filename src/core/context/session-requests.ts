@@ -31,6 +31,7 @@ export const isSessionRequest = (request: { readonly type: string }): request is
 export type QueueSeen = {
   readonly topic: string;
   readonly queue: number;
+  /** `0-0` while the Stream is empty. */
   readonly lastId: string;
   readonly consumerGroups: readonly {
     readonly name: string;

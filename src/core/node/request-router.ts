@@ -151,7 +151,7 @@ export class RequestRouter {
       );
   }
 
-  /** Clients have to report to the next leader before it ends its gathering. */
+  /** Clients have to report to the next leader before it deals. */
   leaderChanged(): void {
     for (const asker of this.#sessionForwards.takeAll()) this.#parts.out.answer(asker, LEADER_CHANGED);
   }

@@ -222,23 +222,24 @@ function* inTurn(
 }
 
 /** What a member has of a lot, by topic. */
-type Hand = Map<string, Card[]>;
+type Holding = Map<string, Card[]>;
 
 /** Moves queues from the members with most to those with least. True if any moved. */
 function evenOut({ cards, seats }: Lot): boolean {
-  const hands = new Map(seats.map((one): [Seat | null, Hand] => [one, new Map()]));
-  const handOf = (one: Seat | null): Hand => must(hands.get(one), 'a member of its lot owns each queue');
-  for (const card of cards) pushTo(handOf(card.owner), card.topic, card);
+  const holdings = new Map(seats.map((one): [Seat | null, Holding] => [one, new Map()]));
+  const holdingOf = (one: Seat | null): Holding =>
+    must(holdings.get(one), 'a member of its lot owns each queue');
+  for (const card of cards) pushTo(holdingOf(card.owner), card.topic, card);
   const takers = inTurn(seats, ({ load }) => load);
   let taker = takers.next().value;
   let moved = 0;
-  const owners = seats.filter((one) => handOf(one).size > 0);
+  const owners = seats.filter((one) => holdingOf(one).size > 0);
   for (const giver of inTurn(owners, ({ load }) => -load)) {
     if (-giver.level - taker.level < 2 || moved === cards.length) break;
-    const card = takeSurplus(handOf(giver.seat), handOf(taker.seat));
+    const card = takeSurplus(holdingOf(giver.seat), holdingOf(taker.seat));
     if (card === undefined) continue;
     give(card, taker.seat);
-    pushTo(handOf(taker.seat), card.topic, card);
+    pushTo(holdingOf(taker.seat), card.topic, card);
     taker = takers.next().value;
     moved += 1;
   }
@@ -249,7 +250,7 @@ function evenOut({ cards, seats }: Lot): boolean {
 const TOPICS_COMPARED = 16;
 
 /** Takes from the topic in which the giver is furthest ahead, so that a busy topic is spread too. */
-function takeSurplus(giver: Hand, taker: Hand): Card | undefined {
+function takeSurplus(giver: Holding, taker: Holding): Card | undefined {
   let best: { readonly cards: Card[]; readonly lead: number } | undefined;
   let compared = 0;
   for (const [topic, cards] of giver) {

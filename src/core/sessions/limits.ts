@@ -1,6 +1,6 @@
 /** Bounds on what producers and consumers may cost a node. Those of one report are `REPORT_LIMITS`. */
 export const SESSION_LIMITS = {
-  /** Sessions and polled lists of members, and the bytes of their last requests. */
+  /** Sessions and the members of polled lists, and the bytes of their last requests. */
   clients: 5_000,
   bytes: 16 * 1024 * 1024,
   bytesOpenToNewClients: 12 * 1024 * 1024,
@@ -12,7 +12,7 @@ export const SESSION_LIMITS = {
   /** The queues in one member's orders. Its reports name them twice, and have to fit into an HTTP body. */
   shareBytes: 96 * 1024,
   problemsPerSession: 8,
-  /** A session ends after this time without a report. A new leader gathers reports for as long. */
+  /** A session ends after this time without a report. A new leader collects reports for as long. */
   silenceMs: 4_000,
   sweepMs: 50,
   /** After a longer time between two sweeps, the silence of clients may be this node's own. */
@@ -44,6 +44,8 @@ export const POLL_LIMITS = {
   silenceMs: 6_000,
   /** A preview waits this long. A consumer gives up earlier and asks again. */
   previewHoldMs: 2_000,
+  /** Refused consumers poll twice a second, so all have stopped reading after this time. */
+  recallMs: 3_000,
   pollsOfAMember: 3,
   /** A listed member that reads nothing for this long is absent. Pending messages may mean slow handlers. */
   unreadMs: 8_000,

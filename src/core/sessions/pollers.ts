@@ -28,7 +28,12 @@ type Progress = {
 };
 
 /** A member was told to read a queue, and may do so until `untilMs`. */
-type Grant = { readonly queue: Queue; readonly member: string; untilMs: number; progress: Progress | null };
+type Grant = {
+  readonly queue: Queue;
+  readonly member: string;
+  readonly untilMs: number;
+  progress: Progress | null;
+};
 
 /** The order of the members does not matter. */
 export const listKey = (members: readonly ListedMember[]): string =>
@@ -99,6 +104,12 @@ export class Pollers {
     });
   }
 
+  /** Withholds all granted queues from everybody, until their unknown readers have stopped. */
+  recall(nowMs: number): void {
+    for (const [key, grant] of this.#grants)
+      this.#grants.set(key, { ...grant, member: '', untilMs: nowMs + POLL_LIMITS.recallMs });
+  }
+
   /** Null where none of these consumers may be reading the queue. */
   readUntilMs(queue: Queue, nowMs: number): number | null {
     return this.#grantOf(queueKey(queue), nowMs)?.untilMs ?? null;
@@ -114,8 +125,7 @@ export class Pollers {
     return byMember;
   }
 
-  forget(key: string): void {
-    this.lists.delete(key);
+  forgetUnlisted(): void {
     const listed = new Set(
       [...this.lists.values()].flatMap(({ members }) => members.map(({ member }) => member)),
     );
@@ -179,7 +189,7 @@ function progressOf(
   const { lastDeliveredId = '0-0', pending = 0 } =
     seen.consumerGroups.find(({ name }) => name === consumerGroup) ?? {};
   const position = `${lastDeliveredId} ${pending}`;
-  const isBehind = lastDeliveredId !== seen.lastId || pending > 0;
+  const isBehind = (seen.lastId !== '0-0' && lastDeliveredId !== seen.lastId) || pending > 0;
   return {
     position,
     hasPending: pending > 0,

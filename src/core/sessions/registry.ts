@@ -1,6 +1,6 @@
 /**
  * The producers and consumers that the leader hears from. Nothing here is replicated: each report is complete, and a new
- * leader gathers them before it deals. A request costs time for its own client only. Deals and the answers that they cause
+ * leader collects them before it deals. A request costs time for its own client only. Deals and the answers that they cause
  * wait for a tick, which does a bounded amount of both.
  */
 import type { Context } from '../context/context.ts';
@@ -65,7 +65,7 @@ export class SessionRegistry {
   #news: TopicNews;
   #hasStateChanged = false;
   /** Null until this node leads a tier that has sessions. */
-  #gathersUntilMs: number | null = null;
+  #collectsUntilMs: number | null = null;
   #sweptMs = Number.NEGATIVE_INFINITY;
   #listensSinceMs = Number.NEGATIVE_INFINITY;
   #nextDealMs = Number.NEGATIVE_INFINITY;
@@ -97,7 +97,7 @@ export class SessionRegistry {
     const nowMs = now.monotonicMs;
     if (this.#context.state().featureLevel < CONSUMERS_LEVEL) return;
     if (nowMs - this.#sweptMs >= SESSION_LIMITS.sweepMs) this.#sweep(nowMs);
-    if (this.#context.leads(now) && !this.#isGathering(nowMs)) this.#dealSome(nowMs);
+    if (this.#context.leads(now) && !this.#isCollecting(nowMs)) this.#dealSome(nowMs);
     let looks = 0;
     for (const session of this.#toAnswer) {
       this.#toAnswer.delete(session);
@@ -140,7 +140,7 @@ export class SessionRegistry {
         for (const { waiting } of lists.values()) this.#reply(waiting, LEADER_CHANGED);
     for (const kept of [this.#sessions, this.#rosters, this.#toDeal, this.#toAnswer]) kept.clear();
     this.#used = { clients: 0, bytes: 0 };
-    this.#gathersUntilMs = null;
+    this.#collectsUntilMs = null;
   }
 
   figures(): ClientFigures {
@@ -246,23 +246,24 @@ export class SessionRegistry {
     return refused('limitReached', why);
   }
 
-  #release({ bytes }: { readonly bytes: number }): void {
-    this.#used = { clients: this.#used.clients - 1, bytes: this.#used.bytes - bytes };
+  #release(clients: number, bytes: number): void {
+    this.#used = { clients: this.#used.clients - clients, bytes: this.#used.bytes - bytes };
   }
 
   #rosterOf(cluster: ClusterName, name: string, nowMs: number): Roster {
     const known = this.#rosters.get(rosterKey(cluster, name));
     if (known !== undefined) return known;
-    const roster = new Roster(this.#context.state, cluster, name, this.#isGathering(nowMs));
+    const roster = new Roster(this.#context.state, cluster, name, this.#isCollecting(nowMs));
     this.#rosters.set(rosterKey(cluster, name), roster);
     this.#toDeal.add(roster);
     return roster;
   }
 
   /** Without topics nobody has queues, so a new tier does not wait. */
-  #isGathering(nowMs: number): boolean {
-    this.#gathersUntilMs ??= nowMs + (this.#context.state().topics.size === 0 ? 0 : SESSION_LIMITS.silenceMs);
-    return nowMs < this.#gathersUntilMs;
+  #isCollecting(nowMs: number): boolean {
+    this.#collectsUntilMs ??=
+      nowMs + (this.#context.state().topics.size === 0 ? 0 : SESSION_LIMITS.silenceMs);
+    return nowMs < this.#collectsUntilMs;
   }
 
   /**
@@ -273,7 +274,7 @@ export class SessionRegistry {
     const key = listKey(members);
     const known = this.#rosters.get(rosterKey(cluster, consumerGroup))?.pollers.get(topic)?.lists.get(key);
     const bytes = known?.bytes ?? JSON.stringify(members).length + this.#grantBytes(cluster, topic);
-    const room = known === undefined ? this.#reserve(1, bytes, 1) : accepted(null);
+    const room = known === undefined ? this.#reserve(members.length, bytes, 1) : accepted(null);
     if (!room.ok) {
       this.#reply(asker, room);
       return;
@@ -317,7 +318,7 @@ export class SessionRegistry {
         if (this.#hasStateChanged || nowMs >= heardMs + report.holdMs) this.#toAnswer.add(session);
       } else if (this.#silentMs(session, nowMs) >= SESSION_LIMITS.silenceMs) {
         this.#sessions.delete(key);
-        this.#release(session);
+        this.#release(1, session.bytes);
         place?.roster.enrolled.delete(report.session);
         if (place !== null && !report.isLeaving) this.#toDeal.add(place.roster);
       }
@@ -333,15 +334,17 @@ export class SessionRegistry {
   }
 
   #sweepPollers(roster: Roster, pollers: Pollers, nowMs: number): void {
+    const listsBefore = pollers.lists.size;
     for (const [key, list] of pollers.lists) {
       if (this.#silentMs(list, nowMs) < POLL_LIMITS.previewHoldMs) continue;
       this.#reply(list.waiting, WHOLE_TOPIC);
       list.waiting = null;
       if (this.#silentMs(list, nowMs) < POLL_LIMITS.silenceMs) continue;
-      pollers.forget(key);
-      this.#release(list);
+      pollers.lists.delete(key);
+      this.#release(list.members.length, list.bytes);
       this.#toDeal.add(roster);
     }
+    if (pollers.lists.size < listsBefore) pollers.forgetUnlisted();
     if (pollers.endAbsences(nowMs)) this.#toDeal.add(roster);
     if (pollers.lists.size === 0) roster.pollers.delete(pollers.topic);
   }
@@ -418,7 +421,7 @@ export class SessionRegistry {
       rows.map(({ cluster, consumer }) => rosterKey(cluster, consumer?.consumerGroup ?? '')),
     );
     return {
-      isComplete: !this.#isGathering(now.monotonicMs),
+      isComplete: !this.#isCollecting(now.monotonicMs),
       clients,
       leftOff: rows.length - clients.length,
       undeclared: rosters

@@ -32,7 +32,7 @@ export type Enrolled = {
   isShareCut: boolean;
 };
 
-const GATHERING = 'A new leader gathers the members of the consumer group; try again shortly.';
+const COLLECTING = 'A new leader collects the members of the consumer group; try again shortly.';
 
 export class Roster {
   readonly cluster: ClusterName;
@@ -87,13 +87,7 @@ export class Roster {
   }
 
   deal(nowMs: number): Deal {
-    if (this.#isInherited) {
-      // Consumers without a session read what no session has.
-      const taken = this.#queuesOfSessions();
-      for (const pollers of this.pollers.values())
-        this.#presume(pollers, [...pollers.lists.values()], taken, nowMs);
-      this.#isInherited = false;
-    }
+    if (this.#isInherited) this.#inherit(nowMs);
     const members: Member[] = [...this.pollers.values()].flatMap((pollers) =>
       this.#active(pollers, pollers.running()).map((listed) => pollers.asMember(listed)),
     );
@@ -150,7 +144,7 @@ export class Roster {
 
   /** The answer for consumers without a session. After a refusal they go on with the queues that they have. */
   sharesOf(pollers: Pollers, list: PolledList, nowMs: number): ClientReply {
-    if (this.#isInherited) return refused('noLeader', GATHERING);
+    if (this.#isInherited) return refused('noLeader', COLLECTING);
     const terms = this.#termsOf({ member: '', idc: null });
     // They do not know the code `unknownConsumerGroup`.
     if (!terms.ok && pollers.granted(nowMs).size === 0)
@@ -235,6 +229,21 @@ export class Roster {
     const sets = free.length === share.length ? member.wanted : setsOf(free);
     member.ordered = withinShareBytes(sets);
     member.isShareCut = member.ordered.length < sets.length;
+  }
+
+  /**
+   * Consumers without a session read what no session has. How they share it is in doubt, because members may have gone with
+   * the last leader. A lone list is left alone: it is answered as by a tier without sessions.
+   */
+  #inherit(nowMs: number): void {
+    this.#isInherited = false;
+    const taken = this.#queuesOfSessions();
+    for (const pollers of this.pollers.values()) {
+      const lists = [...pollers.lists.values()];
+      this.#presume(pollers, lists, taken, nowMs);
+      const hasSeveralNames = lists.some(({ members }) => members.length > 1);
+      if (lists.length > 1 || (hasSeveralNames && this.enrolled.size > 0)) pollers.recall(nowMs);
+    }
   }
 
   /** Notes that these lists read all queues of their topic but the taken ones. */
