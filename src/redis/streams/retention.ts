@@ -17,7 +17,7 @@ import {
   wallMsOf,
 } from './master-session.ts';
 
-export type RetentionTask = {
+type RetentionTask = {
   readonly session: MasterSession;
   readonly topic: Topic;
   /** Those that hold messages. */
