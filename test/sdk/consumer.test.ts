@@ -1,12 +1,23 @@
+/** The public consumer on real servers, against a tier without sessions. */
+
 import assert from 'node:assert/strict';
 import { afterEach, beforeEach, test } from 'node:test';
+import { z } from 'zod';
 import { streamKey } from '../../src/core/streams/keys.ts';
-import { Consumer, type ConsumerOptions, type Delivery } from '../../src/sdk/index.ts';
+import { Consumer, type ConsumerInit, type ConsumerOptions, type Delivery } from '../../src/sdk/index.ts';
 import type { SdkEvent } from '../../src/sdk/sdk-event.ts';
 import { encodeMessage } from '../../src/sdk/stream-message.ts';
 import { eventually } from '../support/eventually.ts';
 import { type RedisServer, startRedis } from '../support/redis-server.ts';
-import { allocationTo, type FakeNode, json, routeAnswer, routeGroup, startFakeNode } from './fake-node.ts';
+import {
+  allocationTo,
+  type FakeNode,
+  json,
+  refusal,
+  routeAnswer,
+  routeGroup,
+  startFakeNode,
+} from './fake-node.ts';
 
 const GROUP = 'billing';
 const UNTIL_MS = 20_000;
@@ -138,6 +149,8 @@ test('a restart under the same name finds what was pending', async () => {
   await client.xgroup('CREATE', key, GROUP, '0');
   // Delivered to an earlier life of m1 that ended before it had handled them.
   await client.xreadgroup('GROUP', GROUP, 'm1', 'COUNT', 10, 'STREAMS', key, '>');
+  for (const [entryId] of await client.xrange(key, '-', '+'))
+    await client.xclaim(key, GROUP, 'm1', 0, entryId, 'IDLE', 5_000);
   const { consumer, bodies, until } = consume();
   await until(() => bodies.length === 2);
   await consumer.close();
@@ -208,8 +221,11 @@ test('a consumer group that the new master lacks is read from the beginning, not
 
 test('a consumer group that was deleted under way is made again', async () => {
   await write(master, 0, 'a');
-  const { consumer, bodies, until } = consume();
-  await until(() => bodies.length === 1);
+  const { consumer, bodies, until } = consume({ claimIdleMs: 100 });
+  await eventually(
+    'it is acknowledged',
+    async () => bodies.length === 1 && (await pendingCount(master, 0)) === 0,
+  );
   await master.client().xgroup('DESTROY', streamKey('default', 'orders', 0), GROUP);
   await until(() => bodies.length === 2);
   assert.deepEqual(bodies, ['a', 'a']);
@@ -289,6 +305,7 @@ test('no more handlers run at once than allowed', async () => {
   let most = 0;
   const { consumer, bodies, until } = consume({
     maxInFlight: 3,
+    claimIdleMs: 0,
     handler: async () => {
       running += 1;
       most = Math.max(most, running);
@@ -330,16 +347,114 @@ test('queues that are allocated to another member are not read any more', async 
   );
 });
 
-test('a member that is not in its own list is refused', () => {
-  const consumer = new Consumer({
-    nodes: [node.url],
-    idc: 'idc-a',
-    topic: 'orders',
-    consumerGroup: GROUP,
-    member: 'm1',
-    members: [{ member: 'm2', idc: 'idc-a' }],
-    handler: () => undefined,
-  });
-  const started = consumer.start();
-  assert.equal(started.ok ? null : started.refusal.code, 'invalidRequest');
+const basics = () => ({
+  nodes: [node.url],
+  idc: 'idc-a',
+  topic: 'orders',
+  consumerGroup: GROUP,
+  member: 'm1',
+});
+
+test('a wrong option is refused by its name, and is printed for those who ignore the answer', (t) => {
+  const printed = t.mock.method(console, 'error', () => undefined);
+  const mistakes = [
+    { members: [{ member: 'm2', idc: 'idc-a' }] },
+    { members: ['m1'] },
+    { topic: undefined },
+    { topic: ['orders'] },
+    { topic: 'orders', topics: ['refunds'] },
+    { topics: 'orders' },
+    { consumerGroup: undefined },
+    { member: 'two words' },
+    { handler: undefined },
+    { handler: Promise.resolve() },
+    { schema: { type: 'object' } },
+    { signal: new AbortController() },
+    { startFrom: 'oldest' },
+    { startFrom: new Date('yesterday') },
+    { maxInFlight: 0 },
+    { maxInFlight: Number.NaN },
+    { claimIdleMs: '30s' },
+    { onEvent: console },
+  ];
+  for (const mistake of mistakes) {
+    const started = new Consumer({
+      ...basics(),
+      handler: () => undefined,
+      ...mistake,
+    } as ConsumerInit).start();
+    assert.deepEqual(started.ok || [started.refusal.code, started.refusal.field], [
+      'invalidRequest',
+      Object.keys(mistake)[0],
+    ]);
+  }
+  assert.equal(printed.mock.callCount(), mistakes.length);
+  assert.deepEqual(node.requests, []);
+});
+
+test('without a listener, a missing topic and failing handlers get a line each', async (t) => {
+  const printed = t.mock.method(console, 'error', () => undefined);
+  const linesOf = (kind: string) =>
+    printed.mock.calls
+      .map((call) => String(call.arguments[0]))
+      .filter((line) => line.startsWith(`pollux: ${kind}: `));
+  node.answerWith(() => refusal('unknownTopic'));
+  await write(master, 0, 'a', 'b', 'c');
+  let calls = 0;
+  const handler = (): void => {
+    calls += 1;
+    throw new Error('no\ndatabase');
+  };
+  keep(new Consumer({ ...basics(), handler }), (consumer) => consumer.close()).start();
+  await eventually('the topic is named', () => linesOf('unknownTopic').length > 0);
+  serve(1, master.address);
+  await eventually('all have failed', () => calls >= 3);
+  assert.deepEqual(linesOf('handlerFailed'), [
+    'pollux: handlerFailed: The handler failed on message id-a, attempt 1: Error: no\\ndatabase',
+  ]);
+});
+
+test('a loop gets typed values, and keeps the message that it failed or threw on', async () => {
+  await write(master, 0, ...[1, 2, 3, 4].map((cents) => JSON.stringify({ cents })));
+  const options = {
+    ...basics(),
+    schema: z.object({ cents: z.number() }),
+    claimIdleMs: 500,
+    onEvent: () => undefined,
+  };
+  const done: [cents: number, isRetry: boolean][] = [];
+  await assert.rejects(async () => {
+    for await (const { value, attempt, fail } of new Consumer(options)) {
+      if (value.cents === 3) throw new Error('out of the loop');
+      if (value.cents === 2) fail(new Error('later'));
+      else done.push([value.cents, attempt > 1]);
+    }
+  }, /out of the loop/);
+  for await (const { value, attempt, acknowledge } of new Consumer(options)) {
+    done.push([value.cents, attempt > 1]);
+    acknowledge();
+    if (done.length === 4) break;
+  }
+  assert.deepEqual(done.sort(), [
+    [1, false],
+    [2, true],
+    [3, true],
+    [4, false],
+  ]);
+  assert.equal(await pendingCount(master, 0), 0);
+});
+
+test('a signal ends a waiting loop, and disposal a consumer; both close their connections', async () => {
+  await write(master, 0, 'a');
+  const stop = new AbortController();
+  for await (const _ of new Consumer({ ...basics(), signal: stop.signal })) setImmediate(() => stop.abort());
+  assert.equal(await pendingCount(master, 0), 0);
+  const { consumer, events, until } = consume();
+  await until(() => events.some(({ type }) => type === 'connected'));
+  await consumer[Symbol.asyncDispose]();
+  const client = master.client();
+  await eventually(
+    'no connection is left',
+    async () => !String(await client.client('LIST')).includes('pollux-consumer'),
+  );
 });

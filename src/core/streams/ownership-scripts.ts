@@ -106,23 +106,25 @@ end
 return answers`;
 
 /**
- * Takes over what consumers of earlier releases left pending, and deletes their names. ARGV: the member, whose own
- * entries are taken at once, the idle time for all others, and a count. Answers the entries adopted, and those trimmed.
+ * Takes over what consumers of earlier releases left pending, and deletes their names. ARGV: the member, the idle
+ * time, a count, and the idle time under the member's own name. Answers how many entries were adopted and trimmed, and
+ * how many such consumers still have some.
  */
 export const ADOPT = `${AS_OWNER}
-local adopted, trimmed = 0, 0
+local adopted, trimmed, others = 0, 0, 0
 for _, consumer in ipairs(call('XINFO', 'CONSUMERS', stream, group)) do
   local name, room = field(consumer, 'name'), tonumber(ARGV[6]) - adopted - trimmed
   if name ~= reader and room > 0 then
-    local left = call('XPENDING', stream, group, 'IDLE', name == ARGV[4] and '0' or ARGV[5], '-', '+', decimal(room), name)
+    local left = call('XPENDING', stream, group, 'IDLE', name == ARGV[4] and ARGV[7] or ARGV[5], '-', '+', decimal(room), name)
     for _, pending in ipairs(left) do
       local claimed = call('XCLAIM', stream, group, reader, '0', pending[1], 'RETRYCOUNT', '1', 'JUSTID')
       if claimed[1] then adopted = adopted + 1 else trimmed = trimmed + 1 end
     end
-    if #left == field(consumer, 'pending') then call('XGROUP', 'DELCONSUMER', stream, group, name) end
+    if #left == field(consumer, 'pending') then call('XGROUP', 'DELCONSUMER', stream, group, name)
+    else others = others + 1 end
   end
 end
-return {adopted, trimmed}`;
+return {adopted, trimmed, others}`;
 
 /** ARGV: the id after which the page begins, and its length. Answers as XPENDING does. */
 export const LIST_PENDING = `${AS_OWNER}
@@ -142,7 +144,9 @@ end})
 local function pack(entry)
   if bytes >= maxBytes then rest[#rest + 1] = entry[1]; return end
   local fields, id, born, body, key, properties, onlyFor, head = entry[2]
-  for index = 1, #fields, 2 do
+  -- The order in which producers write them.
+  if fields[1] == 'id' and fields[3] == 'born' and fields[5] == 'body' then id, born, body = fields[2], fields[4], fields[6] end
+  for index = id and 7 or 1, #fields, 2 do
     local name = fields[index]
     if name == 'id' then id = fields[index + 1]
     elseif name == 'born' then born = fields[index + 1]

@@ -71,6 +71,8 @@ export class GroupMember {
   #startedAtMs: number | null = null;
   #isAdjustmentPlanned = false;
   #closing: Promise<void> | null = null;
+  /** Routes are followed until then, so that the last handlers keep their messages over a failover. */
+  #isClosed = false;
 
   constructor(settings: MemberSettings, ports: MemberPorts) {
     const { time } = ports;
@@ -124,9 +126,10 @@ export class GroupMember {
 
   async #close(timeoutMs: number): Promise<void> {
     const readers = [...this.#readers.values()];
-    this.#refreshRoutes();
     for (const reader of readers) reader.assign([], 'stopping');
     if (readers.some(({ isEmpty }) => !isEmpty)) await this.#closeSleeper.sleep(timeoutMs);
+    this.#isClosed = true;
+    this.#refreshRoutes();
     const message = 'The consumer was closed before the handler ended, so the message comes again.';
     if (this.#context.pool.running > 0) this.#context.tell({ code: 'timedOut', message });
     for (const reader of readers) reader.abandon({ code: 'timedOut', message });
@@ -180,9 +183,9 @@ export class GroupMember {
   async #followRoute(topic: string, sleeper: Sleeper): Promise<void> {
     const { time, times } = this.#context;
     let failures = 0;
-    while (this.#closing === null) {
+    while (!this.#isClosed) {
       const refusal = await this.#refresh(topic);
-      if (this.#closing !== null) return;
+      if (this.#isClosed) return;
       if (refusal === null) {
         failures = 0;
         await sleeper.sleep(times.refreshMs);
@@ -199,7 +202,7 @@ export class GroupMember {
   async #refresh(topic: string): Promise<Refusal | null> {
     const answer = await this.#ports.tier.route(topic);
     if (!answer.ok) return answer.refusal;
-    if (this.#closing !== null) return null;
+    if (this.#isClosed) return null;
     const route = answer.value;
     const before = this.#routes.get(topic);
     this.#routes.set(topic, route);
@@ -267,8 +270,6 @@ export class GroupMember {
         groups.get(place.group)?.wanted.push({ ...place, isOrdered: route.order });
     }
     for (const group of new Set([...groups.keys(), ...this.#readers.keys()])) {
-      // A listener may have closed the consumer.
-      if (this.#closing !== null) return;
       const reader = this.#readerOf(group);
       const { shown, wanted = [] } = groups.get(group) ?? {};
       if (shown !== undefined) reader.follow(masterOf(shown));

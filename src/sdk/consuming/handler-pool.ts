@@ -70,6 +70,8 @@ export class HandlerPool {
   #bytes = 0;
   #preparedTrial: Trial | null = null;
   #loneTrial: Trial | null = null;
+  #sliceFromMs: number | null = null;
+  #isSliceOver = false;
   #isFilling = false;
   #isTurnPlanned = false;
 
@@ -161,8 +163,11 @@ export class HandlerPool {
     this.#awaitingTrial.add(queue);
   }
 
-  handlerBegan(): void {
+  handlerBegan(nowMs: number): void {
     this.#running += 1;
+    this.#sliceFromMs ??= nowMs;
+    this.#isSliceOver = nowMs - this.#sliceFromMs >= CONSUMER_LIMITS.timeSliceMs;
+    this.#planTurn();
   }
 
   handlerEnded(nowMs: number): void {
@@ -176,14 +181,18 @@ export class HandlerPool {
     this.#isFilling = true;
     if (this.#awaitingTrial.size > 0) this.#prepareTrial();
     for (const queue of this.#awaitingHandler) {
-      if (this.#freePlaces() <= 0) break;
-      while (this.#freePlaces() > 0) {
+      if (!this.#mayBegin()) break;
+      while (this.#mayBegin()) {
         if (queue.beginNext()) continue;
         this.#awaitingHandler.delete(queue);
         break;
       }
     }
     this.#isFilling = false;
+  }
+
+  #mayBegin(): boolean {
+    return this.#freePlaces() > 0 && !this.#isSliceOver;
   }
 
   #freePlaces(): number {
@@ -233,6 +242,8 @@ export class HandlerPool {
 
   #turn(): void {
     this.#isTurnPlanned = false;
+    this.#sliceFromMs = null;
+    this.#isSliceOver = false;
     this.fill();
     for (const queue of this.#awaitingRoom) {
       queue.advance();

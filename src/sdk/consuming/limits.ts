@@ -14,6 +14,8 @@ export const CONSUMER_LIMITS = {
   queuesPerCall: 256,
   /** Messages of one queue that wait for their next attempt. Beyond this, it takes no new ones. */
   postponedPerQueue: 50_000,
+  /** Handlers that only compute give way after this time, so that leases and the session are renewed. */
+  timeSliceMs: 50,
   /** Unattempted messages of a crashed owner that are suspected of the crash. A later one shows in the next crash. */
   suspectsPerQueue: 64,
   /** For one topic and consumer group on one broker group. */
@@ -35,7 +37,7 @@ export const CONSUMER_TIMES = {
   refreshMs: 2_000,
   claimIdleMs: 30_000,
   /** How often an owner looks for what consumers of earlier releases left pending. */
-  sweepMs: 5_000,
+  sweepMs: 30_000,
   /** A consumer fetches ahead what it handled in this time. */
   paceMs: 100,
   /** In a hand-over, fetched messages still begin for this long. An earlier release would find them only late. */

@@ -67,7 +67,7 @@ export class PlainStore implements QueueStore {
   }
 
   async adopt({ stream }: Hold, idleMs: number): ReturnType<QueueStore['adopt']> {
-    const found = { adopted: 0, trimmed: 0 };
+    const found = { adopted: 0, trimmed: 0, others: 0 };
     let cursor = '0-0';
     do {
       const command = ['XAUTOCLAIM', stream, this.#group, this.#member, idleMs, cursor, 'JUSTID'];

@@ -27,6 +27,10 @@ export class Postponed {
     return this.suspects.length + this.#others.length;
   }
 
+  get isRetryNext(): boolean {
+    return (this.#others[0]?.attempts ?? 0) > 0;
+  }
+
   /** Replaces both lists. The idle time of an entry that failed is the time since then. */
   load(pending: readonly Pending[], { isOrdered, wasAbandoned, retry, nowMs }: Circumstances): void {
     const suspected = new Set(this.suspects.map(({ entryId }) => entryId));
@@ -53,7 +57,8 @@ export class Postponed {
       if ((this.#others[middle]?.dueMs ?? 0) <= one.dueMs) low = middle + 1;
       else high = middle;
     }
-    this.#others.splice(low, 0, one);
+    // The id is a slice of its batch's text, and would keep all of it in memory.
+    this.#others.splice(low, 0, { ...one, entryId: Buffer.from(one.entryId).toString() });
   }
 
   /** For entries that are due, and come before all others. */

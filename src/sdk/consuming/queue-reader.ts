@@ -359,8 +359,8 @@ export class QueueReader implements PooledQueue {
       pool.withdraw(this);
       return null;
     }
-    // Retries and new messages take turns.
-    const isNew = hasNew && (due === 0 || !this.#lastTake.wasNew);
+    // Retries and new messages take turns. What was fetched before, and never attempted, stays ahead.
+    const isNew = hasNew && (due === 0 || (postponed.isRetryNext && !this.#lastTake.wasNew));
     const room = pool.reserve(this, isNew ? wanted : due, atOnce, this.#lastTake.bytesEach);
     return room === null ? null : () => this.#fetch(tenure, isNew ? [] : postponed.remove(room.count), room);
   }
@@ -449,12 +449,17 @@ export class QueueReader implements PooledQueue {
   /** Also looks for new entries, because no blocking read notices that an operator has moved the group back. */
   async #sweep(tenure: Tenure): Promise<void> {
     const { time, times } = this.#context;
-    const { adopted, trimmed } = await tenure.store.adopt(tenure, times.claimIdleMs);
+    // A consumer of this member's name is most likely its earlier process, but may be a replica that still runs.
+    const ownIdleMs = Math.min(times.claimIdleMs, times.leaseMs);
+    const { adopted, trimmed, others } = await tenure.store.adopt(tenure, times.claimIdleMs, ownIdleMs);
     this.#tellTrimmed(trimmed);
     tenure.needsListing ||= adopted > 0;
     tenure.hasNews = true;
     const isFullPage = adopted + trimmed === CONSUMER_LIMITS.idsPerCall;
-    const pauseMs = Math.max(times.pollMs, Math.min(times.sweepMs, times.claimIdleMs));
+    const pauseMs = Math.max(
+      times.pollMs,
+      Math.min(others > 0 ? times.renewMs : times.sweepMs, times.claimIdleMs),
+    );
     tenure.sweepAtMs = time.now().monotonicMs + (isFullPage ? times.pollMs : pauseMs);
   }
 

@@ -82,7 +82,12 @@ type DeadLetter = {
 export type QueueStore = {
   claim(claims: readonly Claim[]): Promise<readonly ClaimAnswer[]>;
   renew(renewals: readonly Renewal[]): Promise<readonly boolean[]>;
-  adopt(hold: Hold, idleMs: number): Promise<{ readonly adopted: number; readonly trimmed: number }>;
+  /** `others`: consumers that still have entries. */
+  adopt(
+    hold: Hold,
+    idleMs: number,
+    ownIdleMs: number,
+  ): Promise<Readonly<Record<'adopted' | 'trimmed' | 'others', number>>>;
   /** One page, oldest first. */
   pending(hold: Hold, afterId: string): Promise<readonly Pending[]>;
   take(hold: Hold, take: Take): Promise<Taken>;
@@ -119,9 +124,11 @@ export function scriptStore(work: TimedLink, leases: TimedLink, claimant: Claima
       const reply = await leases.run(RENEW, renewals.flatMap(keysOf), [consumerGroup, session, ...values]);
       return listOf(reply).map((answer) => answer === 1);
     },
-    adopt: async (hold, idleMs) => {
-      const [adopted, trimmed] = listOf(await asOwner(ADOPT, hold, [member, idleMs, idsPerCall]));
-      return { adopted: Number(adopted), trimmed: Number(trimmed) };
+    adopt: async (hold, idleMs, ownIdleMs) => {
+      const [adopted, trimmed, others] = listOf(
+        await asOwner(ADOPT, hold, [member, idleMs, idsPerCall, ownIdleMs]),
+      );
+      return { adopted: Number(adopted), trimmed: Number(trimmed), others: Number(others) };
     },
     pending: async (hold, afterId) =>
       listOf(await asOwner(LIST_PENDING, hold, [afterId, idsPerCall])).map(pendingOf),

@@ -122,7 +122,7 @@ export class QueueWork {
   run(job: Job, generation: number, nowMs: number, trial: Trial | null): void {
     const { pool, settings } = this.#context;
     this.running.add(job);
-    pool.handlerBegan();
+    pool.handlerBegan(nowMs);
     if (settings.schema === undefined) {
       this.#callHandler(job, undefined, generation, nowMs, trial);
       return;

@@ -1,0 +1,212 @@
+/** Members on a real server. The test gives their orders and routes, and can suspend them. */
+import type { TestContext } from 'node:test';
+import type { RouteAnswer } from '../../../src/contract/routes.ts';
+import { accepted, type Refusal } from '../../../src/core/primitives/refusal.ts';
+import { deadLettersKey, streamKey } from '../../../src/core/streams/keys.ts';
+import type {
+  ConsumerOrders,
+  QueueSet,
+  RetryPolicy,
+  SessionReport,
+} from '../../../src/core/streams/session-messages.ts';
+import type { Delivery, MemberSettings } from '../../../src/sdk/consuming/delivery.ts';
+import { GroupMember } from '../../../src/sdk/consuming/group-member.ts';
+import type { OpenBrokerLink, TierPort } from '../../../src/sdk/ports.ts';
+import type { SdkEvent } from '../../../src/sdk/sdk-event.ts';
+import { systemLinks, systemTime } from '../../../src/sdk/system-ports.ts';
+import { eventually, PATIENCE_MS } from '../../support/eventually.ts';
+import { startRedis } from '../../support/redis-server.ts';
+import { producerOrders, routeAnswer, routeGroup } from '../fake-node.ts';
+
+export const GROUP = 'billing';
+export const STREAM = streamKey('default', 'orders', 0);
+export const DEAD = deadLettersKey('default', 'orders', GROUP);
+export const QUEUE: QueueSet = { topic: 'orders', group: 'a', queues: [0] };
+export const RETRY: RetryPolicy = {
+  maxAttempts: 3,
+  firstRetryMs: 20,
+  longestRetryMs: 1_000,
+  whenOrdered: 'wait',
+};
+
+export function gate(): { readonly opened: Promise<void>; open(): void } {
+  let open = (): void => undefined;
+  const opened = new Promise<void>((resolve) => {
+    open = resolve;
+  });
+  return { opened, open };
+}
+
+export const fieldsOf = (body: string): string[] => [
+  'id',
+  `id-${body.slice(0, 20)}`,
+  'born',
+  '1',
+  'body',
+  body,
+];
+
+export class TestMember {
+  readonly member: GroupMember;
+  readonly seen: Delivery[] = [];
+  readonly events: SdkEvent[] = [];
+  report: SessionReport | null = null;
+  orders: ConsumerOrders;
+  refusal: Refusal | null = null;
+  problems: readonly Refusal[] = [];
+  /** Added to its wall clock. */
+  skewMs = 0;
+  #suspension: ReturnType<typeof gate> | null = null;
+
+  constructor(route: () => RouteAnswer, settings: Partial<MemberSettings>, orders: Partial<ConsumerOrders>) {
+    this.orders = { queues: [QUEUE], isPaused: false, retry: RETRY, maxInFlight: null, ...orders };
+    const system = systemTime();
+    const tier: TierPort = {
+      route: async (topic) => accepted({ ...route(), topic }),
+      report: async (report) => {
+        this.report = report;
+        if (report.holdMs > 0) await new Promise<void>((resolve) => system.after(10, resolve));
+        if (this.refusal !== null) return { ok: false, refusal: this.refusal };
+        const { orders: consumer, problems } = this;
+        return accepted(
+          producerOrders({
+            orders: `${report.sequence}`,
+            routesIndex: route().revision.index,
+            consumer,
+            problems,
+          }),
+        );
+      },
+    };
+    const openLink: OpenBrokerLink = async (target) => {
+      const opened = await systemLinks({})(target);
+      if (opened.kind !== 'answered') return opened;
+      const { call, close } = opened.value;
+      return {
+        ...opened,
+        value: {
+          close,
+          call: (command) =>
+            this.#awake()
+              .then(() => call(command))
+              .finally(() => this.#awake()),
+        },
+      };
+    };
+    this.member = new GroupMember(
+      {
+        cluster: 'default',
+        idc: 'idc-a',
+        topics: ['orders'],
+        consumerGroup: GROUP,
+        member: 'same-name',
+        application: 'test',
+        onEvent: (event) => void this.events.push(event),
+        ...settings,
+        times: {
+          leaseMs: 2 * PATIENCE_MS,
+          answerMs: PATIENCE_MS,
+          blockMs: 2 * PATIENCE_MS,
+          sweepMs: 2 * PATIENCE_MS,
+          claimIdleMs: 2 * PATIENCE_MS,
+          renewMs: 40,
+          ...settings.times,
+        },
+        handler: (delivery) => {
+          if (this.isSuspended) return new Promise(() => undefined);
+          this.seen.push(delivery);
+          return settings.handler?.(delivery);
+        },
+      },
+      {
+        tier,
+        openLink,
+        time: { ...system, now: () => ({ ...system.now(), wallMs: Date.now() + this.skewMs }) },
+      },
+    );
+    this.member.start();
+  }
+
+  get bodies(): readonly string[] {
+    return this.seen.map(({ body }) => String(body));
+  }
+
+  get isSuspended(): boolean {
+    return this.#suspension !== null;
+  }
+
+  /** Nothing passes between it and the server, and no handler is called. Without `resume` this is a crash. */
+  suspend(): void {
+    this.#suspension ??= gate();
+  }
+
+  resume(): void {
+    this.#suspension?.open();
+    this.#suspension = null;
+  }
+
+  order(changes: Partial<ConsumerOrders>): void {
+    this.orders = { ...this.orders, ...changes };
+  }
+
+  async sees(count: number): Promise<void> {
+    await eventually(`${count} handlers have begun`, () => this.seen.length >= count);
+  }
+
+  detailsOf(code: string): readonly string[] {
+    return this.events.flatMap((event) => ('code' in event && event.code === code ? [event.detail] : []));
+  }
+
+  hears(code: string): Promise<string> {
+    return eventually(`the member hears of ${code}`, () => this.detailsOf(code)[0] ?? null);
+  }
+
+  async #awake(): Promise<void> {
+    await this.#suspension?.opened;
+  }
+}
+
+export async function startStage(t: TestContext, { order = false } = {}) {
+  const server = await startRedis({ config: ['user w-1 on nopass ~* +@all'] });
+  const client = server.client({ protocol: 2 });
+  const members: TestMember[] = [];
+  let route = routeAnswer(1, [routeGroup('a', server.address)], { order });
+  t.after(async () => {
+    await Promise.all(members.map(({ member }) => member.close(0)));
+    for (const member of members) member.resume();
+    await server.stop();
+  });
+  const pending = async (): Promise<number> => Number((await client.xpending(STREAM, GROUP))[0]);
+  const renewals = async (): Promise<number> =>
+    Number(await client.hget(`${STREAM}:owner:${GROUP}`, 'renewals'));
+  return {
+    server,
+    client,
+    pending,
+    reroute: (group: Parameters<typeof routeGroup>[2], changes: Partial<RouteAnswer> = {}): void => {
+      route = routeAnswer(route.revision.index + 1, [routeGroup('a', server.address, group)], {
+        order,
+        ...changes,
+      });
+    },
+    join: (settings: Partial<MemberSettings> = {}, orders: Partial<ConsumerOrders> = {}): TestMember => {
+      const member = new TestMember(() => route, settings, orders);
+      members.push(member);
+      return member;
+    },
+    write: (...bodies: readonly string[]) =>
+      Promise.all(bodies.map((body) => client.xadd(STREAM, '*', ...fieldsOf(body)))),
+    settled: () => eventually('nothing is pending', async () => (await pending()) === 0),
+    /** Gives the owner the time to do what it must not. */
+    renewed: async (): Promise<void> => {
+      const before = await renewals();
+      await eventually('the owner has renewed', async () => (await renewals()) >= before + 4);
+    },
+    deadLetters: async (): Promise<Record<string, string>[]> =>
+      (await client.xrange(DEAD, '-', '+')).map(([, fields]) =>
+        Object.fromEntries(
+          fields.flatMap((name, at) => (at % 2 === 0 ? [[name, fields[at + 1] ?? '']] : [])),
+        ),
+      ),
+  };
+}
