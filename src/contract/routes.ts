@@ -79,5 +79,7 @@ export const routeAnswerSchema = z.object({
   groups: z.array(routeGroupSchema),
 });
 
+/** One broker group of a route. @useDeclaredType */
 export type RouteGroup = z.infer<typeof routeGroupSchema>;
+/** Where a topic is written and read. @useDeclaredType */
 export type RouteAnswer = z.infer<typeof routeAnswerSchema>;

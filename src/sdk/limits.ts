@@ -57,12 +57,6 @@ export const SDK_LIMITS = {
   newsAgainMs: 100,
   /** Nodes that are asked for news at the same time: one of them may be silent. */
   nodesAskedForNews: 3,
-  /** Handlers of one consumer that may run at once, at most. */
-  handlersInFlight: 1_024,
-  /** Messages of one consumer that are handled and whose acknowledgement has not got through yet. */
-  unacknowledgedHandled: 10_000,
-  /** Entries of one page of pending messages. */
-  entriesPerPage: 128,
   /** Time that a broker has to answer beyond the time that it was asked to block. */
   answerGraceMs: 1_000,
   connectMs: 1_000,
@@ -72,6 +66,8 @@ export const SDK_LIMITS = {
   patienceShare: 1 / 6,
   /** Longest that a node which is down is left alone. */
   downNodeLongestMs: 1_000,
+  /** It counts as up again when nobody has asked it for this long after its pause. */
+  outageForgottenMs: 2_500,
   /** The tier holds the answer to a report for this long. Two holds and the patience for three nodes fit into a session. */
   reportHoldMs: 1_500,
   /** Beyond the hold: when the next node gets the report too, and when a node is given up. */

@@ -39,8 +39,11 @@ export class NodeList {
    */
   async ask<Answer>(node: string, question: NodeQuestion<Answer>): Promise<NodeAnswer<Answer>> {
     const outage = this.#outages.get(node);
-    if (outage !== undefined) {
-      const nowMs = performance.now();
+    const nowMs = performance.now();
+    // A node that nobody has asked for a while may be back, and the next failover may need it for many topics at once.
+    if (outage === undefined || nowMs > outage.nextTryMs + SDK_LIMITS.outageForgottenMs)
+      this.#outages.delete(node);
+    else {
       if (nowMs < outage.nextTryMs)
         return { kind: 'unreachable', detail: outage.detail, mayHaveActed: false };
       const pauseMs = Math.min((nowMs - outage.sinceMs) / 2, SDK_LIMITS.downNodeLongestMs);
@@ -49,7 +52,8 @@ export class NodeList {
     const asked = await askNode(node, question);
     if (asked.kind !== 'unreachable') this.#outages.delete(node);
     else if (question.signal?.aborted !== true) {
-      const known = this.#outages.get(node) ?? { sinceMs: performance.now(), nextTryMs: 0 };
+      const failedMs = performance.now();
+      const known = this.#outages.get(node) ?? { sinceMs: failedMs, nextTryMs: failedMs };
       this.#outages.set(node, { ...known, detail: asked.detail });
     }
     return asked;

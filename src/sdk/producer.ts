@@ -80,7 +80,7 @@ const CLOSE_TIMEOUT_MS = 5_000;
  * @example
  * const producer = new Producer({ nodes: ['http://127.0.0.1:7400'], idc: 'idc-a' });
  * const outcome = await producer.send('orders', { body: 'hello', key: 'customer-7' });
- * console.log(outcome.kind);
+ * console.log(outcome.kind); // prints acknowledged
  * await producer.close();
  */
 export class Producer<Schemas extends TopicSchemas = Record<never, never>> {

@@ -1,6 +1,6 @@
 /**
  * The package as its users get it: installed from a tarball and from git into empty folders, each with a Node of its
- * own. The tier runs by `npx pollux serve`, and the SDK's example is type-checked and run.
+ * own. The tier runs by `npx pollux serve`, the SDK's examples are type-checked, and the first one is run.
  */
 import assert from 'node:assert/strict';
 import { type ChildProcess, execFile, spawn } from 'node:child_process';
@@ -19,7 +19,8 @@ import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { after, before, describe, it } from 'node:test';
 import { promisify } from 'node:util';
-import { type Ground, prepareGround } from '../support/ground.ts';
+import { examples } from '../sdk/examples.ts';
+import { type Ground, prepareGround, taken } from '../support/ground.ts';
 import { LOOPBACK } from '../support/machine.ts';
 import { repositoryRoot } from '../support/repository.ts';
 
@@ -105,12 +106,15 @@ function nodeCommand(name: string, line: readonly string[]): readonly string[] {
   return ['sh', '-c', 'cd "$0" && exec npx -c "$1"', folder, call];
 }
 
-/** The first TypeScript block of the SDK's page. */
-function example(): string {
-  const page = readFileSync(join(repositoryRoot, 'src/sdk/README.md'), 'utf8');
-  const text = /```ts\n(.*?)```/s.exec(page)?.[1];
-  assert.ok(text !== undefined, 'src/sdk/README.md has an example');
-  return text;
+/** Writes the typed examples, and returns their names. The first one of the SDK's page is `example.ts`. */
+function writeExamples(folder: string): string[] {
+  const typed = examples().filter(({ isTyped }) => isTyped);
+  const first = typed.findIndex(({ place }) => place.startsWith('src/sdk/README.md'));
+  return typed.map(({ code }, nth) => {
+    const name = nth === first ? 'example.ts' : `example-${nth}.ts`;
+    writeFileSync(join(folder, name), code);
+    return name;
+  });
 }
 
 describe('the installed package', () => {
@@ -137,10 +141,17 @@ describe('the installed package', () => {
     const check = async (folder: string, module: string, resolution: string): Promise<void> => {
       const entries = ['admin', 'contract'].map((entry) => `export * from 'pollux/${entry}';\n`);
       writeFileSync(join(folder, 'entries.ts'), entries.join(''));
-      writeFileSync(join(folder, 'example.ts'), example());
       const options = ['--strict', '--skipLibCheck', 'false', '--target', 'es2023'];
       const modules = ['--module', module, '--moduleResolution', resolution];
-      await run(folder, process.execPath, tsc, ...options, ...modules, 'example.ts', 'entries.ts');
+      await run(
+        folder,
+        process.execPath,
+        tsc,
+        ...options,
+        ...modules,
+        ...writeExamples(folder),
+        'entries.ts',
+      );
     };
     await Promise.all([
       check(folders.tarball, 'nodenext', 'nodenext'),
@@ -157,11 +168,16 @@ describe('the installed package', () => {
     });
     const [url] = ground.tier.urls;
     assert.ok(url !== undefined);
-    for (const folder of packages) {
+    for (const [nth, folder] of packages.entries()) {
+      // In one group, the second consumer would wait for the session of the first to end.
+      taken(
+        await ground.admin.call('consumerGroupAdd', { body: { name: `billing-${nth}` } }),
+        'consumer-group add',
+      );
       const program = join(folder, 'example.js');
       const text = readFileSync(program, 'utf8');
       assert.ok(text.includes(EXAMPLE_URL));
-      writeFileSync(program, text.replaceAll(EXAMPLE_URL, url));
+      writeFileSync(program, text.replaceAll(EXAMPLE_URL, url).replace('billing', `billing-${nth}`));
       const printed = await printedBy(join(folder, 'node_modules/.bin/node'), program);
       assert.match(printed, /acknowledged/);
       assert.match(printed, /received hello/);

@@ -55,7 +55,7 @@ test('a node that is down is asked less and less often, and is found within a se
   const askedAtMs: number[] = [];
   const fetch = async (): Promise<Response> => {
     askedAtMs.push(nowMs);
-    if (nowMs < 10_000) throw new Error('ECONNREFUSED');
+    if (nowMs < 10_000 || nowMs === 20_000) throw new Error('ECONNREFUSED');
     return Response.json(routeAnswer(1, []));
   };
   const question = {
@@ -71,6 +71,8 @@ test('a node that is down is asked less and less often, and is found within a se
     askedAtMs.filter((atMs) => atMs >= fromMs && atMs < toMs).length;
   assert.ok(between(0, 100) >= 5 && between(2_000, 10_000) <= 16, askedAtMs.join(' '));
   assert.equal(between(11_000, 11_100), 10);
+  for (nowMs of [20_000, 60_000]) await Promise.all([1, 2, 3].map(() => list.ask('http://node', question)));
+  assert.equal(between(60_000, 60_001), 3, 'an old outage holds nobody back');
 });
 
 test('the session of a producer keeps no process alive, and an awaited close still ends', async (t) => {
