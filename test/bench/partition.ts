@@ -13,6 +13,8 @@ import { REDIS_CONFIG, readBack, type System } from './writing/system.ts';
 
 export const GOAL_SILENT_RATIO = 0.25;
 const GOAL_IDC_MS = 2_000;
+/** Of moves and of elections, to bring a master or the leader to a site. */
+const MOST_TRIES = 30;
 const LOAD = { lanesPerTarget: 8, pauseMs: 5 } as const;
 const SIZES = {
   full: { rounds: 5, trafficMs: 1_500, cutMs: 6_000, layouts: ['2+1', '2+2'] },
@@ -117,14 +119,16 @@ type IdcRound = SilentRound & { readonly leaderInA: boolean };
 /** The master stands in A, and where it matters the leading node does, or does not. */
 async function arrange({ system, pollux }: Sited, leaderInA: boolean): Promise<void> {
   const [target = ''] = system.targets;
-  while ((await system.masterOf(target)).site !== 'idc-a') {
-    await system.move(target);
+  for (let tries = 0; (await system.masterOf(target)).site !== 'idc-a'; tries += 1) {
+    if (tries === MOST_TRIES) throw new Error(`the master is not in idc-a after ${tries} moves`);
+    await system.move(target, 'idc-a');
     await system.whole();
   }
   if (pollux === null) return;
-  for (;;) {
+  for (let tries = 0; ; tries += 1) {
     const leader = await pollux.tier.leader();
     if ((leader.site === 'idc-a') === leaderInA) break;
+    if (tries === MOST_TRIES) throw new Error(`${leader.name} leads after ${tries} elections`);
     await leader.stop();
     await pollux.tier.leader();
     await leader.start();

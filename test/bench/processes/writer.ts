@@ -52,6 +52,12 @@ const BODY = 'x'.repeat(100);
 
 const pause = (ms: number): Promise<void> => new Promise((done) => setTimeout(done, ms));
 
+// ioredis lets nobody listen to the connections of its failover detector, and prints each error of theirs during a cut.
+const printError = console.error;
+console.error = (...words: unknown[]): void => {
+  if (words[0] !== '[ioredis] Unhandled error event:') printError(...words);
+};
+
 let writing: {
   readonly client: WritingClient;
   readonly targets: readonly Target[];

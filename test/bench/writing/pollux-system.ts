@@ -109,10 +109,12 @@ export async function startPolluxSystem(options: PolluxOptions): Promise<PolluxS
         for (const { name } of groups)
           await eventually(`${name} is whole`, async () => isWhole(await detailOf(name)), WHOLE_TIMEOUT_MS);
       },
-      move: async (target) => {
+      move: async (target, site) => {
+        const to = groups.find(({ name }) => name === target)?.servers.find((one) => one.site === site);
+        const body = to === undefined ? {} : { to: to.id };
         // Between two leaders nothing can be moved, and nothing was changed.
         const move = await eventually(`${target} is told to move`, async () => {
-          const answer = await admin.call('switchover', { parameters: { group: target }, body: {} });
+          const answer = await admin.call('switchover', { parameters: { group: target }, body });
           const isBetween =
             !answer.ok && answer.failure.kind === 'refused' && answer.failure.refusal.code === 'noLeader';
           return isBetween ? null : taken(answer, `switchover of ${target}`);

@@ -3,7 +3,7 @@
  * second (the lowest that is advised), one slave at a time in a resync, slaves that sync without waiting for company and
  * masters that ping them every second, as under pollux.
  */
-import { eventually } from '../../support/eventually.ts';
+import { ANSWER_TIMEOUT_MS, eventually } from '../../support/eventually.ts';
 import { LOOPBACK, type Machine } from '../../support/machine.ts';
 import { type RedisServer, startRedis } from '../../support/redis-server.ts';
 import { inBatches } from './batches.ts';
@@ -17,6 +17,9 @@ const PLACES = ['idc-a', 'idc-b', 'witness'] as const;
 /** Longer than the failover timeout of the Sentinels. */
 const ORDER_AGAIN_MS = 15_000;
 const WHOLE_TIMEOUT_MS = 120_000;
+const DEFAULT_PRIORITY = 100;
+/** `eventually` cannot end a look that hangs. */
+const BOUNDED = { commandTimeout: ANSWER_TIMEOUT_MS } as const;
 
 export type SentinelOptions = {
   readonly groups: readonly GroupLayout[];
@@ -71,7 +74,7 @@ const pairs = (answer: unknown): ReadonlyMap<string, string> => {
 async function isWhole(group: Group, sentinels: readonly PlacedServer[]): Promise<boolean> {
   const addresses = new Set<string>();
   for (const sentinel of sentinels) {
-    const client = sentinel.redis.client();
+    const client = sentinel.redis.client(BOUNDED);
     const master = pairs(await client.call('SENTINEL', 'MASTER', group.name));
     client.disconnect();
     if (master.get('flags') !== 'master' || master.get('num-other-sentinels') !== String(PLACES.length - 1))
@@ -81,10 +84,22 @@ async function isWhole(group: Group, sentinels: readonly PlacedServer[]): Promis
   }
   const master = group.servers.find(({ redis }) => addresses.has(redis.address));
   if (addresses.size !== 1 || master === undefined) return false;
-  const client = master.redis.client();
+  const client = master.redis.client(BOUNDED);
   const info = await client.info('replication');
   client.disconnect();
   return (info.match(/state=online/g) ?? []).length === group.servers.length - 1;
+}
+
+/**
+ * Among equal slaves Sentinel takes the lowest run id, so it can pass a mastership between two servers of one IDC for ever.
+ * It learns of a priority with its next INFO, within 10 s.
+ */
+async function prefer(group: Group, site: string | null): Promise<void> {
+  for (const server of group.servers) {
+    const client = server.redis.client(BOUNDED);
+    await client.config('SET', 'replica-priority', server.site === site ? 1 : DEFAULT_PRIORITY);
+    client.disconnect();
+  }
 }
 
 export async function startSentinelSystem(options: SentinelOptions): Promise<System> {
@@ -109,7 +124,7 @@ export async function startSentinelSystem(options: SentinelOptions): Promise<Sys
     };
     const [first] = sentinels;
     if (first === undefined) throw new Error('there is at least one Sentinel');
-    const asking = first.redis.client();
+    const asking = first.redis.client(BOUNDED);
     const system: System = {
       targets: groups.map(({ name }) => name),
       servers: groups.flatMap(({ servers }) => servers),
@@ -129,7 +144,8 @@ export async function startSentinelSystem(options: SentinelOptions): Promise<Sys
         for (const group of groups)
           await eventually(`${group.name} is whole`, () => isWhole(group, sentinels), WHOLE_TIMEOUT_MS);
       },
-      move: async (target) => {
+      move: async (target, site) => {
+        if (site !== undefined) await prefer(groupOf(target), site);
         const before = await system.masterOf(target);
         let orderedMs = Number.NEGATIVE_INFINITY;
         // A failover that the Sentinels gave up, or had no time for, is asked for again.
@@ -146,6 +162,7 @@ export async function startSentinelSystem(options: SentinelOptions): Promise<Sys
           },
           WHOLE_TIMEOUT_MS,
         );
+        if (site !== undefined) await prefer(groupOf(target), null);
       },
       close,
     };

@@ -4,6 +4,7 @@
  */
 import type { Redis } from 'ioredis';
 import { streamKey } from '../../../src/core/streams/keys.ts';
+import { ANSWER_TIMEOUT_MS } from '../../support/eventually.ts';
 import type { RedisServer } from '../../support/redis-server.ts';
 
 /** How the writer is to find the master; what `processes/writer.ts` parses. */
@@ -29,8 +30,8 @@ export type System = {
   masterOf(target: string): Promise<PlacedServer>;
   /** Waits until every group has its master and all its slaves, in sync. */
   whole(): Promise<void>;
-  /** Moves the mastership of a target in a planned way; resolves once it has moved. */
-  move(target: string): Promise<void>;
+  /** Moves the mastership of a target in a planned way, preferably to `site`; resolves once it has moved. */
+  move(target: string, site?: string): Promise<void>;
   close(): Promise<void>;
 };
 
@@ -73,7 +74,7 @@ export async function readBack(system: System): Promise<ReadonlySet<string>> {
   const found = new Set<string>();
   for (const target of system.targets) {
     const { redis } = await system.masterOf(target);
-    const client = redis.client();
+    const client = redis.client({ commandTimeout: ANSWER_TIMEOUT_MS });
     for (let queue = 0; queue < QUEUES; queue += 1)
       await readStream(client, streamKey('default', target, queue), found);
     client.disconnect();
