@@ -1,12 +1,12 @@
 /** What the harness and the applications of an IDC tell each other; both sides parse it. */
 import { z } from 'zod';
 
+export const CONSUMER_GROUP = 'readers';
+
 export const clientTaskSchema = z.object({
   nodes: z.array(z.string()).min(1).readonly(),
   idc: z.string(),
   topic: z.string(),
-  /** IDCs with a reader each. */
-  members: z.array(z.string()),
 });
 
 /** Message id, broker group, epoch, when it was sent, when it was known to be acknowledged. */

@@ -5,9 +5,10 @@
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { type Ground, type Idc, prepareGround } from '../support/ground.ts';
+import { declareConsumerGroup, type Ground, type Idc, prepareGround } from '../support/ground.ts';
 import type { Machine } from '../support/machine.ts';
 import { createSites, type Sites } from '../support/sites.ts';
+import { CONSUMER_GROUP } from './client-messages.ts';
 import type { GroundSpec, LayoutName } from './fault.ts';
 import { type IdcClients, startClients } from './idc-clients.ts';
 import { specialOf } from './specials.ts';
@@ -54,6 +55,7 @@ export async function prepareFaultGround(spec: GroundSpec): Promise<FaultGround>
       tier: { machineFor, timing: 'default', ...special.tier },
       redisConfig: [...(special.redisConfig ?? []), ...(spec.redisConfig ?? [])],
     });
+    await declareConsumerGroup(ground.admin, CONSUMER_GROUP);
     const clients = await startClients(
       ground.tier.urls,
       (idc) => sites.host(idc, clientHost(idc)),

@@ -31,7 +31,7 @@ export async function startClients(
   const started: { client: IdcClient; child: ChildProcess }[] = [];
   for (const idc of IDCS) {
     const client: IdcClient = { idc, acknowledged: [], unknown: 0, refused: 0 };
-    const child = start(await hostOf(idc), { nodes, idc, topic: TOPIC, members: [...IDCS] }, prefix);
+    const child = start(await hostOf(idc), { nodes, idc, topic: TOPIC }, prefix);
     child.on('message', (message) => {
       const news = clientNewsSchema.parse(message);
       client.acknowledged.push(...news.acknowledged);

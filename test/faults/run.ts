@@ -10,6 +10,7 @@ import { repositoryRoot } from '../support/repository.ts';
 import { whyNoSites } from '../support/sites.ts';
 import type { Row } from './attempt.ts';
 import { FAMILIES, FAULTS, PLANTED_FAULTS } from './catalogue.ts';
+import { describeOutage, runOutage } from './consumers/outage.ts';
 import { EVER_FAILED } from './ever-failed.ts';
 import type { Fault } from './fault.ts';
 import { pageOf, tableOf } from './table.ts';
@@ -20,6 +21,7 @@ const USAGE = `usage: npm run -s faults [-- OPTIONS]
   --shard I/N    every Nth one, beginning with the Ith; with --only, those beside the named ones
   --ever-failed  those that were not survived once (ever-failed.ts), as if each were named
   --lanes N      so many at a time, each on a ground of its own (default 1)
+  --outage       instead of the table: IDC A is gone for 30 s under producers and consumers, with plots
   --list         say which there are
   --json         one object as the last line
   --record       keep the result in test/faults/last-result.md
@@ -48,6 +50,7 @@ function parseCall() {
         shard: { type: 'string' },
         'ever-failed': { type: 'boolean', default: false },
         lanes: { type: 'string', default: '1' },
+        outage: { type: 'boolean', default: false },
         list: { type: 'boolean', default: false },
         json: { type: 'boolean', default: false },
         record: { type: 'boolean', default: false },
@@ -85,6 +88,11 @@ const why = await whyNoSites();
 if (why !== null) {
   process.stderr.write(`LEFT OUT: faults on real processes, because ${why}\n`);
   process.exit(process.env['CI'] === undefined ? EXIT_IMPOSSIBLE : EXIT_RED);
+}
+if (call.outage) {
+  const outage = await runOutage(progress);
+  process.stdout.write(`${call.json ? JSON.stringify(outage) : describeOutage(outage)}\n`);
+  process.exit(outage.wrong.length === 0 ? 0 : EXIT_RED);
 }
 const rows: Row[] = await tryFaults(faults, lanes, progress);
 const green = rows.filter(({ verdict }) => verdict === 'green').length;

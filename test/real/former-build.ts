@@ -18,6 +18,8 @@ export type FormerBuild = {
   remove(): void;
 };
 
+const packages = path.join(repositoryRoot, 'node_modules');
+
 const git = (...line: readonly string[]): Buffer =>
   execFileSync('git', ['-C', repositoryRoot, ...line], {
     maxBuffer: 1 << 30,
@@ -35,15 +37,23 @@ export function whyNoFormer(release: string): string | null {
 }
 
 /** `release` is a commit. Its packages are those of this checkout. */
-export function buildFormer(release: string): FormerBuild {
+function unpack(release: string, ...paths: readonly string[]): { readonly source: string; remove(): void } {
   const directory = mkdtempSync(path.join(tmpdir(), `pollux-${release}-`));
   const remove = (): void => rmSync(directory, { recursive: true, force: true });
   process.once('exit', remove);
   const source = path.join(directory, 'source');
   mkdirSync(source);
-  execFileSync('tar', ['-x', '-C', source], { input: git('archive', release) });
-  const packages = path.join(repositoryRoot, 'node_modules');
+  execFileSync('tar', ['-x', '-C', source], { input: git('archive', release, ...paths) });
   symlinkSync(packages, path.join(source, 'node_modules'));
+  return { source, remove };
+}
+
+/** The source file of a release's `Consumer`, for a process that runs under tsx. That is much quicker than a build. */
+export const formerConsumerFile = (release: string): string =>
+  path.join(unpack(release, 'src', 'package.json').source, 'src/sdk/consumer.ts');
+
+export function buildFormer(release: string): FormerBuild {
+  const { source, remove } = unpack(release);
   writeFileSync(path.join(source, 'tsconfig.build.json'), JSON.stringify(BUILD));
   const compiler = path.join(packages, 'typescript', 'bin', 'tsc');
   execFileSync(process.execPath, [compiler, '-p', 'tsconfig.build.json'], { cwd: source });

@@ -6,6 +6,7 @@ import type { GroupDeclarationRequest, GroupDetail } from '../../src/contract/gr
 import { type AdminAnswer, AdminClient } from '../../src/sdk/admin-client.ts';
 import { ANSWER_TIMEOUT_MS, eventually } from './eventually.ts';
 import type { Machine } from './machine.ts';
+import { runPollux } from './pollux-process.ts';
 import { REDIS_SERVER, type RedisServer, startRedis } from './redis-server.ts';
 import { startTier, type Tier, type TierOptions } from './tier.ts';
 
@@ -15,6 +16,12 @@ export type Idc = (typeof IDCS)[number];
 
 /** Sites of a group's servers, the first master's first. */
 export type Layout = readonly { readonly group: string; readonly sites: readonly Idc[] }[];
+
+/** Masters in different IDCs; one slave beside each, one in the other IDC. */
+export const TWO_GROUPS: Layout = [
+  { group: 'orders-a', sites: ['idc-a', 'idc-a', 'idc-b'] },
+  { group: 'orders-b', sites: ['idc-b', 'idc-b', 'idc-a'] },
+];
 
 export const QUEUES_PER_GROUP = 4;
 /**
@@ -55,6 +62,7 @@ async function takenByLeader(call: () => Promise<AdminAnswer<unknown>>, what: st
 
 export type GroundOptions = {
   readonly layout: Layout;
+  readonly queuesPerGroup?: number;
   readonly policy?: GroupDeclarationRequest['policy'];
   readonly onShortage?: GroupDeclarationRequest['onShortage'];
   /** None where it is left out: what stands on a ground fails one group over again and again. */
@@ -100,16 +108,17 @@ export async function prepareGround(options: GroundOptions): Promise<Ground> {
     }
     progress(`${servers.length} Redis servers in ${groups.length} broker groups`);
     for (const group of groups) await declareGroup(admin, group, options, progress);
+    const queues = options.queuesPerGroup ?? QUEUES_PER_GROUP;
     const topic = {
       name: TOPIC,
       queues: groups.map(({ name }) => ({
         group: name,
-        readQueues: QUEUES_PER_GROUP,
-        writeQueues: QUEUES_PER_GROUP,
+        readQueues: queues,
+        writeQueues: queues,
       })),
     };
     await takenByLeader(() => admin.call('topicAdd', { body: topic }), 'topic add');
-    progress(`topic ${TOPIC}: ${QUEUES_PER_GROUP} queues on each group`);
+    progress(`topic ${TOPIC}: ${queues} queues on each group`);
     const group = async (name: string): Promise<GroupDetail> =>
       taken(await admin.call('groupGet', { parameters: { group: name } }), `group ${name}`);
     return { tier, admin, groups, group, close };
@@ -118,6 +127,18 @@ export async function prepareGround(options: GroundOptions): Promise<Ground> {
     throw error;
   }
 }
+
+/** Runs a command line of `pollux` as the tier's operator. It has to succeed; returns its standard output. */
+export async function operate({ tier }: Ground, line: string): Promise<string> {
+  const environment = { POLLUX_NODES: tier.urls.join(','), POLLUX_TOKEN: tier.token };
+  const { code, stdout, stderr } = await runPollux(line.split(' '), environment);
+  if (code !== 0) throw new Error(`'pollux ${line}' ended with ${code}: ${stdout}${stderr}`);
+  return stdout;
+}
+
+/** A new tier refuses consumer groups that nobody declared. */
+export const declareConsumerGroup = (admin: AdminClient, name: string): Promise<void> =>
+  takenByLeader(() => admin.call('consumerGroupAdd', { body: { name } }), `consumer-group add ${name}`);
 
 async function declareGroup(
   admin: AdminClient,

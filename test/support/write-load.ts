@@ -38,7 +38,11 @@ export function startWriteLoad(nodes: readonly string[]): WriteLoad {
     }),
   );
   let producing = true;
-  const producers = idcs.map((traffic) => ({ traffic, producer: new Producer({ nodes, idc: traffic.idc }) }));
+  // Outcomes are counted; without a listener the faults under test would also fill standard error.
+  const producers = idcs.map((traffic) => ({
+    traffic,
+    producer: new Producer({ nodes, idc: traffic.idc, application: 'shop', onEvent: () => undefined }),
+  }));
   const lanes = producers.flatMap(({ traffic, producer }) =>
     Array.from({ length: LANES }, () => produce(producer, traffic, () => producing)),
   );

@@ -8,16 +8,14 @@
 import { Consumer } from '../../../src/sdk/consumer.ts';
 import { Producer } from '../../../src/sdk/producer.ts';
 import { certificatesOf } from '../../support/certificates.ts';
-import { type ClientNews, clientTaskSchema, monotonicMs } from '../client-messages.ts';
+import { type ClientNews, CONSUMER_GROUP, clientTaskSchema, monotonicMs } from '../client-messages.ts';
 
 const LANES = 4;
 const PAUSE_BETWEEN_SENDS_MS = 12;
 const REPORT_INTERVAL_MS = 100;
-/** Short, so that no row has to wait for messages that were with a consumer whose connection broke. */
-const CLAIM_IDLE_MS = 3_000;
 
 const task = clientTaskSchema.parse(JSON.parse(process.argv[2] ?? ''));
-const { nodes, idc, topic, members } = task;
+const { nodes, idc, topic } = task;
 
 let news: ClientNews = { acknowledged: [], handled: [], unknown: 0, refused: 0 };
 let stopping = false;
@@ -33,10 +31,8 @@ const consumer = new Consumer({
   nodes,
   idc,
   topic,
-  consumerGroup: 'readers',
+  consumerGroup: CONSUMER_GROUP,
   member: `reader-${idc}`,
-  members: members.map((one) => ({ member: `reader-${one}`, idc: one })),
-  claimIdleMs: CLAIM_IDLE_MS,
   handler: ({ id }) => {
     news.handled.push(id);
   },

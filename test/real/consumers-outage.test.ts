@@ -1,0 +1,19 @@
+/** The outage of `npm run -s faults -- --outage`, as a test. */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { describeOutage, runOutage } from '../faults/consumers/outage.ts';
+import { whyNoSites } from '../support/sites.ts';
+
+const why = await whyNoSites();
+if (why !== null) process.stdout.write(`LEFT OUT: the outage of an IDC under consumers, because ${why}\n`);
+
+test(`IDC A is gone for 30 s: all is handled, under one generation at a time${why === null ? '' : ' (LEFT OUT, see above)'}`, async () => {
+  if (why !== null) {
+    assert.equal(process.env['CI'], undefined, 'continuous integration has to be where networks can be cut');
+    return;
+  }
+  const print = (text: string): boolean => process.stdout.write(`${text}\n`);
+  const outage = await runOutage(print, 'patient');
+  print(describeOutage(outage));
+  assert.deepEqual(outage.wrong, []);
+});
