@@ -14,6 +14,7 @@ import { restart } from './restart.ts';
 import { rocketmq } from './rocketmq.ts';
 import { rocketmqFailover } from './rocketmq-failover.ts';
 import { routes } from './routes.ts';
+import { sdk } from './sdk.ts';
 import { sentinel } from './sentinel.ts';
 import { state } from './state.ts';
 
@@ -31,6 +32,7 @@ export const BENCHMARKS: Readonly<Record<string, Benchmark>> = {
   heap,
   restart,
   state,
+  sdk,
   sentinel,
   rocketmq,
   'rocketmq-failover': rocketmqFailover,
