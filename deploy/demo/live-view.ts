@@ -1,13 +1,21 @@
 /** The live view: on a terminal a table that is drawn over, elsewhere a line a second; always on standard error. */
-import { paintFor, table } from '../../src/cli/terminal.ts';
+import { forScreen, paintFor, table } from '../../src/cli/terminal.ts';
 import type { Ground } from '../../test/support/ground.ts';
 import type { Traffic } from './traffic.ts';
 
 const HEADINGS = ['group', 'phase', 'epoch', 'master', 'IDC', 'sync set'];
 const REDRAW_MS = 250;
 const LINE_EVERY_MS = 1_000;
+const QUOTE_INDENT = ' '.repeat(9);
 
-export type LiveView = { tell(line: string): void; stop(): void };
+export type LiveView = {
+  chapter(title: string): void;
+  tell(line: string): void;
+  /** What a command printed. */
+  quote(text: string): void;
+  /** Ends the table; lines can still be told. */
+  stop(): void;
+};
 
 export function startLiveView(ground: Ground, traffic: Traffic, output: NodeJS.WriteStream): LiveView {
   const startedMs = performance.now();
@@ -16,6 +24,7 @@ export function startLiveView(ground: Ground, traffic: Traffic, output: NodeJS.W
   const before = new Map<string, number>();
   let drawnLines = 0;
   let busy = false;
+  let isStopped = false;
 
   const erase = (): void => {
     if (drawnLines > 0) output.write(`\x1b[${drawnLines}A\x1b[0J`);
@@ -52,8 +61,9 @@ export function startLiveView(ground: Ground, traffic: Traffic, output: NodeJS.W
         ]);
       }
       const text = `${table(paint, HEADINGS, rows)}\n${seconds()}  ${rates()}   delivered ${traffic.deliveries.size}\n`;
+      if (isStopped) return;
       erase();
-      output.write(text);
+      output.write(forScreen(text));
       drawnLines = text.split('\n').length - 1;
     } catch {
       // A node that does not answer in time leaves the picture as it is.
@@ -68,12 +78,16 @@ export function startLiveView(ground: Ground, traffic: Traffic, output: NodeJS.W
         LINE_EVERY_MS,
       );
 
+  const print = (text: string): void => {
+    erase();
+    output.write(forScreen(`${text}\n`));
+  };
   return {
-    tell: (line) => {
-      erase();
-      output.write(`${seconds()}  ${line}\n`);
-    },
+    chapter: (title) => print(`\n${paint.heading(title)}`),
+    tell: (line) => print(`${seconds()}  ${line}`),
+    quote: (text) => print(paint.quiet(text.trimEnd().replace(/^(?=.)/gm, QUOTE_INDENT))),
     stop: () => {
+      isStopped = true;
       clearInterval(timer);
       erase();
     },

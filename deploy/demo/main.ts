@@ -3,27 +3,23 @@
  * and nothing acknowledged was lost; without, it stays up and says what to try. It cleans up in every case.
  */
 import { parseArgs } from 'node:util';
-import { type Ground, type Layout, prepareGround } from '../../test/support/ground.ts';
+import { declareConsumerGroup, type Ground, prepareGround, TWO_GROUPS } from '../../test/support/ground.ts';
 import { readBack } from '../../test/support/read-back.ts';
 import { startLiveView } from './live-view.ts';
 import { describe, makeReport, type Report, succeeded } from './report.ts';
 import { killAndRecover } from './story.ts';
-import { startTraffic, type Traffic } from './traffic.ts';
+import { Tour } from './tour.ts';
+import { CONSUMER_GROUP, startTraffic, type Traffic } from './traffic.ts';
 
 const USAGE = `deploy/demo.sh [--once] [--json]
-  three nodes, two broker groups of three Redis servers, a master killed under traffic
+  three nodes, two broker groups of three Redis servers, a master killed under traffic;
+  then paused consumers, typed and delayed messages, a dead letter, and trimming
   --once   end after the report; exit code 0 only if a failover happened and nothing was lost
   --json   print the report as the last line of standard output
   --help   this text
 All ports are free ones of the loopback address; everything is stopped and removed at the end, also after Ctrl-C.
 `;
 const DRAIN_TIMEOUT_MS = 15_000;
-
-/** Masters in different IDCs; one slave beside each, one in the other IDC. */
-const LAYOUT: Layout = [
-  { group: 'orders-a', sites: ['idc-a', 'idc-a', 'idc-b'] },
-  { group: 'orders-b', sites: ['idc-b', 'idc-b', 'idc-a'] },
-];
 
 async function waitUntilDelivered(traffic: Traffic): Promise<void> {
   const deadline = performance.now() + DRAIN_TIMEOUT_MS;
@@ -33,16 +29,24 @@ async function waitUntilDelivered(traffic: Traffic): Promise<void> {
 }
 
 async function run(ground: Ground, cleanups: (() => Promise<void>)[]): Promise<Report> {
+  await declareConsumerGroup(ground.admin, CONSUMER_GROUP);
   const traffic = startTraffic(ground.tier.urls);
   cleanups.push(() => traffic.close());
   const view = startLiveView(ground, traffic, process.stderr);
   cleanups.push(async () => view.stop());
+  view.chapter('A master dies under traffic');
   const failover = await killAndRecover(ground, (line) => view.tell(line));
+  const tour = new Tour(ground, view);
+  await tour.deployment(traffic);
   view.tell('producers stop; consumers go on until everything is delivered');
   await traffic.load.stop();
   await waitUntilDelivered(traffic);
   view.stop();
-  return makeReport(traffic, await readBack(ground), failover);
+  const kept = await readBack(ground);
+  await tour.refunds();
+  await tour.trimming(kept.size);
+  view.chapter('The traffic and the failover in figures');
+  return makeReport(traffic, kept, failover);
 }
 
 function whatToTry(ground: Ground): string {
@@ -52,6 +56,8 @@ Everything stays up until Ctrl-C. To try:
   export POLLUX_NODES=${ground.tier.urls.join(',')} POLLUX_TOKEN=${ground.tier.token}
   npm run -s pollux -- status
   npm run -s pollux -- group show orders-a
+  npm run -s pollux -- clients
+  npm run -s pollux -- backlog
   npm run -s pollux -- history list
   npm run -s pollux -- switchover orders-b --plan
   curl ${url}/v1/routes/orders?idc=idc-a
@@ -77,7 +83,7 @@ async function main(): Promise<number> {
   try {
     const work = (async () => {
       const ground = await prepareGround({
-        layout: LAYOUT,
+        layout: TWO_GROUPS,
         tier: { timing: 'default' },
         progress: (line) => process.stderr.write(`  ${line}\n`),
       });

@@ -31,9 +31,10 @@ export function makeReport(traffic: Traffic, kept: ReadonlySet<string>, failover
   };
 }
 
-/** Good only if a failover happened, something was acknowledged in the run, and nothing of it is missing. */
+/** Good only if a failover happened, something was acknowledged in the run, and nothing of it is missing or undelivered. */
 export const succeeded = (report: Report): boolean =>
   report.lost === 0 &&
+  report.notDelivered === 0 &&
   report.acknowledged > 0 &&
   report.failover.to !== '' &&
   report.failover.to !== report.failover.from;
