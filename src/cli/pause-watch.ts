@@ -93,8 +93,9 @@ export class PauseWatch {
       query: { cluster, consumerGroup: this.#consumerGroup },
     });
     if (!answer.ok) return waiting(`the members are not known: ${failureText(answer.failure)}`);
-    const { isComplete, leftOff, clients } = answer.value;
+    const { isComplete, isDealt, leftOff, clients } = answer.value;
     if (!isComplete) return waiting('a new leader has not heard from all members yet');
+    if (!isDealt) return waiting('the leader is dealing the queues anew');
     if (leftOff > 0)
       return { kind: 'unknowable', text: `the tier's list leaves off ${counted(leftOff, 'member')}` };
     return clients.flatMap(({ session, idc, consumer }) =>

@@ -142,6 +142,8 @@ const clientSchema = z.object({
 const clientListSchema = z.object({
   /** False for some seconds after an election: clients may be missing. */
   isComplete: z.boolean(),
+  /** False for a moment after a join, a pause or another change: `assigned` does not reflect it yet. */
+  isDealt: z.boolean(),
   clients: listOf(clientSchema),
   /** Clients that did not fit into the answer. */
   leftOff: countSchema,

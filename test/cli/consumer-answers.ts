@@ -38,6 +38,7 @@ export const memberOf = (
 
 export const clientsOf = (...clients: readonly Client[]): ClientListAnswer => ({
   isComplete: true,
+  isDealt: true,
   clients,
   leftOff: 0,
   undeclared: [],

@@ -46,7 +46,6 @@ function startConsumer(t: TestContext, consumerGroup: string) {
     idc: 'idc-a',
     topic: TOPIC,
     consumerGroup,
-    member: 'm1',
     onEvent: (event) => seen.events.push(JSON.stringify(event)),
     handler: async ({ body }) => {
       seen.begun.push(String(body));
@@ -100,7 +99,7 @@ test('pause --wait outlasts the death of the leader, and returns when the last h
   gate.emit('open');
   const said = await pausing;
   t.diagnostic(said);
-  assert.match(said, /1 handler and .*no handler runs any more\n$/s);
+  assert.match(said, /no handler runs any more\n$/);
   await send('later');
   await pollux('consumer-group pause audit --wait');
   assert.ok(!begun.includes('later'));

@@ -79,6 +79,7 @@ export type ClientRow = {
 
 export type ClientList = {
   readonly isComplete: boolean;
+  readonly isDealt: boolean;
   readonly clients: readonly ClientRow[];
   readonly leftOff: number;
   readonly undeclared: readonly { readonly cluster: string; readonly consumerGroup: string }[];

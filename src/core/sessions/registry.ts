@@ -422,6 +422,7 @@ export class SessionRegistry {
     );
     return {
       isComplete: !this.#isCollecting(now.monotonicMs),
+      isDealt: !this.#hasStateChanged && !rosters.some((roster) => this.#toDeal.has(roster)),
       clients,
       leftOff: rows.length - clients.length,
       undeclared: rosters
