@@ -44,6 +44,8 @@ async function loadedBy(...line: readonly string[]): Promise<ReadonlySet<string>
 /** All that is loaded before a node is asked. */
 const LIGHT =
   /^(main\/(?:pollux|version)|cli\/.+|sdk\/.+|dialing\/.+|core\/primitives\/.+|contract\/choices)$/;
+/** The contract takes some of its bounds from `core/streams`. */
+const SCHEMAS = /^(zod|contract\/.+|core\/streams\/.+)$/;
 const heavyOf = (loaded: ReadonlySet<string>): readonly string[] =>
   [...loaded].filter((name) => (name.includes('/') ? !LIGHT.test(name) : name === 'zod'));
 
@@ -76,7 +78,7 @@ describe('a command line loads', () => {
       assert.equal(node.requests.length, 1);
       assert.ok(loaded.has('contract/endpoints'));
       assert.deepEqual(
-        heavyOf(loaded).filter((name) => name !== 'zod' && !name.startsWith('contract/')),
+        heavyOf(loaded).filter((name) => !SCHEMAS.test(name)),
         [],
       );
     } finally {

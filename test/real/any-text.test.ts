@@ -71,7 +71,6 @@ const NOT_SHOWN: readonly RegExp[] = [
   // Compared, and forgotten.
   /^(heartbeat|clientSession)\.body\.ordersSeen$/,
   /^restore\.body\.tierId$/,
-  /^clientSession\.body\.consumer\.assigned\./,
 ];
 
 let ground: Ground;
@@ -123,7 +122,9 @@ async function send(
       ...(body === undefined ? {} : { body: JSON.stringify(body) }),
     });
     const answer = { status: response.status, text: await response.text() };
-    return /^\{"error":\{"code":"not?Leader"/.test(answer.text) ? null : answer;
+    // A group that is whole again may still wait for a commit.
+    const isEarly = endpoint === ENDPOINTS.failover && answer.text.startsWith('{"error":{"code":"busy"');
+    return isEarly || /^\{"error":\{"code":"not?Leader"/.test(answer.text) ? null : answer;
   });
   answers.set(text, path);
   const ok = status < 300;

@@ -1,5 +1,8 @@
 /** `pollux consumer-group` and the retention of topics, through the real endpoints and rules. */
 import assert from 'node:assert/strict';
+import { mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { TOKEN } from '../../http/fake-node.ts';
 import { openListener } from '../../http/listener-fixture.ts';
@@ -156,4 +159,23 @@ test('an upgrade announces trimming, and can be finished without losing old mess
   await run('upgrade finish --keep-acknowledged 30d');
   assert.match(await run('topic show orders'), /trimmed when they are 30 d old/);
   assert.equal(node.store.refusesUndeclared, false);
+});
+
+test('a restore brings settings, pauses and the policy back', async (t) => {
+  const { run } = await tierAt(t, 5);
+  const directory = mkdtempSync(join(tmpdir(), 'pollux-groups-'));
+  t.after(() => rmSync(directory, { recursive: true }));
+  const pages = async (): Promise<string> =>
+    (await run('consumer-group list')) +
+    (await run('consumer-group show audit')) +
+    (await run('topic show orders'));
+  for (const line of ['add audit', 'add billing --topic orders', 'pause billing --member m1'])
+    await run(`consumer-group ${line}`);
+  const before = await pages();
+  await run(`backup ${directory}/night`);
+  for (const line of ['remove billing', 'set audit --max-attempts 2', 'undeclared refuse'])
+    await run(`consumer-group ${line}`);
+  await run('topic set orders --max-age 1d');
+  await run(`restore ${directory}/night --overwrite --apply`);
+  assert.equal(await pages(), before);
 });
