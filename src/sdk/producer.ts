@@ -32,9 +32,11 @@ export type { SendOutcome };
 export type TopicSchemas = Readonly<Record<string, StandardSchemaV1>>;
 
 /** The body of a topic's messages: the input of its schema, or else a text or bytes. */
-export type BodyOf<Schemas extends TopicSchemas, Topic extends string> = Topic extends keyof Schemas
-  ? StandardSchemaV1.InferInput<Schemas[Topic]>
-  : string | Uint8Array;
+export type BodyOf<Schemas extends TopicSchemas, Topic extends string> = [keyof Schemas] extends [never]
+  ? string | Uint8Array
+  : Topic extends keyof Schemas
+    ? StandardSchemaV1.InferInput<Schemas[Topic]>
+    : string | Uint8Array;
 
 /** Of one call of `send` or `sendBatch`. */
 export type SendOptions = {
