@@ -431,7 +431,10 @@ test('a user without scripts is served as before, and the rights that it is told
     '+xack',
   );
   await write('bad', 'a');
-  const plain = join({ username: 'own', handler: failBad });
+  await client.config('SET', 'maxmemory', 1);
+  const plain = join({ ...SHORT_LEASE, username: 'own', handler: failBad });
+  await plain.hears('brokerFull');
+  await client.config('SET', 'maxmemory', 0);
   const [, rights = ''] = (await plain.hears('notPermitted')).split('`');
   await plain.sees(5);
   await write('b');
