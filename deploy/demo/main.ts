@@ -13,7 +13,7 @@ import { CONSUMER_GROUP, startTraffic, type Traffic } from './traffic.ts';
 
 const USAGE = `deploy/demo.sh [--once] [--json]
   three nodes, two broker groups of three Redis servers, a master killed under traffic;
-  then paused consumers, typed and delayed messages, a dead letter, and trimming
+  also paused consumers, typed and delayed messages, a dead letter, and trimming
   --once   end after the report; exit code 0 only if a failover happened and nothing was lost
   --json   print the report as the last line of standard output
   --help   this text
@@ -34,10 +34,10 @@ async function run(ground: Ground, cleanups: (() => Promise<void>)[]): Promise<R
   cleanups.push(() => traffic.close());
   const view = startLiveView(ground, traffic, process.stderr);
   cleanups.push(async () => view.stop());
-  view.chapter('A master dies under traffic');
-  const failover = await killAndRecover(ground, (line) => view.tell(line));
   const tour = new Tour(ground, view);
   await tour.deployment(traffic);
+  view.chapter('A master dies under traffic');
+  const failover = await killAndRecover(ground, (line) => view.tell(line));
   view.tell('producers stop; consumers go on until everything is delivered');
   await traffic.load.stop();
   await waitUntilDelivered(traffic);

@@ -3,7 +3,7 @@ import type { HistoryRecordAnswer } from '../../src/contract/history.ts';
 import { eventually } from '../../test/support/eventually.ts';
 import { type Ground, type GroundGroup, isWhole, taken } from '../../test/support/ground.ts';
 
-const TRAFFIC_BEFORE_MS = 3_000;
+const TRAFFIC_BEFORE_MS = 1_000;
 const OLD_MASTER_AWAY_MS = 1_500;
 const TRAFFIC_AFTER_MS = 2_000;
 const FAILOVER_TIMEOUT_MS = 30_000;

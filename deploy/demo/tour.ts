@@ -1,4 +1,4 @@
-/** After the failover: what operators and developers do with consumers, through the real command line and the SDK. */
+/** Around the failover: what operators and developers do with consumers, through the real command line and the SDK. */
 import { z } from 'zod';
 import { Consumer, Producer } from '../../src/sdk/index.ts';
 import { eventually } from '../../test/support/eventually.ts';
@@ -29,6 +29,7 @@ export class Tour {
 
   async deployment({ handledIn }: Traffic): Promise<void> {
     this.#view.chapter('Four consumers share the queues; those of idc-a are paused for a deployment');
+    await eventually('both IDCs read', () => Object.values(handledIn).every((count) => count >= ENOUGH));
     await this.#pollux('clients');
     await this.#pollux(`consumer-group pause ${CONSUMER_GROUP} --idc idc-a --wait`);
     const before = { ...handledIn };
@@ -47,15 +48,23 @@ export class Tour {
     await this.#pollux(
       `consumer-group add bank --owner payments --max-attempts ${ATTEMPTS} --first-retry 100ms`,
     );
-    const options = { nodes: this.#ground.tier.urls, idc: 'idc-a', onEvent: () => undefined };
+    const options = { nodes: this.#ground.tier.urls, idc: 'idc-a' };
     const locked = new Set(['Grace']);
     const paid = new Set<string>();
-    await using producer = new Producer({ ...options, schemas: { refunds: refundSchema } });
+    let isPutAside = false;
+    await using producer = new Producer({
+      ...options,
+      schemas: { refunds: refundSchema },
+      onEvent: () => undefined,
+    });
     await using consumer = new Consumer({
       ...options,
       topic: 'refunds',
       consumerGroup: 'bank',
       schema: refundSchema,
+      onEvent: ({ type }) => {
+        isPutAside ||= type === 'deadLetter';
+      },
       handler: ({ value: { customer, cents }, attempt }) => {
         tell(
           `${cents} cents for ${customer}, attempt ${attempt}: ${locked.has(customer) ? 'fails' : 'paid'}`,
@@ -71,7 +80,7 @@ export class Tour {
     await producer.send('refunds', { body: { customer: 'Ada', cents: 1_200 }, delayMs: DELAY_MS });
     tell(`1200 cents for Ada are sent with a delay of ${DELAY_MS / 1_000} s`);
     await producer.send('refunds', { body: { customer: 'Grace', cents: 700 } });
-    await eventually('the delayed refund is paid', () => paid.has('Ada'));
+    await eventually('one refund is paid, and one put aside', () => paid.has('Ada') && isPutAside);
     await this.#pollux('dead-letters list refunds bank');
     locked.clear();
     await this.#pollux('dead-letters resend refunds bank --all');

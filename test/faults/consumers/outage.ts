@@ -123,6 +123,7 @@ async function liveThrough(
   await cut.heal();
   progress('idc-a is back; once its servers are in sync, its master is moved home');
   await bringMastersHome(ground);
+  progress('both groups are whole, and their masters are at home');
   await allAtHome(applications);
 
   progress('all write and read in their own IDC again');
