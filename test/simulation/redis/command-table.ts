@@ -1,4 +1,7 @@
 /** The commands that the model knows: how many words each takes at least, and what kinds it belongs to. */
+import type { DataCommands } from './data/data-command.ts';
+import { KEY_COMMANDS } from './data/key-commands.ts';
+import { STREAM_COMMANDS } from './data/stream-commands.ts';
 
 type CommandFacts = {
   /** Exactly so many words where `exact`, else at least. */
@@ -13,7 +16,19 @@ type CommandFacts = {
 
 const ADMIN = ['admin', 'slow', 'dangerous'] as const;
 
+export const DATA_COMMANDS: DataCommands = { ...STREAM_COMMANDS, ...KEY_COMMANDS };
+
+const DATA_FACTS = Object.entries(DATA_COMMANDS).map(([name, { words, isWrite = false }]): [string, CommandFacts] => [
+  name,
+  { words, isWrite, categories: [isWrite ? 'write' : 'read'], readsKeys: name !== 'time' },
+]);
+
 const TABLE: Readonly<Record<string, CommandFacts>> = {
+  ...Object.fromEntries(DATA_FACTS),
+  eval: { words: 3, categories: ['slow', 'scripting'] },
+  evalsha: { words: 3, categories: ['slow', 'scripting'] },
+  'script|load': { words: 3, exact: true, categories: ['slow', 'scripting'] },
+  'script|flush': { words: 2, categories: ['slow', 'scripting'] },
   ping: { words: 1, categories: ['fast', 'connection'] },
   auth: { words: 2, categories: ['fast', 'connection'], whileLoading: true },
   hello: { words: 4, categories: ['fast', 'connection'], whileLoading: true },
@@ -72,10 +87,12 @@ const TABLE: Readonly<Record<string, CommandFacts>> = {
 };
 
 const CONTAINERS = new Set(['acl', 'config', 'client', 'pubsub', 'latency', 'slowlog']);
+const WITH_SUBCOMMANDS = new Set(Object.keys(TABLE).flatMap((name) => name.split('|').slice(0, -1)));
 
 /** Name, or name and subcommand, in small letters. */
 export function fullName(words: readonly string[]): string {
   const name = (words[0] ?? '').toLowerCase();
+  if (!WITH_SUBCOMMANDS.has(name)) return name;
   const pair = `${name}|${(words[1] ?? '').toLowerCase()}`;
   return CONTAINERS.has(name) || TABLE[pair] !== undefined ? pair : name;
 }

@@ -26,6 +26,9 @@ export function plain(reply: AnyReply): Reply | ErrorReply {
 
 export const OK = 'OK';
 
+/** A command answers this for nil, because its null means that the answer comes later. */
+export const NIL = Symbol('nil');
+
 /** The state of a server at the moment of a snapshot. */
 export type Snapshot = {
   readonly writes: readonly Write[];

@@ -4,15 +4,16 @@
  */
 import type { Command } from '../../../src/redis/connections.ts';
 import { AccessList } from './access-list.ts';
-import { factsOf, fullName, wrongNumberOfWords } from './command-table.ts';
+import { DATA_COMMANDS, factsOf, fullName, wrongNumberOfWords } from './command-table.ts';
 import { runCommand } from './commands/run-command.ts';
+import { DataStore } from './data/data-store.ts';
 import { FailoverOrder } from './failover-order.ts';
 import { MasterLink } from './master-link.ts';
 import type { ModelServer, Pace } from './model-server.ts';
 import type { End } from './network.ts';
 import { ReplicaFeeds } from './replica-feeds.ts';
 import { ReplicationStream, randomId, type StreamEntry, type Write } from './replication-stream.ts';
-import { type AnyReply, type ClientMessage, ErrorReply, type ServerMessage } from './reply.ts';
+import { type AnyReply, type ClientMessage, ErrorReply, NIL, type ServerMessage } from './reply.ts';
 import { type MasterAddress, type ServerFile, ServerSettings } from './server-settings.ts';
 import { Session } from './session.ts';
 import { Waiters } from './waiters.ts';
@@ -33,6 +34,7 @@ export class ServerProcess {
   readonly waiters: Waiters;
   readonly failover: FailoverOrder;
   readonly sessions = new Map<number, Session>();
+  readonly data: DataStore = new DataStore(this);
   writes: Write[] = [];
   loading = false;
   /** How many writes an append-only file has on its disk, if it is synced every second. */
@@ -183,7 +185,7 @@ export class ServerProcess {
       const command = session.queue.shift();
       if (command === undefined) return;
       const reply = this.#execute(session, command);
-      if (reply !== null) session.reply(reply);
+      if (reply !== null) session.reply(reply === NIL ? null : reply);
       if (session.closeAfterReply) this.drop(session, 'closed by the server');
     }
   }
@@ -213,9 +215,9 @@ export class ServerProcess {
     else this.#work(session);
   }
 
-  #execute(session: Session, command: Command): AnyReply | null {
+  #execute(session: Session, command: Command): AnyReply | typeof NIL {
     const name = fullName(command);
-    const refusal = this.#refusal(session, name, command);
+    const refusal = this.refusal(session, name, command);
     if (refusal !== null) {
       if (session.transaction !== null && name !== 'exec') session.transactionBroken = true;
       if (name === 'exec') {
@@ -229,13 +231,14 @@ export class ServerProcess {
       return 'QUEUED';
     }
     const writes = name === 'exec' ? (session.transaction ?? []).some(isWrite) : isWrite(command);
-    if (writes && this.isPaused()) {
+    if ((writes || name.startsWith('eval')) && this.isPaused()) {
       session.queue.unshift(command);
       session.blocked = { kind: 'pause', takeBack: () => undefined };
       return null;
     }
     const reply = name === 'exec' ? this.#executeAll(session) : runCommand(this, session, name, command);
-    if (writes || !this.host.waitsForOwnWrites) session.offset = this.stream.offset;
+    const hasWritten = this.data.commit(session) || (writes && !(name in DATA_COMMANDS));
+    if (hasWritten || !this.host.waitsForOwnWrites) session.offset = this.stream.offset;
     return reply;
   }
 
@@ -251,7 +254,7 @@ export class ServerProcess {
       const name = fullName(command);
       // Its own rules may have changed since it was queued.
       const reply = this.#forbidden(session, name) ?? runCommand(this, session, name, command, true);
-      replies.push(reply ?? null);
+      replies.push(reply === NIL ? null : reply);
     }
     return replies;
   }
@@ -261,7 +264,7 @@ export class ServerProcess {
     return new ErrorReply(`NOPERM this user has no permissions to run the '${name}' command`);
   }
 
-  #refusal(session: Session, name: string, command: Command): ErrorReply | null {
+  refusal(session: Session, name: string, command: Command): ErrorReply | null {
     if (this.settings.lacks(command)) return new ErrorReply(`ERR unknown command '${command[0]}'`);
     const wrong = wrongNumberOfWords(name, command);
     if (wrong !== null) return new ErrorReply(wrong);
@@ -285,10 +288,10 @@ export class ServerProcess {
       !['auth', 'hello', 'replconf', 'multi', 'script|kill'].includes(name)
     )
       return new ErrorReply('BUSY Redis is busy running a script.');
-    return facts?.isWrite === true ? this.#writeRefusal() : null;
+    return facts?.isWrite === true ? this.writeRefusal() : null;
   }
 
-  #writeRefusal(): ErrorReply | null {
+  writeRefusal(): ErrorReply | null {
     const wanted = this.settings.number('min-replicas-to-write');
     const looks = this.link.master === null && wanted > 0 && this.settings.number('min-replicas-max-lag') > 0;
     if (looks && this.feeds.goodReplicas < wanted) {

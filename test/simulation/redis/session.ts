@@ -12,7 +12,7 @@ export class Session {
   /** Commands that arrived and were not executed yet. */
   readonly queue: Command[] = [];
   /** Called when the server gives up what the client waits for; null while nothing is waited for. */
-  blocked: { readonly kind: 'wait' | 'pause'; readonly takeBack: () => void } | null = null;
+  blocked: { readonly kind: 'wait' | 'read' | 'pause'; readonly takeBack: () => void } | null = null;
   transaction: Command[] | null = null;
   transactionBroken = false;
   /** What `WAIT` asks for: the offset behind this connection's last write; before 7.2, behind its last command. */

@@ -54,7 +54,9 @@ export class Waiters {
     const error = new ErrorReply(
       'UNBLOCKED force unblock from blocking operation, instance state changed (master -> replica?)',
     );
-    for (const { session } of [...this.#waiting.values()]) {
+    const writers = [...this.#waiting.values()].map(({ session }) => session);
+    const readers = [...this.#process.sessions.values()].filter(({ blocked }) => blocked?.kind === 'read');
+    for (const session of [...writers, ...readers]) {
       session.closeAfterReply = true;
       this.#process.unblock(session, error);
     }

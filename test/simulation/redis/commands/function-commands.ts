@@ -1,13 +1,11 @@
 /** `FUNCTION`: one library. It travels and is saved as a write does, but it is no key. */
 import type { Command } from '../../../../src/redis/connections.ts';
+import { keyspaceOf, LIBRARY } from '../data/keyspace.ts';
 import type { Write } from '../replication-stream.ts';
 import { type AnyReply, OK } from '../reply.ts';
 import type { ServerProcess } from '../server-process.ts';
 
-const LIBRARY = '(library)';
-
-export const keyCountOf = (writes: readonly Write[]): number =>
-  new Set(writes.map(({ key }) => key).filter((key) => key !== LIBRARY)).size;
+export const keyCountOf = (writes: readonly Write[]): number => keyspaceOf(writes).size;
 
 /** The description of the library's function; empty without a library. */
 export const libraryOf = (writes: readonly Write[]): string =>

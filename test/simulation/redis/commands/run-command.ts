@@ -1,7 +1,8 @@
 /** What each command does, once nothing forbids it. Null where the answer comes later, or never. */
 import type { Command } from '../../../../src/redis/connections.ts';
+import { DATA_COMMANDS } from '../command-table.ts';
 import { infoText } from '../info-text.ts';
-import { type AnyReply, ErrorReply, OK } from '../reply.ts';
+import { type AnyReply, ErrorReply, type NIL, OK } from '../reply.ts';
 import type { ServerProcess } from '../server-process.ts';
 import type { Session } from '../session.ts';
 import { runAccessCommand } from './access-commands.ts';
@@ -10,13 +11,16 @@ import { runConfigCommand } from './config-commands.ts';
 import { keyCountOf, runFunctionCommand } from './function-commands.ts';
 import { runReplicationCommand } from './replication-commands.ts';
 
+const SCRIPT_COMMANDS = new Set(['eval', 'evalsha', 'script|load', 'script|flush']);
+
 export function runCommand(
   process: ServerProcess,
   session: Session,
   name: string,
   command: Command,
   inTransaction = false,
-): AnyReply | null {
+): AnyReply | typeof NIL {
+  if (name in DATA_COMMANDS) return process.data.run(session, name, command, !inTransaction);
   const [, first = '', second = ''] = command;
   const family = name.split('|')[0];
   process.host.journal.executing(process, session, name);
@@ -24,6 +28,7 @@ export function runCommand(
   if (family === 'function') return runFunctionCommand(process, name, command);
   if (family === 'client') return runClientCommand(process, session, name, command);
   if (family === 'config') return runConfigCommand(process, name, command);
+  if (SCRIPT_COMMANDS.has(name)) return process.data.runScriptCommand(session, name, command);
   switch (name) {
     case 'ping':
       return 'PONG';
@@ -53,7 +58,7 @@ export function runCommand(
     case 'get':
       return process.read(first);
     case 'exists':
-      return Number(process.read(first) !== null);
+      return Number(process.data.keyspace.typeOf(first) !== 'none' || process.read(first) !== null);
     case 'dbsize':
       return keyCountOf(process.writes);
     case 'wait':

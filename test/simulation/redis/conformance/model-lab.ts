@@ -61,7 +61,7 @@ export function modelLab(seed: number, version: string): Lab {
     });
     return () => {
       runUntil(() => replies.every((reply) => reply !== undefined));
-      return replies.map((reply) => reply ?? 'LOST');
+      return replies.map((reply) => (reply === undefined ? 'LOST' : reply));
     };
   };
 
