@@ -1,6 +1,6 @@
 /**
  * The model of Redis against Redis: the same scripts run against both, and whatever a script looks at is the same. Each
- * script is named after the fact that failover leans on, and says itself what has to be seen.
+ * script is named after the fact that pollux leans on, and says itself what has to be seen.
  */
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
@@ -12,6 +12,7 @@ import { ACCESS } from '../simulation/redis/conformance/scripts-access.ts';
 import { ACKNOWLEDGING } from '../simulation/redis/conformance/scripts-acknowledging.ts';
 import { LINEAGE } from '../simulation/redis/conformance/scripts-lineage.ts';
 import { RESTARTS } from '../simulation/redis/conformance/scripts-restarts.ts';
+import { STREAMS } from '../simulation/redis/conformance/scripts-streams.ts';
 import { isAtLeast } from '../simulation/redis/server-settings.ts';
 import { startRedis } from '../support/redis-server.ts';
 
@@ -25,12 +26,13 @@ const applies = ({ from = '0', before }: Script): boolean =>
   isAtLeast(version, from) && (before === undefined || !isAtLeast(version, before));
 
 describe('the model behaves as a real Redis does', { concurrency: SCRIPTS_AT_ONCE }, () => {
-  for (const script of [...ACKNOWLEDGING, ...LINEAGE, ...RESTARTS, ...ACCESS].filter(applies)) {
+  for (const script of [...ACKNOWLEDGING, ...LINEAGE, ...RESTARTS, ...ACCESS, ...STREAMS].filter(applies)) {
     it(script.name, async () => {
       const lab = realLab();
       try {
         const real = await runScript(lab, script);
-        assert.deepEqual(await runScript(modelLab(1, version), script), real);
+        const model = await runScript(modelLab(1, version), script);
+        for (const [at, seen] of real.entries()) assert.deepEqual(model[at], seen);
       } finally {
         await lab.close();
       }

@@ -11,7 +11,7 @@ import type { ClientGround } from '../redis/ground.ts';
 import { modelConnections } from '../redis/model-connections.ts';
 import type { ModelServer } from '../redis/model-server.ts';
 import { modelStream } from '../redis/model-stream.ts';
-import type { DriverFactory } from '../world/environment.ts';
+import type { DriverFactory, NodeEnvironment } from '../world/environment.ts';
 import { ADMIN, type BrokerTier, STEERING_SECRET } from './broker-tier.ts';
 import { keptTails } from './kept-tails.ts';
 
@@ -48,8 +48,11 @@ function withTurns(driver: DriverPort, turns: Turns): DriverPort {
 
 type OnHeard = (node: NodeName, server: ModelServer) => void;
 
+/** Starts what else a node's process runs against servers. */
+export type BesideDriver = (environment: NodeEnvironment, ground: ClientGround) => void;
+
 export const driversOf =
-  (tier: () => BrokerTier, turns: Turns, onHeard: OnHeard): DriverFactory =>
+  (tier: () => BrokerTier, turns: Turns, onHeard: OnHeard, beside?: BesideDriver): DriverFactory =>
   (environment) => {
     const ground: ClientGround = {
       after: (delayMs, action) => {
@@ -92,5 +95,6 @@ export const driversOf =
         tails: keptTails(tier, environment.node),
       },
     );
+    beside?.(environment, ground);
     return new Map([['redis', withTurns(driver, turns)]]);
   };

@@ -4,6 +4,7 @@ import { ACCESS_MUTANTS } from './access-mutants.ts';
 import { CLOCK_MUTANTS } from './clock-mutants.ts';
 import { COMMAND_MUTANTS } from './command-mutants.ts';
 import { CONSENSUS_MUTANTS } from './consensus-mutants.ts';
+import { CONSUMER_MUTANTS } from './consumer-mutants.ts';
 import { DETECTION_MUTANTS } from './detection-mutants.ts';
 import { DISCOVERY_MUTANTS } from './discovery-mutants.ts';
 import { FAILOVER_MUTANTS } from './failover-mutants.ts';
@@ -31,4 +32,5 @@ export const MUTANTS: readonly Mutant[] = [
   ...RESTART_MUTANTS,
   ...SERVER_CHANGE_MUTANTS,
   ...LINK_MUTANTS,
+  ...CONSUMER_MUTANTS,
 ];

@@ -15,7 +15,7 @@ import {
 } from '../../../src/core/primitives/identifiers.ts';
 import type { Refusal } from '../../../src/core/primitives/refusal.ts';
 import { FEATURE_LEVEL } from '../../../src/core/state/state-parts.ts';
-import { driversOf, Turns } from '../brokers/broker-drivers.ts';
+import { type BesideDriver, driversOf, Turns } from '../brokers/broker-drivers.ts';
 import type { Moment } from '../brokers/broker-plan.ts';
 import { BrokerTier, type TierGroup } from '../brokers/broker-tier.ts';
 import { Producers } from '../brokers/producers.ts';
@@ -42,6 +42,7 @@ import { demandUnproven, strangersLeftAlone } from '../oracles/brokers/strangers
 import { timeFence } from '../oracles/brokers/time-fence.ts';
 import { consensusOracles } from '../oracles/consensus-oracles.ts';
 import type { Oracle } from '../oracles/oracle.ts';
+import type { TierSize } from '../world/places.ts';
 import { Violation } from '../world/violation.ts';
 import { World } from '../world/world.ts';
 import { drawFailoverPlan, type FailoverPlan } from './failover-plan.ts';
@@ -57,6 +58,9 @@ const HOPE_MS = 12_000;
 const LOOK_MS = 100;
 const RELEASE_EVERY_MS = 3_000;
 
+/** What another profile adds to a run. */
+type Additions = { readonly size?: TierSize; readonly oracle?: BrokerOracle; readonly besideDriver?: BesideDriver };
+
 export class Life {
   readonly plan: FailoverPlan;
   readonly committed = new CommittedGroups();
@@ -65,11 +69,11 @@ export class Life {
   readonly world: World;
   readonly producers: Producers;
   readonly strikes: Strikes;
-  readonly #turns = new Turns();
+  readonly turns = new Turns();
   #isUpgraded = false;
 
   /** `watchers` look on beside the oracles. */
-  constructor(plan: FailoverPlan, onNote?: OnNote, watchers: readonly Oracle[] = []) {
+  constructor(plan: FailoverPlan, onNote?: OnNote, watchers: readonly Oracle[] = [], additions: Additions = {}) {
     this.plan = plan;
     const facts: Case = { tier: () => this.tier, committed: this.committed, records: this.records };
     const oracles: readonly BrokerOracle[] = [
@@ -90,6 +94,7 @@ export class Life {
       nobodyNeedlessly(facts),
       drills(facts),
       shortMoves(facts, plan.movesWithinMs),
+      additions.oracle ?? {},
     ];
     const resyncs: BrokerOracle = {
       server: {
@@ -101,7 +106,7 @@ export class Life {
     const noted: Oracle = { decided: (node) => this.committed.takeNote(node.loop().state()) };
     this.world = new World({
       seed: plan.seed,
-      size: 3,
+      size: additions.size ?? 3,
       timing: plan.timing,
       tickIntervalMs: plan.tickIntervalMs,
       weather: plan.weather,
@@ -113,12 +118,13 @@ export class Life {
       ],
       drivers: driversOf(
         () => this.tier,
-        this.#turns,
+        this.turns,
         (node, server) => {
           for (const { heard } of oracles) heard?.(node, server);
         },
+ additions.besideDriver,
       ),
-      settle: this.#turns.settle,
+      settle: this.turns.settle,
       ...(onNote === undefined ? {} : { onNote }),
     });
     this.tier.standIn(this.world);

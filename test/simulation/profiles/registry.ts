@@ -3,6 +3,7 @@
 import { must } from '../../../src/core/primitives/assert.ts';
 import { streamsOf } from '../world/streams.ts';
 import { consensus } from './consensus.ts';
+import { consumers } from './consumers.ts';
 import { detection } from './detection.ts';
 import { failover } from './failover.ts';
 import type { Profile } from './profile.ts';
@@ -12,7 +13,8 @@ import { serverClocks } from './server-clocks.ts';
 import { unlikeNodes } from './unlike-nodes.ts';
 
 const PROFILES: readonly { readonly profile: Profile; readonly weight: number }[] = [
-  { profile: consensus, weight: 3 },
+  { profile: consensus, weight: 2.75 },
+  { profile: consumers, weight: 0.25 },
   { profile: failover, weight: 0.625 },
   { profile: serverChanges, weight: 0.125 },
   { profile: detection, weight: 0.125 },

@@ -18,6 +18,8 @@ export class User {
   enabled = false;
   anyPassword = false;
   allKeys = false;
+  /** Of rules such as `~pollux:*`. */
+  keyPrefixes: string[] = [];
   allChannels = false;
   readonly #passwords = new Set<string>();
   #rules: string[] = [];
@@ -59,6 +61,7 @@ export class User {
       case '~*':
       case 'allkeys':
       case 'resetkeys':
+        this.keyPrefixes = [];
         this.allKeys = rule !== 'resetkeys';
         return true;
       case '&*':
@@ -75,6 +78,7 @@ export class User {
     this.enabled = false;
     this.anyPassword = false;
     this.allKeys = false;
+    this.keyPrefixes = [];
     this.allChannels = false;
     this.#passwords.clear();
     this.#rules = [];
@@ -86,6 +90,10 @@ export class User {
     if (rule.startsWith('#') || rule.startsWith('>')) {
       this.#passwords.add(rule.startsWith('#') ? rest : hashOf(rest));
       this.anyPassword = false;
+      return true;
+    }
+    if (/^~[\w:]+\*$/.test(rule)) {
+      this.keyPrefixes.push(rest.slice(0, -1));
       return true;
     }
     if (!/^[+-]@?[a-z|-]+$/.test(rule)) return false;
@@ -109,6 +117,10 @@ export class User {
     return allowed;
   }
 
+  mayTouch(key = ''): boolean {
+    return this.allKeys || this.keyPrefixes.some((prefix) => key.startsWith(prefix));
+  }
+
   /** The words of its line in `ACL LIST`. */
   description(): readonly string[] {
     const commands = this.#rules[0]?.endsWith('@all') === true ? this.#rules : ['-@all', ...this.#rules];
@@ -118,7 +130,7 @@ export class User {
       this.enabled ? 'on' : 'off',
       ...(this.anyPassword ? ['nopass'] : []),
       ...[...this.#passwords].map((hash) => `#${hash}`),
-      ...(this.allKeys ? ['~*'] : []),
+      ...(this.allKeys ? ['~*'] : this.keyPrefixes.map((prefix) => `~${prefix}*`)),
       this.allChannels ? '&*' : 'resetchannels',
       ...commands,
     ];

@@ -18,9 +18,11 @@ const ADMIN = ['admin', 'slow', 'dangerous'] as const;
 
 export const DATA_COMMANDS: DataCommands = { ...STREAM_COMMANDS, ...KEY_COMMANDS };
 
+const TYPE_BY_INITIAL: Readonly<Record<string, string>> = { x: 'stream', h: 'hash', z: 'sortedset' };
+
 const DATA_FACTS = Object.entries(DATA_COMMANDS).map(([name, { words, isWrite = false }]): [string, CommandFacts] => [
   name,
-  { words, isWrite, categories: [isWrite ? 'write' : 'read'], readsKeys: name !== 'time' },
+  { words, isWrite, categories: [isWrite ? 'write' : 'read', TYPE_BY_INITIAL[name.charAt(0)] ?? 'keyspace'], readsKeys: name !== 'time' },
 ]);
 
 const TABLE: Readonly<Record<string, CommandFacts>> = {

@@ -99,6 +99,7 @@ function keyspaceLines({ writes }: ServerProcess): Lines {
 
 const clientLines = ({ sessions, feeds, settings }: ServerProcess): Lines => [
   `connected_clients:${sessions.size - feeds.size}`,
+  `blocked_clients:${[...sessions.values()].filter(({ blocked }) => blocked !== null).length}`,
   `maxclients:${settings.text('maxclients')}`,
 ];
 

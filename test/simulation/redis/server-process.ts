@@ -272,7 +272,7 @@ export class ServerProcess {
     const forbidden = this.#forbidden(session, name);
     if (forbidden !== null) return forbidden;
     const facts = factsOf(name);
-    if (facts?.readsKeys === true && session.user?.allKeys !== true) {
+    if (facts?.readsKeys === true && session.user?.mayTouch(command[name.includes('|') ? 2 : 1]) !== true) {
       return new ErrorReply(
         'NOPERM this user has no permissions to access one of the keys used as arguments',
       );

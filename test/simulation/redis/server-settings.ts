@@ -62,7 +62,8 @@ export class ServerSettings {
 
   /** A model server lacks one command at most. */
   lacks([name = '']: readonly string[]): boolean {
-    return this.text('rename-command').split(' ')[0] === name.toUpperCase();
+    const renamed = this.text('rename-command');
+    return renamed !== '' && renamed.split(' ')[0] === name.toUpperCase();
   }
 
   set(name: string, value: string): void {

@@ -32,7 +32,7 @@ class Names {
       return known;
     });
     for (const server of this.#servers)
-      named = named.replaceAll(String(this.#lab.port(server)), `$${server}`);
+      named = named.replace(new RegExp(`\\b${this.#lab.port(server)}\\b`, 'g'), `$${server}`);
     return named;
   }
 }
@@ -46,11 +46,15 @@ function fieldsOf(reply: LabReply | undefined): Map<string, string> {
   return fields;
 }
 
+/** A row of `XPENDING`, whose third value is a time. */
+const isPendingRow = (reply: readonly LabReply[]): boolean => reply.map((part) => typeof part).join() === 'string,string,number,number';
+
 function seenReply(reply: LabReply, names: Names): unknown {
+  if (typeof reply === 'string' && /^\d{13}-\d+$/.test(reply)) return 'now';
   if (typeof reply === 'string') return names.of(reply).replace(/^(This user|User \S+) has no/, 'no');
   if (reply === null || typeof reply === 'number') return reply;
   if ('error' in reply) return `!${reply.error.split(/[ :]/)[0] ?? ''}`;
-  return reply.map((part) => seenReply(part, names));
+  return (isPendingRow(reply) ? reply.with(2, 'idle') : reply).map((part) => seenReply(part, names));
 }
 
 export async function runScript(lab: Lab, { name, steps }: Script): Promise<Seen> {
@@ -98,7 +102,7 @@ export async function runScript(lab: Lab, { name, steps }: Script): Promise<Seen
       return [...lines].sort();
     }
     if ('send' in step) {
-      const commands = step.send.map(withPorts);
+      const commands = step.send.map((line) => (typeof line === 'string' ? withPorts(line) : line));
       if (step.andLeave === true) return lab.sendAndLeave(step.on, commands);
       if (step.promise !== undefined) {
         promised.set(step.promise, await lab.sendAhead(step.on, step.by ?? 'main', commands));

@@ -3,6 +3,9 @@
  * and both must show the same. A script may also say what the result has to be.
  */
 
+/** A command: its words with spaces between them, or as a list where they hold spaces themselves. */
+export type Line = string | readonly string[];
+
 /** `$a` in a command stands for the port of server `a`. */
 export type Step =
   | { readonly launch: string; readonly config?: readonly string[]; readonly withFile?: boolean }
@@ -16,7 +19,7 @@ export type Step =
   | {
       readonly on: string;
       readonly by?: string;
-      readonly send: readonly string[];
+      readonly send: readonly Line[];
       /** What each line of `send` has to be answered; an error by its code after `!`. */
       readonly is?: readonly unknown[];
       /** The answers are not waited for; the connection is let go of at once. */

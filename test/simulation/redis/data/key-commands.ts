@@ -1,6 +1,6 @@
 /** Hashes, sorted sets, and what works on every key. */
 import type { AnyReply } from '../reply.ts';
-import { byName, type DataCommands, hasOption, indexOfOption, integerOf, type Run } from './data-command.ts';
+import { byName, type DataCommands, hasOption, integerOf, type Run } from './data-command.ts';
 
 type Words = readonly string[];
 
@@ -37,25 +37,23 @@ const remove =
 
 const scoreOf = (word: string): number => Number(word.replace('inf', 'Infinity'));
 
-function range(run: Run, [key, from = '', to = '', ...options]: Words): AnyReply {
-  const all = [...scoresOf(run, key)].sort((one, other) => Number(one[1]) - Number(other[1]) || byName(one, other));
-  const found = hasOption(options, 'BYSCORE')
-    ? all.filter(([, score]) => Number(score) >= scoreOf(from) && Number(score) <= scoreOf(to))
-    : all.slice(integerOf(from), integerOf(to) + 1 || all.length);
-  const at = indexOfOption(options, 'LIMIT');
-  const some = at < 0 ? found : found.slice(integerOf(options[at + 1])).slice(0, integerOf(options[at + 2]));
-  return hasOption(options, 'WITHSCORES') ? some.flat() : some.map(([member]) => member);
+function membersByScore(run: Run, [key, from = '', to = '', ...options]: Words): string[] {
+  const members = [...scoresOf(run, key)]
+    .filter(([, score]) => Number(score) >= scoreOf(from) && Number(score) <= scoreOf(to))
+    .sort((one, other) => Number(one[1]) - Number(other[1]) || byName(one, other))
+    .map(([member]) => member);
+  return hasOption(options, 'LIMIT') ? members.slice(integerOf(options[1])).slice(0, integerOf(options[2])) : members;
 }
 
 function deleteKeys(run: Run, keys: Words): number {
-  const known = [...new Set(keys)].filter((key) => run.keyspace.typeOf(key) !== 'none');
+  const known = [...new Set(keys)].filter((key) => run.keyspace.has(key));
   for (const key of known) run.change(['DEL', key]);
   return known.length;
 }
 
 /** Only the text of a Stream's entries counts. */
 function bytesOf({ keyspace }: Run, [key = '']: Words): AnyReply {
-  return keyspace.typeOf(key) === 'none' ? null : [...(keyspace.streams.get(key)?.entries ?? [])].join().length;
+  return keyspace.has(key) ? [...(keyspace.streams.get(key)?.entries ?? [])].join().length : null;
 }
 
 export const KEY_COMMANDS: DataCommands = {
@@ -68,10 +66,9 @@ export const KEY_COMMANDS: DataCommands = {
   zadd: { words: 4, isWrite: true, run: addMember },
   zrem: { words: 3, isWrite: true, run: remove('ZREM', scoresOf) },
   zcard: { words: 2, run: (run, [key]) => scoresOf(run, key).size },
-  zrange: { words: 4, run: range },
-  zrangebyscore: { words: 4, run: (run, words) => range(run, [...words, 'BYSCORE']) },
+  zcount: { words: 4, run: (run, words) => membersByScore(run, words).length },
+  zrangebyscore: { words: 4, run: membersByScore },
   del: { words: 2, isWrite: true, run: deleteKeys },
-  type: { words: 2, run: ({ keyspace }, [key = '']) => keyspace.typeOf(key) },
   'memory|usage': { words: 3, run: bytesOf },
   time: { words: 1, run: ({ nowMs }) => [String(Math.floor(nowMs / 1_000)), String((nowMs % 1_000) * 1_000)] },
 };

@@ -12,8 +12,7 @@ export type Effect =
   | readonly ['XTRIM', key: string, ...ids: string[]]
   /** Makes the Stream and the group where they are missing. */
   | readonly ['SETID', key: string, group: string, id: string]
-  | readonly ['DESTROY', key: string, group: string]
-  | readonly ['CREATECONSUMER' | 'DELCONSUMER', key: string, group: string, consumer: string]
+  | readonly ['DELCONSUMER', key: string, group: string, consumer: string]
   | readonly ['XCLAIM', key: string, group: string, id: string, consumer: string, atMs: string, count: string]
   | readonly ['XACK', key: string, group: string, id: string]
   | readonly ['HSET' | 'ZADD', key: string, name: string, value: string]
@@ -57,11 +56,9 @@ export class Keyspace {
     return this.stringKeys.size + this.streams.size + this.hashes.size + this.sortedSets.size;
   }
 
-  typeOf(key: string): 'stream' | 'hash' | 'zset' | 'none' {
-    if (this.streams.has(key)) return 'stream';
-    if (this.hashes.has(key)) return 'hash';
-    return this.sortedSets.has(key) ? 'zset' : 'none';
-  }
+  has(key: string): boolean {
+ return this.streams.has(key) || this.hashes.has(key) || this.sortedSets.has(key);
+}
 
   apply(effect: Effect): void {
     const key = effect[1];
@@ -106,12 +103,6 @@ function applyToStream(stream: Stream, effect: Effect): void {
     case 'SETID':
       if (stream.groups.has(effect[2])) groupOf(effect[2]).lastId = effect[3];
       else stream.groups.set(effect[2], { lastId: effect[3], pending: new Map(), consumers: new Set() });
-      return;
-    case 'DESTROY':
-      stream.groups.delete(effect[2]);
-      return;
-    case 'CREATECONSUMER':
-      groupOf(effect[2]).consumers.add(effect[3]);
       return;
     case 'DELCONSUMER':
       groupOf(effect[2]).consumers.delete(effect[3]);

@@ -63,7 +63,8 @@ function printNumber(value: number): string {
 
 function loadFengari(): Fengari {
   const require = createRequire(import.meta.url);
-  // Its other modules read these settings when they are loaded.
+  // These two import each other, and work only in this order. The other modules copy the settings when they are loaded.
+  require('fengari/src/defs.js');
   Object.assign(require('fengari/src/luaconf.js'), { LUA_COMPAT_FLOATSTRING: true, lua_number2str: printNumber });
   return require('fengari');
 }

@@ -1,0 +1,323 @@
+/** Carries out a plan with consumers: members of the SDK, the sessions of the tier, and the upkeep of Streams, as they ship. */
+import { must, unreachable } from '../../../src/core/primitives/assert.ts';
+import { consumerGroupName, siteName, topicName } from '../../../src/core/primitives/identifiers.ts';
+import { refused } from '../../../src/core/primitives/refusal.ts';
+import type { Command } from '../../../src/core/state/command.ts';
+import { delayedKey, SCHEDULE_SCRIPT } from '../../../src/core/streams/delayed.ts';
+import { streamKey } from '../../../src/core/streams/keys.ts';
+import { STALE_GENERATION } from '../../../src/core/streams/ownership-scripts.ts';
+import { startStreamUpkeep } from '../../../src/redis/streams/upkeep.ts';
+import { GroupMember } from '../../../src/sdk/consuming/group-member.ts';
+import { CONSUMER_TIMES } from '../../../src/sdk/consuming/limits.ts';
+import { STEERING_SECRET } from '../brokers/broker-tier.ts';
+import type { BrokerOracle } from '../oracles/brokers/broker-oracle.ts';
+import { type ConsumerOracle, type HandlerCall, isQueueKey } from '../oracles/consumers/consumer-oracle.ts';
+import { generations } from '../oracles/consumers/generations.ts';
+import { order } from '../oracles/consumers/order.ts';
+import { Outcomes } from '../oracles/consumers/outcomes.ts';
+import { Retention } from '../oracles/consumers/retention.ts';
+import { Life } from '../profiles/failover.ts';
+import type { LifeReport, OnNote } from '../profiles/profile.ts';
+import type { ClientGround } from '../redis/ground.ts';
+import { modelConnections } from '../redis/model-connections.ts';
+import { type AnyReply, ErrorReply } from '../redis/reply.ts';
+import type { NodeEnvironment } from '../world/environment.ts';
+import { demand } from '../world/violation.ts';
+import { CLUSTER, ClientMachine } from './client-machine.ts';
+import type { ConsumerEvent, ConsumerPlan, Handling } from './consumer-plan.ts';
+
+const TOPIC = topicName('events');
+const BODY = '(body)';
+const AUTHOR = { by: 'operator', wallMs: 0 } as const;
+/** A leader deals no queues at first, while it waits for reports. */
+const FIRST_DEAL_MS = 5_500;
+const CONFIRM_MS = 1_000;
+const LOOK_MS = 250;
+/** Long handlers that fail may follow each other on one queue. */
+const DRAINED_WITHIN_MS = 150_000;
+/** Leases and sessions keep their times. Polling is slower than it ships, and a leaving member waits for its handlers. */
+const MEMBER_TIMES = { blockMs: 4_000, claimPauseMs: { first: 200, longest: 1_000 }, sweepMs: 60_000, closeMs: 60_000 };
+const UPKEEP_TIMES = { roundMs: 2_000, sweepMs: 2_000 };
+
+type EventOf<Kind> = Extract<ConsumerEvent, { kind: Kind }>;
+type Outage = Extract<ConsumerEvent, { when: string }>;
+type Member = { readonly machine: ClientMachine; readonly sdk: GroupMember; readonly joined: EventOf<'join'> };
+
+export class ConsumerLife {
+  readonly #plan: ConsumerPlan;
+  readonly #life: Life;
+  readonly #outcomes: Outcomes;
+  readonly #retention: Retention;
+  readonly #oracles: readonly ConsumerOracle[];
+  readonly #members = new Set<Member>();
+  readonly #handlings = new Map<string, Handling>();
+  /** The messages whose producer got the confirmations that its route asked for. */
+  readonly #acknowledged: string[] = [];
+  readonly #atNextDelivery: Outage[] = [];
+  #machines = 0;
+  #outagesEndMs = 0;
+
+  constructor(plan: ConsumerPlan, onNote?: OnNote) {
+    const count = (what: string): void => this.#life.world.count(what);
+    this.#plan = plan;
+    this.#outcomes = new Outcomes(plan, count);
+    this.#retention = new Retention(plan, count);
+    const ofOrder = plan.topic.isOrdered ? [order((group, message) => this.#isOwed(group, message), count)] : [];
+    this.#oracles = [generations(count), this.#outcomes, this.#retention, ...ofOrder];
+    const oracle: BrokerOracle = {
+      server: {
+        wrote: (server, { clientName: client }, { effects = [] }) => {
+          const brokerGroup = this.#life.tier.groupOf(server.host).plan.name;
+          if (onNote !== undefined)
+            for (const effect of effects) this.#life.world.note(`${client || 'upkeep'} at ${server.host.port}: ${effect.join(' ')}`);
+          for (const one of this.#oracles) one.changed?.({ server, brokerGroup, client, effects });
+        },
+      },
+    };
+    const besideDriver = (environment: NodeEnvironment, ground: ClientGround) => this.#startUpkeep(environment, ground);
+    this.#life = new Life(plan, onNote, [], { size: plan.size, oracle, besideDriver });
+  }
+
+  async live(): Promise<LifeReport> {
+    const life = this.#life;
+    const { world } = life;
+    await life.adoptAll();
+    await this.#declare();
+    await world.run(Math.max(0, FIRST_DEAL_MS - world.nowMs));
+    for (const event of this.#plan.events) world.at(event.atMs, () => this.#perform(event));
+    await life.liveThroughFaults();
+    this.#atNextDelivery.length = 0;
+    for (const { name } of this.#plan.consumerGroups)
+      if (![...this.#members].some(({ joined }) => joined.consumerGroup === name))
+        this.#join({ kind: 'join', atMs: 0, consumerGroup: name, name: 'pod-0', idc: 'idc-a', clockRate: 1 });
+    await world.run(Math.max(0, this.#outagesEndMs - world.nowMs) + LOOK_MS);
+    await this.#awaitNone('every acknowledged message is handled or put aside', () => this.#owed());
+    await this.#awaitNone('what all groups have acknowledged is trimmed', () => [...this.#kept(), ...this.#owed()]);
+    if (this.#plan.size > 1) world.count('fullTiers');
+    return life.end();
+  }
+
+  async #awaitNone(property: string, left: () => readonly string[]): Promise<void> {
+    const { world, tier } = this.#life;
+    for (let waitedMs = 0; left().length > 0; waitedMs += LOOK_MS) {
+      demand(waitedMs < DRAINED_WITHIN_MS, property, () => [...left(), ...tier.groups.map((group) => this.#life.describe(group))].join('; '));
+      await world.run(LOOK_MS);
+    }
+  }
+
+  #isOwed(consumerGroup: string, message: string): boolean {
+    return !this.#outcomes.isSettled(consumerGroup, message) && !this.#retention.cameTooLate(consumerGroup, message);
+  }
+
+  #owed(): string[] {
+    return this.#plan.consumerGroups.flatMap(({ name }) =>
+      this.#acknowledged.filter((message) => this.#isOwed(name, message)).map((message) => `${message} of ${name}`),
+    );
+  }
+
+  #kept(): string[] {
+    return this.#life.tier.groups.flatMap(({ key, byReplica }) => {
+      const master = byReplica.get(this.#life.committed.of(key)?.now.master ?? '')?.process;
+      if (master?.link.master !== null) return [`${key} has no master`];
+      return [...master.data.keyspace.streams]
+        .filter(([stream, { entries }]) => isQueueKey(stream) && entries.size > 0)
+        .map(([stream]) => `${stream} on ${key} has entries`);
+    });
+  }
+
+  #propose(command: Command, done: () => void = () => undefined): void {
+    this.#life.insist({ type: 'propose', command }, done);
+  }
+
+  async #declare(): Promise<void> {
+    const { queuesPerGroup, isOrdered, keepMs } = this.#plan.topic;
+    const common = { cluster: CLUSTER, owner: 'simulation', labels: {} };
+    const topic = {
+      ...common,
+      name: TOPIC,
+      queues: this.#life.tier.groups.map(({ key }) => ({ group: key, readQueues: queuesPerGroup, writeQueues: queuesPerGroup })),
+      permission: 'readWrite',
+      order: isOrdered,
+      near: 'prefer',
+      attributes: {},
+      source: 'declared',
+      retention: { keepAcknowledgedMs: keepMs },
+    } as const;
+    const groups = this.#plan.consumerGroups.map(
+      ({ name, isTopicDeclared, maxInFlight, ...retry }): Command => ({
+        type: 'consumerGroup.add',
+        ...common,
+        name: consumerGroupName(name),
+        ...(isTopicDeclared && { topics: [TOPIC] }),
+        retry: { ...retry, firstRetryMs: 300, longestRetryMs: 1_000 },
+        maxInFlight,
+      }),
+    );
+    const open = new Set<Command>([{ type: 'topic.add', topic }, ...groups]);
+    for (const command of open) this.#propose(command, () => open.delete(command));
+    await this.#awaitNone('a declaration is accepted', () => [...open].map(({ type }) => type));
+  }
+
+  #startUpkeep({ node: name, clock }: NodeEnvironment, timers: ClientGround): void {
+    // The first nodes start while the world is still being made.
+    timers.after(0, () => {
+      const { world, tier } = this.#life;
+      const node = world.node(name);
+      const loop = node.loop();
+      const note = (_: unknown, message: string): void => world.note(`${name} ${message}`);
+      startStreamUpkeep(
+        { steeringSecret: STEERING_SECRET, tls: null, timing: UPKEEP_TIMES },
+        {
+          face: {
+            state: () => loop.state(),
+            status: () => loop.status(clock.now()),
+            isCurrent: () => loop.isCurrent(clock.now()),
+            submit: (request) =>
+              new Promise((resolve) =>
+                node.request(request, (reply) => timers.arrive(() => resolve(reply ?? refused('noLeader', 'It has ended.')))),
+              ),
+          },
+          clock,
+          timers,
+          openConnection: modelConnections(timers, tier.servers, name),
+          logger: { warn: note },
+        },
+      );
+    });
+  }
+
+  #perform(event: ConsumerEvent): void {
+    if (event.kind === 'send') this.#send(event).catch((error) => this.#life.world.fail(error));
+    else if (event.kind === 'join') this.#join(event);
+    else if ('when' in event && event.when === 'atDelivery') this.#atNextDelivery.push(event);
+    else {
+      const member = [...this.#members][event.member % this.#members.size];
+      if (member !== undefined) this.#strike(event, member);
+    }
+  }
+
+  #strike(event: Extract<ConsumerEvent, { member: number }>, member: Member): void {
+    const { world } = this.#life;
+    const { machine, sdk } = member;
+    world.count(event.kind);
+    world.note(`${machine.name}: ${JSON.stringify(event)}`);
+    if ('forMs' in event) this.#outagesEndMs = Math.max(this.#outagesEndMs, world.nowMs + event.forMs);
+    else this.#members.delete(member);
+    switch (event.kind) {
+      case 'leave':
+        machine.run('signals', () => void sdk.close().then(() => machine.end()));
+        return;
+      case 'crashMember':
+        machine.end();
+        return;
+      case 'stopMember':
+      case 'suspendMember':
+        machine.standStill(event.forMs, event.kind === 'stopMember');
+        return;
+      case 'cutMember':
+      case 'cutFromTier':
+        machine.cutOff(event.forMs, event.kind === 'cutMember');
+        return;
+      case 'pauseConsumers':
+        this.#pause(event, member);
+        return;
+      default:
+        unreachable(event);
+    }
+  }
+
+  #pause({ scope: kind, forMs }: EventOf<'pauseConsumers'>, { machine, joined }: Member): void {
+    const scopes = { group: { kind: 'group' }, idc: { kind: 'idc', idc: machine.idc }, member: { kind: 'member', member: joined.name } } as const;
+    const change = { ...AUTHOR, cluster: CLUSTER, name: consumerGroupName(joined.consumerGroup), scope: scopes[kind] };
+    this.#propose({ type: 'consumerGroup.pause', ...change, reason: 'deployment' }, () =>
+      this.#life.world.at(forMs, () => this.#propose({ type: 'consumerGroup.resume', ...change })),
+    );
+  }
+
+  #newMachine(role: string, idc: string, clockRate: number): ClientMachine {
+    this.#machines += 1;
+    return new ClientMachine(this.#life, `${role}-${this.#machines}`, siteName(idc), clockRate);
+  }
+
+  /** Writes and waits as a producer does, once. */
+  async #send({ queue, delayMs, messages }: EventOf<'send'>): Promise<void> {
+    const { world } = this.#life;
+    const machine = this.#newMachine('producer', this.#plan.size > 1 && queue % 4 > 1 ? 'idc-b' : 'idc-a', 1);
+    const route = await machine.tier.route(TOPIC);
+    const { master, write } = (route.ok && route.value.groups.find(({ writable }) => writable)) || {};
+    if (!master || !write) return;
+    const opened = await machine.openLink({ address: master.address, username: write.user, name: machine.name });
+    if (opened.kind !== 'answered') return;
+    const key = streamKey(CLUSTER, TOPIC, queue % this.#plan.topic.queuesPerGroup);
+    const command = delayMs === 0 ? ['XADD', key, '*'] : ['EVAL', SCHEDULE_SCRIPT, 1, delayedKey(CLUSTER), delayMs, key];
+    const writes = messages.map(async (handling) => {
+      const id = `m${this.#handlings.size + 1}`;
+      this.#handlings.set(id, handling);
+      const added = await opened.value.call([...command, 'id', id, 'born', 0, 'body', BODY]);
+      return added.kind === 'answered' ? [id] : [];
+    });
+    const confirmed = await opened.value.call(['WAIT', write.waitCount, CONFIRM_MS]);
+    const ids = (await Promise.all(writes)).flat();
+    machine.end();
+    if (confirmed.kind !== 'answered' || Number(confirmed.value) < write.waitCount) return;
+    this.#acknowledged.push(...ids);
+    world.count(delayMs === 0 ? 'sent' : 'sentDelayed', ids.length);
+  }
+
+  #join(joined: EventOf<'join'>): void {
+    const { world } = this.#life;
+    const { consumerGroup, name, idc, clockRate } = joined;
+    const machine = this.#newMachine(consumerGroup, idc, clockRate);
+    const sdk = new GroupMember(
+      {
+        cluster: CLUSTER,
+        idc,
+        topics: [TOPIC],
+        consumerGroup,
+        member: name,
+        application: 'simulation',
+        startFrom: 'earliest',
+        times: MEMBER_TIMES,
+        handler: (delivery) => this.#handle(machine, { client: machine.name, consumerGroup, delivery }),
+        onEvent: (event) => world.note(`${machine.name} ${JSON.stringify(event)}`),
+      },
+      machine,
+    );
+    const member = { machine, sdk, joined };
+    machine.onReply = (reply) => this.#noteReply(member, reply);
+    this.#members.add(member);
+    world.count('join');
+    machine.run('signals', () => sdk.start());
+  }
+
+  #noteReply(member: Member, reply: AnyReply): void {
+    if (reply instanceof ErrorReply && reply.message.startsWith(STALE_GENERATION)) this.#life.world.count('oldGenerationsRefused');
+    const isDelivery = Array.isArray(reply) && reply.some((part) => typeof part === 'string' && part.includes(BODY));
+    const outage = isDelivery ? this.#atNextDelivery.shift() : undefined;
+    if (outage !== undefined) this.#strike(outage, member);
+  }
+
+  async #handle(machine: ClientMachine, call: HandlerCall): Promise<void> {
+    const { world } = this.#life;
+    const { id, attempt, generation } = call.delivery;
+    const { takesMs, failures } = must(this.#handlings.get(id), 'a delivered message was sent');
+    world.note(`${machine.name} begins ${id}, attempt ${attempt}, generation ${generation}`);
+    this.#tell((oracle) => oracle.began?.(call));
+    if (takesMs > 0) await new Promise<void>((resolve) => machine.time.after(takesMs, resolve));
+    const hasSucceeded = this.#outcomes.of(call.consumerGroup, id).failed >= failures;
+    this.#tell((oracle) => oracle.ended?.(call, hasSucceeded));
+    world.count(hasSucceeded ? 'handled' : 'handlerFailed');
+    if (takesMs > CONSUMER_TIMES.leaseMs) world.count('longHandlers');
+    if (!hasSucceeded) throw new Error('as planned');
+    world.note(`${machine.name} has handled ${id}`);
+  }
+
+  /** The SDK would take a violation for a failure of the handler. */
+  #tell(news: (oracle: ConsumerOracle) => void): void {
+    try {
+      this.#oracles.forEach(news);
+    } catch (error) {
+      this.#life.world.fail(error);
+    }
+  }
+}

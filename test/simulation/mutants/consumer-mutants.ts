@@ -1,0 +1,103 @@
+/** Mistakes of consumers, of their scripts, and of trimming. */
+import type { Mutant } from './mutant.ts';
+
+const OWNERSHIP = 'src/core/streams/ownership-scripts.ts';
+const TRIMMING = 'src/core/streams/trimming.ts';
+const MASTER_READER = 'src/sdk/consuming/master-reader.ts';
+const QUEUE_READER = 'src/sdk/consuming/queue-reader.ts';
+
+const GENERATION_CHECK = 'if not owns(owner, ARGV[3]) then';
+
+export const CONSUMER_MUTANTS: readonly Mutant[] = [
+  {
+    name: 'measure-a-lease-by-a-clock-that-sleeps',
+    file: MASTER_READER,
+    find: 'now.wallMs - since.wallMs',
+    replace: '0',
+    scenario: 'consumer-on-a-suspended-machine',
+  },
+  {
+    name: 'hand-over-under-the-same-generation',
+    file: OWNERSHIP,
+    find: "(was == 'own' and 0.0 or 1.0)",
+    replace: '0.0',
+    scenario: 'consumer-whose-take-arrives-late',
+  },
+  {
+    name: 'acknowledge-under-an-old-generation',
+    file: OWNERSHIP,
+    find: GENERATION_CHECK,
+    replace: 'if false then',
+    scenario: 'consumer-whose-take-arrives-late',
+  },
+  {
+    name: 'read-under-an-old-generation',
+    file: OWNERSHIP,
+    find: GENERATION_CHECK,
+    replace: "if not owns(owner, ARGV[3]) then ARGV[4] = '' elseif false then",
+    scenario: 'consumer-whose-take-arrives-late',
+  },
+  {
+    name: 'renew-a-lease-at-a-deposed-master',
+    file: MASTER_READER,
+    find: 'if (count >= waitCount) return true;',
+    replace: 'if (count >= 0) return true;',
+    scenario: 'consumer-in-a-lost-idc',
+  },
+  {
+    name: 'acknowledge-a-message-that-failed',
+    file: 'src/sdk/consuming/queue-work.ts',
+    find: "if (outcome === 'handled') this.handled.push(job);",
+    replace: 'if (outcome) this.handled.push(job);',
+    scenario: 'consumers-with-failing-and-long-handlers',
+  },
+  {
+    name: 'put-aside-without-a-dead-letter',
+    file: OWNERSHIP,
+    find: "call('XADD', KEYS[3], '*', unpack(fields))",
+    replace: '',
+    scenario: 'consumers-with-failing-and-long-handlers',
+  },
+  {
+    name: 'forget-what-the-last-owner-left-pending',
+    file: QUEUE_READER,
+    find: 'needsListing: true,',
+    replace: 'needsListing: false,',
+    scenario: 'consumer-that-crashes',
+  },
+  {
+    name: 'release-a-queue-under-a-running-handler',
+    file: QUEUE_READER,
+    find: 'work.ready.length + work.running.size === 0',
+    replace: 'work.ready.length === 0',
+    scenario: 'consumers-with-failing-and-long-handlers',
+  },
+  {
+    name: 'pass-a-message-that-waits-for-its-retry',
+    file: QUEUE_READER,
+    find: '(this.#isOrdered ? 1 : CONSUMER_LIMITS.postponedPerQueue)',
+    replace: 'CONSUMER_LIMITS.postponedPerQueue',
+    scenario: 'consumers-with-failing-and-long-handlers',
+  },
+  {
+    name: 'read-an-ordered-queue-side-by-side',
+    file: 'src/sdk/consuming/group-member.ts',
+    find: 'isOrdered: route.order',
+    replace: 'isOrdered: false',
+    scenario: 'consumers-with-failing-and-long-handlers',
+  },
+  {
+    name: 'trim-what-is-pending',
+    file: TRIMMING,
+    find: 'group.pending > 0 and',
+    replace: 'false and',
+    scenario: 'consumer-that-crashes',
+  },
+  {
+    name: 'trim-before-a-declared-group-has-started',
+    file: TRIMMING,
+    find: 'if not isFound[ARGV[at]] then',
+    replace: 'if false then',
+    scenario: 'consumers-with-failing-and-long-handlers',
+  },
+].map((mutant) => ({ ...mutant, profile: 'consumers' }));
