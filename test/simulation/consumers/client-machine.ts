@@ -6,7 +6,14 @@ import { accepted, type Result, refused } from '../../../src/core/primitives/ref
 import type { SeededRandom } from '../../../src/core/primitives/seeded-random.ts';
 import { routeOf } from '../../../src/core/routing/route.ts';
 import type { SessionOrders, SessionReport } from '../../../src/core/streams/session-messages.ts';
-import type { BrokerAnswer, BrokerLink, BrokerReply, OpenBrokerLink, TierPort, TimePort } from '../../../src/sdk/ports.ts';
+import type {
+  BrokerAnswer,
+  BrokerLink,
+  BrokerReply,
+  OpenBrokerLink,
+  TierPort,
+  TimePort,
+} from '../../../src/sdk/ports.ts';
 import type { Life } from '../profiles/failover.ts';
 import { type AnyReply, ErrorReply } from '../redis/reply.ts';
 import { WALL_ORIGIN_MS } from '../world/node-clock.ts';
@@ -56,7 +63,10 @@ export class ClientMachine {
   }
 
   readonly time: TimePort = {
-    now: () => ({ monotonicMs: this.#monotonicMs(), wallMs: Math.floor(WALL_ORIGIN_MS + this.#life.world.nowMs) }),
+    now: () => ({
+      monotonicMs: this.#monotonicMs(),
+      wallMs: Math.floor(WALL_ORIGIN_MS + this.#life.world.nowMs),
+    }),
     random: () => this.#random.next(),
     after: (delayMs, action) => {
       let isWanted = true;
@@ -78,7 +88,8 @@ export class ClientMachine {
     route: async (topic) => {
       const asked = await this.#ask<RouteAnswer>(0, (node, answer) => answer(routeAt(node, topic, this.idc)));
       // As the route client, it keeps the newest route that it has seen.
-      if (asked.ok && asked.value.revision.index >= (this.#route?.revision.index ?? 0)) this.#route = asked.value;
+      if (asked.ok && asked.value.revision.index >= (this.#route?.revision.index ?? 0))
+        this.#route = asked.value;
       if (asked.ok && asked.value.stale) this.#askedNode += 1;
       return this.#route === null ? asked : accepted(this.#route);
     },
@@ -88,7 +99,10 @@ export class ClientMachine {
     const link = this.#dial(address);
     const stopTimer = this.time.after(CONNECT_MS, link.close);
     // Oracles know the sender of a command by this name.
-    const [login] = await Promise.all([link.call(['AUTH', username, 'any']), link.call(['CLIENT', 'SETNAME', this.name])]);
+    const [login] = await Promise.all([
+      link.call(['AUTH', username, 'any']),
+      link.call(['CLIENT', 'SETNAME', this.name]),
+    ]);
     stopTimer();
     if (login.kind === 'answered') return { kind: 'answered', value: link };
     link.close();
@@ -97,7 +111,8 @@ export class ClientMachine {
 
   /** Runs code of the process once that is awake. What waited becomes an event each, so that promises settle in between. */
   run(source: string, action: () => void): void {
-    if (this.#process.isPaused) this.#process.arrive(source, () => this.#life.world.at(0, () => this.run(source, action)));
+    if (this.#process.isPaused)
+      this.#process.arrive(source, () => this.#life.world.at(0, () => this.run(source, action)));
     else if (!this.#process.isOver) {
       this.#life.turns.want();
       action();
@@ -124,7 +139,10 @@ export class ClientMachine {
     return (this.#life.world.nowMs - this.#uncountedMs) * this.#clockRate;
   }
 
-  #ask<Value>(holdMs: number, serve: (node: SimulatedNode, answer: (result: Result<Value>) => void) => void): Promise<Result<Value>> {
+  #ask<Value>(
+    holdMs: number,
+    serve: (node: SimulatedNode, answer: (result: Result<Value>) => void) => void,
+  ): Promise<Result<Value>> {
     const { world } = this.#life;
     const turn = this.#askedNode;
     const node = must(world.nodes[turn % world.nodes.length], 'a node');
@@ -160,7 +178,11 @@ export class ClientMachine {
     const hear = (reply: AnyReply): void => {
       this.onReply(reply);
       this.run(source, () =>
-        waiting.shift()?.(reply instanceof ErrorReply ? { kind: 'refused', detail: reply.message } : { kind: 'answered', value: asBrokerReply(reply) }),
+        waiting.shift()?.(
+          reply instanceof ErrorReply
+            ? { kind: 'refused', detail: reply.message }
+            : { kind: 'answered', value: asBrokerReply(reply) },
+        ),
       );
     };
     end.listen({
@@ -186,7 +208,11 @@ export class ClientMachine {
 
 const noAnswer = ({ name }: SimulatedNode): Result<never> => refused('noLeader', `${name} does not answer.`);
 
-function passReport(node: SimulatedNode, report: SessionReport, answer: (result: Result<SessionOrders>) => void): void {
+function passReport(
+  node: SimulatedNode,
+  report: SessionReport,
+  answer: (result: Result<SessionOrders>) => void,
+): void {
   const isTaken = node.request({ type: 'clientSession', cluster: CLUSTER, report }, (reply) => {
     if (reply?.ok !== true) answer(reply ?? noAnswer(node));
     else if (reply.value.kind === 'sessionOrders') answer(accepted(reply.value.orders));
@@ -201,6 +227,10 @@ function routeAt(node: SimulatedNode, topic: string, idc: SiteName): Result<Rout
   const query = { cluster: CLUSTER, topic: topicName(topic), idc };
   const route = routeOf(loop.state(), query, { index: loop.routesRevision(), stale: !loop.isCurrent(now) });
   if (!route.ok) return route;
-  const groups = route.value.groups.map(({ slaves, write, ...group }) => ({ ...group, slaves: [...slaves], write: write && { ...write, user: `w-${write.syncSetVersion}` } }));
+  const groups = route.value.groups.map(({ slaves, write, ...group }) => ({
+    ...group,
+    slaves: [...slaves],
+    write: write && { ...write, user: `w-${write.syncSetVersion}` },
+  }));
   return accepted({ ...route.value, groups });
 }

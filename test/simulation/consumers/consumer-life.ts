@@ -36,12 +36,22 @@ const LOOK_MS = 250;
 /** Long handlers that fail may follow each other on one queue. */
 const DRAINED_WITHIN_MS = 150_000;
 /** Leases and sessions keep their times. Polling is slower than it ships, and a leaving member waits for its handlers. */
-const MEMBER_TIMES = { blockMs: 4_000, claimPauseMs: { first: 200, longest: 1_000 }, sweepMs: 60_000, closeMs: 60_000 };
+const MEMBER_TIMES = {
+  blockMs: 4_000,
+  refreshMs: 5_000,
+  claimPauseMs: { first: 200, longest: 1_000 },
+  sweepMs: 60_000,
+  closeMs: 60_000,
+};
 const UPKEEP_TIMES = { roundMs: 2_000, sweepMs: 2_000 };
 
 type EventOf<Kind> = Extract<ConsumerEvent, { kind: Kind }>;
 type Outage = Extract<ConsumerEvent, { when: string }>;
-type Member = { readonly machine: ClientMachine; readonly sdk: GroupMember; readonly joined: EventOf<'join'> };
+type Member = {
+  readonly machine: ClientMachine;
+  readonly sdk: GroupMember;
+  readonly joined: EventOf<'join'>;
+};
 
 export class ConsumerLife {
   readonly #plan: ConsumerPlan;
@@ -62,19 +72,23 @@ export class ConsumerLife {
     this.#plan = plan;
     this.#outcomes = new Outcomes(plan, count);
     this.#retention = new Retention(plan, count);
-    const ofOrder = plan.topic.isOrdered ? [order((group, message) => this.#isOwed(group, message), count)] : [];
+    const ofOrder = plan.topic.isOrdered
+      ? [order((group, message) => this.#isOwed(group, message), count)]
+      : [];
     this.#oracles = [generations(count), this.#outcomes, this.#retention, ...ofOrder];
     const oracle: BrokerOracle = {
       server: {
         wrote: (server, { clientName: client }, { effects = [] }) => {
           const brokerGroup = this.#life.tier.groupOf(server.host).plan.name;
           if (onNote !== undefined)
-            for (const effect of effects) this.#life.world.note(`${client || 'upkeep'} at ${server.host.port}: ${effect.join(' ')}`);
+            for (const effect of effects)
+              this.#life.world.note(`${client || 'upkeep'} at ${server.host.port}: ${effect.join(' ')}`);
           for (const one of this.#oracles) one.changed?.({ server, brokerGroup, client, effects });
         },
       },
     };
-    const besideDriver = (environment: NodeEnvironment, ground: ClientGround) => this.#startUpkeep(environment, ground);
+    const besideDriver = (environment: NodeEnvironment, ground: ClientGround) =>
+      this.#startUpkeep(environment, ground);
     this.#life = new Life(plan, onNote, [], { size: plan.size, oracle, besideDriver });
   }
 
@@ -86,32 +100,50 @@ export class ConsumerLife {
     await world.run(Math.max(0, FIRST_DEAL_MS - world.nowMs));
     for (const event of this.#plan.events) world.at(event.atMs, () => this.#perform(event));
     await life.liveThroughFaults();
+    const decided = world.judge.decided.length;
     this.#atNextDelivery.length = 0;
     for (const { name } of this.#plan.consumerGroups)
       if (![...this.#members].some(({ joined }) => joined.consumerGroup === name))
         this.#join({ kind: 'join', atMs: 0, consumerGroup: name, name: 'pod-0', idc: 'idc-a', clockRate: 1 });
     await world.run(Math.max(0, this.#outagesEndMs - world.nowMs) + LOOK_MS);
     await this.#awaitNone('every acknowledged message is handled or put aside', () => this.#owed());
-    await this.#awaitNone('what all groups have acknowledged is trimmed', () => [...this.#kept(), ...this.#owed()]);
+    await this.#awaitNone('what all groups have acknowledged is trimmed', () => [
+      ...this.#kept(),
+      ...this.#owed(),
+    ]);
+    await this.#awaitNone('a healed tier makes progress', () =>
+      world.nodes
+        .filter((node) => node.status().appliedIndex < decided)
+        .map(({ name }) => `${name} is behind`),
+    );
     if (this.#plan.size > 1) world.count('fullTiers');
+    for (const { key } of life.tier.groups)
+      world.count('failovers', (life.committed.of(key)?.now.epoch ?? 1) - 1);
     return life.end();
   }
 
   async #awaitNone(property: string, left: () => readonly string[]): Promise<void> {
     const { world, tier } = this.#life;
     for (let waitedMs = 0; left().length > 0; waitedMs += LOOK_MS) {
-      demand(waitedMs < DRAINED_WITHIN_MS, property, () => [...left(), ...tier.groups.map((group) => this.#life.describe(group))].join('; '));
+      demand(waitedMs < DRAINED_WITHIN_MS, property, () =>
+        [...left(), ...tier.groups.map((group) => this.#life.describe(group))].join('; '),
+      );
       await world.run(LOOK_MS);
     }
   }
 
   #isOwed(consumerGroup: string, message: string): boolean {
-    return !this.#outcomes.isSettled(consumerGroup, message) && !this.#retention.cameTooLate(consumerGroup, message);
+    return (
+      !this.#outcomes.isSettled(consumerGroup, message) &&
+      !this.#retention.cameTooLate(consumerGroup, message)
+    );
   }
 
   #owed(): string[] {
     return this.#plan.consumerGroups.flatMap(({ name }) =>
-      this.#acknowledged.filter((message) => this.#isOwed(name, message)).map((message) => `${message} of ${name}`),
+      this.#acknowledged
+        .filter((message) => this.#isOwed(name, message))
+        .map((message) => `${message} of ${name}`),
     );
   }
 
@@ -135,7 +167,11 @@ export class ConsumerLife {
     const topic = {
       ...common,
       name: TOPIC,
-      queues: this.#life.tier.groups.map(({ key }) => ({ group: key, readQueues: queuesPerGroup, writeQueues: queuesPerGroup })),
+      queues: this.#life.tier.groups.map(({ key }) => ({
+        group: key,
+        readQueues: queuesPerGroup,
+        writeQueues: queuesPerGroup,
+      })),
       permission: 'readWrite',
       order: isOrdered,
       near: 'prefer',
@@ -174,7 +210,9 @@ export class ConsumerLife {
             isCurrent: () => loop.isCurrent(clock.now()),
             submit: (request) =>
               new Promise((resolve) =>
-                node.request(request, (reply) => timers.arrive(() => resolve(reply ?? refused('noLeader', 'It has ended.')))),
+                node.request(request, (reply) =>
+                  timers.arrive(() => resolve(reply ?? refused('noLeader', 'It has ended.'))),
+                ),
               ),
           },
           clock,
@@ -227,8 +265,17 @@ export class ConsumerLife {
   }
 
   #pause({ scope: kind, forMs }: EventOf<'pauseConsumers'>, { machine, joined }: Member): void {
-    const scopes = { group: { kind: 'group' }, idc: { kind: 'idc', idc: machine.idc }, member: { kind: 'member', member: joined.name } } as const;
-    const change = { ...AUTHOR, cluster: CLUSTER, name: consumerGroupName(joined.consumerGroup), scope: scopes[kind] };
+    const scopes = {
+      group: { kind: 'group' },
+      idc: { kind: 'idc', idc: machine.idc },
+      member: { kind: 'member', member: joined.name },
+    } as const;
+    const change = {
+      ...AUTHOR,
+      cluster: CLUSTER,
+      name: consumerGroupName(joined.consumerGroup),
+      scope: scopes[kind],
+    };
     this.#propose({ type: 'consumerGroup.pause', ...change, reason: 'deployment' }, () =>
       this.#life.world.at(forMs, () => this.#propose({ type: 'consumerGroup.resume', ...change })),
     );
@@ -246,10 +293,15 @@ export class ConsumerLife {
     const route = await machine.tier.route(TOPIC);
     const { master, write } = (route.ok && route.value.groups.find(({ writable }) => writable)) || {};
     if (!master || !write) return;
-    const opened = await machine.openLink({ address: master.address, username: write.user, name: machine.name });
+    const opened = await machine.openLink({
+      address: master.address,
+      username: write.user,
+      name: machine.name,
+    });
     if (opened.kind !== 'answered') return;
     const key = streamKey(CLUSTER, TOPIC, queue % this.#plan.topic.queuesPerGroup);
-    const command = delayMs === 0 ? ['XADD', key, '*'] : ['EVAL', SCHEDULE_SCRIPT, 1, delayedKey(CLUSTER), delayMs, key];
+    const command =
+      delayMs === 0 ? ['XADD', key, '*'] : ['EVAL', SCHEDULE_SCRIPT, 1, delayedKey(CLUSTER), delayMs, key];
     const writes = messages.map(async (handling) => {
       const id = `m${this.#handlings.size + 1}`;
       this.#handlings.set(id, handling);
@@ -291,8 +343,10 @@ export class ConsumerLife {
   }
 
   #noteReply(member: Member, reply: AnyReply): void {
-    if (reply instanceof ErrorReply && reply.message.startsWith(STALE_GENERATION)) this.#life.world.count('oldGenerationsRefused');
-    const isDelivery = Array.isArray(reply) && reply.some((part) => typeof part === 'string' && part.includes(BODY));
+    if (reply instanceof ErrorReply && reply.message.startsWith(STALE_GENERATION))
+      this.#life.world.count('oldGenerationsRefused');
+    const isDelivery =
+      Array.isArray(reply) && reply.some((part) => typeof part === 'string' && part.includes(BODY));
     const outage = isDelivery ? this.#atNextDelivery.shift() : undefined;
     if (outage !== undefined) this.#strike(outage, member);
   }

@@ -66,6 +66,13 @@ export const CONSUMER_MUTANTS: readonly Mutant[] = [
     scenario: 'consumer-that-crashes',
   },
   {
+    name: 'deal-queues-to-a-session-that-has-ended',
+    file: 'src/core/sessions/registry.ts',
+    find: 'place?.roster.enrolled.delete(report.session);',
+    replace: '',
+    scenario: 'consumer-that-crashes',
+  },
+  {
     name: 'release-a-queue-under-a-running-handler',
     file: QUEUE_READER,
     find: 'work.ready.length + work.running.size === 0',

@@ -59,7 +59,11 @@ const LOOK_MS = 100;
 const RELEASE_EVERY_MS = 3_000;
 
 /** What another profile adds to a run. */
-type Additions = { readonly size?: TierSize; readonly oracle?: BrokerOracle; readonly besideDriver?: BesideDriver };
+type Additions = {
+  readonly size?: TierSize;
+  readonly oracle?: BrokerOracle;
+  readonly besideDriver?: BesideDriver;
+};
 
 export class Life {
   readonly plan: FailoverPlan;
@@ -73,7 +77,12 @@ export class Life {
   #isUpgraded = false;
 
   /** `watchers` look on beside the oracles. */
-  constructor(plan: FailoverPlan, onNote?: OnNote, watchers: readonly Oracle[] = [], additions: Additions = {}) {
+  constructor(
+    plan: FailoverPlan,
+    onNote?: OnNote,
+    watchers: readonly Oracle[] = [],
+    additions: Additions = {},
+  ) {
     this.plan = plan;
     const facts: Case = { tier: () => this.tier, committed: this.committed, records: this.records };
     const oracles: readonly BrokerOracle[] = [
@@ -122,7 +131,7 @@ export class Life {
         (node, server) => {
           for (const { heard } of oracles) heard?.(node, server);
         },
- additions.besideDriver,
+        additions.besideDriver,
       ),
       settle: this.turns.settle,
       ...(onNote === undefined ? {} : { onNote }),

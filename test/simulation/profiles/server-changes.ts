@@ -260,7 +260,8 @@ async function live(plan: Plan, onNote?: OnNote): Promise<LifeReport> {
   await life.adoptAll();
   operator.watchRules();
   for (const order of plan.orders) world.at(order.atMs, () => operator.carryOut(order));
-  if (plan.faults.length === 0 && plan.orders.length === 1 && plan.brokers.lateShare === 0) world.at(1_100, () => operator.writeSteadily());
+  if (plan.faults.length === 0 && plan.orders.length === 1 && plan.brokers.lateShare === 0)
+    world.at(1_100, () => operator.writeSteadily());
   await life.liveThroughFaults();
   await world.run(TRIES * ASK_AGAIN_MS);
   operator.finish();

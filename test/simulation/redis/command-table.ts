@@ -20,10 +20,17 @@ export const DATA_COMMANDS: DataCommands = { ...STREAM_COMMANDS, ...KEY_COMMANDS
 
 const TYPE_BY_INITIAL: Readonly<Record<string, string>> = { x: 'stream', h: 'hash', z: 'sortedset' };
 
-const DATA_FACTS = Object.entries(DATA_COMMANDS).map(([name, { words, isWrite = false }]): [string, CommandFacts] => [
-  name,
-  { words, isWrite, categories: [isWrite ? 'write' : 'read', TYPE_BY_INITIAL[name.charAt(0)] ?? 'keyspace'], readsKeys: name !== 'time' },
-]);
+const DATA_FACTS = Object.entries(DATA_COMMANDS).map(
+  ([name, { words, isWrite = false }]): [string, CommandFacts] => [
+    name,
+    {
+      words,
+      isWrite,
+      categories: [isWrite ? 'write' : 'read', TYPE_BY_INITIAL[name.charAt(0)] ?? 'keyspace'],
+      readsKeys: name !== 'time',
+    },
+  ],
+);
 
 const TABLE: Readonly<Record<string, CommandFacts>> = {
   ...Object.fromEntries(DATA_FACTS),

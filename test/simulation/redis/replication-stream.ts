@@ -6,9 +6,13 @@ import { assert } from '../../../src/core/primitives/assert.ts';
 import type { SeededRandom } from '../../../src/core/primitives/seeded-random.ts';
 import type { Effect } from './data/keyspace.ts';
 
-export type Write = { readonly key: string; readonly value: string; readonly expiresAtMs?: number;
-/** In place of key and value: all that one command, script or transaction did to other types than strings. */
-readonly effects?: readonly Effect[] };
+export type Write = {
+  readonly key: string;
+  readonly value: string;
+  readonly expiresAtMs?: number;
+  /** In place of key and value: all that one command, script or transaction did to other types than strings. */
+  readonly effects?: readonly Effect[];
+};
 
 /** An end of life is replicated as a time of day. Effects travel as the value of one `SET`. */
 export const wordsOfWrite = (write: Write | null): string[] => [

@@ -15,7 +15,11 @@ export type Change = {
   readonly effects: readonly Effect[];
 };
 
-export type HandlerCall = { readonly client: string; readonly consumerGroup: string; readonly delivery: Delivery };
+export type HandlerCall = {
+  readonly client: string;
+  readonly consumerGroup: string;
+  readonly delivery: Delivery;
+};
 
 export type ConsumerOracle = {
   changed?(change: Change): void;
@@ -26,7 +30,8 @@ export type ConsumerOracle = {
 export const isQueueKey = (key: string): boolean => /\}:\d+$/.test(key);
 
 /** Names a queue as one consumer group reads it. */
-export const queueOfCall = ({ consumerGroup, delivery: { group, queue } }: HandlerCall): string => `${group}/${queue} of ${consumerGroup}`;
+export const queueOfCall = ({ consumerGroup, delivery: { group, queue } }: HandlerCall): string =>
+  `${group}/${queue} of ${consumerGroup}`;
 
 export const messageIn = (fields: readonly string[]): string => fields[fields.indexOf('id') + 1] ?? '';
 
@@ -34,6 +39,7 @@ export const messageIn = (fields: readonly string[]): string => fields[fields.in
 export function messagesOn({ writes }: ServerProcess, key: string): Map<string, string> {
   const messages = new Map<string, string>();
   for (const { effects = [] } of writes)
-    for (const effect of effects) if (effect[0] === 'XADD' && effect[1] === key) messages.set(effect[2], messageIn(effect));
+    for (const effect of effects)
+      if (effect[0] === 'XADD' && effect[1] === key) messages.set(effect[2], messageIn(effect));
   return messages;
 }

@@ -14,7 +14,8 @@ export function generations(count: (what: string) => void): ConsumerOracle {
   /** Who claimed last before this change, as far as its server knows. */
   const ownerBefore = ({ server: { writes } }: Change, key: string): Owner | undefined => {
     for (let at = writes.length - 2; at >= 0; at -= 1)
-      for (const effect of writes[at]?.effects ?? []) if (claims.has(effect) && effect[1] === key) return claims.get(effect);
+      for (const effect of writes[at]?.effects ?? [])
+        if (claims.has(effect) && effect[1] === key) return claims.get(effect);
     return undefined;
   };
 
@@ -26,7 +27,8 @@ export function generations(count: (what: string) => void): ConsumerOracle {
     demand(
       owner.generation >= before.generation + Number(isHandOver),
       'generations only rise',
-      () => `${queue} goes from ${before.client} at ${before.generation} to ${owner.client} at ${owner.generation}`,
+      () =>
+        `${queue} goes from ${before.client} at ${before.generation} to ${owner.client} at ${owner.generation}`,
     );
     if (isHandOver) count('queuesHandedOver');
     if (owner.generation > (granted.get(queue)?.generation ?? 0)) granted.set(queue, owner);
@@ -52,7 +54,10 @@ export function generations(count: (what: string) => void): ConsumerOracle {
       }
     },
     began(call) {
-      const { client, delivery: { generation, id } } = call;
+      const {
+        client,
+        delivery: { generation, id },
+      } = call;
       const queue = queueOfCall(call);
       const [claim, last] = [granted.get(queue), handling.get(queue)];
       // An owner learns of its own new generation only with the answer to its claim.
@@ -60,7 +65,8 @@ export function generations(count: (what: string) => void): ConsumerOracle {
         demand(
           other === undefined || generation >= other.generation + Number(other.client !== client),
           'no handler begins under an old generation',
-          () => `${client} begins ${id} in ${queue} at ${generation}, after ${other?.client} began ${other?.generation}`,
+          () =>
+            `${client} begins ${id} in ${queue} at ${generation}, after ${other?.client} began ${other?.generation}`,
         );
       handling.set(queue, { client, generation });
     },

@@ -3,11 +3,21 @@
  * at a time and never goes back. A new generation may repeat what was handled and not yet acknowledged.
  */
 import { demand } from '../../world/violation.ts';
-import { type ConsumerOracle, type HandlerCall, isQueueKey, messageIn, messagesOn, queueOfCall } from './consumer-oracle.ts';
+import {
+  type ConsumerOracle,
+  type HandlerCall,
+  isQueueKey,
+  messageIn,
+  messagesOn,
+  queueOfCall,
+} from './consumer-oracle.ts';
 
 const PROPERTY = 'an ordered queue is handled in order';
 
-export function order(isOwed: (consumerGroup: string, message: string) => boolean, count: (what: string) => void): ConsumerOracle {
+export function order(
+  isOwed: (consumerGroup: string, message: string) => boolean,
+  count: (what: string) => void,
+): ConsumerOracle {
   const predecessors = new Map<string, readonly string[]>();
   const lastCalls = new Map<string, HandlerCall>();
   const running = new Set<HandlerCall>();
@@ -18,14 +28,22 @@ export function order(isOwed: (consumerGroup: string, message: string) => boolea
           predecessors.set(messageIn(effect), [...messagesOn(server, effect[1]).values()].slice(0, -1));
     },
     began(call) {
-      const { client, consumerGroup, delivery: { id, generation } } = call;
+      const {
+        client,
+        consumerGroup,
+        delivery: { id, generation },
+      } = call;
       const earlier = predecessors.get(id) ?? [];
       const open = earlier.find((message) => isOwed(consumerGroup, message));
       demand(open === undefined, PROPERTY, () => `${client} begins ${id} before ${open} is done`);
       const last = lastCalls.get(queueOfCall(call));
       if (last?.delivery.generation === generation) {
         demand(!running.has(last), PROPERTY, () => `${client} begins ${id} beside ${last.delivery.id}`);
-        demand([...earlier, id].includes(last.delivery.id), PROPERTY, () => `${client} goes back from ${last.delivery.id} to ${id}`);
+        demand(
+          [...earlier, id].includes(last.delivery.id),
+          PROPERTY,
+          () => `${client} goes back from ${last.delivery.id} to ${id}`,
+        );
       }
       if (earlier.length > 0) count('orderJudged');
       lastCalls.set(queueOfCall(call), call);

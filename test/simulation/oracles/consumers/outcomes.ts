@@ -1,7 +1,13 @@
 /** What has become of each message in each consumer group. Only what was handled or put aside may be acknowledged. */
 import type { ConsumerPlan } from '../../consumers/consumer-plan.ts';
 import { demand } from '../../world/violation.ts';
-import { type Change, type ConsumerOracle, type HandlerCall, messageIn, messagesOn } from './consumer-oracle.ts';
+import {
+  type Change,
+  type ConsumerOracle,
+  type HandlerCall,
+  messageIn,
+  messagesOn,
+} from './consumer-oracle.ts';
 
 type Outcome = { begun: number; failed: number; isHandled: boolean; isPutAside: boolean };
 
@@ -38,7 +44,8 @@ export class Outcomes implements ConsumerOracle {
     if (begun > failed) this.#count('deliveredAgain');
     outcome.begun += 1;
     if (!this.#isCalm) return;
-    const detail = (): string => `${client} begins attempt ${attempt} of ${id}; ${begun} began before, and ${failed} failed`;
+    const detail = (): string =>
+      `${client} begins attempt ${attempt} of ${id}; ${begun} began before, and ${failed} failed`;
     demand(begun === failed, 'only a fault or a failure repeats a message', detail);
     demand(attempt === begun + 1, 'attempts are counted', detail);
     this.#count('attemptsJudged');

@@ -20,16 +20,22 @@ export class Retention implements ConsumerOracle {
 
   changed(change: Change): void {
     for (const [kind, key, ...ids] of change.effects)
-      if ((kind === 'XTRIM' || kind === 'XDEL') && isQueueKey(key)) for (const id of ids) this.#judge(change, key, id);
+      if ((kind === 'XTRIM' || kind === 'XDEL') && isQueueKey(key))
+        for (const id of ids) this.#judge(change, key, id);
   }
 
   #judge({ server }: Change, key: string, entryId: string): void {
     const message = messagesOn(server, key).get(entryId);
-    const history = server.writes.flatMap(({ effects = [] }) => effects).filter((effect) => effect[1] === key);
-    const acknowledgedBy = history.filter(([kind, , , id]) => kind === 'XACK' && id === entryId).map((one) => one[2]);
+    const history = server.writes
+      .flatMap(({ effects = [] }) => effects)
+      .filter((effect) => effect[1] === key);
+    const acknowledgedBy = history
+      .filter(([kind, , , id]) => kind === 'XACK' && id === entryId)
+      .map((one) => one[2]);
     for (const { name, isTopicDeclared } of this.#plan.consumerGroups) {
       if (acknowledgedBy.includes(name)) continue;
-      const isKnown = isTopicDeclared || history.some(([kind, , group]) => kind === 'SETID' && group === name);
+      const isKnown =
+        isTopicDeclared || history.some(([kind, , group]) => kind === 'SETID' && group === name);
       demand(
         !isKnown && acknowledgedBy.length > 0,
         'only what all known groups have acknowledged is trimmed',
@@ -38,7 +44,11 @@ export class Retention implements ConsumerOracle {
       this.#missed.add(`${name} ${message}`);
     }
     const ageMs = server.timeOfDayMs() - Number.parseInt(entryId, 10);
-    demand(ageMs >= this.#plan.topic.keepMs, 'a message is kept for the stated time', () => `${message} is trimmed after ${ageMs} ms`);
+    demand(
+      ageMs >= this.#plan.topic.keepMs,
+      'a message is kept for the stated time',
+      () => `${message} is trimmed after ${ageMs} ms`,
+    );
     this.#count('trimmed');
   }
 }

@@ -58,7 +58,8 @@ export function runCommand(
     case 'get':
       return process.read(first);
     case 'exists':
-      return command.slice(1).filter((key) => process.data.keyspace.has(key) || process.read(key) !== null).length;
+      return command.slice(1).filter((key) => process.data.keyspace.has(key) || process.read(key) !== null)
+        .length;
     case 'dbsize':
       return keyCountOf(process.writes);
     case 'wait':

@@ -47,7 +47,8 @@ function fieldsOf(reply: LabReply | undefined): Map<string, string> {
 }
 
 /** A row of `XPENDING`, whose third value is a time. */
-const isPendingRow = (reply: readonly LabReply[]): boolean => reply.map((part) => typeof part).join() === 'string,string,number,number';
+const isPendingRow = (reply: readonly LabReply[]): boolean =>
+  reply.map((part) => typeof part).join() === 'string,string,number,number';
 
 function seenReply(reply: LabReply, names: Names): unknown {
   if (typeof reply === 'string' && /^\d{13}-\d+$/.test(reply)) return 'now';

@@ -1,8 +1,22 @@
 /** Streams, consumer groups, hashes and sorted sets, and the Lua scripts that ship. */
 import { seededRandom } from '../../../../src/core/primitives/seeded-random.ts';
 import { COUNT_DUE_SCRIPT, MOVE_DUE_SCRIPT, SCHEDULE_SCRIPT } from '../../../../src/core/streams/delayed.ts';
-import { ADOPT, CLAIM, LIST_PENDING, NOTE_ATTEMPTS, PUT_ASIDE, RELEASE, RENEW, TAKE } from '../../../../src/core/streams/ownership-scripts.ts';
-import { COUNT_SCRIPT, DROP_SCRIPT, POSITIONS_SCRIPT, TRIM_SCRIPT } from '../../../../src/core/streams/trimming.ts';
+import {
+  ADOPT,
+  CLAIM,
+  LIST_PENDING,
+  NOTE_ATTEMPTS,
+  PUT_ASIDE,
+  RELEASE,
+  RENEW,
+  TAKE,
+} from '../../../../src/core/streams/ownership-scripts.ts';
+import {
+  COUNT_SCRIPT,
+  DROP_SCRIPT,
+  POSITIONS_SCRIPT,
+  TRIM_SCRIPT,
+} from '../../../../src/core/streams/trimming.ts';
 import { Dice } from '../../profiles/dice.ts';
 import { type Line, linked, type Script, type Step } from './script.ts';
 
@@ -16,7 +30,11 @@ const lua = (source: string, keys: readonly string[] = [], ...values: Values): L
   ['EVAL', source, keys.length, ...keys, ...values].map(String);
 const add = (ms: number): Line => `XADD q ${ms}-0 id m${ms} born 0 body text`;
 const on = (server: string, ...send: readonly Line[]): Step => ({ on: server, send });
-const expect = (server: string, line: Line, reply: unknown): Step => ({ on: server, send: [line], is: [reply] });
+const expect = (server: string, line: Line, reply: unknown): Step => ({
+  on: server,
+  send: [line],
+  is: [reply],
+});
 
 const claim = (session: string, mark = '', lowest = GENERATION): Line =>
   lua(CLAIM, ['q', 'owner'], 'g', session, 'pod', lowest, mark, 'first 0');
@@ -24,7 +42,13 @@ const asOwner = (source: string, session: string, generation: number, ...values:
   lua(source, ['q', 'owner', ...(source === PUT_ASIDE ? ['dead'] : [])], 'g', session, generation, ...values);
 const take = (acknowledged: string): Line => asOwner(TAKE, 'a', GENERATION, acknowledged, 2, 1_000, '', '');
 
-const STATE: readonly Line[] = ['XRANGE q - +', 'XPENDING q g - + 100', 'HGETALL owner', 'XRANGE dead - +', lua(POSITIONS_SCRIPT, ['q'])];
+const STATE: readonly Line[] = [
+  'XRANGE q - +',
+  'XPENDING q g - + 100',
+  'HGETALL owner',
+  'XRANGE dead - +',
+  lua(POSITIONS_SCRIPT, ['q']),
+];
 
 /** One owner after the other runs every script with arguments by chance, beside a consumer that uses plain commands. */
 function byChance(seed: number): Step[] {
@@ -33,7 +57,8 @@ function byChance(seed: number): Step[] {
   let generation = GENERATION;
   const count = (): number => dice.random.integer(1, 5);
   const id = (): string => `${Math.max(1, newestMs - dice.random.integer(0, 8))}-0`;
-  const owned = (source: string, ...values: Values): Line => asOwner(source, 'a', generation - Number(dice.chance(0.1)), ...values);
+  const owned = (source: string, ...values: Values): Line =>
+    asOwner(source, 'a', generation - Number(dice.chance(0.1)), ...values);
   const draw = (): readonly Line[] =>
     dice.pick<() => readonly Line[]>([
       () => Array.from({ length: count() }, () => add(++newestMs)),
@@ -45,7 +70,10 @@ function byChance(seed: number): Step[] {
       () => [asOwner(RELEASE, 'a', generation++), claim('a')],
       () => [`XREADGROUP GROUP g ${dice.pick(['pod', 'old'])} COUNT 1 STREAMS q >`],
       () => [owned(ADOPT, 'pod', dice.pick([0, HOUR_MS]), count())],
-      () => [lua(TRIM_SCRIPT, ['q'], id(), dice.pick(['g', 'g', 'absent'])), lua(COUNT_SCRIPT, ['q'], id(), '+')],
+      () => [
+        lua(TRIM_SCRIPT, ['q'], id(), dice.pick(['g', 'g', 'absent'])),
+        lua(COUNT_SCRIPT, ['q'], id(), '+'),
+      ],
       () => [lua(DROP_SCRIPT, ['q', 'dropped'], id(), dice.pick([0, 0, 40])), 'HGET dropped messages'],
     ])();
   return [on('m', claim('a')), ...Array.from({ length: 300 }, () => on('m', ...draw(), ...STATE))];
@@ -56,13 +84,37 @@ export const STREAMS: readonly Script[] = [
     name: 'a consumer group keeps what it has read pending, also beyond a trim',
     steps: [
       { launch: 'm' },
-      on('m', 'XINFO GROUPS q', 'XGROUP CREATE q g 0', 'XPENDING q g', 'XACK q g 1-0', 'XLEN q', 'XRANGE q x +'),
+      on(
+        'm',
+        'XINFO GROUPS q',
+        'XGROUP CREATE q g 0',
+        'XPENDING q g',
+        'XACK q g 1-0',
+        'XLEN q',
+        'XRANGE q x +',
+      ),
       on('m', ...[1, 2, 3, 10, 10].map(add), 'XGROUP CREATE q g 0', 'XGROUP CREATE q g $', 'XPENDING q g'),
       on('m', 'XREADGROUP GROUP g c COUNT 3 STREAMS q >', 'XACK q g 2-0 2-0 9-0', 'XTRIM q MINID 2'),
       expect('m', 'XPENDING q g', [2, '1-0', '3-0', [['c', '2']]]),
       on('m', 'XREADGROUP GROUP g c STREAMS q 0', 'XAUTOCLAIM q g d 0 0', 'XCLAIM q g e 0 3-0', ...STATE),
-      on('m', 'XGROUP DELCONSUMER q g e', 'XDEL q 3-0 4-0', 'XREVRANGE q + (2-0', 'XTRIM q MAXLEN 0', ...STATE),
-      on('m', 'HSET h a 1 b 2', 'HINCRBY h a 2', 'HMGET h a c', 'HDEL h a b c', 'EXISTS h q', 'DEL q h', 'DBSIZE'),
+      on(
+        'm',
+        'XGROUP DELCONSUMER q g e',
+        'XDEL q 3-0 4-0',
+        'XREVRANGE q + (2-0',
+        'XTRIM q MAXLEN 0',
+        ...STATE,
+      ),
+      on(
+        'm',
+        'HSET h a 1 b 2',
+        'HINCRBY h a 2',
+        'HMGET h a c',
+        'HDEL h a b c',
+        'EXISTS h q',
+        'DEL q h',
+        'DBSIZE',
+      ),
     ],
   },
   {
@@ -85,10 +137,23 @@ export const STREAMS: readonly Script[] = [
     name: 'a script computes in doubles, keeps what it wrote before an error, and has the rights of its user',
     steps: [
       { launch: 'm' },
-      on('m', lua("return {tonumber('70000') * 70000, 7 / 2, 4 / 2 .. '', 1e15 .. '', string.format('%d', 2^40)}")),
-      on('m', lua("return {true, false, {}, {ok = 'FINE'}, nil, 1}"), lua('return missing'), lua('leak = 1'), lua('')),
+      on(
+        'm',
+        lua("return {tonumber('70000') * 70000, 7 / 2, 4 / 2 .. '', 1e15 .. '', string.format('%d', 2^40)}"),
+      ),
+      on(
+        'm',
+        lua("return {true, false, {}, {ok = 'FINE'}, nil, 1}"),
+        lua('return missing'),
+        lua('leak = 1'),
+        lua(''),
+      ),
       on('m', lua("redis.call('HSET', 'h', 'a', 2^40) redis.call('XPENDING', 'q', 'g')"), 'HGET h a'),
-      on('m', lua("return type(redis.pcall('XPENDING', 'q', 'g').err)"), lua("redis.call('HGET', 'h', false)")),
+      on(
+        'm',
+        lua("return type(redis.pcall('XPENDING', 'q', 'g').err)"),
+        lua("redis.call('HGET', 'h', false)"),
+      ),
       on('m', lua('return 1'), 'EVALSHA e0e1f9fabfc9d4800c877a703b823ac0578ff8db 0', 'SCRIPT FLUSH'),
       expect('m', 'EVALSHA e0e1f9fabfc9d4800c877a703b823ac0578ff8db 0', '!NOSCRIPT'),
       on('m', 'CONFIG SET min-replicas-to-write 1', claim('a'), lua(TRIM_SCRIPT, ['q'], '1-0')),

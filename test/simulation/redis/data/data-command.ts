@@ -26,7 +26,8 @@ export class CommandError extends Error {}
 export const indexOfOption = (words: readonly string[], option: string): number =>
   words.findIndex((word) => word.length === option.length && word.toUpperCase() === option);
 
-export const hasOption = (words: readonly string[], option: string): boolean => indexOfOption(words, option) >= 0;
+export const hasOption = (words: readonly string[], option: string): boolean =>
+  indexOfOption(words, option) >= 0;
 
 export function integerOf(word = ''): number {
   if (!/^-?\d+$/.test(word)) throw new CommandError('ERR value is not an integer or out of range');

@@ -33,7 +33,11 @@ export class DataStore {
     return mayBlock && name === 'xread' && this.#block(session, command) ? null : NIL;
   }
 
-  runScriptCommand(session: Session, name: string, [, first = '', second = '', ...words]: Command): AnyReply | typeof NIL {
+  runScriptCommand(
+    session: Session,
+    name: string,
+    [, first = '', second = '', ...words]: Command,
+  ): AnyReply | typeof NIL {
     if (name === 'script|load') return this.#remember(second);
     if (name === 'script|flush') {
       this.#scripts.clear();
@@ -45,7 +49,9 @@ export class DataStore {
     const isReadOnly = /^#!.*no-writes/.test(source);
     const refusal = source.startsWith('#!') && !isReadOnly ? this.#process.writeRefusal() : null;
     const call = (command: Command): AnyReply => this.#callFromScript(session, command, isReadOnly);
-    return refusal ?? runLua(source, words.slice(0, Number(second)), words.slice(Number(second)), call) ?? NIL;
+    return (
+      refusal ?? runLua(source, words.slice(0, Number(second)), words.slice(Number(second)), call) ?? NIL
+    );
   }
 
   /** Makes one write of all that a command, script or transaction has changed. False if that is nothing. */
@@ -69,8 +75,11 @@ export class DataStore {
     const name = fullName(command);
     const facts = factsOf(name);
     if (facts === null) throw new Error(`a script calls ${name}, which the model does not know`);
-    if (isReadOnly && facts.isWrite) return new ErrorReply('ERR Write commands are not allowed from read-only scripts.');
-    const reply = this.#process.refusal(session, name, command) ?? runCommand(this.#process, session, name, command, true);
+    if (isReadOnly && facts.isWrite)
+      return new ErrorReply('ERR Write commands are not allowed from read-only scripts.');
+    const reply =
+      this.#process.refusal(session, name, command) ??
+      runCommand(this.#process, session, name, command, true);
     return reply === NIL ? null : reply;
   }
 
@@ -96,9 +105,12 @@ export class DataStore {
     const { options, keys, ids } = partsOfRead(command);
     const forMs = numberAfter(options, 'BLOCK');
     if (forMs === null) return false;
-    const after = keys.map((key, at) => (ids[at] === '$' ? this.keyspace.streams.get(key)?.lastId : ids[at]) ?? '0');
+    const after = keys.map(
+      (key, at) => (ids[at] === '$' ? this.keyspace.streams.get(key)?.lastId : ids[at]) ?? '0',
+    );
     this.#blocked.set(session, [...options, 'STREAMS', ...keys, ...after]);
-    const stopTimer = forMs === 0 ? null : this.#process.after(forMs, () => this.#process.unblock(session, null));
+    const stopTimer =
+      forMs === 0 ? null : this.#process.after(forMs, () => this.#process.unblock(session, null));
     session.blocked = {
       kind: 'read',
       takeBack: () => {

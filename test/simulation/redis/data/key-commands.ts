@@ -10,7 +10,8 @@ const scoresOf = ({ keyspace }: Run, key = '') => keyspace.sortedSets.get(key) ?
 
 function setFields(run: Run, [key = '', ...words]: Words): number {
   const before = hashOf(run, key).size;
-  for (let at = 0; at < words.length; at += 2) run.change(['HSET', key, words[at] ?? '', words[at + 1] ?? '']);
+  for (let at = 0; at < words.length; at += 2)
+    run.change(['HSET', key, words[at] ?? '', words[at + 1] ?? '']);
   return hashOf(run, key).size - before;
 }
 
@@ -23,7 +24,8 @@ function increment(run: Run, [key = '', field = '', by]: Words): number {
 function addMember(run: Run, [key = '', ...words]: Words): number {
   const [score = '', member = ''] = words.slice(-2);
   const isNew = !scoresOf(run, key).has(member);
-  if (isNew || !hasOption(words.slice(0, -2), 'NX')) run.change(['ZADD', key, member, String(integerOf(score))]);
+  if (isNew || !hasOption(words.slice(0, -2), 'NX'))
+    run.change(['ZADD', key, member, String(integerOf(score))]);
   return Number(isNew);
 }
 
@@ -42,7 +44,9 @@ function membersByScore(run: Run, [key, from = '', to = '', ...options]: Words):
     .filter(([, score]) => Number(score) >= scoreOf(from) && Number(score) <= scoreOf(to))
     .sort((one, other) => Number(one[1]) - Number(other[1]) || byName(one, other))
     .map(([member]) => member);
-  return hasOption(options, 'LIMIT') ? members.slice(integerOf(options[1])).slice(0, integerOf(options[2])) : members;
+  return hasOption(options, 'LIMIT')
+    ? members.slice(integerOf(options[1])).slice(0, integerOf(options[2]))
+    : members;
 }
 
 function deleteKeys(run: Run, keys: Words): number {
@@ -70,5 +74,8 @@ export const KEY_COMMANDS: DataCommands = {
   zrangebyscore: { words: 4, run: membersByScore },
   del: { words: 2, isWrite: true, run: deleteKeys },
   'memory|usage': { words: 3, run: bytesOf },
-  time: { words: 1, run: ({ nowMs }) => [String(Math.floor(nowMs / 1_000)), String((nowMs % 1_000) * 1_000)] },
+  time: {
+    words: 1,
+    run: ({ nowMs }) => [String(Math.floor(nowMs / 1_000)), String((nowMs % 1_000) * 1_000)],
+  },
 };

@@ -57,8 +57,8 @@ export class Keyspace {
   }
 
   has(key: string): boolean {
- return this.streams.has(key) || this.hashes.has(key) || this.sortedSets.has(key);
-}
+    return this.streams.has(key) || this.hashes.has(key) || this.sortedSets.has(key);
+  }
 
   apply(effect: Effect): void {
     const key = effect[1];

@@ -10,7 +10,10 @@ type State = { readonly isLuaState: true };
 
 /** The part of fengari that is used; it has no types of its own. */
 type Fengari = {
-  readonly lua: Record<'LUA_REGISTRYINDEX' | 'LUA_TBOOLEAN' | 'LUA_TNUMBER' | 'LUA_TSTRING' | 'LUA_TTABLE' | 'LUA_TNIL', number> &
+  readonly lua: Record<
+    'LUA_REGISTRYINDEX' | 'LUA_TBOOLEAN' | 'LUA_TNUMBER' | 'LUA_TSTRING' | 'LUA_TTABLE' | 'LUA_TNIL',
+    number
+  > &
     Record<
       `lua_${'createtable' | 'gettop' | 'pcall' | 'pop' | 'pushnumber' | 'rawgeti' | 'rawlen' | 'rawseti' | 'settop' | 'tonumber' | 'type' | 'error'}`,
       (state: State, ...numbers: number[]) => number
@@ -65,7 +68,10 @@ function loadFengari(): Fengari {
   const require = createRequire(import.meta.url);
   // These two import each other, and work only in this order. The other modules copy the settings when they are loaded.
   require('fengari/src/defs.js');
-  Object.assign(require('fengari/src/luaconf.js'), { LUA_COMPAT_FLOATSTRING: true, lua_number2str: printNumber });
+  Object.assign(require('fengari/src/luaconf.js'), {
+    LUA_COMPAT_FLOATSTRING: true,
+    lua_number2str: printNumber,
+  });
   return require('fengari');
 }
 
@@ -159,7 +165,8 @@ class Interpreter {
   }
 
   #field(name: Uint8Array): string | null {
-    const text = this.#lua.lua_getfield(this.#state, -1, name) === this.#lua.LUA_TSTRING ? this.#text(-1) : null;
+    const text =
+      this.#lua.lua_getfield(this.#state, -1, name) === this.#lua.LUA_TSTRING ? this.#text(-1) : null;
     this.#lua.lua_pop(this.#state, 1);
     return text;
   }
@@ -186,7 +193,12 @@ class Interpreter {
 /** Made by the first script, so that runs without scripts do not load fengari. */
 let interpreter: Interpreter | null = null;
 
-export function runLua(source: string, keys: readonly string[], args: readonly string[], call: Call): AnyReply {
+export function runLua(
+  source: string,
+  keys: readonly string[],
+  args: readonly string[],
+  call: Call,
+): AnyReply {
   interpreter ??= new Interpreter();
   return interpreter.run(source, keys, args, call);
 }

@@ -1,6 +1,15 @@
 /** Streams and their consumer groups. */
 import { type AnyReply, OK } from '../reply.ts';
-import { byName, CommandError, type DataCommands, hasOption, indexOfOption, integerOf, numberAfter, type Run } from './data-command.ts';
+import {
+  byName,
+  CommandError,
+  type DataCommands,
+  hasOption,
+  indexOfOption,
+  integerOf,
+  numberAfter,
+  type Run,
+} from './data-command.ts';
 import { compareIds, type Group, type Pending, type Stream } from './keyspace.ts';
 
 type Words = readonly string[];
@@ -10,7 +19,8 @@ const LARGEST = Number.MAX_SAFE_INTEGER;
 function idOf(word: string, sequence = 0): string {
   if (word === '-') return '0-0';
   if (word === '+') return `${LARGEST}-${LARGEST}`;
-  if (!/^\d+(-\d+)?$/.test(word)) throw new CommandError('ERR Invalid stream ID specified as stream command argument');
+  if (!/^\d+(-\d+)?$/.test(word))
+    throw new CommandError('ERR Invalid stream ID specified as stream command argument');
   return word.includes('-') ? word : `${word}-${sequence}`;
 }
 
@@ -48,7 +58,9 @@ function add(run: Run, [key = '', wanted = '', ...fields]: Words): AnyReply {
   const id = wanted === '*' ? next : idOf(wanted);
   if (fields.length % 2 === 1) throw new CommandError("ERR wrong number of arguments for 'xadd' command");
   if (compareIds(id, last) <= 0)
-    throw new CommandError('ERR The ID specified in XADD is equal or smaller than the target stream top item');
+    throw new CommandError(
+      'ERR The ID specified in XADD is equal or smaller than the target stream top item',
+    );
   run.change(['XADD', key, id, ...fields]);
   return id;
 }
@@ -77,7 +89,9 @@ export function partsOfRead(words: Words): { options: Words; keys: Words; ids: W
 function readEach(words: Words, of: (key: string, id: string, count: number) => AnyReply): AnyReply {
   const { options, keys, ids } = partsOfRead(words);
   const count = numberAfter(options, 'COUNT') || LARGEST;
-  const found = keys.map((key, at) => [key, of(key, ids[at] ?? '', count)]).filter(([, some]) => some !== null);
+  const found = keys
+    .map((key, at) => [key, of(key, ids[at] ?? '', count)])
+    .filter(([, some]) => some !== null);
   return found.length === 0 ? null : found;
 }
 
@@ -130,7 +144,10 @@ function claim(run: Run, [key = '', name = '', consumer = '', idleMs, ...words]:
   const group = groupOf(run, key, name);
   const firstOption = words.findIndex((word) => !/^\d/.test(word));
   const isJustId = hasOption(words, 'JUSTID');
-  const atMs = Math.min(run.nowMs, numberAfter(words, 'TIME') ?? run.nowMs - (numberAfter(words, 'IDLE') ?? 0));
+  const atMs = Math.min(
+    run.nowMs,
+    numberAfter(words, 'TIME') ?? run.nowMs - (numberAfter(words, 'IDLE') ?? 0),
+  );
   return words.slice(0, firstOption < 0 ? LARGEST : firstOption).flatMap((word) => {
     const id = idOf(word);
     const [pending, fields] = [group.pending.get(id), streamOf(run, key).entries.get(id)];
@@ -148,7 +165,8 @@ function claimIdle(run: Run, words: Words): AnyReply {
   const claimed: AnyReply[] = [];
   const deleted: string[] = [];
   for (const [id] of pendingOf(groupOf(run, key, name), from)) {
-    if (claimed.length + deleted.length === (numberAfter(options, 'COUNT') ?? 100)) return [id, claimed, deleted];
+    if (claimed.length + deleted.length === (numberAfter(options, 'COUNT') ?? 100))
+      return [id, claimed, deleted];
     if (!streamOf(run, key).entries.has(id)) deleted.push(id);
     claimed.push(...claim(run, [...words.slice(0, 4), id, ...options]));
   }
@@ -199,13 +217,24 @@ function describeStream(run: Run, [key = '']: Words): AnyReply {
 
 /** A server may not know `entries-read` and `lag`. The model never does. */
 const describeGroups = (run: Run, [key = '']: Words): AnyReply =>
-  [...streamOf(run, key).groups].sort(byName).map(([name, { consumers, pending, lastId }]) =>
-    pairs({ name, consumers: consumers.size, pending: pending.size, 'last-delivered-id': lastId, 'entries-read': null, lag: null }),
-  );
+  [...streamOf(run, key).groups]
+    .sort(byName)
+    .map(([name, { consumers, pending, lastId }]) =>
+      pairs({
+        name,
+        consumers: consumers.size,
+        pending: pending.size,
+        'last-delivered-id': lastId,
+        'entries-read': null,
+        lag: null,
+      }),
+    );
 
 function describeConsumers(run: Run, [key = '', groupName = '']: Words): AnyReply {
   const group = groupOf(run, key, groupName);
-  return [...group.consumers].sort().map((name) => pairs({ name, pending: heldBy(group, name).length, idle: 0 }));
+  return [...group.consumers]
+    .sort()
+    .map((name) => pairs({ name, pending: heldBy(group, name).length, idle: 0 }));
 }
 
 export const STREAM_COMMANDS: DataCommands = {
@@ -229,7 +258,9 @@ export const STREAM_COMMANDS: DataCommands = {
   xrevrange: {
     words: 4,
     run: (run, [key = '', to, from = '', ...options]) =>
-      entriesOf(run, key, from, to).reverse().slice(0, numberAfter(options, 'COUNT') ?? LARGEST),
+      entriesOf(run, key, from, to)
+        .reverse()
+        .slice(0, numberAfter(options, 'COUNT') ?? LARGEST),
   },
   xread: { words: 4, run: read },
   xreadgroup: { words: 7, isWrite: true, run: readGroup },
