@@ -62,8 +62,10 @@ export function proveReign(group: BrokerGroup, reports: ReadonlyMap<ReplicaId, S
  */
 export function awaitsSlaves(group: BrokerGroup, reports: readonly ServerReport[]): boolean {
   const set = activeSyncSet(group);
-  const needed = set === null ? 0 : (timeFenceOf(group, set)?.minimumSlaves ?? 0);
-  if (set === null || needed === 0 || needed > set.members.length) return false;
+  if (set === null) return false;
+  // A member that is leaving still counts: the master lowers its fence only some time after that commit.
+  const needed = timeFenceOf(group, { members: set.members, rule: set.rule })?.minimumSlaves ?? 0;
+  if (needed === 0 || needed > set.members.length) return false;
   return !reports.some(
     ({ role, lineage, goodSlaves, connectedSlaves }) =>
       role === 'master' &&

@@ -82,3 +82,12 @@ test('a new master awaits the slaves of its time fence, unless it has none or th
   assert.equal(awaitsSlaves({ ...waitingFor(2), timeFenceSeconds: 0 }, []), false);
   assert.equal(awaitsSlaves(waitingFor(3), []), false);
 });
+
+test('a slave that is drained before it has attached is still awaited', () => {
+  const group = waitingFor(2);
+  const syncSets = group.syncSets.map((set) => ({
+    ...set,
+    leaving: { replicas: set.members.slice(1).map(({ replica }) => replica), k: 1 },
+  }));
+  assert.equal(awaitsSlaves({ ...group, syncSets }, [master(first, { goodSlaves: 1 })[1]]), true);
+});
