@@ -7,7 +7,13 @@ import { type ClusterName, memberId, siteName, topicName } from '../primitives/i
 import { type AllocatableQueue, allocateByIdc, pushTo, queuesToAllocate } from '../routing/allocate.ts';
 import { findTopic } from '../state/queries.ts';
 import type { MetadataState } from '../state/state.ts';
-import { ALLOCATION_RULE, type QueueSet } from '../streams/session-messages.ts';
+import {
+  ALLOCATION_RULE,
+  type Queue,
+  type QueueSet,
+  queueKey,
+  queuesIn,
+} from '../streams/session-messages.ts';
 import { SESSION_LIMITS } from './limits.ts';
 
 export type Member = {
@@ -20,25 +26,6 @@ export type Member = {
   /** A queue that two members name here is that of the earlier one. */
   readonly previous: readonly QueueSet[];
 };
-
-export type Queue = { readonly topic: string; readonly group: string; readonly queue: number };
-
-export const queueKey = ({ topic, group, queue }: Queue): string => `${topic}/${group}/${queue}`;
-
-export function* queuesIn(sets: readonly QueueSet[]): Generator<Queue> {
-  for (const { topic, group, queues } of sets) for (const queue of queues) yield { topic, group, queue };
-}
-
-/** Neighbours of one topic and broker group share a set. */
-export function setsOf(queues: Iterable<Queue>): QueueSet[] {
-  const sets: { topic: string; group: string; queues: number[] }[] = [];
-  for (const { topic, group, queue } of queues) {
-    const last = sets.at(-1);
-    if (last?.topic === topic && last.group === group) last.queues.push(queue);
-    else sets.push({ topic, group, queues: [queue] });
-  }
-  return sets;
-}
 
 type Seat = { readonly member: Member; readonly position: number; load: number };
 

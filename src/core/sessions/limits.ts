@@ -14,6 +14,9 @@ export const SESSION_LIMITS = {
   problemsPerSession: 8,
   /** A session ends after this time without a report. A new leader collects reports for as long. */
   silenceMs: 4_000,
+  /** A member that claims none of its free queues for this long is passed over for a while. */
+  unclaimedMs: 15_000,
+  passedOverMs: 45_000,
   sweepMs: 50,
   /** After a longer time between two sweeps, the silence of clients may be this node's own. */
   stallMs: 1_000,

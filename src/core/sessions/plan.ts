@@ -4,8 +4,8 @@ import { accepted, type Result, refused } from '../primitives/refusal.ts';
 import { type AllocatableQueue, queuesToAllocate } from '../routing/allocate.ts';
 import type { MetadataState, Topic } from '../state/state.ts';
 import { termsOf } from '../state/tier/consumer-groups.ts';
-import { ALLOCATION_RULE } from '../streams/session-messages.ts';
-import { deal, type Member, type Queue, queueKey, queuesIn } from './dealing.ts';
+import { ALLOCATION_RULE, type Queue, queueKey, queuesIn } from '../streams/session-messages.ts';
+import { deal, type Member } from './dealing.ts';
 import { pollerId } from './pollers.ts';
 
 /** `contract/sessions.ts` explains the fields of both types. */

@@ -7,7 +7,8 @@ import type { Asker } from '../context/effects.ts';
 import type { ListedMember, PolledShare, QueueSeen } from '../context/session-requests.ts';
 import { pauseMs } from '../primitives/instant.ts';
 import { pushTo } from '../routing/allocate.ts';
-import { type Member, type Queue, queueKey, setsOf } from './dealing.ts';
+import { type Queue, queueKey, setsOf } from '../streams/session-messages.ts';
+import type { Member } from './dealing.ts';
 import { POLL_LIMITS } from './limits.ts';
 
 export type PolledList = {

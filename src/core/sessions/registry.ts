@@ -325,7 +325,8 @@ export class SessionRegistry {
     }
     for (const [key, roster] of this.#rosters) {
       for (const pollers of roster.pollers.values()) this.#sweepPollers(roster, pollers, nowMs);
-      if (this.#hasStateChanged || nowMs >= roster.dealAgainMs) this.#toDeal.add(roster);
+      if (roster.passOverUnable(nowMs) || this.#hasStateChanged || nowMs >= roster.dealAgainMs)
+        this.#toDeal.add(roster);
       if (roster.enrolled.size > 0 || roster.pollers.size > 0) continue;
       this.#rosters.delete(key);
       this.#toDeal.delete(roster);

@@ -5,19 +5,23 @@
 import type { ClientReply } from '../context/requests.ts';
 import type { ClientRow, ListedMember } from '../context/session-requests.ts';
 import { commandFor } from '../primitives/command-line.ts';
-import { type ClusterName, consumerGroupName } from '../primitives/identifiers.ts';
+import { type ClusterName, consumerGroupName, groupKey, groupName } from '../primitives/identifiers.ts';
 import { accepted, type Refusal, type Result, refused } from '../primitives/refusal.ts';
-import { findConsumerGroup } from '../state/queries.ts';
+import { findConsumerGroup, findGroup } from '../state/queries.ts';
 import type { MetadataState } from '../state/state.ts';
 import { termsOf } from '../state/tier/consumer-groups.ts';
 import {
   type ConsumerOrders,
   type ConsumerReport,
+  type Queue,
   type QueueSet,
   queueCount,
+  queueKey,
+  queuesIn,
   type SessionReport,
+  setsOf,
 } from '../streams/session-messages.ts';
-import { type Deal, deal, type Member, type Queue, queueKey, queuesIn, setsOf } from './dealing.ts';
+import { type Deal, deal, type Member } from './dealing.ts';
 import { SESSION_LIMITS } from './limits.ts';
 import type { PolledList, Pollers } from './pollers.ts';
 
@@ -30,6 +34,9 @@ export type Enrolled = {
   /** The queues of the last answer, which it may claim before it reports again. */
   sent: readonly QueueSet[];
   isShareCut: boolean;
+  /** Since when it has had orders and held nothing. */
+  unclaimedSinceMs: number | null;
+  passedOverUntilMs: number | null;
 };
 
 const COLLECTING = 'A new leader collects the members of the consumer group; try again shortly.';
@@ -79,7 +86,15 @@ export class Roster {
     report: Enrolled['report'],
   ): { readonly member: Enrolled; readonly needsDeal: boolean } {
     const known = this.enrolled.get(session);
-    const member = known ?? { report, wanted: report.assigned, ordered: null, sent: [], isShareCut: false };
+    const member = known ?? {
+      report,
+      wanted: report.assigned,
+      ordered: null,
+      sent: [],
+      isShareCut: false,
+      unclaimedSinceMs: null,
+      passedOverUntilMs: null,
+    };
     const needsDeal = known === undefined || standingOf(known.report) !== standingOf(report);
     member.report = report;
     this.enrolled.set(session, member);
@@ -91,9 +106,9 @@ export class Roster {
     const members: Member[] = [...this.pollers.values()].flatMap((pollers) =>
       this.#active(pollers, pollers.running()).map((listed) => pollers.asMember(listed)),
     );
-    for (const [id, { report, wanted }] of this.enrolled) {
+    for (const [id, { report, wanted, passedOverUntilMs }] of this.enrolled) {
       const { idc, topics, allocationRule } = report;
-      if (!report.isLeaving && this.#mayRead(report))
+      if (!report.isLeaving && passedOverUntilMs === null && this.#mayRead(report))
         members.push({ id, idc, topics, allocationRule, hasSession: true, previous: wanted });
     }
     const dealt = deal(this.#state(), this.cluster, members);
@@ -105,6 +120,40 @@ export class Roster {
     return dealt;
   }
 
+  /**
+   * A member may reach the tier and no broker, with a wrong Redis password say. Its queues would lie unread, so others get
+   * them for a while. True if that needs a deal.
+   */
+  passOverUnable(nowMs: number): boolean {
+    let needsDeal = false;
+    const overdue: Enrolled[] = [];
+    for (const member of this.enrolled.values()) {
+      if (member.passedOverUntilMs !== null && nowMs >= member.passedOverUntilMs) {
+        member.passedOverUntilMs = null;
+        needsDeal = true;
+      }
+      const isUnclaimed = member.report.held.length === 0 && (member.ordered?.length ?? 0) > 0;
+      member.unclaimedSinceMs = isUnclaimed ? (member.unclaimedSinceMs ?? nowMs) : null;
+      if (nowMs - (member.unclaimedSinceMs ?? nowMs) >= SESSION_LIMITS.unclaimedMs) overdue.push(member);
+    }
+    if (overdue.length === 0) return needsDeal;
+    const held = [...this.enrolled.values()].flatMap(({ report }) => report.held);
+    const heldQueues = new Set([...queuesIn(held)].map(queueKey));
+    const readable = new Set(held.map(({ topic }) => topic));
+    const hasMaster = ({ group }: Queue): boolean =>
+      findGroup(this.#state(), groupKey(this.cluster, groupName(group)))?.phase.kind === 'active';
+    for (const member of overdue) {
+      member.unclaimedSinceMs = null;
+      // It is not at fault while a former owner still has the queue, or while nobody else could read it.
+      const isAtFault = [...queuesIn(member.ordered ?? [])].some(
+        (queue) => !heldQueues.has(queueKey(queue)) && readable.has(queue.topic) && hasMaster(queue),
+      );
+      if (isAtFault) member.passedOverUntilMs = nowMs + SESSION_LIMITS.passedOverMs;
+      needsDeal ||= isAtFault;
+    }
+    return needsDeal;
+  }
+
   /** Null: go on as before. A pause does not wait for a deal. */
   ordersOf({ report, ordered }: Enrolled): Result<ConsumerOrders | null> {
     const terms = this.#termsOf(report);
@@ -113,8 +162,12 @@ export class Roster {
     return accepted(queues === null ? null : { ...terms.value, queues });
   }
 
-  problemsOf({ report, isShareCut }: Enrolled): Refusal[] {
+  problemsOf({ report, isShareCut, passedOverUntilMs }: Enrolled): Refusal[] {
     const problems: Refusal[] = [];
+    if (passedOverUntilMs !== null) {
+      const message = `Member ${report.member} claimed none of its queues, so others read them for ${SESSION_LIMITS.passedOverMs / 1_000} s. Check its Redis password, and that it reaches the masters.`;
+      problems.push({ code: 'brokerUnreachable', message });
+    }
     if (this.#unsharedTopic !== undefined) {
       const message =
         `Only some members of consumer group ${this.name} subscribe to ${this.#unsharedTopic}, and only they read it. ` +

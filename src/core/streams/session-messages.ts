@@ -102,3 +102,22 @@ export const ALLOCATION_RULE = 2;
 
 /** What one report may say. */
 export const REPORT_LIMITS = { topics: 1_024, queueSets: 4_096, holdMs: 2_000 } as const;
+
+export type Queue = { readonly topic: string; readonly group: string; readonly queue: number };
+
+export const queueKey = ({ topic, group, queue }: Queue): string => `${topic}/${group}/${queue}`;
+
+export function* queuesIn(sets: readonly QueueSet[]): Generator<Queue> {
+  for (const { topic, group, queues } of sets) for (const queue of queues) yield { topic, group, queue };
+}
+
+/** Neighbours of one topic and broker group share a set. */
+export function setsOf(queues: Iterable<Queue>): QueueSet[] {
+  const sets: { topic: string; group: string; queues: number[] }[] = [];
+  for (const { topic, group, queue } of queues) {
+    const last = sets.at(-1);
+    if (last?.topic === topic && last.group === group) last.queues.push(queue);
+    else sets.push({ topic, group, queues: [queue] });
+  }
+  return sets;
+}

@@ -1,8 +1,9 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import fc from 'fast-check';
-import { deal, type Member, queueKey, setsOf } from '../../../src/core/sessions/dealing.ts';
+import { deal, type Member } from '../../../src/core/sessions/dealing.ts';
 import type { Topic } from '../../../src/core/state/state.ts';
+import { queueKey, setsOf } from '../../../src/core/streams/session-messages.ts';
 import { fakeNode, must } from '../../http/fake-node.ts';
 import { cluster, topicAdd } from './fixture.ts';
 

@@ -4,7 +4,7 @@ import { epoch, lineage, siteName } from '../../../src/core/primitives/identifie
 import { LIMITS } from '../../../src/core/primitives/limits.ts';
 import { SESSION_LIMITS } from '../../../src/core/sessions/limits.ts';
 import { keyOf } from '../../http/fake-node.ts';
-import { AUTHOR, BILLING, DECLARE_BILLING, reportOf, topicAdd, World } from './fixture.ts';
+import { AUTHOR, BILLING, DECLARE_BILLING, namesOf, reportOf, topicAdd, World } from './fixture.ts';
 
 test('replicas of one name share the queues of their IDC, and take those of an IDC that falls silent', () => {
   const world = new World();
@@ -213,4 +213,24 @@ test('1,000 members join at once on 10,000 queues; one more moves 9 of them and 
   assert.equal(world.registry.figures().movedQueues, 9);
   assert.equal(clients.filter(({ answers }) => answers > 0).length, 9);
   measure('3 s of reports', 3_000);
+});
+
+test('a member that claims nothing is passed over for a while, unless nobody else reads either', () => {
+  const world = new World();
+  let sequence = 0;
+  const after = (seconds: number): string => {
+    for (let second = 0; second < seconds; second += 1) {
+      sequence += 1;
+      world.report(reportOf('unable', { sequence }));
+      world.run(1_000);
+    }
+    const row = world.list().clients.find(({ session }) => session === 'unable');
+    return `${namesOf(row?.consumer?.assigned ?? []).length} ${row?.problems.map(({ code }) => code)}`;
+  };
+  assert.equal(after(20), '8 ');
+  const able = world.join('able');
+  assert.equal(after(2), '4 ');
+  assert.equal(after(15), '0 brokerUnreachable');
+  assert.equal(able.reads.length, 8);
+  assert.equal(after(45), '4 ');
 });
