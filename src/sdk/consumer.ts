@@ -1,10 +1,10 @@
 /** The public consumer: it checks the options, and runs a member of `consuming/` on real clocks and sockets. */
 import { accepted, type Refusal, type Result, refused } from '../core/primitives/refusal.ts';
+import type { Queue } from '../core/streams/session-messages.ts';
 import type { Handler, MemberSettings } from './consuming/delivery.ts';
 import { GroupMember } from './consuming/group-member.ts';
 import { type LoopDelivery, MessageLoop } from './consuming/message-loop.ts';
 import { type ConsumerInit, checkOptions } from './consuming/options.ts';
-import type { QueuePlace } from './consuming/queue-work.ts';
 import { RouteClient } from './route-client.ts';
 import { type SdkListener, shielded } from './sdk-event.ts';
 import { onAbort } from './signals.ts';
@@ -103,7 +103,7 @@ export class Consumer<Value = unknown> {
   async #allocate(
     topic: string,
     { member, idc, consumerGroup }: MemberSettings,
-  ): Promise<Result<readonly QueuePlace[]>> {
+  ): Promise<Result<readonly Queue[]>> {
     const answer = await this.#routes.allocate(
       topic,
       this.#options.members ?? [{ member, idc }],

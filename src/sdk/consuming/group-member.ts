@@ -10,8 +10,10 @@ import {
   type ConsumerOrders,
   type ConsumerReport,
   DEFAULT_RETRY_POLICY,
-  type QueueSet,
+  type Queue,
+  queuesIn,
   type SessionOrders,
+  setsOf,
 } from '../../core/streams/session-messages.ts';
 import type { OpenBrokerLink, TierPort, TimePort } from '../ports.ts';
 import { Session } from '../session.ts';
@@ -20,7 +22,7 @@ import { HandlerPool } from './handler-pool.ts';
 import { CONSUMER_TIMES } from './limits.ts';
 import { type Master, MasterReader, type WantedQueue } from './master-reader.ts';
 import type { Start } from './queue-store.ts';
-import type { MemberContext, QueuePlace } from './queue-work.ts';
+import type { MemberContext } from './queue-work.ts';
 import { Sleeper } from './waiting.ts';
 
 type MemberPorts = {
@@ -28,21 +30,8 @@ type MemberPorts = {
   readonly tier: TierPort;
   readonly openLink: OpenBrokerLink;
   /** This member's queues of a topic, from a tier that is too old for sessions. */
-  readonly allocate?: (topic: string) => Promise<Result<readonly QueuePlace[]>>;
+  readonly allocate?: (topic: string) => Promise<Result<readonly Queue[]>>;
 };
-
-const placesOf = (sets: readonly QueueSet[]): readonly QueuePlace[] =>
-  sets.flatMap(({ topic, group, queues }) => queues.map((queue) => ({ topic, group, queue })));
-
-function setsOf(places: readonly QueuePlace[]): readonly QueueSet[] {
-  const sets = new Map<string, QueueSet & { readonly queues: number[] }>();
-  for (const { topic, group, queue } of places) {
-    const set = sets.get(`${topic}/${group}`) ?? { topic, group, queues: [] as number[] };
-    sets.set(`${topic}/${group}`, set);
-    set.queues.push(queue);
-  }
-  return [...sets.values()];
-}
 
 const masterOf = ({ epoch, master, write }: RouteGroup): Master | null =>
   master === null || write === null
@@ -173,7 +162,7 @@ export class GroupMember {
     this.#context.pool.limitTo(orders.maxInFlight);
     if (isPauseNews || areQueuesNews) this.#adjustReaders();
     if (isPauseNews) onEvent({ type: 'paused', isPaused: orders.isPaused });
-    if (areQueuesNews) onEvent({ type: 'allocated', queues: placesOf(orders.queues) });
+    if (areQueuesNews) onEvent({ type: 'allocated', queues: [...queuesIn(orders.queues)] });
   }
 
   #refreshRoutes(): void {
@@ -263,7 +252,7 @@ export class GroupMember {
           groups.set(shown.group, { route, shown, wanted: [] });
       }
     }
-    for (const place of placesOf(this.#orders.queues)) {
+    for (const place of queuesIn(this.#orders.queues)) {
       const route = this.#routes.get(place.topic);
       // The route of a strict topic leaves out the groups of other IDCs.
       if (route?.groups.some(({ group }) => group === place.group) && route.permission !== 'write')

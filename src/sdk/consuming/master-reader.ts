@@ -6,13 +6,14 @@
 import { type Instant, pauseMs } from '../../core/primitives/instant.ts';
 import type { Refusal } from '../../core/primitives/refusal.ts';
 import { firstGenerationOf } from '../../core/streams/ownership-scripts.ts';
+import { type Queue, queueKey } from '../../core/streams/session-messages.ts';
 import type { OpenBrokerLink } from '../ports.ts';
 import { describeError } from '../sdk-event.ts';
 import { CONSUMER_LIMITS } from './limits.ts';
 import { PlainStore } from './plain-store.ts';
 import { type QueueHost, QueueReader } from './queue-reader.ts';
 import { type Claim, type Claimant, type QueueStore, type Start, scriptStore } from './queue-store.ts';
-import type { MemberContext, QueuePlace } from './queue-work.ts';
+import type { MemberContext } from './queue-work.ts';
 import { answerOf, BrokerError, isRefusal, listOf, Sleeper, TimedLink } from './waiting.ts';
 
 /** The tier deletes `user` before `waitCount` stops being right. */
@@ -23,7 +24,7 @@ export type Master = {
   readonly waitCount: number;
 };
 
-export type WantedQueue = QueuePlace & { readonly isOrdered: boolean };
+export type WantedQueue = Queue & { readonly isOrdered: boolean };
 
 type MasterHost = {
   readonly claimant: Claimant;
@@ -47,8 +48,6 @@ type Connections = {
 
 const DENIED = /NOPERM|ACL failure|user executing the script|unknown command/i;
 const RIGHTS = '+@stream +@hash +eval +evalsha +exists +time +wait +memory|usage ~pollux:*';
-
-const keyOf = ({ topic, queue }: QueuePlace): string => `${topic}/${queue}`;
 
 function* batchesOf<Item>(items: readonly Item[]): Generator<readonly Item[]> {
   const size = CONSUMER_LIMITS.queuesPerCall;
@@ -86,8 +85,12 @@ export class MasterReader implements QueueHost {
     return this.#queues.size === 0;
   }
 
-  held(): readonly QueuePlace[] {
-    return [...this.#queues.values()].filter(({ isHeld }) => isHeld).map(({ place }) => place);
+  /** By topic, so that a report needs one set for each. */
+  held(): readonly Queue[] {
+    return [...this.#queues.values()]
+      .filter(({ isHeld }) => isHeld)
+      .map(({ place }) => place)
+      .sort((left, right) => Number(left.topic > right.topic) - Number(left.topic < right.topic));
   }
 
   /** Null between two reigns. */
@@ -102,7 +105,7 @@ export class MasterReader implements QueueHost {
   }
 
   assign(wanted: readonly WantedQueue[], othersLeave: 'draining' | 'stopping'): void {
-    this.#wanted = new Map(wanted.map((queue) => [keyOf(queue), queue]));
+    this.#wanted = new Map(wanted.map((queue) => [queueKey(queue), queue]));
     for (const [key, queue] of this.#queues) if (!this.#wanted.has(key)) queue.leave(othersLeave);
     for (const queue of wanted) this.#read(queue);
     this.#connect();
@@ -133,9 +136,9 @@ export class MasterReader implements QueueHost {
   }
 
   onEnded(queue: QueueReader): void {
-    this.#queues.delete(keyOf(queue.place));
+    this.#queues.delete(queueKey(queue.place));
     this.#marks.delete(queue);
-    const wantedAgain = this.#wanted.get(keyOf(queue.place));
+    const wantedAgain = this.#wanted.get(queueKey(queue.place));
     if (wantedAgain !== undefined) this.#read(wantedAgain);
     if (this.isEmpty) {
       this.#disconnect(null);
@@ -180,9 +183,9 @@ export class MasterReader implements QueueHost {
   }
 
   #read({ isOrdered, ...place }: WantedQueue): void {
-    const known = this.#queues.get(keyOf(place));
+    const known = this.#queues.get(queueKey(place));
     const queue = known ?? new QueueReader(place, this.#context, this);
-    this.#queues.set(keyOf(place), queue);
+    this.#queues.set(queueKey(place), queue);
     if (!queue.read(isOrdered) && known !== undefined) return;
     this.#claimRounds = 0;
     this.#connections?.leaseSleeper.wake();

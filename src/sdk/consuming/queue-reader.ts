@@ -6,11 +6,12 @@ import type { Instant } from '../../core/primitives/instant.ts';
 import type { Refusal } from '../../core/primitives/refusal.ts';
 import { deadLettersKey, streamKey } from '../../core/streams/keys.ts';
 import { STALE_GENERATION } from '../../core/streams/ownership-scripts.ts';
+import type { Queue } from '../../core/streams/session-messages.ts';
 import type { PooledQueue, Room, Trial } from './handler-pool.ts';
 import { CONSUMER_LIMITS } from './limits.ts';
 import { Postponed, retryDelayMs, type Waiting } from './postponed.ts';
 import type { Claimed, Hold, Pending, QueueStore, Renewal, Taken } from './queue-store.ts';
-import { type Job, type MemberContext, type QueuePlace, QueueWork } from './queue-work.ts';
+import { type Job, type MemberContext, QueueWork } from './queue-work.ts';
 import { BrokerError, isRefusal } from './waiting.ts';
 
 /** What a queue needs of the reader of its master. */
@@ -51,7 +52,7 @@ function isLater(entryId: string, otherId: string): boolean {
 }
 
 export class QueueReader implements PooledQueue {
-  readonly place: QueuePlace;
+  readonly place: Queue;
   readonly stream: string;
   readonly #context: MemberContext;
   readonly #host: QueueHost;
@@ -70,7 +71,7 @@ export class QueueReader implements PooledQueue {
   #alarm: { readonly atMs: number; readonly cancel: () => void } | null = null;
   #cancelStageTimer: () => void = () => undefined;
 
-  constructor(place: QueuePlace, context: MemberContext, host: QueueHost) {
+  constructor(place: Queue, context: MemberContext, host: QueueHost) {
     this.place = place;
     this.stream = streamKey(context.settings.cluster, place.topic, place.queue);
     this.#context = context;

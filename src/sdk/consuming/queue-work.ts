@@ -6,7 +6,7 @@
 import { setMaxListeners } from 'node:events';
 import type { Instant } from '../../core/primitives/instant.ts';
 import type { Refusal, Result } from '../../core/primitives/refusal.ts';
-import type { RetryPolicy } from '../../core/streams/session-messages.ts';
+import type { Queue, RetryPolicy } from '../../core/streams/session-messages.ts';
 import { parseBody } from '../message-schema.ts';
 import type { TimePort } from '../ports.ts';
 import { describeError } from '../sdk-event.ts';
@@ -26,8 +26,6 @@ export type MemberContext = {
   retry(): RetryPolicy;
   tell(problem: Refusal): void;
 };
-
-export type QueuePlace = { readonly topic: string; readonly group: string; readonly queue: number };
 
 /** `isFinal`: another attempt would end in the same way. */
 type Failure = { readonly reason: string; readonly isFinal: boolean };
@@ -59,12 +57,12 @@ export class QueueWork {
   readonly running = new Set<Job>();
   /** Jobs of an earlier claim, by entry id, until the broker shows their entries again. */
   readonly carried = new Map<string, Job>();
-  readonly #place: QueuePlace;
+  readonly #place: Queue;
   readonly #context: MemberContext;
   readonly #owner: Owner;
   #abort: AbortController | null = null;
 
-  constructor(place: QueuePlace, context: MemberContext, owner: Owner) {
+  constructor(place: Queue, context: MemberContext, owner: Owner) {
     this.#place = place;
     this.#context = context;
     this.#owner = owner;
