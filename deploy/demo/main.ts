@@ -14,7 +14,7 @@ import { CONSUMER_GROUP, startTraffic, type Traffic } from './traffic.ts';
 const USAGE = `deploy/demo.sh [--once] [--json]
   three nodes, two broker groups of three Redis servers, a master killed under traffic;
   also paused consumers, typed and delayed messages, a dead letter, and trimming
-  --once   end after the report; exit code 0 only if a failover happened and nothing was lost
+  --once   end after the report; exit code 0 only if a failover happened and nothing was lost or left unread
   --json   print the report as the last line of standard output
   --help   this text
 All ports are free ones of the loopback address; everything is stopped and removed at the end, also after Ctrl-C.

@@ -16,7 +16,7 @@ const SIZES = {
     join: { members: 1_000, topics: 10, queuesPerTopic: 1_000, joins: 5, quietMs: 1_600 },
   },
   tiny: {
-    throughput: { messages: 1_000, rounds: 1, bullmqRounds: 1 },
+    throughput: { messages: 2_000, rounds: 1, bullmqRounds: 1 },
     day: { steps: 4, messagesPerStep: 1_000 },
     join: { members: 10, topics: 2, queuesPerTopic: 55, joins: 1, quietMs: 100 },
   },

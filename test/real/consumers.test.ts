@@ -140,7 +140,7 @@ test('every acknowledged message has been handled', async () => {
   await eventually('all is handled', () => neverHandled(applications.log()).length === 0);
 });
 
-test('a dead letter is resent to its own consumer group only', async () => {
+test('a dead letter is resent to its own consumer group only, and then all is trimmed', async () => {
   await operate(ground, 'consumer-group add audit --max-attempts 2 --first-retry 50ms');
   const tier = { nodes: ground.tier.urls, idc: 'idc-a', onEvent: () => undefined };
   const attempts: number[] = [];

@@ -187,6 +187,7 @@ export async function measureJoins(stage: Stage, size: JoinSize): Promise<Join[]
     const joins: Join[] = [];
     while (joins.length < size.joins) {
       await evenlyShared(standIns, size);
+      if (joins.length === 0) stage.progress('  they share the queues evenly');
       const join = await joinOnce(stage, standIns, topics, size);
       joins.push(join);
       stage.progress(

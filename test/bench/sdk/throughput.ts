@@ -16,6 +16,8 @@ import { BODY, IDC, IN_FLIGHT, inLanes, type Stage, sendOne, started, withCommas
 const READERS = 'readers';
 const WAIT_MS = 10_000;
 const STREAMS = Array.from({ length: QUEUES_PER_GROUP }, (_, queue) => streamKey('default', TOPIC, queue));
+/** A consumer's clock starts after these messages, so that connecting counts for nobody. */
+const FIRST_READ = STREAMS.length * CONSUMER_LIMITS.entriesPerTake.most;
 
 type Speed = { readonly perSecond: number; readonly p99Ms: number };
 type Turn = { readonly send: Speed; readonly consume: Speed };
@@ -31,7 +33,7 @@ async function timeSends(count: number, send: (nth: number) => Promise<unknown>)
   return { perSecond: (count * 1_000) / (performance.now() - fromMs), p99Ms: percentile(durationsMs, 0.99) };
 }
 
-/** From the first call of the handler to the last. The p99 is of the time that {@link IN_FLIGHT} messages in a row take. */
+/** The p99 is of the time that {@link IN_FLIGHT} messages in a row take. */
 async function timeHandlers(
   count: number,
   start: (handler: () => Promise<void>) => { close(): Promise<unknown> },
@@ -39,13 +41,14 @@ async function timeHandlers(
   const marksMs: number[] = [];
   let handled = 0;
   const consumer = start(async () => {
-    if (handled % IN_FLIGHT === 0 || handled === count - 1) marksMs.push(performance.now());
     handled += 1;
+    if (handled >= FIRST_READ && (handled % IN_FLIGHT === 0 || handled === count))
+      marksMs.push(performance.now());
   });
   await eventually(`${count} messages are handled`, () => handled >= count).finally(() => consumer.close());
   const stepsMs = marksMs.slice(1).map((markMs, at) => markMs - (marksMs[at] ?? 0));
   return {
-    perSecond: (count * 1_000) / ((marksMs.at(-1) ?? 0) - (marksMs[0] ?? 0)),
+    perSecond: ((count - FIRST_READ) * 1_000) / ((marksMs.at(-1) ?? 0) - (marksMs[0] ?? 0)),
     p99Ms: percentile(stepsMs, 0.99),
   };
 }

@@ -25,7 +25,9 @@ const secure =
   certificates === undefined
     ? {}
     : { tls: { ...certificatesOf(certificates, 'server'), servername: 'server' } };
-const producer = new Producer({ nodes, idc, ...secure });
+/** Without a listener, each fault would fill standard error. */
+const onEvent = (): void => undefined;
+const producer = new Producer({ nodes, idc, onEvent, ...secure });
 const consumer = new Consumer({
   ...secure,
   nodes,
@@ -33,6 +35,7 @@ const consumer = new Consumer({
   topic,
   consumerGroup: CONSUMER_GROUP,
   member: `reader-${idc}`,
+  onEvent,
   handler: ({ id }) => {
     news.handled.push(id);
   },
