@@ -15,8 +15,12 @@ import type { DriverFactory, NodeEnvironment } from '../world/environment.ts';
 import { ADMIN, type BrokerTier, STEERING_SECRET } from './broker-tier.ts';
 import { keptTails } from './kept-tails.ts';
 
+/** Real timers and output get their turn this often. */
+const TICKS_PER_REAL_TURN = 200;
+
 export class Turns {
   #wanted = false;
+  #turns = 0;
   readonly #nothing = Promise.resolve();
 
   want(): void {
@@ -26,7 +30,10 @@ export class Turns {
   readonly settle = (): Promise<void> => {
     if (!this.#wanted) return this.#nothing;
     this.#wanted = false;
-    return new Promise((resolve) => setImmediate(resolve));
+    this.#turns += 1;
+    if (this.#turns % TICKS_PER_REAL_TURN === 0) return new Promise((resolve) => setImmediate(resolve));
+    // A tick that a promise asks for comes after all promises, and costs no system call.
+    return new Promise((resolve) => void this.#nothing.then(() => process.nextTick(resolve)));
   };
 }
 

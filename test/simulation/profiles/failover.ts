@@ -85,7 +85,8 @@ export class Life {
   ) {
     this.plan = plan;
     const facts: Case = { tier: () => this.tier, committed: this.committed, records: this.records };
-    const oracles: readonly BrokerOracle[] = [
+    const { size = 3, oracle = {}, besideDriver } = additions;
+    const ofFailover: readonly BrokerOracle[] = [
       noLoss(facts),
       lastCopies(facts, plan.faults.length === 1 && plan.upgrade === 'first'),
       oneWritable(facts),
@@ -103,8 +104,9 @@ export class Life {
       nobodyNeedlessly(facts),
       drills(facts),
       shortMoves(facts, plan.movesWithinMs),
-      additions.oracle ?? {},
     ];
+    // A single node only serves another profile: it agrees with nobody, and fails nothing over.
+    const oracles = size === 1 ? [oracle] : [...ofFailover, oracle];
     const resyncs: BrokerOracle = {
       server: {
         resyncs: ({ host }) => this.strikes.happened('server.resyncs', this.tier.groupOf(host).key),
@@ -115,13 +117,13 @@ export class Life {
     const noted: Oracle = { decided: (node) => this.committed.takeNote(node.loop().state()) };
     this.world = new World({
       seed: plan.seed,
-      size: additions.size ?? 3,
+      size,
       timing: plan.timing,
       tickIntervalMs: plan.tickIntervalMs,
       weather: plan.weather,
       oracles: [
         noted,
-        ...consensusOracles(plan.timing.electionTimeoutMs),
+        ...(size === 1 ? [] : consensusOracles(plan.timing.electionTimeoutMs)),
         ...oracles.flatMap(({ node }) => node ?? []),
         ...watchers,
       ],
@@ -131,7 +133,7 @@ export class Life {
         (node, server) => {
           for (const { heard } of oracles) heard?.(node, server);
         },
-        additions.besideDriver,
+        besideDriver,
       ),
       settle: this.turns.settle,
       ...(onNote === undefined ? {} : { onNote }),
