@@ -290,7 +290,9 @@ export class ConsumerLife {
   async #send({ queue, delayMs, messages }: EventOf<'send'>): Promise<void> {
     const { world } = this.#life;
     const machine = this.#newMachine('producer', this.#plan.size > 1 && queue % 4 > 1 ? 'idc-b' : 'idc-a', 1);
-    const route = await machine.tier.route(TOPIC);
+    let route = await machine.tier.route(TOPIC);
+    for (let asked = 1; !route.ok && asked < world.nodes.length; asked += 1)
+      route = await machine.tier.route(TOPIC);
     const { master, write } = (route.ok && route.value.groups.find(({ writable }) => writable)) || {};
     if (!master || !write) return;
     const opened = await machine.openLink({

@@ -81,9 +81,9 @@ const lasting = (dice: Dice): number =>
     ? within(dice, OUTAGE_MS.shortest, OUTAGE_MS.longest)
     : within(dice, 100, OUTAGE_MS.shortest);
 
-function drawSend(dice: Dice, atMs: number, mayDelay: boolean): ConsumerEvent {
+function drawSend(dice: Dice, atMs: number, mayDelay: boolean, shortestMs = 0): ConsumerEvent {
   const messages = some(within(dice, 1, 3), () => ({
-    takesMs: dice.chance(0.04) ? within(dice, 4_500, 9_000) : Math.round(dice.upTo(600)),
+    takesMs: dice.chance(0.04) ? within(dice, 4_500, 9_000) : shortestMs + Math.round(dice.upTo(600)),
     failures: dice.chance(0.15) ? within(dice, 1, 3) : 0,
   }));
   const delayMs = mayDelay && dice.chance(0.15) ? within(dice, 1, 3_000) : 0;
@@ -229,7 +229,7 @@ export function drawConsumerPlan(seed: number): ConsumerPlan {
   const sendsMs = [
     soon(),
     faultsMs - 200,
-    ...ofMembers.map(({ atMs }) => atMs),
+    ...(isFull ? [faultsMs - 1_200] : []),
     ...faults.slice(-1).map(({ atMs }) => Math.max(0, atMs - 500)),
   ];
   const events = [
@@ -238,6 +238,8 @@ export function drawConsumerPlan(seed: number): ConsumerPlan {
     ...(dice.chance(0.25) ? [join('billing', soon(), dice.pick(['idc-a', 'idc-b']))] : []),
     ...consumerGroups.slice(1).map(({ name }) => join(name, soon(), dice.pick(['idc-a', 'idc-b']))),
     ...ofMembers,
+    // Slow handlers keep the next owner at work until the commands of a member that was cut off arrive.
+    ...ofMembers.map(({ atMs, kind }) => drawSend(dice, atMs, false, kind === 'cutMember' ? 2_000 : 0)),
     ...sendsMs.map((atMs) => drawSend(dice, atMs, !topic.isOrdered)),
   ].sort((one, other) => one.atMs - other.atMs);
   const tier = drawTier(dice, seed, isFull);

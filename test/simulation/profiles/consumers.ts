@@ -15,7 +15,7 @@ export const consumers: Profile = {
   name: 'consumers',
   mustHappen: {
     sent: 4,
-    sentDelayed: 0.2,
+    sentDelayed: 0.1,
     handled: 5,
     handlerFailed: 1,
     longHandlers: 0.1,

@@ -10,7 +10,7 @@ export type Run = {
   change(effect: Effect): void;
 };
 
-export type DataCommand = {
+type DataCommand = {
   /** At least so many, with its name. */
   readonly words: number;
   readonly isWrite?: boolean;
