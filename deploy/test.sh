@@ -86,7 +86,7 @@ if ! $all; then
   exit 0
 fi
 
-steps=6
+steps=7
 need_tool strace strace
 need_tool systemd-analyze systemd
 need_file '/usr/lib/*/faketime/libfaketime.so.1' libfaketime
@@ -101,6 +101,7 @@ if [ -z "${VALKEY_SERVER:-}" ]; then
   VALKEY_SERVER=$unpacked/usr/bin/valkey-server
 fi
 next 'build, style, imports, unused code' compile_and_check
+next 'API pages' npm run -s docs:api
 next 'unit tests' tests unit
 next 'tests with real processes' tests real
 next 'the same tests on Valkey' on_valkey

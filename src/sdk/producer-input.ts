@@ -154,11 +154,14 @@ export function readMessage(
   return accepted({ key, body: body.value, delayMs, encoded: encoded.value, hasLostTrace });
 }
 
+const isByte = (value: unknown): boolean => typeof value === 'number' && (value & 0xff) === value;
+
 function readBody(body: unknown): Result<string | Uint8Array> {
   if (typeof body === 'string' || body instanceof Uint8Array) return accepted(body);
   if (ArrayBuffer.isView(body))
     return accepted(new Uint8Array(body.buffer, body.byteOffset, body.byteLength));
   if (types.isAnyArrayBuffer(body)) return accepted(new Uint8Array(body));
+  if (Array.isArray(body) && body.length > 0 && body.every(isByte)) return accepted(Uint8Array.from(body));
   return wrongInput(
     'body',
     body,

@@ -181,8 +181,6 @@ type RedisFailure =
   | 'deposed'
   /** The master refuses writes until more slaves follow it, or for good if nobody follows it any more. */
   | 'short'
-  /** The stream has no such consumer group. */
-  | 'noGroup'
   /** It answered that the command itself is wrong; another attempt gets the same answer. */
   | 'rejected';
 
@@ -199,7 +197,6 @@ export const isDenial = (reply: string): boolean => /^(?:NOAUTH|WRONGPASS|NOPERM
 export function classifyError(error: unknown): RedisFailure {
   if (!(error instanceof ReplyError)) return 'lost';
   const message = error instanceof Error ? error.message : '';
-  if (/^NOGROUP/.test(message)) return 'noGroup';
   if (/^NOREPLICAS/.test(message)) return 'short';
   return DEPOSED.test(message) ? 'deposed' : 'rejected';
 }

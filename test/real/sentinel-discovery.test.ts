@@ -3,6 +3,8 @@ import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
 import { Redis } from 'ioredis';
 import { createSentinel } from 'redis';
+import { Consumer } from '../../src/sdk/consumer.ts';
+import { Producer } from '../../src/sdk/producer.ts';
 import { RouteClient } from '../../src/sdk/route-client.ts';
 import { askSentinel } from '../interop/sentinel/sentinel-question.ts';
 import { eventually } from '../support/eventually.ts';
@@ -49,8 +51,39 @@ test('a new master takes writes as soon as it is named', async () => {
   }
 });
 
+async function sendAndReceive(): Promise<void> {
+  const tier = { nodes: ground.tier.urls, idc: 'idc-a', onEvent: () => undefined };
+  let hasReceived = false;
+  const handler = (): void => {
+    hasReceived = true;
+  };
+  const producer = new Producer(tier);
+  const consumer = new Consumer({ ...tier, topic: TOPIC, consumerGroup: 'late', handler });
+  consumer.start();
+  try {
+    await eventually(
+      'a send',
+      async () => (await producer.send(TOPIC, { body: 'x' })).kind === 'acknowledged',
+    );
+    await eventually('a consumer that has just started reads', async () => hasReceived);
+    const members = [{ member: 'polling', idc: 'idc-a' }];
+    await eventually(
+      'a poll is answered',
+      async () => (await new RouteClient(tier).allocate(TOPIC, members, 'late')).ok,
+    );
+  } finally {
+    await Promise.all([producer.close(), consumer.close()]);
+  }
+}
+
 test('ioredis, node-redis and the SDK start with the witness alone', async (t) => {
   const [one, other, witness] = ground.tier.nodes;
+  taken(await ground.admin.call('consumerGroupAdd', { body: { name: 'late' } }), 'consumer-group add');
+  await eventually('the witness knows the consumer group', async () =>
+    JSON.stringify((await ground.tier.call('GET', '/v1/consumer-groups', undefined, witness)).body).includes(
+      '"late"',
+    ),
+  );
   await Promise.all([one.kill(), other.kill()]);
   await eventually('the SDK has a stale route with a proven master', async () => {
     const route = await new RouteClient({ nodes: ground.tier.urls, idc: 'idc-a' }).refresh(TOPIC);
@@ -71,6 +104,7 @@ test('ioredis, node-redis and the SDK start with the witness alone', async (t) =
   const value = await nodeRedis.get('alone');
   await nodeRedis.destroy();
   assert.equal(value, 'yes');
+  await sendAndReceive();
   await Promise.all([one.start(), other.start()]);
 });
 

@@ -45,7 +45,9 @@ export class LeaderWatch {
     return this.#heardMs === null ? null : nowMs - this.#heardMs;
   }
 
-  update(status: RaftStatus): LeadershipChange {
+  update(status: RaftStatus, nowMs: number): LeadershipChange {
+    // A node that steps down has had a leader until now.
+    if (this.#leading) this.#heardMs = nowMs;
     const leads = status.role === 'leader';
     const change = {
       leaderChanged: status.leader !== this.#leader,

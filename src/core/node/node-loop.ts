@@ -520,7 +520,7 @@ export class NodeLoop {
     const { term, leader, leaseUntilMs, commitIndex } = status;
     const leading = mayDecide(status, this.#applied.state());
     this.#perform(this.#coordinator.leadership({ term: asTerm(term), leader, leading, leaseUntilMs }, now));
-    const { leaderChanged, lostHere } = this.#leaderWatch.update(status);
+    const { leaderChanged, lostHere } = this.#leaderWatch.update(status, now.monotonicMs);
     if (lostHere) this.#out.answerAll(this.#pending.leadershipLost());
     if (leaderChanged) {
       this.#currency.leaderChanged();

@@ -17,6 +17,8 @@ export const SESSION_LIMITS = {
   /** A member that claims none of its free queues for this long is passed over for a while. */
   unclaimedMs: 15_000,
   passedOverMs: 45_000,
+  /** After this long without a leader, a node lets consumers start by its own state. */
+  leaderlessMs: 10_000,
   sweepMs: 50,
   /** After a longer time between two sweeps, the silence of clients may be this node's own. */
   stallMs: 1_000,

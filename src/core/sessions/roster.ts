@@ -345,6 +345,18 @@ export class Roster {
   }
 }
 
+/** Orders for a consumer as if it were alone. The claims on the servers leave it only the queues that nobody reads. */
+export function ordersWithoutLeader(
+  state: MetadataState,
+  cluster: ClusterName,
+  report: Enrolled['report'],
+): Result<ConsumerOrders | null> {
+  const roster = new Roster(() => state, cluster, report.consumerGroup, false);
+  const { member } = roster.enrol(report.member, report);
+  roster.deal(0);
+  return roster.ordersOf(member);
+}
+
 const UNREPORTED = { session: null, application: null, version: null, measures: null, perSecond: null };
 
 /** All of a report that a deal depends on. */

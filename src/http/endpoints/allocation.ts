@@ -28,6 +28,7 @@ import { restoredPart } from '../../core/routing/route.ts';
 import { POLL_LIMITS } from '../../core/sessions/limits.ts';
 import type { MetadataState } from '../../core/state/state.ts';
 import { CONSUMERS_LEVEL } from '../../core/state/state-parts.ts';
+import { termsOf } from '../../core/state/tier/consumer-groups.ts';
 import {
   type HttpListenerPorts,
   requireIdc,
@@ -36,6 +37,7 @@ import {
   serveBody,
   unexpectedReply,
 } from '../endpoint.ts';
+import { dealsWithoutLeader } from './sessions.ts';
 
 type Wanted = {
   readonly cluster: string;
@@ -85,6 +87,11 @@ async function coordinated(
     consumerGroup !== null && assignments.length > 0 && assignments.length <= POLL_LIMITS.listedMembers;
   if (!isPoll || face.state().featureLevel < CONSUMERS_LEVEL) return accepted(preview);
   const members = assignments.map(({ member, idc }) => ({ member, idc }));
+  const mayRead = (member: (typeof members)[number]): boolean => {
+    const terms = termsOf(face.state(), clusterName(cluster), consumerGroup, member);
+    return terms.ok && !terms.value.isPaused;
+  };
+  if (dealsWithoutLeader({ face }) && members.every(mayRead)) return accepted(preview);
   const reply = await face.submit({
     type: 'allocationPoll',
     cluster: clusterName(cluster),

@@ -3,7 +3,10 @@ import { ENDPOINTS } from '../../contract/endpoints.ts';
 import type { ClientList } from '../../core/context/session-requests.ts';
 import { clusterName } from '../../core/primitives/identifiers.ts';
 import { accepted, type Result, refused } from '../../core/primitives/refusal.ts';
+import { SESSION_LIMITS } from '../../core/sessions/limits.ts';
 import { planStreams } from '../../core/sessions/plan.ts';
+import { ordersWithoutLeader } from '../../core/sessions/roster.ts';
+import { CONSUMERS_LEVEL } from '../../core/state/state-parts.ts';
 import {
   type HttpListenerPorts,
   requireIdc,
@@ -14,17 +17,34 @@ import {
 } from '../endpoint.ts';
 import { idcOfClient } from '../routes.ts';
 
+/** Masters serve on without a majority of nodes, so consumers have to be able to start then. */
+export const dealsWithoutLeader = ({ face }: Pick<HttpListenerPorts, 'face'>): boolean =>
+  !face.isCurrent() &&
+  face.state().featureLevel >= CONSUMERS_LEVEL &&
+  (face.status().leaderHeardMsAgo ?? process.uptime() * 1_000) >= SESSION_LIMITS.leaderlessMs;
+
 const clientSession = serveBody(ENDPOINTS.clientSession, async ({ query, body, address, ports }) => {
   const state = ports.face.state();
   // A node that has just started knows no IDC yet.
   const known =
     body.idc === null || state.tierId === null ? accepted(null) : requireIdc(state, body.idc, 'idc');
   if (!known.ok) return known;
-  const reply = await ports.face.submit({
-    type: 'clientSession',
-    cluster: clusterName(query.cluster),
-    report: { ...body, idc: body.idc ?? idcOfClient(ports, address) },
-  });
+  const cluster = clusterName(query.cluster);
+  const report = { ...body, idc: body.idc ?? idcOfClient(ports, address) };
+  // Only the first report is answered here. The next ones look for a leader at all nodes.
+  if (report.consumer !== null && report.ordersSeen === null && dealsWithoutLeader(ports)) {
+    const consumer = ordersWithoutLeader(state, cluster, { ...report, ...report.consumer });
+    const { wallMs } = ports.clock.now();
+    if (consumer.ok)
+      return accepted({
+        orders: 'leaderless',
+        consumer: consumer.value,
+        routesIndex: 0,
+        problems: [],
+        wallMs,
+      });
+  }
+  const reply = await ports.face.submit({ type: 'clientSession', cluster, report });
   if (!reply.ok) return reply;
   return reply.value.kind === 'sessionOrders'
     ? accepted(reply.value.orders)
