@@ -145,6 +145,8 @@ export default {
     // Without it, type imports vanish before anybody looks at them.
     tsPreCompilationDeps: true,
     tsConfig: { fileName: 'tsconfig.json' },
+    // Some packages have no `main`.
+    enhancedResolveOptions: { exportsFields: ['exports'], conditionNames: ['import', 'node', 'default'] },
     doNotFollow: { path: 'node_modules' },
   },
 };

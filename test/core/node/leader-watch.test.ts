@@ -38,6 +38,13 @@ test('the leader is heard by its appends, and by nobody else’s', () => {
   assert.equal(watch.heardAgoMs(1_300), 300);
 });
 
+test('a leader that steps down has heard a leader until then', () => {
+  const watch = new LeaderWatch();
+  watch.update({ ...status, role: 'leader', leader: A }, 1_000);
+  watch.update({ ...status, leader: null }, 60_000);
+  assert.equal(watch.heardAgoMs(60_200), 200);
+});
+
 describe('how old a follower’s state may be', () => {
   const TIMEOUT_MS = 400;
 
