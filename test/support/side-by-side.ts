@@ -15,7 +15,8 @@ export type Lanes = { readonly least: number; readonly most: number };
 function processorTimes(): { readonly idleMs: number; readonly allMs: number } {
   const times = cpus().map((processor) => processor.times);
   return {
-    idleMs: times.reduce((sum, { idle }) => sum + idle, 0),
+    // Work of low priority gives way to the tests.
+    idleMs: times.reduce((sum, { idle, nice }) => sum + idle + nice, 0),
     allMs: times.flatMap((one) => Object.values(one)).reduce((sum, ms) => sum + ms, 0),
   };
 }

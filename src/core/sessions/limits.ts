@@ -27,6 +27,7 @@ export const SESSION_LIMITS = {
   /** Queues and subscriptions that are dealt in a millisecond on average, and the time that small deals may use at once. */
   dealtPerMs: 200,
   dealBurstMs: 20,
+  longestDealPauseMs: 800,
   /** Held answers that one tick looks at. */
   answersPerTick: 128,
   /** Requests that a node has passed on to the leader, and their bytes, which wait beside those of consensus. */

@@ -58,6 +58,7 @@ export class SessionRegistry {
   readonly #sessions = new Map<string, Session>();
   readonly #rosters = new Map<string, Roster>();
   readonly #toDeal = new Set<Roster>();
+  readonly #rests = new WeakMap<Roster, { readonly untilMs: number; readonly forMs: number }>();
   /** Sessions whose held answer may be due. */
   readonly #toAnswer = new Set<Session>();
   readonly #totals = { producer: noOutcomes(), consumer: noOutcomes(), movedQueues: 0, refusedClients: 0 };
@@ -359,8 +360,10 @@ export class SessionRegistry {
     this.#nextDealMs = Math.max(this.#nextDealMs, nowMs - SESSION_LIMITS.dealBurstMs);
     for (const roster of this.#toDeal) {
       if (this.#nextDealMs > nowMs) return;
+      if (nowMs < (this.#rests.get(roster)?.untilMs ?? nowMs)) continue;
       this.#toDeal.delete(roster);
       const { work, moved } = roster.deal(nowMs);
+      this.#rest(roster, work / SESSION_LIMITS.dealtPerMs, nowMs);
       this.#nextDealMs += work / SESSION_LIMITS.dealtPerMs;
       this.#totals.movedQueues += moved;
       for (const id of roster.enrolled.keys()) {
@@ -368,6 +371,15 @@ export class SessionRegistry {
         if (session?.waiting != null) this.#toAnswer.add(session);
       }
     }
+  }
+
+  /** While a crowd joins a large group, each deal would move most queues again. So its pauses grow until the crowd is in. */
+  #rest(roster: Roster, dealMs: number, nowMs: number): void {
+    if (dealMs <= SESSION_LIMITS.dealBurstMs) return;
+    const last = this.#rests.get(roster);
+    const isInARow = last !== undefined && nowMs < last.untilMs + last.forMs;
+    const forMs = Math.min(2 * (isInARow ? last.forMs : dealMs), SESSION_LIMITS.longestDealPauseMs);
+    this.#rests.set(roster, { untilMs: nowMs + forMs, forMs });
   }
 
   #answerIfDue(session: Session, now: Instant): void {
