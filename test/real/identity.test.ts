@@ -233,7 +233,7 @@ describe('one tier', { concurrency: 4 }, () => {
     const line = addLine('balanced', [master.address, slave.address, `127.0.0.1:${balancer.port}`]);
     assert.match(await pollux(line), /several servers answer at/);
     balancer.spreads = false;
-    await pollux(line);
+    assert.match(await pollux(line), /is active|already/);
     await becomesWhole('balanced', [master, slave, behind]);
     balancer.spreads = true;
     await eventually('an alert says so', async () =>

@@ -47,7 +47,7 @@ export function taken<Value>(answer: AdminAnswer<Value>, what: string): Value {
   throw new Error(`${what}: ${JSON.stringify(answer.failure)}`);
 }
 
-const LEADER_IS_NEW: ReadonlySet<string> = new Set(['noLeader', 'notLeader']);
+const LEADER_IS_NEW: ReadonlySet<string> = new Set(['noLeader', 'notLeader', 'busy']);
 
 /** The same once a node leads: on a busy machine the leader may just be another one. */
 async function takenByLeader(call: () => Promise<AdminAnswer<unknown>>, what: string): Promise<void> {

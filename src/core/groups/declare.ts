@@ -70,6 +70,7 @@ function codeOf(finding: string | undefined): RefusalCode {
   switch (finding) {
     case 'unreachable':
       return 'brokerUnreachable';
+    case 'busy':
     case 'notLeader':
     case 'brokerRefused':
     case 'replicaInOtherGroup':
@@ -153,6 +154,8 @@ function failedLook(replica: ReplicaId, address: string, outcome: SteerOutcome |
     return [
       { replica, code: 'notLeader', message: `${outcome.detail} while ${address} was looked at; ask again` },
     ];
+  if (outcome.detail === SERVER_IS_BUSY)
+    return [{ replica, code: 'busy', message: `${address} was not looked at: ${outcome.detail}` }];
   if (/^(badAddress|certificate):/.test(outcome.detail))
     return [{ replica, code: 'unreachable', message: `${address} cannot be asked: ${outcome.detail}` }];
   return outcome.reason === 'unreachable'
