@@ -12,7 +12,7 @@ usage: deploy/test.sh [--all]
                      lost under traffic, and an unmodified client of Redis Sentinel writes on. Three to eight minutes on two
                      cores. Installs npm packages and Debian's redis-server, openssl, iproute2 and nftables.
   --all              everything, as continuous integration does: more random cases, every test with real processes,
-                     faults, benchmarks, and clients and brokers of other people at both listeners. Over half an hour.
+                     faults, benchmarks, and clients and brokers of other people at both listeners. About an hour.
                      Installs also strace, systemd, libfaketime, python3-redis, a JDK and Maven. Unpacks Valkey 8
                      from Debian's backports into a temporary folder, unless VALKEY_SERVER names one.
 
