@@ -29,11 +29,9 @@ const consumerBacklogSchema = z.object({
   oldestAgeMs: millisecondsSchema.nullable().meta({ description: 'of its oldest unacknowledged message' }),
   deadLetters: countSchema,
   holdsRetention: z.boolean().meta({ description: 'that message is old enough to be trimmed' }),
-  readers: z
-    .array(z.object({ session: z.string(), member: z.string(), renewal: z.string() }))
-    .meta({
-      description: 'who has claimed queues, and not released them; `renewal` changes while that member lives',
-    }),
+  readers: z.array(z.object({ session: z.string(), member: z.string(), renewal: z.string() })).meta({
+    description: 'who has claimed queues, and not released them; `renewal` changes while that member lives',
+  }),
 });
 
 const backlogSchema = z.object({

@@ -217,18 +217,16 @@ function describeStream(run: Run, [key = '']: Words): AnyReply {
 
 /** A server may not know `entries-read` and `lag`. The model never does. */
 const describeGroups = (run: Run, [key = '']: Words): AnyReply =>
-  [...streamOf(run, key).groups]
-    .sort(byName)
-    .map(([name, { consumers, pending, lastId }]) =>
-      pairs({
-        name,
-        consumers: consumers.size,
-        pending: pending.size,
-        'last-delivered-id': lastId,
-        'entries-read': null,
-        lag: null,
-      }),
-    );
+  [...streamOf(run, key).groups].sort(byName).map(([name, { consumers, pending, lastId }]) =>
+    pairs({
+      name,
+      consumers: consumers.size,
+      pending: pending.size,
+      'last-delivered-id': lastId,
+      'entries-read': null,
+      lag: null,
+    }),
+  );
 
 function describeConsumers(run: Run, [key = '', groupName = '']: Words): AnyReply {
   const group = groupOf(run, key, groupName);
