@@ -47,12 +47,12 @@ export type Deal = {
   readonly work: number;
 };
 
-/** Uses the newest rule that all members know. `taken`: keys of queues that stay out of the deal. */
+/** Uses the newest rule that all members know. `excluded`: keys of queues that stay out of the deal. */
 export function deal(
   state: MetadataState,
   cluster: ClusterName,
   members: readonly Member[],
-  taken: ReadonlySet<string> = new Set(),
+  excluded: ReadonlySet<string> = new Set(),
 ): Deal {
   const { subscribers, previous, subscriptions } = seat(members);
   const all: Card[] = [];
@@ -68,7 +68,7 @@ export function deal(
     const lot: Lot = { cards: [], seats: subscribers.get(name) ?? [] };
     for (const { group, queue, idc } of queuesToAllocate(state, topic)) {
       const key = queueKey({ topic: name, group, queue });
-      if (!taken.has(key))
+      if (!excluded.has(key))
         lot.cards.push({ topic: name, group, queue, idc, previous: previous.get(key) ?? null, owner: null });
     }
     all.push(...lot.cards);

@@ -202,10 +202,10 @@ export class Roster {
     // They do not know the code `unknownConsumerGroup`.
     if (!terms.ok && pollers.granted(nowMs).size === 0)
       return refused('invalidRequest', terms.refusal.message, { field: 'consumerGroup' });
-    let taken: ReadonlySet<string> | undefined;
+    let ofSessions: ReadonlySet<string> | undefined;
     const isOfSession = (key: string): boolean => {
-      taken ??= this.#queuesOfSessions();
-      return taken.has(key);
+      ofSessions ??= this.#queuesOfSessions();
+      return ofSessions.has(key);
     };
     return accepted({
       kind: 'polledShares',
@@ -290,20 +290,25 @@ export class Roster {
    */
   #inherit(nowMs: number): void {
     this.#isInherited = false;
-    const taken = this.#queuesOfSessions();
+    const excluded = this.#queuesOfSessions();
     for (const pollers of this.pollers.values()) {
       const lists = [...pollers.lists.values()];
-      this.#presume(pollers, lists, taken, nowMs);
+      this.#presume(pollers, lists, excluded, nowMs);
       const hasSeveralNames = lists.some(({ members }) => members.length > 1);
       if (lists.length > 1 || (hasSeveralNames && this.enrolled.size > 0)) pollers.recall(nowMs);
     }
   }
 
-  /** Notes that these lists read all queues of their topic but the taken ones. */
-  #presume(pollers: Pollers, lists: readonly PolledList[], taken: ReadonlySet<string>, nowMs: number): void {
+  /** Notes that these lists read all queues of their topic but the excluded ones. */
+  #presume(
+    pollers: Pollers,
+    lists: readonly PolledList[],
+    excluded: ReadonlySet<string>,
+    nowMs: number,
+  ): void {
     const active = this.#active(pollers, lists);
     const members = active.map((listed) => pollers.asMember(listed));
-    pollers.want(lists, deal(this.#state(), this.cluster, members, taken).shares);
+    pollers.want(lists, deal(this.#state(), this.cluster, members, excluded).shares);
     pollers.grant(active, () => false, nowMs);
   }
 
