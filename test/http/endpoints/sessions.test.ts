@@ -4,9 +4,10 @@ import { test } from 'node:test';
 import { ENDPOINTS } from '../../../src/contract/endpoints.ts';
 import { isSessionRequest } from '../../../src/core/context/session-requests.ts';
 import { siteName } from '../../../src/core/primitives/identifiers.ts';
+import { refused } from '../../../src/core/primitives/refusal.ts';
 import { nodeMetrics } from '../../../src/main/metrics.ts';
 import { lines, runLine } from '../../cli/run-against.ts';
-import { reportOf, World } from '../../core/sessions/fixture.ts';
+import { AUTHOR, BILLING, DECLARE_BILLING, namesOf, reportOf, World } from '../../core/sessions/fixture.ts';
 import { openListener } from '../listener-fixture.ts';
 
 async function served() {
@@ -162,4 +163,29 @@ test('a plan takes a bare list for Streams too, and says what is wrong', async (
     assert.match(said.stdout + said.stderr, text);
     assert.equal(said.exit, exit, options);
   }
+});
+
+test('a node lets consumers start only after 10 s without a leader, and keeps to pauses', async () => {
+  const { ask, refusal, world } = await served();
+  const status = world.node.status();
+  const report = { body: reportOf('s1') };
+  const poll = { body: { members: [{ member: 'old', idc: 'idc-a' }], consumerGroup: 'billing' } };
+  const queuesOrdered = async (): Promise<number> =>
+    namesOf((await ask(ENDPOINTS.clientSession, '/v1/sessions', report)).consumer?.queues ?? []).length;
+  world.node.current = false;
+  world.node.answer = () => refused('noLeader', 'No leader is known.');
+
+  world.node.status = () => ({ ...status, leaderHeardMsAgo: 9_000 });
+  await refusal('noLeader', '/v1/sessions', report);
+  await refusal('noLeader', '/v1/allocation/orders', poll);
+
+  world.node.status = () => ({ ...status, leaderHeardMsAgo: 10_000 });
+  assert.equal(await queuesOrdered(), 8);
+  const { assignments } = await ask(ENDPOINTS.allocate, '/v1/allocation/orders', poll);
+  assert.equal(assignments[0]?.queues.length, 8);
+
+  world.apply(DECLARE_BILLING);
+  world.apply({ type: 'consumerGroup.pause', ...BILLING, ...AUTHOR, scope: { kind: 'group' }, reason: '' });
+  assert.equal(await queuesOrdered(), 0);
+  await refusal('noLeader', '/v1/allocation/orders', poll);
 });
