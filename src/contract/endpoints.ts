@@ -33,9 +33,11 @@ import {
   historyRecordSchema,
 } from './history.ts';
 import { passwordEndpoints } from './passwords.ts';
+import { pulseEndpoints } from './pulse.ts';
 import { readerEndpoints } from './readers.ts';
 import { releaseEndpoints } from './releases.ts';
 import { replicaTakeEndpoints } from './replica-take.ts';
+import { rotationEndpoints } from './rotations.ts';
 import { routeAnswerSchema, routeQuerySchema } from './routes.ts';
 import {
   clusterQuerySchema,
@@ -61,6 +63,7 @@ import {
   topicListAnswerSchema,
 } from './topics.ts';
 import { upgradeEndpoints } from './upgrade.ts';
+import { whatIfEndpoints } from './what-if.ts';
 
 /** Moves of a group's master that an operator asks for. */
 const failoverRequestSchema = z.strictObject({
@@ -414,6 +417,9 @@ export const ENDPOINTS = {
   ...replicaTakeEndpoints,
   ...serverChangeEndpoints,
   ...drillEndpoints,
+  ...rotationEndpoints,
+  ...whatIfEndpoints,
+  ...pulseEndpoints,
   ...readerEndpoints,
   ...topicEndpoints,
   ...sessionEndpoints,

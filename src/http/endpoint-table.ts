@@ -38,6 +38,7 @@ import { keyValueGet, keyValueList, keyValueRemove, keyValueSet } from './endpoi
 import { passwordChange, passwordFinish, passwordList } from './endpoints/passwords.ts';
 import { readerAdd, readerList, readerRemove } from './endpoints/readers.ts';
 import { releaseForget, releaseGet, releaseRetry } from './endpoints/releases.ts';
+import { rotationHandlers } from './endpoints/rotations.ts';
 import { replicaAdd, replicaOrder } from './endpoints/server-changes.ts';
 import { sessionHandlers } from './endpoints/sessions.ts';
 import {
@@ -55,6 +56,7 @@ import { streamHandlers } from './endpoints/streams.ts';
 import { tokenAdd, tokenList, tokenRevoke, tokenRotate } from './endpoints/tokens.ts';
 import { topicAdd, topicChange, topicGet, topicList, topicRemove } from './endpoints/topics.ts';
 import { upgrade, upgradeFinish } from './endpoints/upgrade.ts';
+import { whatIfHandlers } from './endpoints/what-if.ts';
 
 export const SERVED_ENDPOINTS: Readonly<Record<Exclude<EndpointName, 'route' | 'events'>, ServedEndpoint>> = {
   status,
@@ -102,6 +104,8 @@ export const SERVED_ENDPOINTS: Readonly<Record<Exclude<EndpointName, 'route' | '
   drillGet,
   drillBegin,
   drillAbort,
+  ...rotationHandlers,
+  ...whatIfHandlers,
   returnRuleList,
   returnRuleSet,
   returnRuleRemove,

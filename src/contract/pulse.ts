@@ -1,0 +1,4 @@
+/** Live figures for pages. */
+import type { EndpointShape } from './endpoint-shapes.ts';
+
+export const pulseEndpoints = {} as const satisfies Record<string, EndpointShape>;

@@ -1,0 +1,2 @@
+/** Rotations, their schedules and their reports. */
+export const rotationHandlers = {};

@@ -1,0 +1,2 @@
+/** What a failure would cost. */
+export const whatIfHandlers = {};
