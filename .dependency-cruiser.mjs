@@ -85,7 +85,7 @@ const mayImport = {
     ...npm('commander', 'cli-table3', 'picocolors'),
     node,
   ],
-  'src/console': [],
+  'src/console': [...core('primitives'), '^src/contract/', ...npm('preact', '@preact', 'uplot')],
   'src/main': ['^src/', ...npm('commander', 'pino', 'yaml', 'zod'), node],
 };
 

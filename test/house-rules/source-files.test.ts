@@ -27,10 +27,10 @@ before(async () => {
   const files = (await walkFiles(repositoryRoot, '.')).filter((file) => !file.endsWith('package-lock.json'));
   texts = await Promise.all(
     files
-      .filter((file) => /\.(ts|mjs|js|json|md|sh|ya?ml|html|css|conf|service)$|^\.ci\/run$/.test(file))
+      .filter((file) => /\.(tsx?|mjs|js|json|md|sh|ya?ml|html|css|conf|service)$|^\.ci\/run$/.test(file))
       .map(read),
   );
-  code = texts.filter(({ file }) => /^(src|test|deploy)\/.*\.(ts|mjs|js|sh)$/.test(file));
+  code = texts.filter(({ file }) => /^(src|test|deploy)\/.*\.(tsx?|mjs|js|css|sh)$/.test(file));
 });
 
 describe('source files', () => {

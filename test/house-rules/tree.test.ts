@@ -61,7 +61,7 @@ describe('the tree', () => {
   });
 
   it('has a README in every folder', () => {
-    const folders = new Set(source.filter((file) => file.endsWith('.ts')).map(folderOf));
+    const folders = new Set(source.filter((file) => /\.tsx?$/.test(file)).map(folderOf));
     assert.ok(folders.size > 5);
     const without = [...folders].filter((folder) => !source.includes(`${folder}/README.md`));
     assert.deepEqual(without, []);
@@ -76,7 +76,9 @@ describe('the tree', () => {
         const words = path.posix.basename(file, '.test.ts').split('-');
         const folder = path.posix.dirname(file).replace(/^test\//, 'src/');
         return !words.some((_, index) =>
-          source.includes(`${folder}/${words.slice(0, index + 1).join('-')}.ts`),
+          ['ts', 'tsx'].some((ending) =>
+            source.includes(`${folder}/${words.slice(0, index + 1).join('-')}.${ending}`),
+          ),
         );
       });
     assert.deepEqual(orphans, []);

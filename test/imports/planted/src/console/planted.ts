@@ -1,3 +1,3 @@
 // caught by: console-imports
-import type { Thing } from '../contract/thing.ts';
+import type { Thing } from '../http/thing.ts';
 export type Planted = Thing;

@@ -1,0 +1,39 @@
+/**
+ * Bundles `src/console` into `dist/console`: `index.html`, and beside it `assets/` with one script, one style sheet and
+ * the icon. Each asset has the hash of its content in its name, so a browser may keep it for ever.
+ */
+import { mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { basename, extname, join, resolve } from 'node:path';
+import { build } from 'esbuild';
+
+const root = resolve(import.meta.dirname, '..');
+const source = join(root, 'src/console');
+const target = join(root, 'dist/console');
+
+/** The files that `index.html` names, by the ending of what is made of each. */
+const ENTRIES = { '.js': 'main.tsx', '.css': 'console.css', '.svg': 'icon.svg' };
+
+const { outputFiles } = await build({
+  absWorkingDir: root,
+  entryPoints: Object.values(ENTRIES).map((file) => join(source, file)),
+  outdir: join(target, 'assets'),
+  entryNames: '[name]-[hash]',
+  loader: { '.svg': 'copy' },
+  bundle: true,
+  minify: true,
+  format: 'esm',
+  target: ['chrome123', 'firefox125', 'safari17.5'],
+  legalComments: 'eof',
+  write: false,
+});
+
+rmSync(target, { recursive: true, force: true });
+mkdirSync(join(target, 'assets'), { recursive: true });
+let page = readFileSync(join(source, 'index.html'), 'utf8');
+for (const [ending, entry] of Object.entries(ENTRIES)) {
+  const made = outputFiles.find((file) => extname(file.path) === ending);
+  if (made === undefined || !page.includes(`"${entry}"`)) throw new Error(`index.html lacks ${entry}`);
+  writeFileSync(made.path, made.contents);
+  page = page.replace(`"${entry}"`, `"assets/${basename(made.path)}"`);
+}
+writeFileSync(join(target, 'index.html'), page);
