@@ -17,7 +17,7 @@ const drillRequestSchema = z.strictObject({
   /** `evacuation`: masters leave the IDC; `return`: it is opened again, and masters that belong there come back. */
   kind: z.enum(['evacuation', 'return']),
   idc: nameSchema,
-  /** Only these groups of the cluster; left out: all that it concerns, of every cluster. */
+  /** Only these groups or broker sets of the cluster; left out: all that it concerns, of every cluster. */
   groups: z.array(nameSchema).max(LIMITS.groupsPerNamedDrill).optional(),
   /** Groups that are in their move at once. */
   parallel: z.int().min(1).max(LIMITS.drillMovesAtOnce).default(1),
@@ -34,7 +34,11 @@ const drillAbortRequestSchema = z.strictObject({ idc: nameSchema });
 /** It is committed and goes on by itself; `GET /v1/drills/:id` follows it. */
 const drillStartedSchema = z.object({ kind: z.literal('drillStarted'), drillId: z.string() });
 
-const placeSchema = z.object({ replica: knownNameSchema, site: knownNameSchema });
+/** A broker of a RocketMQ set is named by its id, such as "2". */
+export const placeSchema = z.object({ replica: knownNameSchema, site: knownNameSchema });
+
+/** True where `group` names a RocketMQ broker set; left out otherwise. */
+const brokerSetMark = { isBrokerSet: z.boolean().optional() };
 
 const policyOutlookSchema = z.object({
   state: z.enum(['met', 'degraded', 'blocked']),
@@ -45,6 +49,7 @@ const policyOutlookSchema = z.object({
 const drillPlanRowSchema = z.object({
   cluster: knownNameSchema,
   group: knownNameSchema,
+  ...brokerSetMark,
   from: placeSchema,
   /** Null: the group could not be moved at this moment, and `problem` says why. */
   move: z
@@ -72,7 +77,7 @@ const drillPlanSchema = z.object({
 
 const drillAnswerSchema = z.discriminatedUnion('kind', [drillStartedSchema, drillPlanSchema]);
 
-const drillMoveStateSchema = z.enum(['waiting', 'moving', 'moved', 'failed', 'notBegun', 'takenBack']);
+export const drillMoveStateSchema = z.enum(['waiting', 'moving', 'moved', 'failed', 'notBegun', 'takenBack']);
 
 export const drillSummarySchema = z.object({
   id: z.string(),
@@ -88,11 +93,14 @@ export const drillSummarySchema = z.object({
   abortedBy: z.string().nullable(),
   /** Of its groups, by state. */
   counts: z.record(drillMoveStateSchema, countSchema),
+  /** The rotation of which it is a step. */
+  rotationId: z.string().optional(),
 });
 
 const drillMoveSchema = z.object({
   cluster: knownNameSchema,
   group: knownNameSchema,
+  ...brokerSetMark,
   state: drillMoveStateSchema,
   from: knownNameSchema,
   to: knownNameSchema.nullable(),
@@ -186,6 +194,17 @@ export const drillEndpoints = {
     body: drillRequestSchema,
     answer: drillAnswerSchema,
     successStatus: 202,
+  },
+  /** Changes nothing, so it needs no token although it is a POST. */
+  drillPlan: {
+    ...write,
+    ...ofCluster,
+    changes: false,
+    needsToken: false,
+    path: '/v1/drill-plans',
+    summary: 'What an evacuation or a return would do',
+    body: drillRequestSchema.pick({ kind: true, idc: true, groups: true }),
+    answer: drillPlanSchema,
   },
   drillAbort: {
     ...write,

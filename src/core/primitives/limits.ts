@@ -219,6 +219,20 @@ export const LIMITS = {
   drillResyncsAtOnce: 64,
   /** Times that a drill tries to move one group. */
   drillAttempts: 5,
+  /** Reports kept: of rotations, and of evacuations and returns outside one. */
+  rotationsKept: 24,
+  drillReportsKept: 24,
+  /** Groups that a report keeps once a newer one has begun: those in trouble, then those with the longest gaps. */
+  reportGroupsKept: 100,
+  /** Pauses that a report lists; the newest are kept. */
+  pausesPerRotation: 32,
+  /** Measured gaps in one command. */
+  gapsPerCommand: 256,
+  /** Longest hold of a rotation, and longest time that one of its guards may be given. */
+  longestHoldMs: 86_400_000,
+  /** Schedules of rotations, and the dates or ranges of dates of one on which nothing moves. */
+  rotationSchedules: 16,
+  quietDatesPerSchedule: 128,
   /** Longest time of health that a return may wait for. */
   returnAfterMs: 7 * 86_400_000,
   /** Masters do not come back by themselves sooner, or they might never stay anywhere. */
@@ -379,7 +393,23 @@ export const GROUP_DEFAULTS = {
   cooldownMs: 60_000,
 } as const;
 
-/** Not among the defaults above, because it is never stored: older releases do not know the setting. */
+/** Terms of a rotation that is begun without them. */
+export const ROTATION_DEFAULTS = {
+  holdMs: 60_000,
+  parallel: 1,
+  resyncs: 1,
+  healthyMs: 10_000,
+} as const;
+
+export const GUARD_DEFAULTS = {
+  /** Above what the death of the leading node costs a group in its move. */
+  stallMs: 5_000,
+  lagBytes: 16 * 1024 * 1024,
+  resumeAfterMs: 10_000,
+  giveUpAfterMs: 600_000,
+} as const;
+
+/** Not among the defaults of a group, because it is never stored: older releases do not know the setting. */
 export const DEFAULT_PATIENCE_MS = 5_000;
 
 export function assertLimits(): void {
