@@ -31,6 +31,8 @@ export type PlannedMove = MoveProgress & {
   readonly by: string;
   /** Null: a drill made it, and reads off the group what came of it. */
   readonly asker: Asker | null;
+  /** The slave was still connecting to the master when the move was asked for. */
+  readonly awaitsLink?: boolean;
   readonly startedMs: number;
   /** When the master confirmed that it holds writes back, and its place since then. */
   held: { readonly atMs: number; readonly offset: bigint } | null;

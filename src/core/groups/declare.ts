@@ -602,7 +602,12 @@ export function switchover(context: Context, asker: Asker, request: Switchover, 
     reply(accepted(openMovePlan(context, group, run.move, now)));
     return;
   }
-  const plan = planMove(context, group, { to: request.to, into: null }, now);
+  // A member is committed before it is attached. Whoever sees it in the sync set may ask for it at once.
+  const atOnce = planMove(context, group, { to: request.to, into: null }, now);
+  const awaitsLink = !atOnce.ok;
+  const plan = awaitsLink
+    ? planMove(context, group, { to: request.to, into: null, awaitsLink }, now)
+    : atOnce;
   if (!plan.ok) {
     reply(plan);
     return;
@@ -611,6 +616,7 @@ export function switchover(context: Context, asker: Asker, request: Switchover, 
   if (request.planOnly) {
     const steps = [
       `choose ${to.id}: ${why}`,
+      ...(awaitsLink ? [`wait until ${to.id} has connected to ${from.id}`] : []),
       `hold writes back on ${from.id} once ${to.id} is close, and let its replies leave`,
       `wait until ${to.id} has all of it (${lagBytes} bytes behind now)`,
       `commit epoch ${group.epoch + 1}, fence ${group.replicas.map(({ id }) => id).join(', ')}`,
@@ -624,5 +630,5 @@ export function switchover(context: Context, asker: Asker, request: Switchover, 
     reply(refused('busy', `Another move of ${group.key} is under way.`));
     return;
   }
-  run.move = openMove({ to: to.id, by: request.by, asker }, now);
+  run.move = openMove({ to: to.id, by: request.by, asker, awaitsLink }, now);
 }

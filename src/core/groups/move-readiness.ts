@@ -6,7 +6,7 @@
 import type { Context } from '../context/context.ts';
 import type { GroupRun, PlannedMove } from '../context/group-run.ts';
 import type { OffsetAt } from '../context/move-run.ts';
-import type { ReplicaEvidence } from '../detection/evidence.ts';
+import type { ReplicaEvidence, ServerReport } from '../detection/evidence.ts';
 import { must } from '../primitives/assert.ts';
 import type { ReplicaId } from '../primitives/identifiers.ts';
 import type { Instant } from '../primitives/instant.ts';
@@ -14,7 +14,7 @@ import { LIMITS } from '../primitives/limits.ts';
 import type { RefusalCode } from '../primitives/refusal.ts';
 import type { ProgramsRead, Receiver } from '../promotion/programs.ts';
 import { masterOf } from '../state/queries.ts';
-import type { BrokerGroup } from '../state/state.ts';
+import type { BrokerGroup, Replica } from '../state/state.ts';
 import { needsBaseline, readsPrograms } from './program-errors.ts';
 
 /** What keeps a move from its next step. It is also the refusal, should the move's time run out. */
@@ -39,6 +39,9 @@ const evidenceOf = (
 
 const overdueAfterMs = (context: Context, { answerMs }: ReplicaEvidence): number =>
   MISSED_PROBES * (context.options.probeIntervalMs + (answerMs ?? 0));
+
+export const followsNow = ({ follows }: ServerReport, master: Replica): boolean =>
+  follows?.linkUp === true && !follows.syncing && follows.address === master.endpoints.replication;
 
 /** The server's connection has died, and it refuses new ones. */
 export function hasEnded(context: Context, group: BrokerGroup, id: ReplicaId): boolean {
@@ -121,6 +124,11 @@ function stillSending(group: BrokerGroup, [first, ...others]: readonly Receiver[
   };
 }
 
+function isLinked(context: Context, group: BrokerGroup, id: ReplicaId): boolean {
+  const report = evidenceOf(context, group, id)?.answered?.report;
+  return report !== undefined && followsNow(report, must(masterOf(group), 'an active group has a master'));
+}
+
 function obstacleToHold(
   context: Context,
   group: BrokerGroup,
@@ -131,6 +139,8 @@ function obstacleToHold(
   const slave = currentOffset(context, group, move.to, move, now);
   if (master === null) return silentMaster(group);
   if (slave === null) return { code: 'notCaughtUp', why: `${move.to} has not answered` };
+  if (move.awaitsLink === true && !isLinked(context, group, move.to))
+    return { code: 'notCaughtUp', why: `${move.to} is still connecting to ${group.master}` };
   const seeksShortHold = now.monotonicMs - move.startedMs < SHORT_HOLD_SOUGHT_MS;
   const lagBytes = master.offset - slave.offset;
   const expectedMs = catchUpMs(move.firstOffset ?? slave, slave, lagBytes);

@@ -24,6 +24,7 @@ import { eligibilityNow } from './alignment/succession.ts';
 import { fence, reigningIncarnation } from './detection/suspicion.ts';
 import {
   currentOffset,
+  followsNow,
   hasDroppedOut,
   hasEnded,
   notePrograms,
@@ -57,7 +58,7 @@ const HOLDS_PER_MOVE = 2;
 export function planMove(
   context: Context,
   group: BrokerGroup,
-  wish: { readonly to: ReplicaId | null; readonly into: SiteName | null },
+  wish: Pick<MoveQuestion, 'to' | 'into' | 'awaitsLink'>,
   now: Instant,
   { idcStates }: Pick<MetadataState, 'idcStates'> = context.state(),
 ): Result<MoveTarget> {
@@ -76,7 +77,10 @@ export function planMove(
   });
 }
 
-export const openMove = (order: Pick<PlannedMove, 'to' | 'by' | 'asker'>, now: Instant): PlannedMove => ({
+export const openMove = (
+  order: Pick<PlannedMove, 'to' | 'by' | 'asker' | 'awaitsLink'>,
+  now: Instant,
+): PlannedMove => ({
   ...order,
   startedMs: now.monotonicMs,
   held: null,
@@ -336,6 +340,8 @@ export type MoveQuestion = {
   /** IDCs that a master is not to be moved into unless it is wanted by name. */
   readonly avoided: ReadonlySet<SiteName>;
   readonly eligibility?: ReadonlyMap<ReplicaId, Eligibility>;
+  /** Members that are still connecting to the master count too. */
+  readonly awaitsLink?: boolean;
   /** What each server said a moment ago; null where it does not answer. */
   readonly reportOf: (replica: ReplicaId) => ServerReport | null;
 };
@@ -391,7 +397,7 @@ function reasonFor(best: Candidate, next: Candidate | undefined): string {
 }
 
 /** Members of the sync set in force, as the committed processes, that follow the master now. */
-function followersOf({ group, reportOf }: MoveQuestion, from: Replica): Replica[] {
+function followersOf({ group, reportOf, awaitsLink }: MoveQuestion, from: Replica): Replica[] {
   const members = activeSyncSet(group)?.members ?? [];
   return group.replicas.filter(({ id }) => {
     const report = reportOf(id);
@@ -399,9 +405,7 @@ function followersOf({ group, reportOf }: MoveQuestion, from: Replica): Replica[
     return (
       report !== null &&
       member?.incarnation === report.incarnation &&
-      report.follows?.linkUp === true &&
-      !report.follows.syncing &&
-      report.follows.address === from.endpoints.replication
+      (awaitsLink === true || followsNow(report, from))
     );
   });
 }

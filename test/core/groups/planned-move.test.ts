@@ -89,6 +89,19 @@ test('a slave that is no member by its present process is not moved to', () => {
   assert.equal(!reply.ok && reply.refusal.code, 'unprovable');
 });
 
+test('a member that is still connecting is waited for, and writes go on meanwhile', () => {
+  const tier = adoptedGroup();
+  tier.servers.of(B1).syncing = true;
+  tier.tier.run(600);
+  const asked = tier.tier.request(tier.leader, switchover(B1));
+  tier.tier.run(300);
+  assert.equal(tier.tier.reply(asked), null);
+  assert.equal(tier.servers.of(M).paused, false);
+  tier.servers.of(B1).syncing = false;
+  tier.settled(2, [A2, M]);
+  assert.equal(tier.group.master, B1);
+});
+
 test('a master that dies while writes are held back is failed over, and whoever asked for the move is told', () => {
   const tier = adoptedGroup();
   tier.lagAtHold(B1);
