@@ -1,3 +1,3 @@
 // caught by: core-what-if-imports
-import type { Thing } from '../groups/thing.ts';
+import type { Thing } from '../node/thing.ts';
 export type Planted = Thing;
