@@ -43,6 +43,20 @@ const reportedQueuesSchema = z
   )
   .max(REPORT_LIMITS.queueSets);
 
+const gapMsSchema = countSchema.max(REPORT_LIMITS.gapMs);
+
+const reportedGapsSchema = z
+  .array(
+    z.strictObject({
+      group: brokerNameSchema,
+      ended: z
+        .array(z.strictObject({ durationMs: gapMsSchema, endedMsAgo: gapMsSchema }))
+        .max(REPORT_LIMITS.gapsPerGroup),
+      openMs: gapMsSchema.nullable(),
+    }),
+  )
+  .max(REPORT_LIMITS.gapGroups);
+
 /** `core/streams/session-messages.ts` explains the fields of reports and orders. */
 const sessionReportSchema = z.strictObject({
   session: nameSchema,
@@ -66,6 +80,7 @@ const sessionReportSchema = z.strictObject({
     durationMs: histogramOf(BUCKETS.durationMs),
     sizeBytes: histogramOf(BUCKETS.sizeBytes),
   }),
+  gaps: reportedGapsSchema.optional(),
   ordersSeen: wordSchema.nullable(),
   holdMs: z.int().min(0).max(REPORT_LIMITS.holdMs),
   isLeaving: z.boolean(),
@@ -95,6 +110,7 @@ export const sessionOrdersSchema = z.object({
     .nullable(),
   routesIndex: countSchema,
   problems: problemsSchema,
+  wantsGaps: z.boolean().optional(),
   wallMs: wallMsSchema,
 }) satisfies z.ZodType<SessionOrders>;
 

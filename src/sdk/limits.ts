@@ -81,6 +81,16 @@ export const SDK_LIMITS = {
   noSessionsAgainMs: 2_000,
   /** Longest that a client waits for the answer to its last report. */
   leaveMs: 750,
+  gaps: {
+    /** Reports repeat a gap for this long, so that it outlasts an election. */
+    repeatedForMs: 30_000,
+    /** A message that waits so soon after a failed one goes on with its gap. */
+    resumedWithinMs: 1_000,
+    /** While the tier wants gaps: how often they are looked at, and which of them do not wait for the next report. */
+    lookMs: 250,
+    tellEndedMs: 20,
+    tellOpenMs: 250,
+  },
   /** A client's clock may differ from the tier's by this much before the client is told. */
   clockSkewMs: 5_000,
 } as const;

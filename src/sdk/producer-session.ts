@@ -1,6 +1,7 @@
 /** A producer's session. It runs in the background; only the first delayed message waits for it. */
 import type { Refusal } from '../core/primitives/refusal.ts';
-import { REPORT_LIMITS } from '../core/streams/session-messages.ts';
+import { REPORT_LIMITS, type SessionReport } from '../core/streams/session-messages.ts';
+import { GapMeter } from './gap-meter.ts';
 import { pause, SDK_LIMITS } from './limits.ts';
 import { PASSING_REFUSALS } from './node-http.ts';
 import type { RouteClient } from './route-client.ts';
@@ -19,10 +20,14 @@ const unconfirmed = (why: string): string =>
 
 export class ProducerSession {
   readonly meter: Meter;
+  readonly gaps = new GapMeter();
   /** Null once the tier has taken a report: sessions and delayed delivery come with the same feature level. */
   delayRefusal: Refusal | null = { code: 'noLeader', message: unconfirmed('No node has answered yet.') };
   readonly #session: Session;
   readonly #topics = new Set<string>();
+  /** Runs while the tier wants gaps. */
+  #gapWatch: NodeJS.Timeout | null = null;
+  #gapsReadMs = 0;
 
   constructor(application: string, nodes: readonly string[], routes: RouteClient, onEvent: SdkListener) {
     const onProblem = ({ code, message }: Refusal): void =>
@@ -32,17 +37,21 @@ export class ProducerSession {
       {
         application,
         idc: routes.idc.ok ? routes.idc.value : null,
-        describe: () => ({ topics: [...this.#topics], consumer: null }),
+        describe: () => ({ topics: [...this.#topics], consumer: null, ...this.#wantedGaps() }),
         onProblem,
-        onOrders: () => {
+        onOrders: ({ wantsGaps = false }) => {
           this.delayRefusal = null;
+          this.#watchGaps(wantsGaps);
         },
         onNoSessions: () => {
           this.delayRefusal = NOT_UPGRADED;
         },
         onRefusal: (refusal) => {
           this.delayRefusal &&= { code: refusal.code, message: unconfirmed(refusal.message) };
-          if (!PASSING_REFUSALS.has(refusal.code)) onProblem(refusal);
+          if (PASSING_REFUSALS.has(refusal.code)) return;
+          // A tier that was replaced by an earlier release would refuse them for ever.
+          this.#watchGaps(false);
+          onProblem(refusal);
         },
       },
       { time: systemTime(presence), tier: systemTier(nodes, routes, presence) },
@@ -60,6 +69,22 @@ export class ProducerSession {
     // Nothing else may be left to keep the process alive while its application awaits this.
     const left = new AbortController();
     void this.#session.leave().then(() => left.abort());
+    this.#watchGaps(false);
     await pause(SDK_LIMITS.leaveMs, left.signal);
+  }
+
+  #wantedGaps(): Pick<SessionReport, 'gaps'> {
+    if (this.#gapWatch === null) return {};
+    this.#gapsReadMs = performance.now();
+    return { gaps: this.gaps.read(this.#gapsReadMs) };
+  }
+
+  #watchGaps(areWanted: boolean): void {
+    if (areWanted === (this.#gapWatch !== null)) return;
+    clearInterval(this.#gapWatch ?? undefined);
+    const look = (): void => {
+      if (this.gaps.hasNews(this.#gapsReadMs, performance.now())) this.#session.reportNow();
+    };
+    this.#gapWatch = areWanted ? setInterval(look, SDK_LIMITS.gaps.lookMs).unref() : null;
   }
 }

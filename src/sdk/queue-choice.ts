@@ -62,9 +62,21 @@ function usualCandidatesOf(route: RouteAnswer): readonly RouteGroup[] {
   return candidates;
 }
 
-function chooseOrdered(route: RouteAnswer, key: string): Result<QueueChoice> {
+/** The groups that a message waits for while it is refused with noWritableGroup. */
+export function groupsAwaited(route: RouteAnswer, key: string | undefined): readonly RouteGroup[] {
+  if (!route.order || key === undefined)
+    return route.groups.filter((group) => !group.writable && group.writeQueues > 0);
+  const choice = queueOfKey(route, key);
+  return choice === null ? [] : [choice.group];
+}
+
+function queueOfKey(route: RouteAnswer, key: string): QueueChoice | null {
   const groups = [...route.groups].sort((left, right) => (left.group < right.group ? -1 : 1));
-  const choice = pick(groups, hashOf(key));
+  return pick(groups, hashOf(key));
+}
+
+function chooseOrdered(route: RouteAnswer, key: string): Result<QueueChoice> {
+  const choice = queueOfKey(route, key);
   if (choice?.group.writable === true) return accepted(choice);
   const group = choice === null ? 'no group' : `broker group ${choice.group.group}`;
   return refused(

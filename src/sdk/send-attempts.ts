@@ -8,12 +8,13 @@ import { nameSchema } from '../contract/scalars.ts';
 import { type RefusalCode, type Result, refused } from '../core/primitives/refusal.ts';
 import { delayedKey, SCHEDULE_SCRIPT } from '../core/streams/delayed.ts';
 import { streamKey } from '../core/streams/keys.ts';
+import type { GroupWait } from './gap-meter.ts';
 import { type ChannelPoolSettings, GroupChannels } from './group-channels.ts';
 import { backoffMs, SDK_LIMITS } from './limits.ts';
 import { PASSING_REFUSALS } from './node-http.ts';
 import { type CheckedMessage, wrongInput } from './producer-input.ts';
 import type { ProducerSession } from './producer-session.ts';
-import { chooseQueue, type QueueChoice } from './queue-choice.ts';
+import { chooseQueue, groupsAwaited, type QueueChoice } from './queue-choice.ts';
 import type { RouteClient } from './route-client.ts';
 import { RouteNews } from './route-news.ts';
 import { unlessAborted } from './signals.ts';
@@ -59,6 +60,8 @@ export type Send = {
   /** Of its attempts so far. */
   outcome: SendOutcome | null;
   next: 'afterPause' | 'elsewhere' | 'never';
+  /** The broker groups that it has waited for, until it ends. */
+  readonly awaited: GroupWait[];
 };
 
 /** One call of `send` or `sendBatch`. */
@@ -122,6 +125,8 @@ export class SendAttempts {
       if (route === null || isOver()) break;
       if (route.ok) await this.#news.during(topic, this.#attempt(call, open, route.value));
       else for (const send of open) refuse(send, route.refusal);
+      for (const send of open)
+        if (send.next === 'never' && send.awaited.length > 0) this.#endWaits(send, null);
       open = open.filter(({ next }) => next !== 'never');
       if (open.length === 0) return;
       if (open.every(({ next }) => next === 'elsewhere')) continue;
@@ -132,9 +137,24 @@ export class SendAttempts {
       await unlessAborted(this.#news.pause(topic, pauseMs), [signal]);
     }
     for (const send of open) {
+      this.#endWaits(send, null);
       if (signal?.aborted === true) refuse(send, ABORTED);
       else if (send.outcome === null) refuse(send, CLOSED);
     }
+  }
+
+  #await({ awaited }: Send, group: string): void {
+    const wait = this.#session.gaps.of(group);
+    if (awaited.includes(wait)) return;
+    wait.begin(performance.now());
+    awaited.push(wait);
+  }
+
+  #endWaits({ awaited }: Send, acknowledgedBy: string | null): void {
+    const nowMs = performance.now();
+    const own = acknowledgedBy === null ? null : this.#session.gaps.of(acknowledgedBy);
+    for (let wait = awaited.pop(); wait !== undefined; wait = awaited.pop())
+      wait.end(own === null ? 'failed' : wait === own ? 'acknowledged' : 'elsewhere', nowMs);
   }
 
   /** The messages for one broker group go over one connection, so they share a WAIT. */
@@ -147,12 +167,15 @@ export class SendAttempts {
         obstacle === null ? this.#choose(call, send, route) : refused(obstacle.code, obstacle.message);
       if (!choice.ok) {
         refuse(send, choice.refusal);
+        if (choice.refusal.code === 'noWritableGroup')
+          for (const { group } of groupsAwaited(route, send.message.key)) this.#await(send, group);
         continue;
       }
       const { group, queue } = choice.value;
       const shared = channels.find(({ terms }) => terms.group === group.group);
       const channel = shared ?? this.#channels.channelFor(route.revision.incarnation, group, queue);
       if (shared === undefined) channels.push(channel);
+      this.#await(send, group.group);
       writes.push(this.#write(call, send, channel, queue));
     }
     return (writes.length === 1 && writes[0]) || Promise.all(writes);
@@ -187,6 +210,7 @@ export class SendAttempts {
       if (attempt.kind !== 'acknowledged') return this.#judge(call, send, group, attempt);
       send.outcome = { kind: 'acknowledged', id: send.id, group, queue, epoch, entryId: attempt.entryId };
       send.next = 'never';
+      this.#endWaits(send, group);
     });
   }
 

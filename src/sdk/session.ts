@@ -47,7 +47,7 @@ function countIn(counts: number[], bounds: readonly number[], value: number): vo
 /** No callback may throw. None but `describe` is called after `leave`. */
 export type SessionSettings = Pick<SessionReport, 'application' | 'idc'> & {
   /** Called for each report. */
-  readonly describe: () => Pick<SessionReport, 'topics' | 'consumer'>;
+  readonly describe: () => Pick<SessionReport, 'topics' | 'consumer' | 'gaps'>;
   /** Hears every answer, also an unchanged one. */
   readonly onOrders: (orders: SessionOrders) => void;
   /** Hears every report that failed. The session goes on after a growing pause. */

@@ -23,6 +23,7 @@ import type { Command } from '../state/command.ts';
 import { findGroup, findTopic } from '../state/queries.ts';
 import { CONSUMERS_LEVEL } from '../state/state-parts.ts';
 import { queueCount, type SessionOrders, type SessionReport } from '../streams/session-messages.ts';
+import { ProducerGaps } from './gaps.ts';
 import { POLL_LIMITS, SESSION_LIMITS } from './limits.ts';
 import { listKey, type PolledList, Pollers } from './pollers.ts';
 import { type Enrolled, Roster } from './roster.ts';
@@ -54,6 +55,7 @@ const sessionKey = (cluster: string, consumerGroup: string, session: string): st
   `${rosterKey(cluster, consumerGroup)}/${session}`;
 
 export class SessionRegistry {
+  readonly gaps: ProducerGaps;
   readonly #context: Pick<Context, 'state' | 'emit' | 'leads'>;
   readonly #sessions = new Map<string, Session>();
   readonly #rosters = new Map<string, Roster>();
@@ -74,6 +76,7 @@ export class SessionRegistry {
   constructor(context: Pick<Context, 'state' | 'emit' | 'leads'>) {
     this.#context = context;
     this.#news = new TopicNews(context.state);
+    this.gaps = new ProducerGaps(context.state);
   }
 
   request(asker: Asker, request: SessionRequest, now: Instant): void {
@@ -142,6 +145,7 @@ export class SessionRegistry {
     for (const kept of [this.#sessions, this.#rosters, this.#toDeal, this.#toAnswer]) kept.clear();
     this.#used = { clients: 0, bytes: 0 };
     this.#collectsUntilMs = null;
+    this.gaps.clear();
   }
 
   figures(): ClientFigures {
@@ -169,13 +173,15 @@ export class SessionRegistry {
       this.#send(asker, known, this.#ordersOf(known, now));
       return;
     }
-    const taken = this.#take(known, cluster, report, now.monotonicMs);
+    // Gaps are passed on, and take no room here.
+    const taken = this.#take(known, cluster, { ...report, gaps: undefined }, now.monotonicMs);
     if (!taken.ok) {
       this.#reply(asker, taken);
       return;
     }
     const session = taken.value;
     this.#sessions.set(key, session);
+    this.gaps.take(key, cluster, report, now);
     if (session.waiting !== null) this.#send(session.waiting, session, this.#ordersOf(session, now));
     session.waiting = asker;
     this.#answerIfDue(session, now);
@@ -313,12 +319,14 @@ export class SessionRegistry {
   #sweep(nowMs: number): void {
     if (nowMs - this.#sweptMs > SESSION_LIMITS.stallMs) this.#listensSinceMs = nowMs;
     this.#sweptMs = nowMs;
+    const hasNews = this.gaps.refresh(nowMs) || this.#hasStateChanged;
     for (const [key, session] of this.#sessions) {
       const { waiting, heardMs, report, place } = session;
       if (waiting !== null) {
-        if (this.#hasStateChanged || nowMs >= heardMs + report.holdMs) this.#toAnswer.add(session);
+        if (hasNews || nowMs >= heardMs + report.holdMs) this.#toAnswer.add(session);
       } else if (this.#silentMs(session, nowMs) >= SESSION_LIMITS.silenceMs) {
         this.#sessions.delete(key);
+        this.gaps.forget(key);
         this.#release(1, session.bytes);
         place?.roster.enrolled.delete(report.session);
         if (place !== null && !report.isLeaving) this.#toDeal.add(place.roster);
@@ -401,6 +409,7 @@ export class SessionRegistry {
       consumer: consumer.value,
       routesIndex,
       problems: all.slice(0, SESSION_LIMITS.problemsPerSession),
+      ...(place === null && this.gaps.areWanted ? { wantsGaps: true } : {}),
     };
     return accepted({ orders: fingerprint(JSON.stringify(content)), ...content, wallMs });
   }

@@ -23,6 +23,15 @@ export type Measures = {
   readonly sizeBytes: readonly number[];
 };
 
+/** The times in which a producer had messages waiting for one broker group, and no acknowledgement from it. */
+export type GroupGaps = {
+  readonly group: string;
+  /** The longest ones of late. Reports repeat them. */
+  readonly ended: readonly { readonly durationMs: number; readonly endedMsAgo: number }[];
+  /** How long the present one has lasted; null while no message waits. */
+  readonly openMs: number | null;
+};
+
 export type ConsumerReport = {
   readonly consumerGroup: string;
   /** For people. Two replicas of one deployment may share it. */
@@ -48,6 +57,8 @@ export type SessionReport = {
   /** Null for a producer. */
   readonly consumer: ConsumerReport | null;
   readonly measures: Measures;
+  /** Only while the orders want them: nodes of earlier releases refuse the field. */
+  readonly gaps?: readonly GroupGaps[] | undefined;
   /** The answer is held for `holdMs`, or until the orders differ from these. */
   readonly ordersSeen: string | null;
   readonly holdMs: number;
@@ -90,6 +101,8 @@ export type SessionOrders = {
   readonly routesIndex: number;
   /** What is wrong, although the session goes on. */
   readonly problems: readonly Refusal[];
+  /** A drill is under way, so a producer reports its gaps. */
+  readonly wantsGaps?: boolean | undefined;
   /** The tier's time, by which a client judges its own clock. */
   readonly wallMs: number;
 };
@@ -101,7 +114,14 @@ export type SessionOrders = {
 export const ALLOCATION_RULE = 2;
 
 /** What one report may say. */
-export const REPORT_LIMITS = { topics: 1_024, queueSets: 4_096, holdMs: 2_000 } as const;
+export const REPORT_LIMITS = {
+  topics: 1_024,
+  queueSets: 4_096,
+  holdMs: 2_000,
+  gapGroups: 128,
+  gapsPerGroup: 8,
+  gapMs: 86_400_000,
+} as const;
 
 export type Queue = { readonly topic: string; readonly group: string; readonly queue: number };
 

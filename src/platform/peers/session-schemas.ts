@@ -31,6 +31,15 @@ const reportSchema = z.looseObject({
     durationMs: countsSchema,
     sizeBytes: countsSchema,
   }),
+  gaps: z
+    .array(
+      z.looseObject({
+        group: z.string(),
+        ended: z.array(z.looseObject({ durationMs: countSchema, endedMsAgo: countSchema })),
+        openMs: countSchema.nullable(),
+      }),
+    )
+    .optional(),
   ordersSeen: z.string().nullable(),
   holdMs: countSchema,
   isLeaving: z.boolean(),

@@ -1,0 +1,95 @@
+/**
+ * What producers measure for drills: the times in which they waited for a broker group without an acknowledgement. They
+ * report gaps only while their orders ask for them, because nodes of earlier releases refuse the field.
+ */
+import { type ClusterName, type GroupKey, groupKey, groupName } from '../primitives/identifiers.ts';
+import type { Instant } from '../primitives/instant.ts';
+import { findGroup } from '../state/queries.ts';
+import type { MetadataState } from '../state/state.ts';
+import type { SessionReport } from '../streams/session-messages.ts';
+import { SESSION_LIMITS } from './limits.ts';
+
+export type MeasuredGap = {
+  readonly group: GroupKey;
+  /** Of the producer; null where nobody knows it. */
+  readonly idc: string | null;
+  readonly durationMs: number;
+  /** By the leader's clock; the moment of the report while the gap is open. */
+  readonly endedWallMs: number;
+  readonly isOpen: boolean;
+};
+
+export type GapListener = {
+  /** May be true only at a feature level whose nodes all take gaps. */
+  wantsGaps(): boolean;
+  /** Reports repeat their gaps, so that a new leader hears them too. */
+  heardGaps(gaps: readonly MeasuredGap[], now: Instant): void;
+};
+
+export class ProducerGaps {
+  readonly #state: () => MetadataState;
+  #listener: GapListener | null = null;
+  /** When each session last reported gaps. It ends with the session. */
+  readonly #heardWallMs = new Map<string, number>();
+  /** Null while no gaps are asked for. */
+  #askedSinceMs: number | null = null;
+
+  constructor(state: () => MetadataState) {
+    this.#state = state;
+  }
+
+  listen(listener: GapListener): void {
+    this.#listener = listener;
+  }
+
+  get areWanted(): boolean {
+    return this.#askedSinceMs !== null;
+  }
+
+  /** Asks the listener. True where the orders of producers change by it. */
+  refresh(nowMs: number): boolean {
+    const areWanted = this.#listener?.wantsGaps() ?? false;
+    if (areWanted === this.areWanted) return false;
+    this.clear();
+    if (areWanted) this.#askedSinceMs = nowMs;
+    return true;
+  }
+
+  /** Whether every producer that measures has reported after this moment, or has been waited for long enough. */
+  areHeardUpTo(wallMs: number, now: Instant): boolean {
+    if (this.#askedSinceMs === null) return true;
+    // A new leader does not know yet who is missing.
+    if (now.monotonicMs - this.#askedSinceMs < SESSION_LIMITS.silenceMs) return false;
+    if (now.wallMs - wallMs >= SESSION_LIMITS.silenceMs) return true;
+    return [...this.#heardWallMs.values()].every((heardWallMs) => heardWallMs > wallMs);
+  }
+
+  take(session: string, cluster: ClusterName, { gaps, idc, isLeaving }: SessionReport, now: Instant): void {
+    if (gaps === undefined || !this.areWanted) return;
+    if (isLeaving) this.forget(session);
+    else this.#heardWallMs.set(session, now.wallMs);
+    const measured = gaps.flatMap(({ group: name, ended, openMs }): MeasuredGap[] => {
+      const group = groupKey(cluster, groupName(name));
+      if (findGroup(this.#state(), group) === null) return [];
+      const gap = (durationMs: number, endedMsAgo: number, isOpen: boolean): MeasuredGap => ({
+        group,
+        idc,
+        durationMs,
+        endedWallMs: now.wallMs - endedMsAgo,
+        isOpen,
+      });
+      const over = ended.map(({ durationMs, endedMsAgo }) => gap(durationMs, endedMsAgo, false));
+      return openMs === null ? over : [...over, gap(openMs, 0, true)];
+    });
+    if (measured.length > 0) this.#listener?.heardGaps(measured, now);
+  }
+
+  forget(session: string): void {
+    this.#heardWallMs.delete(session);
+  }
+
+  clear(): void {
+    this.#heardWallMs.clear();
+    this.#askedSinceMs = null;
+  }
+}
