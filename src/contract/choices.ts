@@ -31,3 +31,9 @@ export const STOCK_STRATEGIES = [
 
 /** Where the users of Redis servers without an `aclfile` are declared. */
 export const USERS_IN = ['main-file', 'include', 'include-except-default'] as const;
+
+/**
+ * What `pollux what-if` can be asked. `lost`: a process ends, or a whole site falls silent. `linkCut`: two sites do not
+ * reach each other. The next three strike one server. `dnsGone`: no name is resolved any more.
+ */
+export const FAILURE_KINDS = ['lost', 'linkCut', 'diskFull', 'frozen', 'lagging', 'dnsGone'] as const;

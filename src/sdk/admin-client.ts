@@ -169,6 +169,7 @@ const REQUEST_LINES: { readonly [Name in AdminEndpoint]: RequestLine<(typeof END
   releaseForget: 'change DELETE /v1/groups/:group/release',
   upgrade: 'read GET /v1/upgrade',
   upgradeFinish: 'change POST /v1/upgrade/finish',
+  whatIf: 'read GET /v1/what-if',
 };
 
 type AnswerSchemas = { readonly [Name in AdminEndpoint]: { readonly answer: AnswerSchema<AnswerOf<Name>> } };
