@@ -1,4 +1,243 @@
-/** Live figures for pages. */
-import type { EndpointShape } from './endpoint-shapes.ts';
+/**
+ * Live figures for pages: one stream of bounded size, and a list of all groups in pages. Each node answers from what it
+ * knows itself, with or without a leader. What it does not know is null, never 0.
+ */
+import { z } from 'zod';
+import { LIMITS } from '../core/primitives/limits.ts';
+import { alertSchema } from './alerts.ts';
+import { brokerSetRecordSchema } from './broker-set-history.ts';
+import { drillSummarySchema, idcSchema } from './drills.ts';
+import { type EndpointShape, none, read } from './endpoint-shapes.ts';
+import { historyRecordSchema } from './history.ts';
+import {
+  countSchema,
+  countText,
+  decimalSchema,
+  knownNameSchema,
+  millisecondsSchema,
+  offsetSchema,
+  wallMsSchema,
+} from './scalars.ts';
+import { nodeSchema } from './status.ts';
+import { stopSchema } from './stops.ts';
 
-export const pulseEndpoints = {} as const satisfies Record<string, EndpointShape>;
+/** The most that one frame or one answer holds. */
+export const PULSE_SIZES = {
+  worstGroups: 50,
+  askedGroups: 50,
+  alerts: 20,
+  stops: 20,
+  listedGroups: 100,
+  trafficSeconds: 15 * 60,
+} as const;
+
+/** `critical`: writes stand still, or no failover could come. `warning`: anything else that is amiss. */
+const levelSchema = z.enum(['ok', 'warning', 'critical']);
+const groupKindSchema = z.enum(['redis', 'http', 'rocketmq']);
+const rateSchema = z.number().min(0).nullable();
+
+const pulseServerSchema = z.object({
+  /** A replica's id, or `set#id` of a RocketMQ broker. */
+  id: knownNameSchema,
+  site: knownNameSchema.nullable(),
+  address: z.string(),
+  /** By the replicated state. A `slave` is in the sync set. */
+  role: z.enum(['master', 'slave', 'outside']),
+  /** Today: up, down, silent, failing, loading, resyncing, unlinked, wrongRole or unknown. */
+  state: z.string(),
+  detail: z.string(),
+  /** In the group's stream of writes, as it was last seen. */
+  offset: decimalSchema.nullable(),
+  /** What the master was seen to hold before this slave was seen without it. A lag shorter than one probe shows as 0. */
+  lagBytes: offsetSchema.nullable(),
+  /** For at least this long the master has held the first of those bytes. */
+  lagMs: millisecondsSchema.nullable(),
+});
+
+/** The worst that the loss of one more server, or of one IDC, would do to a group as it stands. */
+const nextFailureSchema = z.object({
+  /** `nothing`: writes go on or come back by themselves. `stop`: they stand still. `loss`: acknowledged writes may go. */
+  cost: z.enum(['nothing', 'stop', 'loss']),
+  /** The server or IDC whose loss costs that; null where the cost is `nothing`. */
+  of: knownNameSchema.nullable(),
+  detail: z.string(),
+});
+
+/** A broker group or a RocketMQ broker set. */
+const pulseGroupSchema = z.object({
+  kind: groupKindSchema,
+  cluster: knownNameSchema,
+  name: knownNameSchema,
+  owner: z.string(),
+  level: levelSchema,
+  /** What is amiss, worst first, a few words each; empty where the level is `ok`. */
+  troubles: z.array(z.string()),
+  /** Only broker sets are `masterless`. While a group is fencing or promoting, its `master` is that of the reign that ends. */
+  phase: z.enum(['active', 'fencing', 'promoting', 'masterless']),
+  /** The failover or move that runs, with its history record. */
+  move: z.object({ recordId: z.string(), reason: z.string() }).nullable(),
+  /** `watchOnly`: somebody else steers it. `routesOnly`: a broker set that only registers here. */
+  steering: z.enum(['managed', 'watchOnly', 'routesOnly']),
+  /** These two are null for `routesOnly`. */
+  epoch: countSchema.nullable(),
+  policy: z.string().nullable(),
+  /** Slaves that acknowledge a write beside the master; null while nothing is acknowledged, or nobody can tell. */
+  waitCount: countSchema.nullable(),
+  degraded: z.boolean(),
+  automaticStopped: z.boolean(),
+  /** No further automatic failover comes until then, unless the last one is acknowledged. */
+  coolingDownUntilWallMs: wallMsSchema.nullable(),
+  servers: z.array(pulseServerSchema),
+  /** Growth of the master's stream in the last second. A Redis master pings its slaves, so it is never quite 0. */
+  writtenBytesPerSecond: rateSchema,
+  /** Null while it has no master that works, and where pollux does not steer it. */
+  nextFailure: nextFailureSchema.nullable(),
+  alerts: countSchema,
+});
+
+const pulseLinkSchema = z.object({
+  nodes: z.tuple([knownNameSchema, knownNameSchema]),
+  /** `down`: one of the two says that the other does not answer. `unknown`: neither is heard here. */
+  state: z.enum(['up', 'down', 'unknown']),
+  /** Round trip of the last ping. */
+  answerMs: millisecondsSchema.nullable(),
+});
+
+const pulseIdcSchema = idcSchema.extend({
+  /** Unlike in the status, masters of RocketMQ count too. */
+  masters: countSchema,
+  /** Of the masters that stand there; null where none of them is measured. */
+  writtenBytesPerSecond: rateSchema,
+  /** Masters that the rate leaves out. */
+  unmeasuredMasters: countSchema,
+});
+
+const pulseFrameSchema = z.object({
+  type: z.literal('frame'),
+  wallMs: wallMsSchema,
+  /** The node that answers. */
+  node: knownNameSchema,
+  leader: knownNameSchema.nullable(),
+  /** This node cannot confirm that it is current. */
+  stale: z.boolean(),
+  /** It rises whenever the replicated state changes. */
+  appliedIndex: countSchema,
+  /** As in the status. */
+  health: z.object({ level: levelSchema, reasons: z.array(z.string()) }),
+  nodes: z.array(nodeSchema),
+  /** One for each pair of nodes. */
+  links: z.array(pulseLinkSchema),
+  idcs: z.array(pulseIdcSchema),
+  /** Of all groups and broker sets. */
+  sums: z.object({
+    groups: countSchema,
+    byKind: z.record(groupKindSchema, countSchema),
+    byLevel: z.record(levelSchema, countSchema),
+    /** `unknown`: those whose `nextFailure` is null. */
+    byNextFailure: z.record(z.enum(['nothing', 'stop', 'loss', 'unknown']), countSchema),
+    /** Groups that are fencing or promoting. */
+    moving: countSchema,
+    servers: countSchema,
+    /** Not up, or outside of their sync set. */
+    serversInTrouble: countSchema,
+    topics: countSchema,
+    /** A follower knows only the leader's first 256. */
+    alerts: countSchema,
+    stops: countSchema,
+  }),
+  /** The worst: by level, then by the cost of one more failure, then by traffic. */
+  groups: z.array(pulseGroupSchema),
+  /** Those that the query names, as far as they exist. */
+  asked: z.array(pulseGroupSchema),
+  /** Those about nodes, then the urgent ones. */
+  alerts: z.array(alertSchema),
+  /** The widest first. */
+  stops: z.array(stopSchema),
+  /** The evacuation or return that runs, or ran last. */
+  drill: drillSummarySchema.nullable(),
+});
+
+const pulseStartSchema = z.object({
+  type: z.literal('start'),
+  tierId: z.string().nullable(),
+  node: knownNameSchema,
+  version: z.string(),
+  /** What this node has measured, a point a second, oldest first. Each frame brings the next point. */
+  traffic: z.object({
+    lastWallMs: wallMsSchema,
+    idcs: z.array(z.object({ name: knownNameSchema, writtenBytesPerSecond: z.array(rateSchema) })),
+  }),
+});
+
+/** Server-sent events: the event's name is its `type`. `start` comes first and once, then a `frame` a second. */
+const pulseEventSchema = z.discriminatedUnion('type', [
+  pulseStartSchema,
+  pulseFrameSchema,
+  /** A history record is new, or has changed. It comes whole, and takes the place of the one with its id. */
+  z.object({ type: z.literal('record'), record: historyRecordSchema }),
+  z.object({ type: z.literal('brokerSetRecord'), record: brokerSetRecordSchema }),
+  /** More records changed than the stream carries: read the history again. */
+  z.object({ type: z.literal('recordsLeftOut'), count: countSchema }),
+]);
+
+const askedExpected = `up to ${PULSE_SIZES.askedGroups} of cluster/group, with commas between them`;
+const pulseQuerySchema = z.strictObject({
+  /** Groups and broker sets that every frame shows in `asked`. */
+  groups: z
+    .string()
+    .regex(new RegExp(`^(?:[^/,]+/[^/,]+(?:,[^/,]+/[^/,]+){0,${PULSE_SIZES.askedGroups - 1}})?$`), {
+      error: askedExpected,
+    })
+    .meta({ description: askedExpected })
+    .optional(),
+});
+
+const pulseGroupsQuerySchema = z.strictObject({
+  /** Each of its words is part of the name, cluster or owner, or of a server's id or address; in any case. */
+  search: z.string().max(LIMITS.textCharacters).default(''),
+  kind: groupKindSchema.optional(),
+  /** Only groups at this level or a worse one. */
+  level: levelSchema.default('ok'),
+  /** Only groups whose master stands there. */
+  idc: z.string().max(LIMITS.nameCharacters).optional(),
+  order: z.enum(['trouble', 'name', 'traffic']).default('trouble'),
+  offset: countText(0, 999_999).default(0),
+  limit: countText(1, PULSE_SIZES.listedGroups).default(PULSE_SIZES.worstGroups),
+});
+
+const pulseGroupsAnswerSchema = z.object({
+  groups: z.array(pulseGroupSchema),
+  /** Groups that match, on all pages. */
+  total: countSchema,
+  stale: z.boolean(),
+});
+
+export type PulseServer = z.infer<typeof pulseServerSchema>;
+export type PulseGroup = z.infer<typeof pulseGroupSchema>;
+export type PulseLink = z.infer<typeof pulseLinkSchema>;
+export type PulseIdc = z.infer<typeof pulseIdcSchema>;
+export type PulseFrame = z.infer<typeof pulseFrameSchema>;
+export type PulseStart = z.infer<typeof pulseStartSchema>;
+export type PulseEvent = z.infer<typeof pulseEventSchema>;
+export type PulseGroupsQuery = z.output<typeof pulseGroupsQuerySchema>;
+export type PulseGroupsAnswer = z.infer<typeof pulseGroupsAnswerSchema>;
+
+export const pulseEndpoints = {
+  pulse: {
+    ...read,
+    parameters: none,
+    query: pulseQuerySchema,
+    path: '/v1/pulse',
+    summary: 'Live figures once a second, and history records as they change, as server-sent events',
+    answer: pulseEventSchema,
+    answerKind: 'events',
+  },
+  pulseGroups: {
+    ...read,
+    parameters: none,
+    query: pulseGroupsQuerySchema,
+    path: '/v1/pulse/groups',
+    summary: 'Search all broker groups and broker sets, with their live figures, a page at a time',
+    answer: pulseGroupsAnswerSchema,
+  },
+} as const satisfies Record<string, EndpointShape>;

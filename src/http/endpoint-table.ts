@@ -58,7 +58,9 @@ import { topicAdd, topicChange, topicGet, topicList, topicRemove } from './endpo
 import { upgrade, upgradeFinish } from './endpoints/upgrade.ts';
 import { whatIfHandlers } from './endpoints/what-if.ts';
 
-export const SERVED_ENDPOINTS: Readonly<Record<Exclude<EndpointName, 'route' | 'events'>, ServedEndpoint>> = {
+export const SERVED_ENDPOINTS: Readonly<
+  Record<Exclude<EndpointName, 'route' | 'events' | 'pulse' | 'pulseGroups'>, ServedEndpoint>
+> = {
   status,
   nodes,
   stopList,

@@ -31,7 +31,7 @@ export type AdminClientOptions = {
 };
 
 /** Endpoints that answer once; the streams of events and of a backup are not asked for here. */
-export type AdminEndpoint = Exclude<EndpointName, 'events' | 'backup'>;
+export type AdminEndpoint = Exclude<EndpointName, 'events' | 'pulse' | 'backup'>;
 
 export type AdminFailure =
   /** The tier said no; `refusal.code` is stable. */
@@ -70,6 +70,7 @@ type RequestLine<Entry> = Entry extends {
 const REQUEST_LINES: { readonly [Name in AdminEndpoint]: RequestLine<(typeof ENDPOINTS)[Name]> } = {
   status: 'read GET /v1/status',
   nodes: 'read GET /v1/nodes',
+  pulseGroups: 'read GET /v1/pulse/groups',
   stopList: 'read GET /v1/automatic-stops',
   stopAdd: 'change POST /v1/automatic-stops',
   stopResume: 'change POST /v1/automatic-stops/resume',
