@@ -12,6 +12,7 @@ import {
   type ServerReport,
 } from '../detection/evidence.ts';
 import { Portions, Vantages } from '../detection/vantages.ts';
+import { WriteRates } from '../detection/write-rates.ts';
 import type { AlertCode } from '../primitives/alert-code.ts';
 import type {
   GroupKey,
@@ -83,6 +84,7 @@ export class Context {
     serversKept: LIMITS.groups * LIMITS.replicasPerGroup,
   });
   readonly portions = new Portions();
+  readonly writeRates = new WriteRates();
   readonly dispatcher: SteeringDispatcher;
   readonly alerts = createAlertBoard();
   /** The causes of the alerts that the upkeep of Streams has raised. */

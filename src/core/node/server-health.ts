@@ -14,12 +14,21 @@ import {
   wasNotAsked,
 } from '../detection/evidence.ts';
 import { silentLinkForMs } from '../detection/suspicion.ts';
-import type { ClusterName, GroupName, NodeName, SiteName } from '../primitives/identifiers.ts';
+import type { Lag } from '../detection/write-rates.ts';
+import {
+  type ClusterName,
+  type GroupKey,
+  type GroupName,
+  groupKey,
+  type NodeName,
+  type ReplicaId,
+  type SiteName,
+} from '../primitives/identifiers.ts';
 import type { Instant } from '../primitives/instant.ts';
 import { LIMITS } from '../primitives/limits.ts';
 import type { BrokerEvidenceRow } from '../rocketmq-sets/evidence.ts';
 import { activeSyncSet, findGroup, findReplica } from '../state/queries.ts';
-import type { BrokerSet } from '../state/rocketmq/broker-set-state.ts';
+import type { BrokerSet, Registration } from '../state/rocketmq/broker-set-state.ts';
 import type { BrokerGroup, Replica } from '../state/state.ts';
 import { msAgo } from './node-health.ts';
 import { SHARE_INTERVAL_MS, SHARED_AT_ONCE } from './watching.ts';
@@ -55,6 +64,23 @@ export type ServerHealth = Condition & {
   readonly restartedMsAgo: number | null;
 };
 
+export type ServerFigures = {
+  readonly health: ServerHealth;
+  readonly offset: bigint | null;
+  /** Unlike `health.lagBytes`, without what was written between two probes. */
+  readonly lag: Lag | null;
+};
+
+/** What this node has measured, one group at a time. It is of one moment: use it within one turn. */
+export type GroupFigures = {
+  ofGroup(group: BrokerGroup): readonly ServerFigures[];
+  ofBrokerSet(name: GroupName): readonly ServerFigures[];
+  /** Null unless some node has lately had an answer of that server. */
+  reportOf(group: GroupKey, replica: ReplicaId): ServerReport | null;
+  /** Of a group or a broker set; see `WriteRates`. */
+  bytesPerSecond(group: GroupKey, overMs?: number): number | null;
+};
+
 /** Beyond the pause between two probes or heartbeats. */
 const SILENT_AFTER_MS = 1_400;
 /** RocketMQ's default. */
@@ -68,6 +94,8 @@ type LastReport = { readonly ref: ReplicaRef; report: ServerReport; seenMs: numb
 /** `listenedMs`: how long this node has listened without a gap. */
 type Moment = { readonly now: Instant; readonly listenedMs: number };
 type BrokerEvidenceOf = (ref: BrokerRef) => readonly BrokerEvidenceRow[];
+/** `brokers`: how many the nodes tell each other of. */
+type BrokersSeen = Moment & { readonly evidenceOf: BrokerEvidenceOf; readonly brokers: number };
 
 const isAnswer = ({ said }: Sighting): boolean =>
   said.kind === 'answered' || said.kind === 'answeredError' || isLockedOut(said);
@@ -110,6 +138,8 @@ export class ServerWatch {
   note(ref: ReplicaRef, outcome: ProbeOutcome, seenMs: number): void {
     if (outcome.kind !== 'answered') return;
     const { report } = outcome;
+    if (report.role === 'master' && findGroup(this.#context.state(), ref.group)?.master === ref.replica)
+      this.#context.writeRates.note(ref.group, report.lineage, { offset: report.offset, atMs: seenMs });
     const last = this.#last.get(replicaKey(ref));
     if (last === undefined) this.#last.set(replicaKey(ref), { ref, report, seenMs, restartedMs: -Infinity });
     else if (seenMs >= last.seenMs) {
@@ -120,6 +150,9 @@ export class ServerWatch {
   }
 
   forgetUndeclared(): void {
+    const { groups, brokerSets } = this.#context.state();
+    const sets = new Set([...brokerSets.values()].map(({ key }) => key));
+    this.#context.writeRates.keepOnly((key) => groups.has(key) || sets.has(key));
     for (const [key, { ref }] of this.#last) {
       const group = findGroup(this.#context.state(), ref.group);
       if (group === null || findReplica(group, ref.replica) === null) this.#last.delete(key);
@@ -131,7 +164,38 @@ export class ServerWatch {
     const replicas = [...this.#context.state().groups.values()].flatMap((group) =>
       group.replicas.map((replica) => this.#row(group, replica, moment)),
     );
-    return [...replicas, ...brokerRows(this.#context, moment, evidenceOf)];
+    const known = knownBrokers(this.#context);
+    const seen = { ...moment, evidenceOf, brokers: known.length };
+    return [...replicas, ...known.map((broker) => brokerRow(this.#context, broker, seen))];
+  }
+
+  figures(moment: Moment, evidenceOf: BrokerEvidenceOf): GroupFigures {
+    const context = this.#context;
+    const nowMs = moment.now.monotonicMs;
+    const seen = { ...moment, evidenceOf, brokers: context.state().registrations.size };
+    return {
+      ofGroup: (group) => group.replicas.map((replica) => this.#figuresOf(group, replica, moment)),
+      ofBrokerSet: (name) =>
+        brokersNamed(context, name).map((broker) => brokerFigures(context, broker, seen)),
+      reportOf: (group, replica) => {
+        const last = this.#last.get(replicaKey({ group, replica }));
+        const limitMs = SILENT_AFTER_MS + sharingDelayMs(this.#last.size, SHARED_AT_ONCE);
+        return last !== undefined && nowMs - last.seenMs < limitMs ? last.report : null;
+      },
+      bytesPerSecond: (group, overMs) => context.writeRates.bytesPerSecond(group, nowMs, overMs),
+    };
+  }
+
+  #figuresOf(group: BrokerGroup, replica: Replica, moment: Moment): ServerFigures {
+    const health = this.#row(group, replica, moment);
+    const last = this.#last.get(replicaKey({ group: group.key, replica: replica.id }));
+    if (last === undefined) return { health, offset: null, lag: null };
+    const { lineage, offset } = last.report;
+    const lag =
+      health.lagBytes === null
+        ? null
+        : this.#context.writeRates.lagOf(group.key, lineage, { offset, atMs: last.seenMs });
+    return { health, offset, lag };
   }
 
   #row(group: BrokerGroup, replica: Replica, moment: Moment): ServerHealth {
@@ -231,65 +295,93 @@ function brokersOfSet({
   });
 }
 
+function registeredBroker(
+  { cluster, name, address, site, brokerId, timeoutMs }: Registration,
+  isControlled: boolean,
+): KnownBroker {
+  const role = isControlled ? 'outside' : roleOf(brokerId === 0, brokerId !== null);
+  const id = `${name}#${brokerId ?? '?'}`;
+  return { ref: { cluster, name, address }, id, site, role, masterAddress: undefined, limitMs: timeoutMs };
+}
+
 /** Those with an id of the controller, then those that only registered. */
 function knownBrokers(context: Context): KnownBroker[] {
   const { brokerSets, registrations } = context.state();
   const known = [...brokerSets.values()].flatMap(brokersOfSet);
   const controlled = new Set(known.map(({ ref }) => ref.address));
-  for (const { cluster, name, address, site, brokerId, timeoutMs } of registrations.values()) {
-    if (controlled.has(address)) continue;
-    const role = brokerSets.has(name) ? 'outside' : roleOf(brokerId === 0, brokerId !== null);
-    const id = `${name}#${brokerId ?? '?'}`;
-    known.push({
-      ref: { cluster, name, address },
-      id,
-      site,
-      role,
-      masterAddress: undefined,
-      limitMs: timeoutMs,
-    });
+  for (const registration of registrations.values())
+    if (!controlled.has(registration.address))
+      known.push(registeredBroker(registration, brokerSets.has(registration.name)));
+  return known;
+}
+
+/** The same of one set, without a registered broker whose id another one has taken. */
+function brokersNamed(context: Context, name: GroupName): KnownBroker[] {
+  const { brokerSets, namedSets, registrations } = context.state();
+  const set = brokerSets.get(name);
+  const known = set === undefined ? [] : brokersOfSet(set);
+  for (const address of namedSets.get(name)?.addresses.values() ?? []) {
+    const registration = registrations.get(address);
+    if (registration !== undefined && !known.some(({ ref }) => ref.address === address))
+      known.push(registeredBroker(registration, set !== undefined));
   }
   return known;
 }
 
-function brokerRows(
+function brokerCondition(
   context: Context,
-  { now, listenedMs }: Moment,
-  evidenceOf: BrokerEvidenceOf,
-): ServerHealth[] {
+  rows: readonly BrokerEvidenceRow[],
+  limitMs: number,
+  { now, listenedMs, brokers }: BrokersSeen,
+): Condition {
   const { self } = context.options;
-  const known = knownBrokers(context);
-  const delayMs = sharingDelayMs(known.length, LIMITS.brokersSeenAtOnce);
-  const conditionOf = (rows: readonly BrokerEvidenceRow[], limitMs: number): Condition => {
-    const ownAgeMs = rows.find(({ vantage }) => vantage === self)?.ageMs ?? Infinity;
-    const current = rows.filter(({ vantage }) => vantage === self || context.hears(vantage, now));
-    const isRecent = (ageMs: number): boolean => ageMs < limitMs + (ownAgeMs - ageMs > limitMs ? delayMs : 0);
-    if (current.some(({ isClosed, ageMs }) => !isClosed && isRecent(ageMs))) return UP;
-    if (current.some(({ isClosed }) => isClosed)) return { state: 'down', detail: 'its connection ended' };
-    const hasVantage = current.length > 0 || context.leadership.leader !== null;
-    return hasVantage && listenedMs >= limitMs ? SILENT : UNKNOWN;
+  const delayMs = sharingDelayMs(brokers, LIMITS.brokersSeenAtOnce);
+  const ownAgeMs = rows.find(({ vantage }) => vantage === self)?.ageMs ?? Infinity;
+  const current = rows.filter(({ vantage }) => vantage === self || context.hears(vantage, now));
+  const isRecent = (ageMs: number): boolean => ageMs < limitMs + (ownAgeMs - ageMs > limitMs ? delayMs : 0);
+  if (current.some(({ isClosed, ageMs }) => !isClosed && isRecent(ageMs))) return UP;
+  if (current.some(({ isClosed }) => isClosed)) return { state: 'down', detail: 'its connection ended' };
+  const hasVantage = current.length > 0 || context.leadership.leader !== null;
+  return hasVantage && listenedMs >= limitMs ? SILENT : UNKNOWN;
+}
+
+function brokerRow(
+  context: Context,
+  { ref, id, site, role, masterAddress, limitMs }: KnownBroker,
+  seen: BrokersSeen,
+): ServerHealth {
+  const { now, evidenceOf } = seen;
+  const rows = evidenceOf(ref);
+  const { state, detail } = brokerCondition(context, rows, limitMs, seen);
+  const hasLag = role !== 'master' && masterAddress !== undefined && state === 'up';
+  const ahead = hasLag ? evidenceOf({ ...ref, address: masterAddress })[0]?.heartbeat?.maxOffset : undefined;
+  const offset = rows[0]?.heartbeat?.maxOffset;
+  const ordinal = context.state().registrations.get(ref.address)?.version;
+  return {
+    state,
+    detail,
+    cluster: ref.cluster,
+    group: ref.name,
+    id,
+    site,
+    address: ref.address,
+    role,
+    heardMsAgo: msAgo(now.monotonicMs - Math.min(...rows.map(({ ageMs }) => ageMs)), now),
+    lagBytes: ahead === undefined || offset === undefined ? null : bytesBehind(ahead, offset),
+    version: ordinal === undefined ? null : `ordinal ${ordinal}`,
+    restartedMsAgo: null,
   };
-  return known.map(({ ref, id, site, role, masterAddress, limitMs }) => {
-    const rows = evidenceOf(ref);
-    const condition = conditionOf(rows, limitMs);
-    const hasLag = role !== 'master' && masterAddress !== undefined && condition.state === 'up';
-    const ahead = hasLag
-      ? evidenceOf({ ...ref, address: masterAddress })[0]?.heartbeat?.maxOffset
-      : undefined;
-    const offset = rows[0]?.heartbeat?.maxOffset;
-    const ordinal = context.state().registrations.get(ref.address)?.version;
-    return {
-      ...condition,
-      cluster: ref.cluster,
-      group: ref.name,
-      id,
-      site,
-      address: ref.address,
-      role,
-      heardMsAgo: msAgo(now.monotonicMs - Math.min(...rows.map(({ ageMs }) => ageMs)), now),
-      lagBytes: ahead === undefined || offset === undefined ? null : bytesBehind(ahead, offset),
-      version: ordinal === undefined ? null : `ordinal ${ordinal}`,
-      restartedMsAgo: null,
-    };
-  });
+}
+
+function brokerFigures(context: Context, broker: KnownBroker, seen: BrokersSeen): ServerFigures {
+  const health = brokerRow(context, broker, seen);
+  const { cluster, name } = broker.ref;
+  const heartbeat = seen.evidenceOf(broker.ref)[0]?.heartbeat ?? null;
+  if (heartbeat === null) return { health, offset: null, lag: null };
+  const offset = heartbeat.maxOffset;
+  const sample = { offset, atMs: seen.now.monotonicMs - heartbeat.ageMs };
+  const stream = broker.masterAddress ?? '';
+  const lag =
+    health.lagBytes === null ? null : context.writeRates.lagOf(groupKey(cluster, name), stream, sample);
+  return { health, offset, lag };
 }

@@ -18,6 +18,7 @@ import type { Instant } from '../primitives/instant.ts';
 import { LIMITS } from '../primitives/limits.ts';
 import { accepted, type Result, refused } from '../primitives/refusal.ts';
 import type { Command } from '../state/command.ts';
+import { masterBrokerOf } from '../state/rocketmq/broker-set-queries.ts';
 import type { BrokerSet, Registration } from '../state/rocketmq/broker-set-state.ts';
 import { BrokerAsks } from './broker-asks.ts';
 import { type BrokerConfirmations, confirmBrokers, testifyBroker } from './confirmation.ts';
@@ -90,10 +91,17 @@ export class BrokerSets {
     if (heard.what !== 'closed') this.#heardMs = now.monotonicMs;
     const before = this.#sets.evidenceStore.of(heard);
     const evidence = this.#sets.evidenceStore.heard(heard, now);
+    if (heard.what === 'heartbeat') this.#noteOffset(heard, heard.maxOffset, now);
     // The end of a connection, or a sign after one, may change a verdict at once; the rest is looked at in turns.
     if (evidence === null || !this.#context.leads(now)) return;
     const isNews = evidence.closedAtMs !== null || before === null || before.closedAtMs !== null;
     if (isNews) this.#lookAtBroker(heard, now);
+  }
+
+  #noteOffset({ name, address }: BrokerRef, offset: bigint, now: Instant): void {
+    const set = this.#context.state().brokerSets.get(name);
+    if (set !== undefined && masterBrokerOf(set)?.address === address)
+      this.#context.writeRates.note(set.key, address, { offset, atMs: now.monotonicMs });
   }
 
   answered(askId: number, answer: BrokerAnswer, now: Instant): void {
