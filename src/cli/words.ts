@@ -4,26 +4,17 @@ import type { ProbeOutcomeAnswer } from '../contract/evidence.ts';
 import type { GroupPhaseAnswer, GroupSummary } from '../contract/groups.ts';
 import type { StopAnswer } from '../contract/stops.ts';
 import { unreachable } from '../core/primitives/assert.ts';
+import { counted, durationText } from '../core/primitives/figure-text.ts';
 import type { Paint } from './terminal.ts';
 import { oneLine, section, table } from './terminal.ts';
+
+export { counted, durationText };
 
 export const timeText = (wallMs: number): string => new Date(wallMs).toISOString().replace('T', ' ');
 
 export const yesNo = (value: boolean): string => (value ? 'yes' : 'no');
 
-/** `1 group`, `2 groups`. */
-export const counted = (count: number, one: string, many = `${one}s`): string =>
-  `${count} ${count === 1 ? one : many}`;
-
 export const countText = (count: number | null): string => (count === null ? '-' : String(count));
-
-/** Milliseconds as an operator reads them. */
-export function durationText(durationMs: number): string {
-  if (durationMs < 1_000) return `${Number(durationMs.toFixed(durationMs < 10 ? 2 : 0))} ms`;
-  if (durationMs < 120_000) return `${(durationMs / 1_000).toFixed(1)} s`;
-  if (durationMs < 7_200_000) return `${Math.round(durationMs / 60_000)} min`;
-  return `${Number((durationMs / 3_600_000).toFixed(1))} h`;
-}
 
 export const timeFenceText = (seconds: number): string => (seconds === 0 ? 'off' : `${seconds} s`);
 

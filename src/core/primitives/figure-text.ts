@@ -1,0 +1,12 @@
+/** Counts and durations as operators read them: at the command line, in reports and in sentences of the tier. */
+
+/** `1 group`, `2 groups`. */
+export const counted = (count: number, one: string, many = `${one}s`): string =>
+  `${count} ${count === 1 ? one : many}`;
+
+export function durationText(durationMs: number): string {
+  if (durationMs < 1_000) return `${Number(durationMs.toFixed(durationMs < 10 ? 2 : 0))} ms`;
+  if (durationMs < 120_000) return `${(durationMs / 1_000).toFixed(1)} s`;
+  if (durationMs < 7_200_000) return `${Math.round(durationMs / 60_000)} min`;
+  return `${Number((durationMs / 3_600_000).toFixed(1))} h`;
+}
