@@ -49,6 +49,7 @@ const mayImport = {
   ),
   'src/core/adoption': core('primitives', 'state', 'context', 'groups', 'node'),
   'src/contract': [...core('primitives', 'streams'), ...npm('zod')],
+  'src/reports': [...core('primitives'), '^src/contract/'],
   'src/connections': [...core('primitives', 'routing'), node],
   'src/dialing': [node],
   'src/backup': [
@@ -58,6 +59,7 @@ const mayImport = {
     node,
   ],
   'src/http': [
+    '^src/reports/',
     '^src/backup/',
     connections,
     ...edge,
@@ -87,6 +89,7 @@ const mayImport = {
     node,
   ],
   'src/cli': [
+    '^src/reports/',
     ...core('primitives', 'streams'),
     '^src/contract/',
     '^src/sdk/admin-client',

@@ -1,0 +1,3 @@
+// caught by: reports-imports
+import type { Thing } from '../http/thing.ts';
+export type Planted = Thing;
