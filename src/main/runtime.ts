@@ -179,6 +179,7 @@ export class Runtime {
       brokerEvidence: (refs) => this.#loop.brokerEvidence(refs, now()),
       nodeHealth: () => this.#loop.nodeHealth(now()),
       serverHealth: () => this.#loop.serverHealth(now()),
+      figures: () => this.#loop.figures(now()),
       alerts: () => this.#loop.alerts(),
       clientFigures: () => this.#loop.clientFigures(),
       brokerHeard: (heard) => this.input({ kind: 'broker', heard }),

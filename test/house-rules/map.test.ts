@@ -85,6 +85,7 @@ function clientAt(): { readonly oracle: Oracle; readonly face: () => NodeFace } 
       brokerEvidence: () => [],
       nodeHealth: () => assert.fail('nobody asks'),
       serverHealth: () => [],
+      figures: () => assert.fail('nobody asks'),
       alerts: () => [],
       brokerHeard: () => undefined,
       submit: () => assert.fail('a route is read without asking anybody'),

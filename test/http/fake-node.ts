@@ -13,7 +13,7 @@ import type { ClientReply, ClientRequest } from '../../src/core/context/requests
 import type { MasterStanding } from '../../src/core/node/discovery.ts';
 import type { NodeFace, NodeStatus } from '../../src/core/node/face.ts';
 import type { NodeAlert } from '../../src/core/node/node-health.ts';
-import type { ServerHealth } from '../../src/core/node/server-health.ts';
+import type { GroupFigures, ServerHealth } from '../../src/core/node/server-health.ts';
 import {
   clusterName,
   epoch,
@@ -48,6 +48,8 @@ export class FakeNode implements NodeFace {
   evidenceRows: EvidenceRow[] = [];
   brokerEvidenceRows: BrokerEvidenceRow[] = [];
   serverRows: ServerHealth[] = [];
+  /** Bytes a second; a group that is not here is not measured. */
+  readonly rates = new Map<GroupKey, number>();
   nodeAlerts: NodeAlert[] = [];
   alertRows: AlertView[] = [];
   /** What the other nodes said of their programs. */
@@ -83,6 +85,18 @@ export class FakeNode implements NodeFace {
     stalledMs: 0,
   });
   serverHealth = () => this.serverRows;
+  figures = (): GroupFigures => {
+    const serversOf = (name: string) =>
+      this.serverRows
+        .filter(({ group }) => group === name)
+        .map((health) => ({ health, offset: null, lag: null }));
+    return {
+      ofGroup: ({ name }) => serversOf(name),
+      ofBrokerSet: serversOf,
+      reportOf: () => null,
+      bytesPerSecond: (group) => this.rates.get(group) ?? null,
+    };
+  };
   alerts = () => this.alertRows;
 
   status(): NodeStatus {

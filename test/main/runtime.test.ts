@@ -63,6 +63,7 @@ function scenery(
     brokerEvidence: () => [],
     nodeHealth: () => assert.fail('nobody asks'),
     serverHealth: () => [],
+    figures: () => assert.fail('nobody asks'),
     clientFigures: () => assert.fail('nobody asks for metrics'),
     alerts: () => [],
     status: () => ({

@@ -47,7 +47,7 @@ import { handleRequest } from './client-requests.ts';
 import { Discovery } from './discovery.ts';
 import { ExpiringStops } from './expiring-stops.ts';
 import { type NodesView, NodeWatch } from './node-health.ts';
-import { type ServerHealth, ServerWatch } from './server-health.ts';
+import { type GroupFigures, type ServerHealth, ServerWatch } from './server-health.ts';
 import { successorOfUnfitLeader } from './unfit-leader.ts';
 import {
   announceGroup,
@@ -142,6 +142,11 @@ export class Coordinator {
   serverHealth(now: Instant): readonly ServerHealth[] {
     const moment = { now, listenedMs: this.#nodes.listenedMs(now) };
     return this.#servers.rows(moment, (ref) => this.brokerEvidence([ref], now));
+  }
+
+  figures(now: Instant): GroupFigures {
+    const moment = { now, listenedMs: this.#nodes.listenedMs(now) };
+    return this.#servers.figures(moment, (ref) => this.brokerEvidence([ref], now));
   }
 
   tick(now: Instant, isCurrent = this.leads(now)): CoordinatorEffect[] {

@@ -21,7 +21,7 @@ import type { MetadataState } from '../state/state.ts';
 import type { MasterStanding } from './discovery.ts';
 import type { NodesView } from './node-health.ts';
 import type { NodeOptions } from './ports.ts';
-import type { ServerHealth } from './server-health.ts';
+import type { GroupFigures, ServerHealth } from './server-health.ts';
 
 export type NodeStatus = {
   readonly node: NodeName;
@@ -54,6 +54,8 @@ export type NodeFace = {
   /** Who is up, as this node sees it, with or without a leader. */
   nodeHealth(): NodesView;
   serverHealth(): readonly ServerHealth[];
+  /** The same for single groups, with their rates and lags. */
+  figures(): GroupFigures;
   /** What needs an operator, newest first; the leader's view, elsewhere as it last told. */
   alerts(): readonly AlertView[];
   /** Of the producers and consumers that this node hears from as the leader. */

@@ -255,6 +255,10 @@ export class NodeLoop {
     return this.#coordinator.serverHealth(now);
   }
 
+  figures(now: Instant): ReturnType<Coordinator['figures']> {
+    return this.#coordinator.figures(now);
+  }
+
   alerts(): ReturnType<Coordinator['alerts']> {
     return this.#coordinator.alerts();
   }
