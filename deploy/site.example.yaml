@@ -86,6 +86,10 @@ rocketmq:
   # Where brokers stand. The node connects to no registered address outside, and cannot fail such a broker over.
   brokerRanges: [10.1.0.0/16, 10.2.0.0/16]
 
+# Where people open the console, beside the nodes' own URLs: a proxy, a load balancer, another name (listeners.md).
+console:
+  origins: [] # such as ["https://pollux.example.com"]
+
 # Clients that do not say their IDC are placed by their address; the longest range wins.
 addressRanges:
   - { range: 10.1.0.0/16, idc: idc-a }

@@ -30,6 +30,7 @@ import type { SealedPassword } from '../core/state/groups/user-record.ts';
 import { findGroup, findTopic } from '../core/state/queries.ts';
 import type { BrokerGroup, MetadataState, Topic } from '../core/state/state.ts';
 import type { PeerRelease } from '../core/state/tier/upgrade.ts';
+import type { ConsoleFiles } from './console-files.ts';
 import { refusalOfIssues } from './refusals.ts';
 
 /** What the HTTP listener needs of the process around it. */
@@ -40,6 +41,13 @@ export type HttpListenerPorts = {
   readonly nodeFindings?: () => readonly NodeFinding[];
   /** Where the configuration file of this node says that the others answer. */
   readonly httpUrls: ReadonlyMap<NodeName, string>;
+  /** Without it the listener serves no console, and allows no other origin. */
+  readonly console?: {
+    /** Null where the console was not built. */
+    readonly files: ConsoleFiles | null;
+    /** Whether a page of this origin may read answers and send actions. */
+    readonly isOwnOrigin: (origin: string) => boolean;
+  };
   readonly clock: ClockPort;
   readonly timers: TimerPort;
   readonly guard: ListenerGuard;
@@ -70,6 +78,9 @@ export type HttpListenerPorts = {
 type Outcome<Answer> =
   | { readonly ok: true; readonly value: Answer; readonly lookedOnly?: true }
   | { readonly ok: false; readonly refusal: Refusal };
+
+/** The answer of an endpoint of the kind `file` that a browser saves under this name, which needs no quoting. */
+export type NamedFile = { readonly fileName: string; readonly text: string };
 
 type RawCall = {
   readonly parameters: unknown;

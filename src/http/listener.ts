@@ -13,8 +13,10 @@ import { type Refusal, refused } from '../core/primitives/refusal.ts';
 import { visibleJson } from '../core/primitives/visible-text.ts';
 import { SESSION_LIMITS } from '../core/sessions/limits.ts';
 import { Authorization } from './authorization.ts';
+import { consolePolicy, setBrowserHeaders } from './browsers.ts';
 import { HttpConnections, JSON_TYPE, listenOnRestOfLocalhost } from './connections.ts';
-import { type HttpListenerPorts, parsePart, type ServedEndpoint } from './endpoint.ts';
+import { registerConsole } from './console-files.ts';
+import { type HttpListenerPorts, type NamedFile, parsePart, type ServedEndpoint } from './endpoint.ts';
 import { SERVED_ENDPOINTS } from './endpoint-table.ts';
 import { EventStreams } from './event-streams.ts';
 import { REFUSAL_STATUS, refusalOfError } from './refusals.ts';
@@ -41,6 +43,7 @@ export function createHttpListener(ports: HttpListenerPorts): HttpListener {
   registerEvents(server, streams);
   registerEndpoints(server, ports);
   registerOperationalPages(server, ports);
+  registerConsole(server, ports.console?.files ?? null, consolePolicy(ports.httpUrls.values()));
   let others: readonly Server[] = [];
   return {
     async listen({ host, port }) {
@@ -58,10 +61,19 @@ export function createHttpListener(ports: HttpListenerPorts): HttpListener {
   };
 }
 
+const ROUTES_PREFIX = ENDPOINTS.route.path.slice(0, ENDPOINTS.route.path.indexOf(':'));
+
 function createServer(ports: HttpListenerPorts): FastifyInstance {
   const connections = new HttpConnections(ports.guard.budget);
+  const isOwnOrigin = ports.console?.isOwnOrigin ?? (() => false);
   const server = fastify({
-    serverFactory: (handler) => connections.createServer(handler),
+    serverFactory: (handler) =>
+      connections.createServer((request, response) => {
+        // Applications ask for routes, and send no origin. Headers that are set this early would slow their answers.
+        if (request.headers.origin !== undefined || request.url?.startsWith(ROUTES_PREFIX) !== true)
+          setBrowserHeaders(request, response, isOwnOrigin);
+        handler(request, response);
+      }),
     bodyLimit: LIMITS.httpBodyBytes,
     exposeHeadRoutes: true,
     forceCloseConnections: true,
@@ -188,13 +200,23 @@ function registerEndpoint(
         authorization.run(endpoint, request.headers.authorization, (by) => run({ ...raw, by }, ports)),
       );
       if (!outcome.ok) return sendRefusal(reply, outcome.refusal);
-      if (endpoint.answerKind === 'file') return reply.type(MEDIA_TYPES.file).send(outcome.value);
+      if (endpoint.answerKind === 'file') return sendFile(reply, outcome.value);
       return reply
         .code(outcome.lookedOnly === true ? 200 : endpoint.successStatus)
         .header('content-type', JSON_TYPE)
         .send(visibleJson(outcome.value));
     },
   });
+}
+
+const isNamedFile = (file: unknown): file is NamedFile =>
+  typeof file === 'object' && file !== null && 'fileName' in file;
+
+function sendFile(reply: FastifyReply, file: unknown): FastifyReply {
+  reply.type(MEDIA_TYPES.file);
+  return isNamedFile(file)
+    ? reply.header('content-disposition', `attachment; filename="${file.fileName}"`).send(file.text)
+    : reply.send(file);
 }
 
 const refuseUnwantedBody = (endpoint: Endpoint, body: unknown): Refusal | null =>
@@ -251,11 +273,6 @@ const OPERATIONAL_PATHS = ['/', '/healthz', '/readyz', '/metrics', '/openapi.jso
 function registerOperationalPages(server: FastifyInstance, ports: HttpListenerPorts): void {
   const { version } = ports;
   const openApi = Buffer.from(JSON.stringify(openApiDocument({ version, statusOf: REFUSAL_STATUS })));
-  server.get('/', (_request, reply) =>
-    reply
-      .type('text/plain; charset=utf-8')
-      .send('pollux: the interface is described at /openapi.json, the state of the tier is at /v1/status\n'),
-  );
   registerHealthPage(server, '/healthz', (reply) => reply.send({ status: 'ok' }));
   // Ready: its state is current, a leader is known, and the tier has recorded this node's data directory. From then on
   // the tier would notice a lost disk.

@@ -39,6 +39,16 @@ const ranges = z
     if (!filter.ok) context.addIssue({ code: 'custom', message: filter.refusal.message });
   });
 
+const ORIGIN_FORM =
+  'has to be what the address bar shows, such as https://pollux.example.com, without a wildcard';
+
+const origin = z
+  .url({ protocol: /^https?$/, error: ORIGIN_FORM })
+  .refine((url) => !url.includes('*'), ORIGIN_FORM);
+
+/** Bounds the work for each request that names an origin. */
+const MOST_CONSOLE_ORIGINS = 64;
+
 const site = z.strictObject({ name, kind: z.enum(['idc', 'witness']) });
 
 const member = z.strictObject({
@@ -133,6 +143,15 @@ export const configurationSchema = z
         operatorRanges: ranges.optional(),
         /** Where this node connects to registered brokers; left out, everywhere. */
         brokerRanges: ranges.min(1, 'needs a range, or no broker could be failed over').optional(),
+      })
+      .nullish(),
+    console: z
+      .strictObject({
+        /** Where people open the console, beside the URLs of the nodes: proxies, load balancers, other names. */
+        origins: z
+          .array(origin, 'a list of URLs, such as [https://pollux.example.com]')
+          .max(MOST_CONSOLE_ORIGINS)
+          .default([]),
       })
       .nullish(),
     /** Clients that do not say their IDC are placed by address, the longest range wins. */

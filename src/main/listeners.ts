@@ -26,6 +26,7 @@ import {
 import { createSentinelListener, type SentinelListener } from '../sentinel/listener.ts';
 import { type Configuration, hostAndPort } from './config.ts';
 import { listenFailureText } from './config-check.ts';
+import { consoleSettingsOf } from './console-settings.ts';
 import { type Guards, REPEATED_WARNING_MS } from './guards.ts';
 import type { NodeMetrics } from './metrics.ts';
 import type { NodeAlerts } from './node-alerts.ts';
@@ -88,7 +89,12 @@ export function openListeners(configuration: Configuration, ports: ListenersPort
     idcOfAddress: (address) => idcOfAddress(addresses, address),
   };
   const httpUrls = new Map(configuration.nodes.map(({ name, http: url }) => [nodeName(name), url]));
-  const http = httpListenerOf(ports, undeclared, httpUrls, redisSettingsOf(configuration, ports.secret));
+  const http = httpListenerOf(
+    ports,
+    undeclared,
+    { httpUrls, console: consoleSettingsOf(configuration, ports.logger) },
+    redisSettingsOf(configuration, ports.secret),
+  );
   const settings = sentinelSettingsOf(configuration, ports.secret);
   const sentinel = settings === null ? null : sentinelListenerOf(settings, ports, undeclared);
   const rocketmqSettings = rocketmqSettingsOf(configuration);
@@ -119,7 +125,7 @@ type Undeclared = Pick<HttpListenerPorts, 'sentinels' | 'idcOfAddress'>;
 function httpListenerOf(
   ports: ListenersPorts,
   undeclared: Undeclared,
-  httpUrls: HttpListenerPorts['httpUrls'],
+  places: Pick<HttpListenerPorts, 'httpUrls' | 'console'>,
   settings: RedisDriverOptions | null,
 ): HttpListener {
   const { runtime, clock, logger, metrics, tails, transport, guards } = ports;
@@ -130,7 +136,7 @@ function httpListenerOf(
     clock,
     timers: systemTimers,
     ...undeclared,
-    httpUrls,
+    ...places,
     guard: guards.ofListener('http'),
     rocketmqAccess: guards.rocketmqAccess(),
     nodeFindings: () => runtime.nodeFindings(),

@@ -6,6 +6,7 @@ import type { z } from 'zod';
 import { type ErrorAnswer, errorAnswerSchema } from '../../src/contract/errors.ts';
 import type { SentinelPort } from '../../src/core/adoption/sentinel-port.ts';
 import type { NodeName, SiteName } from '../../src/core/primitives/identifiers.ts';
+import type { HttpListenerPorts } from '../../src/http/endpoint.ts';
 import { createHttpListener, type HttpListener } from '../../src/http/listener.ts';
 import { REFUSAL_STATUS } from '../../src/http/refusals.ts';
 import { systemTimers } from '../../src/platform/clock.ts';
@@ -57,6 +58,7 @@ export async function openListener(
   idcOfAddress: (address: string) => SiteName | null = () => null,
   tails = async (file: string): Promise<Uint8Array | null> => TAILS.get(file) ?? null,
   sentinels: SentinelPort = new FakeSentinels(),
+  otherPorts: Partial<HttpListenerPorts> = {},
 ): Promise<OpenListener> {
   const bugs: Error[] = [];
   const listener = createHttpListener({
@@ -75,6 +77,7 @@ export async function openListener(
     peers: () => node.peers,
     metrics: async () => ({ contentType: 'text/plain; version=0.0.4', text: 'pollux_up 1\n' }),
     onBug: (error) => bugs.push(error),
+    ...otherPorts,
   });
   open.push(listener);
   const url = await listener.listen({ host: '127.0.0.1', port: 0 });

@@ -1,0 +1,66 @@
+/**
+ * What browsers are told: which pages may read this node's answers, and what the console may load. The console of one
+ * node goes on at another when its own dies, so the nodes allow each other's origins, and no others.
+ */
+import type { IncomingMessage, ServerResponse } from 'node:http';
+
+/** One node as the configuration names it. `otherHosts` are further names and addresses of its machine. */
+export type NodePlace = { readonly httpUrl: string; readonly otherHosts: readonly string[] };
+
+const LOOPBACK_HOSTS = ['localhost', '127.0.0.1', '[::1]'];
+/** Chromium keeps the answer to a preflight no longer than this. */
+const PREFLIGHT_SECONDS = 7_200;
+
+/**
+ * The origins under which people open the console of a node: its URL, and its port at every other name of its machine.
+ * A URL with https leads to a proxy, which only that name reaches.
+ */
+export function originsOfNode({ httpUrl, otherHosts }: NodePlace): string[] {
+  const { origin, protocol, port } = new URL(httpUrl);
+  if (protocol !== 'http:') return [origin];
+  const hosts = [
+    ...otherHosts.map((host) => (/^[^[].*:|^:/.test(host) ? `[${host}]` : host)),
+    ...LOOPBACK_HOSTS,
+  ];
+  const urls = hosts.map((host) => `http://${host}:${port}`).filter((url) => URL.canParse(url));
+  return [origin, ...urls.map((url) => new URL(url).origin)];
+}
+
+/** A policy cannot name an IPv6 address or a host with an underscore, so only the port of such a node is named. */
+function sourceOf(httpUrl: string): string {
+  const { origin, protocol, hostname, port } = new URL(httpUrl);
+  return /^[a-z0-9.-]+$/.test(hostname) ? origin : `${protocol}//*${port === '' ? '' : `:${port}`}`;
+}
+
+/** The content security policy of the console. The icon of its tab changes without a request, hence `data:`. */
+export const consolePolicy = (httpUrls: Iterable<string>): string =>
+  [
+    "default-src 'none'",
+    "script-src 'self'",
+    "style-src 'self'",
+    "img-src 'self' data:",
+    ['connect-src', "'self'", ...new Set([...httpUrls].map(sourceOf))].join(' '),
+    "base-uri 'none'",
+    "form-action 'none'",
+    "frame-ancestors 'none'",
+  ].join('; ');
+
+/**
+ * Sets the headers that every answer has for browsers, refusals and streams included. No answer allows credentials:
+ * the operator token travels in a header that the page sets itself, and there are no cookies.
+ */
+export function setBrowserHeaders(
+  { method, headers: { origin } }: IncomingMessage,
+  response: ServerResponse,
+  isOwnOrigin: (origin: string) => boolean,
+): void {
+  response.setHeader('x-content-type-options', 'nosniff');
+  response.setHeader('x-frame-options', 'DENY');
+  response.setHeader('vary', 'Origin');
+  if (origin === undefined || !isOwnOrigin(origin)) return;
+  response.setHeader('access-control-allow-origin', origin);
+  if (method !== 'OPTIONS') return;
+  response.setHeader('access-control-allow-methods', 'GET, HEAD, POST, PATCH, DELETE');
+  response.setHeader('access-control-allow-headers', 'authorization, content-type');
+  response.setHeader('access-control-max-age', PREFLIGHT_SECONDS);
+}

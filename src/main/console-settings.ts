@@ -1,0 +1,40 @@
+/** What the HTTP listener needs for the console: its files, and the origins under which people open it. */
+import { createRequire } from 'node:module';
+import { dirname, join } from 'node:path';
+import { resolver } from '../dialing/resolver.ts';
+import { originsOfNode } from '../http/browsers.ts';
+import { type ConsoleFiles, readConsoleFiles } from '../http/console-files.ts';
+import type { HttpListenerPorts } from '../http/endpoint.ts';
+import type { Logger } from '../platform/logger.ts';
+import { type Configuration, hostAndPort } from './config.ts';
+
+/** A node serves everything else without its console. */
+function installedConsole(logger: Pick<Logger, 'warn'>): ConsoleFiles | null {
+  const root = dirname(createRequire(import.meta.url).resolve('pollux/package.json'));
+  try {
+    return readConsoleFiles(join(root, 'dist/console'));
+  } catch (error) {
+    logger.warn({ err: error }, 'the files of the console cannot be read, so this node serves none');
+    return null;
+  }
+}
+
+/** A node's addresses are those that the name of its peer port had when this node dialled it. */
+export function isOwnOrigin(
+  { nodes, console: section }: Pick<Configuration, 'nodes' | 'console'>,
+  origin: string,
+): boolean {
+  const ofNodes = nodes.flatMap(({ http, peer }) => {
+    const { host } = hostAndPort(peer);
+    return originsOfNode({ httpUrl: http, otherHosts: [host, ...resolver.knownAddresses(host)] });
+  });
+  return ofNodes.includes(origin) || (section?.origins ?? []).some((url) => new URL(url).origin === origin);
+}
+
+export const consoleSettingsOf = (
+  configuration: Configuration,
+  logger: Pick<Logger, 'warn'>,
+): NonNullable<HttpListenerPorts['console']> => ({
+  files: installedConsole(logger),
+  isOwnOrigin: (origin) => isOwnOrigin(configuration, origin),
+});
