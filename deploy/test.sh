@@ -10,7 +10,7 @@ usage: deploy/test.sh [--all]
 
   without an option  the checks, the unit tests, and each promise with real processes: a node, the master and an IDC are
                      lost under traffic, and an unmodified client of Redis Sentinel writes on. Three to eight minutes on two
-                     cores. Installs npm packages and Debian's redis-server, openssl, iproute2 and nftables.
+                     cores. Installs npm packages and Debian's redis-server, openssl, iproute2, nftables and chromium.
   --all              everything, as continuous integration does: more random cases, every test with real processes,
                      faults, benchmarks, and clients and brokers of other people at both listeners. About an hour.
                      Installs also strace, systemd, libfaketime, python3-redis, a JDK and Maven. Unpacks Valkey 8
@@ -78,6 +78,7 @@ need_redis
 need_tool openssl openssl
 need_tool ip iproute2
 need_tool nft nftables
+need_tool chromium chromium
 if ! $all; then
   next 'build, style, imports, unused code' compile_and_check
   next 'unit tests' tests unit --short

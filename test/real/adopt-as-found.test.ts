@@ -78,7 +78,8 @@ test('clients find it under its old name, in answers and events', async (t) => {
   for (const one of [client, subscriber]) t.after(() => one.disconnect());
   client.on('error', () => undefined);
   const events: string[] = [];
-  await subscriber.on('message', (_, text) => events.push(text)).subscribe('+switch-master');
+  subscriber.on('message', (_, text) => events.push(text));
+  await eventually('the node takes a subscriber', () => subscriber.subscribe('+switch-master'));
   await eventually('a write is taken', () => client.set('key', 'value').catch(() => null));
   const moved = await pollux('switchover', GROUP);
   assert.equal(moved.code, 0, moved.stderr);

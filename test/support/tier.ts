@@ -204,7 +204,8 @@ function tierNode(
     isRunning: () => child !== null && child.exitCode === null && child.signalCode === null,
     start: async (more = []) => {
       const [command = process.execPath, ...parameters] = machine.command([
-        ...[process.execPath, '--enable-source-maps', ...processOptions],
+        // No source maps, as in production: reading them is a third of a node's start.
+        ...[process.execPath, ...processOptions],
         ...[polluxEntry, 'serve', '--config', place.configFile, ...more],
       ]);
       const started = spawn(command, parameters, {
