@@ -65,6 +65,8 @@ export type HttpListenerPorts = {
   readonly seal?: ((purpose: string, text: string) => string) | undefined;
   /** What the other nodes said of their programs. */
   readonly peers: () => ReadonlyMap<NodeName, PeerRelease>;
+  /** The most bytes a second that the masters of an IDC took over a minute since this node started; null before the first. */
+  readonly provenRate?: (idc: SiteName) => number | null;
   readonly nodeAlerts: () => readonly NodeAlert[];
   /** Body of `/metrics`, with its content type. */
   readonly metrics: () => Promise<{ readonly contentType: string; readonly text: string }>;
