@@ -84,8 +84,8 @@ const COMMANDS: Readonly<Record<string, readonly Entry[]>> = {
     ],
     [
       'drill',
-      'evacuations of an IDC and returns into it',
-      async () => (await import('./commands/site-moves.ts')).drill,
+      'rehearse the loss of an IDC: rotations, their schedules, and reports of all drills',
+      async () => (await import('./commands/drill.ts')).drill,
     ],
   ],
   'Look after applications:': [

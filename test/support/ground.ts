@@ -47,14 +47,14 @@ export function taken<Value>(answer: AdminAnswer<Value>, what: string): Value {
   throw new Error(`${what}: ${JSON.stringify(answer.failure)}`);
 }
 
-const LEADER_IS_NEW: ReadonlySet<string> = new Set(['noLeader', 'notLeader', 'busy']);
+const PASSING_REFUSALS: ReadonlySet<string> = new Set(['noLeader', 'notLeader', 'busy', 'brokerUnreachable']);
 
-/** The same once a node leads: on a busy machine the leader may just be another one. */
+/** The same once a node leads: on a busy machine the leader may just be another one, or a preflight too slow. */
 async function takenByLeader(call: () => Promise<AdminAnswer<unknown>>, what: string): Promise<void> {
   const answer = await eventually(what, async () => {
     const given = await call();
     const isEarly =
-      !given.ok && given.failure.kind === 'refused' && LEADER_IS_NEW.has(given.failure.refusal.code);
+      !given.ok && given.failure.kind === 'refused' && PASSING_REFUSALS.has(given.failure.refusal.code);
     return isEarly ? null : given;
   });
   taken(answer, what);

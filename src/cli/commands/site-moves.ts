@@ -1,9 +1,9 @@
 /**
- * `pollux evacuate`, `return`, `return-rule` and `drill`: masters leave an IDC and come back, group by group. A drill is one
- * such evacuation or return.
+ * `pollux evacuate`, `return` and `return-rule`: masters leave an IDC and come back, group by group. A drill is one such
+ * evacuation or return, or a rotation of them (`rotation.ts`).
  */
 import { setTimeout as pause } from 'node:timers/promises';
-import { Command, Option } from 'commander';
+import { Option } from 'commander';
 import type {
   DrillDetail,
   DrillMoveAnswer,
@@ -18,7 +18,7 @@ import { must } from '../../core/primitives/assert.ts';
 import type { AdminFailure } from '../../sdk/admin-client.ts';
 import { readCount } from '../option-values.ts';
 import { done, EXIT, failed, failureOutcome, neverShown, type Outcome } from '../outcome.ts';
-import { type Complete, type Invocation, type Register, subcommands } from '../register.ts';
+import type { Complete, Invocation } from '../register.ts';
 import { facts, type Paint, section, table } from '../terminal.ts';
 import { durationText, scopeText, timeText } from '../words.ts';
 import { drainedText, evacuatedOutcome } from './drained-idc.ts';
@@ -26,7 +26,7 @@ import { drainedText, evacuatedOutcome } from './drained-idc.ts';
 type Outlook = NonNullable<DrillPlanAnswer['rows'][number]['move']>['after'];
 
 /** `evacuation of idc-a`, `return to idc-a`. */
-const drillName = ({ kind, idc }: Pick<DrillSummary, 'kind' | 'idc'>): string =>
+export const drillName = ({ kind, idc }: Pick<DrillSummary, 'kind' | 'idc'>): string =>
   kind === 'evacuation' ? `evacuation of ${idc}` : `return to ${idc}`;
 
 function paintedOutlook(paint: Paint, { state, waitCount }: Outlook): string {
@@ -83,13 +83,13 @@ function drillPlanText(paint: Paint, name: string, leavesIdc: string | null, pla
   ].join('');
 }
 
-function paintedDrillOutcome(paint: Paint, outcome: DrillSummary['outcome']): string {
+export function paintedDrillOutcome(paint: Paint, outcome: DrillSummary['outcome']): string {
   if (outcome === 'completed') return paint.good(outcome);
   return outcome === 'incomplete' ? paint.bad(outcome) : paint.warning(outcome);
 }
 
 /** `moved 3, waiting 2`: states that no group is in are left out. */
-function countsText({ counts }: Pick<DrillSummary, 'counts'>): string {
+export function countsText({ counts }: Pick<DrillSummary, 'counts'>): string {
   const shown = Object.entries(counts).filter(([, count]) => count > 0);
   return shown.map(([state, count]) => `${state} ${count}`).join(', ') || 'no groups';
 }
@@ -99,7 +99,7 @@ function paintedState(paint: Paint, state: DrillMoveAnswer['state']): string {
   return state === 'failed' ? paint.bad(state) : paint.warning(state);
 }
 
-function drillText(paint: Paint, drill: DrillDetail): string {
+export function drillText(paint: Paint, drill: DrillDetail): string {
   const endWallMs = drill.endedWallMs;
   const head = facts([
     ['drill', drill.id],
@@ -156,7 +156,7 @@ type Started = { readonly kind: 'drillStarted'; readonly drillId: string };
  * Follows a drill to its end, and says of each group what became of it. Without `wait` it only names the command that
  * follows it.
  */
-async function followDrill(
+export async function followDrill(
   invocation: Invocation,
   started: Started,
   { wait, waitSeconds }: Following,
@@ -431,39 +431,3 @@ async function removeRule(
   );
   return answer.ok ? done(answer.value, 'the rule is gone') : failureOutcome(answer.failure);
 }
-
-/** `pollux drill`: past and running evacuations and returns. */
-const listDrills = (register: Register): Command =>
-  register(
-    new Command('list').description('evacuations and returns, newest first'),
-    async ({ client, paint, progress }) => {
-      const answer = await progress.during('asking for the drills', client.call('drillList', {}));
-      if (!answer.ok) return failureOutcome(answer.failure);
-      const { drills } = answer.value;
-      if (drills.length === 0) return done(answer.value, 'no IDC was ever evacuated or returned to');
-      const rows = drills.map((drill) => [
-        drill.id,
-        timeText(drill.startedWallMs),
-        drillName(drill),
-        drill.by,
-        paintedDrillOutcome(paint, drill.outcome),
-        countsText(drill),
-      ]);
-      return done(answer.value, table(paint, ['DRILL', 'BEGAN', 'WHAT', 'BY', 'OUTCOME', 'GROUPS'], rows));
-    },
-  );
-
-const showDrill = (register: Register): Command =>
-  register(
-    new Command('show').description('one evacuation or return, group by group').argument('<id>'),
-    async ({ client, paint, progress }, { positionals: [name] }) => {
-      const id = must(name, 'commander requires the id');
-      const answer = await progress.during(
-        'asking for the drill',
-        client.call('drillGet', { parameters: { id } }),
-      );
-      return answer.ok ? done(answer.value, drillText(paint, answer.value)) : failureOutcome(answer.failure);
-    },
-  );
-
-export const drill = subcommands(listDrills, showDrill);

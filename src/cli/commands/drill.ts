@@ -1,0 +1,207 @@
+/** `pollux drill`: lists and shows rotations, evacuations and returns, and exports their reports. */
+import { writeFile } from 'node:fs/promises';
+import { extname } from 'node:path';
+import { Command, InvalidArgumentError } from 'commander';
+import type { DrillReport, ReportSummary } from '../../contract/drill-reports.ts';
+import type { DrillSummary } from '../../contract/drills.ts';
+import { counted } from '../../core/primitives/figure-text.ts';
+import { visibleJson } from '../../core/primitives/visible-text.ts';
+import { lossOf, stateOf } from '../../reports/content.ts';
+import { reportHtml } from '../../reports/html.ts';
+import { reportMarkdown } from '../../reports/markdown.ts';
+import type { AdminAnswer } from '../../sdk/admin-client.ts';
+import { done, EXIT, failed, failureOutcome, type Outcome } from '../outcome.ts';
+import type { Complete, Invocation, Register } from '../register.ts';
+import { painted, reportText } from '../report-text.ts';
+import { followRotation, hasSucceeded } from '../rotation-watch.ts';
+import { forScreen, oneLine, type Paint, paintFor, table } from '../terminal.ts';
+import { timeText } from '../words.ts';
+import { abortRotation, beginRotation, pauseRotation, resumeRotation } from './rotation.ts';
+import { schedules } from './rotation-schedules.ts';
+import { countsText, drillName, drillText, followDrill, paintedDrillOutcome } from './site-moves.ts';
+
+type Drills = { readonly drills: readonly DrillSummary[]; readonly rotations: readonly ReportSummary[] };
+
+/** A node of an earlier release knows no rotations. */
+async function askForDrills({ client }: Invocation): Promise<AdminAnswer<Drills>> {
+  const drills = await client.call('drillList', {});
+  if (!drills.ok) return drills;
+  const rotations = await client.call('rotationList', {});
+  if (rotations.ok) return { ...drills, value: { ...drills.value, ...rotations.value } };
+  const isOlder = rotations.failure.kind === 'refused' && rotations.failure.refusal.code === 'unknownPath';
+  return isOlder ? { ...drills, value: { ...drills.value, rotations: [] } } : rotations;
+}
+
+/** Newest first. The steps of a rotation are not listed beside it. */
+function newestFirst({ drills, rotations }: Drills): (DrillSummary | ReportSummary)[] {
+  const single = drills.filter(({ rotationId }) => !rotations.some(({ id }) => id === rotationId));
+  return [...rotations, ...single].sort((one, other) => other.startedWallMs - one.startedWallMs);
+}
+
+function listRow(paint: Paint, drill: DrillSummary | ReportSummary): string[] {
+  const head = [drill.id, timeText(drill.startedWallMs)];
+  if ('outcome' in drill)
+    return [
+      ...head,
+      drillName(drill),
+      drill.by,
+      paintedDrillOutcome(paint, drill.outcome),
+      countsText(drill),
+    ];
+  const { schedule, by, totals } = drill;
+  const groups = `${counted(totals.groups, 'group')}, lost: ${painted(paint, lossOf(totals.lostBytes))}`;
+  return [
+    ...head,
+    'rotation',
+    schedule === null ? by : `schedule ${schedule}`,
+    painted(paint, stateOf(drill)),
+    groups,
+  ];
+}
+
+const NO_DRILLS = 'no IDC was ever evacuated or returned to';
+
+const listDrills = (register: Register): Command =>
+  register(
+    new Command('list').description('rotations, evacuations and returns, newest first'),
+    async (invocation) => {
+      const { paint, progress } = invocation;
+      const answer = await progress.during('asking for the drills', askForDrills(invocation));
+      if (!answer.ok) return failureOutcome(answer.failure);
+      const rows = newestFirst(answer.value).map((drill) => listRow(paint, drill));
+      if (rows.length === 0) return done(answer.value, NO_DRILLS);
+      return done(answer.value, table(paint, ['DRILL', 'BEGAN', 'WHAT', 'BY', 'OUTCOME', 'GROUPS'], rows));
+    },
+  );
+
+/** Acts on the drill that is named, or else on the newest. */
+async function onDrill(
+  invocation: Invocation,
+  [named]: readonly string[],
+  act: (id: string) => Promise<Outcome>,
+): Promise<Outcome> {
+  if (named !== undefined) return act(named);
+  const answer = await invocation.progress.during('asking for the drills', askForDrills(invocation));
+  if (!answer.ok) return failureOutcome(answer.failure);
+  const [newest] = newestFirst(answer.value);
+  if (newest !== undefined) return act(newest.id);
+  return {
+    exit: EXIT.refused,
+    json: { error: { code: 'unknownRecord', message: NO_DRILLS } },
+    text: `pollux: ${NO_DRILLS}`,
+  };
+}
+
+async function show(invocation: Invocation, id: string, follow: boolean): Promise<Outcome> {
+  const { client, paint, progress } = invocation;
+  const drill = await progress.during(
+    'asking for the drill',
+    client.call('drillGet', { parameters: { id } }),
+  );
+  if (drill.ok && follow && drill.value.outcome === 'running')
+    return followDrill(
+      invocation,
+      { kind: 'drillStarted', drillId: id },
+      { wait: true, waitSeconds: Number.POSITIVE_INFINITY },
+    );
+  if (drill.ok) return done(drill.value, drillText(paint, drill.value));
+  if (drill.failure.kind !== 'refused') return failureOutcome(drill.failure);
+  const rotation = await progress.during(
+    'asking for the drill',
+    client.call('rotationGet', { parameters: { id } }),
+  );
+  if (!rotation.ok) return failureOutcome(drill.failure);
+  if (follow) return followRotation(invocation, id, { isAsAsked: hasSucceeded, json: {} });
+  return done(rotation.value, reportText(paint, rotation.value));
+}
+
+const showDrill = (register: Register): Command =>
+  register<{ readonly follow?: boolean }>(
+    new Command('show')
+      .description('how far a rotation, an evacuation or a return is')
+      .argument('[id]', 'default: the newest')
+      .option('--follow', 'follow it to its end'),
+    (invocation, { positionals, options }) =>
+      onDrill(invocation, positionals, (id) => show(invocation, id, options.follow === true)),
+  );
+
+type Render = (report: DrillReport, paint: Paint) => string;
+const asText: Render = (report, paint) => reportText(paint, report, { withMoves: true });
+
+/** By the name of a format, or the ending of a file. */
+const FORMATS = new Map<string, Render>([
+  ['text', asText],
+  ['txt', asText],
+  ['json', (report) => `${visibleJson(report)}\n`],
+  ['markdown', reportMarkdown],
+  ['md', reportMarkdown],
+  ['html', reportHtml],
+  ['htm', reportHtml],
+]);
+const FORMAT_NAMES = 'text, json, markdown or html';
+
+function readFormat(text: string): Render {
+  const render = FORMATS.get(text.toLowerCase());
+  if (render === undefined) throw new InvalidArgumentError(`A report is written as ${FORMAT_NAMES}.`);
+  return render;
+}
+
+async function writeReport(report: DrillReport, file: string, render: Render): Promise<Outcome> {
+  try {
+    await writeFile(file, forScreen(render(report, paintFor(false))));
+  } catch (error) {
+    return failed(
+      'usage',
+      oneLine(`${file} cannot be written: ${error instanceof Error ? error.message : error}`),
+    );
+  }
+  const soFar = report.endedWallMs === null ? '; the drill is not over yet' : '';
+  return done({ id: report.id, file }, oneLine(`the report of ${report.id} is in ${file}${soFar}`));
+}
+
+const exportReport = (register: Register): Command =>
+  register<{ readonly format?: Render; readonly output?: string }>(
+    new Command('report')
+      .description('gaps, losses, and the time of each step beside its prediction')
+      .argument('[id]', 'default: the newest drill')
+      .option(
+        '--format <format>',
+        `${FORMAT_NAMES}; html is one page with plots (default: by the ending of --output, else text)`,
+        readFormat,
+      )
+      .option('-o, --output <file>', 'write it to this file, which is replaced'),
+    async (invocation, { positionals, options: { format, output = '-' } }) => {
+      const { client, paint, progress } = invocation;
+      const render =
+        format ?? (output === '-' ? asText : FORMATS.get(extname(output).slice(1).toLowerCase()));
+      if (render === undefined)
+        return failed(
+          'usage',
+          oneLine(`the ending of ${output} names no format; add --format with ${FORMAT_NAMES}`),
+        );
+      return onDrill(invocation, positionals, async (id) => {
+        const answer = await progress.during(
+          'asking for the report',
+          client.call('reportGet', { parameters: { id } }),
+        );
+        if (!answer.ok) return failureOutcome(answer.failure);
+        return output === '-'
+          ? done(answer.value, render(answer.value, paint))
+          : writeReport(answer.value, output, render);
+      });
+    },
+  );
+
+export const drill: Complete = (command, register) => {
+  const all = [
+    beginRotation,
+    pauseRotation,
+    resumeRotation,
+    abortRotation,
+    listDrills,
+    showDrill,
+    exportReport,
+    schedules,
+  ];
+  for (const one of all) command.addCommand(one(register, command));
+};

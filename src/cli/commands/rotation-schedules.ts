@@ -1,0 +1,141 @@
+/** `pollux drill schedule`: rotations that begin by themselves, within a window and never on quiet days. */
+import { Command } from 'commander';
+import type { ScheduleAnswer } from '../../contract/rotations.ts';
+import { must } from '../../core/primitives/assert.ts';
+import { WEEKDAYS } from '../../core/primitives/calendar.ts';
+import { termsFacts } from '../../reports/content.ts';
+import {
+  type QuietDays,
+  readEveryDays,
+  readQuietDays,
+  readWeekdays,
+  readWindow,
+  type Weekday,
+} from '../calendar-values.ts';
+import { done, failureOutcome } from '../outcome.ts';
+import type { Register } from '../register.ts';
+import { facts, type Paint } from '../terminal.ts';
+import { type TermOptions, termsOf, withTermOptions } from './rotation.ts';
+
+function scheduleText(paint: Paint, schedule: ScheduleAnswer): string {
+  const { name, timeZone, window, weekdays, everyDays, quietWeekdays, quietDates, next, last } = schedule;
+  const days = weekdays.length === WEEKDAYS.length ? 'every day' : weekdays.join(', ');
+  const until = `${window.until}${window.until > window.from ? '' : ' of the next day'}`;
+  // The tier's own zone data have decided when each window opens, so its moments are shown as they are.
+  const utc = (wallMs: number): string => new Date(wallMs).toISOString().slice(11, 16);
+  const windows = next.map(({ date, opensWallMs, closesWallMs }) => {
+    const weekday = WEEKDAYS[(new Date(date).getUTCDay() + 6) % 7];
+    return `${weekday} ${date} (${utc(opensWallMs)} to ${utc(closesWallMs)} UTC)`;
+  });
+  const lastRun = last?.rotationId == null ? paint.warning('missed') : `rotation ${last.rotationId}`;
+  return facts([
+    ['schedule', `${paint.heading(name)}, set by ${schedule.by}`],
+    ['window', `${window.from} to ${until}, ${timeZone}`],
+    ['days', `${days}${everyDays > 1 ? `; at least ${everyDays} days apart` : ''}`],
+    ['quiet days', [...quietWeekdays, ...quietDates].join(', ') || 'none'],
+    ...termsFacts(schedule.terms),
+    [
+      'last',
+      last === null ? 'none yet' : `${last.date}, ${lastRun}${last.detail === '' ? '' : `: ${last.detail}`}`,
+    ],
+    ['next', windows[0] ?? paint.warning('none: its quiet days leave no window')],
+    ...windows.slice(1).map((text): [string, string] => ['then', text]),
+  ]);
+}
+
+type SetOptions = TermOptions & {
+  readonly window: ScheduleAnswer['window'];
+  readonly days?: Weekday[];
+  readonly timeZone?: string;
+  readonly every?: number;
+  readonly quiet?: QuietDays;
+};
+
+const SET_HELP = `
+A schedule of that name is replaced as a whole. If its window is open now, the rotation begins now.
+  pollux drill schedule set monthly --days tue-thu --window 02:00-05:00 --time-zone Europe/Berlin --every 4w \\
+    --quiet 2027-12-20..2028-01-06 --hold 10m`;
+
+const setSchedule = (register: Register): Command =>
+  register<SetOptions>(
+    withTermOptions(
+      new Command('set')
+        .alias('add')
+        .description('add a schedule, or replace the one of that name')
+        .argument('<name>')
+        .requiredOption('--window <from-until>', 'masters move only then: 02:00-05:00, 10pm-2am', readWindow)
+        .option(
+          '--days <days>',
+          'on which the window opens: sat,sun or mon-fri (default: every day)',
+          readWeekdays,
+        )
+        .option(
+          '--time-zone <zone>',
+          "of all times and dates, such as Europe/Berlin (default: this machine's)",
+        )
+        .option('--every <duration>', 'from one run to the next, at least: 14d, 4w', readEveryDays)
+        .option(
+          '--quiet <days>',
+          'nothing moves on these, repeatable: 2027-12-24..2028-01-02,fri',
+          readQuietDays,
+        ),
+    ).addHelpText('after', SET_HELP),
+    async ({ client, paint, progress }, { positionals: [name, ...idcs], options }) => {
+      const { window, days, timeZone, every, quiet } = options;
+      const body = {
+        name: must(name, 'commander requires the name'),
+        timeZone: timeZone ?? Intl.DateTimeFormat().resolvedOptions().timeZone ?? 'UTC',
+        window,
+        weekdays: days,
+        everyDays: every,
+        quietWeekdays: [...(quiet?.weekdays ?? [])],
+        quietDates: [...(quiet?.dates ?? [])],
+        terms: termsOf(idcs, options),
+      };
+      const answer = await progress.during('setting the schedule', client.call('scheduleSet', { body }));
+      return answer.ok
+        ? done(answer.value, scheduleText(paint, answer.value))
+        : failureOutcome(answer.failure);
+    },
+  );
+
+const listSchedules = (register: Register): Command =>
+  register(
+    new Command('list').description('schedules, each with its last run and its next windows'),
+    async ({ client, paint, progress }) => {
+      const answer = await progress.during('asking for the schedules', client.call('scheduleList', {}));
+      if (!answer.ok) return failureOutcome(answer.failure);
+      const texts = answer.value.schedules.map((schedule) => scheduleText(paint, schedule));
+      return done(
+        answer.value,
+        texts.join('\n\n') || "no rotation is scheduled; 'pollux drill schedule set --help' says how",
+      );
+    },
+  );
+
+const removeSchedule = (register: Register): Command =>
+  register(
+    new Command('remove')
+      .description('remove a schedule; a rotation that it has begun goes on')
+      .argument('<name>'),
+    async ({ client, progress }, { positionals: [word] }) => {
+      const name = must(word, 'commander requires the name');
+      const answer = await progress.during(
+        'removing the schedule',
+        client.call('scheduleRemove', { parameters: { name } }),
+      );
+      if (!answer.ok) return failureOutcome(answer.failure);
+      return done(
+        answer.value,
+        `schedule ${name} is gone; a rotation that it has begun goes on until 'pollux drill abort'`,
+      );
+    },
+  );
+
+export const schedules = (register: Register, parent: Command): Command => {
+  const command = new Command('schedule')
+    .copyInheritedSettings(parent)
+    .description('rotations that begin by themselves: set, list, remove');
+  for (const one of [setSchedule, listSchedules, removeSchedule]) command.addCommand(one(register));
+  return command;
+};

@@ -1,0 +1,252 @@
+/** `pollux drill rotation`, `pause`, `resume` and `abort`, and the options that a rotation shares with its schedules. */
+import { Command, Option } from 'commander';
+import type { DrillReport } from '../../contract/drill-reports.ts';
+import type { RotationPlanAnswer, RotationRequest } from '../../contract/rotations.ts';
+import { counted, durationText } from '../../core/primitives/figure-text.ts';
+import { GUARD_DEFAULTS, ROTATION_DEFAULTS } from '../../core/primitives/limits.ts';
+import { sizeText } from '../../core/primitives/size-text.ts';
+import { groupName, KIND_NAMES, placeText, stepName, termsFacts } from '../../reports/content.ts';
+import { readCount, readDuration, readSeconds, readSize } from '../option-values.ts';
+import { done, EXIT, failureOutcome, type Outcome } from '../outcome.ts';
+import type { Invocation, Register } from '../register.ts';
+import { followRotation, hasSucceeded } from '../rotation-watch.ts';
+import { facts, lineList, type Paint, section, table } from '../terminal.ts';
+
+/** Durations are in milliseconds, sizes in bytes. What is left out gets the tier's default. */
+export type TermOptions = {
+  readonly hold?: number;
+  readonly parallel?: number;
+  readonly resyncs?: number;
+  readonly healthy?: number;
+  readonly stall?: number;
+  readonly lag?: number;
+  readonly resumeAfter?: number | 'never';
+  readonly giveUpAfter?: number | 'never';
+};
+
+const readSpan = (text: string): number => (/^0+ ?[a-z]*$/i.test(text.trim()) ? 0 : readDuration(text));
+const orNever = (read: (text: string) => number) => (text: string) =>
+  /^(never|off)$/i.test(text) ? 'never' : read(text);
+const usually = (durationMs: number): string => `(default: ${durationText(durationMs).replace('.0 ', ' ')})`;
+
+export const withTermOptions = (command: Command): Command =>
+  command
+    .argument('[idcs...]', 'evacuated in this order (default: all, by name)')
+    .option(
+      '--hold <duration>',
+      `how long each IDC stays without masters ${usually(ROTATION_DEFAULTS.holdMs)}`,
+      readSpan,
+    )
+    .option(
+      '--parallel <groups>',
+      `groups in their move at once (default: ${ROTATION_DEFAULTS.parallel})`,
+      readCount(1),
+    )
+    .option(
+      '--resyncs <servers>',
+      `begin no group while so many full resyncs are under way (default: ${ROTATION_DEFAULTS.resyncs})`,
+      readCount(1),
+    )
+    .option(
+      '--healthy <duration>',
+      `a master returns once its servers have been healthy for so long ${usually(ROTATION_DEFAULTS.healthyMs)}`,
+      readSpan,
+    )
+    .option(
+      '--stall <duration>',
+      `pause when a group acknowledges nothing for so long ${usually(GUARD_DEFAULTS.stallMs)}`,
+      readDuration,
+    )
+    .option(
+      '--lag <size>',
+      `pause when a slave stays so far behind (default: ${sizeText(GUARD_DEFAULTS.lagBytes)})`,
+      readSize,
+    )
+    .option(
+      '--resume-after <duration>',
+      `after a guard's pause, go on once all is well for so long, or never ${usually(GUARD_DEFAULTS.resumeAfterMs)}`,
+      orNever(readSpan),
+    )
+    .option(
+      '--give-up-after <duration>',
+      `turn back when a guard's pause lasts so long, or never ${usually(GUARD_DEFAULTS.giveUpAfterMs)}`,
+      orNever(readDuration),
+    );
+
+export function termsOf(words: readonly string[], options: TermOptions): RotationRequest {
+  const idcs = words.flatMap((word) => word.split(',')).filter((idc) => idc !== '');
+  const orNull = (value: number | 'never' | undefined) => (value === 'never' ? null : value);
+  return {
+    idcs: words.length === 0 ? undefined : idcs,
+    holdMs: options.hold,
+    parallel: options.parallel,
+    resyncs: options.resyncs,
+    healthyMs: options.healthy,
+    guards: {
+      stallMs: options.stall,
+      lagBytes: options.lag,
+      resumeAfterMs: orNull(options.resumeAfter),
+      giveUpAfterMs: orNull(options.giveUpAfter),
+    },
+  };
+}
+
+function planText(paint: Paint, plan: RotationPlanAnswer): string {
+  const bullets = (lines: readonly string[]): string => lineList(lines.map((line) => `- ${line}`));
+  const head = facts([
+    ['plan for', 'a rotation (nothing was changed)'],
+    [
+      'predicted',
+      `${durationText(plan.predictedMs)} for ${counted(plan.groups.length + plan.leftOff, 'group')}`,
+    ],
+    ...termsFacts(plan.terms),
+  ]);
+  const steps = plan.steps.map((step, index) => [
+    `${index + 1} ${stepName(step)}`,
+    step.kind === 'hold' ? '' : String(step.groups),
+    durationText(step.predictedMs),
+  ]);
+  const moves = plan.groups.flatMap(({ from, to, kind, predictedGapMs, basis, ...name }) => {
+    if (to === null) return [];
+    const gap = predictedGapMs === null ? '' : durationText(predictedGapMs);
+    return [[groupName(name), KIND_NAMES[kind], placeText(from, kind), placeText(to, kind), gap, basis]];
+  });
+  const stuck = plan.groups.flatMap((group) =>
+    group.problem === null ? [] : [[groupName(group), group.problem]],
+  );
+  const headings = ['GROUP', 'KIND', 'FROM', 'TO, AND BACK', 'PREDICTED GAP', 'BY WHAT'];
+  return [
+    `${head}\n`,
+    section(paint, 'STEPS', table(paint, ['STEP', 'MASTERS', 'PREDICTED'], steps)),
+    section(paint, 'MOVES', moves.length === 0 ? '' : table(paint, headings, moves)),
+    plan.leftOff === 0 ? '' : `and ${counted(plan.leftOff, 'more group')}\n`,
+    section(paint, 'CANNOT MOVE', stuck.length === 0 ? '' : table(paint, ['GROUP', 'WHY'], stuck)),
+    section(paint, 'GOOD TO KNOW', bullets(plan.warnings)),
+    section(paint, 'IN THE WAY', bullets(plan.obstacles)),
+  ].join('');
+}
+
+async function showPlan({ client, paint, progress }: Invocation, body: RotationRequest): Promise<Outcome> {
+  const answer = await progress.during('asking for the plan', client.call('rotationPlan', { body }));
+  if (!answer.ok) return failureOutcome(answer.failure);
+  const shown = planText(paint, answer.value);
+  if (answer.value.obstacles.length === 0) return done(answer.value, shown);
+  return { exit: EXIT.refused, json: answer.value, shown, text: 'pollux: the rotation would be refused now' };
+}
+
+type WaitOptions = { readonly wait: boolean; readonly waitSeconds?: number };
+
+const withWaitOptions = (command: Command): Command =>
+  command
+    .option('--no-wait', 'do not follow it to its end')
+    .addOption(new Option('--wait-seconds <seconds>', 'follow it only for so long').argParser(readSeconds));
+
+const ROTATION_HELP = `
+It moves real masters, of Redis groups and RocketMQ broker sets of all clusters. The tier runs it, so it goes on when you
+leave and when a node dies. The exit code is 0 if it completed and nothing was lost.`;
+
+export const beginRotation = (register: Register): Command =>
+  register<TermOptions & WaitOptions & { readonly plan?: boolean }>(
+    withWaitOptions(
+      withTermOptions(
+        new Command('rotation')
+          .description('evacuate each IDC in turn, hold, and return into it; --plan first')
+          .option(
+            '--plan',
+            'only say what it would do, with the predicted time of each step and gap of each group',
+          ),
+      ),
+    ).addHelpText('after', ROTATION_HELP),
+    async (invocation, { positionals, options }) => {
+      const body = termsOf(positionals, options);
+      if (options.plan === true) return showPlan(invocation, body);
+      const { client, progress } = invocation;
+      const answer = await progress.during('asking for the rotation', client.call('rotationBegin', { body }));
+      if (!answer.ok) return failureOutcome(answer.failure);
+      const started = answer.value;
+      const id = started.rotationId;
+      if (!options.wait)
+        return done(started, `rotation ${id} is under way; 'pollux drill show ${id} --follow' follows it`);
+      return followRotation(invocation, id, {
+        waitSeconds: options.waitSeconds,
+        isAsAsked: hasSucceeded,
+        json: { started },
+      });
+    },
+  );
+
+const NONE_UNDER_WAY =
+  "No rotation is under way. 'pollux evacuate IDC --abort' ends an evacuation or a return.";
+
+/** Acts on the rotation that is named, or else on the one under way. */
+async function onRotation(
+  { client, progress }: Invocation,
+  [named]: readonly string[],
+  act: (id: string) => Promise<Outcome>,
+): Promise<Outcome> {
+  if (named !== undefined) return act(named);
+  const answer = await progress.during('asking for the rotations', client.call('rotationList', {}));
+  if (!answer.ok) return failureOutcome(answer.failure);
+  const underWay = answer.value.rotations.find(({ endedWallMs }) => endedWallMs === null);
+  if (underWay !== undefined) return act(underWay.id);
+  const error = { code: 'unknownRecord', message: NONE_UNDER_WAY };
+  return { exit: EXIT.refused, json: { error }, text: `pollux: ${NONE_UNDER_WAY}` };
+}
+
+const ofRotation = (name: string, description: string): Command =>
+  new Command(name).description(description).argument('[id]', 'default: the rotation under way');
+const REASON = ['--reason <text>', 'shown in the status, and kept in the report'] as const;
+
+export const pauseRotation = (register: Register): Command =>
+  register<{ readonly reason?: string }>(
+    ofRotation('pause', 'let a rotation begin no further move; those under way are finished').option(
+      ...REASON,
+    ),
+    (invocation, { positionals, options: { reason } }) =>
+      onRotation(invocation, positionals, async (id) => {
+        const asked = invocation.client.call('rotationPause', { parameters: { id }, body: { reason } });
+        const answer = await invocation.progress.during('pausing', asked);
+        if (!answer.ok) return failureOutcome(answer.failure);
+        return done(
+          answer.value,
+          `rotation ${id} is paused until 'pollux drill resume' or 'pollux drill abort'; masters stay where they are`,
+        );
+      }),
+  );
+
+export const resumeRotation = (register: Register): Command =>
+  register(ofRotation('resume', 'end the pause of a rotation'), (invocation, { positionals }) =>
+    onRotation(invocation, positionals, async (id) => {
+      const asked = invocation.client.call('rotationResume', { parameters: { id }, body: {} });
+      const answer = await invocation.progress.during('resuming', asked);
+      if (!answer.ok) return failureOutcome(answer.failure);
+      return done(
+        answer.value,
+        `rotation ${id} goes on, unless a guard still sees trouble; 'pollux drill show ${id} --follow' follows it`,
+      );
+    }),
+  );
+
+export const abortRotation = (register: Register): Command =>
+  register<WaitOptions & { readonly reason?: string; readonly stay?: boolean }>(
+    withWaitOptions(
+      ofRotation('abort', 'end a rotation: open the IDC, and bring its masters back')
+        .option(...REASON)
+        .option('--stay', 'masters stay where they are now'),
+    ),
+    (invocation, { positionals, options: { reason, stay = false, wait, waitSeconds } }) =>
+      onRotation(invocation, positionals, async (id) => {
+        const asked = invocation.client.call('rotationAbort', { parameters: { id }, body: { reason, stay } });
+        const answer = await invocation.progress.during('aborting', asked);
+        if (!answer.ok) return failureOutcome(answer.failure);
+        const committed = answer.value;
+        if (!wait)
+          return done(
+            committed,
+            `rotation ${id} is aborted; masters ${stay ? 'stay where they are' : 'go back'}`,
+          );
+        const isAsAsked = ({ groups }: DrillReport): boolean =>
+          stay || groups.every(({ began, ended }) => ended?.site === began.site);
+        return followRotation(invocation, id, { waitSeconds, isAsAsked, json: { committed } });
+      }),
+  );

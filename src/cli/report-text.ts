@@ -1,0 +1,57 @@
+/** The report of a drill at a terminal. `reports/content.ts` decides what it says. */
+import type { DrillReport } from '../contract/drill-reports.ts';
+import { type Cell, type ReportTable, reportContent } from '../reports/content.ts';
+import { facts, lineList, oneLine, type Paint, section, table } from './terminal.ts';
+
+/** Of each table. What is in trouble comes first. */
+const MOST_ROWS = 50;
+
+export const painted = (paint: Paint, { text, tone }: Cell): string =>
+  tone === null || text === '' ? text : paint[tone](text);
+
+function tableSection(
+  paint: Paint,
+  { id, idcs }: DrillReport,
+  { title, columns, rows, notes }: ReportTable,
+): string {
+  const shown = rows.slice(0, MOST_ROWS);
+  const widths = columns.map(({ heading, kind }, at) =>
+    kind === 'figure' ? Math.max(heading.length, ...shown.map((row) => row[at]?.text.length ?? 0)) : 0,
+  );
+  const drawn = table(
+    paint,
+    columns.map(({ heading }, at) =>
+      heading
+        .replace(/\S+/g, (word) => (idcs.includes(word) ? word : word.toUpperCase()))
+        .padStart(widths[at] ?? 0),
+    ),
+    shown.map((row) =>
+      row.map((cell, at) => painted(paint, { ...cell, text: (cell.text || '-').padStart(widths[at] ?? 0) })),
+    ),
+  );
+  const more =
+    rows.length > MOST_ROWS
+      ? [`and ${rows.length - MOST_ROWS} more: pollux drill report ${id} --format markdown`]
+      : [];
+  return section(
+    paint,
+    title.toUpperCase(),
+    [drawn, ...[...more, ...notes].map((note) => paint.quiet(oneLine(note)))].join('\n'),
+  );
+}
+
+/** Without the list of single moves, unless it is asked for. */
+export function reportText(paint: Paint, report: DrillReport, { withMoves = false } = {}): string {
+  const content = reportContent(report);
+  const figures = content.figures.map(({ label, value, note }): [string, string] => [
+    label,
+    `${painted(paint, value)}${note === '' ? '' : ` (${note})`}`,
+  ]);
+  return [
+    `${lineList([`${paint.heading(`${content.title}:`)} ${painted(paint, content.state)}`, content.headline])}\n\n`,
+    `${facts([...figures, ...content.facts])}\n`,
+    ...content.tables
+      .filter(({ subject }) => withMoves || subject !== 'moves')
+      .map((one) => tableSection(paint, report, one)),
+  ].join('');
+}

@@ -1,0 +1,326 @@
+/** What the report of a drill says, in plain text and without a format. Times are UTC. */
+import type { DrillReport, ReportGroup, ReportStep, ReportSummary } from '../contract/drill-reports.ts';
+import { counted, durationText } from '../core/primitives/figure-text.ts';
+import { sizeText } from '../core/primitives/size-text.ts';
+
+type Tone = 'good' | 'warning' | 'bad' | 'quiet';
+export type Cell = { readonly text: string; readonly tone: Tone | null };
+
+export type ReportTable = {
+  readonly subject: 'steps' | 'losses' | 'notMoved' | 'pauses' | 'groups' | 'moves';
+  readonly title: string;
+  readonly columns: readonly Column[];
+  readonly rows: readonly (readonly Cell[])[];
+  readonly notes: readonly string[];
+};
+
+/** Figures stand at the right. A sentence may be broken into lines. */
+type Column = { readonly heading: string; readonly kind: 'word' | 'figure' | 'sentence' };
+
+export type ReportContent = {
+  readonly title: string;
+  readonly state: Cell;
+  readonly headline: string;
+  /** What a reader looks for first. */
+  readonly figures: readonly { readonly label: string; readonly value: Cell; readonly note: string }[];
+  readonly facts: readonly (readonly [name: string, value: string])[];
+  /** Those without rows are left out. */
+  readonly tables: readonly ReportTable[];
+};
+
+const cell = (text: string, tone: Tone | null = null): Cell => ({ text, tone });
+const columns = (kind: Column['kind'], ...headings: readonly string[]): Column[] =>
+  headings.map((heading) => ({ heading, kind }));
+
+const dateAndTime = (wallMs: number): string => new Date(wallMs).toISOString().slice(0, 19).replace('T', ' ');
+const timeOfDay = (wallMs: number | null): string => (wallMs === null ? '' : dateAndTime(wallMs).slice(11));
+const knownDuration = (durationMs: number | null): string =>
+  durationMs === null ? '' : durationText(Math.round(durationMs));
+
+export const KIND_NAMES = { redis: 'Redis', http: 'HTTP', rocketmq: 'RocketMQ' } as const;
+
+const STATES: Readonly<Record<ReportSummary['state'] | ReportStep['state'], Cell>> = {
+  waiting: cell('waiting', 'quiet'),
+  running: cell('running', 'warning'),
+  paused: cell('paused', 'bad'),
+  goingBack: cell('going back', 'warning'),
+  completed: cell('completed', 'good'),
+  incomplete: cell('incomplete', 'bad'),
+  aborted: cell('aborted', 'warning'),
+  skipped: cell('skipped', 'quiet'),
+};
+
+const MOVE_STATES: Readonly<Record<ReportGroup['moves'][number]['state'], Cell>> = {
+  waiting: cell('waiting', 'quiet'),
+  moving: cell('moving', 'warning'),
+  moved: cell('moved', 'good'),
+  failed: cell('failed', 'bad'),
+  notBegun: cell('not begun', 'warning'),
+  takenBack: cell('taken back', 'warning'),
+};
+
+const PAUSE_CAUSES: Readonly<Record<DrillReport['pauses'][number]['cause'], string>> = {
+  operator: 'an operator',
+  stall: 'stalled acknowledgements',
+  lag: 'lag',
+  failure: 'a real failure',
+  programErrors: 'errors of programs',
+  stopped: 'a stop of automatic action',
+};
+
+export const stateOf = ({ state }: Pick<ReportSummary | ReportStep, 'state'>): Cell => STATES[state];
+
+export const stepName = ({ kind, idc }: Pick<ReportStep, 'kind' | 'idc'>): string =>
+  ({ evacuation: `evacuate ${idc}`, hold: `hold ${idc} empty`, return: `return to ${idc}` })[kind];
+
+export const groupName = ({ cluster, group }: Pick<ReportGroup, 'cluster' | 'group'>): string =>
+  `${cluster}/${group}`;
+
+export const placeText = ({ replica, site }: ReportGroup['began'], kind: ReportGroup['kind']): string =>
+  `${kind === 'rocketmq' ? 'broker ' : ''}${replica} (${site})`;
+
+export function lossOf(lostBytes: string | null): Cell {
+  if (lostBytes === null) return cell('unknown', 'bad');
+  return lostBytes === '0' ? cell('nothing', 'good') : cell(`at most ${sizeText(Number(lostBytes))}`, 'bad');
+}
+
+export function longestGapOf({ gaps }: ReportGroup): number | null {
+  const known = gaps.flatMap(({ longestMs }) => longestMs ?? []);
+  return known.length === 0 ? null : Math.max(...known);
+}
+
+export function termsFacts(terms: NonNullable<DrillReport['terms']>): ReportContent['facts'] {
+  const { idcs, holdMs, parallel, resyncs, healthyMs, guards } = terms;
+  const { stallMs, lagBytes, resumeAfterMs, giveUpAfterMs } = guards;
+  const resumes =
+    resumeAfterMs === null
+      ? 'when an operator says so'
+      : `once all is well for ${durationText(resumeAfterMs)}`;
+  const givesUp =
+    giveUpAfterMs === null
+      ? 'never turns back by itself'
+      : `turns back after a pause of ${durationText(giveUpAfterMs)}`;
+  return [
+    ['order', `${idcs.join(', then ')}; each stays empty for ${durationText(holdMs)}`],
+    [
+      'limits',
+      `${counted(parallel, 'move')} and ${counted(resyncs, 'full resync')} at once; a master returns after ${durationText(healthyMs)} of health`,
+    ],
+    [
+      'pauses at',
+      `${durationText(stallMs)} without an acknowledgement, ${sizeText(lagBytes)} of lag, or a real failure`,
+    ],
+    ['goes on', `${resumes}; ${givesUp}`],
+  ];
+}
+
+function titleOf({ kind, idcs, terms, steps: [first] }: DrillReport): string {
+  if (kind === 'rotation') return `Rotation of ${(terms?.idcs ?? idcs).join(' and ')}`;
+  return kind === 'evacuation' ? `Evacuation of ${first?.idc}` : `Return to ${first?.idc}`;
+}
+
+function figuresOf({ totals, groups, endedWallMs }: DrillReport): ReportContent['figures'] {
+  const gap = (label: string, longestMs: number | null, isBrokerSet: boolean): ReportContent['figures'] => {
+    const ofKind = groups.filter(({ kind }) => (kind === 'rocketmq') === isBrokerSet);
+    if (longestMs === null)
+      return ofKind.length === 0 ? [] : [{ label, value: cell('not measured', 'quiet'), note: '' }];
+    const worst = ofKind.find((group) => longestGapOf(group) === longestMs);
+    const predicted =
+      worst?.predictedGapMs == null ? '' : `, predicted ${knownDuration(worst.predictedGapMs)}`;
+    const note = worst === undefined ? '' : `${groupName(worst)}${predicted}`;
+    return [{ label, value: cell(knownDuration(longestMs)), note }];
+  };
+  const soFar = endedWallMs === null ? ' so far' : '';
+  return [
+    {
+      label: `lost${soFar}`,
+      value: lossOf(totals.lostBytes),
+      note: `of what ${counted(totals.groups, 'group')} acknowledged`,
+    },
+    ...gap('longest gap', totals.longestGapMs, false),
+    ...gap('longest gap, RocketMQ', totals.longestBrokerSetGapMs, true),
+    {
+      label: 'took',
+      value: totals.tookMs === null ? cell('not over yet', 'quiet') : cell(knownDuration(totals.tookMs)),
+      note: totals.predictedMs === null ? '' : `predicted ${knownDuration(totals.predictedMs)}`,
+    },
+  ];
+}
+
+function factsOf(report: DrillReport): ReportContent['facts'] {
+  const { id, by, schedule, startedWallMs, endedWallMs, windowClosesWallMs, abort, terms, totals } = report;
+  const utc = (wallMs: number | null): string => (wallMs === null ? '' : `${dateAndTime(wallMs)} UTC`);
+  const reason = abort === null || abort.reason === '' ? '' : `: ${abort.reason}`;
+  const isRotation = report.kind === 'rotation';
+  const away =
+    totals.away === 0 ? 'all where they were' : `${totals.away} of ${totals.groups} not where they were`;
+  const facts: ReportContent['facts'] = [
+    ['drill', id],
+    ['by', schedule === null ? by : `schedule ${schedule}`],
+    ['began', utc(startedWallMs)],
+    ['ended', utc(endedWallMs)],
+    ['window closes', utc(windowClosesWallMs)],
+    ['aborted', abort === null ? '' : `${utc(abort.wallMs)} by ${abort.by}${reason}`],
+    ['masters', isRotation ? away : ''],
+    ...(terms === null ? [] : termsFacts(terms)),
+  ];
+  return facts.filter(([, value]) => value !== '');
+}
+
+const stepsTable = ({ steps }: DrillReport): ReportTable => ({
+  subject: 'steps',
+  title: 'Steps',
+  columns: [
+    ...columns('word', 'step', 'state', 'began'),
+    ...columns('figure', 'masters moved', 'predicted', 'took', 'paused'),
+  ],
+  rows: steps.map((step, index) => [
+    cell(`${index + 1} ${stepName(step)}`),
+    stateOf(step),
+    cell(timeOfDay(step.startedWallMs)),
+    cell(step.kind === 'hold' ? '' : `${step.moved} of ${step.groups}`),
+    cell(knownDuration(step.predictedMs)),
+    cell(knownDuration(step.tookMs)),
+    step.pausedMs === 0 ? cell('') : cell(knownDuration(step.pausedMs), 'warning'),
+  ]),
+  notes: [],
+});
+
+const lossesTable = ({ groups }: DrillReport): ReportTable => ({
+  subject: 'losses',
+  title: 'Losses',
+  columns: [...columns('word', 'group', 'lost'), ...columns('sentence', 'what is known')],
+  rows: groups
+    .filter(({ lostBytes }) => lostBytes !== '0')
+    .map((group) => [cell(groupName(group)), lossOf(group.lostBytes), cell(group.lossDetail)]),
+  notes: [],
+});
+
+const pausesTable = ({ pauses }: DrillReport): ReportTable => ({
+  subject: 'pauses',
+  title: 'Pauses',
+  columns: [
+    ...columns('word', 'since', 'step', 'lasted', 'cause', 'ended by'),
+    ...columns('sentence', 'why'),
+  ],
+  rows: pauses.map(({ cause, detail, by, step, sinceWallMs, endedWallMs, endedBy }) => [
+    cell(timeOfDay(sinceWallMs)),
+    cell(String(step + 1)),
+    endedWallMs === null ? cell('until now', 'bad') : cell(knownDuration(endedWallMs - sinceWallMs)),
+    cell(cause === 'operator' ? `operator ${by}` : PAUSE_CAUSES[cause]),
+    cell(endedBy ?? ''),
+    cell(detail),
+  ]),
+  notes: [],
+});
+
+function gapCell({ predictedGapMs }: ReportGroup, { longestMs, source }: ReportGroup['gaps'][number]): Cell {
+  if (longestMs === null) return cell('');
+  const isSurprise = predictedGapMs !== null && longestMs > 2 * predictedGapMs;
+  const marks = `${isSurprise ? '(!) ' : ''}${source === 'tier' ? '(t) ' : ''}`;
+  return cell(`${marks}${knownDuration(longestMs)}`, isSurprise ? 'warning' : null);
+}
+
+function masterCell({ began, ended, kind }: ReportGroup): Cell {
+  const from = placeText(began, kind);
+  if (ended?.replica === began.replica) return cell(from);
+  return ended === null ? cell(`${from} -> none`, 'bad') : cell(`${from} -> ${placeText(ended, kind)}`);
+}
+
+function groupsTable({ groups, idcs, leftOff }: DrillReport): ReportTable {
+  const gapCells = groups.map((group) => group.gaps.map((gap) => gapCell(group, gap)));
+  const has = (isIt: (text: string) => boolean): boolean => gapCells.flat().some(({ text }) => isIt(text));
+  const notes = [
+    'A gap is the longest time in which a producer in that IDC waited for the group and got no acknowledgement.',
+    has((text) => text.includes('(t)')) &&
+      "(t) No producer of the SDK measured it. This is the standstill that the tier saw; a client's way to the new master comes on top.",
+    has((text) => text.includes('(!)')) && '(!) More than twice the prediction.',
+    has((text) => text === '') && 'A dash means that nothing was measured.',
+    leftOff > 0 &&
+      `${counted(leftOff, 'more group')} ${leftOff === 1 ? 'is' : 'are'} not kept in this report. The figures at the top count all.`,
+  ];
+  return {
+    subject: 'groups',
+    title: 'Groups',
+    columns: [
+      ...columns('word', 'group', 'kind', 'master'),
+      ...columns('figure', 'predicted gap', ...idcs.map((idc) => `gap in ${idc}`)),
+      ...columns('word', 'lost'),
+    ],
+    rows: groups.map((group, index) => [
+      cell(groupName(group)),
+      cell(KIND_NAMES[group.kind]),
+      masterCell(group),
+      cell(knownDuration(group.predictedGapMs)),
+      ...(gapCells[index] ?? []),
+      lossOf(group.lostBytes),
+    ]),
+    notes: notes.filter((note) => note !== false),
+  };
+}
+
+function moveTables({ groups }: DrillReport): {
+  readonly notMoved: ReportTable;
+  readonly moves: ReportTable;
+} {
+  const all = groups
+    .flatMap((group) => group.moves.map((move) => ({ group, move })))
+    .sort((one, other) => one.move.step - other.move.step || one.move.endedWallMs - other.move.endedWallMs);
+  const notMoved: ReportTable = {
+    subject: 'notMoved',
+    title: 'Not moved',
+    columns: [...columns('word', 'group', 'step', 'state'), ...columns('sentence', 'why')],
+    rows: all
+      .filter(({ move }) => move.state !== 'moved')
+      .map(({ group, move }) => [
+        cell(groupName(group)),
+        cell(String(move.step + 1)),
+        MOVE_STATES[move.state],
+        cell(move.detail),
+      ]),
+    notes: [],
+  };
+  const moves: ReportTable = {
+    subject: 'moves',
+    title: 'Moves',
+    columns: [
+      ...columns('word', 'step', 'began', 'group', 'move'),
+      ...columns('figure', 'standstill'),
+      ...columns('word', 'record'),
+    ],
+    rows: all
+      .filter(({ move }) => move.state === 'moved')
+      .map(({ group, move }) => [
+        cell(String(move.step + 1)),
+        cell(timeOfDay(move.startedWallMs)),
+        cell(groupName(group)),
+        cell(`${group.kind === 'rocketmq' ? 'broker ' : ''}${move.from} -> ${move.to ?? '?'}`),
+        cell(knownDuration(move.heldMs)),
+        cell(move.recordId ?? '', 'quiet'),
+      ]),
+    notes: [
+      'The standstill is the time for which the tier kept the group from acknowledging. The history has each record.',
+    ],
+  };
+  return { notMoved, moves };
+}
+
+export function reportContent(report: DrillReport): ReportContent {
+  const { notMoved, moves } = moveTables(report);
+  const tables = [
+    lossesTable(report),
+    notMoved,
+    stepsTable(report),
+    pausesTable(report),
+    groupsTable(report),
+    moves,
+  ];
+  return {
+    title: titleOf(report),
+    state: stateOf(report),
+    headline: report.headline,
+    figures: figuresOf(report),
+    facts: factsOf(report),
+    tables: tables.filter(({ rows }) => rows.length > 0),
+  };
+}

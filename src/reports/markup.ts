@@ -1,0 +1,17 @@
+/** Writes HTML and SVG. Only what this tag has made counts as markup: every other value is escaped. */
+import { visibleText } from '../core/primitives/visible-text.ts';
+
+export type Markup = { readonly markup: string };
+type Value = string | number | Markup | readonly Markup[] | null;
+
+function written(value: Value): string {
+  if (value === null) return '';
+  if (typeof value !== 'object')
+    return visibleText(String(value)).replace(/[&<>"']/g, (character) => `&#${character.charCodeAt(0)};`);
+  return 'markup' in value ? value.markup : value.map(written).join('');
+}
+
+/** Attributes have to stand in quotes. */
+export const html = (parts: TemplateStringsArray, ...values: readonly Value[]): Markup => ({
+  markup: parts.map((part, index) => `${part}${written(values[index] ?? null)}`).join(''),
+});
