@@ -28,6 +28,11 @@ const COMMANDS: Readonly<Record<string, readonly Entry[]>> = {
       async () => (await import('./commands/history.ts')).history,
     ],
     [
+      'what-if',
+      'what the loss of an IDC, a node, a server or a link would cost now; changes nothing',
+      async () => (await import('./commands/what-if.ts')).whatIf,
+    ],
+    [
       'route',
       'where to write and read a topic, nearest brokers first',
       async () => (await import('./commands/route.ts')).route,
@@ -131,6 +136,11 @@ const COMMANDS: Readonly<Record<string, readonly Entry[]>> = {
       'topic',
       'topics, and how many queues of each a group carries',
       async () => (await import('./commands/topic.ts')).topic,
+    ],
+    [
+      'capacity',
+      'what each IDC carries and can carry; declares that for what-if',
+      async () => (await import('./commands/what-if.ts')).capacity,
     ],
     [
       'token',

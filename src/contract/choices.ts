@@ -37,3 +37,6 @@ export const USERS_IN = ['main-file', 'include', 'include-except-default'] as co
  * reach each other. The next three strike one server. `dnsGone`: no name is resolved any more.
  */
 export const FAILURE_KINDS = ['lost', 'linkCut', 'diskFull', 'frozen', 'lagging', 'dnsGone'] as const;
+
+/** The key-value that declares what an IDC can carry, as a whole number of bytes a second. */
+export const capacityKey = (idc: string): string => `capacity.${idc}`;

@@ -30,6 +30,8 @@ const whatIfQuerySchema = z.strictObject({
   cluster: nameSchema.optional(),
   /** Lists only the groups whose name has this text in it, also those that the failure does not touch. */
   search: targetSchema.optional(),
+  /** Lists the untouched groups too. */
+  all: z.enum(['true', 'false']).default('false'),
   limit: countText(0, WHAT_IF_GROUPS.atMost).default(WHAT_IF_GROUPS.byDefault),
   /** What an IDC can carry, in place of what is declared for it. */
   capacityBytesPerSecond: z
@@ -121,7 +123,7 @@ const whatIfAnswerSchema = z.object({
   longestPauseMs: millisecondsSchema.nullable(),
   /** Groups that may lose acknowledged writes without an operator's word, and the sum of their estimates. */
   loss: z.object({ groups: countSchema, bytes: countSchema.nullable() }),
-  /** Those that do not come back, then the others in the order in which they do. Untouched ones only with `search`. */
+  /** Those that do not come back, then the others in the order in which they do. Untouched ones only with `all` or `search`. */
   groups: z.array(groupForecastSchema),
   /** Groups that did not fit into the list. */
   leftOut: countSchema,

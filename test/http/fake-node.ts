@@ -11,9 +11,9 @@ import type { TierEvent } from '../../src/core/context/effects.ts';
 import type { BrokerRef } from '../../src/core/context/messages.ts';
 import type { ClientReply, ClientRequest } from '../../src/core/context/requests.ts';
 import type { MasterStanding } from '../../src/core/node/discovery.ts';
-import type { NodeFace, NodeStatus } from '../../src/core/node/face.ts';
+import type { NodeFace, NodeFigures, NodeStatus } from '../../src/core/node/face.ts';
 import type { NodeAlert } from '../../src/core/node/node-health.ts';
-import type { GroupFigures, ServerHealth } from '../../src/core/node/server-health.ts';
+import type { ServerHealth } from '../../src/core/node/server-health.ts';
 import {
   clusterName,
   epoch,
@@ -85,7 +85,7 @@ export class FakeNode implements NodeFace {
     stalledMs: 0,
   });
   serverHealth = () => this.serverRows;
-  figures = (): GroupFigures => {
+  figures = (): NodeFigures => {
     const serversOf = (name: string) =>
       this.serverRows
         .filter(({ group }) => group === name)
@@ -94,6 +94,9 @@ export class FakeNode implements NodeFace {
       ofGroup: ({ name }) => serversOf(name),
       ofBrokerSet: serversOf,
       reportOf: () => null,
+      reachedBy: () => [...this.state().members.keys()],
+      brokerEvidence: (ref) => this.brokerEvidence([ref]),
+      timing: { electionTimeoutMs: 500, probeIntervalMs: 100 },
       bytesPerSecond: (group) => this.rates.get(group) ?? null,
     };
   };

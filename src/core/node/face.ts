@@ -18,6 +18,7 @@ import {
 import type { RaftStatus } from '../raft/types.ts';
 import type { BrokerEvidenceRow, BrokerHeard } from '../rocketmq-sets/evidence.ts';
 import type { MetadataState } from '../state/state.ts';
+import type { Timing } from '../what-if/present.ts';
 import type { MasterStanding } from './discovery.ts';
 import type { NodesView } from './node-health.ts';
 import type { NodeOptions } from './ports.ts';
@@ -37,6 +38,9 @@ export type NodeStatus = {
   readonly leaderHeardMsAgo: number | null;
 };
 
+/** With the node's own times, from which forecasts work out how long things take. */
+export type NodeFigures = GroupFigures & { readonly timing: Timing };
+
 export type NodeFace = {
   /** The applied state; read it within one turn and do not keep it. Its values may be kept. */
   state(): MetadataState;
@@ -55,7 +59,7 @@ export type NodeFace = {
   nodeHealth(): NodesView;
   serverHealth(): readonly ServerHealth[];
   /** The same for single groups, with their rates and lags. */
-  figures(): GroupFigures;
+  figures(): NodeFigures;
   /** What needs an operator, newest first; the leader's view, elsewhere as it last told. */
   alerts(): readonly AlertView[];
   /** Of the producers and consumers that this node hears from as the leader. */

@@ -29,7 +29,7 @@ import { lowestTerm } from '../state/tier/restore.ts';
 import { AppliedState } from './applied-state.ts';
 import { Coordinator } from './coordinator.ts';
 import type { MasterStanding } from './discovery.ts';
-import { type NodeStatus, nodeStatus } from './face.ts';
+import { type NodeFigures, type NodeStatus, nodeStatus } from './face.ts';
 import { Currency, LeaderWatch, mayDecide } from './leader-watch.ts';
 import { NodeComparison } from './node-comparison.ts';
 import type { NodeFinding } from './node-health.ts';
@@ -255,8 +255,13 @@ export class NodeLoop {
     return this.#coordinator.serverHealth(now);
   }
 
-  figures(now: Instant): ReturnType<Coordinator['figures']> {
-    return this.#coordinator.figures(now);
+  figures(now: Instant): NodeFigures {
+    const { raft, coordinator } = this.#options;
+    const timing = {
+      electionTimeoutMs: raft.electionTimeoutMs,
+      probeIntervalMs: coordinator.probeIntervalMs,
+    };
+    return { ...this.#coordinator.figures(now), timing };
   }
 
   alerts(): ReturnType<Coordinator['alerts']> {

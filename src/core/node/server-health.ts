@@ -77,6 +77,9 @@ export type GroupFigures = {
   ofBrokerSet(name: GroupName): readonly ServerFigures[];
   /** Null unless some node has lately had an answer of that server. */
   reportOf(group: GroupKey, replica: ReplicaId): ServerReport | null;
+  /** This node if it has ever reached that server, and the others that had an answer when they last told of it. */
+  reachedBy(group: GroupKey, replica: ReplicaId): readonly NodeName[];
+  brokerEvidence: BrokerEvidenceOf;
   /** Of a group or a broker set; see `WriteRates`. */
   bytesPerSecond(group: GroupKey, overMs?: number): number | null;
 };
@@ -182,6 +185,12 @@ export class ServerWatch {
         const limitMs = SILENT_AFTER_MS + sharingDelayMs(this.#last.size, SHARED_AT_ONCE);
         return last !== undefined && nowMs - last.seenMs < limitMs ? last.report : null;
       },
+      reachedBy: (group, replica) => {
+        const others = context.vantages.reaching({ group, replica }).map(({ node }) => node);
+        const isReached = (context.evidenceStore.of({ group, replica })?.heardAtMs ?? null) !== null;
+        return (isReached ? [context.options.self, ...others] : others).sort();
+      },
+      brokerEvidence: evidenceOf,
       bytesPerSecond: (group, overMs) => context.writeRates.bytesPerSecond(group, nowMs, overMs),
     };
   }

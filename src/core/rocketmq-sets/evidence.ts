@@ -217,6 +217,8 @@ export type BrokerEvidenceRow = {
     readonly confirmOffset: bigint;
     readonly ageMs: number;
   } | null;
+  /** The election priority in that heartbeat. */
+  readonly priority?: number;
 };
 
 export function brokerEvidenceRows(
@@ -249,6 +251,7 @@ export function brokerEvidenceRows(
             ageMs: monotonicMs - heartbeat.atMs,
           };
     const isClosed = closedAtMs !== null;
-    return [{ ref, vantage: self, ageMs: monotonicMs - heardAtMs, isClosed, heartbeat: said }, ...rows];
+    const row = { ref, vantage: self, ageMs: monotonicMs - heardAtMs, isClosed, heartbeat: said };
+    return [heartbeat === null ? row : { ...row, priority: heartbeat.priority }, ...rows];
   });
 }

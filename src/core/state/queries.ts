@@ -117,7 +117,10 @@ export function widestStop(
  * If one replica were enough, stopping one IDC would stop nearly every group of the tier. A group that never had a master
  * is stopped where any of its replicas stands in that IDC.
  */
-export function isAutomaticStopped(state: MetadataState, group: BrokerGroup): AutomaticStop | null {
+export function isAutomaticStopped(
+  state: Pick<MetadataState, 'stops'>,
+  group: BrokerGroup,
+): AutomaticStop | null {
   const master = masterOf(group);
   const standsIn = master === null ? group.replicas : [master];
   return widestStop(state, group.key, (site) => standsIn.some((replica) => replica.site === site));

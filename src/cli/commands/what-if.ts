@@ -1,0 +1,258 @@
+/** `pollux what-if`: what a failure would cost now. `pollux capacity`: what an IDC can carry, for that answer. */
+import { capacityKey, type FAILURE_KINDS } from '../../contract/choices.ts';
+import type { GroupForecastAnswer, WhatIfAnswer } from '../../contract/what-if.ts';
+import { DEFAULT_CLUSTER } from '../../core/primitives/command-line.ts';
+import { counted, durationText } from '../../core/primitives/figure-text.ts';
+import { sizeText } from '../../core/primitives/size-text.ts';
+import { readCount, readSize } from '../option-values.ts';
+import { done, failed, failureOutcome, type Outcome } from '../outcome.ts';
+import type { Complete, Invocation } from '../register.ts';
+import { lineList, oneLine, type Paint, section, table } from '../terminal.ts';
+
+type FailureKind = (typeof FAILURE_KINDS)[number];
+
+const FAILURE_WORDS: readonly (readonly [FailureKind, RegExp])[] = [
+  ['linkCut', /^(link|line|link-?cut|partition(ed)?)$/i],
+  ['dnsGone', /^(dns|dns-?gone|no-dns)$/i],
+  ['diskFull', /^(disk|full|disk-?full|full-disk)$/i],
+  ['frozen', /^(frozen|freezes?|hangs?|hung)$/i],
+  ['lagging', /^(lags?|lagging|slow|behind)$/i],
+];
+/** What a sentence has around its names. */
+const FILLER =
+  /^(if|the|an?|is|are|has|goes|of|on|in|at|to|and|between|that|<?->|idc|site|node|server|broker|group|master|slave|replica|lost|dies|dead|down|killed|fails|gone|cut|breaks)$/i;
+
+type Question = { readonly failure: FailureKind; readonly target?: string; readonly peer?: string };
+
+/** A string says why the words are no question. */
+function readQuestion(typed: readonly string[]): Question | string {
+  const words = typed.flatMap((text) => text.split(/[\s,]+/)).filter((word) => word !== '');
+  const kindOf = (word: string): FailureKind | undefined =>
+    FAILURE_WORDS.find(([, form]) => form.test(word))?.[0];
+  const kinds = [...new Set(words.flatMap((word) => kindOf(word) ?? []))];
+  if (kinds.length > 1) return `'${words.join(' ')}' names ${kinds.length} failures; ask about one at a time`;
+  const [failure = 'lost'] = kinds;
+  const rest = words.filter((word) => kindOf(word) === undefined);
+  const parts = failure === 'linkCut' ? rest.flatMap((word) => word.split(/<?->|\.\.|[:/]/)) : rest;
+  const names = parts.filter((word) => word !== '' && !FILLER.test(word));
+  // A site may be called `a`, and a server `master`.
+  const isBare = failure !== 'dnsGone' && parts.length === (failure === 'linkCut' ? 2 : 1);
+  const [target, peer, ...more] = isBare ? parts : names;
+  if (more.length > 0) return `'${names.join(' ')}' are too many names; ask about one failure at a time`;
+  return { failure, ...(target === undefined ? {} : { target }), ...(peer === undefined ? {} : { peer }) };
+}
+
+const readRate = (text: string): number => readSize(text.replace(/\s*(\/s(ec(ond)?)?|(?<=B)ps)$/, ''));
+
+const EXAMPLES = `
+Examples:
+  pollux what-if idc-a                   an IDC is lost; also: witness
+  pollux what-if pollux-a                a node dies; also: leader
+  pollux what-if orders-2                a server dies; also GROUP/ID, its address, or a group for its master
+  pollux what-if link idc-a idc-b        two sites do not reach each other
+  pollux what-if disk-full orders-1      also: frozen SERVER, lagging SLAVE
+  pollux what-if dns                     no name is resolved any more`;
+
+type Options = {
+  readonly all?: boolean;
+  readonly search?: string;
+  readonly limit: number;
+  readonly capacity?: number;
+};
+
+export const whatIf: Complete = (command, register) =>
+  register<Options>(
+    command
+      .argument('[failure...]', 'what fails, and how')
+      .option('--all', 'list the groups that the failure does not touch, too')
+      .option('--search <text>', 'list the groups with this in their name, also untouched ones')
+      .option('--limit <count>', 'list at most so many groups', readCount(0), 40)
+      .option(
+        '--capacity <rate>',
+        'what an IDC can carry, such as 40MB/s, in place of what is declared',
+        readRate,
+      )
+      .addHelpText('after', EXAMPLES),
+    async (
+      { client, cluster, paint, progress },
+      { positionals, options: { all, search, limit, capacity } },
+    ) => {
+      const question = readQuestion(positionals);
+      if (typeof question === 'string') return failed('usage', question);
+      const query = {
+        ...question,
+        limit: String(limit),
+        ...(all === true ? ({ all: 'true' } as const) : {}),
+        ...(cluster === DEFAULT_CLUSTER ? {} : { cluster }),
+        ...(search === undefined ? {} : { search }),
+        ...(capacity === undefined ? {} : { capacityBytesPerSecond: String(capacity) }),
+      };
+      const answer = await progress.during('working out what would happen', client.call('whatIf', { query }));
+      if (!answer.ok) return failureOutcome(answer.failure);
+      const meansSlave = /\b(slave|replica)\s/i.test(positionals.join(' '));
+      if (meansSlave && answer.value.question.text.startsWith('master '))
+        return failed(
+          'usage',
+          `${oneLine(question.target ?? '')} stands for a master; name the slave by its id`,
+        );
+      return done(answer.value, answerText(paint, answer.value));
+    },
+  );
+
+const OUTCOME_WORDS: Readonly<Record<GroupForecastAnswer['outcome'], readonly [string, keyof Paint]>> = {
+  unaffected: ['unaffected', 'good'],
+  goesOn: ['goes on', 'good'],
+  failsOver: ['fails over', 'good'],
+  unknown: ['unknown', 'warning'],
+  blocked: ['blocked', 'bad'],
+  staysDown: ['stays down', 'bad'],
+};
+
+const groupText = ({ cluster, group }: GroupForecastAnswer): string =>
+  cluster === DEFAULT_CLUSTER ? group : `${cluster}/${group}`;
+
+const serverText = (server: GroupForecastAnswer['master']): string =>
+  server === null ? '' : `${server.id}${server.site === null ? '' : ` (${server.site})`}`;
+
+function lossText({ kind, bytes }: GroupForecastAnswer['loss']): string {
+  if (kind === 'none') return 'nothing';
+  const amount = bytes === null ? 'unknown' : `about ${sizeText(bytes)}`;
+  return kind === 'possible' ? amount : `if forced: ${amount}`;
+}
+
+function groupRow(paint: Paint, row: GroupForecastAnswer): string[] {
+  const [words, colour] = OUTCOME_WORDS[row.outcome];
+  const outcome = `${words}${row.degraded ? ', degraded' : ''}${row.race === null ? '' : ' (at worst)'}`;
+  const others = row.otherCandidates.map(({ id }) => ` or ${id}`).join('');
+  return [
+    row.order === null ? '' : String(row.order),
+    groupText(row),
+    paint[row.degraded && colour === 'good' ? 'warning' : colour](outcome),
+    row.pauseMs === null || row.pauseMs === 0 ? '' : durationText(row.pauseMs),
+    serverText(row.master),
+    row.nextMaster === null ? '' : `${serverText(row.nextMaster)}${others}`,
+    row.loss.kind === 'possible' ? paint.bad(lossText(row.loss)) : lossText(row.loss),
+  ];
+}
+
+/** Groups with the same reason share its lines. */
+function reasonsText(groups: readonly GroupForecastAnswer[]): string {
+  const reasons = new Map<string, GroupForecastAnswer[]>();
+  for (const row of groups) {
+    const reason = [row.detail, row.race?.detail ?? []].flat().join(' ');
+    reasons.set(reason, [...(reasons.get(reason) ?? []), row]);
+  }
+  return lineList(
+    [...reasons].flatMap(([reason, rows]) => [
+      `${rows.map(groupText).join(', ')}: ${reason}`,
+      ...[...new Set(rows.flatMap(({ command }) => command ?? []))].map((command) => `    ${command}`),
+    ]),
+  );
+}
+
+const rateText = (bytesPerSecond: number | null, missing: string): string =>
+  bytesPerSecond === null ? missing : `${sizeText(bytesPerSecond)}/s`;
+
+function loadText(paint: Paint, idcs: WhatIfAnswer['idcs']): string {
+  if (idcs.every(({ masters, mastersAfter, carries }) => masters === mastersAfter && carries === 'yes'))
+    return '';
+  const colours = { yes: paint.good, no: paint.bad, unknown: paint.warning };
+  const rows = idcs.map((load) => [
+    load.idc,
+    `${load.masters} -> ${load.mastersAfter}`,
+    rateText(load.bytesPerSecond, 'unknown'),
+    rateText(load.bytesPerSecondAfter, 'unknown'),
+    rateText(load.declaredBytesPerSecond, ''),
+    rateText(load.provenBytesPerSecond, ''),
+    colours[load.carries](load.carries),
+  ]);
+  const headings = ['IDC', 'MASTERS', 'WRITES NOW', 'AFTERWARDS', 'DECLARED', 'PROVEN', 'CARRIES IT'];
+  const doubts = idcs.filter(({ carries }) => carries !== 'yes').map(({ detail }) => oneLine(detail));
+  return [table(paint, headings, rows), ...doubts].join('\n');
+}
+
+function answerText(paint: Paint, answer: WhatIfAnswer): string {
+  const { level, verdict, tier, groups, leftOut, idcs, notes, stale, node } = answer;
+  const colour = { ok: paint.good, warning: paint.warning, critical: paint.bad }[level];
+  const headings = ['ORDER', 'GROUP', 'OUTCOME', 'PAUSE', 'MASTER NOW', 'AFTERWARDS', 'LOST AT WORST'];
+  const rows = groups.map((row) => groupRow(paint, row));
+  const listed = [
+    ...(rows.length === 0 ? [] : [table(paint, headings, rows)]),
+    ...(leftOut === 0 ? [] : [`and ${counted(leftOut, 'more group')}; --limit and --search show them`]),
+  ];
+  const doubt = stale ? [`${node} cannot confirm that it is current; --node asks another one.`] : [];
+  return [
+    `${colour(oneLine(verdict))}\n${oneLine(tier.detail)}\n`,
+    section(paint, 'Groups', listed.join('\n')),
+    section(paint, 'Why, and what helps', reasonsText(groups)),
+    section(paint, 'Load', loadText(paint, idcs)),
+    section(paint, 'Notes', lineList([...doubt, ...notes])),
+  ].join('');
+}
+
+export const capacity: Complete = (command, register) =>
+  register<{ readonly remove?: boolean }>(
+    command
+      .argument('[idc]', 'only this IDC')
+      .argument('[rate]', 'declare that it can carry so many bytes of writes, such as 40MB/s', (text) =>
+        String(readRate(text)),
+      )
+      .option('--remove', 'take the declaration of the IDC away'),
+    async (invocation, { positionals: [idc, rate], options: { remove = false } }) => {
+      if (remove && (idc === undefined || rate !== undefined))
+        return failed('usage', '--remove takes an IDC and no rate: pollux capacity IDC --remove');
+      const { client, paint, progress } = invocation;
+      // Without DNS no master moves, so this answer has the present load of every IDC.
+      const asked = client.call('whatIf', { query: { failure: 'dnsGone', limit: '0' } });
+      const answer = await progress.during('asking for the load', asked);
+      if (!answer.ok) return failureOutcome(answer.failure);
+      const all = answer.value.idcs;
+      const idcs = all.filter((load) => idc === undefined || load.idc === idc);
+      if (idc !== undefined && idcs.length === 0) {
+        const expected = all.map((load) => load.idc).join(' | ');
+        const message = `${idc} is not an IDC of this tier.`;
+        return failureOutcome({
+          kind: 'refused',
+          node: answer.value.node,
+          refusal: { code: 'unknownSite', message, expected },
+        });
+      }
+      if (idc !== undefined && (remove || rate !== undefined))
+        return declare(invocation, idc, rate === undefined ? null : readRate(rate));
+      return capacityOutcome(paint, idcs);
+    },
+  );
+
+function capacityOutcome(paint: Paint, loads: WhatIfAnswer['idcs']): Outcome {
+  const idcs = loads.map(
+    ({ idc, masters, bytesPerSecond, declaredBytesPerSecond, provenBytesPerSecond }) => ({
+      idc,
+      masters,
+      bytesPerSecond,
+      declaredBytesPerSecond,
+      provenBytesPerSecond,
+    }),
+  );
+  const rows = idcs.map((load) => [
+    load.idc,
+    String(load.masters),
+    rateText(load.bytesPerSecond, 'unknown'),
+    rateText(load.declaredBytesPerSecond, ''),
+    rateText(load.provenBytesPerSecond, ''),
+  ]);
+  return done({ idcs }, table(paint, ['IDC', 'MASTERS', 'WRITES NOW', 'DECLARED', 'PROVEN'], rows));
+}
+
+async function declare({ client, progress }: Invocation, idc: string, rate: number | null): Promise<Outcome> {
+  const key = capacityKey(idc);
+  const change =
+    rate === null
+      ? client.call('keyValueRemove', { parameters: { key } })
+      : client.call('keyValueSet', { body: { key, value: String(rate) } });
+  const answer = await progress.during(`changing the capacity of ${idc}`, change);
+  if (!answer.ok) return failureOutcome(answer.failure);
+  return done(
+    answer.value,
+    `${idc} ${rate === null ? 'has no declared capacity' : `can carry ${rateText(rate, '')}`}`,
+  );
+}

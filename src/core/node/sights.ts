@@ -1,0 +1,67 @@
+/** What a node has measured of a group, in the form that `core/what-if` asks for. */
+
+import { type GroupName, groupKey, replicaId } from '../primitives/identifiers.ts';
+import type { BrokerGroup, MetadataState } from '../state/state.ts';
+import type { ServerSight, Sight } from '../what-if/present.ts';
+import type { GroupFigures, ServerFigures, ServerHealth } from './server-health.ts';
+
+/** Long enough that one burst does not decide whether an IDC can carry the load. */
+const LOAD_OVER_MS = 10_000;
+
+const NO_ANSWER: ReadonlySet<ServerHealth['state']> = new Set(['down', 'silent', 'unknown']);
+
+const seenAs = ({ id, site, address, state }: ServerHealth) => ({
+  id,
+  site,
+  address,
+  isUp: !NO_ANSWER.has(state),
+});
+
+/** `servers`: the figures of the group, for a caller that has them already. */
+export const sightOfGroup = (
+  figures: GroupFigures,
+  group: BrokerGroup,
+  servers = figures.ofGroup(group),
+): Sight => ({
+  kind: 'group',
+  group,
+  servers: servers.map(({ health }) => ({
+    ...seenAs(health),
+    reachedBy: figures.reachedBy(group.key, replicaId(health.id)),
+    report: figures.reportOf(group.key, replicaId(health.id)),
+    heartbeat: null,
+  })),
+  bytesPerSecond: figures.bytesPerSecond(group.key, LOAD_OVER_MS),
+});
+
+function brokerSight(figures: GroupFigures, { health }: ServerFigures): ServerSight {
+  const rows = figures.brokerEvidence({
+    cluster: health.cluster,
+    name: health.group,
+    address: health.address,
+  });
+  const { heartbeat = null, priority = null } = rows[0] ?? {};
+  return {
+    ...seenAs(health),
+    reachedBy: rows.map(({ vantage }) => vantage),
+    report: null,
+    heartbeat: heartbeat === null ? null : { ...heartbeat, priority },
+  };
+}
+
+/** Null where the tier knows no RocketMQ broker set of that name. */
+export function sightOfBrokerSet(
+  figures: GroupFigures,
+  { brokerSets, namedSets }: Pick<MetadataState, 'brokerSets' | 'namedSets'>,
+  name: GroupName,
+  brokers = figures.ofBrokerSet(name),
+): Sight | null {
+  const servers = brokers.map((broker) => brokerSight(figures, broker));
+  const set = brokerSets.get(name);
+  if (set !== undefined)
+    return { kind: 'brokerSet', set, servers, bytesPerSecond: figures.bytesPerSecond(set.key, LOAD_OVER_MS) };
+  const cluster = namedSets.get(name)?.cluster;
+  if (cluster === undefined) return null;
+  const master = brokers.find(({ health }) => health.role === 'master')?.health.id ?? null;
+  return { kind: 'routesOnly', set: { key: groupKey(cluster, name), cluster, name }, servers, master };
+}

@@ -1,0 +1,123 @@
+/** A failure, and what it leaves of the tier: who runs, who hears whom, who may lead, and what a quorum finds dead. */
+
+import { type DeathKind, judge, kindOfDeath } from '../detection/confirmation.ts';
+import type { Testimony } from '../detection/evidence.ts';
+import { neverReached, testimonyOf, type Word } from '../detection/testimony.ts';
+import { type GroupKey, type NodeName, type SiteName, siteName } from '../primitives/identifiers.ts';
+import type { NodeSight, Present, ServerSight } from './present.ts';
+
+export type ServerFailure = 'lost' | 'frozen' | 'diskFull' | 'lagging';
+
+export type Failure =
+  /** Nothing more fails: what the present comes to. */
+  | { readonly kind: 'none' }
+  | { readonly kind: 'siteLost'; readonly site: SiteName }
+  /** It ends or stands still; the others cannot tell these apart. */
+  | { readonly kind: 'nodeLost'; readonly node: NodeName }
+  | { readonly kind: 'linkCut'; readonly sites: readonly [SiteName, SiteName] }
+  | { readonly kind: 'server'; readonly how: ServerFailure; readonly group: GroupKey; readonly id: string }
+  | { readonly kind: 'dnsGone' };
+
+/** `well`: the failure does not strike it. `down`: it does not answer even now. */
+export type Fate = 'well' | 'down' | 'siteLost' | ServerFailure;
+
+export const isGone = (fate: Fate): boolean => fate !== 'well' && fate !== 'lagging' && fate !== 'diskFull';
+
+export class Aftermath {
+  readonly present: Present;
+  readonly failure: Failure;
+  readonly running: readonly NodeSight[];
+  /** The leader if it keeps a majority; otherwise every node that can win an election. */
+  readonly leaders: readonly NodeSight[];
+  readonly keepsLeader: boolean;
+
+  /** `seeing`: the nodes that reach some server. A leader that reaches none gives its place to one of them. */
+  constructor(present: Present, failure: Failure, seeing: ReadonlySet<NodeName> = new Set()) {
+    this.present = present;
+    this.failure = failure;
+    this.running = present.nodes.filter(
+      ({ node, site, isUp }) =>
+        isUp && !this.isSiteLost(site) && !(failure.kind === 'nodeLost' && failure.node === node),
+    );
+    const able = this.running.filter((one) => 2 * this.heardBy(one).length > present.nodes.length);
+    const staying = able.filter(({ node }) => node === present.leader);
+    const fit = able.filter(({ node }) => seeing.has(node));
+    this.keepsLeader = staying.length > 0;
+    this.leaders = this.keepsLeader ? staying : fit.length > 0 ? fit : able;
+  }
+
+  /** Each follower waits between one and two election timeouts, and the first of them wins. */
+  get leaderlessMs(): number {
+    return this.keepsLeader ? 0 : Math.round(1.5 * this.present.electionTimeoutMs);
+  }
+
+  isSiteLost(site: SiteName | null): boolean {
+    return this.failure.kind === 'siteLost' && this.failure.site === site;
+  }
+
+  isCut(one: SiteName | null, other: SiteName | null): boolean {
+    if (this.failure.kind !== 'linkCut') return false;
+    const [first, second] = this.failure.sites;
+    return (one === first && other === second) || (one === second && other === first);
+  }
+
+  /** The running nodes that this one hears and is heard by, itself included. */
+  heardBy(one: NodeSight): NodeSight[] {
+    return this.running.filter(
+      (other) =>
+        !this.isCut(one.site, other.site) &&
+        !one.unheard.includes(other.node) &&
+        !other.unheard.includes(one.node),
+    );
+  }
+
+  fateOf(group: GroupKey, server: ServerSight): Fate {
+    const { failure } = this;
+    if (!server.isUp) return 'down';
+    if (this.isSiteLost(server.site)) return 'siteLost';
+    return failure.kind === 'server' && failure.group === group && failure.id === server.id
+      ? failure.how
+      : 'well';
+  }
+
+  /** Whether the node has a path to the server's host. */
+  reaches({ node, site }: NodeSight, server: ServerSight): boolean {
+    return server.reachedBy.includes(node) && !this.isCut(site, server.site);
+  }
+
+  /** A leader reads and steers a server by itself, or through a node that it hears. */
+  steers(leader: NodeSight, server: ServerSight): boolean {
+    return this.heardBy(leader).some((node) => this.reaches(node, server));
+  }
+
+  /**
+   * What the quorum of `core/detection` makes of the testimonies that this leader would collect; null unless it finds the
+   * master dead. `knownTo`: the nodes that have ever reached it.
+   */
+  deathOf(
+    leader: NodeSight,
+    master: ServerSight,
+    fate: Fate,
+    knownTo: readonly NodeName[],
+  ): DeathKind | null {
+    const testimonies = new Map<NodeName, Testimony>();
+    for (const node of this.heardBy(leader)) {
+      const witness = { site: node.site, brokerSiteHeard: this.#hearsSite(node, master.site) };
+      const isSeen = !isGone(fate) && this.reaches(node, master);
+      const dead: Word = { verdict: 'dead', ground: fate === 'lost' ? 'refusal' : 'silence', detail: '' };
+      const word: Word = isSeen ? { verdict: 'alive', ground: 'answer', detail: '' } : dead;
+      testimonies.set(
+        node.node,
+        testimonyOf(witness, knownTo.includes(node.node) ? word : neverReached('', witness)),
+      );
+    }
+    const site = master.site ?? siteName('');
+    const { nodes } = this.present;
+    return judge(testimonies, nodes, site) === 'dead' ? kindOfDeath(testimonies, nodes, site) : null;
+  }
+
+  #hearsSite(node: NodeSight, site: SiteName | null): boolean | null {
+    const isThere = (other: NodeSight): boolean => other.site === site && other.node !== node.node;
+    return this.present.nodes.some(isThere) ? this.heardBy(node).some(isThere) : null;
+  }
+}

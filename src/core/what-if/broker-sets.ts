@@ -1,0 +1,181 @@
+/**
+ * What becomes of a RocketMQ broker set under one leader, by the rules of `core/rocketmq-sets`. The master keeps the sync
+ * state set, and its own settings decide what it acknowledges. The tier does not see them, so the forecast takes them to be
+ * those of `deploy/from-rocketmq.md`.
+ */
+
+import { authorOf, lifting } from '../context/brakes.ts';
+import { type AskedBroker, chooseMaster } from '../rocketmq-sets/choose-master.ts';
+import { closedIdcs } from '../rocketmq-sets/records.ts';
+import { hasRemoteMember, isDegraded, stopOfBrokerSet } from '../state/rocketmq/broker-set-queries.ts';
+import type { BrokerSet } from '../state/rocketmq/broker-set-state.ts';
+import type { AutomaticStop } from '../state/state.ts';
+import { type Aftermath, type Fate, isGone } from './aftermath.ts';
+import { idsText, NO_MAJORITY, type Outlook, outlook, untouched, worstOf } from './outlook.ts';
+import {
+  type BrokerSetSight,
+  brokerIdText,
+  masterIn,
+  type NodeSight,
+  type ServerSight,
+  serverOf,
+} from './present.ts';
+
+export const BROKER_SETTINGS_ASSUMED =
+  'RocketMQ brokers are taken to run with allAckInSyncStateSet=true, which pollux does not see. Without it a failover may lose messages.';
+
+/** Times of the brokers themselves, with their default settings. */
+const ESTIMATES_MS = {
+  /** From the verdict until a slave has joined the new master, and it takes messages. */
+  election: 5_000,
+  /** `haMaxTimeSlaveNotCatchup`: so long a master waits before it drops a slave. */
+  slaveDropped: 15_000,
+} as const;
+
+type Broker = { readonly id: number; readonly server: ServerSight; readonly fate: Fate };
+
+type Scene = {
+  readonly after: Aftermath;
+  readonly set: BrokerSet;
+  readonly master: Broker;
+  readonly slaves: readonly Broker[];
+  readonly leader: NodeSight | null;
+};
+
+const electing = ({ name }: BrokerSet, ...options: readonly string[]): string =>
+  ['pollux broker-set elect', name, ...options].join(' ');
+
+export function forecastBrokerSet(
+  after: Aftermath,
+  sight: BrokerSetSight,
+  leader: NodeSight | null,
+): Outlook {
+  const { set } = sight;
+  const brokers = [...set.brokers.keys()].flatMap((id): Broker[] => {
+    const server = serverOf(sight, brokerIdText(set, id));
+    return server === null ? [] : [{ id, server, fate: after.fateOf(set.key, server) }];
+  });
+  const master = brokers.find(({ server }) => server === masterIn(sight));
+  if (master === undefined) {
+    const command = `pollux broker-set show ${set.name}`;
+    return outlook('staysDown', 'noMaster', 'It has no master.', { command });
+  }
+  const scene = { after, set, master, slaves: brokers.filter((broker) => broker !== master), leader };
+  const { server, fate } = master;
+  if (fate === 'diskFull') {
+    const detail = `${server.id} refuses messages and still sends heartbeats, so nobody is elected. Free its disk, or move it.`;
+    return outlook('blocked', 'diskFull', detail, { nextMaster: server, command: electing(set, '--to ID') });
+  }
+  // A broker that any node hears is not suspected for silence.
+  const isSuspected = isGone(fate) || (leader !== null && !after.steers(leader, server));
+  const knownTo = server.isUp ? server.reachedBy : brokers.flatMap((broker) => broker.server.reachedBy);
+  if (leader !== null && isSuspected && after.deathOf(leader, server, fate, knownTo) !== null)
+    return replace(scene, leader);
+  if (!isGone(fate)) return keep(scene);
+  if (leader === null)
+    return outlook('staysDown', 'noMajority', `${NO_MAJORITY}, so nobody is elected. Bring a node back.`);
+  const detail = `Too few nodes hear ${server.id} to confirm its death: that takes a majority at two sites.`;
+  return outlook('staysDown', 'notConfirmed', detail, { command: electing(set, '--to ID') });
+}
+
+const stopped = (set: BrokerSet, stop: AutomaticStop): Outlook =>
+  outlook('staysDown', 'automaticStopped', `Automatic action is stopped by ${authorOf(stop)}.`, {
+    command: lifting(stop, set),
+  });
+
+/** A master without a slave takes messages or not, by a setting of its own. */
+function alone(master: ServerSight, otherwise: Outlook): Outlook {
+  const detail = `${master.id} is left without a slave. With minInSyncReplicas=2 it refuses messages until one is back.`;
+  const blocked = outlook('blocked', 'masterAlone', detail, { nextMaster: master });
+  return worstOf({ condition: 'the brokers have minInSyncReplicas=2', outlook: blocked }, [
+    { condition: 'they have 1', outlook: otherwise },
+  ]);
+}
+
+/** Members hold all that was acknowledged, so they are taken to be equally far. */
+const asAsked = (set: BrokerSet, { id, server }: Broker): AskedBroker => ({
+  id,
+  site: server.site,
+  priority: server.heartbeat?.priority ?? Number.MAX_SAFE_INTEGER,
+  serves: true,
+  answer: {
+    kind: 'answered',
+    answerMs: 0,
+    brokerName: set.name,
+    brokerId: id,
+    epochs: [{ epoch: server.heartbeat?.epoch ?? set.masterEpoch, startOffset: 0n, endOffset: 0n }],
+    maxOffset: 0n,
+  },
+});
+
+function withoutSuccessor({ set, master }: Scene, left: readonly Broker[]): Outlook {
+  const [outsider] = left;
+  if (outsider === undefined) {
+    const detail = `No slave is left. The set is back when ${master.server.id} is, with what its disk has kept.`;
+    return outlook('staysDown', 'noSlave', detail, { loss: { kind: 'possible', bytes: null } });
+  }
+  const [held, own] = [master.server.heartbeat?.maxOffset, outsider.server.heartbeat?.maxOffset];
+  const bytes = held === undefined || own === undefined ? null : Math.max(0, Number(held - own));
+  return outlook('staysDown', 'unprovable', 'No member of its sync state set is left.', {
+    loss: { kind: 'ifForced', bytes },
+    command: electing(set, `--to ${outsider.id}`, '--unsafe'),
+  });
+}
+
+function replace(scene: Scene, leader: NodeSight): Outlook {
+  const { after, set, master, slaves } = scene;
+  const { present } = after;
+  const stop = stopOfBrokerSet(present, set);
+  if (stop !== null) return stopped(set, stop);
+  const left = slaves.filter(({ server, fate }) => !isGone(fate) && after.steers(leader, server));
+  const members = left.filter(({ id }) => set.syncStateSet.includes(id));
+  if (members.length === 0) return withoutSuccessor(scene, left);
+  const closed = closedIdcs(present);
+  const open = members.filter(({ server: { site } }) => site === null || !closed.has(site));
+  const asked = open.map((broker) => asAsked(set, broker));
+  const { chosen } = chooseMaster(set, asked, () => true, false);
+  const next = open.find(({ id }) => id === chosen?.id);
+  if (next === undefined) {
+    const closing = present.stops.find(
+      ({ scope }) => scope.kind === 'idc' && members.some(({ server }) => server.site === scope.site),
+    );
+    return closing === undefined ? withoutSuccessor(scene, left) : stopped(set, closing);
+  }
+  const joining = left.filter((one) => one !== next && !after.isCut(one.server.site, next.server.site));
+  const detectionMs = master.fate === 'lost' || master.fate === 'down' ? 0 : set.detectionMs;
+  const elected = outlook('failsOver', 'masterLost', 'A member of its sync state set is elected.', {
+    nextMaster: next.server,
+    otherCandidates: open.filter((one) => one !== next).map(({ server }) => server),
+    pauseMs: Math.max(detectionMs, after.leaderlessMs) + ESTIMATES_MS.election,
+    degraded: isDegraded({ ...set, master: next.id, syncStateSet: [next, ...joining].map(({ id }) => id) }),
+  });
+  return joining.length === 0 ? alone(next.server, elected) : elected;
+}
+
+function keep({ after, set, master, slaves, leader }: Scene): Outlook {
+  const nextMaster = master.server;
+  const members = slaves.filter(({ id }) => set.syncStateSet.includes(id));
+  // A slave that lags or cannot write falls behind, and its master drops it like one that is gone.
+  const absent = members.filter(
+    ({ server, fate }) => fate !== 'well' || after.isCut(server.site, nextMaster.site),
+  );
+  if (absent.length === 0) return untouched(nextMaster, set.degraded);
+  const names = idsText(absent.map(({ server }) => server));
+  const blocked = (cause: string, why: string, command: string | null = null): Outlook =>
+    outlook('blocked', cause, `Messages wait for ${names}. ${why}`, { nextMaster, command });
+  if (leader === null)
+    return blocked('noMajority', `${NO_MAJORITY}, so the sync state set cannot change. Bring a node back.`);
+  if (!after.steers(leader, nextMaster))
+    return blocked('masterInDoubt', `${nextMaster.id} reaches no node that could shrink its sync state set.`);
+  const syncStateSet = set.syncStateSet.filter((id) => !absent.some((broker) => broker.id === id));
+  if (set.onShortage === 'block' && hasRemoteMember(set) && isDegraded({ ...set, syncStateSet })) {
+    const why = `No other member stands outside the master's IDC, and on shortage this set blocks.`;
+    return blocked('shortage', why, `pollux broker-set set ${set.name} --on-shortage degrade`);
+  }
+  const goesOn = outlook('goesOn', 'slaveLost', `Messages wait until the master drops ${names}.`, {
+    nextMaster,
+    pauseMs: ESTIMATES_MS.slaveDropped,
+    degraded: isDegraded({ ...set, syncStateSet }),
+  });
+  return syncStateSet.length === 1 ? alone(nextMaster, goesOn) : goesOn;
+}

@@ -1,0 +1,72 @@
+/** Whether an IDC can carry the masters that a failure leaves to it. Rates are bytes a second in the masters' streams. */
+
+import type { SiteName } from '../primitives/identifiers.ts';
+import { sizeText } from '../primitives/size-text.ts';
+
+export type Capacity = {
+  readonly declaredBytesPerSecond: number | null;
+  /** The highest mean over a minute that the node has seen. */
+  readonly provenBytesPerSecond: number | null;
+};
+
+/** The masters of an IDC, and the sum of those rates that are measured. */
+export type Load = { masters: number; unmeasured: number; bytesPerSecond: number };
+
+export type IdcLoad = Capacity & {
+  readonly idc: SiteName;
+  readonly masters: number;
+  readonly mastersAfter: number;
+  readonly bytesPerSecond: number | null;
+  readonly bytesPerSecondAfter: number | null;
+  readonly carries: 'yes' | 'no' | 'unknown';
+  readonly detail: string;
+};
+
+const rateText = (bytesPerSecond: number): string => `${sizeText(bytesPerSecond)}/s`;
+
+const rateOf = ({ masters, unmeasured, bytesPerSecond }: Load): number | null =>
+  masters > 0 && unmeasured === masters ? null : bytesPerSecond;
+
+/** An operator's declaration goes before what was seen. A rate that was never reached is unknown, not too much. */
+function judgeLoad(
+  idc: SiteName,
+  after: Load,
+  gains: boolean,
+  capacity: Capacity,
+): [IdcLoad['carries'], string] {
+  const { declaredBytesPerSecond: declared, provenBytesPerSecond: proven } = capacity;
+  if (!gains) return ['yes', `${idc} gets no further master.`];
+  const needed = after.bytesPerSecond;
+  const carries = `${idc} would carry ${after.unmeasured > 0 ? 'at least ' : ''}${rateText(needed)}`;
+  if (declared !== null && needed > declared)
+    return ['no', `${carries}, more than the ${rateText(declared)} that are declared.`];
+  if (after.unmeasured > 0)
+    return [
+      'unknown',
+      `The rate of ${after.unmeasured} of the ${after.masters} masters in ${idc} is not measured yet.`,
+    ];
+  if (declared !== null)
+    return [
+      'yes',
+      `${carries}, ${Math.round((100 * needed) / declared)} % of the ${rateText(declared)} that are declared.`,
+    ];
+  if (proven !== null && needed <= proven)
+    return ['yes', `${carries}, and has carried ${rateText(proven)} for a minute.`];
+  const seen = proven === null ? 'Nothing is proven yet' : `It was seen to carry ${rateText(proven)} at most`;
+  return ['unknown', `${carries}. ${seen}; 'pollux capacity ${idc} RATE' declares what it can carry.`];
+}
+
+/** `gains`: a master moves into it. */
+export function idcLoad(idc: SiteName, now: Load, after: Load, gains: boolean, capacity: Capacity): IdcLoad {
+  const [carries, detail] = judgeLoad(idc, after, gains, capacity);
+  return {
+    idc,
+    masters: now.masters,
+    mastersAfter: after.masters,
+    bytesPerSecond: rateOf(now),
+    bytesPerSecondAfter: rateOf(after),
+    ...capacity,
+    carries,
+    detail,
+  };
+}

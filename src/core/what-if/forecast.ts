@@ -1,0 +1,270 @@
+/** The whole answer: every group's outlook, the order in which they come back, the tier, the IDCs' load, and the verdict. */
+
+import { counted, durationText } from '../primitives/figure-text.ts';
+import type { NodeName, SiteName } from '../primitives/identifiers.ts';
+import { sizeText } from '../primitives/size-text.ts';
+import type { Steps } from '../primitives/steps.ts';
+import { Aftermath, type Failure, isGone } from './aftermath.ts';
+import { BROKER_SETTINGS_ASSUMED, forecastBrokerSet } from './broker-sets.ts';
+import { type Capacity, type IdcLoad, idcLoad, type Load } from './capacity.ts';
+import { forecastGroup, NAMES_IN_USE } from './groups.ts';
+import {
+  listText,
+  OUTCOMES,
+  type Outcome,
+  type Outlook,
+  outlook,
+  takesWrites,
+  UNTOUCHED,
+  untouched,
+  worstOf,
+} from './outlook.ts';
+import { masterIn, type NodeSight, namesOf, type Present, type Sight } from './present.ts';
+
+/** One leader fails over all groups of a lost IDC side by side. Each costs the others about this long (`bench -- mass`). */
+const CROWDING_MS = 14;
+/** Groups whose pauses differ by less come back in no order that could be told. */
+const SAME_PLACE_MS = 250;
+
+function underLeader(after: Aftermath, sight: Sight, leader: NodeSight | null): Outlook {
+  if (sight.kind === 'group') return forecastGroup(after, sight, leader);
+  if (sight.kind === 'brokerSet') return forecastBrokerSet(after, sight, leader);
+  const master = masterIn(sight);
+  if (master === null || after.fateOf(sight.set.key, master) === 'well') return untouched(master, false);
+  const detail =
+    'The tier is only its name server, and elects nobody. Its own controller decides, if it has one.';
+  return outlook('unknown', 'routesOnly', detail, { loss: { kind: 'possible', bytes: null } });
+}
+
+/** What becomes of one group, whoever wins the election. */
+export function outlookOf(after: Aftermath, sight: Sight): Outlook {
+  const [first, ...others] = after.leaders.map((leader) => ({
+    condition: `${leader.node} wins the election`,
+    outlook: underLeader(after, sight, leader),
+  }));
+  return first === undefined ? underLeader(after, sight, null) : worstOf(first, others);
+}
+
+export type Row = Outlook & {
+  readonly sight: Sight;
+  readonly order: number | null;
+  /** It takes no writes even without this failure. */
+  readonly isDownAlready: boolean;
+};
+
+type TierForecast = {
+  readonly keepsMajority: boolean;
+  readonly nodes: number;
+  readonly nodesLeft: NodeName[];
+  readonly leader: NodeName | null;
+  readonly nextLeaders: NodeName[];
+  readonly leaderlessMs: number | null;
+  readonly detail: string;
+};
+
+export type Forecast = {
+  readonly level: 'ok' | 'warning' | 'critical';
+  readonly verdict: string;
+  readonly tier: TierForecast;
+  readonly counts: Record<Outcome, number>;
+  readonly longestPauseMs: number | null;
+  readonly loss: { readonly groups: number; readonly bytes: number | null };
+  /** Of all groups: those that do not come back, then the others by their time, then the untouched ones. */
+  readonly rows: readonly Row[];
+  readonly idcs: IdcLoad[];
+  readonly notes: string[];
+};
+
+function tierForecast(after: Aftermath): TierForecast {
+  const { present, running, leaders, keepsLeader } = after;
+  const { leader, nodes } = present;
+  const nextLeaders = leaders.map(({ node }) => node);
+  const left = leaders[0] === undefined ? running : after.heardBy(leaders[0]);
+  const keepsMajority = leaders.length > 0;
+  const count = `${left.length} of ${nodes.length} nodes`;
+  const isLast = 2 * (left.length - 1) <= nodes.length;
+  const leads = keepsLeader
+    ? `${leader} goes on leading`
+    : `${listText(nextLeaders, 'or')} is elected${leaders.length > 1 ? ', whichever is first' : ''}`;
+  const detail = keepsMajority
+    ? `The tier keeps its majority with ${count}${isLast ? ', and has none to spare' : ''}. ${leads}.`
+    : `The tier loses its majority, with ${count}. Masters go on serving, but nothing fails over and nothing can be changed.`;
+  return {
+    keepsMajority,
+    nodes: nodes.length,
+    nodesLeft: left.map(({ node }) => node),
+    leader,
+    nextLeaders,
+    leaderlessMs: keepsMajority ? after.leaderlessMs : null,
+    detail,
+  };
+}
+
+/** Gives the groups that fail over their places, and each the time by which the last of its place is back. */
+function ordered(rows: readonly Row[]): Row[] {
+  const moving = rows.filter(({ outcome }) => outcome === 'failsOver');
+  const places: Row[][] = [];
+  for (const row of moving.sort((one, other) => (one.pauseMs ?? 0) - (other.pauseMs ?? 0))) {
+    const place = places.at(-1);
+    if (place !== undefined && (row.pauseMs ?? 0) - (place[0]?.pauseMs ?? 0) < SAME_PLACE_MS) place.push(row);
+    else places.push([row]);
+  }
+  let doneMs = 0;
+  const placed = places.flatMap((place, at) => {
+    const beginsMs = Math.max(doneMs, place.at(-1)?.pauseMs ?? 0);
+    doneMs = beginsMs + CROWDING_MS * (place.length - 1);
+    return place.map((row) => ({ ...row, order: at + 1, pauseMs: doneMs }));
+  });
+  const rank = ({ outcome, cause }: Row): number => (cause === UNTOUCHED ? 1 : -OUTCOMES.indexOf(outcome));
+  return [...placed, ...rows.filter(({ outcome }) => outcome !== 'failsOver')].sort(
+    (one, other) => rank(one) - rank(other) || (one.pauseMs ?? 0) - (other.pauseMs ?? 0),
+  );
+}
+
+/** A group that stays down counts where it would come back: its producers do not stop for good. */
+function siteAfter(after: Aftermath, { sight, nextMaster }: Row): SiteName | null {
+  const { key } = namesOf(sight);
+  const server = nextMaster ?? sight.servers.find((one) => !isGone(after.fateOf(key, one)));
+  return server?.site ?? null;
+}
+
+function idcLoads(
+  after: Aftermath,
+  rows: readonly Row[],
+  capacityOf: (idc: SiteName) => Capacity,
+): IdcLoad[] {
+  const empty = (): Load => ({ masters: 0, unmeasured: 0, bytesPerSecond: 0 });
+  const idcs = [...after.present.sites.values()]
+    .filter(({ name, kind }) => kind === 'idc' && !after.isSiteLost(name))
+    .map(({ name }) => ({ name, now: empty(), later: empty(), gains: false }));
+  const add = (load: Load, rate: number | null): void => {
+    load.masters += 1;
+    if (rate === null) load.unmeasured += 1;
+    else load.bytesPerSecond += rate;
+  };
+  for (const row of rows) {
+    const from = masterIn(row.sight)?.site;
+    const to = siteAfter(after, row);
+    for (const idc of idcs) {
+      if (idc.name === from) add(idc.now, row.sight.bytesPerSecond ?? null);
+      if (idc.name !== to || from === undefined) continue;
+      add(idc.later, row.sight.bytesPerSecond ?? null);
+      idc.gains ||= from !== to;
+    }
+  }
+  return idcs.map(({ name, now, later, gains }) => idcLoad(name, now, later, gains, capacityOf(name)));
+}
+
+type Sums = Pick<Forecast, 'counts' | 'longestPauseMs' | 'loss' | 'rows' | 'tier' | 'idcs'>;
+
+function groupsText({ counts, longestPauseMs, rows }: Sums): string {
+  const down = counts.blocked + counts.staysDown;
+  const already = rows.filter(({ isDownAlready }) => isDownAlready).length;
+  const slowed = rows.filter(({ outcome, pauseMs }) => outcome === 'goesOn' && pauseMs === 0).length;
+  const back = counts.failsOver + counts.goesOn - slowed;
+  const within = `within about ${durationText(longestPauseMs ?? 0)}`;
+  const parts = [
+    [
+      down,
+      `${counted(down, 'group takes', 'groups take')} no writes${already > 0 ? ` (${already} already now)` : ''}`,
+    ],
+    [back, `${counted(back, 'group is back by itself', 'groups are back by themselves')} ${within}`],
+    [slowed, `${counted(slowed, 'group is', 'groups are')} slowed down`],
+    [counts.unknown, `${counted(counts.unknown, 'group')} cannot be foreseen`],
+  ] as const;
+  const said = parts.filter(([count]) => count > 0).map(([, text]) => text);
+  if (said.length === 0)
+    return rows.length === 0 ? 'no group is there to suffer' : 'no group stops taking writes';
+  return listText(counts.unaffected === 0 ? said : [...said, counted(counts.unaffected, 'goes on', 'go on')]);
+}
+
+function lossText({ loss, rows }: Sums): string {
+  const forced = rows.some((row) => row.loss.kind === 'ifForced') ? ', unless a failover is forced' : '';
+  if (loss.groups === 0) return `Nothing acknowledged is lost${forced}.`;
+  const amount = loss.bytes === null ? '' : `, about ${sizeText(loss.bytes)}`;
+  return `${counted(loss.groups, 'group')} may lose acknowledged writes${amount}.`;
+}
+
+function verdictOf(question: string, sums: Sums): Pick<Forecast, 'level' | 'verdict'> {
+  const { counts, tier, idcs, loss, rows } = sums;
+  const overloaded = idcs.filter(({ carries }) => carries === 'no').map(({ idc }) => idc);
+  const verdict = [
+    `If ${question}, ${groupsText(sums)}.`,
+    lossText(sums),
+    ...(tier.keepsMajority ? [] : ['The tier loses its majority.']),
+    ...(overloaded.length === 0 ? [] : [`${listText(overloaded)} cannot carry the load.`]),
+  ].join(' ');
+  if (counts.blocked + counts.staysDown > 0 || !tier.keepsMajority) return { level: 'critical', verdict };
+  const isWeakened = rows.some(
+    ({ degraded, cause, command }) => degraded || cause === NAMES_IN_USE || command !== null,
+  );
+  const isAmiss = isWeakened || counts.unknown + loss.groups + overloaded.length > 0;
+  return { level: isAmiss ? 'warning' : 'ok', verdict };
+}
+
+function notesOf({ present, failure }: Aftermath, sights: readonly Sight[]): string[] {
+  const silent = present.nodes.filter(({ isUp }) => !isUp).map(({ node }) => node);
+  const down = sights.reduce((sum, { servers }) => sum + servers.filter(({ isUp }) => !isUp).length, 0);
+  const idcs =
+    failure.kind === 'linkCut' ? failure.sites.filter((site) => present.sites.get(site)?.kind === 'idc') : [];
+  const notes = [
+    [silent.length > 0, `Silent already: ${listText(silent)}.`],
+    [down > 0, `${counted(down, 'server does', 'servers do')} not answer already.`],
+    [
+      present.stops.length > 0,
+      `Automatic action is stopped somewhere; 'pollux stop-automatic --list' says where.`,
+    ],
+    [idcs.length === 2, 'Applications reach only the masters of their own IDC while the link is cut.'],
+    [
+      failure.kind === 'dnsGone',
+      'A node or an application that starts meanwhile knows no address of any name.',
+    ],
+    [sights.some(({ kind }) => kind === 'brokerSet'), BROKER_SETTINGS_ASSUMED],
+  ] as const;
+  return notes.filter(([applies]) => applies).map(([, note]) => note);
+}
+
+export type Question = {
+  readonly failure: Failure;
+  /** It goes on from "If". */
+  readonly text: string;
+};
+
+/** It pauses after each group, and counts its work in groups. */
+export function* forecast(
+  present: Present,
+  sights: readonly Sight[],
+  { failure, text }: Question,
+  capacityOf: (idc: SiteName) => Capacity,
+): Steps<Forecast> {
+  const seeing = new Set<NodeName>();
+  for (const { servers } of sights)
+    for (const { reachedBy } of servers) for (const node of reachedBy) seeing.add(node);
+  const after = new Aftermath(present, failure, seeing);
+  const anyway = new Aftermath(present, { kind: 'none' }, seeing);
+  const counts = { unaffected: 0, goesOn: 0, failsOver: 0, unknown: 0, blocked: 0, staysDown: 0 };
+  const unordered: Row[] = [];
+  for (const sight of sights) {
+    const found = outlookOf(after, sight);
+    const isDown = (outcome: Outcome): boolean => outcome !== 'unknown' && !takesWrites(outcome);
+    const isDownAlready = isDown(found.outcome) && isDown(outlookOf(anyway, sight).outcome);
+    counts[found.outcome] += 1;
+    unordered.push({ ...found, sight, order: null, isDownAlready });
+    yield 1;
+  }
+  const rows = ordered(unordered);
+  const pausesMs = rows.flatMap(({ outcome, pauseMs }) => (takesWrites(outcome) && pauseMs ? [pauseMs] : []));
+  const losses = rows.filter(({ loss }) => loss.kind === 'possible').map(({ loss }) => loss.bytes);
+  const sums: Sums = {
+    counts,
+    rows,
+    longestPauseMs: pausesMs.length === 0 ? null : pausesMs.reduce((one, other) => Math.max(one, other)),
+    loss: {
+      groups: losses.length,
+      bytes: losses.reduce((sum, bytes) => (sum === null || bytes === null ? null : sum + bytes), 0),
+    },
+    tier: tierForecast(after),
+    idcs: idcLoads(after, rows, capacityOf),
+  };
+  return { ...sums, ...verdictOf(text, sums), notes: notesOf(after, sights) };
+}

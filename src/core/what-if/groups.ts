@@ -1,0 +1,506 @@
+/**
+ * What becomes of a group of Redis servers or HTTP brokers under one leader. The rules that would decide are asked in the
+ * order of `core/groups`, with the reports that would be left. Only the times are estimated here.
+ */
+
+import { authorOf, cooldownLeftMs, lifting } from '../context/brakes.ts';
+import { newGroupRun } from '../context/group-run.ts';
+import type { DeathKind } from '../detection/confirmation.ts';
+import { CONFIRMATION_PROBE_MS, type ServerReport } from '../detection/evidence.ts';
+import { isReceiving, receiptWindowMs } from '../detection/suspicion.ts';
+import { removeAfterMs } from '../groups/detection/dead-slave.ts';
+import { CLOSE_BYTES, moveTarget } from '../groups/planned-move.ts';
+import { splitAddress } from '../primitives/address.ts';
+import { must } from '../primitives/assert.ts';
+import { commandFor } from '../primitives/command-line.ts';
+import { epoch, type NodeName, type ReplicaId, replicaId } from '../primitives/identifiers.ts';
+import { type ReplicaState, viewOf } from '../promotion/change-view.ts';
+import type { Choice, Eligibility } from '../promotion/choice.ts';
+import type { ServerRead } from '../promotion/coverage.ts';
+import { chooseEligible, eligibilityOf } from '../promotion/eligibility.ts';
+import { planReign } from '../promotion/new-reign.ts';
+import { predictSet } from '../promotion/predict.ts';
+import { ruleOfMembers, type WriteRule } from '../promotion/write-rule.ts';
+import { patienceOf } from '../state/groups/settings.ts';
+import {
+  acknowledgingCount,
+  activeSyncSet,
+  findReplica,
+  isAutomaticStopped,
+  isMasterHidden,
+} from '../state/queries.ts';
+import type { AutomaticStop, BrokerGroup } from '../state/state.ts';
+import { closedSites } from '../state/tier/stops.ts';
+import { type Aftermath, type Fate, isGone } from './aftermath.ts';
+import {
+  type Course,
+  idsText,
+  type Loss,
+  NO_LOSS,
+  NO_MAJORITY,
+  type Outlook,
+  outlook,
+  untouched,
+  worstOf,
+} from './outlook.ts';
+import { type GroupSight, masterIn, type NodeSight, type ServerSight, serverOf } from './present.ts';
+
+/** Times that no setting gives. `test/real/what-if.test.ts` prints them beside what it measures. */
+const ESTIMATES_MS = {
+  /** From a verdict to the first acknowledgement: three commits, and the orders to the servers. */
+  promotion: 100,
+  /** From the end of a process to the probe that shows it. */
+  processEnded: 100,
+  /** Until two nodes have found a slave's host gone, while its master still answers. */
+  hostGone: 1_000,
+  /** A link that brings nothing says `up` for so long, and is then given time to connect again. */
+  silentLink: 3_500,
+  /** A slave outside the sync set catches up and joins. */
+  joining: 2_000,
+} as const;
+
+type Scene = {
+  readonly after: Aftermath;
+  readonly sight: GroupSight;
+  readonly group: BrokerGroup;
+  readonly master: ServerSight;
+  /** Null: nobody leads. */
+  readonly leader: NodeSight | null;
+  readonly fateOf: (server: ServerSight) => Fate;
+};
+
+const slavesOf = ({ sight, master }: Scene): ServerSight[] =>
+  sight.servers.filter((server) => server !== master);
+
+const siteOf = ({ group }: Scene, id: string) =>
+  must(findReplica(group, replicaId(id)), `${id} is no replica of ${group.key}`).site;
+
+export function forecastGroup(after: Aftermath, sight: GroupSight, leader: NodeSight | null): Outlook {
+  const { group } = sight;
+  const master = masterIn(sight);
+  const command = commandFor(group, 'group show');
+  if (master === null) return outlook('staysDown', 'noMaster', 'It has never had a master.', { command });
+  if (group.phase.kind !== 'active')
+    return outlook('unknown', 'moving', `It is ${group.phase.kind}. Ask again when that is over.`, {
+      command,
+    });
+  if (isMasterHidden(group))
+    return outlook('unknown', 'stranger', "What answers is not proven to be the group's master.", {
+      command,
+    });
+  if (sight.servers.every(({ isUp, report }) => !isUp || report === null))
+    return outlook('unknown', 'notSeen', 'None of its servers answers any node.', { command });
+  const fateOf = (server: ServerSight): Fate => after.fateOf(group.key, server);
+  const scene: Scene = { after, sight, group, master, leader, fateOf };
+  const full = sight.servers.find((server) => fateOf(server) === 'diskFull');
+  return full === undefined ? follow(scene) : fillDisk(scene, full);
+}
+
+function follow(scene: Scene): Outlook {
+  const { after, group, master, leader, fateOf } = scene;
+  const isRestarted =
+    master.report !== null && master.report.incarnation !== group.reigns.at(-1)?.incarnation;
+  const fate = isRestarted ? 'down' : fateOf(master);
+  // A server that is down answers nobody. Whoever reaches the other servers of its group has most likely reached it.
+  const knownTo = master.isUp ? master.reachedBy : scene.sight.servers.flatMap(({ reachedBy }) => reachedBy);
+  const isSuspected = leader !== null && knownTo.includes(leader.node) && !hearsMaster(scene, leader);
+  const death =
+    leader !== null && (isGone(fate) || isSuspected) ? after.deathOf(leader, master, fate, knownTo) : null;
+  if (!isGone(fate) && death === null)
+    return group.watchOnly ? untouched(master, false) : keep(scene, isSuspected);
+  if (group.watchOnly) {
+    const detail = 'pollux only watches it, and promotes nobody. Whoever steers it decides.';
+    const loss = { kind: 'possible', bytes: null } as const;
+    return outlook('unknown', 'watchOnly', detail, { loss, command: commandFor(group, 'group take') });
+  }
+  if (leader === null)
+    return outlook('staysDown', 'noMajority', `${NO_MAJORITY}, so nobody is promoted. Bring a node back.`);
+  if (death === null || !knownTo.includes(leader.node)) return unconfirmed(scene, leader, knownTo);
+  return replace(scene, leader, fate, death);
+}
+
+/** Heartbeats of HTTP brokers are passed on to the leader. A Redis master has to answer the leader itself. */
+const hearsMaster = ({ after, group, master }: Scene, leader: NodeSight): boolean =>
+  group.kind === 'http' ? after.steers(leader, master) : after.reaches(leader, master);
+
+function unconfirmed(scene: Scene, leader: NodeSight, knownTo: readonly NodeName[]): Outlook {
+  const { group, master } = scene;
+  const why = knownTo.includes(leader.node)
+    ? `Too few nodes reach ${master.id} to confirm its death: that takes a majority at two sites.`
+    : `The leader ${leader.node} does not reach ${master.id}, so it never suspects it.`;
+  const byHand = choose(scene, leader, 0);
+  const { command, loss } = byHand.nextMaster === null ? byHand : { ...byHand, command: null };
+  return outlook('staysDown', 'notConfirmed', why, {
+    loss,
+    command: command ?? commandFor(group, 'failover'),
+  });
+}
+
+// The master is dead.
+
+function detectionMs({ after, group }: Scene, fate: Fate): number {
+  const { probeIntervalMs } = after.present;
+  if (fate === 'down') return 0;
+  if (group.kind === 'http') return group.detectionMs + CONFIRMATION_PROBE_MS;
+  if (fate === 'lost') return ESTIMATES_MS.processEnded;
+  const silenceMs = receiptWindowMs({ detectionMs: group.detectionMs, probeIntervalMs });
+  return fate === 'frozen'
+    ? Math.max(silenceMs, patienceOf(group).busyMs) + CONFIRMATION_PROBE_MS
+    : silenceMs;
+}
+
+function stopped({ after, group }: Scene, stop: AutomaticStop, rest: Partial<Outlook> = {}): Outlook {
+  const leftMs = stop.untilWallMs === null ? null : Math.max(0, stop.untilWallMs - after.present.wallMs);
+  const ends = leftMs === null ? '' : ` The stop ends by itself in ${Math.ceil(leftMs / 60_000)} min.`;
+  const detail = `Automatic action is stopped by ${authorOf(stop)}.${ends}`;
+  return outlook('staysDown', 'automaticStopped', detail, { command: lifting(stop, group), ...rest });
+}
+
+function replace(scene: Scene, leader: NodeSight, fate: Fate, death: DeathKind): Outlook {
+  const { after, group } = scene;
+  // A new leader has watched the group as a follower, and still has to ask the others.
+  const electedMs = after.keepsLeader ? 0 : after.leaderlessMs + CONFIRMATION_PROBE_MS;
+  const confirmedMs = Math.max(detectionMs(scene, fate), electedMs);
+  const now = { monotonicMs: 0, wallMs: after.present.wallMs };
+  const isCooling = group.cooldown !== null && death === 'silence';
+  const coolingMs = isCooling ? cooldownLeftMs(group, newGroupRun(0), now) : 0;
+  const chosen = choose(scene, leader, Math.max(confirmedMs, coolingMs) + ESTIMATES_MS.promotion);
+  const stop = isAutomaticStopped(after.present, group);
+  if (stop !== null) {
+    const held = stopped(scene, stop, { loss: chosen.loss });
+    return chosen.outcome === 'failsOver'
+      ? held
+      : { ...held, detail: `${held.detail} Lifting that is not enough. ${chosen.detail}` };
+  }
+  if (coolingMs <= confirmedMs || chosen.outcome !== 'failsOver') return chosen;
+  const detail = `It has just failed over, so a silent master is waited for until the cool-down ends. ${chosen.detail}`;
+  return { ...chosen, cause: 'coolingDown', detail, command: commandFor(group, 'acknowledge') };
+}
+
+const isFollowing = ({ group }: Scene, { report }: ServerRead): boolean =>
+  isReceiving(report) && report.lineage === group.reigns.at(-1)?.lineage;
+
+const further = (one: bigint, other: bigint): bigint => (one > other ? one : other);
+
+const withOffset = (read: ServerRead, offset: bigint): ServerRead => ({
+  ...read,
+  report: { ...read.report, offset },
+});
+
+/**
+ * Probes read the slaves at different moments, so small differences between their offsets mean nothing. Those that keep up are
+ * taken to be level, and then each of them is tried one byte ahead.
+ */
+function choose(scene: Scene, leader: NodeSight, pauseMs: number): Outlook {
+  const { after, group, fateOf } = scene;
+  const reads = slavesOf(scene).flatMap((server): ServerRead[] =>
+    server.report === null || isGone(fateOf(server)) || !after.steers(leader, server)
+      ? []
+      : [{ replica: replicaId(server.id), report: server.report }],
+  );
+  const following = reads.filter((read) => isFollowing(scene, read));
+  const lead = following.map(({ report }) => report.offset).reduce(further, 0n);
+  const close = following.filter(({ report }) => lead - report.offset <= CLOSE_BYTES);
+  const level = further(lead, group.floor);
+  const courseWith = (ahead: ServerRead | null): Course => ({
+    condition: ahead === null ? 'the slaves are equally far' : `${ahead.replica} is ahead at that moment`,
+    outlook: promote(
+      scene,
+      reads.map((read) => (close.includes(read) ? withOffset(read, level + BigInt(read === ahead)) : read)),
+      pauseMs,
+    ),
+  });
+  return worstOf(courseWith(null), close.length > 1 ? close.map(courseWith) : []);
+}
+
+function eligibilityIn({ after, group, sight }: Scene): ReadonlyMap<ReplicaId, Eligibility> {
+  return new Map(
+    group.replicas.flatMap((replica) => {
+      const report = serverOf(sight, replica.id)?.report ?? null;
+      return report === null
+        ? []
+        : [[replica.id, eligibilityOf(group, replica, report, after.present.wallMs)]];
+    }),
+  );
+}
+
+/** What the master holds beyond `offset`, and what it takes between two probes. */
+function bytesAtStake({ after, sight, master }: Scene, offset: bigint | null): number | null {
+  if (offset === null || master.report === null) return null;
+  const unseenBytes = ((sight.bytesPerSecond ?? 0) * after.present.probeIntervalMs) / 1_000;
+  return Math.max(0, Number(master.report.offset - offset)) + Math.ceil(unseenBytes);
+}
+
+function unprovable(scene: Scene, reads: readonly ServerRead[], why: string, best: bigint | null): Outlook {
+  const { group, master } = scene;
+  if (reads.length === 0) {
+    const detail = `No slave is left. The group is back when ${master.id} is, with what its disk has kept.`;
+    return outlook('staysDown', 'noSlave', detail, { loss: { kind: 'possible', bytes: null } });
+  }
+  return outlook('staysDown', 'unprovable', `No slave is proven to hold every acknowledged write: ${why}.`, {
+    loss: { kind: 'ifForced', bytes: bytesAtStake(scene, best) },
+    command: commandFor(group, 'failover', '--unsafe', '--plan'),
+  });
+}
+
+function promote(scene: Scene, reads: readonly ServerRead[], pauseMs: number): Outlook {
+  const { after, group } = scene;
+  const prediction = predictSet(group, reads, () => 'is gone');
+  if (!prediction.provable) {
+    const [why = ''] = prediction.detail.split(/; (?=\S+: is gone)/);
+    return unprovable(scene, reads, why, prediction.bestOffset);
+  }
+  const reason = 'masterLost';
+  const phase = { epoch: epoch(group.epoch + 1), recordId: '', preferred: null, unsafe: false };
+  const eligibility = eligibilityIn(scene);
+  const choice = chooseEligible({
+    group: { ...group, phase: { kind: 'fencing', reason, ...phase } },
+    reads,
+    eligibility,
+    avoided: after.present.avoided,
+    closedSites: closedSites(after.present, reason),
+    collectionOver: true,
+  });
+  if (choice.kind === 'promote') return reign(scene, choice, reads, pauseMs);
+  if (choice.kind === 'barred') return barred(scene, prediction.furthest, eligibility);
+  if (choice.kind !== 'closed') return unprovable(scene, reads, choice.detail, choice.bestOffset);
+  const sites = prediction.members.map((id) => siteOf(scene, id));
+  const stop = after.present.stops.find(({ scope }) => scope.kind === 'idc' && sites.includes(scope.site));
+  return stopped(scene, must(stop, 'a stop closes the IDC'), { detail: `${choice.detail}.` });
+}
+
+function barred(
+  { group }: Scene,
+  furthest: readonly ReplicaId[],
+  eligibility: ReadonlyMap<ReplicaId, Eligibility>,
+): Outlook {
+  const [id] = furthest;
+  const bar = must(id === undefined ? null : eligibility.get(id)?.bar, 'the furthest server is barred');
+  const detail = `Only ${id} is proven to hold every acknowledged write. It is not promoted, because ${bar.why}.`;
+  return outlook('staysDown', 'barred', detail, {
+    loss: bar.losesData ? { kind: 'ifForced', bytes: null } : NO_LOSS,
+    command: commandFor(group, 'failover', `--to ${id}`, ...(bar.losesData ? ['--unsafe', '--plan'] : [])),
+  });
+}
+
+const degradedText = ({ policy }: BrokerGroup, { rule: { k } }: Pick<WriteRule, 'rule'>): string =>
+  `${policy} cannot be met then: writes are acknowledged by the master ${k === 0 ? 'alone' : `and ${k} more`}.`;
+
+function shortage({ group }: Scene, nextMaster: ServerSight, before: string): Outlook {
+  const detail = `${before} ${group.policy} cannot be met then, and on shortage this group blocks.`;
+  const command = commandFor(group, 'group set', '--on-shortage degrade');
+  return outlook('blocked', 'shortage', detail, { nextMaster, command });
+}
+
+/** The slaves that are left to a master, whether they are members now or would join. */
+const slavesLeft = ({ after, sight, group, fateOf }: Scene, master: ServerSight): ServerSight[] =>
+  sight.servers.filter(
+    (server) =>
+      server !== master &&
+      !isGone(fateOf(server)) &&
+      !after.isCut(server.site, master.site) &&
+      group.retained?.replicas.includes(replicaId(server.id)) !== true,
+  );
+
+const ruleWith = (scene: Scene, master: ServerSight, slaves: readonly ServerSight[]): WriteRule =>
+  ruleOfMembers(
+    { ...scene.group, master: replicaId(master.id) },
+    siteOf(scene, master.id),
+    slaves.map(({ id }) => ({ replica: replicaId(id) })),
+  );
+
+/** A new master, with the slaves that it comes to have. */
+function succeed(scene: Scene, next: ServerSight, said: string, rest: Partial<Outlook>): Outlook {
+  const slaves = slavesLeft(scene, next).filter((server) => server !== scene.master);
+  const rule = ruleWith(scene, next, slaves);
+  if (rule.short && !rule.degraded) return shortage(scene, next, said);
+  const detail = rule.degraded ? `${said} ${degradedText(scene.group, rule)}` : said;
+  return outlook('failsOver', 'masterLost', detail, { nextMaster: next, degraded: rule.degraded, ...rest });
+}
+
+function reign(
+  scene: Scene,
+  choice: Extract<Choice, { kind: 'promote' }>,
+  reads: readonly ServerRead[],
+  pauseMs: number,
+): Outlook {
+  const next = must(serverOf(scene.sight, choice.candidate), 'the candidate was read');
+  const begins = planReign(scene.group, choice, reads);
+  const waitsMs = begins.short && !begins.degraded ? ESTIMATES_MS.joining : 0;
+  const isProven = choice.ground === 'proven';
+  const loss: Loss = isProven ? NO_LOSS : { kind: 'possible', bytes: bytesAtStake(scene, choice.cut) };
+  const said = isProven
+    ? 'A slave that is proven to hold every acknowledged write takes over.'
+    : 'The furthest slave takes over. The policy promises nothing: what no slave has received is lost.';
+  return succeed(scene, next, said, { pauseMs: pauseMs + waitsMs, loss });
+}
+
+// The master stays.
+
+/** How long writes wait for a slave that no longer acknowledges. */
+function removalMs({ after, group, master, fateOf }: Scene, slave: ServerSight): number {
+  const fate = fateOf(slave);
+  if (fate === 'lost' && group.kind === 'redis') return ESTIMATES_MS.processEnded;
+  if (fate === 'siteLost' && group.kind === 'redis' && after.keepsLeader && patienceOf(group).hurriesWhenGone)
+    return ESTIMATES_MS.hostGone;
+  const isSilentLink = after.isCut(slave.site, master.site);
+  return after.leaderlessMs + Math.max(removeAfterMs(group), isSilentLink ? ESTIMATES_MS.silentLink : 0);
+}
+
+const isHostName = (address: string): boolean => !/^[\d.]+$|:/.test(splitAddress(address).host);
+
+export const NAMES_IN_USE = 'namesInUse';
+
+function withoutDns({ group, master }: Scene, degraded: boolean): Outlook {
+  if (
+    !group.replicas.some(({ endpoints }) => isHostName(endpoints.replication) || isHostName(endpoints.client))
+  )
+    return untouched(master, degraded);
+  const detail =
+    'Its connections stand, and nodes remember the addresses. Servers resolve names themselves, so after a failover or ' +
+    'a broken link a slave finds no master. Put the names into the hosts files of the servers, or declare IP addresses.';
+  return outlook('unaffected', NAMES_IN_USE, detail, { nextMaster: master, degraded });
+}
+
+/** Who stays in the sync set once the absent members were waited for; null where it cannot change. */
+function membersAfter(scene: Scene, linked: readonly ServerSight[]): ServerSight[] | null {
+  const { group, sight, master } = scene;
+  const stateOf = (server: ServerSight): ReplicaState => {
+    const isThere = server === master || linked.includes(server);
+    const awayForMs = isThere ? 0 : Number.POSITIVE_INFINITY;
+    return { report: server.report, askedMs: null, reachable: isThere, awayForMs, isDead: !isThere };
+  };
+  const view = viewOf({
+    group,
+    replicas: new Map(sight.servers.map((server) => [replicaId(server.id), stateOf(server)])),
+    progress: { granted: null, fenced: new Map(), chained: new Map(), notNow: new Set() },
+    nowMs: 0,
+    removeAfterMs: removeAfterMs(group),
+  });
+  if (view === null || !view.roomForChange) return null;
+  const staying = view.last.members.filter((member) => !view.leaving.includes(member));
+  return staying.flatMap(({ replica }) => serverOf(sight, replica) ?? []);
+}
+
+/** Why no leader can take members out of the sync set; null where one can. */
+function whyFrozen({ after, leader, master }: Scene, isSuspected: boolean): [string, string] | null {
+  if (leader === null)
+    return ['noMajority', `${NO_MAJORITY}, so the sync set cannot change. Bring a node back.`];
+  if (!isSuspected && after.steers(leader, master)) return null;
+  return [
+    'masterInDoubt',
+    `The leader ${leader.node} does not reach ${master.id}, and no quorum finds it dead. So the leader neither changes the sync set nor fails over. Mend the link.`,
+  ];
+}
+
+function keep(scene: Scene, isSuspected: boolean): Outlook {
+  const { after, group, sight, master, fateOf } = scene;
+  const set = must(activeSyncSet(group), 'an active group has a sync set');
+  const left = slavesLeft(scene, master);
+  const members = set.members.flatMap(({ replica }) => serverOf(sight, replica) ?? []);
+  const receives = (report: ServerReport | null): boolean => report !== null && isReceiving(report);
+  const linked = members.filter((member) => left.includes(member) && receives(member.report));
+  const absent = members.filter((member) => !linked.includes(member));
+  const needed = acknowledgingCount(set);
+  const frozen = whyFrozen(scene, isSuspected);
+  if (linked.length >= needed) {
+    const lagging = linked.find((member) => fateOf(member) === 'lagging');
+    if (lagging !== undefined) return lag(scene, lagging, linked.length - 1 < needed, set.degraded);
+    if (absent.length === 0)
+      return after.failure.kind === 'dnsGone'
+        ? withoutDns(scene, set.degraded)
+        : untouched(master, set.degraded);
+    const detail = `No acknowledgement has to wait for ${idsText(absent)}.`;
+    return outlook('unaffected', 'slaveSpared', detail, { nextMaster: master, degraded: set.degraded });
+  }
+  const waits = absent.length === 0 ? 'Its sync set is too small.' : `Writes wait for ${idsText(absent)}.`;
+  if (frozen !== null) return outlook('blocked', frozen[0], `${waits} ${frozen[1]}`, { nextMaster: master });
+  const staying = membersAfter(scene, linked);
+  if (staying === null) {
+    const detail = `${waits} The sync set cannot change until its earlier changes have settled.`;
+    return outlook('blocked', 'unsettled', detail, {
+      nextMaster: master,
+      command: commandFor(group, 'group show'),
+    });
+  }
+  const removedMs = Math.max(0, ...absent.map((slave) => removalMs(scene, slave))) + ESTIMATES_MS.promotion;
+  const isEnough = ruleWith(scene, master, staying).rule.k <= linked.length;
+  const rule = ruleWith(scene, master, isEnough ? staying : left);
+  if (rule.short && !rule.degraded) return shortage(scene, master, waits);
+  const goesOn = `Writes wait until the sync set does without ${idsText(absent)}.`;
+  return outlook('goesOn', 'slaveLost', rule.degraded ? `${goesOn} ${degradedText(group, rule)}` : goesOn, {
+    nextMaster: master,
+    degraded: rule.degraded,
+    pauseMs: removedMs + (isEnough ? 0 : ESTIMATES_MS.joining),
+  });
+}
+
+/** A slave that still receives stays in the sync set, however far behind it is. */
+function lag({ group, master }: Scene, slave: ServerSight, isNeeded: boolean, degraded: boolean): Outlook {
+  if (!isNeeded) {
+    const detail = `No acknowledgement has to wait for ${slave.id}.`;
+    return outlook('unaffected', 'slaveSpared', detail, { nextMaster: master, degraded });
+  }
+  const detail = `Every acknowledgement waits for ${slave.id}, for as long as it lags. It stays in the sync set while it receives anything.`;
+  const command = commandFor(group, 'replica drain', slave.id, '--plan');
+  return outlook('goesOn', 'slaveLags', detail, { nextMaster: master, degraded, pauseMs: 0, command });
+}
+
+// A disk is full.
+
+/** A master that refuses writes and still replicates is moved as in a switchover, once the group's patience is over. */
+function moveAway(scene: Scene): Outlook {
+  const { after, group, sight, master, leader } = scene;
+  const refuses = `${master.id} refuses every write.`;
+  const blocked = (cause: string, why: string, command: string | null): Outlook =>
+    outlook('blocked', cause, `${refuses} ${why}`, { nextMaster: master, command });
+  if (group.watchOnly) return blocked('watchOnly', 'pollux only watches it. Free its disk.', null);
+  if (leader === null)
+    return blocked('noMajority', `${NO_MAJORITY}, so it is not moved. Free its disk.`, null);
+  const stop = isAutomaticStopped(after.present, group);
+  if (stop !== null) return blocked('automaticStopped', stopped(scene, stop).detail, lifting(stop, group));
+  const reportOf = (id: ReplicaId): ServerReport | null => {
+    const server = serverOf(sight, id);
+    return server?.isUp === true && after.reaches(leader, server) ? server.report : null;
+  };
+  const closed = closedSites(after.present, 'masterLost');
+  const question = {
+    group,
+    into: null,
+    avoided: after.present.avoided,
+    eligibility: eligibilityIn(scene),
+    reportOf,
+  };
+  for (const to of [null, ...group.replicas.map(({ id }) => id)]) {
+    const plan = moveTarget({ ...question, to });
+    if (!plan.ok || closed.has(plan.value.to.site) || reportOf(plan.value.to.id)?.diskFailure !== undefined)
+      continue;
+    const next = must(serverOf(sight, plan.value.to.id), 'the successor has answered');
+    const pauseMs = patienceOf(group).unableMs + ESTIMATES_MS.promotion;
+    const said = `${refuses} It is moved without loss once the group's patience is over.`;
+    return succeed(scene, next, said, { cause: 'diskFull', pauseMs });
+  }
+  return blocked('diskFull', 'No slave is fit to take over. Free its disk.', commandFor(group, 'group show'));
+}
+
+/**
+ * Redis ends when it cannot keep a write as a slave, or as a master that syncs every write. Probes show whether a server has
+ * an append-only file. They show neither how often it syncs that, nor whether it saves snapshots.
+ */
+function fillDisk(scene: Scene, full: ServerSight): Outlook {
+  const { group, master } = scene;
+  if (group.kind === 'http')
+    return outlook('unknown', 'diskFull', `pollux does not see the disk of ${full.id}: the broker decides.`);
+  const as = (fate: Fate): Outlook =>
+    follow({ ...scene, fateOf: (server) => (server === full ? fate : scene.fateOf(server)) });
+  const failing = full === master ? moveAway(scene) : as('lost');
+  if ((full.report?.disk?.appendOnlyFile ?? null) === null) {
+    const unsaved = { condition: 'it saves none', outlook: as('well') };
+    return worstOf({ condition: `${full.id} saves snapshots`, outlook: failing }, [unsaved]);
+  }
+  const always = { condition: 'it has appendfsync always, and so ends', outlook: as('lost') };
+  return worstOf(
+    { condition: `${full.id} keeps running`, outlook: failing },
+    full === master ? [always] : [],
+  );
+}

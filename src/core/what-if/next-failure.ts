@@ -1,0 +1,74 @@
+/** The worst that the loss of one more server, or of one IDC, would do to a group. Pages ask for it every second. */
+
+import { isReceiving } from '../detection/suspicion.ts';
+import { Aftermath, type Failure } from './aftermath.ts';
+import { outlookOf } from './forecast.ts';
+import { type Outlook, takesWrites } from './outlook.ts';
+import { masterIn, namesOf, type Present, type ServerSight, type Sight } from './present.ts';
+
+export type NextFailure = {
+  /** `nothing`: writes go on or come back by themselves. `stop`: they stand still. `loss`: acknowledged writes may go. */
+  readonly cost: 'nothing' | 'stop' | 'loss';
+  /** The server or IDC whose loss costs that. */
+  readonly of: string | null;
+  readonly detail: string;
+};
+
+const COSTS: readonly NextFailure['cost'][] = ['nothing', 'stop', 'loss'];
+const NOTHING: NextFailure = {
+  cost: 'nothing',
+  of: null,
+  detail: 'Writes come back by themselves after the loss of any one server or IDC.',
+};
+
+const costOf = ({ outcome, loss }: Outlook): NextFailure['cost'] =>
+  loss.kind === 'possible' ? 'loss' : takesWrites(outcome) ? 'nothing' : 'stop';
+
+function worstFailure(present: Present, sight: Sight): NextFailure {
+  const { key: group } = namesOf(sight);
+  const idcs = [...present.sites.values()].filter(({ kind }) => kind === 'idc');
+  const failures: readonly (readonly [string, Failure])[] = [
+    ...sight.servers.map(({ id }) => [id, { kind: 'server', how: 'lost', group, id }] as const),
+    ...idcs.map(({ name }) => [name, { kind: 'siteLost', site: name }] as const),
+  ];
+  const seeing = new Set(sight.servers.flatMap(({ reachedBy }) => reachedBy));
+  let worst = NOTHING;
+  for (const [of, failure] of failures) {
+    const found = outlookOf(new Aftermath(present, failure, seeing), sight);
+    const cost = costOf(found);
+    if (COSTS.indexOf(cost) > COSTS.indexOf(worst.cost)) worst = { cost, of, detail: found.detail };
+  }
+  return worst;
+}
+
+/** What of a server the cost depends on. Offsets are not among it: they change with every probe. */
+const serverText = ({ isUp, reachedBy, report }: ServerSight): string =>
+  `${isUp} ${reachedBy} ${report?.incarnation} ${report !== null && isReceiving(report)} ${report?.traits?.priority}`;
+
+const tierTexts = new WeakMap<Present, string>();
+
+function tierText(present: Present): string {
+  const text =
+    tierTexts.get(present) ??
+    `${present.leader} ${[...present.avoided]} ${present.nodes.map(({ isUp, unheard }) => `${isUp} ${unheard}`)}`;
+  tierTexts.set(present, text);
+  return text;
+}
+
+type Known = { readonly stops: Present['stops']; readonly seen: string; readonly cost: NextFailure };
+
+/** By the group's value in the state, which every change replaces. So an entry lives no longer than that value. */
+const known = new WeakMap<object, Known>();
+
+/** Null while the group has no master that answers, and where pollux does not steer it. */
+export function costOfNextFailure(present: Present, sight: Sight): NextFailure | null {
+  if (sight.kind === 'routesOnly' || masterIn(sight)?.isUp !== true) return null;
+  if (sight.kind === 'group' && (sight.group.watchOnly || sight.group.phase.kind !== 'active')) return null;
+  const value = namesOf(sight);
+  const seen = `${tierText(present)} ${sight.servers.map(serverText)}`;
+  const before = known.get(value);
+  if (before?.seen === seen && before.stops === present.stops) return before.cost;
+  const cost = worstFailure(present, sight);
+  known.set(value, { stops: present.stops, seen, cost });
+  return cost;
+}

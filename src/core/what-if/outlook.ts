@@ -1,0 +1,101 @@
+/** What becomes of one group, and how several possible courses make one answer. */
+
+import type { ServerSight } from './present.ts';
+
+/** Best first. `deploy/what-if.md` says what each means. */
+export const OUTCOMES = ['unaffected', 'goesOn', 'failsOver', 'unknown', 'blocked', 'staysDown'] as const;
+export type Outcome = (typeof OUTCOMES)[number];
+
+export type Loss = { readonly kind: 'none' | 'possible' | 'ifForced'; readonly bytes: number | null };
+export const NO_LOSS: Loss = { kind: 'none', bytes: 0 };
+
+export type Outlook = {
+  readonly outcome: Outcome;
+  readonly cause: string;
+  readonly detail: string;
+  readonly nextMaster: ServerSight | null;
+  readonly otherCandidates: readonly ServerSight[];
+  readonly pauseMs: number | null;
+  readonly degraded: boolean;
+  readonly loss: Loss;
+  readonly command: string | null;
+  readonly race: { readonly detail: string; readonly otherOutcomes: readonly Outcome[] } | null;
+};
+
+export const takesWrites = (outcome: Outcome): boolean =>
+  OUTCOMES.indexOf(outcome) <= OUTCOMES.indexOf('failsOver');
+
+export const outlook = (
+  outcome: Outcome,
+  cause: string,
+  detail: string,
+  rest: Partial<Outlook> = {},
+): Outlook => ({
+  outcome,
+  cause,
+  detail,
+  nextMaster: null,
+  otherCandidates: [],
+  pauseMs: outcome === 'unaffected' ? 0 : null,
+  degraded: false,
+  loss: NO_LOSS,
+  command: null,
+  race: null,
+  ...rest,
+});
+
+export const UNTOUCHED = 'untouched';
+
+export const untouched = (master: ServerSight | null, degraded: boolean): Outlook =>
+  outlook('unaffected', UNTOUCHED, 'The failure does not touch it.', { nextMaster: master, degraded });
+
+export const NO_MAJORITY = 'The nodes that are left are no majority';
+
+/** `a`, `a and b`, `a, b and c`. */
+export function listText(words: readonly string[], joint = 'and'): string {
+  return words.length < 2 ? words.join('') : `${words.slice(0, -1).join(', ')} ${joint} ${words.at(-1)}`;
+}
+
+export const idsText = (servers: readonly ServerSight[]): string => listText(servers.map(({ id }) => id));
+
+const OUTCOME_WORDS: Readonly<Record<Outcome, string>> = {
+  unaffected: 'writes go on',
+  goesOn: 'writes go on after a pause',
+  failsOver: 'it fails over',
+  unknown: 'nobody can tell',
+  blocked: 'writes are blocked',
+  staysDown: 'it stays down',
+};
+
+/** One way that it may go. `condition` follows "if". */
+export type Course = { readonly condition: string; readonly outlook: Outlook };
+
+/**
+ * The worst of the courses, and the first of equally bad ones. The masters of the others become its other candidates. Where
+ * their outcomes differ, the answer says on what that depends.
+ */
+export function worstOf(first: Course, others: readonly Course[]): Outlook {
+  if (others.length === 0) return first.outlook;
+  const courses = [first, ...others];
+  const rank = (course: Course): number => OUTCOMES.indexOf(course.outlook.outcome);
+  const worst = courses.reduce((one, other) => (rank(other) > rank(one) ? other : one));
+  const own = worst.outlook;
+  const outlooks = courses.map((course) => course.outlook);
+  const masters = new Set(outlooks.flatMap((one) => [one.nextMaster ?? [], one.otherCandidates].flat()));
+  const alike = outlooks.filter(({ outcome }) => outcome === own.outcome);
+  const outcomes = new Set(outlooks.flatMap((one) => [one.outcome, ...(one.race?.otherOutcomes ?? [])]));
+  outcomes.delete(own.outcome);
+  const sentences = courses.flatMap(({ condition, outlook: { outcome, race } }) => [
+    ...(alike.length < courses.length ? [`If ${condition}, ${OUTCOME_WORDS[outcome]}.`] : []),
+    ...(race === null ? [] : [race.detail]),
+  ]);
+  return {
+    ...own,
+    otherCandidates: [...masters].filter((master) => master !== own.nextMaster),
+    degraded: alike.some(({ degraded }) => degraded),
+    race:
+      outcomes.size === 0
+        ? null
+        : { detail: [...new Set(sentences)].join(' '), otherOutcomes: [...outcomes] },
+  };
+}

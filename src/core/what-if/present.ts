@@ -1,0 +1,96 @@
+/** What a forecast starts from: the tier and its servers, as one node sees them at one moment. */
+
+import type { ServerReport } from '../detection/evidence.ts';
+import type { ClusterName, GroupKey, GroupName, NodeName, SiteName } from '../primitives/identifiers.ts';
+import type { BrokerSet } from '../state/rocketmq/broker-set-state.ts';
+import type { BrokerGroup, MetadataState } from '../state/state.ts';
+
+export type Timing = { readonly electionTimeoutMs: number; readonly probeIntervalMs: number };
+
+export type NodeSight = {
+  readonly node: NodeName;
+  readonly site: SiteName;
+  readonly isUp: boolean;
+  /** Nodes that are up, and that it does not hear. */
+  readonly unheard: readonly NodeName[];
+};
+
+/** It holds nothing that a later command changes, so a forecast may take several turns of the loop. */
+export type Present = Timing &
+  Pick<MetadataState, 'stops' | 'sites'> & {
+    /** IDCs that are evacuated, or are being emptied. */
+    readonly avoided: ReadonlySet<SiteName>;
+    readonly nodes: readonly NodeSight[];
+    readonly leader: NodeName | null;
+    readonly wallMs: number;
+  };
+
+type NodesSeen = { readonly nodes: readonly (Omit<NodeSight, 'isUp'> & { readonly state: string })[] };
+
+/** A node that has not been listened for long enough counts as up, as it does in the status. */
+export const presentOf = (
+  state: Pick<MetadataState, 'stops' | 'sites' | 'idcStates'>,
+  { nodes }: NodesSeen,
+  leader: NodeName | null,
+  { electionTimeoutMs, probeIntervalMs }: Timing,
+  wallMs: number,
+): Present => ({
+  electionTimeoutMs,
+  probeIntervalMs,
+  stops: state.stops,
+  sites: state.sites,
+  avoided: new Set(state.idcStates.keys()),
+  nodes: nodes.map(({ node, site, state, unheard }) => ({ node, site, isUp: state !== 'silent', unheard })),
+  leader,
+  wallMs,
+});
+
+export type ServerSight = {
+  /** A replica's id, or `set#id` of a RocketMQ broker. */
+  readonly id: string;
+  readonly site: SiteName | null;
+  readonly address: string;
+  readonly isUp: boolean;
+  /** The nodes that it answers. */
+  readonly reachedBy: readonly NodeName[];
+  /** The newest one of a group's server. */
+  readonly report: ServerReport | null;
+  /** The newest one of a RocketMQ broker. */
+  readonly heartbeat: {
+    readonly epoch: number;
+    readonly maxOffset: bigint;
+    readonly priority: number | null;
+  } | null;
+};
+
+type Seen = {
+  readonly servers: readonly ServerSight[];
+  /** Written to its master; null or left out where that is not measured. */
+  readonly bytesPerSecond?: number | null;
+};
+
+export type Named = { readonly key: GroupKey; readonly cluster: ClusterName; readonly name: GroupName };
+
+export type GroupSight = Seen & { readonly kind: 'group'; readonly group: BrokerGroup };
+export type BrokerSetSight = Seen & { readonly kind: 'brokerSet'; readonly set: BrokerSet };
+/** A RocketMQ broker set that only registers here: the tier is not its Controller. */
+type RoutesOnlySight = Seen & {
+  readonly kind: 'routesOnly';
+  readonly set: Named;
+  readonly master: string | null;
+};
+
+export type Sight = GroupSight | BrokerSetSight | RoutesOnlySight;
+
+export const namesOf = (sight: Sight): Named => (sight.kind === 'group' ? sight.group : sight.set);
+
+export const brokerIdText = ({ name }: Pick<Named, 'name'>, id: number): string => `${name}#${id}`;
+
+export const serverOf = ({ servers }: Seen, id: string | null): ServerSight | null =>
+  servers.find((server) => server.id === id) ?? null;
+
+export function masterIn(sight: Sight): ServerSight | null {
+  if (sight.kind === 'group') return serverOf(sight, sight.group.master);
+  if (sight.kind === 'routesOnly') return serverOf(sight, sight.master);
+  return sight.set.master === null ? null : serverOf(sight, brokerIdText(sight.set, sight.set.master));
+}

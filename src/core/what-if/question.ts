@@ -1,0 +1,203 @@
+/** From the names that somebody typed to the failure that is meant, or to a refusal that says which names there are. */
+
+import { DEFAULT_CLUSTER } from '../primitives/command-line.ts';
+import type { SiteName } from '../primitives/identifiers.ts';
+import { accepted, type Result, refused } from '../primitives/refusal.ts';
+import type { ServerFailure } from './aftermath.ts';
+import type { Question } from './forecast.ts';
+import { listText } from './outlook.ts';
+import { masterIn, type NodeSight, namesOf, type Present, type ServerSight, type Sight } from './present.ts';
+
+export type Asked = {
+  readonly failure: ServerFailure | 'linkCut' | 'dnsGone';
+  readonly target?: string | undefined;
+  readonly peer?: string | undefined;
+  readonly cluster?: string | undefined;
+};
+
+/** `command` asks the same at the command line. */
+export type Understood = Question & { readonly command: string };
+
+/** A refusal names so many of the servers that might be meant. */
+const NAMES_SHOWN = 8;
+
+type Server = { readonly kind: 'server'; readonly sight: Sight; readonly server: ServerSight };
+type Target =
+  | { readonly kind: 'site'; readonly site: SiteName }
+  | { readonly kind: 'node'; readonly node: NodeSight }
+  | Server;
+
+const WORDS: Readonly<Record<ServerFailure, { readonly typed: string; readonly said: string }>> = {
+  lost: { typed: '', said: 'dies' },
+  frozen: { typed: 'frozen ', said: 'freezes' },
+  diskFull: { typed: 'disk-full ', said: 'has a full disk' },
+  lagging: { typed: 'lagging ', said: 'lags' },
+};
+
+const fullName = ({ sight, server }: Server): string => `${namesOf(sight).name}/${server.id}`;
+
+function someText(names: readonly string[]): string {
+  const more = names.length - NAMES_SHOWN;
+  return `${names.slice(0, NAMES_SHOWN).join(', ')}${more > 0 ? ` and ${more} more` : ''}`;
+}
+
+function serversNamed(sights: readonly Sight[], isName: (name: string) => boolean): Server[] {
+  return sights.flatMap((sight) => {
+    const { name, cluster, key } = namesOf(sight);
+    const master = isName(name) || isName(key) ? masterIn(sight) : null;
+    return sight.servers
+      .filter(
+        (server) =>
+          server === master ||
+          [server.id, server.address, `${name}/${server.id}`, `${cluster}/${name}/${server.id}`].some(isName),
+      )
+      .map((server) => ({ kind: 'server', sight, server }) as const);
+  });
+}
+
+/** Sites go before nodes, nodes before servers and groups, and all of them before the words `leader` and `witness`. */
+function targetsNamed(
+  present: Present,
+  sights: readonly Sight[],
+  isName: (name: string) => boolean,
+): Target[] {
+  const sites = (isMeant: (site: { name: string; kind: string }) => boolean): Target[] =>
+    [...present.sites.values()].filter(isMeant).map(({ name }) => ({ kind: 'site', site: name }));
+  const nodes = (isMeant: (node: NodeSight) => boolean): Target[] =>
+    present.nodes.filter(isMeant).map((node) => ({ kind: 'node', node }));
+  const searches = [
+    () => sites(({ name }) => isName(name)),
+    () => nodes(({ node }) => isName(node)),
+    () => serversNamed(sights, isName),
+    () => nodes(({ node }) => node === present.leader && isName('leader')),
+    () => sites(({ kind }) => kind === 'witness' && isName('witness')),
+  ];
+  for (const search of searches) {
+    const found = search();
+    if (found.length > 0) return found;
+  }
+  return [];
+}
+
+function nameOf(target: Target): string {
+  if (target.kind === 'server') return `${namesOf(target.sight).cluster}/${fullName(target)}`;
+  return target.kind === 'site' ? target.site : target.node.node;
+}
+
+function unknownName(present: Present, sights: readonly Sight[], name: string, field: string): Result<never> {
+  const lower = name.toLowerCase();
+  if (lower === 'leader') return refused('noLeader', 'No node leads at the moment; name a node.', { field });
+  if (sights.some((sight) => namesOf(sight).name === name))
+    return refused('notActive', `${name} has no master; name one of its servers.`, { field });
+  const servers = sights.flatMap((sight) => sight.servers.map(({ id }) => id));
+  const alike = servers.filter((id) =>
+    id.toLowerCase().includes(lower.slice(0, Math.max(3, lower.length - 2))),
+  );
+  const known = [
+    `sites: ${[...present.sites.keys()].join(', ')}`,
+    `nodes: ${present.nodes.map(({ node }) => node).join(', ')}`,
+    ...(servers.length === 0 ? [] : [`servers: ${someText(alike.length > 0 ? alike : servers)}`]),
+  ];
+  const message = `No site, node, group or server is called ${name}.`;
+  return refused('invalidRequest', message, { field, expected: known.join('; ') });
+}
+
+function find(present: Present, sights: readonly Sight[], name: string, field: string): Result<Target> {
+  const exact = targetsNamed(present, sights, (one) => one === name);
+  const lower = name.trim().toLowerCase();
+  const found =
+    exact.length > 0 ? exact : targetsNamed(present, sights, (one) => one.toLowerCase() === lower);
+  const [target] = found;
+  if (target === undefined) return unknownName(present, sights, name, field);
+  if (found.length === 1) return accepted(target);
+  const message = `${name} may mean ${found.length} things; name one of them in full.`;
+  return refused('invalidRequest', message, { field, expected: someText(found.map(nameOf)) });
+}
+
+const siteOf = (target: Target): SiteName | null =>
+  target.kind === 'site' ? target.site : target.kind === 'node' ? target.node.site : null;
+
+function link(present: Present, sights: readonly Sight[], { target, peer }: Asked): Result<Understood> {
+  const all = [...present.sites.values()];
+  const expected = `two of ${listText(all.map(({ name }) => name))}`;
+  const idcs = all.filter(({ kind }) => kind === 'idc').map(({ name }) => name);
+  // "The link" of a tier with two IDCs is the one between them.
+  const names = target === undefined && peer === undefined && idcs.length === 2 ? idcs : [target, peer];
+  const ends: SiteName[] = [];
+  for (const [at, name] of names.entries()) {
+    const field = at === 0 ? 'target' : 'peer';
+    const found = name === undefined ? null : find(present, sights, name, field);
+    if (found?.ok === false) return { ok: false, refusal: { ...found.refusal, expected } };
+    const site = found === null ? null : siteOf(found.value);
+    if (site === null || ends.includes(site))
+      return refused('invalidRequest', 'A link joins two different sites; name both.', { field, expected });
+    ends.push(site);
+  }
+  const [one, other] = ends as [SiteName, SiteName];
+  return accepted({
+    failure: { kind: 'linkCut', sites: [one, other] },
+    text: `the link between ${one} and ${other} is cut`,
+    command: `pollux what-if link ${one} ${other}`,
+  });
+}
+
+function ofServer(target: Server, how: ServerFailure): Result<Understood> {
+  const { sight, server } = target;
+  const { key, name, cluster } = namesOf(sight);
+  const isMaster = server === masterIn(sight);
+  if (how === 'lagging' && isMaster) {
+    const expected = sight.servers.flatMap(({ id }) => (id === server.id ? [] : [id])).join(', ');
+    const message = `${server.id} is the master of ${name}, and only a slave can lag.`;
+    return refused('invalidRequest', message, { field: 'target', expected });
+  }
+  const elsewhere = cluster === DEFAULT_CLUSTER ? '' : `${cluster}/`;
+  return accepted({
+    failure: { kind: 'server', how, group: key, id: server.id },
+    text: `${isMaster ? 'master' : 'slave'} ${server.id} of ${name} ${WORDS[how].said}`,
+    command: `pollux what-if ${WORDS[how].typed}${elsewhere}${fullName(target)}`,
+  });
+}
+
+function ofTarget(present: Present, target: Target, how: ServerFailure): Result<Understood> {
+  if (target.kind === 'server') return ofServer(target, how);
+  const name = nameOf(target);
+  const command = `pollux what-if ${WORDS[how].typed}${name}`;
+  // A node that cannot write its log ends.
+  if (target.kind === 'node' && how !== 'lagging') {
+    const text = `${name === present.leader ? 'the leading node' : 'node'} ${name} ${WORDS[how].said}`;
+    return accepted({ failure: { kind: 'nodeLost', node: target.node.node }, text, command });
+  }
+  if (target.kind === 'site' && how === 'lost') {
+    const kind =
+      present.sites.get(target.site)?.kind === 'idc' ? 'IDC ' : name === 'witness' ? 'the ' : 'the witness ';
+    return accepted({
+      failure: { kind: 'siteLost', site: target.site },
+      text: `${kind}${name} is lost`,
+      command,
+    });
+  }
+  const expected = how === 'lagging' ? 'a slave' : 'a server or a node';
+  const message = `${name} is a ${target.kind}, and this failure strikes ${expected}.`;
+  return refused('invalidRequest', message, { field: 'target', expected });
+}
+
+export function understand(present: Present, all: readonly Sight[], asked: Asked): Result<Understood> {
+  const { failure, target, peer, cluster } = asked;
+  const sights = cluster === undefined ? all : all.filter((sight) => namesOf(sight).cluster === cluster);
+  if (failure === 'linkCut') return link(present, sights, asked);
+  if (peer !== undefined)
+    return refused('invalidRequest', 'Only a link has two ends; ask about one failure at a time.', {
+      field: 'peer',
+    });
+  if (failure === 'dnsGone') {
+    return target === undefined
+      ? accepted({ failure: { kind: 'dnsGone' }, text: 'DNS is gone', command: 'pollux what-if dns' })
+      : refused('invalidRequest', 'DNS is gone for everybody; name nothing.', { field: 'target' });
+  }
+  if (target === undefined) {
+    const expected = `a server, a group, a node, or one of ${[...present.sites.keys()].join(', ')}`;
+    return refused('invalidRequest', 'Say what fails.', { field: 'target', expected });
+  }
+  const found = find(present, sights, target, 'target');
+  return found.ok ? ofTarget(present, found.value, failure) : found;
+}
