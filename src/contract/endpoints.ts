@@ -37,6 +37,7 @@ import { pulseEndpoints } from './pulse.ts';
 import { readerEndpoints } from './readers.ts';
 import { releaseEndpoints } from './releases.ts';
 import { replicaTakeEndpoints } from './replica-take.ts';
+import { rocketmqTopicEndpoints } from './rocketmq-topics.ts';
 import { rotationEndpoints } from './rotations.ts';
 import { routeAnswerSchema, routeQuerySchema } from './routes.ts';
 import {
@@ -324,6 +325,14 @@ const groupEndpoints = {
     answer: switchoverAnswerSchema,
     successStatus: 202,
   },
+  movePlan: {
+    ...read,
+    parameters: groupParameters,
+    query: clusterQuerySchema.extend({ to: nameSchema.optional() }),
+    path: '/v1/groups/:group/move-plan',
+    summary: 'What a planned move of the master would do; unlike the move, this needs no token',
+    answer: movePlanSchema,
+  },
   heartbeat: {
     ...write,
     ...ofCluster,
@@ -426,6 +435,7 @@ export const ENDPOINTS = {
   ...consumerGroupEndpoints,
   ...streamEndpoints,
   ...brokerSetEndpoints,
+  ...rocketmqTopicEndpoints,
   ...backupEndpoints,
   ...releaseEndpoints,
   ...upgradeEndpoints,

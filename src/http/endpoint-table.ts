@@ -29,6 +29,7 @@ import {
   groupList,
   groupRemove,
   groupTake,
+  movePlan,
   replicaTake,
   switchover,
 } from './endpoints/groups.ts';
@@ -38,6 +39,7 @@ import { keyValueGet, keyValueList, keyValueRemove, keyValueSet } from './endpoi
 import { passwordChange, passwordFinish, passwordList } from './endpoints/passwords.ts';
 import { readerAdd, readerList, readerRemove } from './endpoints/readers.ts';
 import { releaseForget, releaseGet, releaseRetry } from './endpoints/releases.ts';
+import { rocketmqTopicHandlers } from './endpoints/rocketmq-topics.ts';
 import { rotationHandlers } from './endpoints/rotations.ts';
 import { replicaAdd, replicaOrder } from './endpoints/server-changes.ts';
 import { sessionHandlers } from './endpoints/sessions.ts';
@@ -97,6 +99,7 @@ export const SERVED_ENDPOINTS: Readonly<
   failover,
   failoverPlan,
   replicaRelease,
+  movePlan,
   switchover,
   heartbeat,
   readerList,
@@ -108,6 +111,7 @@ export const SERVED_ENDPOINTS: Readonly<
   drillAbort,
   ...rotationHandlers,
   ...whatIfHandlers,
+  ...rocketmqTopicHandlers,
   returnRuleList,
   returnRuleSet,
   returnRuleRemove,

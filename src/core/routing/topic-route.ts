@@ -124,7 +124,7 @@ function inForce(set: NamedSet, queues: SetQueues): SetQueues {
   return now === permission ? queues : { ...queues, permission: now };
 }
 
-const isWritable = ({ set, queues }: Place): boolean =>
+export const isWritable = ({ set, queues }: Place): boolean =>
   set.addresses.has(0) && (queues.permission & WRITE) !== 0 && queues.writeQueues > 0;
 
 function wantedOf(state: MetadataState, topic: string, viewer: RouteViewer): 'all' | 'prefer' | 'strict' {

@@ -2,7 +2,7 @@
 
 import type { z } from 'zod';
 import type { AlertAnswer } from '../../contract/alerts.ts';
-import { ENDPOINTS } from '../../contract/endpoints.ts';
+import { ENDPOINTS, type MovePlan } from '../../contract/endpoints.ts';
 import type { EvidenceAnswer, ProbeOutcomeAnswer, ServerReportAnswer } from '../../contract/evidence.ts';
 import type {
   GroupDetail,
@@ -14,7 +14,13 @@ import type {
 } from '../../contract/groups.ts';
 import { handBack } from '../../core/adoption/take-over.ts';
 import type { AlertView, EvidenceRow } from '../../core/context/alerts.ts';
-import type { ClientReply, ClientRequest, GroupDeclaration, GroupPlan } from '../../core/context/requests.ts';
+import type {
+  ClientReply,
+  ClientRequest,
+  GroupDeclaration,
+  GroupPlan,
+  ReplyValue,
+} from '../../core/context/requests.ts';
 import type { ProbeOutcome, ServerReport } from '../../core/detection/evidence.ts';
 import { unreachable } from '../../core/primitives/assert.ts';
 import {
@@ -482,6 +488,27 @@ export const failover = serveBody(ENDPOINTS.failover, async ({ parameters, query
     : unexpectedReply('failover', reply.value);
 });
 
+const movePlanView = (plan: Extract<ReplyValue, { kind: 'movePlan' }>): MovePlan => ({
+  ...plan,
+  lagBytes: plan.lagBytes.toString(),
+  steps: [...plan.steps],
+});
+
+export const movePlan = serve(ENDPOINTS.movePlan, async ({ parameters, query, ports }) => {
+  const group = keyOf(query, parameters.group);
+  const reply = await ports.face.submit({
+    type: 'switchover',
+    group,
+    to: wanted(query.to),
+    planOnly: true,
+    by: '',
+  });
+  if (!reply.ok) return reply;
+  return reply.value.kind === 'movePlan'
+    ? accepted(movePlanView(reply.value))
+    : unexpectedReply('switchover', reply.value);
+});
+
 export const switchover = serveBody(ENDPOINTS.switchover, async ({ parameters, query, body, by, ports }) => {
   const reply = await ports.face.submit({
     type: 'switchover',
@@ -495,10 +522,8 @@ export const switchover = serveBody(ENDPOINTS.switchover, async ({ parameters, q
   switch (value.kind) {
     case 'moveStarted':
       return accepted(value);
-    case 'movePlan': {
-      const plan = { ...value, lagBytes: value.lagBytes.toString(), steps: [...value.steps] };
-      return { ...accepted(plan), lookedOnly: true };
-    }
+    case 'movePlan':
+      return { ...accepted(movePlanView(value)), lookedOnly: true };
     default:
       return unexpectedReply('switchover', value);
   }
