@@ -11,6 +11,7 @@ import { isHostGone } from '../detection/evidence.ts';
 import { unreachable } from '../primitives/assert.ts';
 import type { ReplicaId } from '../primitives/identifiers.ts';
 import type { Instant } from '../primitives/instant.ts';
+import { PROOF_NOTES } from '../primitives/proof-notes.ts';
 import { nextCheckpoint } from '../promotion/checkpoint.ts';
 import type { Choice } from '../promotion/choice.ts';
 import type { ServerRead } from '../promotion/coverage.ts';
@@ -255,7 +256,11 @@ function promote(
       members: reign.members,
       rule: reign.rule,
       degraded: reign.degraded,
-      candidates: choice.candidates,
+      candidates: choice.candidates.map((one) =>
+        one.chosen && choice.ground === 'async'
+          ? { ...one, detail: `${one.detail}; ${PROOF_NOTES.async}` }
+          : one,
+      ),
       predictedLossBytes: predictedLossBytes(context, group, run, choice),
       incarnations: reign.incarnations,
       ...(choice.ground === 'restarted' ? { restarted: true } : {}),

@@ -6,6 +6,7 @@ import { z } from 'zod';
 import { unreachable } from '../../primitives/assert.ts';
 import { MAX_EPOCH } from '../../primitives/identifiers.ts';
 import { LIMITS } from '../../primitives/limits.ts';
+import { PROOF_NOTES } from '../../primitives/proof-notes.ts';
 import { accepted, type Result, refused } from '../../primitives/refusal.ts';
 import { groupCommandRule } from '../command-rule.ts';
 import { activeSyncSet, findReplica, highestEpoch, isAutomaticStopped } from '../queries.ts';
@@ -227,7 +228,7 @@ function groupFence(store: MutableMetadata, command: GroupFence): Result<null> {
   const checked = checkFence(store, group, command);
   if (!checked.ok) return checked;
   const { epoch, reason, recordId, preferred, unsafe, by, note, wallMs } = command;
-  const asked = [reason, unsafe ? 'unsafe by operator' : '', note].filter((part) => part !== '').join(', ');
+  const asked = [reason, unsafe ? PROOF_NOTES.unsafe : '', note].filter((part) => part !== '').join(', ');
   supersede(store, group, command);
   store.groups.set(group.key, {
     ...group,
