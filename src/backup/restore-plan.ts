@@ -14,6 +14,7 @@ import { notGivenBack } from '../core/state/groups/releases.ts';
 import { settingsOf } from '../core/state/groups/settings.ts';
 import { highestEpoch } from '../core/state/queries.ts';
 import type { BrokerSet } from '../core/state/rocketmq/broker-set-state.ts';
+import { runningRotation } from '../core/state/rotations/report-queries.ts';
 import { TIER_RULE } from '../core/state/site-moves/drill-state.ts';
 import type {
   BrokerGroup,
@@ -339,7 +340,12 @@ function* brakes(sides: Sides): Generator<Item> {
     'closed IDC',
     sides,
     (state) => state.idcStates,
-    (state, idc) => ({ add: { type: 'restore.closedIdc', idc, state } }),
+    (state, idc) => ({
+      add:
+        runningRotation(sides.saved) === null
+          ? { type: 'restore.closedIdc', idc, state }
+          : `a rotation had closed it, and does not go on; \`pollux return ${idc}\` brings its masters back`,
+    }),
   );
   yield* itemsOf(
     'evacuated group',
@@ -347,6 +353,20 @@ function* brakes(sides: Sides): Generator<Item> {
     (state) => state.evacuatedFrom,
     (idc, key) => ({ add: { type: 'restore.evacuatedGroup', key, idc } }),
   );
+  yield* itemsOf(
+    'evacuated broker set',
+    sides,
+    (state) => state.evacuatedSets,
+    (idc, key) => ({ add: { type: 'restore.evacuatedSet', key, idc } }),
+  );
+}
+
+/** A schedule comes back with the windows that it had used, so that it runs in none of them again. */
+function* schedules({ saved, held, author }: Sides): Generator<Item> {
+  for (const [name, { rule, progress }] of saved.schedules) {
+    const add = { type: 'schedule.set', rule, progress, ...author } as const;
+    yield { kind: 'rotation schedule', name, saved: rule, held: held.schedules.get(name)?.rule, add };
+  }
 }
 
 /** Consumer groups come before topics, so that their pauses and their hold on messages count from the start. */
@@ -360,6 +380,7 @@ const ITEM_SOURCES = [
   undeclaredGroups,
   topics,
   configuration,
+  schedules,
 ];
 
 function tryOn(copy: MutableMetadata, command: Command): Result<null> {

@@ -1,6 +1,7 @@
 /** The node that was asked, the tier as it knows it, and what is the matter. */
 import { z } from 'zod';
 import { alertSchema } from './alerts.ts';
+import { reportSummarySchema } from './drill-reports.ts';
 import { drillSummarySchema, idcSchema } from './drills.ts';
 import { groupSummarySchema } from './groups.ts';
 import { countSchema, knownNameSchema, millisecondsSchema, offsetSchema } from './scalars.ts';
@@ -104,6 +105,8 @@ export const statusAnswerSchema = z.object({
   idcs: z.array(idcSchema),
   /** The evacuation or return that runs, or ran last; null before the first. */
   drill: drillSummarySchema.nullable(),
+  /** The one under way. */
+  rotation: reportSummarySchema.nullable().optional(),
   groups: z.array(groupSummarySchema),
   counts: z.object({ groups: countSchema, topics: countSchema, consumerGroups: countSchema }),
   /** How far the tier is with groups that lost something; all zero where nothing is amiss. */

@@ -20,6 +20,7 @@ import type { Command } from '../state/command.ts';
 import type { TakeoverTerms } from '../state/groups/from-sentinels.ts';
 import type { ReplicaAdd, ReplicaOrder } from '../state/groups/server-changes.ts';
 import { SERVER_NOTES_LEVEL, type SettingValues } from '../state/groups/server-notes-state.ts';
+import type { RotationTerms } from '../state/rotations/report-state.ts';
 import type { DrillKind } from '../state/site-moves/drill-state.ts';
 import type { SessionReply, SessionRequest, UpkeepRequest } from './session-requests.ts';
 
@@ -145,6 +146,7 @@ type Place = { readonly replica: ReplicaId; readonly site: SiteName };
 
 export type DrillPlanRow = {
   readonly group: GroupKey;
+  readonly isBrokerSet?: true;
   readonly from: Place;
   /** Null: it could not be moved at this moment, and `problem` says why. */
   readonly move: {
@@ -158,6 +160,8 @@ export type DrillPlanRow = {
   /** What a return would wait for before it begins this group: health, a stop, a cool-down. Null: nothing. */
   readonly waitsFor: string | null;
 };
+
+export type DrillPreview = { readonly rows: readonly DrillPlanRow[]; readonly leftOff: number };
 
 /** What a forced failover would do now. `contract/forced-failover.ts` explains the fields. */
 export type FailoverPlan = {
@@ -255,6 +259,8 @@ export type ClientRequest =
       readonly idc: SiteName;
       readonly groups: readonly GroupKey[] | null;
     }
+  /** What only a leader knows of the plan of a rotation. */
+  | { readonly type: 'rotationPlan'; readonly terms: RotationTerms }
   /** Ends watch-only by the ordinary adoption: preflight, then (unless planOnly) commit. */
   | {
       readonly type: 'takeGroup';
@@ -312,7 +318,9 @@ export type ReplyValue =
       readonly waitsFor?: string;
     }
   | FailoverPlan
-  | { readonly kind: 'drillPlan'; readonly rows: readonly DrillPlanRow[]; readonly leftOff: number }
+  | ({ readonly kind: 'drillPlan' } & DrillPreview)
+  /** The rows of all its evacuations, and what its guards would find now. */
+  | ({ readonly kind: 'rotationPlan'; readonly findings: readonly string[] } & DrillPreview)
   /** `detail` says what is missing; it means nothing where the promotion is provable. */
   | { readonly kind: 'assessment'; readonly provable: boolean; readonly detail: string }
   | { readonly kind: 'orders'; readonly orders: HeartbeatOrders }

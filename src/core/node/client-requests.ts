@@ -2,7 +2,7 @@
 
 import type { Context } from '../context/context.ts';
 import type { Asker } from '../context/effects.ts';
-import type { ClientRequest } from '../context/requests.ts';
+import type { ClientRequest, ReplyValue } from '../context/requests.ts';
 import { proposeForClient } from '../context/rules.ts';
 import type { SessionRequest, UpkeepRequest } from '../context/session-requests.ts';
 import { alignGroup } from '../groups/alignment/align.ts';
@@ -11,19 +11,23 @@ import { assess } from '../groups/detection/suspicion.ts';
 import { planFailover } from '../groups/forced-failover.ts';
 import { takeReplica } from '../groups/identity/taking.ts';
 import { removalOf } from '../groups/releases.ts';
+import type { RotationDriver } from '../groups/rotations/rotation-driver.ts';
 import { addReplica, orderReplica } from '../groups/server-changes/plans.ts';
 import type { DrillDriver } from '../groups/site-moves/site-moves.ts';
 import { unreachable } from '../primitives/assert.ts';
 import type { Instant } from '../primitives/instant.ts';
+import { LIMITS } from '../primitives/limits.ts';
 import { accepted } from '../primitives/refusal.ts';
 import type { BrokerSets } from '../rocketmq-sets/broker-sets.ts';
 import type { SessionRegistry } from '../sessions/registry.ts';
 import { findGroup } from '../state/queries.ts';
+import type { RotationTerms } from '../state/rotations/report-state.ts';
 import type { BrokerGroup } from '../state/state.ts';
 
 export type RequestParts = {
   readonly context: Context;
   readonly drills: DrillDriver;
+  readonly rotations: RotationDriver;
   readonly brokerSets: BrokerSets;
   readonly sessions: SessionRegistry;
   readonly reconcile: (group: BrokerGroup) => void;
@@ -71,6 +75,9 @@ export function handleRequest(parts: RequestParts, asker: Asker, request: Client
     case 'drillPlan':
       drills.plan(asker, request, now);
       return;
+    case 'rotationPlan':
+      context.emit({ kind: 'reply', asker, reply: accepted(planRotation(parts, request.terms, now)) });
+      return;
     case 'removeGroup':
       // The declaration goes first; then the servers are given back as ordinary ones where they can be reached.
       context.emit({ kind: 'propose', command: removalOf(context, request.group, now), asker });
@@ -91,6 +98,16 @@ export function handleRequest(parts: RequestParts, asker: Asker, request: Client
     default:
       handleStreamRequest(parts, asker, request, now);
   }
+}
+
+function planRotation({ drills, rotations }: RequestParts, terms: RotationTerms, now: Instant): ReplyValue {
+  const previews = terms.idcs.map((idc) => drills.preview({ kind: 'evacuation', idc, groups: null }, now));
+  const all = previews.flatMap(({ rows }) => rows);
+  const rows = all
+    .toSorted((one, other) => Number(other.problem !== null) - Number(one.problem !== null))
+    .slice(0, LIMITS.drillPlanRows);
+  const leftOff = previews.reduce((sum, preview) => sum + preview.leftOff, all.length - rows.length);
+  return { kind: 'rotationPlan', rows, leftOff, findings: rotations.findings(terms, now) };
 }
 
 function handleStreamRequest(

@@ -23,6 +23,7 @@ import { noteDispute, watchIdentities } from '../groups/identity/identity-watch.
 import { drivePromoting, promotingSteered } from '../groups/promoting.ts';
 import { RedisReleases } from '../groups/redis-releases.ts';
 import { createReleases, type Releases } from '../groups/releases.ts';
+import { RotationDriver } from '../groups/rotations/rotation-driver.ts';
 import { forgetRemoved } from '../groups/server-changes/stages.ts';
 import { noteBoot, noticeLostGrants, restoreUsersAfterRestart } from '../groups/server-files.ts';
 import { ReturnWatch } from '../groups/site-moves/return-watch.ts';
@@ -78,6 +79,7 @@ export class Coordinator {
   readonly #releases: Releases;
   readonly #redisReleases: RedisReleases;
   readonly #drills: DrillDriver;
+  readonly #rotations: RotationDriver;
   readonly #brokerSets: BrokerSets;
   readonly #expiringStops: ExpiringStops;
   readonly #nodes: NodeWatch;
@@ -106,8 +108,14 @@ export class Coordinator {
     this.#relay = new Relay(this.#context);
     this.#releases = createReleases(this.#context);
     this.#redisReleases = new RedisReleases(this.#context);
-    this.#drills = new DrillDriver(this.#context, new ReturnWatch(this.#context));
     this.#brokerSets = new BrokerSets(this.#context);
+    const { plannedElections } = this.#brokerSets;
+    this.#drills = new DrillDriver(this.#context, new ReturnWatch(this.#context), plannedElections);
+    const { gaps } = this.sessions;
+    this.#rotations = new RotationDriver(this.#context, plannedElections, (wallMs, now) =>
+      gaps.areHeardUpTo(wallMs, now),
+    );
+    gaps.listen(this.#rotations);
     this.#expiringStops = new ExpiringStops(this.#context);
   }
 
@@ -156,6 +164,7 @@ export class Coordinator {
     for (const done of this.#context.dispatcher.expire(now.monotonicMs)) this.#steeredBy(done, now);
     this.#releases.proceed(now);
     this.#redisReleases.tick(now);
+    this.#rotations.tick(now);
     this.#drills.tick(now);
     this.#brokerSets.tick(now);
     if (isCurrent) this.#expiringStops.proceed(now);
@@ -182,6 +191,7 @@ export class Coordinator {
     this.#relay.clear();
     this.#confirmations.clear();
     this.#redisReleases.clear();
+    this.#rotations.clear();
     this.#drills.clear();
     this.#brokerSets.clear();
     this.#expiringStops.clear();
@@ -227,6 +237,8 @@ export class Coordinator {
       if (group !== null) this.#reconcile(group, now);
     }
     this.#redisReleases.applied(command, now);
+    // A pause is proposed before the next move, so that the state refuses that move.
+    this.#rotations.applied(command, result, now);
     this.#drills.applied(command, now);
     this.#brokerSets.applied(command, result, index, now);
     if (result.ok) this.sessions.applied(command, index);
@@ -363,7 +375,13 @@ export class Coordinator {
     const context = this.#context;
     this.#now = now;
     const reconcile = (group: BrokerGroup): void => this.#reconcile(group, now);
-    const parts = { context, drills: this.#drills, brokerSets: this.#brokerSets, sessions: this.sessions };
+    const parts = {
+      context,
+      drills: this.#drills,
+      rotations: this.#rotations,
+      brokerSets: this.#brokerSets,
+      sessions: this.sessions,
+    };
     handleRequest({ ...parts, reconcile, newest: () => this.#now }, asker, request, now);
     return context.takeEffects();
   }

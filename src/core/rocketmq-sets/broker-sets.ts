@@ -7,6 +7,7 @@
 import type { Context } from '../context/context.ts';
 import type { Asker } from '../context/effects.ts';
 import type { BrokerRef, BrokerSetMessage } from '../context/messages.ts';
+import type { PlannedElections } from '../context/planned-elections.ts';
 import type { BrokerSetRequest } from '../context/requests.ts';
 import type { BrokerAnswer } from '../context/rocketmq-port.ts';
 import { GroupSweep } from '../context/rules.ts';
@@ -31,6 +32,7 @@ import {
   seenOf,
 } from './evidence.ts';
 import { type JudgeParts, judgeSet } from './judge-set.ts';
+import { plannedElections } from './planned-elections.ts';
 import { heedRefusal, logApplied, lowerAlerts, noteElection } from './records.ts';
 import { RegistrationExpiry, RegistrationsUnderWay } from './registrations.ts';
 import { SetContext } from './set-context.ts';
@@ -55,6 +57,7 @@ const NO_ACCESS_MS = 3_000;
 
 export class BrokerSets {
   readonly registrations: RegistrationsUnderWay;
+  readonly plannedElections: PlannedElections;
   readonly #context: Context;
   readonly #sets: SetContext;
   readonly #rounds: BrokerConfirmations;
@@ -85,6 +88,7 @@ export class BrokerSets {
     this.#expiry = new RegistrationExpiry(this.#sets, this.#rounds);
     this.#reach = new MasterReach(this.#sets);
     this.#parts = { sets: this.#sets, rounds: this.#rounds };
+    this.plannedElections = plannedElections(this.#parts);
   }
 
   heard(heard: BrokerHeard, now: Instant): void {

@@ -200,7 +200,7 @@ function answersAgain(sets: SetContext, set: BrokerSet, now: Instant): boolean {
 
 function eligibility(sets: SetContext, set: BrokerSet, search: Search): (broker: ReadBroker) => boolean {
   const { wanted, candidates, unsafe, reason } = search;
-  const closed = reason === 'operator' ? new Set() : closedIdcs(sets.context.state());
+  const closed = reason === 'operator' || reason === 'drill' ? new Set() : closedIdcs(sets.context.state());
   // Checked against what is committed now: the master may have shrunk its sync state set since the search began.
   const members = set.unproven || unsafe ? candidates : set.syncStateSet;
   return ({ id, site }) => {
@@ -236,8 +236,10 @@ function objection(set: BrokerSet, search: Search, { chosen, read, highestEpoch 
       return chosen.epoch === highestEpoch || set.syncStateSet.includes(chosen.id)
         ? null
         : 'whoever is ahead is not in the sync state set';
+    case 'drill':
     case 'operator': {
       const master = set.master === null ? undefined : read.get(set.master);
+      if (master === undefined && search.reason === 'drill') return `master ${set.master} did not answer`;
       if (search.unsafe || master === undefined || master.id === chosen.id) return null;
       if (chosen.epoch >= master.epoch && master.maxOffset - chosen.maxOffset <= PLANNED_LAG_BYTES)
         return null;
@@ -359,6 +361,7 @@ function giveUp(
   }
   run.search = null;
   run.emptySearches += 1;
+  if (search.reason === 'drill') run.abortedMove = why;
   sets.context.log('info', 'brokerSet.nobody', { set: set.name, reason: search.reason, why });
   if (search.reason === 'adoption')
     sets.raise(

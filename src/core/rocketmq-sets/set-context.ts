@@ -97,6 +97,8 @@ export type SetRun = {
   silentElectionsMs: readonly number[];
   /** When a broker that was ahead of our epoch was last looked at. */
   aheadAskedMs: number;
+  /** Why the last election that a drill asked for elected nobody. */
+  abortedMove: string | null;
   /** Who waits for a master. */
   askers: WaitingAsker[];
   /** When an alert that somebody else's refused word caused was last renewed, by code. */
@@ -123,6 +125,7 @@ export const newSetRun = (nowMs: number): SetRun => ({
   electingAfter: null,
   silentElectionsMs: [],
   aheadAskedMs: Number.NEGATIVE_INFINITY,
+  abortedMove: null,
   askers: [],
   alertedMs: new Map(),
   doubt: null,

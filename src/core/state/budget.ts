@@ -24,7 +24,9 @@ const SHARE_OF: Readonly<Record<FieldName, StateShare | null>> = {
   drills: 'groupBytes',
   drillMoves: 'groupBytes',
   evacuatedFrom: 'groupBytes',
+  evacuatedSets: 'groupBytes',
   returnRules: 'groupBytes',
+  reportRows: 'groupBytes',
   topics: 'topicBytes',
   consumerGroups: 'topicBytes',
   brokerSets: 'rocketmqBrokerBytes',
@@ -38,12 +40,14 @@ const SHARE_OF: Readonly<Record<FieldName, StateShare | null>> = {
   history: 'historyBytes',
   brokerSetHistory: 'historyBytes',
   changes: 'historyBytes',
+  reports: 'historyBytes',
   sites: 'tierBytes',
   members: 'tierBytes',
   joined: 'tierBytes',
   tokens: 'tierBytes',
   stops: 'tierBytes',
   idcStates: 'tierBytes',
+  schedules: 'tierBytes',
   tierId: null,
   refusesUndeclared: null,
   brokersRevision: null,
@@ -54,7 +58,8 @@ const SHARE_OF: Readonly<Record<FieldName, StateShare | null>> = {
   appliedTerm: null,
 };
 
-const HISTORIES = ['history', 'brokerSetHistory', 'changes'] as const;
+/** The newest report stays: its rows are elsewhere, so alone it is never the largest of a full history. */
+const HISTORIES = ['history', 'brokerSetHistory', 'changes', 'reports'] as const;
 
 /**
  * The commands that add data. No other is refused for its bytes: a full tier still fails over, runs drills, lets nodes in and
@@ -74,6 +79,7 @@ const ADDING: ReadonlySet<CommandType> = new Set([
   'reader.set',
   'reader.noteOrigin',
   'automatic.stop',
+  'schedule.set',
   'keyValue.set',
   'naming.putKeyValue',
   'naming.putTopic',

@@ -22,6 +22,8 @@ import { STRANGER_COMMANDS } from './groups/strangers.ts';
 import { SYNC_SET_COMMANDS } from './groups/sync-set.ts';
 import { USER_COMMANDS } from './groups/users.ts';
 import { BROKER_SET_COMMANDS } from './rocketmq/broker-set-command.ts';
+import { ROTATION_COMMANDS } from './rotations/rotations.ts';
+import { SCHEDULE_COMMANDS } from './rotations/schedules.ts';
 import { DRILL_COMMANDS } from './site-moves/drills.ts';
 import type { MutableMetadata } from './state.ts';
 import type { Replicated } from './state-parts.ts';
@@ -54,6 +56,8 @@ const [first, ...others] = [
   ...TOPIC_COMMANDS,
   ...CONSUMER_GROUP_COMMANDS,
   ...DRILL_COMMANDS,
+  ...ROTATION_COMMANDS,
+  ...SCHEDULE_COMMANDS,
   ...RESTORE_COMMANDS,
   ...BROKER_SET_COMMANDS,
   ...UPGRADE_COMMANDS,

@@ -16,7 +16,14 @@ import { memoryLimitSchema, pendingAlignmentSchema, serverNotesSchema } from './
 import { type GroupSettings, groupSettingsShape } from './groups/settings.ts';
 import { userRecordSchema } from './groups/user-record.ts';
 import { BROKER_SET_FIELDS } from './rocketmq/broker-set-snapshot.ts';
-import { closedIdcSchema, drillMoveSchema, drillSchema, returnRuleSchema } from './site-moves/drill-state.ts';
+import { reportRowSchema, reportSchema, scheduleSchema } from './rotations/report-state.ts';
+import {
+  closedIdcSchema,
+  drillMoveSchema,
+  drillSchema,
+  movableKey,
+  returnRuleSchema,
+} from './site-moves/drill-state.ts';
 import {
   fromLevel,
   list,
@@ -47,6 +54,7 @@ import {
   offsetSchema,
   opaqueSchema,
   type Replicated,
+  ROTATIONS_LEVEL,
   recordIdSchema,
   replicaIdSchema,
   siteNameSchema,
@@ -570,9 +578,20 @@ export const STATE_FIELDS = {
   /** Evacuations and returns, oldest first; at most the newest runs. Bounded by LIMITS.drillsKept. */
   drills: list(drillSchema),
   /** Rows of the newest drill. */
-  drillMoves: valuesBy(drillMoveSchema, ({ group }) => group),
+  drillMoves: valuesBy(drillMoveSchema, movableKey),
   /** The IDC that evacuations took each group's master out of, until it is brought back. */
   evacuatedFrom: pairs(groupKeySchema, siteNameSchema),
+  /** The same for RocketMQ's broker sets. */
+  evacuatedSets: fromLevel(ROTATIONS_LEVEL, pairs(groupKeySchema, siteNameSchema)),
+  /** Of rotations, evacuations and returns, oldest first; at most the newest runs. */
+  reports: fromLevel(ROTATIONS_LEVEL, list(reportSchema)),
+  /** Rows of the newest report. */
+  reportRows: fromLevel(ROTATIONS_LEVEL, valuesBy(reportRowSchema, movableKey)),
+  /** Of rotations. */
+  schedules: fromLevel(
+    ROTATIONS_LEVEL,
+    valuesBy(scheduleSchema, ({ rule }) => rule.name),
+  ),
   /** By group, or TIER_RULE. */
   returnRules: pairs(z.string(), returnRuleSchema),
   /** Oldest first; bounded by LIMITS.historyRecords. */

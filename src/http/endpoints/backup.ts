@@ -38,6 +38,7 @@ const STEP_TYPES = [
   'restore.brokerSet',
   'restore.closedIdc',
   'restore.evacuatedGroup',
+  'restore.evacuatedSet',
   'group.set',
   'brokerSet.setPolicy',
   'topic.add',
@@ -49,6 +50,7 @@ const STEP_TYPES = [
   'naming.putKeyValue',
   'naming.setTopicNear',
   'return.setRule',
+  'schedule.set',
   'reader.set',
   'automatic.stop',
 ] as const satisfies readonly CommandType[];

@@ -1,22 +1,176 @@
-/** Rotations, their schedules and their reports. */
+/** Rotations: their plan, their beginning, and what an operator may say to one that runs. */
+import { randomUUID } from 'node:crypto';
 import { ENDPOINTS } from '../../contract/endpoints.ts';
-import { accepted, refused } from '../../core/primitives/refusal.ts';
-import { serve, serveBody } from '../endpoint.ts';
+import type { RotationPlanAnswer } from '../../contract/rotations.ts';
+import type { DrillPlanRow, ReplyValue } from '../../core/context/requests.ts';
+import { counted } from '../../core/primitives/figure-text.ts';
+import { accepted, type Result, refused } from '../../core/primitives/refusal.ts';
+import { checkLevel } from '../../core/state/command.ts';
+import {
+  type Prediction,
+  predictedMsOf,
+  predictedSteps,
+  predictorOf,
+} from '../../core/state/rotations/prediction.ts';
+import { isRotation } from '../../core/state/rotations/report-queries.ts';
+import type { RotationTerms } from '../../core/state/rotations/report-state.ts';
+import { checkRotationBegin, checkTerms } from '../../core/state/rotations/rotations.ts';
+import { standingOf } from '../../core/state/site-moves/drill-queries.ts';
+import type { MetadataState } from '../../core/state/state.ts';
+import {
+  type HttpListenerPorts,
+  keyParts,
+  propose,
+  readBarrier,
+  serve,
+  serveBody,
+  unexpectedReply,
+} from '../endpoint.ts';
+import { reportOf, reportSummaryView, termsView } from './report-views.ts';
+import { scheduleHandlers, termsOf } from './schedules.ts';
+import { drillPlan } from './site-moves.ts';
 
-const notYet = () => refused('upgradeUnfinished', 'The tier does not run rotations yet.');
+const BASES: Readonly<Record<Prediction['basis'], string>> = {
+  own: 'its moves in the last drill',
+  alike: 'moves of its kind in earlier drills',
+  default: 'a default: no move of its kind was measured yet',
+};
+
+/** Groups that one warning names. */
+const NAMES_SHOWN = 3;
+
+function warningOf(rows: readonly DrillPlanRow[], what: string): string[] {
+  const names = rows.slice(0, NAMES_SHOWN).map(({ group }) => group);
+  const more = rows.length > names.length ? ` and ${counted(rows.length - names.length, 'other')}` : '';
+  return rows.length === 0 ? [] : [`${what}: ${names.join(', ')}${more}.`];
+}
+
+type Plan = Extract<ReplyValue, { kind: 'rotationPlan' }>;
+
+function warningsOf({ rows, findings }: Plan): string[] {
+  const withoutOldIdc = (state: string) => rows.filter(({ move }) => move?.withoutOldIdc?.state === state);
+  return [
+    ...findings.map((detail) => `A guard would pause it now: ${detail}`),
+    ...warningOf(
+      rows.filter(({ problem }) => problem !== null),
+      'It would end incomplete, because these cannot be moved now',
+    ),
+    ...warningOf(
+      withoutOldIdc('degraded').filter(({ isBrokerSet }) => !isBrokerSet),
+      'During a hold these go on with fewer copies than their policy asks for',
+    ),
+    ...warningOf(withoutOldIdc('blocked'), 'These acknowledge nothing if the evacuated IDC is switched off'),
+    ...warningOf(
+      rows.filter(({ isBrokerSet }) => isBrokerSet),
+      'RocketMQ moves without loss only with allAckInSyncStateSet=true, which pollux cannot see',
+    ),
+  ];
+}
+
+function planView(state: MetadataState, terms: RotationTerms, plan: Plan): RotationPlanAnswer {
+  const steps = predictedSteps(state, terms);
+  const predict = predictorOf(state);
+  const checked = checkRotationBegin(state, terms);
+  const groups = plan.rows.flatMap((row) => {
+    const standing = standingOf(state, row);
+    if (standing === null) return [];
+    const { gapMs, basis } = predict(standing);
+    return {
+      ...keyParts(row.group),
+      ...{ kind: standing.kind, from: row.from, to: row.move?.to ?? null },
+      predictedGapMs: row.move === null ? null : gapMs,
+      basis: BASES[basis],
+      problem: row.problem?.message ?? null,
+    };
+  });
+  return {
+    terms: termsView(terms),
+    steps: steps.map(({ kind, idc, groups, predictedMs }) => ({ kind, idc, groups, predictedMs })),
+    predictedMs: predictedMsOf(steps),
+    groups,
+    leftOff: plan.leftOff,
+    obstacles: checked.ok ? [] : [checked.refusal.message],
+    warnings: warningsOf(plan),
+  };
+}
+
+async function planRotation(
+  ports: HttpListenerPorts,
+  terms: RotationTerms,
+): Promise<Result<RotationPlanAnswer>> {
+  const { face } = ports;
+  // A leader of an older release would end the connection over the request.
+  const begin = { type: 'rotation.begin', rotationId: 'plan', terms, by: '', wallMs: 0 } as const;
+  for (const checked of [checkLevel(begin, face.state().featureLevel), checkTerms(face.state(), terms)])
+    if (!checked.ok) return checked;
+  const reply = await face.submit({ type: 'rotationPlan', terms });
+  if (!reply.ok) return reply;
+  if (reply.value.kind !== 'rotationPlan') return unexpectedReply('rotationPlan', reply.value);
+  return accepted(planView(face.state(), terms, reply.value));
+}
+
+const saidTo = (rotationId: string, by: string, { clock }: HttpListenerPorts) => ({
+  rotationId,
+  by,
+  wallMs: clock.now().wallMs,
+});
 
 export const rotationHandlers = {
-  drillPlan: serveBody(ENDPOINTS.drillPlan, notYet),
-  rotationPlan: serveBody(ENDPOINTS.rotationPlan, notYet),
-  rotationBegin: serveBody(ENDPOINTS.rotationBegin, notYet),
-  rotationList: serve(ENDPOINTS.rotationList, () => accepted({ rotations: [] })),
-  rotationGet: serve(ENDPOINTS.rotationGet, notYet),
-  rotationPause: serveBody(ENDPOINTS.rotationPause, notYet),
-  rotationResume: serveBody(ENDPOINTS.rotationResume, notYet),
-  rotationAbort: serveBody(ENDPOINTS.rotationAbort, notYet),
-  reportGet: serve(ENDPOINTS.reportGet, notYet),
-  reportExport: serve(ENDPOINTS.reportExport, notYet),
-  scheduleList: serve(ENDPOINTS.scheduleList, () => accepted({ schedules: [] })),
-  scheduleSet: serveBody(ENDPOINTS.scheduleSet, notYet),
-  scheduleRemove: serve(ENDPOINTS.scheduleRemove, notYet),
+  rotationPlan: serveBody(ENDPOINTS.rotationPlan, async ({ body, ports }) => {
+    const current = await readBarrier(ports);
+    return current.ok ? planRotation(ports, termsOf(ports.face.state(), body)) : current;
+  }),
+
+  rotationBegin: serveBody(ENDPOINTS.rotationBegin, async ({ body, by, ports }) => {
+    const current = await readBarrier(ports);
+    if (!current.ok) return current;
+    const rotationId = `rotation-${randomUUID().slice(0, 13)}`;
+    const terms = termsOf(ports.face.state(), body);
+    const begun = await propose(
+      ports,
+      { type: 'rotation.begin', terms, ...saidTo(rotationId, by, ports) },
+      'terms',
+    );
+    return begun.ok ? accepted({ kind: 'rotationStarted' as const, rotationId }) : begun;
+  }),
+
+  rotationList: serve(ENDPOINTS.rotationList, ({ ports: { face } }) => {
+    const state = face.state();
+    return accepted({
+      rotations: state.reports
+        .filter(isRotation)
+        .map((one) => reportSummaryView(state, one))
+        .reverse(),
+    });
+  }),
+
+  rotationGet: serve(ENDPOINTS.rotationGet, async ({ parameters: { id }, ports }) => {
+    const report = await reportOf(ports, id);
+    if (!report.ok || report.value.kind === 'rotation') return report;
+    return refused('unknownRecord', `${id} is no rotation; GET /v1/reports/${id} has its report.`, {
+      field: 'id',
+    });
+  }),
+
+  rotationPause: serveBody(ENDPOINTS.rotationPause, ({ parameters: { id }, body, by, ports }) =>
+    propose(ports, {
+      type: 'rotation.pause',
+      cause: 'operator',
+      detail: body.reason,
+      ...saidTo(id, by, ports),
+    }),
+  ),
+
+  rotationResume: serveBody(ENDPOINTS.rotationResume, ({ parameters: { id }, by, ports }) =>
+    propose(ports, { type: 'rotation.resume', isAutomatic: false, ...saidTo(id, by, ports) }),
+  ),
+
+  rotationAbort: serveBody(ENDPOINTS.rotationAbort, ({ parameters: { id }, body, by, ports }) =>
+    propose(ports, { type: 'rotation.abort', isAutomatic: false, ...body, ...saidTo(id, by, ports) }),
+  ),
+
+  reportGet: serve(ENDPOINTS.reportGet, ({ parameters: { id }, ports }) => reportOf(ports, id)),
+  reportExport: serve(ENDPOINTS.reportExport, () => refused('upgradeUnfinished', 'Not yet.')),
+  drillPlan,
+  ...scheduleHandlers,
 };

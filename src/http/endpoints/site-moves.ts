@@ -10,7 +10,7 @@ import type {
   returnRuleRemovalSchema,
 } from '../../contract/drills.ts';
 import { ENDPOINTS } from '../../contract/endpoints.ts';
-import type { ReplyValue } from '../../core/context/requests.ts';
+import type { ClientRequest, ReplyValue } from '../../core/context/requests.ts';
 import { parseGroupKey, siteName } from '../../core/primitives/identifiers.ts';
 import { accepted, refused } from '../../core/primitives/refusal.ts';
 import {
@@ -87,15 +87,25 @@ export const drillGet = serve(ENDPOINTS.drillGet, async ({ parameters: { id }, p
     : accepted(drillDetailView(state, drill));
 });
 
+async function planDrill(ports: HttpListenerPorts, request: Extract<ClientRequest, { type: 'drillPlan' }>) {
+  const reply = await ports.face.submit(request);
+  if (!reply.ok) return reply;
+  if (reply.value.kind !== 'drillPlan') return unexpectedReply('drillPlan', reply.value);
+  return accepted(drillPlanView(reply.value));
+}
+
+export const drillPlan = serveBody(ENDPOINTS.drillPlan, ({ query, body, ports }) => {
+  const groups = body.groups?.map((name) => keyOf(query, name)) ?? null;
+  return planDrill(ports, { type: 'drillPlan', kind: body.kind, idc: siteName(body.idc), groups });
+});
+
 export const drillBegin = serveBody(ENDPOINTS.drillBegin, async ({ query, body, by, ports }) => {
   const { kind, parallel, resyncs, healthyMs, plan } = body;
   const idc = siteName(body.idc);
   const groups = body.groups?.map((name) => keyOf(query, name)) ?? null;
   if (plan) {
-    const reply = await ports.face.submit({ type: 'drillPlan', kind, idc, groups });
-    if (!reply.ok) return reply;
-    if (reply.value.kind !== 'drillPlan') return unexpectedReply('drillPlan', reply.value);
-    return { ...accepted(drillPlanView(reply.value)), lookedOnly: true };
+    const planned = await planDrill(ports, { type: 'drillPlan', kind, idc, groups });
+    return planned.ok ? { ...planned, lookedOnly: true } : planned;
   }
   const drillId = `drill-${randomUUID()}`;
   const { wallMs } = ports.clock.now();

@@ -11,12 +11,14 @@ import { isServerWell, tierHealth } from '../../core/node/tier-health.ts';
 import type { NodeName } from '../../core/primitives/identifiers.ts';
 import { accepted } from '../../core/primitives/refusal.ts';
 import { activeSyncSet, masterOf } from '../../core/state/queries.ts';
+import { runningRotation } from '../../core/state/rotations/report-queries.ts';
 import { stateOfIdc } from '../../core/state/site-moves/drill-queries.ts';
 import type { BrokerGroup, MetadataState } from '../../core/state/state.ts';
 import { type HttpListenerPorts, serve } from '../endpoint.ts';
 import { brokerSetCounts } from './broker-sets.ts';
 import { alertAnswer, groupSummaryView } from './groups.ts';
 import { withNeeds } from './progress-views.ts';
+import { newestRotationView } from './report-views.ts';
 import { drillSummaryView } from './site-moves.ts';
 import { stopView } from './stops.ts';
 
@@ -141,6 +143,7 @@ export const status = serve(ENDPOINTS.status, ({ ports }) => {
     sites: [...state.sites.values()],
     idcs: idcsOf(state).map((idc) => withNeeds(ports, idc)),
     drill: drillSummaryView(state.drills.at(-1) ?? null),
+    rotation: runningRotation(state) && newestRotationView(state),
     groups: [...state.groups.values()].map((group) => groupSummaryView(state, group)),
     counts: {
       groups: state.groups.size,

@@ -46,6 +46,7 @@ import { takeoverTermsSchema } from '../../core/state/groups/from-sentinels.ts';
 import { replicaOrderSchema } from '../../core/state/groups/server-changes.ts';
 import { memoryLimitSchema, settingValuesSchema } from '../../core/state/groups/server-notes-state.ts';
 import { serverUsersSchema, userRecordSchema } from '../../core/state/groups/user-record.ts';
+import { rotationTermsSchema } from '../../core/state/rotations/report-state.ts';
 import { drillKindSchema } from '../../core/state/site-moves/drill-state.ts';
 import {
   accountsVersionSchema,
@@ -573,6 +574,7 @@ const requestSchema = z.discriminatedUnion('type', [
     by: z.string(),
   }),
   z.looseObject({ type: z.literal('removeGroup'), group: groupKeySchema, by: z.string() }),
+  z.looseObject({ type: z.literal('rotationPlan'), terms: rotationTermsSchema }),
   z.looseObject({ type: z.literal('assess'), group: groupKeySchema }),
   z.looseObject({ type: z.literal('heartbeat'), heartbeat: heartbeatSchema }),
   z.looseObject({ type: z.literal('brokerSet'), request: brokerSetRequestSchema }),
@@ -595,6 +597,7 @@ const replySchema = z.discriminatedUnion('ok', [
         'movePlan',
         'failoverPlan',
         'drillPlan',
+        'rotationPlan',
         'assessment',
         'orders',
         'sessionOrders',

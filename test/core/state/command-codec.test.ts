@@ -30,6 +30,7 @@ import {
   ORDERS,
   promote,
 } from './ledger.ts';
+import { everyRotationCommand } from './rotations/rotation-fixture.ts';
 
 const ofBilling = { cluster: MAIN, name: consumerGroupName('billing'), by: 'ann', wallMs: 1 };
 
@@ -372,6 +373,7 @@ const everyCommand: { readonly [Type in Command['type']]: Extract<Command, { typ
   },
   'drill.begin': drillBegin({ groups: [ORDERS] }),
   'drill.note': drillNote(),
+  ...everyRotationCommand,
   'drill.abort': { type: 'drill.abort', idc: siteName('idc-a'), by: 'o', wallMs: 1 },
   'return.setRule': {
     type: 'return.setRule',

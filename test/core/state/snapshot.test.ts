@@ -89,7 +89,7 @@ function assertDrills(store: MutableMetadata): void {
   const open = states.filter((state) => state === 'waiting' || state === 'moving').length;
   assert.equal(newest.outcome === 'running', open > 0);
   assert.ok(newest.counts.moving <= newest.parallel);
-  assert.ok([...store.drillMoves.keys()].every((key) => store.groups.has(key)));
+  assert.ok([...store.drillMoves.values()].every(({ group }) => store.groups.has(group)));
   if (
     newest.kind === 'evacuation' &&
     newest.outcome === 'completed' &&

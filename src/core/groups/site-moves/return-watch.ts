@@ -10,6 +10,7 @@ import type { GroupKey, ReplicaId, SiteName } from '../../primitives/identifiers
 import type { Instant } from '../../primitives/instant.ts';
 import { LIMITS } from '../../primitives/limits.ts';
 import { activeSyncSet, isAutomaticStopped, masterOf } from '../../state/queries.ts';
+import { AUTOMATIC_BY } from '../../state/rotations/report-queries.ts';
 import { homeOf, hostsReplica, returnRuleOf, stateOfIdc } from '../../state/site-moves/drill-queries.ts';
 import type { AutomaticStop, BrokerGroup } from '../../state/state.ts';
 import { ERRORS_AFTER_MOVE } from '../program-errors.ts';
@@ -36,7 +37,7 @@ export function whyNotWell({ group, idc, isLinked, vantages, voters }: HomeView)
   const lagging = syncSet.members.find(({ caughtUp }) => !caughtUp);
   if (lagging !== undefined) return `${lagging.replica} has not caught up`;
   for (const { id, site, leaving } of group.replicas) {
-    if (site !== idc || leaving) continue;
+    if (site !== idc || leaving || id === group.master) continue;
     if (!syncSet.members.some(({ replica }) => replica === id)) return `${id} is not in the sync set`;
     if (!isLinked(id)) return `${id} does not follow the master`;
     const reached = vantages(id);
@@ -50,8 +51,7 @@ const SAMPLE_EVERY_MS = 250;
 const SAMPLE_GAP_MS = 1_500;
 /** A drill that was proposed and not seen to begin is proposed again after this time. */
 const BEGIN_PATIENCE_MS = 5_000;
-/** Who begins a return that nobody asked for, and its limits. */
-export const AUTOMATIC_BY = 'pollux';
+/** The limits of a return that nobody asked for. */
 const AUTOMATIC = { parallel: 1, resyncs: 1 } as const;
 
 /** It follows the group's master at this moment, with its link up and no full resync under way. */

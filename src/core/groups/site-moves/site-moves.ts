@@ -7,29 +7,34 @@
 
 import type { Context } from '../../context/context.ts';
 import type { Asker } from '../../context/effects.ts';
-import type { ClientReply, ClientRequest, DrillPlanRow } from '../../context/requests.ts';
+import type { PlannedElections } from '../../context/planned-elections.ts';
+import type { ClientRequest, DrillPlanRow, DrillPreview } from '../../context/requests.ts';
 import { must } from '../../primitives/assert.ts';
-import type { GroupKey } from '../../primitives/identifiers.ts';
+import type { GroupKey, ReplicaId } from '../../primitives/identifiers.ts';
 import type { Instant } from '../../primitives/instant.ts';
 import { LIMITS } from '../../primitives/limits.ts';
 import { accepted, type Result } from '../../primitives/refusal.ts';
 import type { Command } from '../../state/command.ts';
-import { findGroup, masterOf } from '../../state/queries.ts';
-import { runningDrill } from '../../state/site-moves/drill-queries.ts';
-import type { Drill, DrillMove } from '../../state/site-moves/drill-state.ts';
-import { checkDrillBegin, groupsOfDrill } from '../../state/site-moves/drills.ts';
+import { findGroup, findReplica, masterOf } from '../../state/queries.ts';
+import type { BrokerSet } from '../../state/rocketmq/broker-set-state.ts';
+import { AUTOMATIC_BY, runningRotation, whyHeld } from '../../state/rotations/report-queries.ts';
+import { formerMasterOf, movableSet, runningDrill } from '../../state/site-moves/drill-queries.ts';
+import { type Drill, type DrillMove, movableKey } from '../../state/site-moves/drill-state.ts';
+import { checkDrillBegin, groupsOfDrill, setsOfDrill } from '../../state/site-moves/drills.ts';
 import type { BrokerGroup } from '../../state/state.ts';
 import { progressText } from '../move-readiness.ts';
 import { abortMove, type MoveTarget, openMove, planMove } from '../planned-move.ts';
 import { errorsSinceMove, isOnTrial, newErrorWatch, readsPrograms } from '../program-errors.ts';
-import { AUTOMATIC_BY, isLinkedTo, isSyncing, type ReturnWatch } from './return-watch.ts';
+import { askerOf, DrillRows } from './drill-rows.ts';
+import { isLinkedTo, isSyncing, type ReturnWatch } from './return-watch.ts';
+import { SetMoves } from './set-moves.ts';
 
 /** Which groups of a drill are begun next: in the order of the plan, no more than its limits allow. */
 type DrillView = {
   readonly drill: Drill;
   readonly moves: Iterable<DrillMove>;
   /** Rows whose next state is on its way through consensus. */
-  readonly pending: ReadonlySet<GroupKey>;
+  readonly pending: ReadonlySet<string>;
   /** Servers in a full resync that moves of this drill may have set off. */
   readonly syncing: number;
   /** Not to be tried again before its pause is over, or its IDC is well. */
@@ -43,7 +48,7 @@ export function nextToBegin({ drill, moves, pending, syncing, isHeldUp }: DrillV
   const chosen: DrillMove[] = [];
   for (const move of moves) {
     if (room <= 0) break;
-    if (move.state !== 'waiting' || pending.has(move.group) || isHeldUp(move)) continue;
+    if (move.state !== 'waiting' || pending.has(movableKey(move)) || isHeldUp(move)) continue;
     chosen.push(move);
     room -= 1;
   }
@@ -51,62 +56,66 @@ export function nextToBegin({ drill, moves, pending, syncing, isHeldUp }: DrillV
 }
 
 const LOOK_EVERY_MS = 40;
-/** Pause before the second try; each further one is twice as long. */
-const FIRST_RETRY_MS = 1_000;
 /** The servers of a moved group follow its new master by then, or it is left to itself. */
 const SETTLE_MS = 10_000;
 /** A return waits so long for a group's servers to be well. */
 const RETURN_PATIENCE_MS = 600_000;
-/** A note that was not seen applied within this time is made again. */
-const NOTE_PATIENCE_MS = 2_000;
-/** A row says what it waits for once that has lasted this long, and is brought up to date no more often. */
-const TELL_EVERY_MS = 1_000;
 /** Rows of a paused drill that are being ended at once. */
 const PAUSED_AT_ONCE = 64;
-
-/** What this leader knows of a group's move beyond its row; a new leader does without. */
-type Progress = {
-  /** When a note was proposed that is not applied yet. */
-  notedMs: number;
-  /** The try for which this leader has begun the move. */
-  begunAttempt: number;
-  /** Not to be tried again before then. */
-  notBeforeMs: number;
-  /** Since when the master stands where it should. */
-  arrivedMs: number | null;
-  /** Since when a return waits for the group's servers. */
-  waitsSinceMs: number | null;
-  /** When the row was last noted, or first seen to wait. */
-  toldMs: number | null;
-};
 
 export class DrillDriver {
   readonly #context: Context;
   readonly #watch: ReturnWatch;
+  readonly #rows: DrillRows;
+  readonly #sets: SetMoves;
   #drillId = '';
-  readonly #progress = new Map<GroupKey, Progress>();
   #lastLookMs = Number.NEGATIVE_INFINITY;
 
-  constructor(context: Context, watch: ReturnWatch) {
+  constructor(context: Context, watch: ReturnWatch, elections: PlannedElections) {
     this.#context = context;
     this.#watch = watch;
+    this.#rows = new DrillRows(context);
+    this.#sets = new SetMoves(context, this.#rows, elections);
   }
 
   clear(): void {
-    this.#progress.clear();
+    this.#rows.clear();
+    this.#sets.clear();
     this.#watch.clear();
   }
 
   applied(command: Command, now: Instant): void {
-    const noted = command.type === 'drill.note' ? this.#progress.get(command.group) : undefined;
-    if (noted !== undefined) noted.notedMs = Number.NEGATIVE_INFINITY;
+    if (command.type === 'drill.note') this.#rows.applied(command);
     if (command.type === 'drill.begin') this.#watch.begun();
     if (command.type === 'group.remove') this.#watch.forget(command.key);
-    if (command.type.startsWith('drill.')) this.#proceed(now);
+    if (command.type === 'group.activate') this.#measureHold(command.key, now);
+    if (this.#context.leads(now)) this.#sets.applied(command, now);
+    if (/^(drill|rotation)\./.test(command.type)) this.#proceed(now);
   }
 
   plan(asker: Asker, request: DrillPlan, now: Instant): void {
-    planDrill(this.#context, this.#watch, asker, request, now);
+    const checked = checkDrillBegin(this.#context.state(), request);
+    const reply = checked.ok
+      ? accepted({ kind: 'drillPlan', ...this.preview(request, now) } as const)
+      : checked;
+    this.#context.emit({ kind: 'reply', asker, reply });
+  }
+
+  /** What a drill would do with each group if it began now. */
+  preview(request: Omit<DrillPlan, 'type'>, now: Instant): DrillPreview {
+    const context = this.#context;
+    const { kind, idc } = request;
+    const wish = { to: null, into: kind === 'return' ? idc : null };
+    const inRun = stateInRun(context, request);
+    const groupRow = (group: BrokerGroup) => {
+      const waitsFor = kind === 'return' ? this.#watch.whyNotYet(group, idc, 0, now) : null;
+      return planRow(group, planMove(context, group, wish, now, inRun), waitsFor);
+    };
+    const [groups, sets] = [groupsOfDrill(context.state(), request), setsOfDrill(context.state(), request)];
+    const rows = groups.slice(0, LIMITS.drillPlanRows).map(groupRow);
+    for (const set of sets.slice(0, LIMITS.drillPlanRows - rows.length))
+      rows.push(this.#sets.planRow(request, set, now));
+    return { rows, leftOff: groups.length + sets.length - rows.length };
   }
 
   tick(now: Instant): void {
@@ -117,33 +126,67 @@ export class DrillDriver {
     const context = this.#context;
     if (!context.leads(now)) return;
     this.#lastLookMs = now.monotonicMs;
-    const drill = runningDrill(context.state());
+    const [drill, rotation] = [runningDrill(context.state()), runningRotation(context.state())];
     if (drill === null) {
-      this.#watch.proposeReturns(now);
+      if (rotation === null) this.#watch.proposeReturns(now);
       return;
     }
-    if (this.#drillId !== drill.id) this.#progress.clear();
+    if (this.#drillId !== drill.id) {
+      this.#rows.clear();
+      this.#sets.clear();
+    }
     this.#drillId = drill.id;
     const { drillMoves } = context.state();
     const samples = drill.kind === 'return' && this.#watch.isDue(now);
-    for (const move of drillMoves.values()) {
-      if (this.#isNoted(move, now)) continue;
-      const group = findGroup(context.state(), move.group);
-      if (group === null) continue;
-      if (move.state === 'moving') this.#carryOn(drill, move, group, now);
-      else if (move.state !== 'waiting') continue;
-      else if (this.#hasArrived(drill, group)) this.#arrived(drill, move, group, now);
-      else if (samples) this.#watch.sample(group, drill.idc, now);
-    }
+    for (const move of drillMoves.values())
+      if (!this.#rows.isNoted(move, now)) this.#look(drill, move, samples, now);
     const waiting = [...drillMoves.values()].filter(({ state }) => state === 'waiting');
-    const detail = this.#reasonToPause(drill);
-    if (detail === null) {
+    // The guards of a rotation pause it for errors of programs, and its way back is what ends them.
+    const detail = rotation?.abort == null ? this.#reasonToPause(drill) : null;
+    if (rotation !== null && (detail ?? whyHeld(rotation, now.wallMs)) !== null) {
+      for (const move of waiting) this.#rows.of(move).waitsSinceMs = null;
+    } else if (detail === null) {
       this.#beginNext(drill, now);
       if (drill.kind === 'return' && waiting[0] !== undefined) this.#tellWhyNotYet(drill, waiting[0], now);
-      return;
+    } else {
+      for (const move of waiting.slice(0, PAUSED_AT_ONCE))
+        if (!this.#rows.isNoted(move, now)) this.#rows.note(drill, move, { state: 'notBegun', detail }, now);
     }
-    for (const move of waiting.slice(0, PAUSED_AT_ONCE))
-      if (!this.#isNoted(move, now)) this.#note(drill, move, { state: 'notBegun', detail }, now);
+  }
+
+  /** Takes a row one step on, short of beginning it. */
+  #look(drill: Drill, move: DrillMove, samples: boolean, now: Instant): void {
+    if (move.isBrokerSet) this.#sets.look(drill, move, now);
+    const group = this.#groupOf(move);
+    if (group === null) return;
+    if (move.state === 'moving') this.#carryOn(drill, move, group, now);
+    else if (move.state !== 'waiting') return;
+    else if (this.#hasArrived(drill, move, group)) this.#arrived(drill, move, group, now);
+    else if (samples) this.#watch.sample(group, drill.idc, now);
+  }
+
+  #groupOf({ group, isBrokerSet }: DrillMove): BrokerGroup | null {
+    return isBrokerSet ? null : findGroup(this.#context.state(), group);
+  }
+
+  #setOf({ group, isBrokerSet }: DrillMove): BrokerSet | null {
+    return isBrokerSet ? movableSet(this.#context.state(), group) : null;
+  }
+
+  /** Writes stand still from the master's hold until the next reign is active, or until the move lets them go. */
+  #measureHold(key: GroupKey, now: Instant): void {
+    const move = this.#context.state().drillMoves.get(key);
+    const [group, run] = [findGroup(this.#context.state(), key), this.#context.runs.get(key)];
+    if (move?.state !== 'moving' || group === null || run === undefined) return;
+    const progress = this.#rows.of(move);
+    const { planned } = progress;
+    if (planned === null) return;
+    progress.heldSinceMs ??= planned.held?.atMs ?? null;
+    const isBeingFenced = group.epoch === move.epoch && this.#context.awaitsProposal(run, now);
+    const isOpen = run.move === planned;
+    if (group.phase.kind !== 'active' || (isOpen ? planned.held !== null : isBeingFenced)) return;
+    this.#rows.endHold(move, now);
+    if (!isOpen) progress.planned = null;
   }
 
   /** The first row that is not begun carries the pause to the next leader. */
@@ -154,7 +197,7 @@ export class DrillDriver {
     const paused = moves.find((move) => move.state === 'notBegun');
     if (paused !== undefined) return paused.detail;
     for (const move of moves) {
-      const [group, run] = [findGroup(state, move.group), this.#context.runs.get(move.group)];
+      const [group, run] = [this.#groupOf(move), this.#context.runs.get(move.group)];
       if (group === null || run === undefined || group.epoch <= move.epoch) continue;
       const errors = errorsSinceMove(group, run);
       if (errors !== null) return `paused, because programs of ${group.key} get errors: ${errors}`;
@@ -162,45 +205,29 @@ export class DrillDriver {
     return null;
   }
 
-  /** Says in a row what its group waits for. */
-  #tell(drill: Drill, move: DrillMove, detail: string, now: Instant): void {
-    const progress = this.#of(move.group);
-    progress.toldMs ??= now.monotonicMs;
-    const isDue = now.monotonicMs - progress.toldMs >= TELL_EVERY_MS && !this.#isNoted(move, now);
-    if (isDue && drill.abort === null && detail.slice(0, LIMITS.textCharacters) !== move.detail)
-      this.#note(drill, move, { state: move.state, detail }, now);
+  #whyNotYet({ idc, healthyMs }: Drill, move: DrillMove, now: Instant): string | null {
+    const [group, set] = [this.#groupOf(move), this.#setOf(move)];
+    if (set !== null) return this.#sets.whyNotYet(set, idc, healthyMs, now);
+    return group && this.#watch.whyNotYet(group, idc, healthyMs, now);
   }
 
   #tellWhyNotYet(drill: Drill, move: DrillMove, now: Instant): void {
-    const group = findGroup(this.#context.state(), move.group);
-    const why = group === null ? null : this.#watch.whyNotYet(group, drill.idc, drill.healthyMs, now);
-    if (why !== null) this.#tell(drill, move, why, now);
+    const why = this.#whyNotYet(drill, move, now);
+    if (why !== null) this.#rows.tell(drill, move, why, now);
   }
 
-  #of(group: GroupKey): Progress {
-    let progress = this.#progress.get(group);
-    if (progress === undefined) {
-      const never = Number.NEGATIVE_INFINITY;
-      progress = {
-        notedMs: never,
-        begunAttempt: 0,
-        notBeforeMs: never,
-        arrivedMs: null,
-        waitsSinceMs: null,
-        toldMs: null,
-      };
-      this.#progress.set(group, progress);
-    }
-    return progress;
+  /** A rotation brings back the very server that was the master, as long as the group has it. */
+  #formerMaster(drill: Drill, move: DrillMove, group: BrokerGroup): ReplicaId | null {
+    const former = formerMasterOf(this.#context.state(), drill, move);
+    const replica = former && findReplica(group, former.replica);
+    return replica === null || replica.leaving === true ? null : replica.id;
   }
 
-  #isNoted({ group }: DrillMove, now: Instant): boolean {
-    return now.monotonicMs - this.#of(group).notedMs < NOTE_PATIENCE_MS;
-  }
-
-  #hasArrived(drill: Drill, group: BrokerGroup): boolean {
+  #hasArrived(drill: Drill, move: DrillMove, group: BrokerGroup): boolean {
     if (group.phase.kind !== 'active') return false;
-    return (masterOf(group)?.site === drill.idc) === (drill.kind === 'return');
+    if ((masterOf(group)?.site === drill.idc) !== (drill.kind === 'return')) return false;
+    const former = this.#formerMaster(drill, move, group);
+    return former === null || group.master === former || group.master === move.to;
   }
 
   #beginNext(drill: Drill, now: Instant): void {
@@ -211,60 +238,68 @@ export class DrillDriver {
       moves: drillMoves.values(),
       pending: new Set(
         [...drillMoves.values()]
-          .filter((move) => move.state === 'waiting' && this.#isNoted(move, now))
-          .map(({ group }) => group),
+          .filter((move) => move.state === 'waiting' && this.#rows.isNoted(move, now))
+          .map(movableKey),
       ),
-      syncing: moving.reduce((sum, { group }) => sum + this.#syncingIn(group), 0),
+      syncing: moving.reduce((sum, move) => sum + this.#syncingIn(move), 0),
       isHeldUp: (move) => this.#isHeldUp(drill, move, now),
     });
     for (const move of chosen) {
-      const group = findGroup(this.#context.state(), move.group);
+      const [group, set] = [this.#groupOf(move), this.#setOf(move)];
       if (group !== null) this.#begin(drill, move, group, now);
+      if (set !== null) this.#sets.begin(drill, move, set, now);
     }
   }
 
-  #syncingIn(key: GroupKey): number {
-    const group = findGroup(this.#context.state(), key);
-    return group?.replicas.filter(({ id }) => isSyncing(this.#context, key, id)).length ?? 0;
+  #syncingIn(move: DrillMove): number {
+    return (
+      this.#groupOf(move)?.replicas.filter(({ id }) => isSyncing(this.#context, move.group, id)).length ?? 0
+    );
   }
 
   #isHeldUp(drill: Drill, move: DrillMove, now: Instant): boolean {
-    const progress = this.#of(move.group);
+    const progress = this.#rows.of(move);
     if (progress.notBeforeMs > now.monotonicMs) return true;
-    const group = findGroup(this.#context.state(), move.group);
-    if (group === null) return true;
+    if ((this.#groupOf(move) ?? this.#setOf(move)) === null) return true;
     if (drill.kind === 'evacuation') return false;
-    const why = this.#watch.whyNotYet(group, drill.idc, drill.healthyMs, now);
+    const why = this.#whyNotYet(drill, move, now);
     if (why === null) return false;
     progress.waitsSinceMs ??= now.monotonicMs;
     if (now.monotonicMs - progress.waitsSinceMs > RETURN_PATIENCE_MS)
-      this.#note(drill, move, { state: 'failed', detail: why }, now);
+      this.#rows.note(drill, move, { state: 'failed', detail: why }, now);
     return true;
   }
 
   /** Commits that the group is about to be moved, and to whom; or why it cannot be. */
   #begin(drill: Drill, move: DrillMove, group: BrokerGroup, now: Instant): void {
     const into = drill.kind === 'return' ? drill.idc : null;
-    const plan = planMove(this.#context, group, { to: null, into }, now);
+    const former = this.#formerMaster(drill, move, group);
+    const back = former && planMove(this.#context, group, { to: former, into: null }, now);
+    // Where that server cannot take over, another one in its IDC is better than none.
+    const plan =
+      back && (back.ok || masterOf(group)?.site === into)
+        ? back
+        : planMove(this.#context, group, { to: null, into }, now);
     const attempts = move.attempts + 1;
     if (!plan.ok && plan.refusal.code === 'watchOnly') {
       // No further try would find it otherwise.
-      this.#note(drill, move, { state: 'failed', detail: plan.refusal.message }, now);
+      this.#rows.note(drill, move, { state: 'failed', detail: plan.refusal.message }, now);
       return;
     }
     if (!plan.ok) {
-      this.#noteFailure(drill, { ...move, attempts }, plan.refusal.message, now, move.attempts);
+      this.#rows.noteFailure(drill, { ...move, attempts }, plan.refusal.message, now, move.attempts);
       return;
     }
     const { from, to, why } = plan.value;
     const next = { from: from.id, to: to.id, epoch: group.epoch, attempts };
-    this.#note(drill, move, { ...next, state: 'moving', detail: why }, now);
+    this.#rows.note(drill, move, { ...next, state: 'moving', detail: why }, now);
   }
 
   #carryOn(drill: Drill, move: DrillMove, group: BrokerGroup, now: Instant): void {
+    this.#measureHold(group.key, now);
     if (group.phase.kind !== 'active') {
       const { kind, recordId } = group.phase;
-      this.#tell(
+      this.#rows.tell(
         drill,
         move,
         `the group is ${kind} and takes no writes (pollux history show ${recordId})`,
@@ -272,7 +307,7 @@ export class DrillDriver {
       );
       return;
     }
-    if (this.#hasArrived(drill, group)) {
+    if (this.#hasArrived(drill, move, group)) {
       this.#arrived(drill, move, group, now);
       return;
     }
@@ -284,18 +319,25 @@ export class DrillDriver {
       }
       // A fence that is on its way decides first what there is to take back.
       if (!this.#context.awaitsProposal(run, now))
-        this.#note(drill, move, { state: 'takenBack', detail: `aborted by ${drill.abort.by}` }, now);
+        this.#rows.note(drill, move, { state: 'takenBack', detail: `aborted by ${drill.abort.by}` }, now);
       return;
     }
     if (group.epoch > move.epoch) {
       const why = `${group.master} went on as the master, in epoch ${group.epoch}`;
-      this.#noteFailure(drill, move, why, now);
+      this.#rows.noteFailure(drill, move, why, now);
       return;
     }
-    if (run.move !== null) this.#tell(drill, move, progressText(this.#context, group, run.move, now), now);
+    if (run.move !== null)
+      this.#rows.tell(drill, move, progressText(this.#context, group, run.move, now), now);
     if (run.move !== null || this.#context.awaitsProposal(run, now)) return;
-    if (this.#of(group.key).begunAttempt !== move.attempts) this.#openMove(drill, move, group, now);
-    else this.#noteFailure(drill, move, run.abortedMove ?? 'the move ended before the group was fenced', now);
+    if (this.#rows.of(move).begunAttempt !== move.attempts) this.#openMove(drill, move, group, now);
+    else
+      this.#rows.noteFailure(
+        drill,
+        move,
+        run.abortedMove ?? 'the move ended before the group was fenced',
+        now,
+      );
   }
 
   #openMove(drill: Drill, move: DrillMove, group: BrokerGroup, now: Instant): void {
@@ -303,24 +345,25 @@ export class DrillDriver {
     // Nobody asked for an automatic return: a stop that came after its row was committed holds it, too.
     const stop = drill.by === AUTOMATIC_BY ? this.#watch.stopOf(group, drill.idc) : null;
     if (stop !== null) {
-      this.#noteFailure(drill, move, stop, now);
+      this.#rows.noteFailure(drill, move, stop, now);
       return;
     }
     // Who had the best place when the row was committed need not have it any more, after a change of leaders.
     const plan = planMove(this.#context, group, { to: move.to, into: null }, now);
     if (!plan.ok) {
-      this.#noteFailure(drill, move, plan.refusal.message, now);
+      this.#rows.noteFailure(drill, move, plan.refusal.message, now);
       return;
     }
-    this.#of(group.key).begunAttempt = move.attempts;
-    const by = `${drill.by}, ${drill.kind} of ${drill.idc} (${drill.id})`.slice(0, LIMITS.textCharacters);
+    const progress = this.#rows.of(move);
+    progress.begunAttempt = move.attempts;
     run.abortedMove = null;
-    run.move = openMove({ to: plan.value.to.id, by, asker: null }, now);
+    run.move = openMove({ to: plan.value.to.id, by: askerOf(drill), asker: null }, now);
+    progress.planned = run.move;
   }
 
   /** The master stands where it should: the move is over once the others follow it, which may take full resyncs. */
   #arrived(drill: Drill, move: DrillMove, group: BrokerGroup, now: Instant): void {
-    const progress = this.#of(group.key);
+    const progress = this.#rows.of(move);
     const run = this.#context.run(group.key, now);
     // The leader that made the move may be gone.
     if (progress.arrivedMs === null && move.state === 'moving' && readsPrograms(this.#context, group))
@@ -334,48 +377,10 @@ export class DrillDriver {
     const detail = `${group.master} is the master in epoch ${group.epoch}${rest}${errors === null ? '' : `; ${errors}`}`;
     // A group that had arrived before its turn came is not waited for.
     const mayWait = move.state === 'moving' && now.monotonicMs - progress.arrivedMs <= SETTLE_MS;
-    if (mayWait && late.length > 0) this.#tell(drill, move, detail, now);
+    if (mayWait && late.length > 0) this.#rows.tell(drill, move, detail, now);
     else if (mayWait && errors === null && isOnTrial(group, run, now))
-      this.#tell(drill, move, `${detail}; its programs are watched for errors`, now);
-    else this.#note(drill, move, { state: 'moved', to: group.master, detail }, now);
-  }
-
-  /** `kept`: tries that the row has, where one more is counted by this note. */
-  #noteFailure(drill: Drill, move: DrillMove, why: string, now: Instant, kept = move.attempts): void {
-    const isLast = move.attempts >= LIMITS.drillAttempts;
-    const pauseMs = FIRST_RETRY_MS * 2 ** Math.max(0, move.attempts - 1);
-    this.#of(move.group).notBeforeMs = now.monotonicMs + pauseMs;
-    const state = isLast ? 'failed' : 'waiting';
-    this.#note(drill, { ...move, attempts: kept }, { state, attempts: move.attempts, detail: why }, now);
-    this.#context.log('warn', 'drill.moveFailed', { group: move.group, attempts: move.attempts, why });
-  }
-
-  #note(
-    drill: Drill,
-    move: DrillMove,
-    change: Pick<DrillMove, 'state' | 'detail'> &
-      Partial<Pick<DrillMove, 'from' | 'to' | 'attempts' | 'epoch'>>,
-    now: Instant,
-  ): void {
-    const { group, state, attempts } = move;
-    this.#of(group).notedMs = now.monotonicMs;
-    this.#of(group).toldMs = now.monotonicMs;
-    this.#context.emit({
-      kind: 'propose',
-      command: {
-        type: 'drill.note',
-        drillId: drill.id,
-        group,
-        expected: { state, attempts },
-        from: move.from,
-        to: move.to,
-        attempts,
-        epoch: move.epoch,
-        ...change,
-        wallMs: now.wallMs,
-      },
-      asker: null,
-    });
+      this.#rows.tell(drill, move, `${detail}; its programs are watched for errors`, now);
+    else this.#rows.note(drill, move, { state: 'moved', to: group.master, detail }, now);
   }
 }
 
@@ -407,35 +412,10 @@ type DrillPlan = Extract<ClientRequest, { type: 'drillPlan' }>;
 /** The state in which the run would choose: the IDC of an evacuation counts as draining, that of a return as open. */
 function stateInRun(
   context: Context,
-  { kind, idc }: DrillPlan,
+  { kind, idc }: Pick<DrillPlan, 'kind' | 'idc'>,
 ): Pick<ReturnType<Context['state']>, 'idcStates'> {
   const idcStates = new Map(context.state().idcStates);
   if (kind === 'evacuation') idcStates.set(idc, 'draining');
   else idcStates.delete(idc);
   return { idcStates };
-}
-
-function planDrill(
-  context: Context,
-  watch: ReturnWatch,
-  asker: Asker,
-  request: DrillPlan,
-  now: Instant,
-): void {
-  const reply = (answer: ClientReply): void => context.emit({ kind: 'reply', asker, reply: answer });
-  const { kind, idc, groups } = request;
-  const checked = checkDrillBegin(context.state(), { kind, idc, groups });
-  if (!checked.ok) {
-    reply(checked);
-    return;
-  }
-  const wish = { to: null, into: kind === 'return' ? idc : null };
-  const inRun = stateInRun(context, request);
-  const row = (group: BrokerGroup) => {
-    const waitsFor = kind === 'return' ? watch.whyNotYet(group, idc, 0, now) : null;
-    return planRow(group, planMove(context, group, wish, now, inRun), waitsFor);
-  };
-  const concerned = groupsOfDrill(context.state(), request);
-  const rows = concerned.slice(0, LIMITS.drillPlanRows).map(row);
-  reply(accepted({ kind: 'drillPlan', rows, leftOff: concerned.length - rows.length }));
 }

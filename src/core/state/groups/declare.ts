@@ -14,6 +14,7 @@ import { accepted, type Result, refused } from '../../primitives/refusal.ts';
 import { checkClusters, checkLabels } from '../clusters.ts';
 import { groupCommandRule } from '../command-rule.ts';
 import { findReplica, highestEpoch } from '../queries.ts';
+import { reportRemoval } from '../rotations/reports.ts';
 import { endWhenDone, setMove } from '../site-moves/drills.ts';
 import {
   type BrokerGroup,
@@ -295,6 +296,7 @@ export function groupRemove(store: MutableMetadata, { key, releasedWallMs }: Gro
   if (releasedWallMs !== undefined) beginRelease(store, found.value, releasedWallMs);
   store.evacuatedFrom.delete(key);
   store.returnRules.delete(key);
+  reportRemoval(store, { group: key });
   if (store.drillMoves.has(key)) setMove(store, key, null);
   endWhenDone(store);
   return accepted(null);

@@ -10,6 +10,7 @@ import { PROOF_NOTES } from '../../primitives/proof-notes.ts';
 import { accepted, type Result, refused } from '../../primitives/refusal.ts';
 import { groupCommandRule } from '../command-rule.ts';
 import { activeSyncSet, findReplica, highestEpoch, isAutomaticStopped } from '../queries.ts';
+import { reportMaster } from '../rotations/reports.ts';
 import {
   type AbortedPromotion,
   type BrokerGroup,
@@ -495,6 +496,12 @@ function groupActivate(store: MutableMetadata, command: GroupActivate): Result<n
     ...withStep(record, step),
     outcome: command.reinstated ? 'reinstated' : 'completed',
   }));
+  const lostBytes = findRecord(store, recordId)?.loss.predictedBytes ?? null;
+  reportMaster(
+    store,
+    { group: group.key },
+    { recordId, reason, isPlanned: reason === 'switchover', lostBytes },
+  );
   return accepted(null);
 }
 

@@ -3,6 +3,7 @@ import { type ClusterName, type GroupName, groupKey, type SiteName } from '../..
 import { LIMITS } from '../../primitives/limits.ts';
 import { accepted, type Result, refused } from '../../primitives/refusal.ts';
 import { checkClusters } from '../clusters.ts';
+import { reportRemoval } from '../rotations/reports.ts';
 import type { MetadataState, MutableMetadata } from '../state.ts';
 import { boundedEvidence, historyLines } from '../tier/history.ts';
 import { brokerByAddress, isDegraded } from './broker-set-queries.ts';
@@ -52,6 +53,8 @@ export function changeBrokerSet(store: MutableMetadata, set: BrokerSet): void {
 
 export function removeBrokerSet(store: MutableMetadata, set: BrokerSet): void {
   store.brokerSets.delete(set.name);
+  store.evacuatedSets.delete(set.key);
+  reportRemoval(store, { group: set.key, isBrokerSet: true });
   if (!store.groups.has(set.key))
     store.stops = store.stops.filter(({ scope }) => scope.kind !== 'group' || scope.group !== set.key);
   markBrokersChanged(store);

@@ -4,6 +4,7 @@ import { MAX_EPOCH } from '../../primitives/identifiers.ts';
 import { LIMITS } from '../../primitives/limits.ts';
 import { accepted, type Result, refused } from '../../primitives/refusal.ts';
 import { commandRule } from '../command-rule.ts';
+import { reportMaster } from '../rotations/reports.ts';
 import type { MutableMetadata } from '../state.ts';
 import {
   countSchema,
@@ -89,6 +90,11 @@ export function brokerSetElect(store: MutableMetadata, command: BrokerSetElect):
     steps: [historyStep('elected', wallMs, detail)],
     wallMs,
   });
+  const { recordId, reason } = command;
+  // What the old master held beyond a member of its sync state set was not acknowledged by all of that set.
+  const lostBytes = set.syncStateSet.includes(master) ? 0n : command.predictedLossBytes;
+  const change = { recordId, reason, isPlanned: reason === 'drill', lostBytes };
+  reportMaster(store, { group: set.key, isBrokerSet: true }, change);
   return accepted(null);
 }
 

@@ -1,8 +1,26 @@
 /** Look-ups about drills that several folders need. */
-import type { GroupKey, SiteName } from '../../primitives/identifiers.ts';
+import {
+  type Epoch,
+  epoch,
+  type GroupKey,
+  groupName,
+  replicaId,
+  type SiteName,
+} from '../../primitives/identifiers.ts';
 import { masterOf } from '../queries.ts';
+import { masterBrokerOf } from '../rocketmq/broker-set-queries.ts';
+import type { BrokerSet } from '../rocketmq/broker-set-state.ts';
+import type { MovedKind, Place } from '../rotations/report-state.ts';
 import type { BrokerGroup, MetadataState } from '../state.ts';
-import { type Drill, type IdcState, type ReturnRule, TIER_RULE } from './drill-state.ts';
+import { ROTATIONS_LEVEL } from '../state-parts.ts';
+import {
+  type Drill,
+  type IdcState,
+  type Movable,
+  movableKey,
+  type ReturnRule,
+  TIER_RULE,
+} from './drill-state.ts';
 
 /** The drill that runs; null while none does. */
 export function runningDrill(state: Pick<MetadataState, 'drills'>): Drill | null {
@@ -67,3 +85,53 @@ export const groupsToReturn = (state: MetadataState, idc: SiteName): BrokerGroup
     const isAway = master !== null && master.site !== idc && homeOf(state, group.key) === idc;
     return isAway && hostsReplica(group, idc) && !group.watchOnly;
   });
+
+/** A group or a broker set that has a master, and where that stands. */
+export type Standing = Movable & { readonly kind: MovedKind; readonly master: Place; readonly epoch: Epoch };
+
+export function standingOfGroup(group: BrokerGroup): Standing | null {
+  const master = masterOf(group);
+  if (master === null) return null;
+  const { key, kind } = group;
+  return { group: key, kind, master: { replica: master.id, site: master.site }, epoch: group.epoch };
+}
+
+/** Null too where nobody knows the IDC of its master. */
+export function standingOfSet(set: BrokerSet): Standing | null {
+  const broker = masterBrokerOf(set);
+  if (broker?.site == null) return null;
+  const master = { replica: replicaId(String(broker.id)), site: broker.site };
+  return { group: set.key, isBrokerSet: true, kind: 'rocketmq', master, epoch: epoch(set.masterEpoch) };
+}
+
+/** Drills of a tier below its feature level know no broker sets. */
+export function movableSet(state: MetadataState, key: GroupKey): BrokerSet | null {
+  const set = state.brokerSets.get(groupName(key.slice(key.indexOf('/') + 1)));
+  return set?.key === key && state.featureLevel >= ROTATIONS_LEVEL ? set : null;
+}
+
+export const movableSets = (state: MetadataState): BrokerSet[] =>
+  state.featureLevel >= ROTATIONS_LEVEL ? [...state.brokerSets.values()] : [];
+
+export function standingOf(state: MetadataState, { group: key, isBrokerSet }: Movable): Standing | null {
+  if (isBrokerSet) {
+    const set = movableSet(state, key);
+    return set && standingOfSet(set);
+  }
+  const group = state.groups.get(key);
+  return group === undefined ? null : standingOfGroup(group);
+}
+
+/** Every group and broker set whose master stands in this IDC. */
+export const standingsIn = (state: MetadataState, idc: SiteName): Standing[] => [
+  ...groupsToEvacuate(state, idc).flatMap((group) => standingOfGroup(group) ?? []),
+  ...movableSets(state)
+    .flatMap((set) => standingOfSet(set) ?? [])
+    .filter(({ master }) => master.site === idc),
+];
+
+/** In a return of a rotation: the server that was the master when the rotation began. */
+export const formerMasterOf = (state: MetadataState, drill: Drill, movable: Movable): Place | null =>
+  drill.kind === 'return' && drill.rotationId !== undefined
+    ? (state.reportRows.get(movableKey(movable))?.began ?? null)
+    : null;

@@ -34,9 +34,16 @@ export type DrillKind = Replicated<typeof drillKindSchema>;
 export const drillMoveStateSchema = z.enum(['waiting', 'moving', 'moved', 'failed', 'notBegun', 'takenBack']);
 export type DrillMoveState = Replicated<typeof drillMoveStateSchema>;
 
+/** A broker group, or a RocketMQ broker set. In place of a replica, a set has the id of a broker as text. */
+export const movableShape = { group: groupKeySchema, isBrokerSet: z.literal(true).optional() };
+export type Movable = Replicated<z.ZodObject<typeof movableShape>>;
+
+/** A group and a broker set may have the same key. */
+export const movableKey = ({ group, isBrokerSet }: Movable): string => (isBrokerSet ? `${group}/set` : group);
+
 /** One group of the newest drill. */
 export const drillMoveSchema = z.strictObject({
-  group: groupKeySchema,
+  ...movableShape,
   state: drillMoveStateSchema,
   /** Its master when the drill began, or when its last try did. */
   from: replicaIdSchema,
@@ -67,6 +74,8 @@ export const drillTermsShape = {
 export const drillSchema = z.strictObject({
   id: recordIdSchema,
   ...drillTermsShape,
+  /** The rotation of which it is a step. */
+  rotationId: recordIdSchema.optional(),
   startedWallMs: wallMsSchema,
   changedWallMs: wallMsSchema,
   abort: z.strictObject({ by: textSchema, wallMs: wallMsSchema }).nullable(),

@@ -1,13 +1,15 @@
 /** Drills: masters are moved out of an IDC, and back into it. Rules of return say where masters belong. */
 import { z } from 'zod';
-import { must } from '../../primitives/assert.ts';
-import type { GroupKey, SiteName } from '../../primitives/identifiers.ts';
+import type { GroupKey } from '../../primitives/identifiers.ts';
 import { LIMITS } from '../../primitives/limits.ts';
 import { accepted, type Result, refused } from '../../primitives/refusal.ts';
 import { commandRule } from '../command-rule.ts';
 import { refuseUnknownReplica, requireGroup } from '../groups/group-changes.ts';
 import { setSlavesDrained } from '../groups/sync-set.ts';
 import { findReplica, masterOf } from '../queries.ts';
+import type { BrokerSet } from '../rocketmq/broker-set-state.ts';
+import { runningRotation, whyHeld } from '../rotations/report-queries.ts';
+import { reportDrillBegun, reportDrillEnded, reportMove, turnBack } from '../rotations/reports.ts';
 import type { BrokerGroup, MetadataState, MutableMetadata } from '../state.ts';
 import {
   countSchema,
@@ -15,6 +17,7 @@ import {
   epochSchema,
   groupKeySchema,
   type Replicated,
+  ROTATIONS_LEVEL,
   recordIdSchema,
   replicaIdSchema,
   siteNameSchema,
@@ -22,7 +25,19 @@ import {
   wallMsSchema,
 } from '../state-parts.ts';
 import { addChange, historyStep } from '../tier/history.ts';
-import { activeIdcs, groupsToEvacuate, groupsToReturn, hostsReplica, runningDrill } from './drill-queries.ts';
+import {
+  activeIdcs,
+  groupsToEvacuate,
+  groupsToReturn,
+  hostsReplica,
+  movableSet,
+  movableSets,
+  runningDrill,
+  type Standing,
+  standingOfGroup,
+  standingOfSet,
+  standingsIn,
+} from './drill-queries.ts';
 import {
   type Drill,
   type DrillCounts,
@@ -30,6 +45,9 @@ import {
   type DrillMoveState,
   drillMoveStateSchema,
   drillTermsShape,
+  type Movable,
+  movableKey,
+  movableShape,
   type ReturnRule,
   returnRuleSchema,
   returnScopeSchema,
@@ -53,10 +71,10 @@ function replaceNewest(store: MutableMetadata, change: (drill: Drill) => Drill):
 }
 
 /** Puts a row in the place of the one that its group has; null takes that one out. */
-export function setMove(store: MutableMetadata, group: GroupKey, move: DrillMove | null): void {
-  const before = store.drillMoves.get(group);
-  if (move === null) store.drillMoves.delete(group);
-  else store.drillMoves.set(group, move);
+export function setMove(store: MutableMetadata, key: string, move: DrillMove | null): void {
+  const before = store.drillMoves.get(key);
+  if (move === null) store.drillMoves.delete(key);
+  else store.drillMoves.set(key, move);
   replaceNewest(store, (drill) => {
     const counts = { ...drill.counts };
     if (before !== undefined) counts[before.state] -= 1;
@@ -66,14 +84,17 @@ export function setMove(store: MutableMetadata, group: GroupKey, move: DrillMove
       ...drill,
       counts,
       changedWallMs: move?.changedWallMs ?? drill.changedWallMs,
-      troubles: tells ? [...drill.troubles, { group, detail: move.detail }] : drill.troubles,
+      troubles: tells ? [...drill.troubles, { group: move.group, detail: move.detail }] : drill.troubles,
     };
   });
 }
 
-/** An IDC is drained when no master is left there, whoever brought it there while the drill ran. */
-const hostsMaster = (store: MutableMetadata, idc: SiteName): boolean =>
-  [...store.groups.values()].some((group) => masterOf(group)?.site === idc);
+/** Changes a row of the running drill, and its line in the report. */
+function noteMove(store: MutableMetadata, move: DrillMove, heldMs?: number | null): void {
+  setMove(store, movableKey(move), move);
+  const drill = runningDrill(store);
+  if (drill !== null) reportMove(store, drill, move, heldMs);
+}
 
 /**
  * Ends the newest drill as soon as none of its rows waits or moves. The command that ends the last row calls this, so that no
@@ -86,10 +107,14 @@ export function endWhenDone(store: MutableMetadata): void {
     if (drill.abort !== null) return 'aborted';
     if (drill.counts.notBegun > 0) return 'incomplete';
     if (drill.counts.failed > 0) return 'incomplete';
-    return drill.kind === 'evacuation' && hostsMaster(store, drill.idc) ? 'incomplete' : 'completed';
+    // An IDC is drained when no master is left there, whoever brought it there while the drill ran.
+    const isLeft = drill.kind === 'evacuation' && standingsIn(store, drill.idc).length > 0;
+    return isLeft ? 'incomplete' : 'completed';
   };
   const ended = outcome();
-  replaceNewest(store, (kept) => ({ ...kept, outcome: ended, endedWallMs: kept.changedWallMs }));
+  const done = { ...drill, outcome: ended, endedWallMs: drill.changedWallMs };
+  replaceNewest(store, () => done);
+  reportDrillEnded(store, done);
   if (drill.kind === 'return') return;
   if (ended === 'completed') store.idcStates.set(drill.idc, 'drained');
   if (ended === 'aborted') store.idcStates.delete(drill.idc);
@@ -111,6 +136,18 @@ const drillBeginSchema = z.strictObject({
 });
 type DrillBegin = Replicated<typeof drillBeginSchema>;
 
+/** One rotation, evacuation or return runs at a time. */
+export function checkNothingRuns(state: MetadataState): Result<null> {
+  const rotation = runningRotation(state);
+  const running = runningDrill(state);
+  if (rotation === null && running === null) return accepted(null);
+  const what =
+    running !== null && rotation === null
+      ? `The ${running.kind} of ${running.idc}`
+      : `Rotation ${rotation?.id}`;
+  return refused('busy', `${what} is under way; wait for its end, or abort it (pollux drill list).`);
+}
+
 /** Whether it could begin now; also asked before a plan is shown. */
 export function checkDrillBegin(
   state: MetadataState,
@@ -119,13 +156,8 @@ export function checkDrillBegin(
   const { idc, kind } = command;
   if (state.sites.get(idc)?.kind !== 'idc')
     return refused('unknownSite', `${idc} is not an IDC of this tier.`, { field: 'idc' });
-  const running = runningDrill(state);
-  if (running !== null) {
-    return refused(
-      'busy',
-      `The ${running.kind} of ${running.idc} is under way; wait for its end, or abort it (pollux drill list).`,
-    );
-  }
+  const isFree = checkNothingRuns(state);
+  if (!isFree.ok) return isFree;
   if (kind === 'evacuation' && activeIdcs(state).every((other) => other === idc)) {
     return refused(
       'noActiveIdc',
@@ -137,7 +169,7 @@ export function checkDrillBegin(
 }
 
 function unknownOf(state: MetadataState, groups: readonly GroupKey[]): Result<null> {
-  const position = groups.findIndex((key) => !state.groups.has(key));
+  const position = groups.findIndex((key) => !state.groups.has(key) && movableSet(state, key) === null);
   if (position < 0) return accepted(null);
   return refused('unknownGroup', `No broker group ${groups[position]} is declared.`, {
     field: `groups.${position}`,
@@ -160,45 +192,72 @@ export function groupsOfDrill(
   return concerned().sort((one, other) => (one.key < other.key ? -1 : 1));
 }
 
+/** The broker sets that a drill would move, in the order of their keys. A set returns into the IDC that it was taken out of. */
+export function setsOfDrill(
+  state: MetadataState,
+  { kind, idc, groups }: Pick<DrillBegin, 'kind' | 'idc' | 'groups'>,
+): BrokerSet[] {
+  const isConcerned = (set: BrokerSet): boolean => {
+    const site = standingOfSet(set)?.master.site;
+    if (kind === 'evacuation') return site === idc;
+    const isWanted = groups !== null || state.evacuatedSets.get(set.key) === idc;
+    return (
+      isWanted &&
+      site !== undefined &&
+      site !== idc &&
+      [...set.brokers.values()].some((one) => one.site === idc)
+    );
+  };
+  const sets = groups?.flatMap((key) => movableSet(state, key) ?? []) ?? movableSets(state);
+  return sets.filter(isConcerned).sort((one, other) => (one.key < other.key ? -1 : 1));
+}
+
 export function drillBegin(store: MutableMetadata, command: DrillBegin): Result<null> {
   const checked = checkDrillBegin(store, command);
   if (!checked.ok) return checked;
   const { drillId: id, kind, idc, parallel, resyncs, healthyMs, by, wallMs } = command;
   if (store.drills.some((drill) => drill.id === id))
     return refused('duplicateName', `Drill ${id} exists already.`, { field: 'drillId' });
-  const moves = new Map(groupsOfDrill(store, command).map((group) => [group.key, waiting(group, wallMs)]));
-  const drill: Drill = {
-    id,
-    kind,
-    idc,
-    by,
-    parallel,
-    resyncs,
-    healthyMs,
-    startedWallMs: wallMs,
-    changedWallMs: wallMs,
-    abort: null,
-    outcome: 'running',
-    endedWallMs: null,
-    counts: { ...NO_MOVES, waiting: moves.size },
-    troubles: [],
-  };
-  store.drills = [...store.drills, drill].slice(-LIMITS.drillsKept);
-  store.drillMoves = moves;
-  if (kind === 'evacuation') store.idcStates.set(idc, 'draining');
-  else store.idcStates.delete(idc);
-  if (kind === 'return') setSlavesDrained(store, idc, false);
-  endWhenDone(store);
+  startDrill(store, { id, kind, idc, by, parallel, resyncs, healthyMs, startedWallMs: wallMs }, [
+    ...groupsOfDrill(store, command).flatMap((group) => standingOfGroup(group) ?? []),
+    ...setsOfDrill(store, command).flatMap((set) => standingOfSet(set) ?? []),
+  ]);
   return accepted(null);
 }
 
-const waiting = (group: BrokerGroup, wallMs: number): DrillMove => ({
-  group: group.key,
+type DrillHead = Omit<Drill, 'changedWallMs' | 'abort' | 'outcome' | 'endedWallMs' | 'counts' | 'troubles'>;
+
+/** Whoever calls it has seen to it that no other drill runs. */
+export function startDrill(store: MutableMetadata, head: DrillHead, concerned: readonly Standing[]): void {
+  const { kind, idc, startedWallMs } = head;
+  const byKey = new Map(concerned.map((standing) => [movableKey(standing), standing]));
+  const standings = [...byKey].sort(([one], [other]) => (one < other ? -1 : 1)).map(([, one]) => one);
+  const drill: Drill = {
+    ...head,
+    changedWallMs: startedWallMs,
+    abort: null,
+    outcome: 'running',
+    endedWallMs: null,
+    counts: { ...NO_MOVES, waiting: standings.length },
+    troubles: [],
+  };
+  store.drills = [...store.drills, drill].slice(-LIMITS.drillsKept);
+  store.drillMoves = new Map(standings.map((one) => [movableKey(one), waiting(one, startedWallMs)]));
+  if (kind === 'evacuation') store.idcStates.set(idc, 'draining');
+  else store.idcStates.delete(idc);
+  if (kind === 'return') setSlavesDrained(store, idc, false);
+  if (store.featureLevel >= ROTATIONS_LEVEL) reportDrillBegun(store, drill, standings);
+  endWhenDone(store);
+}
+
+const waiting = ({ group, isBrokerSet, master, epoch }: Standing, wallMs: number): DrillMove => ({
+  group,
+  ...(isBrokerSet && { isBrokerSet }),
   state: 'waiting',
-  from: must(group.master, 'only groups that have a master are moved'),
+  from: master.replica,
   to: null,
   attempts: 0,
-  epoch: group.epoch,
+  epoch,
   detail: '',
   changedWallMs: wallMs,
 });
@@ -210,7 +269,7 @@ const waiting = (group: BrokerGroup, wallMs: number): DrillMove => ({
 const drillNoteSchema = z.strictObject({
   type: z.literal('drill.note'),
   drillId: recordIdSchema,
-  group: groupKeySchema,
+  ...movableShape,
   expected: z.strictObject({ state: drillMoveStateSchema, attempts: countSchema }),
   state: drillMoveStateSchema,
   from: replicaIdSchema,
@@ -218,6 +277,8 @@ const drillNoteSchema = z.strictObject({
   attempts: countSchema,
   epoch: epochSchema,
   detail: detailSchema,
+  /** For how long this try has kept the group from acknowledging; null where the leader cannot know. */
+  heldMs: countSchema.nullable().optional(),
   wallMs: wallMsSchema,
 });
 type DrillNote = Replicated<typeof drillNoteSchema>;
@@ -243,14 +304,9 @@ function checkStep(drill: Drill, kept: DrillMove, command: DrillNote): Result<nu
   return accepted(null);
 }
 
-export function drillNote(store: MutableMetadata, command: DrillNote): Result<null> {
-  const drill = runningDrill(store);
-  const kept = store.drillMoves.get(command.group);
-  if (drill?.id !== command.drillId || kept === undefined)
-    return refused('staleEpoch', `No drill ${command.drillId} that concerns ${command.group} is under way.`);
-  const group = requireGroup(store, command.group);
+function checkReplicas(state: MetadataState, { group: key, from, to }: DrillNote): Result<null> {
+  const group = requireGroup(state, key);
   if (!group.ok) return group;
-  const { state, from, to, attempts, epoch, detail, wallMs } = command;
   for (const [field, id] of [
     ['from', from],
     ['to', to],
@@ -258,27 +314,44 @@ export function drillNote(store: MutableMetadata, command: DrillNote): Result<nu
     if (id !== null && findReplica(group.value, id) === null)
       return refuseUnknownReplica(group.value, id, field);
   }
+  return accepted(null);
+}
+
+export function drillNote(store: MutableMetadata, command: DrillNote): Result<null> {
+  const drill = runningDrill(store);
+  const kept = store.drillMoves.get(movableKey(command));
+  if (drill?.id !== command.drillId || kept === undefined)
+    return refused('staleEpoch', `No drill ${command.drillId} that concerns ${command.group} is under way.`);
+  // Brokers may be cleaned away at any time, and the row of their set has to end all the same.
+  const known = kept.isBrokerSet ? accepted(null) : checkReplicas(store, command);
+  if (!known.ok) return known;
   const step = checkStep(drill, kept, command);
   if (!step.ok) return step;
-  setMove(store, kept.group, {
-    group: kept.group,
-    state,
-    from,
-    to,
-    attempts,
-    epoch,
-    detail: historyStep('', wallMs, detail).detail,
-    changedWallMs: wallMs,
-  });
+  const { state, from, to, attempts, epoch, wallMs } = command;
+  const rotation = runningRotation(store);
+  const held = rotation && kept.state === 'waiting' && state === 'moving' ? whyHeld(rotation, wallMs) : null;
+  if (held !== null) return refused('busy', held);
+  const { detail } = historyStep('', wallMs, command.detail);
+  noteMove(
+    store,
+    { ...kept, state, from, to, attempts, epoch, detail, changedWallMs: wallMs },
+    command.heldMs,
+  );
   if (state === 'moved') remember(store, drill, kept);
   endWhenDone(store);
   return accepted(null);
 }
 
-/** A group that was taken out of an IDC belongs there until it is brought back. */
-function remember(store: MutableMetadata, drill: Drill, { group }: DrillMove): void {
-  if (drill.kind === 'return') store.evacuatedFrom.delete(group);
-  else if (!store.evacuatedFrom.has(group)) store.evacuatedFrom.set(group, drill.idc);
+/** A group that was taken out of an IDC belongs there until it is brought back. A rotation leaves that as it found it. */
+function remember(store: MutableMetadata, { kind, idc, rotationId }: Drill, moved: Movable): void {
+  const homes = moved.isBrokerSet ? store.evacuatedSets : store.evacuatedFrom;
+  const isPlain = rotationId === undefined;
+  if (kind === 'return') {
+    if (isPlain || homes.get(moved.group) === idc) homes.delete(moved.group);
+    return;
+  }
+  const isAtHome = isPlain || store.reportRows.get(movableKey(moved))?.began.site === idc;
+  if (isAtHome && !homes.has(moved.group)) homes.set(moved.group, idc);
 }
 
 /**
@@ -297,20 +370,21 @@ export function drillAbort(store: MutableMetadata, { idc, by, wallMs }: DrillAbo
   const drill = runningDrill(store);
   if (drill === null || drill.idc !== idc)
     return refused('notRunning', `No evacuation and no return of ${idc} is under way.`, { field: 'idc' });
-  if (drill.abort !== null) return accepted(null);
-  const abort = { by, wallMs };
-  replaceNewest(store, (kept) => ({ ...kept, abort, changedWallMs: wallMs }));
+  // What is moved stays, as after any abort of a drill: the next step must not begin.
+  const rotation = runningRotation(store);
+  if (rotation !== null) turnBack(store, rotation, { by, reason: '', stay: true, wallMs });
+  abortRunningDrill(store, by, wallMs);
+  return accepted(null);
+}
+
+export function abortRunningDrill(store: MutableMetadata, by: string, wallMs: number): void {
+  if (runningDrill(store)?.abort !== null) return;
+  replaceNewest(store, (kept) => ({ ...kept, abort: { by, wallMs }, changedWallMs: wallMs }));
   for (const move of [...store.drillMoves.values()]) {
     if (move.state === 'waiting')
-      setMove(store, move.group, {
-        ...move,
-        state: 'notBegun',
-        detail: `aborted by ${by}`,
-        changedWallMs: wallMs,
-      });
+      noteMove(store, { ...move, state: 'notBegun', detail: `aborted by ${by}`, changedWallMs: wallMs });
   }
   endWhenDone(store);
-  return accepted(null);
 }
 
 /**
@@ -359,7 +433,9 @@ function inWords(rule: ReturnRule | null): string {
 
 export const DRILL_COMMANDS = [
   commandRule(drillBeginSchema, drillBegin, 'nothing'),
-  commandRule(drillNoteSchema, drillNote, 'nothing'),
+  commandRule(drillNoteSchema, drillNote, 'nothing', {
+    fields: { isBrokerSet: ROTATIONS_LEVEL, heldMs: ROTATIONS_LEVEL },
+  }),
   commandRule(drillAbortSchema, drillAbort, 'nothing'),
   commandRule(returnSetRuleSchema, returnSetRule, 'nothing'),
 ] as const;

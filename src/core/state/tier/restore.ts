@@ -9,7 +9,7 @@ import { commandRule, groupCommandRule } from '../command-rule.ts';
 import { refuseStale, requireGroup, withIncarnations } from '../groups/group-changes.ts';
 import { awaitsRestoredMaster } from '../queries.ts';
 import { changeBrokerSet, checkNewBroker, newBrokerSet } from '../rocketmq/broker-set-changes.ts';
-import { isDegraded } from '../rocketmq/broker-set-queries.ts';
+import { findBrokerSetByKey, isDegraded } from '../rocketmq/broker-set-queries.ts';
 import {
   type Broker,
   brokerAddressSchema,
@@ -25,6 +25,7 @@ import {
   epochSchema,
   groupKeySchema,
   type Replicated,
+  ROTATIONS_LEVEL,
   siteNameSchema,
   textSchema,
   wallMsSchema,
@@ -188,10 +189,25 @@ function restoreEvacuated(
   return checked;
 }
 
+/** The same for a RocketMQ broker set. */
+const restoreEvacuatedSetSchema = restoreEvacuatedSchema.extend({ type: z.literal('restore.evacuatedSet') });
+
+function restoreEvacuatedSet(
+  store: MutableMetadata,
+  { key, idc }: Replicated<typeof restoreEvacuatedSetSchema>,
+): Result<null> {
+  if (findBrokerSetByKey(store, key) === null)
+    return refused('unknownBrokerSet', `No broker set ${key} is known.`, { field: 'key' });
+  const checked = checkIdc(store, idc);
+  if (checked.ok) store.evacuatedSets.set(key, idc);
+  return checked;
+}
+
 export const RESTORE_COMMANDS = [
   commandRule(restoreBeginSchema, restoreBegin, 'routes', { command: 2 }),
   groupCommandRule(restoreMasterSchema, restoreMaster, 'nothing', { command: 2 }),
   commandRule(restoreBrokerSetSchema, restoreBrokerSet, 'nothing', { command: 2 }),
   commandRule(restoreIdcSchema, restoreIdc, 'nothing', { command: 2 }),
   commandRule(restoreEvacuatedSchema, restoreEvacuated, 'nothing', { command: 2 }),
+  commandRule(restoreEvacuatedSetSchema, restoreEvacuatedSet, 'nothing', { command: ROTATIONS_LEVEL }),
 ] as const;

@@ -8,6 +8,7 @@ import {
 import { DrillDriver } from '../../../../src/core/groups/site-moves/site-moves.ts';
 import { must } from '../../../../src/core/primitives/assert.ts';
 import { siteName } from '../../../../src/core/primitives/identifiers.ts';
+import { BrokerSets } from '../../../../src/core/rocketmq-sets/broker-sets.ts';
 import { A2, B1, B2, fencing, group, M, memberOf, SITE_A, syncSet } from '../../promotion/group-fixture.ts';
 import { adoptedGroup, KEY } from '../adopted-group.ts';
 import { addressOf } from '../fake-servers.ts';
@@ -18,7 +19,7 @@ describe('return watch', () => {
     const { group, servers, state, leader } = adoptedGroup();
     const context = leadingContext(() => state);
     const watch = new ReturnWatch(context);
-    const driver = new DrillDriver(context, watch);
+    const driver = new DrillDriver(context, watch, new BrokerSets(context).plannedElections);
     const whyNotAt = (monotonicMs: number): string | null => {
       const now = { monotonicMs, wallMs: 0 };
       for (const { id } of group.replicas) {

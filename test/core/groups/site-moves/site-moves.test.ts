@@ -13,6 +13,7 @@ import {
 } from '../../../../src/core/primitives/identifiers.ts';
 import { LIMITS } from '../../../../src/core/primitives/limits.ts';
 import { PROGRAMS_LEVEL } from '../../../../src/core/promotion/programs.ts';
+import { BrokerSets } from '../../../../src/core/rocketmq-sets/broker-sets.ts';
 import type { Command } from '../../../../src/core/state/command.ts';
 import type { Drill, DrillMove } from '../../../../src/core/state/site-moves/drill-state.ts';
 import { adoptedGroup, declaration, type GroupTier, KEY, NODES } from '../adopted-group.ts';
@@ -356,7 +357,7 @@ test('a row whose note was lost on its way is noted again', () => {
   tier.until(() => moveOf(tier).attempts === 1 && moveOf(tier).state === 'waiting', 'the first try failed');
   const state = stateOf(tier);
   const context = leadingContext(() => state);
-  const driver = new DrillDriver(context, new ReturnWatch(context));
+  const driver = new DrillDriver(context, new ReturnWatch(context), new BrokerSets(context).plannedElections);
   const notesAt = (monotonicMs: number): number => {
     driver.tick({ monotonicMs, wallMs: 0 });
     return context.takeEffects().filter(({ kind }) => kind === 'propose').length;

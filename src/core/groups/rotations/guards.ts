@@ -1,0 +1,203 @@
+/**
+ * What speaks against going on with a rotation, as this leader sees it. A node that is down is no such thing: the tier is made
+ * to do without one, and a drill may well kill it.
+ */
+import { authorOf } from '../../context/brakes.ts';
+import type { Context } from '../../context/context.ts';
+import type { PlannedElections } from '../../context/planned-elections.ts';
+import { durationText } from '../../primitives/figure-text.ts';
+import type { GroupKey, SiteName } from '../../primitives/identifiers.ts';
+import type { Instant } from '../../primitives/instant.ts';
+import { sizeText } from '../../primitives/size-text.ts';
+import type { Command } from '../../state/command.ts';
+import { activeSyncSet } from '../../state/queries.ts';
+import { wasNeverMastered } from '../../state/rocketmq/broker-set-queries.ts';
+import type { Broker, BrokerSet } from '../../state/rocketmq/broker-set-state.ts';
+import type { PauseCause, RotationTerms } from '../../state/rotations/report-state.ts';
+import { type Movable, movableKey } from '../../state/site-moves/drill-state.ts';
+import type { BrokerGroup, Replica } from '../../state/state.ts';
+import { ERRORS_AFTER_MOVE } from '../program-errors.ts';
+import { isLinkedTo } from '../site-moves/return-watch.ts';
+
+/** Slaves reconnect, and catch up after a burst, within this time. */
+const PASSING_MS = 3_000;
+/** What has happened once, such as a failover, counts for this long. */
+const REMEMBERED_MS = 1_000;
+
+export type Finding = {
+  readonly cause: Exclude<PauseCause, 'operator'>;
+  /** Names what it is about, so that it is known again. */
+  readonly subject: string;
+  readonly detail: string;
+  /** It pauses a rotation once it has lasted so long. */
+  readonly patienceMs: number;
+};
+
+type Look = {
+  readonly context: Context;
+  readonly elections: PlannedElections;
+  readonly limits: RotationTerms['guards'];
+  /** An evacuated IDC may be switched off, and its return waits for its servers group by group. */
+  readonly excused: SiteName | null;
+  readonly now: Instant;
+};
+
+const finding = (cause: Finding['cause'], subject: string, detail: string, patienceMs = 0): Finding => ({
+  cause,
+  subject: `${cause} ${subject}`,
+  detail,
+  patienceMs,
+});
+
+const stall = (group: GroupKey, forMs: number, where = ''): Finding =>
+  finding('stall', group, `${group} acknowledged nothing${where} for ${durationText(forMs)}`);
+
+const isInMove = ({ context }: Look, movable: Movable): boolean =>
+  context.state().drillMoves.get(movableKey(movable))?.state === 'moving';
+
+function ofSlave({ context, limits, now }: Look, group: BrokerGroup, { id }: Replica): Finding | null {
+  const { key } = group;
+  const isMember = activeSyncSet(group)?.members.some(({ replica }) => replica === id) === true;
+  const isLinked = isLinkedTo(context, group, id, now);
+  if (!isMember || !isLinked) {
+    const what = isLinked ? 'is not in the sync set' : 'does not follow its master';
+    return finding('failure', key, `${id} of ${key} ${what}`, PASSING_MS);
+  }
+  const seen = context.evidenceStore.of({ group: key, replica: id })?.answered ?? null;
+  const lag =
+    seen &&
+    context.writeRates.lagOf(key, seen.report.lineage, { offset: seen.report.offset, atMs: seen.atMs });
+  if (lag === null || lag.bytes <= limits.lagBytes) return null;
+  return finding(
+    'lag',
+    key,
+    `${id} of ${key} is ${sizeText(Number(lag.bytes))} behind its master`,
+    PASSING_MS,
+  );
+}
+
+function* ofGroup(look: Look, group: BrokerGroup): Generator<Finding> {
+  const { context, limits, excused, now } = look;
+  const { key, phase, master } = group;
+  if (group.watchOnly || master === null) return;
+  if (phase.kind !== 'active') {
+    const forMs = now.monotonicMs - context.run(key, now).phaseSinceMs;
+    if (phase.reason !== 'switchover')
+      yield finding('failure', `${key} phase`, `${key} fails over (pollux history show ${phase.recordId})`);
+    else if (forMs > limits.stallMs) yield stall(key, forMs);
+    return;
+  }
+  if (context.freshReport(group, master, now) === null)
+    yield finding('failure', key, `master ${master} of ${key} does not answer`, PASSING_MS);
+  if (isInMove(look, { group: key })) return;
+  for (const replica of group.replicas) {
+    const { id, site, drainedBy, joining, leaving } = replica;
+    const counts = id !== master && site !== excused && (drainedBy ?? joining ?? leaving) === undefined;
+    const found = counts ? ofSlave(look, group, replica) : null;
+    if (found !== null) yield found;
+  }
+}
+
+function* ofSet(look: Look, set: BrokerSet): Generator<Finding> {
+  const { elections, limits, excused, now } = look;
+  const subject = `set ${set.name}`;
+  if (wasNeverMastered(set)) return;
+  if (set.master === null) yield finding('failure', `${subject} master`, `broker ${subject} has no master`);
+  if (set.master === null || isInMove(look, { group: set.key, isBrokerSet: true })) return;
+  const counts = ({ id, site, address }: Broker): boolean =>
+    id === set.master || (address !== '' && (site === null || site !== excused));
+  const why = elections.whyNotWell(set, counts, now);
+  if (why !== null) yield finding('failure', subject, `in broker ${subject}, ${why}`, PASSING_MS);
+  for (const broker of [...set.brokers.values()].filter(counts)) {
+    const bytes = Number(elections.lagBytes(set, broker));
+    if (bytes <= limits.lagBytes) continue;
+    const detail = `broker ${broker.id} of ${subject} is ${sizeText(bytes)} behind its master`;
+    yield finding('lag', subject, detail, PASSING_MS);
+  }
+}
+
+function* findingsOf(look: Look): Generator<Finding> {
+  const { groups, brokerSets, stops } = look.context.state();
+  // A return waits for a stop to be lifted, so nothing is taken out under one.
+  for (const stop of stops.slice(0, 1))
+    yield finding('stopped', '', `automatic action is stopped by ${authorOf(stop)}`);
+  for (const { group, code, cause, message } of look.context.alerts.list()) {
+    if (cause === ERRORS_AFTER_MOVE) yield finding('programErrors', group, `${group}: ${message}`);
+    if (code === 'shortage')
+      yield finding('stall', `${group} shortage`, `${group}: ${message}`, look.limits.stallMs);
+  }
+  for (const group of groups.values()) yield* ofGroup(look, group);
+  for (const set of brokerSets.values()) yield* ofSet(look, set);
+}
+
+/** `first`: anything at all, however young. `lasting`: what pauses a rotation. */
+export type Verdict = { readonly first: Finding | null; readonly lasting: Finding | null };
+
+export class Guards {
+  readonly #context: Context;
+  readonly #elections: PlannedElections;
+  /** Since when each finding of the last look has lasted. */
+  #sinceMs = new Map<string, number>();
+  #event: { readonly finding: Finding; readonly atMs: number } | null = null;
+
+  constructor(context: Context, elections: PlannedElections) {
+    this.#context = context;
+    this.#elections = elections;
+  }
+
+  clear(): void {
+    this.#sinceMs.clear();
+    this.#event = null;
+  }
+
+  /** All that speaks against a rotation at this moment. Asking changes nothing. */
+  findings(limits: Look['limits'], excused: SiteName | null, now: Instant): Generator<Finding> {
+    return findingsOf({ context: this.#context, elections: this.#elections, limits, excused, now });
+  }
+
+  look(limits: Look['limits'], excused: SiteName | null, now: Instant): Verdict {
+    const isRecent = this.#event !== null && now.monotonicMs - this.#event.atMs < REMEMBERED_MS;
+    const found = [
+      ...(this.#event && isRecent ? [this.#event.finding] : []),
+      ...this.findings(limits, excused, now),
+    ];
+    const sinceMs = ({ subject }: Finding): number => this.#sinceMs.get(subject) ?? now.monotonicMs;
+    const lasting = found.find((one) => now.monotonicMs - sinceMs(one) >= one.patienceMs) ?? null;
+    this.#sinceMs = new Map(found.map((one) => [one.subject, sinceMs(one)]));
+    return { first: found[0] ?? null, lasting };
+  }
+
+  /** A failover may be over between two looks. True where the command speaks against going on. */
+  applied(command: Command, { stallMs }: Look['limits'], now: Instant): boolean {
+    const found = findingIn(command, stallMs);
+    if (found !== null) this.#event = { finding: found, atMs: now.monotonicMs };
+    return found !== null;
+  }
+
+  /** Producers have waited for a group for too long. */
+  stalled(group: GroupKey, idc: string | null, forMs: number, now: Instant): void {
+    const where = idc === null ? ' to a producer' : ` to a producer in ${idc}`;
+    this.#event = { finding: stall(group, forMs, where), atMs: now.monotonicMs };
+  }
+}
+
+function findingIn(command: Command, stallMs: number): Finding | null {
+  if (command.type === 'group.fence' && command.reason !== 'switchover')
+    return finding(
+      'failure',
+      command.key,
+      `${command.key} failed over (pollux history show ${command.recordId})`,
+    );
+  if (command.type === 'brokerSet.elect' && command.reason === 'masterLost') {
+    const { name, recordId } = command;
+    return finding(
+      'failure',
+      name,
+      `broker set ${name} failed over (pollux broker-set election ${recordId})`,
+    );
+  }
+  // A broker set takes seconds for every move, which the plan has said.
+  if (command.type === 'drill.note' && command.isBrokerSet !== true && (command.heldMs ?? 0) > stallMs)
+    return stall(command.group, command.heldMs ?? 0);
+  return null;
+}

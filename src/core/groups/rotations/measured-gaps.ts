@@ -1,0 +1,89 @@
+/** Brings what producers measure into the newest report: the longest gap of each group and IDC, a few commands a second. */
+import type { Context } from '../../context/context.ts';
+import { type GroupKey, type SiteName, siteName } from '../../primitives/identifiers.ts';
+import type { Instant } from '../../primitives/instant.ts';
+import { LIMITS } from '../../primitives/limits.ts';
+import { currentStep, isRotation } from '../../state/rotations/report-queries.ts';
+import type { Report } from '../../state/rotations/report-state.ts';
+
+const NOTE_EVERY_MS = 250;
+const COMMANDS_AT_ONCE = 8;
+/** An evacuation or a return ends with its last move. Producers have told of that move within this time. */
+const LATE_MS = 6_000;
+
+export type HeardGap = {
+  readonly group: GroupKey;
+  readonly idc: string | null;
+  readonly durationMs: number;
+  readonly endedWallMs: number;
+};
+
+type Longest = { readonly group: GroupKey; readonly idc: SiteName; readonly longestMs: number };
+
+/** When its last step ended; null while one is left. */
+export const stepsEndedWallMs = (report: Report): number | null =>
+  currentStep(report) >= 0
+    ? null
+    : Math.max(report.startedWallMs, ...report.steps.map(({ endedWallMs }) => endedWallMs ?? 0));
+
+export class MeasuredGaps {
+  readonly #context: Context;
+  #reportId = '';
+  /** Longer than what the report has: at most one for each of its rows and each IDC. */
+  readonly #unnoted = new Map<string, Longest>();
+  #notedMs = Number.NEGATIVE_INFINITY;
+
+  constructor(context: Context) {
+    this.#context = context;
+  }
+
+  clear(): void {
+    this.#unnoted.clear();
+  }
+
+  /** The report that takes gaps at this moment. */
+  openReport(now: Instant): Report | null {
+    const report = this.#context.state().reports.at(-1);
+    if (report === undefined || report.endedWallMs === null) return report ?? null;
+    return !isRotation(report) && Math.abs(now.wallMs - report.endedWallMs) < LATE_MS ? report : null;
+  }
+
+  heard(gaps: readonly HeardGap[], now: Instant): void {
+    const report = this.openReport(now);
+    if (report === null) return;
+    if (report.id !== this.#reportId) this.clear();
+    this.#reportId = report.id;
+    const untilWallMs = stepsEndedWallMs(report) ?? Number.POSITIVE_INFINITY;
+    for (const { group, idc, durationMs, endedWallMs } of gaps) {
+      if (idc === null || endedWallMs < report.startedWallMs || endedWallMs - durationMs > untilWallMs)
+        continue;
+      const gap = { group, idc: siteName(idc), longestMs: Math.ceil(durationMs) };
+      const key = `${group} ${idc}`;
+      if (this.#isNews(gap) && gap.longestMs > (this.#unnoted.get(key)?.longestMs ?? -1))
+        this.#unnoted.set(key, gap);
+    }
+  }
+
+  /** Proposes what the report lacks, until it has it. True where it lacks nothing. */
+  note(now: Instant): boolean {
+    if (this.#context.state().reports.at(-1)?.id !== this.#reportId) this.clear();
+    if (this.#unnoted.size === 0) return true;
+    if (now.monotonicMs - this.#notedMs < NOTE_EVERY_MS) return false;
+    this.#notedMs = now.monotonicMs;
+    for (const [key, gap] of this.#unnoted) if (!this.#isNews(gap)) this.#unnoted.delete(key);
+    const news = [...this.#unnoted.values()].slice(0, COMMANDS_AT_ONCE * LIMITS.gapsPerCommand);
+    for (let first = 0; first < news.length; first += LIMITS.gapsPerCommand) {
+      const gaps = news.slice(first, first + LIMITS.gapsPerCommand);
+      const command = { type: 'report.noteGaps', reportId: this.#reportId, gaps } as const;
+      this.#context.emit({ kind: 'propose', command, asker: null });
+    }
+    return news.length === 0;
+  }
+
+  #isNews({ group, idc, longestMs }: Longest): boolean {
+    const { reportRows, sites } = this.#context.state();
+    const row = reportRows.get(group);
+    if (row === undefined || !sites.has(idc)) return false;
+    return longestMs > (row.gaps.find((gap) => gap.idc === idc)?.longestMs ?? -1);
+  }
+}

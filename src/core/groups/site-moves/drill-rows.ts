@@ -1,0 +1,134 @@
+/** The rows of the running drill as its leader writes them, and what that leader knows of each beyond the state. */
+import type { Context } from '../../context/context.ts';
+import type { PlannedMove } from '../../context/group-run.ts';
+import type { Instant } from '../../primitives/instant.ts';
+import { LIMITS } from '../../primitives/limits.ts';
+import { type Drill, type DrillMove, type Movable, movableKey } from '../../state/site-moves/drill-state.ts';
+import { ROTATIONS_LEVEL } from '../../state/state-parts.ts';
+
+/** Pause before the second try; each further one is twice as long. */
+const FIRST_RETRY_MS = 1_000;
+/** A note that was not seen applied within this time is made again. */
+const NOTE_PATIENCE_MS = 2_000;
+/** A row says what it waits for once that has lasted this long, and is brought up to date no more often. */
+const TELL_EVERY_MS = 1_000;
+
+/** A new leader does without. */
+type Progress = {
+  /** When a note was proposed that is not applied yet. */
+  notedMs: number;
+  /** The try whose row this leader has proposed, and the try for which it has begun the move. */
+  proposedAttempt: number;
+  begunAttempt: number;
+  /** Not to be tried again before then. */
+  notBeforeMs: number;
+  /** Since when the master stands where it should. */
+  arrivedMs: number | null;
+  /** Since when a return waits for the group's servers. */
+  waitsSinceMs: number | null;
+  /** When the row was last noted, or first seen to wait. */
+  toldMs: number | null;
+  /** The move of a group, until its writes go on. */
+  planned: PlannedMove | null;
+  /** Since when the move keeps writes from being acknowledged, and the longest such time that has ended. */
+  heldSinceMs: number | null;
+  heldMs: number | null;
+};
+
+type Change = Pick<DrillMove, 'state' | 'detail'> &
+  Partial<Pick<DrillMove, 'from' | 'to' | 'attempts' | 'epoch'>>;
+
+/** Who has asked for a move, as the history of failovers and elections says it. */
+export const askerOf = ({ by, kind, idc, id }: Drill): string =>
+  `${by}, ${kind} of ${idc} (${id})`.slice(0, LIMITS.textCharacters);
+
+export class DrillRows {
+  readonly #context: Context;
+  readonly #progress = new Map<string, Progress>();
+
+  constructor(context: Context) {
+    this.#context = context;
+  }
+
+  clear(): void {
+    this.#progress.clear();
+  }
+
+  of(movable: Movable): Progress {
+    let progress = this.#progress.get(movableKey(movable));
+    if (progress === undefined) {
+      const never = Number.NEGATIVE_INFINITY;
+      progress = {
+        ...{ notedMs: never, notBeforeMs: never, proposedAttempt: 0, begunAttempt: 0 },
+        ...{ arrivedMs: null, waitsSinceMs: null, toldMs: null },
+        ...{ planned: null, heldSinceMs: null, heldMs: 0 },
+      };
+      this.#progress.set(movableKey(movable), progress);
+    }
+    return progress;
+  }
+
+  applied(note: Movable): void {
+    const progress = this.#progress.get(movableKey(note));
+    if (progress !== undefined) progress.notedMs = Number.NEGATIVE_INFINITY;
+  }
+
+  isNoted(move: DrillMove, now: Instant): boolean {
+    return now.monotonicMs - this.of(move).notedMs < NOTE_PATIENCE_MS;
+  }
+
+  /** Writes of the group are acknowledged again. */
+  endHold(movable: Movable, now: Instant): void {
+    const progress = this.of(movable);
+    progress.heldMs = heldSoFarMs(progress, now);
+    progress.heldSinceMs = null;
+  }
+
+  /** Says in a row what its group waits for. */
+  tell(drill: Drill, move: DrillMove, detail: string, now: Instant): void {
+    const progress = this.of(move);
+    progress.toldMs ??= now.monotonicMs;
+    const isDue = now.monotonicMs - progress.toldMs >= TELL_EVERY_MS && !this.isNoted(move, now);
+    if (isDue && drill.abort === null && detail.slice(0, LIMITS.textCharacters) !== move.detail)
+      this.note(drill, move, { state: move.state, detail }, now);
+  }
+
+  /** `kept`: tries that the row has, where one more is counted by this note. */
+  noteFailure(drill: Drill, move: DrillMove, why: string, now: Instant, kept = move.attempts): void {
+    const isLast = move.attempts >= LIMITS.drillAttempts;
+    const pauseMs = FIRST_RETRY_MS * 2 ** Math.max(0, move.attempts - 1);
+    this.of(move).notBeforeMs = now.monotonicMs + pauseMs;
+    const state = isLast ? 'failed' : 'waiting';
+    this.note(drill, { ...move, attempts: kept }, { state, attempts: move.attempts, detail: why }, now);
+    this.#context.log('warn', 'drill.moveFailed', { group: move.group, attempts: move.attempts, why });
+  }
+
+  note(drill: Drill, move: DrillMove, change: Change, now: Instant): void {
+    const { group, isBrokerSet, state, attempts, from, to, epoch } = move;
+    const progress = this.of(move);
+    progress.notedMs = now.monotonicMs;
+    progress.toldMs = now.monotonicMs;
+    if (state === 'waiting' && change.state === 'moving') progress.proposedAttempt = attempts + 1;
+    // Another leader has begun this try, and may have held writes for nobody knows how long.
+    if (state === 'moving' && progress.proposedAttempt !== attempts) progress.heldMs = null;
+    const isReported = this.#context.state().featureLevel >= ROTATIONS_LEVEL;
+    this.#context.emit({
+      kind: 'propose',
+      command: {
+        type: 'drill.note',
+        drillId: drill.id,
+        ...{ group, expected: { state, attempts }, from, to, attempts, epoch },
+        ...change,
+        ...(isBrokerSet && { isBrokerSet }),
+        ...(isReported && { heldMs: heldSoFarMs(progress, now) }),
+        wallMs: now.wallMs,
+      },
+      asker: null,
+    });
+  }
+}
+
+const heldSoFarMs = ({ heldMs, heldSinceMs }: Progress, now: Instant): number | null =>
+  heldMs === null || heldSinceMs === null
+    ? heldMs
+    : Math.max(heldMs, Math.ceil(now.monotonicMs - heldSinceMs));

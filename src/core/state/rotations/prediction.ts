@@ -1,0 +1,107 @@
+/**
+ * How long moves will take, by how long they took. A plan and the report of its run ask here alike. Reports keep what was
+ * predicted, so these numbers are part of the rules: changing them needs a feature level.
+ */
+import type { SiteName } from '../../primitives/identifiers.ts';
+import { type Standing, standingsIn } from '../site-moves/drill-queries.ts';
+import { type Drill, movableKey } from '../site-moves/drill-state.ts';
+import type { MetadataState } from '../state.ts';
+import { idcsOf, longestGapMs } from './report-queries.ts';
+import type { MovedKind, Pace, ReportRow, RotationTerms, Step } from './report-state.ts';
+
+/** A RocketMQ master acknowledges again once a slave has connected to it, which brokers try every five seconds. */
+const FIRST_PACES: Readonly<Record<MovedKind, Pace>> = {
+  redis: { gapMs: 50, moveMs: 200 },
+  http: { gapMs: 50, moveMs: 200 },
+  rocketmq: { gapMs: 5_000, moveMs: 5_000 },
+};
+
+type Paces = Partial<Record<MovedKind, Pace>>;
+export type Prediction = Pace & { readonly basis: 'own' | 'alike' | 'default' };
+
+const median = (values: readonly number[]): number =>
+  values.toSorted((one, other) => one - other)[Math.floor(values.length / 2)] ?? 0;
+
+/** Null where a failure or a change of leaders came between: that says nothing of the next move. */
+function paceOf(row: ReportRow, idcs: readonly SiteName[]): Pace | null {
+  const gapMs = longestGapMs(row, idcs);
+  const tookMs = row.moves.flatMap(({ state, startedWallMs, changedWallMs }) =>
+    state === 'moved' && startedWallMs !== null ? [Math.max(0, changedWallMs - startedWallMs)] : [],
+  );
+  const isDisturbed = row.incident !== null || row.moves.some(({ heldMs }) => heldMs === null);
+  if (isDisturbed || gapMs === null || tookMs.length === 0) return null;
+  return { gapMs, moveMs: Math.round(tookMs.reduce((sum, one) => sum + one, 0) / tookMs.length) };
+}
+
+/** The median of each kind that was moved. */
+export function typicalPaces(rows: readonly ReportRow[], idcs: readonly SiteName[]): Paces {
+  const typical: Paces = {};
+  for (const kind of new Set(rows.map((row) => row.kind))) {
+    const paces = rows.filter((row) => row.kind === kind).flatMap((row) => paceOf(row, idcs) ?? []);
+    if (paces.length === 0) continue;
+    typical[kind] = {
+      gapMs: median(paces.map(({ gapMs }) => gapMs)),
+      moveMs: median(paces.map(({ moveMs }) => moveMs)),
+    };
+  }
+  return typical;
+}
+
+export type Predict = (standing: Standing) => Prediction;
+
+/** By the group's own moves in the newest report, else by those of its kind in the newest report that has any. */
+export function predictorOf(state: MetadataState): Predict {
+  const idcs = idcsOf(state);
+  const older = state.reports.reduce<Paces>((paces, { archive }) => Object.assign(paces, archive?.paces), {});
+  const alike = { ...older, ...typicalPaces([...state.reportRows.values()], idcs) };
+  return (standing) => {
+    const row = state.reportRows.get(movableKey(standing));
+    const own = row === undefined ? null : paceOf(row, idcs);
+    if (own !== null) return { ...own, basis: 'own' };
+    const typical = alike[standing.kind];
+    return typical === undefined
+      ? { ...FIRST_PACES[standing.kind], basis: 'default' }
+      : { ...typical, basis: 'alike' };
+  };
+}
+
+const waitingStep = (kind: Step['kind'], idc: SiteName, groups: number, predictedMs: number): Step => ({
+  kind,
+  idc,
+  state: 'waiting',
+  drillId: null,
+  predictedMs,
+  startedWallMs: null,
+  endedWallMs: null,
+  pausedMs: 0,
+  groups,
+  moved: 0,
+});
+
+/** An evacuation or a return of these groups. */
+export function predictedStep(
+  { kind, idc, parallel, healthyMs }: Pick<Drill, 'kind' | 'idc' | 'parallel' | 'healthyMs'>,
+  standings: readonly Standing[],
+  predict: Predict,
+): Step {
+  const movesMs = standings.map((standing) => predict(standing).moveMs);
+  const longestMs = movesMs.reduce((longest, one) => Math.max(longest, one), 0);
+  const sharedMs = movesMs.reduce((sum, one) => sum + one, 0) / parallel;
+  const waitMs = kind === 'return' && standings.length > 0 ? healthyMs : 0;
+  return waitingStep(kind, idc, standings.length, waitMs + Math.round(Math.max(longestMs, sharedMs)));
+}
+
+export function predictedSteps(state: MetadataState, terms: RotationTerms): Step[] {
+  const predict = predictorOf(state);
+  return terms.idcs.flatMap((idc) => {
+    const standings = standingsIn(state, idc);
+    return [
+      predictedStep({ ...terms, kind: 'evacuation', idc }, standings, predict),
+      waitingStep('hold', idc, 0, terms.holdMs),
+      predictedStep({ ...terms, kind: 'return', idc }, standings, predict),
+    ];
+  });
+}
+
+export const predictedMsOf = (steps: readonly Step[]): number =>
+  steps.reduce((sum, { predictedMs }) => sum + predictedMs, 0);

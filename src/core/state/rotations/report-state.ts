@@ -1,0 +1,182 @@
+/**
+ * What is replicated of rotations. A report is both the course of a rotation and its record: any new leader goes on from it.
+ * An evacuation or a return outside a rotation has a report too, of one step.
+ */
+import { z } from 'zod';
+import { WEEKDAYS } from '../../primitives/calendar.ts';
+import { LIMITS } from '../../primitives/limits.ts';
+import { drillMoveStateSchema, drillTermsShape, movableShape } from '../site-moves/drill-state.ts';
+import {
+  countSchema,
+  detailSchema,
+  groupNameSchema,
+  offsetSchema,
+  type Replicated,
+  recordIdSchema,
+  replicaIdSchema,
+  siteNameSchema,
+  textSchema,
+  wallMsSchema,
+} from '../state-parts.ts';
+
+const durationSchema = countSchema.max(LIMITS.longestHoldMs);
+
+/** `contract/rotations.ts` explains the fields. */
+export const rotationTermsSchema = z.strictObject({
+  idcs: z.array(siteNameSchema).min(1).max(LIMITS.sites),
+  holdMs: durationSchema,
+  parallel: drillTermsShape.parallel,
+  resyncs: drillTermsShape.resyncs,
+  healthyMs: durationSchema,
+  guards: z.strictObject({
+    stallMs: durationSchema,
+    lagBytes: countSchema,
+    resumeAfterMs: durationSchema.nullable(),
+    giveUpAfterMs: durationSchema.nullable(),
+  }),
+});
+export type RotationTerms = Replicated<typeof rotationTermsSchema>;
+
+const stepSchema = z.strictObject({
+  kind: z.enum(['evacuation', 'hold', 'return']),
+  idc: siteNameSchema,
+  state: z.enum(['waiting', 'running', 'completed', 'incomplete', 'aborted', 'skipped']),
+  drillId: recordIdSchema.nullable(),
+  predictedMs: countSchema,
+  startedWallMs: wallMsSchema.nullable(),
+  endedWallMs: wallMsSchema.nullable(),
+  /** Of pauses that have ended. */
+  pausedMs: z.number(),
+  groups: countSchema,
+  moved: countSchema,
+});
+export type Step = Replicated<typeof stepSchema>;
+
+export const pauseCauseSchema = z.enum(['operator', 'stall', 'lag', 'failure', 'programErrors', 'stopped']);
+export type PauseCause = Replicated<typeof pauseCauseSchema>;
+
+const pauseSchema = z.strictObject({
+  cause: pauseCauseSchema,
+  detail: detailSchema,
+  by: textSchema,
+  step: countSchema,
+  sinceWallMs: wallMsSchema,
+  endedWallMs: wallMsSchema.nullable(),
+  endedBy: textSchema.nullable(),
+});
+export type Pause = Replicated<typeof pauseSchema>;
+
+const placeSchema = z.strictObject({ replica: replicaIdSchema, site: siteNameSchema });
+export type Place = Replicated<typeof placeSchema>;
+
+const movedKindSchema = z.enum(['redis', 'http', 'rocketmq']);
+export type MovedKind = Replicated<typeof movedKindSchema>;
+
+const reportedMoveSchema = z.strictObject({
+  step: countSchema,
+  state: drillMoveStateSchema,
+  from: replicaIdSchema,
+  to: replicaIdSchema.nullable(),
+  /** The longest of its tries; null once a leader has missed the beginning of one. */
+  heldMs: countSchema.nullable(),
+  recordId: recordIdSchema.nullable(),
+  detail: detailSchema,
+  startedWallMs: wallMsSchema.nullable(),
+  changedWallMs: wallMsSchema,
+});
+export type ReportedMove = Replicated<typeof reportedMoveSchema>;
+
+/** One group or broker set of a report. */
+export const reportRowSchema = z.strictObject({
+  ...movableShape,
+  kind: movedKindSchema,
+  began: placeSchema,
+  /** Follows its master until the report ends. */
+  latest: placeSchema.nullable(),
+  predictedGapMs: countSchema,
+  /** The longest that producers of each IDC have measured. */
+  gaps: z.array(z.strictObject({ idc: siteNameSchema, longestMs: countSchema })),
+  /** Null: nobody can say. */
+  lostBytes: offsetSchema.nullable(),
+  /** Its master changed other than by a planned move, or with a loss; this names the record. */
+  incident: detailSchema.nullable(),
+  moves: z.array(reportedMoveSchema),
+});
+export type ReportRow = Replicated<typeof reportRowSchema>;
+
+const totalsSchema = z.strictObject({
+  groups: countSchema,
+  away: countSchema,
+  longestGapMs: countSchema.nullable(),
+  longestBrokerSetGapMs: countSchema.nullable(),
+  lostBytes: offsetSchema.nullable(),
+});
+export type Totals = Replicated<typeof totalsSchema>;
+
+/** How long a move leaves a group without acknowledgements, and how long it takes a place among those that move. */
+const paceSchema = z.strictObject({ gapMs: countSchema, moveMs: countSchema });
+export type Pace = Replicated<typeof paceSchema>;
+
+export const reportSchema = z.strictObject({
+  id: recordIdSchema,
+  kind: z.enum(['rotation', 'evacuation', 'return']),
+  by: textSchema,
+  terms: rotationTermsSchema.nullable(),
+  /** Of the schedule that began it. */
+  window: z.strictObject({ schedule: groupNameSchema, closesWallMs: wallMsSchema }).nullable(),
+  outcome: z.enum(['running', 'completed', 'incomplete', 'aborted']),
+  startedWallMs: wallMsSchema,
+  endedWallMs: wallMsSchema.nullable(),
+  steps: z.array(stepSchema),
+  /** Only the last one may still last. */
+  pauses: z.array(pauseSchema),
+  /** `stay`: masters are not brought back. */
+  abort: z
+    .strictObject({ by: textSchema, reason: detailSchema, stay: z.boolean(), wallMs: wallMsSchema })
+    .nullable(),
+  /** What is kept of its rows once a newer report has begun. Null until then: they are in `reportRows`. */
+  archive: z
+    .strictObject({
+      rows: z.array(reportRowSchema),
+      totals: totalsSchema,
+      paces: z.partialRecord(movedKindSchema, paceSchema),
+    })
+    .nullable(),
+});
+export type Report = Replicated<typeof reportSchema>;
+export type Abort = NonNullable<Report['abort']>;
+
+const minuteSchema = countSchema.max(24 * 60 - 1);
+const weekdaysSchema = z.array(z.enum(WEEKDAYS)).max(WEEKDAYS.length);
+/** Counted from 1970-01-01, in the schedule's zone. */
+export const daySchema = countSchema;
+
+/** What an operator says of a schedule; `contract/rotations.ts` explains it. */
+export const scheduleRuleSchema = z.strictObject({
+  name: groupNameSchema,
+  timeZone: textSchema,
+  fromMinute: minuteSchema,
+  untilMinute: minuteSchema,
+  weekdays: weekdaysSchema.min(1),
+  everyDays: z.int().min(1),
+  quietWeekdays: weekdaysSchema,
+  quietDays: z.array(z.strictObject({ first: daySchema, last: daySchema })).max(LIMITS.quietDatesPerSchedule),
+  terms: rotationTermsSchema,
+});
+export type ScheduleRule = Replicated<typeof scheduleRuleSchema>;
+
+/** The windows that a schedule is done with. */
+export const scheduleProgressSchema = z.strictObject({
+  last: z
+    .strictObject({ day: daySchema, rotationId: recordIdSchema.nullable(), detail: detailSchema })
+    .nullable(),
+  lastRunDay: daySchema.nullable(),
+});
+
+export const scheduleSchema = z.strictObject({
+  rule: scheduleRuleSchema,
+  progress: scheduleProgressSchema,
+  by: textSchema,
+  setWallMs: wallMsSchema,
+});
+export type Schedule = Replicated<typeof scheduleSchema>;

@@ -1,0 +1,287 @@
+/**
+ * Rotations: each IDC in turn is evacuated, stays without masters for a while, and gets them back. Each evacuation and each
+ * return is an ordinary drill. The leader says when the next step begins; these rules see to it that none begins twice, during a
+ * pause, or after the window has closed.
+ */
+import { z } from 'zod';
+import { must } from '../../primitives/assert.ts';
+import { LIMITS } from '../../primitives/limits.ts';
+import { accepted, type Result, refused } from '../../primitives/refusal.ts';
+import { commandRule } from '../command-rule.ts';
+import { setSlavesDrained } from '../groups/sync-set.ts';
+import { runningDrill, type Standing, standingOf, standingsIn } from '../site-moves/drill-queries.ts';
+import { movableKey } from '../site-moves/drill-state.ts';
+import { abortRunningDrill, checkNothingRuns, startDrill } from '../site-moves/drills.ts';
+import type { MetadataState, MutableMetadata } from '../state.ts';
+import {
+  countSchema,
+  detailSchema,
+  groupKeySchema,
+  type Replicated,
+  ROTATIONS_LEVEL,
+  recordIdSchema,
+  siteNameSchema,
+  textSchema,
+  wallMsSchema,
+} from '../state-parts.ts';
+import { predictedSteps } from './prediction.ts';
+import {
+  currentStep,
+  idcsOf,
+  isAway,
+  lastingPause,
+  type Rotation,
+  runningRotation,
+  whyHeld,
+} from './report-queries.ts';
+import {
+  pauseCauseSchema,
+  type Report,
+  type RotationTerms,
+  rotationTermsSchema,
+  type Step,
+} from './report-state.ts';
+import { beginReport, changeReport, changeStep, endPause, turnBack } from './reports.ts';
+
+/** Leaves room for the number of a step, which the id of its drill has behind it. */
+export const rotationIdSchema = z.string().min(1).max(LIMITS.nameCharacters);
+
+export function checkTerms(state: MetadataState, { idcs }: RotationTerms): Result<null> {
+  const known = idcsOf(state);
+  for (const [position, idc] of idcs.entries()) {
+    const field = `idcs.${position}`;
+    if (!known.includes(idc)) {
+      const expected = known.join(' | ');
+      return refused('unknownSite', `${idc} is not an IDC of this tier; its IDCs are ${expected}.`, {
+        field,
+        expected,
+      });
+    }
+    if (idcs.indexOf(idc) < position)
+      return refused('invalidRequest', `${idc} is named twice; a rotation evacuates it once.`, { field });
+  }
+  return known.length > 1
+    ? accepted(null)
+    : refused('noActiveIdc', 'This tier has one IDC, so masters would have nowhere to go.');
+}
+
+/** Whether a rotation could begin now, as far as the state can tell. */
+export function checkRotationBegin(state: MetadataState, terms: RotationTerms): Result<null> {
+  for (const checked of [checkTerms(state, terms), checkNothingRuns(state)]) if (!checked.ok) return checked;
+  const closed = idcsOf(state).find((idc) => state.idcStates.has(idc));
+  return closed === undefined
+    ? accepted(null)
+    : refused('noActiveIdc', `${closed} is evacuated; \`pollux return ${closed}\` opens it for a rotation.`);
+}
+
+const rotationBeginSchema = z.strictObject({
+  type: z.literal('rotation.begin'),
+  rotationId: rotationIdSchema,
+  terms: rotationTermsSchema,
+  by: textSchema,
+  wallMs: wallMsSchema,
+});
+
+/** Its groups and its predictions follow from the state at this place of the log. */
+export function beginRotation(
+  store: MutableMetadata,
+  { rotationId: id, terms, by, wallMs }: Omit<Replicated<typeof rotationBeginSchema>, 'type'>,
+  window: Report['window'] = null,
+): Result<null> {
+  if (store.reports.some((report) => report.id === id))
+    return refused('duplicateName', `Rotation ${id} exists already.`, { field: 'rotationId' });
+  const checked = checkRotationBegin(store, terms);
+  if (!checked.ok) return checked;
+  const steps = predictedSteps(store, terms);
+  const standings = terms.idcs.flatMap((idc) => standingsIn(store, idc));
+  beginReport(store, { id, kind: 'rotation', by, terms, window, startedWallMs: wallMs, steps }, standings);
+  return accepted(null);
+}
+
+function requireRotation(state: MetadataState, id: string): Result<Rotation> {
+  const rotation = runningRotation(state);
+  if (rotation?.id === id) return accepted(rotation);
+  const other = rotation === null ? 'none is' : `${rotation.id} is`;
+  return refused('notRunning', `Rotation ${id} is not under way; ${other}.`, { field: 'id' });
+}
+
+const ofRotation = { rotationId: rotationIdSchema, wallMs: wallMsSchema };
+
+/** Begins a step. That ends the hold before it; an evacuation or a return has to have ended. */
+const rotationStepSchema = z.strictObject({
+  type: z.literal('rotation.step'),
+  ...ofRotation,
+  step: countSchema,
+});
+
+/** Those that began in this IDC, and have another master now. */
+const awayFrom = (state: MetadataState, { idc }: Step): Standing[] =>
+  [...state.reportRows.values()]
+    .filter((row) => row.began.site === idc && isAway(row))
+    .flatMap((row) => standingOf(state, row) ?? []);
+
+function rotationStep(store: MutableMetadata, command: Replicated<typeof rotationStepSchema>): Result<null> {
+  const { rotationId, step: index, wallMs } = command;
+  const found = requireRotation(store, rotationId);
+  if (!found.ok) return found;
+  const rotation = found.value;
+  const current = currentStep(rotation);
+  const endsHold = rotation.steps[current]?.kind === 'hold' && rotation.steps[current].state === 'running';
+  const step = rotation.steps[index];
+  if (step?.state !== 'waiting' || index !== current + Number(endsHold))
+    return refused('staleEpoch', `Step ${index + 1} of rotation ${rotationId} is not the next one.`);
+  const held = whyHeld(rotation, wallMs);
+  if (held !== null) return refused('busy', held);
+  if (endsHold) changeStep(store, current, { state: 'completed', endedWallMs: wallMs });
+  const { kind, idc } = step;
+  if (kind === 'hold') {
+    changeStep(store, index, { state: 'running', startedWallMs: wallMs });
+    return accepted(null);
+  }
+  const { parallel, resyncs, healthyMs } = rotation.terms;
+  startDrill(
+    store,
+    {
+      ...{ id: `${rotationId}-${index + 1}`, rotationId, kind, idc, parallel, resyncs, by: rotation.by },
+      healthyMs: kind === 'return' ? healthyMs : 0,
+      startedWallMs: wallMs,
+    },
+    kind === 'return' ? awayFrom(store, step) : standingsIn(store, idc),
+  );
+  return accepted(null);
+}
+
+/** An operator's pause takes the place of a guard's, so that nothing but an operator ends it. */
+const rotationPauseSchema = z.strictObject({
+  type: z.literal('rotation.pause'),
+  ...ofRotation,
+  cause: pauseCauseSchema,
+  detail: detailSchema,
+  by: textSchema,
+});
+
+function rotationPause(
+  store: MutableMetadata,
+  command: Replicated<typeof rotationPauseSchema>,
+): Result<null> {
+  const { rotationId, cause, by, wallMs } = command;
+  const found = requireRotation(store, rotationId);
+  if (!found.ok) return found;
+  const rotation = found.value;
+  const lasting = lastingPause(rotation);
+  const step = currentStep(rotation);
+  if (step < 0) return refused('notRunning', `Rotation ${rotationId} has no step left.`, { field: 'id' });
+  if (cause !== 'operator' && (lasting !== null || rotation.abort !== null))
+    return refused('staleEpoch', `Rotation ${rotationId} is paused or has turned back already.`);
+  if (lasting?.cause === 'operator') return accepted(null);
+  endPause(store, by, wallMs);
+  // A group in trouble may need the slaves that the evacuation has drained.
+  const { kind, idc } = must(rotation.steps[step], 'it is the current step');
+  if (kind === 'hold' && (cause === 'failure' || cause === 'stall')) setSlavesDrained(store, idc, false);
+  const detail = command.detail.slice(0, LIMITS.textCharacters);
+  const pause = { cause, detail, by, step, sinceWallMs: wallMs, endedWallMs: null, endedBy: null };
+  changeReport(store, (report) => ({
+    ...report,
+    pauses: [...report.pauses, pause].slice(-LIMITS.pausesPerRotation),
+  }));
+  return accepted(null);
+}
+
+/** What the leader decided before it knew of an operator's pause must not end that pause. */
+const checkOwner = (rotation: Rotation, isAutomatic: boolean): Result<null> =>
+  isAutomatic && lastingPause(rotation)?.cause === 'operator'
+    ? refused('staleEpoch', `An operator has paused rotation ${rotation.id}.`)
+    : accepted(null);
+
+const rotationResumeSchema = z.strictObject({
+  type: z.literal('rotation.resume'),
+  ...ofRotation,
+  by: textSchema,
+  isAutomatic: z.boolean(),
+});
+
+function rotationResume(store: MutableMetadata, command: Replicated<typeof rotationResumeSchema>) {
+  const found = requireRotation(store, command.rotationId);
+  const checked = found.ok ? checkOwner(found.value, command.isAutomatic) : found;
+  if (checked.ok) endPause(store, command.by, command.wallMs);
+  return checked;
+}
+
+/** `stay` may follow an abort without it, and ends the way back. */
+const rotationAbortSchema = z.strictObject({
+  type: z.literal('rotation.abort'),
+  ...ofRotation,
+  by: textSchema,
+  reason: detailSchema,
+  stay: z.boolean(),
+  isAutomatic: z.boolean(),
+});
+
+function rotationAbort(
+  store: MutableMetadata,
+  command: Replicated<typeof rotationAbortSchema>,
+): Result<null> {
+  const { rotationId, by, stay, wallMs } = command;
+  const found = requireRotation(store, rotationId);
+  if (!found.ok) return found;
+  const rotation = found.value;
+  // An abort that moves nothing is within any pause.
+  const checked = checkOwner(rotation, command.isAutomatic && !stay);
+  if (!checked.ok) return checked;
+  if (currentStep(rotation) < 0) return accepted(null);
+  if (rotation.abort !== null && (rotation.abort.stay || !stay)) endPause(store, by, wallMs);
+  else
+    turnBack(store, rotation, { by, reason: command.reason.slice(0, LIMITS.textCharacters), stay, wallMs });
+  if (stay || runningDrill(store)?.kind === 'evacuation') abortRunningDrill(store, by, wallMs);
+  return accepted(null);
+}
+
+/** Follows the last step once producers have told their gaps, so that an ended report changes no more. */
+const rotationEndSchema = z.strictObject({ type: z.literal('rotation.end'), ...ofRotation });
+
+function rotationEnd(store: MutableMetadata, command: Replicated<typeof rotationEndSchema>): Result<null> {
+  const found = requireRotation(store, command.rotationId);
+  if (!found.ok) return found;
+  const { id, steps, abort, by } = found.value;
+  if (currentStep(found.value) >= 0) return refused('busy', `Rotation ${id} has steps left.`);
+  const isWhole =
+    steps.every(({ state }) => state === 'completed') && ![...store.reportRows.values()].some(isAway);
+  const outcome = abort !== null ? 'aborted' : isWhole ? 'completed' : 'incomplete';
+  endPause(store, by, command.wallMs);
+  changeReport(store, (report) => ({ ...report, outcome, endedWallMs: command.wallMs }));
+  return accepted(null);
+}
+
+/** What producers have measured. Only a longer gap than the known one changes a row. */
+const noteGapsSchema = z.strictObject({
+  type: z.literal('report.noteGaps'),
+  reportId: recordIdSchema,
+  gaps: z
+    .array(z.strictObject({ group: groupKeySchema, idc: siteNameSchema, longestMs: countSchema }))
+    .max(LIMITS.gapsPerCommand),
+});
+
+function noteGaps(store: MutableMetadata, { reportId, gaps }: Replicated<typeof noteGapsSchema>) {
+  if (store.reports.at(-1)?.id !== reportId)
+    return refused('staleEpoch', `A newer report than ${reportId} has begun.`);
+  for (const { group, idc, longestMs } of gaps) {
+    const row = store.reportRows.get(group);
+    const known = row?.gaps.find((gap) => gap.idc === idc);
+    if (row === undefined || !store.sites.has(idc) || longestMs <= (known?.longestMs ?? -1)) continue;
+    const others = row.gaps.filter((gap) => gap !== known);
+    store.reportRows.set(movableKey(row), { ...row, gaps: [...others, { idc, longestMs }] });
+  }
+  return accepted(null);
+}
+
+const levels = { command: ROTATIONS_LEVEL };
+
+export const ROTATION_COMMANDS = [
+  commandRule(rotationBeginSchema, beginRotation, 'nothing', levels),
+  commandRule(rotationStepSchema, rotationStep, 'nothing', levels),
+  commandRule(rotationPauseSchema, rotationPause, 'nothing', levels),
+  commandRule(rotationResumeSchema, rotationResume, 'nothing', levels),
+  commandRule(rotationAbortSchema, rotationAbort, 'nothing', levels),
+  commandRule(rotationEndSchema, rotationEnd, 'nothing', levels),
+  commandRule(noteGapsSchema, noteGaps, 'nothing', levels),
+] as const;

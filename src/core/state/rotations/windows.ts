@@ -1,0 +1,65 @@
+/**
+ * The windows of a schedule as moments, and how much of one a rotation needs. No rule of the state asks here: what comes out
+ * depends on the runtime's knowledge of time zones.
+ */
+import { dayAt, isTimeZone, momentOf, weekdayOf } from '../../primitives/calendar.ts';
+import { predictedMsOf } from './prediction.ts';
+import type { Schedule, ScheduleRule, Step } from './report-state.ts';
+
+/** A window that opened longer ago is not even called missed. */
+const DAYS_LOOKED_BACK = 8;
+const DAYS_LOOKED_AHEAD = 800;
+/** A return gets twice its predicted time, and this much more. */
+const RESERVE_MS = 10_000;
+
+export type Window = { readonly day: number; readonly opensWallMs: number; readonly closesWallMs: number };
+
+const isQuiet = ({ quietWeekdays, quietDays }: ScheduleRule, day: number): boolean =>
+  quietWeekdays.includes(weekdayOf(day)) || quietDays.some(({ first, last }) => first <= day && day <= last);
+
+/** Null on a day without one. It is empty where clocks skip all of it. */
+function windowOn(rule: ScheduleRule, day: number): Window | null {
+  const { timeZone, weekdays, fromMinute, untilMinute } = rule;
+  if (!weekdays.includes(weekdayOf(day)) || isQuiet(rule, day)) return null;
+  const closesWallMs =
+    untilMinute > fromMinute
+      ? momentOf(timeZone, day, untilMinute)
+      : momentOf(timeZone, day + 1, isQuiet(rule, day + 1) ? 0 : untilMinute);
+  return { day, opensWallMs: momentOf(timeZone, day, fromMinute), closesWallMs };
+}
+
+const firstFreeDay = ({ rule, progress: { last, lastRunDay } }: Schedule): number =>
+  Math.max(last === null ? 0 : last.day + 1, lastRunDay === null ? 0 : lastRunDay + rule.everyDays);
+
+/** The newest window that has opened, and that the schedule has neither used nor called missed. */
+export function dueWindow(schedule: Schedule, wallMs: number): Window | null {
+  const { rule, setWallMs } = schedule;
+  if (!isTimeZone(rule.timeZone)) return null;
+  const today = dayAt(rule.timeZone, wallMs);
+  for (let day = today; day >= Math.max(firstFreeDay(schedule), today - DAYS_LOOKED_BACK); day -= 1) {
+    const window = windowOn(rule, day);
+    if (window !== null && window.opensWallMs <= wallMs)
+      return window.closesWallMs > setWallMs ? window : null;
+  }
+  return null;
+}
+
+/** The windows in which it would run from now on, if it ran in each. */
+export function nextWindows(schedule: Schedule, wallMs: number, count: number): Window[] {
+  const { rule } = schedule;
+  if (!isTimeZone(rule.timeZone)) return [];
+  const today = dayAt(rule.timeZone, wallMs);
+  const windows: Window[] = [];
+  let day = Math.max(firstFreeDay(schedule), today - 1);
+  while (windows.length < count && day <= today + DAYS_LOOKED_AHEAD) {
+    const window = windowOn(rule, day);
+    const isUsable = window !== null && window.closesWallMs > Math.max(wallMs, window.opensWallMs);
+    if (isUsable) windows.push(window);
+    day += isUsable ? rule.everyDays : 1;
+  }
+  return windows;
+}
+
+/** The part of a window that has to be left for these steps, of which the last is a return. */
+export const neededMs = (steps: readonly Step[]): number =>
+  predictedMsOf(steps) + (steps.at(-1)?.predictedMs ?? 0) + RESERVE_MS;

@@ -1,0 +1,187 @@
+/** Reports of rotations, evacuations and returns, as the HTTP interface shows them. */
+import type { DrillReport, ReportGroup, ReportStep, ReportSummary } from '../../contract/drill-reports.ts';
+import { counted, durationText } from '../../core/primitives/figure-text.ts';
+import type { SiteName } from '../../core/primitives/identifiers.ts';
+import { accepted, type Result, refused } from '../../core/primitives/refusal.ts';
+import { sizeText } from '../../core/primitives/size-text.ts';
+import { predictedMsOf } from '../../core/state/rotations/prediction.ts';
+import {
+  currentStep,
+  gapIn,
+  idcsOf,
+  isAway,
+  isRotation,
+  lastingPause,
+  overlapMs,
+  totalsOf,
+  troubleFirst,
+} from '../../core/state/rotations/report-queries.ts';
+import type {
+  Pause,
+  Report,
+  ReportRow,
+  RotationTerms,
+  Step,
+  Totals,
+} from '../../core/state/rotations/report-state.ts';
+import type { MetadataState } from '../../core/state/state.ts';
+import { type HttpListenerPorts, keyParts } from '../endpoint.ts';
+
+export const termsView = (terms: RotationTerms): NonNullable<DrillReport['terms']> => ({
+  ...terms,
+  idcs: [...terms.idcs],
+});
+
+/** A pause that lasts is counted once it has ended, but for a step that ended within it. */
+function stepView(step: Step, pause: Pause | null): ReportStep {
+  const { startedWallMs, endedWallMs } = step;
+  const lastingMs =
+    pause === null || endedWallMs === null ? 0 : overlapMs(step, pause.sinceWallMs, endedWallMs);
+  const pausedMs = Math.round(step.pausedMs + lastingMs);
+  const hasEnded = startedWallMs !== null && endedWallMs !== null;
+  const tookMs = hasEnded ? Math.max(0, Math.round(endedWallMs - startedWallMs - pausedMs)) : null;
+  return { ...step, pausedMs, tookMs };
+}
+
+function lossDetailOf({ lostBytes, incident, isBrokerSet, moves }: ReportRow): string {
+  if (lostBytes === null) return `nobody can say what was lost: ${incident}`;
+  if (lostBytes > 0n) return `at most ${sizeText(Number(lostBytes))} were lost: ${incident}`;
+  if (incident === null && moves.every(({ recordId }) => recordId === null))
+    return 'its master did not change';
+  const ground = isBrokerSet
+    ? 'each new master was in the sync state set, which holds all that was acknowledged if brokers run with allAckInSyncStateSet=true'
+    : 'each new master was proven to hold all that was acknowledged';
+  return incident === null ? ground : `${ground}; not planned: ${incident}`;
+}
+
+const groupView = (row: ReportRow, idcs: readonly SiteName[]): ReportGroup => ({
+  ...keyParts(row.group),
+  kind: row.kind,
+  began: row.began,
+  ended: row.latest,
+  predictedGapMs: row.predictedGapMs,
+  gaps: idcs.map((idc) => ({ idc, ...gapIn(row, idc) })),
+  lostBytes: row.lostBytes?.toString() ?? null,
+  lossDetail: lossDetailOf(row),
+  moves: row.moves
+    .filter(({ state }) => state !== 'waiting' && state !== 'moving')
+    .map(({ changedWallMs, ...move }) => ({ ...move, endedWallMs: changedWallMs })),
+});
+
+const sentence = (text: string): string => (text.endsWith('.') ? text : `${text}.`);
+
+function stepText({ kind, idc, state, groups, moved }: Step): string {
+  if (state === 'waiting') return `The ${kind} of ${idc} comes next.`;
+  if (kind === 'hold') return `Holding ${idc} evacuated.`;
+  const doing = kind === 'evacuation' ? 'Evacuating' : 'Returning into';
+  return `${doing} ${idc}: ${moved} of ${counted(groups, 'master')} moved.`;
+}
+
+function pauseText({ cause, by, detail }: Pause, terms: RotationTerms | null): string {
+  if (cause === 'operator' || terms === null)
+    return `${sentence(`Paused by ${by}${detail === '' ? '' : `: ${detail}`}`)} It goes on when it is resumed.`;
+  const { resumeAfterMs, giveUpAfterMs } = terms.guards;
+  const goesOn =
+    resumeAfterMs === null
+      ? 'when it is resumed'
+      : `once all has been well for ${durationText(resumeAfterMs)}`;
+  const turns = giveUpAfterMs === null ? '' : `, and turns back after ${durationText(giveUpAfterMs)}`;
+  return `${sentence(`Paused: ${detail}`)} It goes on ${goesOn}${turns}.`;
+}
+
+const abortText = ({ by, reason }: NonNullable<Report['abort']>): string =>
+  sentence(`Aborted by ${by}${reason === '' ? '' : `: ${reason}`}`);
+
+function lossText({ lostBytes }: Totals): string {
+  if (lostBytes === null) return 'Nobody can say whether acknowledged writes were lost.';
+  if (lostBytes === 0n) return 'Nothing acknowledged was lost.';
+  return `At most ${sizeText(Number(lostBytes))} of acknowledged writes were lost.`;
+}
+
+function mastersText(report: Report, { away, groups }: Totals, rows: readonly ReportRow[]): string {
+  if (!isRotation(report)) return `${report.steps[0]?.moved} of ${counted(groups, 'master')} moved.`;
+  if (away === 0) return 'Every master is where it began.';
+  const home = rows.find((row) => isAway(row) && row.latest?.site !== row.began.site)?.began.site;
+  const next = home === undefined ? '' : ` (pollux return ${home})`;
+  return `${counted(away, 'master is not where it began', 'masters are not where they began')}${next}.`;
+}
+
+function headlineOf(report: Report, totals: Totals, rows: readonly ReportRow[]): string {
+  const { outcome, abort, steps, terms } = report;
+  const [step, pause] = [steps[currentStep(report)], lastingPause(report)];
+  if (outcome === 'running') {
+    if (pause !== null) return pauseText(pause, terms);
+    const doing = step === undefined ? 'Waiting for the last measurements of producers.' : stepText(step);
+    return abort === null ? doing : `${abortText(abort)} ${doing}`;
+  }
+  const short = steps.find(({ state }) => state === 'incomplete');
+  const why = short === undefined ? '' : `: the ${short.kind} of ${short.idc} left masters behind`;
+  const end =
+    outcome === 'completed' ? 'Completed.' : abort === null ? `Incomplete${why}.` : abortText(abort);
+  return `${end} ${mastersText(report, totals, rows)} ${lossText(totals)}`;
+}
+
+function stateOf(report: Report): ReportSummary['state'] {
+  if (report.outcome !== 'running') return report.outcome;
+  if (lastingPause(report) !== null) return 'paused';
+  return report.abort === null ? 'running' : 'goingBack';
+}
+
+const rowsOf = (state: MetadataState, { archive }: Report): readonly ReportRow[] =>
+  archive?.rows ?? [...state.reportRows.values()];
+
+export function reportSummaryView(state: MetadataState, report: Report): ReportSummary {
+  const { id, kind, by, window, startedWallMs, endedWallMs, abort } = report;
+  const rows = rowsOf(state, report);
+  const totals = report.archive?.totals ?? totalsOf(rows, idcsOf(state));
+  const pause = lastingPause(report);
+  const steps = report.steps.map((step) => stepView(step, pause));
+  const index = currentStep(report);
+  return {
+    ...{ id, kind, by, startedWallMs, endedWallMs, steps, pause },
+    schedule: window?.schedule ?? null,
+    state: stateOf(report),
+    headline: headlineOf(report, totals, rows),
+    windowClosesWallMs: window?.closesWallMs ?? null,
+    step: index < 0 ? null : index,
+    abort: abort && { by: abort.by, reason: abort.reason, wallMs: abort.wallMs },
+    totals: {
+      ...totals,
+      predictedMs: predictedMsOf(report.steps),
+      tookMs: endedWallMs === null ? null : steps.reduce((sum, { tookMs }) => sum + (tookMs ?? 0), 0),
+      lostBytes: totals.lostBytes?.toString() ?? null,
+    },
+  };
+}
+
+/** It runs while its `endedWallMs` is null. */
+export function newestRotationView(state: MetadataState): ReportSummary | null {
+  const rotation = state.reports.findLast(isRotation);
+  return rotation === undefined ? null : reportSummaryView(state, rotation);
+}
+
+export function reportView(state: MetadataState, report: Report): DrillReport {
+  const summary = reportSummaryView(state, report);
+  const idcs = idcsOf(state);
+  const groups = troubleFirst(rowsOf(state, report), idcs).map((row) => groupView(row, idcs));
+  return {
+    ...summary,
+    terms: report.terms && termsView(report.terms),
+    idcs,
+    pauses: [...report.pauses],
+    groups,
+    leftOff: summary.totals.groups - groups.length,
+  };
+}
+
+/** By the id of a rotation or of a drill. A drill that is a step of a rotation is reported with that rotation. */
+export async function reportOf({ face }: HttpListenerPorts, id: string): Promise<Result<DrillReport>> {
+  const find = () =>
+    face.state().reports.find((one) => one.id === id || one.steps.some(({ drillId }) => drillId === id));
+  // A follower may not have applied one that has just begun.
+  if (find() === undefined) await face.submit({ type: 'readBarrier' });
+  const report = find();
+  return report === undefined
+    ? refused('unknownRecord', `No report ${id} is kept; \`pollux drill list\` shows all.`, { field: 'id' })
+    : accepted(reportView(face.state(), report));
+}
