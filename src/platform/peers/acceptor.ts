@@ -12,6 +12,7 @@ import type { NodeName } from '../../core/primitives/identifiers.ts';
 import { LIMITS } from '../../core/primitives/limits.ts';
 import { createLogThrottle } from '../log-throttle.ts';
 import type { Logger } from '../logger.ts';
+import { type AnswerTimes, pongFrame } from './answer-times.ts';
 import { openPeerConnection, type PeerConnection, type PeerTiming } from './connection.ts';
 import { bareFrame, FRAME, frameOf, jsonFrame } from './frames.ts';
 import {
@@ -49,6 +50,8 @@ type PeerAcceptorOptions = {
   /** True for an IP address at which this node dials a peer. */
   readonly isPeerHost: (host: string) => boolean;
   readonly guard: PeerGuard | undefined;
+  /** Of this node's own pings. */
+  readonly answerTimes: () => AnswerTimes;
   /** One message; a returned string says why it makes no sense. */
   readonly onMessage: (from: NodeName, payload: Buffer) => string | null;
   readonly timing: PeerTiming;
@@ -153,7 +156,7 @@ export class PeerAcceptor {
         if (payload[0] !== FRAME.ping) return this.#options.onMessage(stage.node, payload);
         if (connection.pendingBytes() > LIMITS.peerHandshakeFrameBytes)
           return 'pings whose answers are not read';
-        connection.write([bareFrame(FRAME.pong)]);
+        connection.write([pongFrame(this.#options.answerTimes())]);
         return null;
       default:
         return unreachable(stage);

@@ -66,7 +66,7 @@ export type PeerRefusal = keyof typeof PEER_REFUSALS;
 
 const refusalSchema = z.object({ code: z.enum(Object.keys(PEER_REFUSALS) as [PeerRefusal]) });
 
-const bodyOf = (payload: Buffer): unknown => {
+export const bodyOf = (payload: Buffer): unknown => {
   try {
     return JSON.parse(payload.toString('utf8', 1));
   } catch {

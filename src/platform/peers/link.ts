@@ -6,11 +6,13 @@
  * afresh once the peer is back, instead of waiting minutes for TCP's own retries.
  */
 
+import { performance } from 'node:perf_hooks';
 import { unreachable } from '../../core/primitives/assert.ts';
 import type { NodeName } from '../../core/primitives/identifiers.ts';
 import { LIMITS } from '../../core/primitives/limits.ts';
 import { resolver } from '../../dialing/resolver.ts';
 import type { Logger } from '../logger.ts';
+import { type PingAnswers, PingTimes } from './answer-times.ts';
 import { openPeerConnection, type PeerAddress, type PeerConnection, type PeerTiming } from './connection.ts';
 import { bareFrame, FRAME, type Frame, frameOf, jsonFrame } from './frames.ts';
 import {
@@ -128,6 +130,7 @@ export class PeerLink {
   #timer: NodeJS.Timeout | undefined;
   #pingTimer: NodeJS.Timeout | undefined;
   #unansweredPings = 0;
+  #pings = new PingTimes();
   #failures = 0;
   #flushIsDue = false;
   #lateFlush: NodeJS.Immediate | undefined;
@@ -183,6 +186,11 @@ export class PeerLink {
     };
   }
 
+  /** Null while the peer does not answer. */
+  answers(): PingAnswers | null {
+    return this.#stage.kind === 'ready' ? this.#pings.answers() : null;
+  }
+
   /** Writes out what is queued, within a short time. */
   async close(): Promise<void> {
     this.#isClosed = true;
@@ -230,6 +238,7 @@ export class PeerLink {
     const { peer, timing, logger, random } = this.#options;
     clearTimeout(this.#timer);
     clearInterval(this.#pingTimer);
+    this.#pings = new PingTimes();
     this.#droppedMessages += this.#queue.clear();
     const wasReady = this.#stage.kind === 'ready';
     this.#stage = IDLE;
@@ -267,6 +276,7 @@ export class PeerLink {
       case 'ready':
         if (payload[0] !== FRAME.pong) return 'a frame out of turn';
         this.#unansweredPings = 0;
+        this.#pings.answered(payload, performance.now());
         return null;
       default:
         return unreachable(stage);
@@ -312,6 +322,7 @@ export class PeerLink {
         return;
       }
       this.#unansweredPings += 1;
+      this.#pings.sent(performance.now());
       connection.write([bareFrame(FRAME.ping)]);
     }, timing.pingEveryMs);
   }

@@ -11,6 +11,7 @@ import type { NodeName } from '../../core/primitives/identifiers.ts';
 import { FEATURE_LEVEL } from '../../core/state/state-parts.ts';
 import type { Logger } from '../logger.ts';
 import { PeerAcceptor, type PeerGuard } from './acceptor.ts';
+import type { AnswerTimes } from './answer-times.ts';
 import { decodePeerMessage, encodePeerMessage, PROTOCOL_VERSION } from './codec.ts';
 import { PEER_TIMING, type PeerAddress, type PeerTiming } from './connection.ts';
 import { fitsIntoFrame, frameOf } from './frames.ts';
@@ -47,7 +48,25 @@ export type TcpTransport = TransportPort & {
   /** Where it listens; null before `start` has resolved. */
   address(): PeerAddress | null;
   peers(): ReadonlyMap<NodeName, PeerLinkStatus>;
+  /** By the node that has measured them: this one, and each peer as it told last. */
+  answerTimes(): ReadonlyMap<NodeName, AnswerTimes>;
 };
+
+function ownAnswerTimes(links: ReadonlyMap<NodeName, PeerLink>): AnswerTimes {
+  const times = new Map<string, number | null>();
+  for (const [peer, link] of links) {
+    const answers = link.answers();
+    if (answers === null) times.set(peer, null);
+    else if (answers.answerMs !== undefined) times.set(peer, answers.answerMs);
+  }
+  return times;
+}
+
+const allAnswerTimes = (self: NodeName, links: ReadonlyMap<NodeName, PeerLink>): Map<NodeName, AnswerTimes> =>
+  new Map([
+    [self, ownAnswerTimes(links)],
+    ...[...links].map(([peer, link]) => [peer, link.answers()?.told ?? new Map()] as const),
+  ]);
 
 /** `start` rejects with the system's error where the port cannot be listened on. */
 export function tcpTransport(options: TcpTransportOptions): TcpTransport {
@@ -77,6 +96,7 @@ export function tcpTransport(options: TcpTransportOptions): TcpTransport {
     isPeer: (name) => links.has(name),
     isPeerHost: (host) => [...links.values()].some((link) => link.isAt(host)),
     guard: options.guard,
+    answerTimes: () => ownAnswerTimes(links),
     nowMs: () => performance.now(),
     onMessage: (from, payload) => {
       const decoded = decodePeerMessage(payload);
@@ -127,6 +147,7 @@ export function tcpTransport(options: TcpTransportOptions): TcpTransport {
       return bound === null || typeof bound === 'string' ? null : { host: bound.address, port: bound.port };
     },
     peers: () => new Map([...links].map(([name, link]) => [name, link.status()])),
+    answerTimes: () => allAnswerTimes(node, links),
     close: async () => {
       handler = () => undefined;
       const stopped = server.listening ? once(server, 'close') : Promise.resolve();

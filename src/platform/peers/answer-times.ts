@@ -1,0 +1,51 @@
+/**
+ * How long the other nodes take to answer a node's pings. A pong carries these times of its sender, so every node also
+ * knows the links that it is no part of. Earlier releases send a bare pong, and ignore what follows its type.
+ */
+import { z } from 'zod';
+import { LIMITS } from '../../core/primitives/limits.ts';
+import { FRAME, type Frame, jsonFrame } from './frames.ts';
+import { bodyOf } from './handshake.ts';
+
+/** Milliseconds by the name of the peer; null where it does not answer. A peer that was not pinged yet is left out. */
+export type AnswerTimes = ReadonlyMap<string, number | null>;
+
+const answerTimesSchema = z
+  .array(z.tuple([z.string(), z.number().min(0).nullable()]))
+  .max(LIMITS.tierMembers);
+
+export const pongFrame = (times: AnswerTimes): Frame => jsonFrame(FRAME.pong, [...times]);
+
+function readPong(payload: Buffer): AnswerTimes {
+  const parsed = answerTimesSchema.safeParse(payload.length > 1 ? bodyOf(payload) : []);
+  return new Map(parsed.data ?? []);
+}
+
+/** One ping may be under way. With more than that, the last time says nothing of the link any more. */
+const PINGS_UNDER_WAY = 1;
+
+/** The round trip of the last ping, undefined before the first, and what the peer told of its own links with it. */
+export type PingAnswers = { readonly answerMs: number | undefined; readonly told: AnswerTimes };
+
+/** The pings of one connection. Pongs come in their order. */
+export class PingTimes {
+  /** A connection ends after a few pings without an answer, which bounds this. */
+  readonly #sentMs: number[] = [];
+  #answerMs: number | undefined;
+  #told: AnswerTimes = new Map();
+
+  sent(nowMs: number): void {
+    this.#sentMs.push(nowMs);
+  }
+
+  answered(pong: Buffer, nowMs: number): void {
+    const sentMs = this.#sentMs.shift();
+    if (sentMs !== undefined) this.#answerMs = Math.round((nowMs - sentMs) * 100) / 100;
+    this.#told = readPong(pong);
+  }
+
+  /** Null while answers stay out. */
+  answers(): PingAnswers | null {
+    return this.#sentMs.length > PINGS_UNDER_WAY ? null : { answerMs: this.#answerMs, told: this.#told };
+  }
+}
