@@ -6,6 +6,7 @@ import { z } from 'zod';
 import { LIMITS } from '../core/primitives/limits.ts';
 import { alertSchema } from './alerts.ts';
 import { brokerSetRecordSchema } from './broker-set-history.ts';
+import { reportSummarySchema } from './drill-reports.ts';
 import { drillSummarySchema, idcSchema } from './drills.ts';
 import { type EndpointShape, none, read } from './endpoint-shapes.ts';
 import { historyRecordSchema } from './history.ts';
@@ -133,7 +134,7 @@ const pulseFrameSchema = z.object({
     groups: countSchema,
     byKind: z.record(groupKindSchema, countSchema),
     byLevel: z.record(levelSchema, countSchema),
-    /** `unknown`: those whose `nextFailure` is null. */
+    /** `unknown`: those whose `nextFailure` is null, or is still being worked out. */
     byNextFailure: z.record(z.enum(['nothing', 'stop', 'loss', 'unknown']), countSchema),
     /** Groups that are fencing or promoting. */
     moving: countSchema,
@@ -155,6 +156,8 @@ const pulseFrameSchema = z.object({
   stops: z.array(stopSchema),
   /** The evacuation or return that runs, or ran last. */
   drill: drillSummarySchema.nullable(),
+  /** The rotation that runs, or ran last. */
+  rotation: reportSummarySchema.nullable(),
 });
 
 const pulseStartSchema = z.object({
@@ -162,7 +165,7 @@ const pulseStartSchema = z.object({
   tierId: z.string().nullable(),
   node: knownNameSchema,
   version: z.string(),
-  /** What this node has measured, a point a second, oldest first. Each frame brings the next point. */
+  /** What this node has measured, a point a second, oldest first. Each frame brings the point of its `wallMs`. */
   traffic: z.object({
     lastWallMs: wallMsSchema,
     idcs: z.array(z.object({ name: knownNameSchema, writtenBytesPerSecond: z.array(rateSchema) })),

@@ -1,6 +1,6 @@
 /**
- * Every endpoint of the contract with the function that serves it. Routes and events are not here: the first are answered
- * from a cache, the second are streams, and `listener.ts` registers both itself.
+ * Every endpoint of the contract with the function that serves it. Routes, events and live figures are not here: they keep
+ * caches and open streams, so `listener.ts` registers them itself.
  */
 import type { EndpointName } from '../contract/endpoints.ts';
 import type { ServedEndpoint } from './endpoint.ts';

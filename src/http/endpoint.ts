@@ -65,6 +65,8 @@ export type HttpListenerPorts = {
   readonly seal?: ((purpose: string, text: string) => string) | undefined;
   /** What the other nodes said of their programs. */
   readonly peers: () => ReadonlyMap<NodeName, PeerRelease>;
+  /** Round trips of pings in milliseconds, by the node that sent them and the one that answered; null: it did not. */
+  readonly answerTimes?: () => ReadonlyMap<string, ReadonlyMap<string, number | null>>;
   /** The most bytes a second that the masters of an IDC took over a minute since this node started; null before the first. */
   readonly provenRate?: (idc: SiteName) => number | null;
   readonly nodeAlerts: () => readonly NodeAlert[];

@@ -1,5 +1,5 @@
 /**
- * Readers of the event stream. The memory for each reader is bounded. A reader that is too slow is cut off and has to
+ * Readers of server-sent events. The memory for each reader is bounded. A reader that is too slow is cut off and has to
  * read the resources again.
  */
 
@@ -12,6 +12,82 @@ import { accepted, type Result, refused } from '../core/primitives/refusal.ts';
 import { visibleJson } from '../core/primitives/visible-text.ts';
 import { keyParts } from './endpoint.ts';
 
+/** `of` is named in the refusal, such as `events`. */
+type ReaderLimits = { readonly of: string; readonly readers: number; readonly bytesPerReader: number };
+
+/** The open responses of one stream, each with what it has asked for. */
+export class StreamReaders<Asked> {
+  readonly #readers = new Map<ServerResponse, Asked>();
+  readonly #limits: ReaderLimits;
+  readonly #onIdle: () => void;
+
+  /** `onIdle` is called when the last reader has left. */
+  constructor(limits: ReaderLimits, onIdle: () => void) {
+    this.#limits = limits;
+    this.#onIdle = onIdle;
+  }
+
+  get size(): number {
+    return this.#readers.size;
+  }
+
+  entries(): IterableIterator<[ServerResponse, Asked]> {
+    return this.#readers.entries();
+  }
+
+  /** Refusal: overloaded, while the node has as many readers as it may. */
+  admit(): Result<null> {
+    const { of, readers } = this.#limits;
+    return this.#readers.size < readers
+      ? accepted(null)
+      : refused('overloaded', `This node has ${readers} readers of ${of} already; ask another node.`);
+  }
+
+  /** Takes over an admitted response until either side ends it. False for `HEAD`, whose response ends with its headers. */
+  add(response: ServerResponse, asked: Asked): boolean {
+    response.writeHead(200, {
+      'content-type': 'text/event-stream; charset=utf-8',
+      'cache-control': 'no-store',
+      'x-accel-buffering': 'no',
+    });
+    if (response.req.method === 'HEAD') {
+      response.end();
+      return false;
+    }
+    response.write('retry: 1000\n\n');
+    this.#readers.set(response, asked);
+    response.on('close', () => this.#remove(response));
+    // An error concerns this reader only; `close` follows.
+    response.on('error', () => undefined);
+    return true;
+  }
+
+  /** The parts are one event. A reader that has left meanwhile is skipped. */
+  send(reader: ServerResponse, ...parts: readonly (string | Uint8Array)[]): void {
+    if (!this.#readers.has(reader)) return;
+    const bytes = parts.reduce((sum, part) => sum + part.length, reader.writableLength);
+    if (reader.writableLength > 0 && bytes > this.#limits.bytesPerReader) {
+      reader.destroy();
+      this.#remove(reader);
+    } else for (const part of parts) reader.write(part);
+  }
+
+  sendAll(event: string | Uint8Array): void {
+    for (const reader of this.#readers.keys()) this.send(reader, event);
+  }
+
+  close(): void {
+    for (const reader of this.#readers.keys()) {
+      reader.end();
+      this.#remove(reader);
+    }
+  }
+
+  #remove(reader: ServerResponse): void {
+    if (this.#readers.delete(reader) && this.#readers.size === 0) this.#onIdle();
+  }
+}
+
 const eventView = (event: TierEvent): TierEventAnswer =>
   event.type === 'leadership' ? { ...event } : { ...event, ...keyParts(event.group) };
 
@@ -21,77 +97,38 @@ const KEEP_ALIVE_MS = 15_000;
 const frameOf = (event: TierEvent): string =>
   `id: ${event.index}\nevent: ${event.type}\ndata: ${visibleJson(eventView(event))}\n\n`;
 
+/** The readers of `/v1/events`. */
 export class EventStreams {
-  readonly #readers = new Set<ServerResponse>();
+  readonly #readers: StreamReaders<null>;
   readonly #face: NodeFace;
-  readonly #bytesPerReader: number;
   #unsubscribe: (() => void) | null = null;
   #keepAlive: NodeJS.Timeout | null = null;
 
   constructor(face: NodeFace, bytesPerReader: number = LIMITS.eventStreamBytes) {
     this.#face = face;
-    this.#bytesPerReader = bytesPerReader;
+    const limits = { of: 'events', readers: LIMITS.eventStreams, bytesPerReader };
+    this.#readers = new StreamReaders(limits, () => this.#stop());
   }
 
   get readers(): number {
     return this.#readers.size;
   }
 
-  /** Refusal: overloaded, while the node has as many readers as it may. */
   admit(): Result<null> {
-    return this.#readers.size < LIMITS.eventStreams
-      ? accepted(null)
-      : refused(
-          'overloaded',
-          `This node has ${LIMITS.eventStreams} readers of events already; ask another node.`,
-        );
+    return this.#readers.admit();
   }
 
-  /**
-   * Takes over an admitted response and writes every event to it until either side ends it. A response to `HEAD` ends
-   * with its headers.
-   */
   add(response: ServerResponse): void {
-    response.writeHead(200, {
-      'content-type': 'text/event-stream; charset=utf-8',
-      'cache-control': 'no-store',
-      'x-accel-buffering': 'no',
-    });
-    if (response.req.method === 'HEAD') {
-      response.end();
-      return;
-    }
-    response.write('retry: 1000\n\n');
-    this.#readers.add(response);
-    response.on('close', () => this.#remove(response));
-    // An error concerns this reader only; `close` follows.
-    response.on('error', () => undefined);
-    this.#unsubscribe ??= this.#face.subscribe((event) => this.#sendAll(frameOf(event)));
-    this.#keepAlive ??= setInterval(() => this.#sendAll(': still here\n\n'), KEEP_ALIVE_MS).unref();
+    if (!this.#readers.add(response, null)) return;
+    this.#unsubscribe ??= this.#face.subscribe((event) => this.#readers.sendAll(frameOf(event)));
+    this.#keepAlive ??= setInterval(() => this.#readers.sendAll(': still here\n\n'), KEEP_ALIVE_MS).unref();
   }
 
   close(): void {
-    for (const reader of this.#readers) reader.end();
-    this.#readers.clear();
-    this.#stopWhenIdle();
+    this.#readers.close();
   }
 
-  #sendAll(frame: string): void {
-    for (const reader of this.#readers) {
-      if (reader.writableLength + frame.length > this.#bytesPerReader) {
-        reader.destroy();
-        this.#remove(reader);
-      } else reader.write(frame);
-    }
-  }
-
-  #remove(reader: ServerResponse): void {
-    this.#readers.delete(reader);
-    this.#stopWhenIdle();
-  }
-
-  #stopWhenIdle(): void {
-    if (this.#readers.size > 0) return;
+  #stop(): void {
     this.#unsubscribe?.();
     this.#unsubscribe = null;
     if (this.#keepAlive !== null) clearInterval(this.#keepAlive);

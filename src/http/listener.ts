@@ -1,6 +1,6 @@
 /**
- * The HTTP listener: JSON over HTTP for clients, brokers and operators. It decides nothing, and keeps only cached routes
- * and open event streams. Requests for routes run no hooks: a benchmark compares their speed with that of a bare server.
+ * The HTTP listener: JSON over HTTP for clients, brokers and operators. It decides nothing, and keeps only cached routes,
+ * live figures and open streams. Requests for routes run no hooks: a benchmark compares their speed with that of a bare server.
  */
 
 import type { Server } from 'node:net';
@@ -9,16 +9,18 @@ import fastify from 'fastify';
 import { ENDPOINTS, type Endpoint } from '../contract/endpoints.ts';
 import { MEDIA_TYPES, openApiDocument } from '../contract/open-api.ts';
 import { LIMITS } from '../core/primitives/limits.ts';
-import { type Refusal, refused } from '../core/primitives/refusal.ts';
+import { accepted, type Refusal, refused } from '../core/primitives/refusal.ts';
 import { visibleJson } from '../core/primitives/visible-text.ts';
 import { SESSION_LIMITS } from '../core/sessions/limits.ts';
 import { Authorization } from './authorization.ts';
 import { consolePolicy, setBrowserHeaders } from './browsers.ts';
 import { HttpConnections, JSON_TYPE, listenOnRestOfLocalhost } from './connections.ts';
 import { registerConsole } from './console-files.ts';
-import { type HttpListenerPorts, type NamedFile, parsePart, type ServedEndpoint } from './endpoint.ts';
+import { type HttpListenerPorts, type NamedFile, parsePart, type ServedEndpoint, serve } from './endpoint.ts';
 import { SERVED_ENDPOINTS } from './endpoint-table.ts';
 import { EventStreams } from './event-streams.ts';
+import { PULSE_LIMITS } from './pulse/limits.ts';
+import { Pulse } from './pulse/pulse.ts';
 import { REFUSAL_STATUS, refusalOfError } from './refusals.ts';
 import { parseQueryText, type ReadyRoute, RouteAnswers, RouteNews } from './routes.ts';
 
@@ -35,19 +37,23 @@ export type HttpListener = {
   close(): Promise<void>;
 };
 
-export function createHttpListener(ports: HttpListenerPorts): HttpListener {
+export function createHttpListener(given: HttpListenerPorts): HttpListener {
+  const pulse = new Pulse(given);
+  const ports: HttpListenerPorts = { provenRate: (idc) => pulse.provenRate(idc), ...given };
   const server = createServer(ports);
   const streams = new EventStreams(ports.face);
   const news = new RouteNews(ports.face);
   registerRoutes(server, new RouteAnswers(ports, news));
   registerEvents(server, streams);
-  registerEndpoints(server, ports);
+  registerPulse(server, pulse);
+  registerEndpoints(server, ports, pulse);
   registerOperationalPages(server, ports);
   registerConsole(server, ports.console?.files ?? null, consolePolicy(ports.httpUrls.values()));
   let others: readonly Server[] = [];
   return {
     async listen({ host, port }) {
       const url = await server.listen({ host, port });
+      pulse.start();
       server.server.on('error', (error) => ports.onBug(error, { method: 'accept', url }));
       if (host === 'localhost') others = await listenOnRestOfLocalhost(server.server);
       return url;
@@ -55,6 +61,7 @@ export function createHttpListener(ports: HttpListenerPorts): HttpListener {
     async close() {
       for (const other of others) other.close();
       streams.close();
+      pulse.close();
       news.close();
       await server.close();
     },
@@ -150,7 +157,20 @@ function registerEvents(server: FastifyInstance, streams: EventStreams): void {
   });
 }
 
-function registerEndpoints(server: FastifyInstance, ports: HttpListenerPorts): void {
+function registerPulse(server: FastifyInstance, pulse: Pulse): void {
+  server.get(ENDPOINTS.pulse.path, (request, reply) => {
+    const text = parseQueryText(request.url);
+    const query = text.ok ? parsePart('query', ENDPOINTS.pulse.query, text.value) : text;
+    if (!query.ok) return sendRefusal(reply, query.refusal);
+    const admitted = pulse.admit();
+    if (!admitted.ok) return sendRefusal(reply, admitted.refusal);
+    reply.hijack();
+    pulse.add(reply.raw, query.value.groups?.match(/[^,]+/g) ?? []);
+    return reply;
+  });
+}
+
+function registerEndpoints(server: FastifyInstance, ports: HttpListenerPorts, pulse: Pulse): void {
   const requests = new InFlight(LIMITS.requestsInFlight, 'requests');
   const heartbeats = new InFlight(LIMITS.heartbeatsHeld, 'heartbeats');
   const tails = new InFlight(LIMITS.tailsReadAtOnce, 'readings of kept tails');
@@ -164,8 +184,10 @@ function registerEndpoints(server: FastifyInstance, ports: HttpListenerPorts): v
     ['allocate', reports],
     ['clientList', lists],
     ['streamPlan', lists],
+    ['pulseGroups', new InFlight(PULSE_LIMITS.searchesAtOnce, 'searches of groups')],
   ]);
-  for (const [name, served] of Object.entries(SERVED_ENDPOINTS)) {
+  const pulseGroups = serve(ENDPOINTS.pulseGroups, async ({ query }) => accepted(await pulse.search(query)));
+  for (const [name, served] of Object.entries({ ...SERVED_ENDPOINTS, pulseGroups })) {
     registerEndpoint(server, ports, served, ofTheirOwn.get(name) ?? requests, authorization);
   }
 }
@@ -272,7 +294,8 @@ const OPERATIONAL_PATHS = ['/', '/healthz', '/readyz', '/metrics', '/openapi.jso
 
 function registerOperationalPages(server: FastifyInstance, ports: HttpListenerPorts): void {
   const { version } = ports;
-  const openApi = Buffer.from(JSON.stringify(openApiDocument({ version, statusOf: REFUSAL_STATUS })));
+  // Made at its first request, because that takes a twentieth of a node's start.
+  let openApi: Buffer | undefined;
   registerHealthPage(server, '/healthz', (reply) => reply.send({ status: 'ok' }));
   // Ready: its state is current, a leader is known, and the tier has recorded this node's data directory. From then on
   // the tier would notice a lost disk.
@@ -287,9 +310,10 @@ function registerOperationalPages(server: FastifyInstance, ports: HttpListenerPo
     const { contentType, text } = await ports.metrics();
     return reply.header('content-type', contentType).send(text);
   });
-  server.get('/openapi.json', (_request, reply) =>
-    reply.header('content-type', 'application/json; charset=utf-8').send(openApi),
-  );
+  server.get('/openapi.json', (_request, reply) => {
+    openApi ??= Buffer.from(JSON.stringify(openApiDocument({ version, statusOf: REFUSAL_STATUS })));
+    return reply.header('content-type', JSON_TYPE).send(openApi);
+  });
 }
 
 /** `OPTIONS` gets the status of `GET`: a load balancer that checks with it would otherwise find every node up. */

@@ -144,6 +144,7 @@ function httpListenerOf(
     streams: settings === null ? undefined : createStreamsPort(settings, { face, clock, openConnection }),
     nodeAlerts: ports.alerts.list,
     peers: () => transport.peers(),
+    answerTimes: () => transport.answerTimes(),
     metrics: () => metrics.text(),
     tails: (file) => tails.read(file),
     seal: settings === null ? undefined : (purpose, text) => sealText(settings.steeringSecret, purpose, text),

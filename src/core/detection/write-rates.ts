@@ -4,6 +4,7 @@
  */
 import type { GroupKey, SiteName } from '../primitives/identifiers.ts';
 import { LIMITS } from '../primitives/limits.ts';
+import { finish, type Steps, VALUE_WORK_BYTES } from '../primitives/steps.ts';
 import { masterOf } from '../state/queries.ts';
 import { masterBrokerOf } from '../state/rocketmq/broker-set-queries.ts';
 import type { MetadataState } from '../state/state.ts';
@@ -118,7 +119,7 @@ export class WriteRates {
 }
 
 /** The masters of groups and of RocketMQ broker sets, each with its IDC; null where nobody knows that. */
-export function* mastersOf(state: MetadataState): Generator<readonly [GroupKey, SiteName | null]> {
+function* mastersOf(state: MetadataState): Generator<readonly [GroupKey, SiteName | null]> {
   for (const group of state.groups.values()) {
     const master = masterOf(group);
     if (master !== null) yield [group.key, master.site];
@@ -137,11 +138,13 @@ export type IdcTraffic = {
   readonly bytesPerSecond: number | null;
 };
 
+type RateOf = (group: GroupKey) => number | null;
+
 /** What is written to the masters of each IDC. */
-export function trafficOfIdcs(
-  state: MetadataState,
-  rateOf: (group: GroupKey) => number | null,
-): ReadonlyMap<SiteName, IdcTraffic> {
+export const trafficOfIdcs = (state: MetadataState, rateOf: RateOf): ReadonlyMap<SiteName, IdcTraffic> =>
+  finish(sumTraffic(state, rateOf));
+
+export function* sumTraffic(state: MetadataState, rateOf: RateOf): Steps<ReadonlyMap<SiteName, IdcTraffic>> {
   const sums = new Map<SiteName, { masters: number; unmeasuredMasters: number; bytes: number }>();
   for (const { name, kind } of state.sites.values())
     if (kind === 'idc') sums.set(name, { masters: 0, unmeasuredMasters: 0, bytes: 0 });
@@ -152,6 +155,7 @@ export function trafficOfIdcs(
     sum.masters += 1;
     if (rate === null) sum.unmeasuredMasters += 1;
     else sum.bytes += rate;
+    yield VALUE_WORK_BYTES;
   }
   return new Map(
     [...sums].map(([site, { masters, unmeasuredMasters, bytes }]) => {

@@ -1,6 +1,7 @@
 /** One word for the whole tier, with its reasons: the first line of `pollux status`, its `--check`, and `pollux_health`. */
 
 import { isUrgent } from '../context/alerts.ts';
+import { finish, type Steps, VALUE_WORK_BYTES } from '../primitives/steps.ts';
 import { activeSyncSet } from '../state/queries.ts';
 import type { BrokerGroup, MetadataState } from '../state/state.ts';
 import type { NodeFace } from './face.ts';
@@ -12,78 +13,86 @@ export type TierHealth = { readonly level: 'ok' | 'warning' | 'critical'; readon
 
 const NAMES_PER_REASON = 3;
 
-type Trouble = { readonly isCritical: boolean; readonly what: string; readonly who: string };
+export type Trouble = { readonly isCritical: boolean; readonly what: string; readonly who: string };
 
 export const isServerWell = ({ state, role }: ServerHealth): boolean => state === 'up' && role !== 'outside';
 
-function groupTroubles(group: BrokerGroup): Trouble[] {
+export const noMaster = ({ cluster, name }: Pick<BrokerGroup, 'cluster' | 'name'>): Trouble => ({
+  isCritical: true,
+  what: 'no master',
+  who: `${cluster}/${name}`,
+});
+
+export function groupTrouble(group: BrokerGroup): Trouble | null {
   const { phase, master, key: who } = group;
   if (phase.kind !== 'active' && (phase.reason === 'switchover' || phase.reason === 'adoption'))
-    return [{ isCritical: false, what: phase.reason, who }];
-  if (phase.kind !== 'active' || master === null) return [{ isCritical: true, what: 'no master', who }];
-  return activeSyncSet(group)?.degraded === true ? [{ isCritical: false, what: 'degraded', who }] : [];
+    return { isCritical: false, what: phase.reason, who };
+  if (phase.kind !== 'active' || master === null) return noMaster(group);
+  return activeSyncSet(group)?.degraded === true ? { isCritical: false, what: 'degraded', who } : null;
 }
 
-function stateTroubles({ groups, brokerSets, namedSets, stops }: MetadataState): Trouble[] {
-  const masterless = [
-    ...[...brokerSets.values()].filter(({ master }) => master === null),
-    ...[...namedSets.values()].filter(({ name, addresses }) => !brokerSets.has(name) && !addresses.has(0)),
-  ];
-  return [
-    ...[...groups.values()].flatMap(groupTroubles),
-    ...masterless.map(({ cluster, name }) => ({
-      isCritical: true,
-      what: 'no master',
-      who: `${cluster}/${name}`,
-    })),
-    ...stops.map(({ by }) => ({ isCritical: false, what: 'automatic action stopped by', who: by })),
-  ];
+/** Null for a group or a broker set that is well, so that its caller can pause. */
+function* stateTroubles({ groups, brokerSets, namedSets, stops }: MetadataState): Generator<Trouble | null> {
+  for (const group of groups.values()) yield groupTrouble(group);
+  for (const set of brokerSets.values()) yield set.master === null ? noMaster(set) : null;
+  for (const set of namedSets.values())
+    yield brokerSets.has(set.name) || set.addresses.has(0) ? null : noMaster(set);
+  for (const { by } of stops) yield { isCritical: false, what: 'automatic action stopped by', who: by };
 }
 
-const serverTrouble = ({ role, state, group, id }: ServerHealth): Trouble => ({
+export const serverTrouble = ({ role, state, group, id }: ServerHealth): Trouble => ({
   isCritical: role === 'master' && state !== 'unknown',
   what: state === 'up' ? 'outside of the sync set' : `${role === 'master' ? role : 'slave'} ${state}`,
   who: id.startsWith(group) ? id : `${id} of ${group}`,
 });
 
-/** One line for each kind of trouble, the critical ones first. */
-function reasonsOf(troubles: readonly Trouble[]): string[] {
-  const names = new Map<string, Set<string>>();
-  for (const { what, who } of troubles.toSorted(
-    (one, other) => Number(other.isCritical) - Number(one.isCritical),
-  ))
-    names.set(what, (names.get(what) ?? new Set<string>()).add(who));
-  return [...names].map(([what, all]) => {
-    const more = all.size > NAMES_PER_REASON ? ` and ${all.size - NAMES_PER_REASON} more` : '';
-    return `${what}: ${[...all].slice(0, NAMES_PER_REASON).join(', ')}${more}`;
-  });
+type HealthFace = Pick<NodeFace, 'state' | 'isCurrent' | 'alerts' | 'nodeHealth'>;
+
+function* troublesOfTier(
+  face: HealthFace,
+  servers: Iterable<ServerHealth>,
+  findings: readonly NodeFinding[],
+): Generator<Trouble | null> {
+  const { self, nodes } = face.nodeHealth();
+  for (const { node, cause } of findings)
+    yield { isCritical: CRITICAL_NODE_CAUSES.includes(cause), what: cause, who: node };
+  for (const { node, state } of nodes)
+    if (state === 'unknown') yield { isCritical: false, what: 'not heard yet', who: node };
+  for (const server of servers) yield isServerWell(server) ? null : serverTrouble(server);
+  yield* stateTroubles(face.state());
+  for (const alert of face.alerts())
+    yield { isCritical: isUrgent(alert), what: alert.code, who: alert.group };
+  if (face.state().tierId === null) yield { isCritical: true, what: 'in no tier yet', who: self };
+  else if (!face.isCurrent()) yield { isCritical: false, what: 'not current', who: self };
 }
 
-export function tierHealth(
-  face: Pick<NodeFace, 'state' | 'isCurrent' | 'alerts' | 'nodeHealth'>,
+function reasonOf(what: string, all: ReadonlySet<string>): string {
+  const named: string[] = [];
+  for (const who of all) if (named.push(who) === NAMES_PER_REASON) break;
+  const more = all.size > named.length ? ` and ${all.size - named.length} more` : '';
+  return `${what}: ${named.join(', ')}${more}`;
+}
+
+/** One reason for each kind of trouble, the critical ones first. `servers` may leave out those that are well. */
+export function* judgeHealth(
+  face: HealthFace,
+  servers: Iterable<ServerHealth>,
+  findings: readonly NodeFinding[],
+): Steps<TierHealth> {
+  const [critical, others] = [new Map<string, Set<string>>(), new Map<string, Set<string>>()];
+  for (const trouble of troublesOfTier(face, servers, findings)) {
+    if (trouble !== null) {
+      const names = trouble.isCritical ? critical : others;
+      names.set(trouble.what, (names.get(trouble.what) ?? new Set<string>()).add(trouble.who));
+    }
+    yield VALUE_WORK_BYTES;
+  }
+  const reasons = [...critical, ...others].map(([what, all]) => reasonOf(what, all));
+  return { level: critical.size > 0 ? 'critical' : others.size > 0 ? 'warning' : 'ok', reasons };
+}
+
+export const tierHealth = (
+  face: HealthFace,
   servers: readonly ServerHealth[],
   findings: readonly NodeFinding[],
-): TierHealth {
-  const state = face.state();
-  const { self, nodes } = face.nodeHealth();
-  const troubles: Trouble[] = [
-    ...findings.map(({ node, cause }) => ({
-      isCritical: CRITICAL_NODE_CAUSES.includes(cause),
-      what: cause,
-      who: node,
-    })),
-    ...nodes
-      .filter((one) => one.state === 'unknown')
-      .map(({ node }) => ({ isCritical: false, what: 'not heard yet', who: node })),
-    ...servers.filter((server) => !isServerWell(server)).map(serverTrouble),
-    ...stateTroubles(state),
-    ...face.alerts().map((alert) => ({ isCritical: isUrgent(alert), what: alert.code, who: alert.group })),
-  ];
-  if (state.tierId === null) troubles.push({ isCritical: true, what: 'in no tier yet', who: self });
-  else if (!face.isCurrent()) troubles.push({ isCritical: false, what: 'not current', who: self });
-  if (troubles.length === 0) return { level: 'ok', reasons: [] };
-  return {
-    level: troubles.some(({ isCritical }) => isCritical) ? 'critical' : 'warning',
-    reasons: reasonsOf(troubles),
-  };
-}
+): TierHealth => finish(judgeHealth(face, servers, findings));

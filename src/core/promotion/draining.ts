@@ -100,14 +100,15 @@ function needInIdc(
   );
 }
 
-/** Everything that would notice if an evacuated IDC were switched off now. */
-export function* needsOfIdc(state: MetadataState, idc: SiteName, seen: Seen): Generator<Need> {
+/** Everything that would notice if an evacuated IDC were switched off now. A null after each group lets its caller pause. */
+export function* needsOfIdc(state: MetadataState, idc: SiteName, seen: Seen): Generator<Need | null> {
   yield* needsOfNodes(state, idc, seen);
   for (const group of state.groups.values()) {
     for (const replica of group.replicas) {
       const need = replica.site === idc ? needInIdc(state, group, replica, seen) : null;
       if (need !== null) yield { ...need, message: `${group.key}: ${need.message}` };
     }
+    yield null;
   }
   for (const { key, name, master, syncStateSet, brokers } of state.brokerSets.values()) {
     for (const id of syncStateSet.filter((member) => brokers.get(member)?.site === idc)) {

@@ -69,7 +69,7 @@ function whereNow(set: BrokerSet): string {
 }
 
 /** An election, or the loss of a master without a successor. */
-const brokerSetRecordView = ({ name, ...record }: BrokerSetRecord): BrokerSetRecordAnswer => ({
+export const brokerSetRecordView = ({ name, ...record }: BrokerSetRecord): BrokerSetRecordAnswer => ({
   ...record,
   brokerSet: name,
   evidence: [...record.evidence],

@@ -17,7 +17,7 @@ const tailView = ({ cut, offset, ...tail }: KeptTail) => ({
 });
 
 /** A move, or a suspicion that moved nothing. */
-const historyView = (record: HistoryRecord): HistoryRecordAnswer => ({
+export const historyView = (record: HistoryRecord): HistoryRecordAnswer => ({
   ...record,
   ...keyParts(record.group),
   evidence: [...record.evidence],

@@ -4,7 +4,8 @@ import type { GroupDetail, ServerChange } from '../../contract/groups.ts';
 import type { AlertView, EvidenceRow } from '../../core/context/alerts.ts';
 import { replicaKey, type ServerReport } from '../../core/detection/evidence.ts';
 import { commandFor } from '../../core/primitives/command-line.ts';
-import { type GroupKey, type ReplicaId, siteName } from '../../core/primitives/identifiers.ts';
+import { type GroupKey, type NodeName, type ReplicaId, siteName } from '../../core/primitives/identifiers.ts';
+import { finish, type Steps, VALUE_WORK_BYTES } from '../../core/primitives/steps.ts';
 import { lastingNeed, needOfReplica, needsOfIdc, passingNeed } from '../../core/promotion/draining.ts';
 import { pendingOf } from '../../core/state/groups/server-changes.ts';
 import type { BrokerGroup, PendingServer, Replica } from '../../core/state/state.ts';
@@ -89,17 +90,21 @@ export function serverChangesView(
 }
 
 /** An IDC without masters is shown as drained only while nothing else needs it. */
-export function withNeeds({ face, peers }: HttpListenerPorts, idc: IdcAnswer): IdcAnswer {
+export function* findNeeds(
+  { face, peers }: HttpListenerPorts,
+  idc: IdcAnswer,
+  reportOf: ReportOf,
+): Steps<IdcAnswer> {
   if (idc.state !== 'drained') return idc;
   const { node: self, leader } = face.status();
-  const needs = [
-    ...(face.isCurrent() ? [] : [passingNeed(`${self} cannot confirm that it is current`)]),
-    ...needsOfIdc(face.state(), siteName(idc.name), {
-      leader,
-      isConnected: (node) => node === self || peers().get(node)?.connected === true,
-      reportOf: reportsIn(face.evidence()),
-    }),
-  ].sort((one, other) => Number(other.needsOperator) - Number(one.needsOperator));
+  const isConnected = (node: NodeName): boolean => node === self || peers().get(node)?.connected === true;
+  const lasting: NonNullable<IdcAnswer['neededBy']> = [];
+  const passing = face.isCurrent() ? [] : [passingNeed(`${self} cannot confirm that it is current`)];
+  for (const need of needsOfIdc(face.state(), siteName(idc.name), { leader, isConnected, reportOf })) {
+    if (need !== null) (need.needsOperator ? lasting : passing).push(need);
+    yield VALUE_WORK_BYTES;
+  }
+  const needs = [...lasting, ...passing];
   const more = needs.splice(NEEDS_SHOWN);
   if (more.length > 0)
     needs.push({
@@ -108,3 +113,6 @@ export function withNeeds({ face, peers }: HttpListenerPorts, idc: IdcAnswer): I
     });
   return { ...idc, state: needs.length === 0 ? 'drained' : 'draining', neededBy: needs };
 }
+
+export const withNeeds = (ports: HttpListenerPorts, idc: IdcAnswer): IdcAnswer =>
+  idc.state === 'drained' ? finish(findNeeds(ports, idc, reportsIn(ports.face.evidence()))) : idc;

@@ -63,7 +63,7 @@ function nodeHealthView(health: NodeHealth | undefined, version: string | null):
  * The nodes of the tier. The file of this node says where they are; one that it does not name is where it was at the
  * founding.
  */
-function nodesOf({ face, httpUrls, version, peers }: HttpListenerPorts): NodeAnswer[] {
+export function nodesOf({ face, httpUrls, version, peers }: HttpListenerPorts): NodeAnswer[] {
   const { node, leader } = face.status();
   const state = face.state();
   const health = new Map(face.nodeHealth().nodes.map((one) => [one.node, one]));
@@ -92,7 +92,7 @@ function idcsOf(state: MetadataState): IdcAnswer[] {
 }
 
 /** Released clients demand a cluster, a group and a code that they know. */
-const nodeAlertAnswer = (alert: NodeAlert): AlertAnswer => ({
+export const nodeAlertAnswer = (alert: NodeAlert): AlertAnswer => ({
   cluster: '(tier)',
   group: alert.node,
   code: 'deviation',

@@ -84,7 +84,7 @@ test('an IDC is needed by the leader, the majority of nodes, a sync set and a re
       isConnected: (node: string) => node !== down,
       reportOf: () => null,
     };
-    return [...needsOfIdc(state, SITE_B, seen)].map(({ message }) => message).join('\n');
+    return [...needsOfIdc(state, SITE_B, seen)].flatMap((need) => need?.message ?? []).join('\n');
   };
   assert.equal(needs({}), '');
   assert.match(needs({}, 'b'), /b still leads/);

@@ -1,0 +1,101 @@
+/** One frame: all that a page shows of the tier at one moment, but for the groups that a single reader asks for. */
+import { PULSE_SIZES, type PulseFrame, type PulseIdc, type PulseLink } from '../../contract/pulse.ts';
+import { type AlertView, isUrgent } from '../../core/context/alerts.ts';
+import type { IdcTraffic } from '../../core/detection/write-rates.ts';
+import { judgeHealth } from '../../core/node/tier-health.ts';
+import type { SiteName } from '../../core/primitives/identifiers.ts';
+import type { Steps } from '../../core/primitives/steps.ts';
+import { stateOfIdc } from '../../core/state/site-moves/drill-queries.ts';
+import type { AutomaticStop } from '../../core/state/state.ts';
+import type { HttpListenerPorts } from '../endpoint.ts';
+import { alertAnswer } from '../endpoints/groups.ts';
+import { findNeeds } from '../endpoints/progress-views.ts';
+import { newestRotationView } from '../endpoints/report-views.ts';
+import { drillSummaryView } from '../endpoints/site-moves.ts';
+import { nodeAlertAnswer, nodesOf } from '../endpoints/status.ts';
+import { stopView } from '../endpoints/stops.ts';
+import type { GroupBoard } from './board.ts';
+import { LARGE_STEP } from './turns.ts';
+
+export type SharedFrame = Omit<PulseFrame, 'asked'>;
+
+/** Each end measures a link. The quicker answer says more about the network, and less about a busy node. */
+function linksOf({ face, answerTimes }: HttpListenerPorts): PulseLink[] {
+  const times = answerTimes?.();
+  const names = [...face.state().members.keys()];
+  return names.flatMap((one, position) =>
+    names.slice(position + 1).map((other): PulseLink => {
+      const nodes: PulseLink['nodes'] = [one, other];
+      const said = [times?.get(one)?.get(other), times?.get(other)?.get(one)];
+      if (said.includes(null)) return { nodes, state: 'down', answerMs: null };
+      const measured = said.filter((answerMs) => typeof answerMs === 'number');
+      return measured.length === 0
+        ? { nodes, state: 'unknown', answerMs: null }
+        : { nodes, state: 'up', answerMs: Math.min(...measured) };
+    }),
+  );
+}
+
+function* idcsOf(ports: HttpListenerPorts, traffic: ReadonlyMap<SiteName, IdcTraffic>): Steps<PulseIdc[]> {
+  const { face } = ports;
+  const idcs: PulseIdc[] = [];
+  for (const [name, { masters, unmeasuredMasters, bytesPerSecond }] of traffic) {
+    const idc = { name, state: stateOfIdc(face.state(), name), masters };
+    const needed = yield* findNeeds(ports, idc, (group, replica) => face.figures().reportOf(group, replica));
+    idcs.push({ ...needed, writtenBytesPerSecond: bytesPerSecond, unmeasuredMasters });
+  }
+  return idcs;
+}
+
+/** The first `most`, those that `isFirst` before the others. Unlike a sort, it is quick with a list of any length. */
+const firstOf = <Item>(items: readonly Item[], most: number, isFirst: (item: Item) => boolean): Item[] =>
+  [...items.filter(isFirst).slice(0, most), ...items.filter((item) => !isFirst(item)).slice(0, most)].slice(
+    0,
+    most,
+  );
+
+const isWide = ({ scope }: AutomaticStop): boolean => scope.kind !== 'group';
+
+export function* makeFrame(
+  ports: HttpListenerPorts,
+  board: GroupBoard,
+  traffic: ReadonlyMap<SiteName, IdcTraffic>,
+): Steps<SharedFrame> {
+  const { face, clock } = ports;
+  const alerts: readonly AlertView[] = face.alerts();
+  const nodeAlerts = ports.nodeAlerts();
+  yield LARGE_STEP;
+  yield* board.refresh(alerts);
+  const health = yield* judgeHealth(face, board.unwellServers(), nodeAlerts);
+  const groups = yield* board.worst(PULSE_SIZES.worstGroups);
+  const sums = yield* board.sums();
+  const idcs = yield* idcsOf(ports, traffic);
+  const state = face.state();
+  const { node, leader } = face.status();
+  return {
+    type: 'frame',
+    wallMs: clock.now().wallMs,
+    node,
+    leader,
+    stale: !face.isCurrent(),
+    appliedIndex: state.appliedIndex,
+    health,
+    nodes: nodesOf(ports),
+    links: linksOf(ports),
+    idcs,
+    sums: {
+      ...sums,
+      topics: state.topics.size + state.topicQueues.size,
+      alerts: nodeAlerts.length + alerts.length,
+      stops: state.stops.length,
+    },
+    groups,
+    alerts: [
+      ...nodeAlerts.map(nodeAlertAnswer),
+      ...firstOf(alerts, PULSE_SIZES.alerts, isUrgent).map(alertAnswer),
+    ].slice(0, PULSE_SIZES.alerts),
+    stops: firstOf(state.stops, PULSE_SIZES.stops, isWide).map(stopView),
+    drill: drillSummaryView(state.drills.at(-1) ?? null),
+    rotation: newestRotationView(state),
+  };
+}

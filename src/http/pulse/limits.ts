@@ -1,0 +1,24 @@
+/** What pages may cost a node. The sizes of frames and answers are `PULSE_SIZES` of the contract. */
+export const PULSE_LIMITS = {
+  frameEveryMs: 1_000,
+  readers: 64,
+  /** Unread by one reader, beyond what the system holds. That is some twenty frames of an ordinary tier. */
+  bytesPerReader: 1024 * 1024,
+  /** Searches that run or wait. */
+  searchesAtOnce: 16,
+  /** Work for pages gives the loop a turn after this long. */
+  sliceMs: 2,
+  /** Groups that are judged anew in a second although nothing of them was committed. A larger tier takes longer. */
+  groupsPerSecond: 1_000,
+  /** Time of one frame for the costs of failures that have to be forecast anew. The others wait for the next frame. */
+  forecastMsPerFrame: 100,
+  /** The cost of a failure is forecast anew after this long, although nothing seems to have changed. */
+  forecastKeptMs: 10_000,
+  recordsEveryMs: 100,
+  /** Of each history in one such turn; the newest ones go. */
+  recordsAtOnce: 10,
+  /** A slave that is this far behind is in trouble. */
+  lagOfTroubleMs: 2_000,
+  /** An IDC has proven the mean rate of this many seconds. */
+  provenOverSeconds: 60,
+} as const;

@@ -1,0 +1,167 @@
+/**
+ * The stream `/v1/pulse` and the search of groups. A frame is made and encoded once for all readers. Without a reader
+ * only the traffic of the IDCs is summed up.
+ */
+import type { ServerResponse } from 'node:http';
+import type { PulseEvent, PulseGroupsAnswer, PulseGroupsQuery } from '../../contract/pulse.ts';
+import { sumTraffic } from '../../core/detection/write-rates.ts';
+import type { SiteName } from '../../core/primitives/identifiers.ts';
+import type { Result } from '../../core/primitives/refusal.ts';
+import type { Steps } from '../../core/primitives/steps.ts';
+import { visibleJson } from '../../core/primitives/visible-text.ts';
+import type { HttpListenerPorts } from '../endpoint.ts';
+import { StreamReaders } from '../event-streams.ts';
+import { GroupBoard } from './board.ts';
+import { makeFrame } from './frame.ts';
+import { PULSE_LIMITS } from './limits.ts';
+import { RecordChanges } from './records.ts';
+import { TrafficLog } from './traffic.ts';
+import { LARGE_STEP, Turns } from './turns.ts';
+
+type Reader = { readonly asked: readonly string[]; sent: EncodedFrame | null };
+
+type EncodedFrame = {
+  readonly madeMs: number;
+  /** The event up to its last field, which is the list of each reader's own groups. */
+  readonly head: Buffer;
+  /** The rows of each key that a reader has asked for, as JSON. */
+  readonly asked: Map<string, readonly string[]>;
+};
+
+/** A timer may fire this much early without a second beat in the same second. */
+const TIMER_SLACK_MS = 100;
+
+const eventText = (event: PulseEvent): string => `event: ${event.type}\ndata: ${visibleJson(event)}\n\n`;
+
+export class Pulse {
+  readonly #ports: HttpListenerPorts;
+  readonly #readers: StreamReaders<Reader>;
+  readonly #board: GroupBoard;
+  readonly #traffic = new TrafficLog();
+  readonly #turns = new Turns();
+  #frame: EncodedFrame | null = null;
+  #isGreeting = false;
+  #stopBeats: (() => void) | null = null;
+  #stopRecords: (() => void) | null = null;
+
+  constructor(ports: HttpListenerPorts) {
+    this.#ports = ports;
+    this.#board = new GroupBoard(ports);
+    const { readers, bytesPerReader } = PULSE_LIMITS;
+    this.#readers = new StreamReaders({ of: 'live figures', readers, bytesPerReader }, () => {
+      this.#stopRecords?.();
+      this.#stopRecords = null;
+    });
+  }
+
+  start(): void {
+    const { timers, clock } = this.#ports;
+    const { frameEveryMs } = PULSE_LIMITS;
+    // In the middle of a second, so that a timer which is a little early or late still makes one point in each.
+    const pastMiddleMs = (clock.now().monotonicMs + frameEveryMs / 2 + TIMER_SLACK_MS) % frameEveryMs;
+    const delayMs = frameEveryMs + TIMER_SLACK_MS - pastMiddleMs;
+    this.#stopBeats = timers.after(delayMs, async () => {
+      await this.#run(this.#beat());
+      if (this.#stopBeats !== null) this.start();
+    });
+  }
+
+  close(): void {
+    this.#stopBeats?.();
+    this.#stopBeats = null;
+    this.#readers.close();
+  }
+
+  provenRate(idc: SiteName): number | null {
+    return this.#traffic.provenRate(idc);
+  }
+
+  admit(): Result<null> {
+    return this.#readers.admit();
+  }
+
+  /** Takes over an admitted response. `asked`: keys of groups and broker sets. */
+  add(response: ServerResponse, asked: readonly string[]): void {
+    if (!this.#readers.add(response, { asked: [...new Set(asked)], sent: null })) return;
+    const { face, clock, version } = this.#ports;
+    const traffic = this.#traffic.history(clock.now().wallMs);
+    const start = { tierId: face.state().tierId, node: face.status().node, version, traffic };
+    this.#readers.send(response, eventText({ type: 'start', ...start }));
+    if (this.#stopRecords === null) this.#followRecords(new RecordChanges(face.state()));
+    if (this.#isGreeting) return;
+    this.#isGreeting = true;
+    void this.#run(this.#greet());
+  }
+
+  search(query: PulseGroupsQuery): Promise<PulseGroupsAnswer> {
+    return this.#turns.run(this.#board.search(query));
+  }
+
+  /** After a bug the readers are sent away, so that no page takes silence for calm. */
+  async #run(steps: Steps<void>): Promise<void> {
+    try {
+      await this.#turns.run(steps);
+    } catch (error) {
+      this.#ports.onBug(error instanceof Error ? error : new Error(String(error)), {
+        method: 'GET',
+        url: '/v1/pulse',
+      });
+      this.#readers.close();
+    }
+  }
+
+  *#beat(): Steps<void> {
+    yield* this.#measure();
+    if (this.#readers.size > 0) yield* this.#deliver(yield* this.#encodeFrame());
+  }
+
+  /** New readers get the frame of this second, so connecting again and again costs no further frames. */
+  *#greet(): Steps<void> {
+    this.#isGreeting = false;
+    const frame = this.#frame;
+    const ageMs = this.#ports.clock.now().monotonicMs - (frame?.madeMs ?? -Infinity);
+    if (frame !== null && ageMs < PULSE_LIMITS.frameEveryMs) return yield* this.#deliver(frame);
+    if (this.#traffic.newest().size === 0) yield* this.#measure();
+    yield* this.#deliver(yield* this.#encodeFrame());
+  }
+
+  *#measure(): Steps<void> {
+    const { face, clock } = this.#ports;
+    const now = clock.now();
+    // A rate is of the master's last samples, so figures that are a few turns old give the same one.
+    const figures = face.figures();
+    this.#traffic.note(yield* sumTraffic(face.state(), (group) => figures.bytesPerSecond(group)), now);
+  }
+
+  *#encodeFrame(): Steps<EncodedFrame> {
+    const shared = yield* makeFrame(this.#ports, this.#board, this.#traffic.newest());
+    yield LARGE_STEP;
+    const head = Buffer.from(`event: frame\ndata: ${visibleJson(shared).slice(0, -1)},"asked":[`);
+    this.#frame = { madeMs: this.#ports.clock.now().monotonicMs, head, asked: new Map() };
+    return this.#frame;
+  }
+
+  *#deliver(frame: EncodedFrame): Steps<void> {
+    for (const [response, reader] of [...this.#readers.entries()]) {
+      if (reader.sent === frame) continue;
+      reader.sent = frame;
+      const rows: string[] = [];
+      for (const key of reader.asked) {
+        const named = frame.asked.get(key) ?? (yield* this.#board.named(key)).map(visibleJson);
+        if (named.length > 0) frame.asked.set(key, named);
+        rows.push(...named);
+      }
+      this.#readers.send(response, frame.head, `${rows.join(',')}]}\n\n`);
+      yield LARGE_STEP;
+    }
+  }
+
+  #followRecords(changes: RecordChanges): void {
+    const { face, timers } = this.#ports;
+    this.#stopRecords = timers.after(PULSE_LIMITS.recordsEveryMs, () => {
+      this.#followRecords(changes);
+      const events = changes.next(face.state());
+      if (events.length > 0) this.#readers.sendAll(Buffer.from(events.map(eventText).join('')));
+    });
+  }
+}

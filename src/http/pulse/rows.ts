@@ -1,0 +1,181 @@
+/** One shape for broker groups and RocketMQ broker sets: what is amiss with each, and its row on a page. */
+import type { PulseGroup, PulseServer } from '../../contract/pulse.ts';
+import { type AlertView, isUrgent } from '../../core/context/alerts.ts';
+import type { GroupFigures, ServerFigures } from '../../core/node/server-health.ts';
+import { sightOfBrokerSet, sightOfGroup } from '../../core/node/sights.ts';
+import {
+  groupTrouble,
+  isServerWell,
+  noMaster,
+  serverTrouble,
+  type Trouble,
+} from '../../core/node/tier-health.ts';
+import { unreachable } from '../../core/primitives/assert.ts';
+import { type GroupKey, groupKey } from '../../core/primitives/identifiers.ts';
+import { writeTermsOf } from '../../core/routing/route.ts';
+import { activeSyncSet, isAutomaticStopped } from '../../core/state/queries.ts';
+import { stopOfBrokerSet } from '../../core/state/rocketmq/broker-set-queries.ts';
+import type { BrokerSet, NamedSet } from '../../core/state/rocketmq/broker-set-state.ts';
+import type { BrokerGroup, MetadataState } from '../../core/state/state.ts';
+import { costOfNextFailure } from '../../core/what-if/next-failure.ts';
+import type { Present } from '../../core/what-if/present.ts';
+import { PULSE_LIMITS } from './limits.ts';
+
+/** A value of the replicated state. Every change replaces it. */
+export type Subject =
+  | { readonly kind: 'group'; readonly value: BrokerGroup }
+  | { readonly kind: 'brokerSet'; readonly value: BrokerSet }
+  | { readonly kind: 'routesOnly'; readonly value: NamedSet };
+
+export const keyOfSubject = ({ kind, value }: Subject): GroupKey =>
+  kind === 'routesOnly' ? groupKey(value.cluster, value.name) : value.key;
+
+export const kindOf = (subject: Subject): PulseGroup['kind'] =>
+  subject.kind === 'group' ? subject.value.kind : 'rocketmq';
+
+export const ownerOf = (subject: Subject): string => (subject.kind === 'group' ? subject.value.owner : '');
+
+export const serversOf = (subject: Subject, figures: GroupFigures): readonly ServerFigures[] =>
+  subject.kind === 'group' ? figures.ofGroup(subject.value) : figures.ofBrokerSet(subject.value.name);
+
+function troubleOfState({ kind, value }: Subject): Trouble | null {
+  switch (kind) {
+    case 'group':
+      return groupTrouble(value);
+    case 'brokerSet':
+      if (value.master === null) return noMaster(value);
+      return value.degraded ? { isCritical: false, what: 'degraded', who: value.key } : null;
+    case 'routesOnly':
+      return value.addresses.has(0) ? null : noMaster(value);
+    default:
+      return unreachable(kind);
+  }
+}
+
+/** A trouble as a row words it. */
+export type RowTrouble = { readonly isCritical: boolean; readonly text: string };
+
+export function troublesOf(subject: Subject, servers: readonly ServerFigures[]): RowTrouble[] {
+  const ofState = troubleOfState(subject);
+  const troubles = ofState === null ? [] : [{ isCritical: ofState.isCritical, text: ofState.what }];
+  for (const { health, lag } of servers) {
+    if (!isServerWell(health)) {
+      const { isCritical, what } = serverTrouble(health);
+      troubles.push({ isCritical, text: `${what}: ${health.id}` });
+    } else if (lag !== null && lag.ms >= PULSE_LIMITS.lagOfTroubleMs)
+      troubles.push({ isCritical: false, text: `slave lags: ${health.id}` });
+  }
+  return troubles;
+}
+
+export function levelOf(troubles: readonly RowTrouble[], alerts: readonly AlertView[]): PulseGroup['level'] {
+  if (troubles.some(({ isCritical }) => isCritical) || alerts.some(isUrgent)) return 'critical';
+  return troubles.length + alerts.length > 0 ? 'warning' : 'ok';
+}
+
+/** What a row is made of, all of one turn. */
+export type Seen = {
+  readonly state: MetadataState;
+  readonly figures: GroupFigures;
+  readonly present: Present;
+};
+
+export function nextFailureOf(
+  subject: Subject,
+  servers: readonly ServerFigures[],
+  { state, figures, present }: Seen,
+): PulseGroup['nextFailure'] {
+  const sight =
+    subject.kind === 'group'
+      ? sightOfGroup(figures, subject.value, servers)
+      : sightOfBrokerSet(figures, state, subject.value.name, servers);
+  return sight === null ? null : costOfNextFailure(present, sight);
+}
+
+type Standing = Pick<
+  PulseGroup,
+  | 'phase'
+  | 'move'
+  | 'steering'
+  | 'epoch'
+  | 'policy'
+  | 'waitCount'
+  | 'degraded'
+  | 'automaticStopped'
+  | 'coolingDownUntilWallMs'
+>;
+
+function standingOfGroup(group: BrokerGroup, { state, present }: Seen): Standing {
+  const { phase, cooldown, cooldownMs } = group;
+  const coolsUntilWallMs = (cooldown?.sinceWallMs ?? -Infinity) + cooldownMs;
+  return {
+    phase: phase.kind,
+    move: phase.kind === 'active' ? null : { recordId: phase.recordId, reason: phase.reason },
+    steering: group.watchOnly ? 'watchOnly' : 'managed',
+    epoch: group.epoch,
+    policy: group.policy,
+    waitCount: writeTermsOf(group)?.waitCount ?? null,
+    degraded: activeSyncSet(group)?.degraded ?? false,
+    automaticStopped: isAutomaticStopped(state, group) !== null,
+    coolingDownUntilWallMs: present.wallMs < coolsUntilWallMs ? coolsUntilWallMs : null,
+  };
+}
+
+/** Brokers acknowledge by their own settings, which nobody outside can see. So a set has no wait count. */
+const standingOfSet = (set: BrokerSet | null, hasMaster: boolean, { state }: Seen): Standing => ({
+  phase: hasMaster ? 'active' : 'masterless',
+  move: null,
+  steering: set === null ? 'routesOnly' : 'managed',
+  epoch: set?.masterEpoch ?? null,
+  policy: set?.policy ?? null,
+  waitCount: null,
+  degraded: set?.degraded ?? false,
+  automaticStopped: set !== null && stopOfBrokerSet(state, set) !== null,
+  coolingDownUntilWallMs: null,
+});
+
+function standingOf({ kind, value }: Subject, seen: Seen): Standing {
+  if (kind === 'group') return standingOfGroup(value, seen);
+  return kind === 'brokerSet'
+    ? standingOfSet(value, value.master !== null, seen)
+    : standingOfSet(null, value.addresses.has(0), seen);
+}
+
+const serverView = ({
+  health: { id, site, address, role, state, detail },
+  offset,
+  lag,
+}: ServerFigures): PulseServer => ({
+  id,
+  site,
+  address,
+  role,
+  state,
+  detail,
+  offset: offset?.toString() ?? null,
+  lagBytes: lag?.bytes.toString() ?? null,
+  lagMs: lag?.ms ?? null,
+});
+
+/** `alerts`: those of this group. */
+export function rowOf(subject: Subject, alerts: readonly AlertView[], seen: Seen): PulseGroup {
+  const servers = serversOf(subject, seen.figures);
+  const troubles = troublesOf(subject, servers);
+  const texts = [...troubles, ...alerts.map((alert) => ({ isCritical: isUrgent(alert), text: alert.code }))]
+    .sort((one, other) => Number(other.isCritical) - Number(one.isCritical))
+    .map(({ text }) => text);
+  return {
+    kind: kindOf(subject),
+    cluster: subject.value.cluster,
+    name: subject.value.name,
+    owner: ownerOf(subject),
+    level: levelOf(troubles, alerts),
+    troubles: [...new Set(texts)],
+    ...standingOf(subject, seen),
+    servers: servers.map(serverView),
+    writtenBytesPerSecond:
+      subject.kind === 'routesOnly' ? null : seen.figures.bytesPerSecond(subject.value.key),
+    nextFailure: nextFailureOf(subject, servers, seen),
+    alerts: alerts.length,
+  };
+}
