@@ -18,14 +18,22 @@ import type { ShareBytes } from '../core/state/budget.ts';
 import { acknowledgingCount, isAutomaticStopped } from '../core/state/queries.ts';
 import { stopOfBrokerSet, wasNeverMastered } from '../core/state/rocketmq/broker-set-queries.ts';
 import type { BrokerSet, BrokerSetRecord } from '../core/state/rocketmq/broker-set-state.ts';
-import type { GroupPhase, HistoryRecord, MetadataState, StopScope } from '../core/state/state.ts';
+import {
+  type GroupPhase,
+  type HistoryRecord,
+  type MetadataState,
+  type StopScope,
+  suspicionOutcomeSchema,
+} from '../core/state/state.ts';
 import { isNote } from '../core/state/tier/history.ts';
 import type { OutputFigures } from '../platform/line-output.ts';
 import type { NodeLogger } from '../platform/logger.ts';
 import { createMetrics, type NodeMetrics as Measures } from '../platform/metrics.ts';
+import type { AnswerTimes } from '../platform/peers/answer-times.ts';
 import { brokerMeasures } from './broker-measures.ts';
 import type { NodeAlerts } from './node-alerts.ts';
 import { rocketmqAnswers } from './rocketmq-answers.ts';
+import { setAnswerTimes, setTraffic } from './traffic-measures.ts';
 
 const GAUGES = [
   'pollux_broker_set_master_epoch',
@@ -240,6 +248,7 @@ export type NodeMetrics = {
 type MetricSources = {
   readonly face: NodeFace;
   readonly peers: () => ReadonlyMap<string, PeerFigures>;
+  readonly answerTimes?: () => ReadonlyMap<string, AnswerTimes>;
   readonly clock: ClockPort;
   readonly alerts?: Pick<NodeAlerts, 'list'>;
   readonly guards?: { show(measures: Measures): void };
@@ -247,9 +256,22 @@ type MetricSources = {
   readonly logger?: Pick<NodeLogger, 'figures'>;
 };
 
+/** Prometheus sees no increase in a series that begins at 1, so it would miss the first failover of each process. */
+function showRareEvents(measures: Measures): void {
+  for (const reason of ['masterLost', 'masterRestarted', 'switchover', 'operatorFailover'])
+    measures.add('pollux_moves_total', { reason, outcome: 'completed' }, 0);
+  for (const reason of ['masterLost', 'masterBack', 'operator', 'drill'])
+    measures.add('pollux_broker_set_elections_total', { reason, outcome: 'elected' }, 0);
+  for (const outcome of suspicionOutcomeSchema.options)
+    measures.add('pollux_suspicions_total', { outcome }, 0);
+  for (const phase of ['confirming', 'fencing', 'promoting', 'whole'])
+    measures.zero('pollux_move_phase_seconds', { phase });
+}
+
 export function nodeMetrics(sources: MetricSources): NodeMetrics {
   const { face, peers, clock, alerts, guards, logger, stateBytes } = sources;
   const measures = createMetrics();
+  showRareEvents(measures);
   const brokers = brokerMeasures(measures, () => face.status().node);
   const moves = moveMeasures(measures, face, clock.now().wallMs);
   const answers = rocketmqAnswers(measures, face);
@@ -269,7 +291,9 @@ export function nodeMetrics(sources: MetricSources): NodeMetrics {
       setBrokerEvidence(measures, face);
       setHealth(measures, face, alerts?.list() ?? []);
       setEvidence(measures, face);
+      setTraffic(measures, face);
       setPeers(measures, peers());
+      setAnswerTimes(measures, sources.answerTimes?.().get(face.status().node));
       if (face.clientFigures !== undefined) setClients(measures, face.clientFigures());
       guards?.show(measures);
       if (logger !== undefined) setLogger(measures, logger.figures());

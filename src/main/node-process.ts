@@ -161,7 +161,7 @@ async function openNode(
     onFatal: (error) => fatal(messageOf(error), error),
   });
   clock.follow(runtime);
-  const figures = { peers: () => transport.peers(), stateBytes: () => runtime.stateBytes() };
+  const figures = figuresOf(transport, runtime);
   const alerts = watchNodeAlerts({ ...figures, face: runtime.face(), clock, logger }, () =>
     runtime.nodeFindings(),
   );
@@ -198,6 +198,13 @@ async function openNode(
     },
   };
 }
+
+/** What alerts and metrics read beside the node's face. */
+const figuresOf = (transport: TcpTransport, runtime: Runtime) => ({
+  peers: () => transport.peers(),
+  answerTimes: () => transport.answerTimes(),
+  stateBytes: () => runtime.stateBytes(),
+});
 
 /** Empty where the configuration asks for no backups. */
 function scheduleBackups(

@@ -67,6 +67,31 @@ export const METRICS = {
     help: '1 while somebody else steers the group and pollux only watches it.',
     labels: ['group'],
   },
+  pollux_group_written_bytes_per_second: {
+    kind: 'gauge',
+    help: 'Growth of the stream of a master over the last 15 s; left out where this node does not see it.',
+    labels: ['group'],
+  },
+  pollux_broker_set_written_bytes_per_second: {
+    kind: 'gauge',
+    help: 'The same of the master of a RocketMQ broker set.',
+    labels: ['broker_set'],
+  },
+  pollux_idc_written_bytes_per_second: {
+    kind: 'gauge',
+    help: 'The sum of both over the masters of an IDC; left out where none of them is seen.',
+    labels: ['idc'],
+  },
+  pollux_idc_masters: {
+    kind: 'gauge',
+    help: 'Masters of groups and of broker sets that stand in an IDC.',
+    labels: ['idc'],
+  },
+  pollux_replica_lag_seconds: {
+    kind: 'gauge',
+    help: 'For how long at least the master has held what a slave lacks; left out where this node cannot tell.',
+    labels: ['group', 'replica'],
+  },
   pollux_moves_total: {
     kind: 'counter',
     help: 'Moves of masters that ended while this node led, by reason and outcome.',
@@ -334,6 +359,11 @@ export const METRICS = {
     labels: ['reason'],
   },
   pollux_peer_connected: { kind: 'gauge', help: '1 while a peer is connected.', labels: ['peer'] },
+  pollux_peer_answer_seconds: {
+    kind: 'gauge',
+    help: 'Round trip of the last ping to a peer; left out while it does not answer.',
+    labels: ['peer'],
+  },
   pollux_peer_queued_bytes: { kind: 'gauge', help: 'Bytes that wait for a peer.', labels: ['peer'] },
   pollux_peer_sent_messages_total: { kind: 'counter', help: 'Messages sent to a peer.', labels: ['peer'] },
   pollux_peer_dropped_messages_total: {
@@ -387,6 +417,8 @@ export type NodeMetrics = {
   /** Forgets the values of one counter or histogram under these labels. */
   forget<Name extends NameOf<'counter' | 'histogram'>>(name: Name, labels: LabelsOf<Name>): void;
   observe<Name extends NameOf<'histogram'>>(name: Name, labels: LabelsOf<Name>, seconds: number): void;
+  /** Shows a histogram under these labels before anything was observed. */
+  zero<Name extends NameOf<'histogram'>>(name: Name, labels: LabelsOf<Name>): void;
 };
 
 /** How often the lag of the event loop is looked at: at the library's 10 ms an idle node does little else. */
@@ -450,6 +482,7 @@ export function createMetrics(): NodeMetrics {
       counters.get(name)?.remove(labels);
       histograms.get(name)?.remove(labels);
     },
+    zero: (name, labels) => histograms.get(name)?.zero(labels),
     observe: (name, labels, seconds) => histograms.get(name)?.observe(labels, seconds),
   };
 }

@@ -191,7 +191,9 @@ describe('node metrics', () => {
       master: ref.replica,
     });
     for (const { page } of [before, follower])
-      assert.ok(!(await page()).some((line) => line.startsWith('pollux_moves_total{')));
+      assert.ok(
+        !(await page()).some((line) => line.startsWith('pollux_moves_total{') && !line.endsWith(' 0')),
+      );
   });
 
   test('brakes of a group are shown: a stop, a cool-down while it lasts', async () => {

@@ -1,0 +1,46 @@
+/** The metrics of traffic: what is written to groups and IDCs, how far slaves lag, and how fast the other nodes answer. */
+import { trafficOfIdcs } from '../core/detection/write-rates.ts';
+import type { NodeFace } from '../core/node/face.ts';
+import type { GroupKey } from '../core/primitives/identifiers.ts';
+import type { NodeMetrics as Measures } from '../platform/metrics.ts';
+import type { AnswerTimes } from '../platform/peers/answer-times.ts';
+
+/** The usual time between two scrapes, so that no burst falls between them. */
+const RATE_OVER_MS = 15_000;
+
+const GAUGES = [
+  'pollux_group_written_bytes_per_second',
+  'pollux_broker_set_written_bytes_per_second',
+  'pollux_idc_written_bytes_per_second',
+  'pollux_replica_lag_seconds',
+] as const;
+
+/** What this node does not know is left out: a 0 would say that nothing is written. */
+export function setTraffic(measures: Measures, face: Pick<NodeFace, 'state' | 'figures'>): void {
+  for (const name of GAUGES) measures.clear(name);
+  const state = face.state();
+  const figures = face.figures();
+  const rateOf = (key: GroupKey): number | null => figures.bytesPerSecond(key, RATE_OVER_MS);
+  for (const group of state.groups.values()) {
+    const rate = rateOf(group.key);
+    if (rate === null) continue;
+    measures.set('pollux_group_written_bytes_per_second', { group: group.key }, rate);
+    for (const { health, lag } of figures.ofGroup(group))
+      if (lag !== null)
+        measures.set('pollux_replica_lag_seconds', { group: group.key, replica: health.id }, lag.ms / 1_000);
+  }
+  for (const { key } of state.brokerSets.values()) {
+    const rate = rateOf(key);
+    if (rate !== null) measures.set('pollux_broker_set_written_bytes_per_second', { broker_set: key }, rate);
+  }
+  for (const [idc, { masters, bytesPerSecond }] of trafficOfIdcs(state, rateOf)) {
+    measures.set('pollux_idc_masters', { idc }, masters);
+    if (bytesPerSecond !== null) measures.set('pollux_idc_written_bytes_per_second', { idc }, bytesPerSecond);
+  }
+}
+
+export function setAnswerTimes(measures: Measures, times: AnswerTimes | undefined): void {
+  measures.clear('pollux_peer_answer_seconds');
+  for (const [peer, answerMs] of times ?? [])
+    if (answerMs !== null) measures.set('pollux_peer_answer_seconds', { peer }, answerMs / 1_000);
+}
