@@ -2,6 +2,7 @@
 import { allocation } from './allocation.ts';
 import type { Benchmark } from './benchmark.ts';
 import { commits } from './commits.ts';
+import { consoleCost } from './console.ts';
 import { core } from './core.ts';
 import { election } from './election.ts';
 import { etcdCommits } from './etcd-commits.ts';
@@ -32,6 +33,7 @@ export const BENCHMARKS: Readonly<Record<string, Benchmark>> = {
   heap,
   restart,
   state,
+  console: consoleCost,
   sdk,
   sentinel,
   rocketmq,

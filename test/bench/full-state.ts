@@ -11,7 +11,7 @@ import type { SetQueues } from '../../src/core/state/rocketmq/broker-set-state.t
 import { encodeSnapshot, restoreSnapshot } from '../../src/core/state/snapshot.ts';
 import type { MetadataState, MutableMetadata } from '../../src/core/state/state.ts';
 import { bootstrap, Ledger } from '../core/state/ledger.ts';
-import { largeTier } from './large-tier.ts';
+import { largeTier } from '../support/large-tier.ts';
 
 const sample = new Ledger().accept(bootstrap, ...largeTier(2, 1)).store;
 const GROUP = must([...sample.groups.values()][0], 'the sample has one');

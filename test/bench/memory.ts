@@ -4,14 +4,9 @@
  * the nodes start, replay them, and the largest of the three counts, once it has settled.
  */
 import { z } from 'zod';
-import { nodeName } from '../../src/core/primitives/identifiers.ts';
-import type { Command } from '../../src/core/state/command.ts';
-import { encodeCommand } from '../../src/core/state/command-codec.ts';
-import { openDiskLog } from '../../src/platform/disk-log/disk-log.ts';
-import { eventually } from '../support/eventually.ts';
+import { commitOffline, largeTier, REPLICAS_PER_GROUP } from '../support/large-tier.ts';
 import { startTier, type Tier, type TierNode } from '../support/tier.ts';
 import type { Benchmark, Outcome, Progress, Size } from './benchmark.ts';
-import { largeTier, REPLICAS_PER_GROUP } from './large-tier.ts';
 import { rounded } from './samples.ts';
 
 const GOAL_MB = 200;
@@ -21,12 +16,9 @@ const SIZES = {
   tiny: { groups: 4, topics: 8, settleMs: 100 },
 } as const satisfies Record<Size, unknown>;
 
-const ENTRIES_PER_BATCH = 1_000;
-
 type Memory = { readonly residentMb: number; readonly heapMb: number };
 
 const metricsPage = z.string();
-const statusPage = z.object({ node: z.object({ lastIndex: z.int(), appliedIndex: z.int() }) });
 
 function metric(page: string, name: string): number {
   const value = new RegExp(`^${name} (\\S+)$`, 'm').exec(page)?.[1];
@@ -50,43 +42,6 @@ const largest = (all: readonly Memory[]): Memory => ({
   heapMb: Math.max(...all.map(({ heapMb }) => heapMb)),
 });
 
-/** Appends the commands to the log of a node that is down. */
-async function writeInto(node: TierNode, commands: readonly Command[]): Promise<void> {
-  const log = await openDiskLog({ directory: node.dataDirectory, node: nodeName(node.name) });
-  const { hardState, snapshot, entries } = await log.load();
-  const last = entries.at(-1) ?? snapshot;
-  if (last === null || last === undefined) throw new Error(`the log of ${node.name} is empty`);
-  for (let from = 0; from < commands.length; from += ENTRIES_PER_BATCH) {
-    const appended = commands.slice(from, from + ENTRIES_PER_BATCH).map((command, position) => ({
-      index: last.index + 1 + from + position,
-      term: last.term,
-      kind: 'command' as const,
-      data: encodeCommand(command),
-    }));
-    const batch = { hardState, snapshot: null, truncateFrom: null, entries: appended, compactBelow: null };
-    await log.persist(batch);
-  }
-  await log.close();
-}
-
-const statuses = (tier: Tier) =>
-  Promise.all(
-    tier.nodes.map(
-      async (node) => statusPage.parse((await tier.call('GET', '/v1/status', undefined, node)).body).node,
-    ),
-  );
-
-/** With equal logs, each of them stopped. */
-async function stopAll(tier: Tier): Promise<number> {
-  const lastIndex = await eventually('all nodes hold the same log', async () => {
-    const all = await statuses(tier);
-    const [first] = all;
-    return all.every((one) => one.lastIndex === first?.lastIndex) ? first?.lastIndex : null;
-  });
-  await Promise.all(tier.nodes.map((node) => node.kill()));
-  return lastIndex ?? 0;
-}
-
 const pause = (durationMs: number): Promise<void> =>
   new Promise((done) => {
     setTimeout(done, durationMs);
@@ -100,13 +55,8 @@ async function measure(size: Size, progress: Progress): Promise<Outcome> {
     await pause(settleMs);
     const empty = largest(await memories(tier));
     progress(`empty: ${rounded(empty.residentMb)} MB`);
-    const lastIndex = await stopAll(tier);
-    for (const node of tier.nodes) await writeInto(node, commands);
-    progress(`${commands.length} commands are in each log`);
-    await Promise.all(tier.nodes.map((node) => node.start()));
-    await eventually('every node has applied all of it', async () =>
-      (await statuses(tier)).every(({ appliedIndex }) => appliedIndex >= lastIndex + commands.length),
-    );
+    await commitOffline(tier, commands);
+    progress(`every node has applied ${commands.length} commands`);
     const replayed = largest(await memories(tier));
     progress(`right after the replay: ${rounded(replayed.residentMb)} MB`);
     await pause(settleMs);
