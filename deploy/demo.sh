@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # Installs what is missing, then runs the demonstration: three nodes, two broker groups, a master that dies under
-# traffic. `--once` ends by itself, `--json` prints the report as the last line; see `deploy/demo.sh --help`.
+# traffic. `--drill rotation` empties each IDC in turn instead. `--once` ends by itself, `--json` prints the report as the
+# last line; see `deploy/demo.sh --help`.
 set -euo pipefail
 . "$(dirname "${BASH_SOURCE[0]}")/lib.sh"
 

@@ -1,23 +1,29 @@
 /**
- * `deploy/demo.sh`: the main job on one machine. With `--once` it ends by itself, with 0 only if a failover happened
- * and nothing acknowledged was lost; without, it stays up and says what to try. It cleans up in every case.
+ * `deploy/demo.sh`: the main job on one machine. With `--once` it ends by itself, with 0 only if the failover or the drill
+ * happened and nothing acknowledged was lost; without, it stays up and says what to try. It cleans up in every case.
  */
+import { createInterface } from 'node:readline/promises';
 import { parseArgs } from 'node:util';
-import { declareConsumerGroup, type Ground, prepareGround, TWO_GROUPS } from '../../test/support/ground.ts';
+import { forScreen, paintFor } from '../../src/cli/terminal.ts';
+import { declareConsumerGroup, type Ground } from '../../test/support/ground.ts';
 import { readBack } from '../../test/support/read-back.ts';
 import { startLiveView } from './live-view.ts';
 import { describe, makeReport, type Report, succeeded } from './report.ts';
+import { describeRotation, hasRotated, runRotation } from './rotation.ts';
+import { type Cleanups, consoleUrl, findBrokers, prepareStage } from './stage.ts';
 import { killAndRecover } from './story.ts';
 import { Tour } from './tour.ts';
 import { CONSUMER_GROUP, startTraffic, type Traffic } from './traffic.ts';
 
-const USAGE = `deploy/demo.sh [--once] [--json]
+const USAGE = `deploy/demo.sh [--drill rotation] [--once] [--json]
   three nodes, two broker groups of three Redis servers, a master killed under traffic;
   also paused consumers, typed and delayed messages, a dead letter, and trimming
-  --once   end after the report; exit code 0 only if a failover happened and nothing was lost or left unread
-  --json   print the report as the last line of standard output
-  --help   this text
-All ports are free ones of the loopback address; everything is stopped and removed at the end, also after Ctrl-C.
+  --drill rotation  instead: empty each IDC in turn under traffic, and return into it
+  --no-rocketmq     without real RocketMQ brokers; they take part in the drill where a JDK, Maven and root allow it
+  --once            wait for nobody, and end after the report; exit code 0 only if all went well and nothing was lost
+  --json            print the report as the last line of standard output
+  --help            this text
+Nothing listens outside of this machine; everything is stopped and removed at the end, also after Ctrl-C.
 `;
 const DRAIN_TIMEOUT_MS = 15_000;
 
@@ -28,7 +34,7 @@ async function waitUntilDelivered(traffic: Traffic): Promise<void> {
   while (open() && performance.now() < deadline) await new Promise((done) => setTimeout(done, 100));
 }
 
-async function run(ground: Ground, cleanups: (() => Promise<void>)[]): Promise<Report> {
+async function runFailover(ground: Ground, cleanups: Cleanups): Promise<Report> {
   await declareConsumerGroup(ground.admin, CONSUMER_GROUP);
   const traffic = startTraffic(ground.tier.urls);
   cleanups.push(() => traffic.close());
@@ -52,7 +58,7 @@ async function run(ground: Ground, cleanups: (() => Promise<void>)[]): Promise<R
 function whatToTry(ground: Ground): string {
   const [url] = ground.tier.urls;
   return `
-Everything stays up until Ctrl-C. To try:
+Everything stays up until Ctrl-C. The console is at ${consoleUrl(ground.tier)}, and asks for POLLUX_TOKEN before it acts. To try:
   export POLLUX_NODES=${ground.tier.urls.join(',')} POLLUX_TOKEN=${ground.tier.token}
   npm run -s pollux -- status
   npm run -s pollux -- group show orders-a
@@ -60,20 +66,82 @@ Everything stays up until Ctrl-C. To try:
   npm run -s pollux -- backlog
   npm run -s pollux -- history list
   npm run -s pollux -- switchover orders-b --plan
+  npm run -s pollux -- drill rotation --hold 5s
+  npm run -s pollux -- drill report --output report.html
   curl ${url}/v1/routes/orders?idc=idc-a
   curl ${url}/openapi.json
 `;
 }
 
+/** Whoever sits at a terminal gets the time to open the console. */
+async function waitForViewer(ground: Ground, what: string): Promise<void> {
+  if (!process.stdin.isTTY) return;
+  // Not as a terminal, so that Ctrl-C stays a signal.
+  const lines = createInterface({ input: process.stdin, terminal: false });
+  process.stderr.write(`\nOpen ${consoleUrl(ground.tier)} in a browser. Then press Enter, and ${what}. `);
+  await lines[Symbol.asyncIterator]().next();
+  lines.close();
+}
+
+const OPTIONS = {
+  drill: { type: 'string' },
+  'no-rocketmq': { type: 'boolean', default: false },
+  once: { type: 'boolean', default: false },
+  json: { type: 'boolean', default: false },
+  help: { type: 'boolean', default: false },
+} as const;
+
+function readOptions() {
+  try {
+    const { values } = parseArgs({ options: OPTIONS });
+    return (values.drill ?? 'rotation') === 'rotation' ? values : `There is no drill '${values.drill}'`;
+  } catch (error) {
+    return error instanceof Error ? error.message : String(error);
+  }
+}
+
+type Shown = {
+  readonly ground: Ground;
+  readonly json: object;
+  readonly text: string;
+  readonly isGood: boolean;
+};
+
+async function demonstrate(
+  options: Exclude<ReturnType<typeof readOptions>, string>,
+  cleanups: Cleanups,
+): Promise<Shown> {
+  const isDrill = options.drill !== undefined;
+  const brokers =
+    isDrill && !options['no-rocketmq'] ? await findBrokers() : { why: '--no-rocketmq was given' };
+  const stage = await prepareStage(brokers, cleanups);
+  const { ground } = stage;
+  if (isDrill && 'why' in brokers) process.stderr.write(`  RocketMQ is LEFT OUT: ${brokers.why}\n`);
+  if (!options.once)
+    await waitForViewer(ground, isDrill ? 'the rotation begins' : 'a master dies under traffic');
+  if (!isDrill) {
+    const report = await runFailover(ground, cleanups);
+    return { ground, json: report, text: describe(report), isGood: succeeded(report) };
+  }
+  const result = await runRotation(stage, cleanups);
+  const text = describeRotation(
+    paintFor((options.json ? process.stderr : process.stdout).isTTY === true),
+    result,
+  );
+  return { ground, json: result, text, isGood: hasRotated(result) };
+}
+
 async function main(): Promise<number> {
-  const { values } = parseArgs({
-    options: { once: { type: 'boolean' }, json: { type: 'boolean' }, help: { type: 'boolean' } },
-  });
-  if (values.help === true) {
+  const options = readOptions();
+  if (typeof options === 'string') {
+    process.stderr.write(forScreen(`${options}\n\n${USAGE}`));
+    return 2;
+  }
+  if (options.help) {
     process.stdout.write(USAGE);
     return 0;
   }
-  const cleanups: (() => Promise<void>)[] = [];
+  const cleanups: Cleanups = [];
   const cleanUp = async (): Promise<void> => {
     for (const one of cleanups.splice(0).reverse()) await one().catch(() => undefined);
   };
@@ -81,25 +149,15 @@ async function main(): Promise<number> {
     for (const signal of ['SIGINT', 'SIGTERM'] as const) process.once(signal, () => done('interrupted'));
   });
   try {
-    const work = (async () => {
-      const ground = await prepareGround({
-        layout: TWO_GROUPS,
-        tier: { timing: 'default' },
-        progress: (line) => process.stderr.write(`  ${line}\n`),
-      });
-      cleanups.unshift(() => ground.close());
-      return { ground, report: await run(ground, cleanups) };
-    })();
-    const outcome = await Promise.race([work, interrupted]);
-    if (outcome === 'interrupted') return 130;
-    const { ground, report } = outcome;
-    (values.json === true ? process.stderr : process.stdout).write(`${describe(report)}\n`);
-    if (values.json === true) process.stdout.write(`${JSON.stringify(report)}\n`);
-    if (values.once !== true) {
-      process.stderr.write(whatToTry(ground));
+    const shown = await Promise.race([demonstrate(options, cleanups), interrupted]);
+    if (shown === 'interrupted') return 130;
+    (options.json ? process.stderr : process.stdout).write(forScreen(`${shown.text}\n`));
+    if (options.json) process.stdout.write(`${JSON.stringify(shown.json)}\n`);
+    if (!options.once) {
+      process.stderr.write(whatToTry(shown.ground));
       await interrupted;
     }
-    return succeeded(report) ? 0 : 1;
+    return shown.isGood ? 0 : 1;
   } finally {
     await cleanUp();
   }

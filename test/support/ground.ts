@@ -76,13 +76,16 @@ export type GroundOptions = {
   readonly addressOf?: ((server: GroundServer) => string) | undefined;
   /** Where each server runs; loopback without it. */
   readonly machineFor?: (site: Idc, id: string) => Promise<Machine>;
+  /** Hears of the tier as soon as it serves. */
+  readonly onTier?: (tier: Tier) => void;
   readonly progress?: (line: string) => void;
 };
 
 export async function prepareGround(options: GroundOptions): Promise<Ground> {
   const progress = options.progress ?? (() => undefined);
-  progress('three nodes: pollux-a at idc-a, pollux-b at idc-b, pollux-w at the witness');
   const tier = await startTier(options.tier);
+  options.onTier?.(tier);
+  progress('three nodes: pollux-a at idc-a, pollux-b at idc-b, pollux-w at the witness');
   const servers: RedisServer[] = [];
   const close = async (): Promise<void> => {
     await tier.close();
@@ -109,15 +112,12 @@ export async function prepareGround(options: GroundOptions): Promise<Ground> {
     progress(`${servers.length} Redis servers in ${groups.length} broker groups`);
     for (const group of groups) await declareGroup(admin, group, options, progress);
     const queues = options.queuesPerGroup ?? QUEUES_PER_GROUP;
-    const topic = {
-      name: TOPIC,
-      queues: groups.map(({ name }) => ({
-        group: name,
-        readQueues: queues,
-        writeQueues: queues,
-      })),
-    };
-    await takenByLeader(() => admin.call('topicAdd', { body: topic }), 'topic add');
+    await declareTopic(
+      admin,
+      TOPIC,
+      groups.map(({ name }) => name),
+      queues,
+    );
     progress(`topic ${TOPIC}: ${queues} queues on each group`);
     const group = async (name: string): Promise<GroupDetail> =>
       taken(await admin.call('groupGet', { parameters: { group: name } }), `group ${name}`);
@@ -134,6 +134,16 @@ export async function operate({ tier }: Ground, line: string): Promise<string> {
   const { code, stdout, stderr } = await runPollux(line.split(' '), environment);
   if (code !== 0) throw new Error(`'pollux ${line}' ended with ${code}: ${stdout}${stderr}`);
   return stdout;
+}
+
+export function declareTopic(
+  admin: AdminClient,
+  name: string,
+  groups: readonly string[],
+  count = QUEUES_PER_GROUP,
+): Promise<void> {
+  const queues = groups.map((group) => ({ group, readQueues: count, writeQueues: count }));
+  return takenByLeader(() => admin.call('topicAdd', { body: { name, queues } }), `topic add ${name}`);
 }
 
 /** A new tier refuses consumer groups that nobody declared. */

@@ -12,6 +12,7 @@ const QUEUES_LOOKED_AT = 16;
 export async function readBack(
   ground: Pick<Ground, 'groups' | 'group'>,
   fromMs?: number,
+  topicOf: (group: string) => string = () => TOPIC,
 ): Promise<Set<string>> {
   const kept = new Set<string>();
   for (const { name, servers } of ground.groups) {
@@ -22,7 +23,13 @@ export async function readBack(
     for (let queue = 0; queue < QUEUES_LOOKED_AT; queue += 1) {
       let from = fromMs === undefined ? '-' : String(Math.floor(fromMs));
       for (;;) {
-        const entries = await client.xrange(streamKey('default', TOPIC, queue), from, '+', 'COUNT', PAGE);
+        const entries = await client.xrange(
+          streamKey('default', topicOf(name), queue),
+          from,
+          '+',
+          'COUNT',
+          PAGE,
+        );
         for (const [, fields] of entries) {
           const at = fields.indexOf('id');
           const id = at < 0 ? undefined : fields[at + 1];

@@ -6,7 +6,7 @@ import { askForStatus } from '../ask-for-status.ts';
 import { done, failureOutcome, type Outcome } from '../outcome.ts';
 import type { Complete } from '../register.ts';
 import type { Paint } from '../terminal.ts';
-import { facts, oneLine, section, table } from '../terminal.ts';
+import { facts, lineList, oneLine, section, table } from '../terminal.ts';
 import { alertSection, counted, durationText, groupTable, isServing, stopTable } from '../words.ts';
 import { drillLine, idcTable } from './site-moves.ts';
 
@@ -125,7 +125,7 @@ function statusText(paint: Paint, status: StatusAnswer, node: string): string {
     `${head}\n`,
     section(paint, 'NODES', status.nodes.length === 0 ? '' : nodeTable(paint, status)),
     section(paint, 'IDCS', status.idcs.length === 0 ? '' : idcTable(paint, status.idcs)),
-    section(paint, 'NEWEST DRILL', status.drill === null ? '' : drillLine(paint, status.drill)),
+    drillSection(paint, status),
     section(paint, 'BROKER GROUPS', groups.length === 0 ? '' : groupTable(paint, groups.slice(0, MOST_ROWS))),
     moreLine(groups.length, 'pollux group list'),
     section(paint, 'SERVERS', servers.length === 0 ? '' : serverTable(paint, servers.slice(0, MOST_ROWS))),
@@ -134,6 +134,20 @@ function statusText(paint: Paint, status: StatusAnswer, node: string): string {
     alertSection(paint, status.alerts.slice(0, MOST_ROWS)),
     moreLine(status.alerts.length + leftOut.alerts, '--json, at the leader'),
   ].join('');
+}
+
+/** A rotation under way stands in place of the drill that is its step. */
+function drillSection(paint: Paint, { rotation, drill }: StatusAnswer): string {
+  if (rotation?.endedWallMs !== null)
+    return section(paint, 'NEWEST DRILL', drill === null ? '' : drillLine(paint, drill));
+  const { id, by, schedule, headline, state } = rotation;
+  const brush = state === 'paused' ? paint.bad : paint.warning;
+  const lines = [
+    `${id} by ${schedule === null ? by : `schedule ${schedule}`}: ${brush(state === 'goingBack' ? 'going back' : state)}`,
+    headline,
+    `'pollux drill show --follow' follows it; 'pollux drill ${state === 'paused' ? 'resume' : 'pause'}' and 'pollux drill abort' act on it`,
+  ];
+  return section(paint, 'ROTATION', lineList(lines));
 }
 
 function rocketmqFacts(paint: Paint, access: StatusAnswer['rocketmqAccess']): (readonly [string, string])[] {

@@ -26,6 +26,7 @@ import {
   serveBody,
   unexpectedReply,
 } from '../endpoint.ts';
+import { reportExport } from './report-exports.ts';
 import { reportOf, reportSummaryView, termsView } from './report-views.ts';
 import { scheduleHandlers, termsOf } from './schedules.ts';
 import { drillPlan } from './site-moves.ts';
@@ -170,7 +171,7 @@ export const rotationHandlers = {
   ),
 
   reportGet: serve(ENDPOINTS.reportGet, ({ parameters: { id }, ports }) => reportOf(ports, id)),
-  reportExport: serve(ENDPOINTS.reportExport, () => refused('upgradeUnfinished', 'Not yet.')),
+  reportExport,
   drillPlan,
   ...scheduleHandlers,
 };

@@ -18,6 +18,11 @@ export async function startPolluxTier(sites: Sites, directory: string): Promise<
     machineFor: (site, name) => sites.host(site, name),
     timing: 'default',
   });
+  return rocketmqTierOf(tier, directory);
+}
+
+/** `directory` gets the nodes' logs at the end. */
+export function rocketmqTierOf(tier: Tier, directory: string): RocketmqTier {
   const nodes = tier.nodes.map(nodeOf);
   return {
     kind: 'pollux',

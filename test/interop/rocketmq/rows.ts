@@ -9,6 +9,7 @@ import { MESSAGE_ROWS, TOPICS_ROW } from './rows/messages.ts';
 import { MOVING_IN_ROWS } from './rows/moving-in.ts';
 import { LOOKING_ROWS, MOVING_ROWS } from './rows/mqadmin.ts';
 import { NAMING_ROW } from './rows/naming.ts';
+import { ROTATION_ROW } from './rows/rotation.ts';
 
 export const ROWS: readonly Row[] = [
   TOPICS_ROW,
@@ -17,6 +18,7 @@ export const ROWS: readonly Row[] = [
   ...LOOKING_ROWS,
   ...FAULT_ROWS,
   COUNT_ROW,
+  ROTATION_ROW,
   ...MOVING_ROWS,
   ...MOVING_IN_ROWS,
 ];

@@ -9,7 +9,7 @@ import { CLIENT_IDC, type Idc, type RocketmqGround, type SetName } from './groun
 import type { Findings } from './row.ts';
 import { copiedTopics, EVERYWHERE, topicOf } from './topics.ts';
 
-const INTERVAL_MS = 20;
+export const SEND_INTERVAL_MS = 20;
 /** So many say that a producer is at work. */
 const ENOUGH = 15;
 const SHOWN = 5;
@@ -44,7 +44,7 @@ export class Traffic {
     const { agent } = traffic.everywhere;
     await Promise.all([
       agent.ask('consume', CONSUMER, EVERYWHERE, 'together'),
-      ...traffic.#flows.map((flow) => flow.agent.ask('produce', flow.name, flow.topic, INTERVAL_MS)),
+      ...traffic.#flows.map((flow) => flow.agent.ask('produce', flow.name, flow.topic, SEND_INTERVAL_MS)),
     ]);
     return traffic;
   }
@@ -68,9 +68,8 @@ export class Traffic {
     return found;
   }
 
-  async allSend(): Promise<void> {
-    const sinceMs = Date.now();
-    await eventually('every producer sends', () => this.#flows.every(sends(sinceMs)));
+  allSend(): Promise<void> {
+    return allSend(this.#flows);
   }
 
   /**
@@ -165,6 +164,11 @@ export function trafficOn(ground: RocketmqGround): Promise<Traffic> {
   const running = started.get(ground) ?? Traffic.start(ground);
   started.set(ground, running);
   return running;
+}
+
+export async function allSend(flows: readonly Flow[]): Promise<void> {
+  const sinceMs = Date.now();
+  await eventually('every producer sends', () => flows.every(sends(sinceMs)));
 }
 
 export const acknowledged = ({ agent, name }: Flow): readonly Sent[] =>

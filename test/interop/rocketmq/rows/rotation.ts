@@ -1,0 +1,113 @@
+/** Real brokers in a rotation: what producers felt beside what was predicted, and every SEND_OK read back. */
+import { drillReportSchema } from '../../../../src/contract/drill-reports.ts';
+import { rotationEndpoints } from '../../../../src/contract/rotations.ts';
+import { eventually } from '../../../support/eventually.ts';
+import { CLIENT_IDC, type RocketmqGround, type SetPlan } from '../ground.ts';
+import { VERSIONS } from '../jars.ts';
+import type { Findings, Row } from '../row.ts';
+import { copiedTopics, topicOf } from '../topics.ts';
+import { acknowledged, allSend, type Flow, longestGapMs, SEND_INTERVAL_MS } from '../traffic.ts';
+
+/** A producer in either IDC for each broker set, on a topic that only this set has. */
+export class SetLoad {
+  readonly #ground: RocketmqGround;
+  readonly #flows: readonly (Flow & { readonly set: SetPlan; readonly idc: string })[];
+  #sinceMs = 0;
+
+  constructor(ground: RocketmqGround) {
+    this.#ground = ground;
+    this.#flows = ground.sets.flatMap((set) =>
+      Object.entries(ground.agents).map(([idc, agent]) => ({
+        set,
+        idc,
+        agent,
+        name: `rotation-${set.name}-${idc}`,
+        topic: topicOf(set.name),
+      })),
+    );
+  }
+
+  async start(): Promise<void> {
+    await copiedTopics(this.#ground);
+    await Promise.all(
+      this.#flows.map(({ agent, name, topic }) => agent.ask('produce', name, topic, SEND_INTERVAL_MS)),
+    );
+    await allSend(this.#flows);
+    this.#sinceMs = Date.now();
+  }
+
+  /** Ends the producers once all of them send again, and reads their topics from the beginning. */
+  async finish() {
+    await allSend(this.#flows);
+    const untilMs = Date.now();
+    await Promise.all(this.#flows.map(({ agent, name }) => agent.ask('halt', name)));
+    const results = [];
+    for (const flow of this.#flows) {
+      const held = (await this.#ground.agents[CLIENT_IDC].read(flow.topic)).get(flow.name);
+      results.push({
+        set: flow.set,
+        idc: flow.idc,
+        acknowledged: acknowledged(flow).length,
+        lost: acknowledged(flow).filter(({ n }) => held?.has(n) !== true).length,
+        longestMs: longestGapMs(flow, this.#sinceMs, untilMs),
+      });
+    }
+    return results;
+  }
+}
+
+const TERMS = { holdMs: 1_000, healthyMs: 1_000, guards: { stallMs: 60_000, resumeAfterMs: 1_000 } };
+
+async function rotate(ground: RocketmqGround, findings: Findings): Promise<void> {
+  const { operator } = ground.tier;
+  if (operator === null) throw new Error('only our nodes rotate');
+  await ground.begin();
+  const load = new SetLoad(ground);
+  await load.start();
+  const { rotationId } = await eventually('the rotation begins', async () => {
+    const { status, body } = await operator('POST', '/v1/rotations', TERMS);
+    if (status !== 202) throw new Error(JSON.stringify(body));
+    return rotationEndpoints.rotationBegin.answer.parse(body);
+  });
+  const report = await eventually('the rotation ends', async () => {
+    const shown = drillReportSchema.parse((await operator('GET', `/v1/rotations/${rotationId}`)).body);
+    if (shown.endedWallMs === null) throw new Error(shown.headline);
+    return shown;
+  });
+  findings.expect(report.state === 'completed', report.headline);
+  findings.figure('took', `${report.totals.tookMs} ms (predicted ${report.totals.predictedMs})`);
+  await ground.settle();
+  const flows = await load.finish();
+  for (const { name, version, idcs } of ground.sets) {
+    const own = flows.filter(({ set }) => set.name === name);
+    const sum = (figure: 'acknowledged' | 'lost'): number =>
+      own.reduce((total, flow) => total + flow[figure], 0);
+    const told = report.groups.find(({ group }) => group === name);
+    const gapMs = Math.max(...own.map(({ longestMs }) => longestMs));
+    const tierMs = Math.max(...(told?.gaps ?? []).map(({ longestMs }) => longestMs ?? 0));
+    findings.figure(
+      `${name} (${VERSIONS[version]}) stood still`,
+      `${gapMs} ms (predicted ${told?.predictedGapMs}; reported ${tierMs})`,
+    );
+    findings.figure('SEND_OK', sum('acknowledged'));
+    findings.figure('of them gone', sum('lost'));
+    findings.expect(
+      told?.moves.filter(({ state }) => state === 'moved').length === 2,
+      `${name} was not moved twice`,
+    );
+    findings.expect((await ground.master(name)).place.idc === idcs[0], `the master of ${name} is not back`);
+    // Brokers newer than 5.3.3 answer SEND_OK to what a move cuts off. The report must not call that nothing.
+    const mayLose = version === 'newest' && told?.lostBytes !== '0';
+    findings.expect(
+      sum('lost') === 0 || mayLose,
+      `${sum('lost')} with SEND_OK of ${name} are gone, and the report says ${told?.lostBytes}`,
+    );
+  }
+}
+
+export const ROTATION_ROW: Row = {
+  name: 'rotation',
+  what: 'a rotation moves each master out of its IDC and back, under producers in both',
+  at: 'pollux',
+  run: rotate,
+};
