@@ -42,6 +42,8 @@ export const SDK_LIMITS = {
   shortForMs: 500,
   /** The first WAIT on a new connection blocks for at most this long. */
   firstWaitRoundMs: 40,
+  /** For this long a new connection waits for the slaves at its master, and does not pause. */
+  slavesAttachWithinMs: 100,
   /** A write that comes so long after its last refusal finds out anew whether it has slaves. */
   shortForgottenMs: 2_000,
   /** How long a group that just failed is passed over while another one takes writes. */

@@ -84,6 +84,7 @@ export class WriteChannel {
   /** Since when every write was refused for want of slaves; null while the master takes writes. */
   #shortSinceMs: number | null = null;
   #lastShortMs = 0;
+  #openedMs = 0;
   /**
    * New terms often mean a slave that is just attaching. It misses the request of a WAIT that began before, and confirms by
    * itself only once a second. So the first rounds are short, and each is twice as long as the last.
@@ -173,6 +174,7 @@ export class WriteChannel {
       return;
     }
     this.#connection = opened.connection;
+    this.#openedMs = performance.now();
     opened.connection.onClose(() => this.#fail('connectionLost', 'the connection was closed'));
     this.#settings.onOpen();
     while (await this.#hasWork()) await this.#round(opened.connection);
@@ -342,7 +344,8 @@ export class WriteChannel {
 
   /**
    * The slaves of a master that has just been promoted attach within moments, which the WAIT behind the refused writes
-   * has waited for: they are sent again at once. Otherwise whoever sends them asks for the route first. Returns why this
+   * has waited for: they are sent again at once. A new connection waits once more, because a WAIT ends sooner after the
+   * slaves have come than a pause does. Otherwise whoever sends them asks for the route first. Returns why this
    * master is to be left, if it has refused for too long.
    */
   #settleShort(short: readonly Pending[], replicas: number): string | null {
@@ -350,10 +353,11 @@ export class WriteChannel {
     const nowMs = performance.now();
     this.#shortSinceMs ??= nowMs;
     this.#lastShortMs = nowMs;
+    const isNew = nowMs - this.#openedMs < SDK_LIMITS.slavesAttachWithinMs;
     const settled = new Set<Pending>();
     for (const write of short) {
       write.refusals += 1;
-      const again = replicas >= this.terms.waitCount && write.refusals <= SDK_LIMITS.retriesAtOnce;
+      const again = (isNew || replicas >= this.terms.waitCount) && write.refusals <= SDK_LIMITS.retriesAtOnce;
       if (again && write.deadlineMs > nowMs) continue;
       settled.add(write);
       write.settle({ kind: 'notWritten', code: 'brokerUnreachable', detail });

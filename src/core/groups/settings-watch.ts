@@ -21,10 +21,11 @@ import {
   withOlderFiles,
 } from '../state/groups/accounts.ts';
 import { progressOf, recordOf } from '../state/groups/user-record.ts';
-import { activeSyncSet, findReplica } from '../state/queries.ts';
+import { activeSyncSet, findReplica, masterOf } from '../state/queries.ts';
 import type { BrokerGroup } from '../state/state.ts';
 import { nextFileToAlign, profileChecked, withAlignment } from './alignment/drift.ts';
 import { addStep, recordOfFailover } from './detection/records.ts';
+import { followsNow } from './move-readiness.ts';
 import { usersChecked, watchUsers } from './users-watch.ts';
 
 /** Between two looks at one server. */
@@ -41,6 +42,20 @@ const SERVERS_PER_GROUP = 3;
 
 type Check = Extract<SteerAction, { kind: 'check' }>;
 
+/**
+ * A look takes a dozen round trips, and what the server is told next stands in line behind it. So none begins during a
+ * planned move, or while writers wait for the slaves of a new reign to follow.
+ */
+function areWritersWaiting(context: Context, group: BrokerGroup, run: GroupRun, now: Instant): boolean {
+  if (run.move !== null) return true;
+  if (now.monotonicMs - run.phaseSinceMs >= FIRST_LOOK_AFTER_MS) return false;
+  const master = masterOf(group);
+  return (activeSyncSet(group)?.members ?? []).some(({ replica }) => {
+    const report = context.freshReport(group, replica, now);
+    return master === null || report === null || !followsNow(report, master);
+  });
+}
+
 /** Looks at the next server of the group that is due, if any. */
 export function watchServers(context: Context, group: BrokerGroup, run: GroupRun, now: Instant): void {
   if (group.kind !== 'redis' || run.granted === null) return;
@@ -50,6 +65,7 @@ export function watchServers(context: Context, group: BrokerGroup, run: GroupRun
   const version = accountsVersionOf(context.state());
   const usersRevision = group.users?.revision ?? 0;
   watchUsers(context, group, run, now);
+  if (areWritersWaiting(context, group, run, now)) return;
   const outdated = nextFileToRenew(context, group, run, now) ?? nextFileToAlign(context, group, run, now);
   for (const id of [group.master, ...members.map(({ replica }) => replica)]) {
     const incarnation = id === null ? null : context.seenIncarnation(group.key, id);

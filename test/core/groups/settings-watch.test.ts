@@ -125,3 +125,23 @@ test('a look that is under way keeps nobody from a failover', () => {
   tier.servers.kill(M);
   tier.until(() => tier.phase() === 'active 2', 'a new reign', 4_000);
 });
+
+test('a look that is due at the beginning of a reign waits until the slaves follow, and is made then', () => {
+  const { tier } = watched(() => ({}));
+  const allDueMs = tier.tier.now.monotonicMs + 11_000;
+  const kinds: string[] = [];
+  const carryOut = tier.steer;
+  tier.steer = (request, node) => {
+    const { kind } = request.action;
+    // The promotion takes until looks are due, and the first order to a slave gets lost.
+    const isEarly =
+      kind === 'promote' ? tier.tier.now.monotonicMs < allDueMs : kind === 'attach' && !kinds.includes(kind);
+    kinds.push(kind);
+    return isEarly ? { kind: 'failed', reason: 'unreachable', detail: 'busy' } : carryOut(request, node);
+  };
+  tier.ask({ type: 'switchover', group: tier.group.key, to: B1, planOnly: false, by: 'eve' });
+  tier.settled(2, [A2, M]);
+  tier.tier.run(500);
+  const reign = kinds.slice(kinds.lastIndexOf('promote')).filter((kind) => /attach|check/.test(kind));
+  assert.match(reign.join(' '), /^(attach ){3}check( check)*$/);
+});
