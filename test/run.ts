@@ -14,6 +14,7 @@ import { run } from 'node:test';
 import { spec } from 'node:test/reporters';
 import { pathToFileURL } from 'node:url';
 import { parseArgs } from 'node:util';
+import { bundleCommand } from './runner/bundled-command.ts';
 import { Progress } from './runner/progress.ts';
 import { RunTally } from './runner/run-tally.ts';
 import {
@@ -23,6 +24,7 @@ import {
   isInShortRun,
   needsTheMachineAlone,
 } from './runner/test-group.ts';
+import { BUNDLE_VARIABLE } from './support/pollux-process.ts';
 import { repositoryRoot, walkFiles } from './support/repository.ts';
 import { SHORT_RUN } from './support/run-length.ts';
 import { type Lanes, sideBySide } from './support/side-by-side.ts';
@@ -69,6 +71,8 @@ if (files.length === 0) {
 }
 // Processes that run tests inherit it.
 if (values.short) process.env[SHORT_RUN.name] = SHORT_RUN.value;
+else if (group === 'real' && values.root === repositoryRoot && process.env['POLLUX_UNDER_TEST'] === undefined)
+  process.env[BUNDLE_VARIABLE] = await bundleCommand(values.root);
 
 /** The file that is run for one of the source tree. */
 function executable(file: string): string {

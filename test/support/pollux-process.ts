@@ -5,11 +5,14 @@ import { resolve } from 'node:path';
 import { PATIENCE_MS } from './eventually.ts';
 
 /** POLLUX_UNDER_TEST names the command of another build, to see that a test fails on a release with the fault. */
-export const polluxEntry = resolve(
+export const unbundledEntry = resolve(
   import.meta.dirname,
   process.env['POLLUX_UNDER_TEST'] ??
     (import.meta.dirname.includes('/dist/') ? '../../src/main/pollux.js' : '../../dist/src/main/pollux.js'),
 );
+/** `test/run.ts` names a bundle of the same code there, which starts sooner. */
+export const BUNDLE_VARIABLE = 'POLLUX_TEST_BUNDLE';
+export const polluxEntry = process.env[BUNDLE_VARIABLE] ?? unbundledEntry;
 const running = new Set<ChildProcess>();
 
 process.once('exit', () => {

@@ -11,7 +11,7 @@ import { join } from 'node:path';
 import { stringify } from 'yaml';
 import { ANSWER_TIMEOUT_MS, eventually } from './eventually.ts';
 import { LOOPBACK, type Machine } from './machine.ts';
-import { polluxEntry } from './pollux-process.ts';
+import { polluxEntry, unbundledEntry } from './pollux-process.ts';
 import { freePort } from './ports.ts';
 
 /**
@@ -189,6 +189,8 @@ function tierNode(
   processOptions: readonly string[],
   environment: Readonly<Record<string, string>>,
 ): TierNode {
+  // A module that is imported first can reach the node's own modules only where they are files.
+  const entry = processOptions.length > 0 ? unbundledEntry : polluxEntry;
   let child: ChildProcess | null = null;
   const end = async (signal: 'SIGTERM' | 'SIGKILL'): Promise<number | null> => {
     if (child === null || child.exitCode !== null || child.signalCode !== null)
@@ -206,7 +208,7 @@ function tierNode(
       const [command = process.execPath, ...parameters] = machine.command([
         // No source maps, as in production: reading them is a third of a node's start.
         ...[process.execPath, ...processOptions],
-        ...[polluxEntry, 'serve', '--config', place.configFile, ...more],
+        ...[entry, 'serve', '--config', place.configFile, ...more],
       ]);
       const started = spawn(command, parameters, {
         stdio: ['ignore', 'pipe', 'pipe'],
