@@ -1,0 +1,109 @@
+/** What the page makes of a group's live figures: its place in a list, and the words for its state. */
+import type { PulseFrame, PulseGroup, PulseServer } from '../contract/pulse.ts';
+import type { AlertCode } from '../core/primitives/alert-code.ts';
+import { bytesText, spaced, spanText, type Tone } from './words.ts';
+
+export type GroupName = { readonly cluster: string; readonly name: string };
+
+export const groupKeyOf = ({ cluster, name }: GroupName): string => `${cluster}/${name}`;
+
+export const masterOf = (group: PulseGroup): PulseServer | null =>
+  group.servers.find(({ role }) => role === 'master') ?? null;
+
+/** Moves that somebody has asked for: they are no trouble. */
+const PLANNED_REASONS: readonly string[] = ['switchover', 'adoption', 'drill', 'operator'];
+
+export const isFailingOver = ({ move }: PulseGroup): boolean =>
+  move !== null && !PLANNED_REASONS.includes(move.reason);
+
+export const ALERT_WORDS: Record<AlertCode, readonly [Tone, string]> = {
+  unprovable: ['critical', 'no failover without a risk of loss'],
+  automaticStopped: ['critical', 'a stop holds the failover back'],
+  coolingDown: ['critical', 'the cool-down holds the failover back'],
+  masterless: ['critical', 'no master'],
+  shortage: ['critical', 'too few slaves'],
+  held: ['warning', 'the master is in doubt'],
+  degraded: ['warning', 'less protected than its policy asks'],
+  brokerRefused: ['warning', 'a server refuses'],
+  deviation: ['warning', 'has an alert'],
+  wouldHave: ['warning', 'shadow failover'],
+  duplicateName: ['warning', 'two clusters claim its name'],
+};
+
+const ALERT_TITLES: ReadonlyMap<string, string> = new Map(
+  Object.entries(ALERT_WORDS).map(([code, [, title]]) => [code, title]),
+);
+
+/** The worst troubles of a group. A frame names an alert by its code. */
+export const troublesText = ({ troubles }: PulseGroup, count = troubles.length): string =>
+  troubles
+    // This code has many causes, and any other trouble says more.
+    .filter((text) => text !== 'deviation' || troubles.length === 1)
+    .slice(0, count)
+    .map((text) => ALERT_TITLES.get(text) ?? text)
+    .join('; ');
+
+const LEVEL_RANKS = { critical: 0, warning: 1, ok: 2 } as const;
+const COST_RANKS = { loss: 0, stop: 1, nothing: 2 } as const;
+const names = new Intl.Collator('en', { numeric: true });
+
+export const byName = (one: string, other: string): number => names.compare(one, other);
+
+/**
+ * Trouble first, then by the cost of one more failure, then those that `steady` names, then by name. Traffic is left out:
+ * rows would change places every second.
+ */
+export function troubleFirst(groups: Iterable<PulseGroup>, steady: readonly string[] = []): PulseGroup[] {
+  const costOf = ({ nextFailure }: PulseGroup): number => COST_RANKS[nextFailure?.cost ?? 'nothing'];
+  const isSteady = (group: PulseGroup): number => Number(steady.includes(groupKeyOf(group)));
+  return [...groups].sort(
+    (one, other) =>
+      LEVEL_RANKS[one.level] - LEVEL_RANKS[other.level] ||
+      costOf(one) - costOf(other) ||
+      isSteady(other) - isSteady(one) ||
+      byName(one.name, other.name) ||
+      byName(one.cluster, other.cluster),
+  );
+}
+
+export const toneOfGroup = (group: PulseGroup): Tone =>
+  group.move !== null && !isFailingOver(group) ? 'busy' : group.level;
+
+/** What one more failure would cost, in a few words. */
+export function riskOf({ nextFailure, steering }: PulseGroup): {
+  readonly tone: Tone;
+  readonly text: string;
+} {
+  if (steering === 'watchOnly') return { tone: 'quiet', text: 'Only watched' };
+  if (steering === 'routesOnly') return { tone: 'quiet', text: 'Routes only' };
+  if (nextFailure === null) return { tone: 'quiet', text: 'Not known now' };
+  if (nextFailure.cost === 'nothing') return { tone: 'ok', text: 'Costs nothing' };
+  const cost = nextFailure.cost === 'stop' ? 'Writes stop' : 'Writes may be lost';
+  return { tone: 'warning', text: `${cost} without ${nextFailure.of}` };
+}
+
+const UNHEARD_STATES: readonly string[] = ['down', 'silent', 'failing'];
+
+/** The shape that stands for a server: it is told apart without colour. */
+export type Shape = 'master' | 'slave' | 'outside' | 'gone';
+
+export const shapeOf = ({ role, state }: PulseServer): Shape =>
+  UNHEARD_STATES.includes(state) ? 'gone' : role;
+
+/** Its role or its lag where it is well, else what is the matter with it. */
+export function serverNote({ role, state, lagBytes, lagMs }: PulseServer): string {
+  if (state !== 'up') return role === 'master' ? `master, ${spaced(state)}` : spaced(state);
+  if (role === 'master') return 'master';
+  const time = lagMs === null || lagBytes === null || lagBytes === '0' ? '' : `, ${spanText(lagMs)}`;
+  return `${role === 'outside' ? 'outside, ' : ''}lag ${bytesText(lagBytes)}${time}`;
+}
+
+/** Sites always stand in the same place: the witness between the first IDC and the others. */
+export function sitesOf({ nodes, idcs }: Pick<PulseFrame, 'nodes' | 'idcs'>): string[] {
+  const [first, ...others] = idcs.map(({ name }) => name).sort(byName);
+  const witnesses = nodes.filter(({ siteKind }) => siteKind === 'witness').map(({ site }) => site);
+  return [...(first === undefined ? [] : [first]), ...new Set(witnesses), ...others];
+}
+
+export const idcNamesOf = ({ idcs }: Pick<PulseFrame, 'idcs'>): string[] =>
+  idcs.map(({ name }) => name).sort(byName);

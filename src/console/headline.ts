@@ -1,0 +1,246 @@
+/** The one sentence that answers: is everything all right, and if not, what is being done? */
+import type { PulseFrame, PulseGroup } from '../contract/pulse.ts';
+import { counted } from '../core/primitives/figure-text.ts';
+import {
+  groupKeyOf,
+  isFailingOver,
+  masterOf,
+  shapeOf,
+  sitesOf,
+  troubleFirst,
+  troublesText,
+} from './groups.ts';
+import { PAGE_LIMITS } from './limits.ts';
+import { groupLink, linkTo, storyLink } from './places.ts';
+import { isNews, type Story } from './story.ts';
+import { capitalized, listed, numberText, spanText, type Tone } from './words.ts';
+
+export type Headline = {
+  readonly tone: Tone;
+  /** Holds no figure that ticks: a screen reader speaks it whenever it changes. */
+  readonly text: string;
+  readonly detail: string;
+  readonly link?: { readonly text: string; readonly href: string };
+};
+
+export type Situation = {
+  readonly frame: PulseFrame | null;
+  readonly silentMs: number | null;
+  /** Newest first. */
+  readonly stories: readonly Story[];
+};
+
+const ALERTS_LINK = { text: 'See what helps', href: linkTo(['alerts']) };
+const DRILLS_LINK = { text: 'Watch the drill', href: linkTo(['drills']) };
+
+const namesOf = (groups: readonly PulseGroup[]): string[] => groups.map(({ name }) => name);
+const openLink = (group: PulseGroup) => ({ text: `Open ${group.name}`, href: groupLink(group) });
+
+function withoutLeader({ stale, leader, node, nodes }: PulseFrame): Headline | null {
+  if (!stale && leader !== null) return null;
+  const majority = Math.floor(nodes.length / 2) + 1;
+  return {
+    tone: 'critical',
+    text: `${node} hears no leader. What you see may be out of date.`,
+    detail: `Nothing fails over until ${majority} of the ${nodes.length} nodes reach each other.`,
+  };
+}
+
+/** Critical, and neither a failover nor an alert has come of it yet. */
+function inDoubt(first: PulseGroup, names: string, count: number): Headline {
+  const master = masterOf(first);
+  const found = { tone: 'critical', link: openLink(first) } as const;
+  if (first.steering !== 'managed' || master === null || shapeOf(master) !== 'gone')
+    return {
+      ...found,
+      text: `${names} ${count > 1 ? 'are' : 'is'} in trouble.`,
+      detail: `${capitalized(troublesText(first))}.`,
+    };
+  return {
+    ...found,
+    text: count > 1 ? `The masters of ${names} do not answer.` : `The master of ${names} does not answer.`,
+    detail: 'Each site checks that for itself. If they agree, pollux promotes a slave.',
+  };
+}
+
+function critical(frame: PulseFrame, stories: readonly Story[]): Headline | null {
+  const newest = (group: PulseGroup) => stories.find(({ groupKey }) => groupKey === groupKeyOf(group));
+  const groups = troubleFirst(frame.groups).filter(
+    (group) => group.level === 'critical' || isFailingOver(group),
+  );
+  const standing = groups.filter(
+    (group) => newest(group)?.state === 'standing' || (group.move === null && group.alerts > 0),
+  );
+  const moving = groups.filter((group) => isFailingOver(group) && !standing.includes(group));
+  if (moving[0] !== undefined) {
+    const count = frame.sums.groups > frame.groups.length ? frame.sums.moving : moving.length;
+    const waiting = standing.length === 0 ? '' : ` An operator is needed for ${listed(namesOf(standing))}.`;
+    return {
+      tone: 'critical',
+      text: `${count > 1 ? `${numberText(count)} groups are` : `${moving[0].name} is`} failing over.`,
+      detail: `pollux fences the old master and promotes the slave that holds the most.${waiting}`,
+    };
+  }
+  const [first] = standing.length > 0 ? standing : groups.filter(({ move }) => move === null);
+  if (first === undefined) return null;
+  const count = frame.sums.byLevel.critical;
+  if (standing.length === 0) return inDoubt(first, listed(namesOf(groups), count), count);
+  const story = newest(first);
+  // Where the frame is full of critical groups, those beyond it are taken to be like these.
+  const total = standing.length === frame.groups.length ? count : standing.length;
+  return {
+    tone: 'critical',
+    text: `${listed(namesOf(standing), total)} ${total > 1 ? 'need' : 'needs'} an operator.`,
+    detail: story?.state === 'standing' ? story.conclusion.text : `${capitalized(troublesText(first))}.`,
+    link: ALERTS_LINK,
+  };
+}
+
+function recentFailover(frame: PulseFrame, stories: readonly Story[], rest: Headline): Headline | null {
+  const recent = stories.filter(
+    (story) =>
+      isNews(story) && story.state === 'moved' && frame.wallMs - story.startWallMs < PAGE_LIMITS.newsMs,
+  );
+  // A loss is never hidden behind a later failover that lost nothing.
+  const told = recent.find(({ conclusion }) => conclusion.tone !== 'ok') ?? recent[0];
+  if (told === undefined) return null;
+  const groups = new Set(recent.map(({ groupKey }) => groupKey)).size;
+  const isLossless = told.conclusion.tone === 'ok';
+  const subject =
+    groups > 1 && isLossless
+      ? `${numberText(groups)} groups failed over.`
+      : `${told.group} failed over in ${spanText(told.tookMs)}.`;
+  return {
+    tone: isLossless ? rest.tone : 'warning',
+    text: `${subject} ${told.conclusion.text}`,
+    detail: rest.text,
+    link:
+      groups > 1
+        ? { text: 'See all failovers', href: linkTo(['failovers']) }
+        : { text: 'See the record', href: storyLink(told) },
+  };
+}
+
+function drill({ rotation, drill: move }: PulseFrame): Headline | null {
+  if (rotation?.endedWallMs === null) {
+    const words = { paused: 'is paused', goingBack: 'is going back' } as const;
+    const { state } = rotation;
+    return {
+      tone: state === 'paused' ? 'warning' : 'busy',
+      text: `A rotation ${state === 'paused' || state === 'goingBack' ? words[state] : 'is running'}.`,
+      detail: rotation.headline,
+      link: DRILLS_LINK,
+    };
+  }
+  if (move?.outcome !== 'running') return null;
+  const all = Object.values(move.counts).reduce((sum, count) => sum + count, 0);
+  return {
+    tone: 'busy',
+    text:
+      move.kind === 'evacuation'
+        ? `${move.idc} is being evacuated.`
+        : `Masters are returning to ${move.idc}.`,
+    detail: `${numberText(move.counts.moved)} of ${counted(all, 'master')} moved.`,
+    link: DRILLS_LINK,
+  };
+}
+
+function nodesAway({ nodes }: PulseFrame): Headline | null {
+  const away = nodes.filter(({ health }) => health !== undefined && health.state !== 'up');
+  const [first] = away;
+  if (first === undefined) return null;
+  const spare = nodes.length - away.length - (Math.floor(nodes.length / 2) + 1);
+  const names = listed(away.map(({ name }) => name));
+  return {
+    tone: 'warning',
+    text: away.length > 1 ? `Nodes ${names} are not well.` : `Node ${names} is ${first.health?.state}.`,
+    detail:
+      spare > 0 ? 'The other nodes go on.' : 'Failovers still work. They stop if one more node is lost.',
+    link: ALERTS_LINK,
+  };
+}
+
+function warning(frame: PulseFrame): Headline | null {
+  const { sums, stops, health } = frame;
+  const wide = stops.find(({ scope }) => scope.kind !== 'group');
+  if (wide !== undefined) {
+    const where = wide.scope.kind === 'idc' ? `for ${wide.scope.site}` : 'everywhere';
+    const detail = `${wide.by} has stopped it${wide.reason === '' ? '.' : `: ${wide.reason}`}`;
+    return { tone: 'warning', text: `Automatic failover is stopped ${where}.`, detail, link: ALERTS_LINK };
+  }
+  const groups = troubleFirst(frame.groups).filter(({ level, move }) => level === 'warning' && move === null);
+  const [first] = groups;
+  if (first !== undefined) {
+    const count = sums.byLevel.warning;
+    return {
+      tone: 'warning',
+      text:
+        count > 1
+          ? `${listed(namesOf(groups), count)} need a look.`
+          : `${first.name} needs a look (${troublesText(first, 1)}).`,
+      detail: first.nextFailure?.detail ?? `${capitalized(troublesText(first))}.`,
+      link:
+        count > 1 ? { text: 'See them', href: linkTo(['groups'], { level: 'warning' }) } : openLink(first),
+    };
+  }
+  if (health.level === 'ok' || sums.moving > 0) return null;
+  const text = `${capitalized(health.reasons[0] ?? 'something needs a look')}.`;
+  return { tone: health.level, text, detail: health.reasons.slice(1, 4).join('; '), link: ALERTS_LINK };
+}
+
+/** Whether the nodes outside of any one site are a majority. */
+const outlivesAnySite = (frame: PulseFrame): boolean =>
+  sitesOf(frame).every(
+    (lost) => frame.nodes.filter(({ site }) => site !== lost).length > frame.nodes.length / 2,
+  );
+
+function well(frame: PulseFrame): Headline {
+  const { sums, idcs } = frame;
+  if (sums.groups === 0)
+    return { tone: 'quiet', text: 'The tier is ready. It has no broker groups yet.', detail: '' };
+  const moved = frame.groups.find(({ move }) => move !== null);
+  if (moved !== undefined) {
+    const master = masterOf(moved);
+    const text = master === null ? `${moved.name} gets its first master.` : `${moved.name} moves its master.`;
+    return { tone: 'busy', text, detail: 'An operator has asked for that.', link: openLink(moved) };
+  }
+  const sizes = `${counted(sums.groups, 'group')}, ${counted(sums.servers, 'server')}, ${counted(sums.topics, 'topic')}.`;
+  const closed = idcs.find(({ state }) => state !== 'active');
+  if (closed !== undefined) {
+    const link = { text: 'Return into it', href: linkTo(['drills']) };
+    return {
+      tone: 'busy',
+      text: `${closed.name} is ${closed.state}. All groups are well.`,
+      detail: sizes,
+      link,
+    };
+  }
+  const { stop, loss, unknown } = sums.byNextFailure;
+  const [risky] = troubleFirst(frame.groups);
+  if (stop + loss > 0 && risky?.nextFailure != null) {
+    const cost =
+      loss > 0 ? `could lose writes of ${counted(loss, 'group')}` : `would stop ${counted(stop, 'group')}`;
+    const detail = `${risky.name}: ${risky.nextFailure.detail}`;
+    return { tone: 'ok', text: `All well, but one more failure ${cost}.`, detail, link: openLink(risky) };
+  }
+  const isProven = unknown === 0 && stop + loss === 0 && outlivesAnySite(frame);
+  return { tone: 'ok', text: isProven ? 'All well. Any one site may be lost.' : 'All well.', detail: sizes };
+}
+
+export function headlineOf({ frame, silentMs, stories }: Situation): Headline {
+  if (frame === null && silentMs === null) return { tone: 'quiet', text: 'Asking the tier…', detail: '' };
+  if (frame === null || silentMs !== null) {
+    const age = frame === null ? '' : `What you see is ${spanText(silentMs)} old. `;
+    return { tone: 'critical', text: 'No node answers.', detail: `${age}The page keeps trying all nodes.` };
+  }
+  const urgent = withoutLeader(frame) ?? critical(frame, stories);
+  if (urgent !== null) return urgent;
+  const amiss = nodesAway(frame) ?? warning(frame);
+  const planned = drill(frame);
+  const both: Headline | null =
+    planned === null || amiss === null
+      ? null
+      : { ...planned, tone: amiss.tone, text: `${planned.text} ${amiss.text}` };
+  const rest = both ?? planned ?? amiss ?? well(frame);
+  return recentFailover(frame, stories, rest) ?? rest;
+}

@@ -1,0 +1,121 @@
+/** What needs an operator, each with the command that helps, and where automatic failover is stopped. */
+import type { AlertAnswer } from '../../contract/alerts.ts';
+import type { PulseFrame } from '../../contract/pulse.ts';
+import { commandsOfAlert } from '../commands.ts';
+import { ALERT_WORDS, groupKeyOf, idcNamesOf } from '../groups.ts';
+import { PAGE_LIMITS } from '../limits.ts';
+import { changeQuery, queryValue } from '../navigation.ts';
+import { ActionButton } from '../parts/action.tsx';
+import {
+  Ago,
+  Callout,
+  Card,
+  Command,
+  Empty,
+  GroupLink,
+  PageHead,
+  Pager,
+  State,
+  Table,
+  Time,
+} from '../parts/basics.tsx';
+import { ResumeAutomatic, StopAutomatic, scopeText } from '../parts/group-actions.tsx';
+import { useAnswer } from '../tier/hooks.ts';
+import { capitalized, spaced, UNKNOWN } from '../words.ts';
+
+export function Alert({
+  alert,
+  isBrokerSet,
+}: {
+  readonly alert: AlertAnswer;
+  readonly isBrokerSet: boolean;
+}) {
+  const { node, cluster, group, code, cause } = alert;
+  const [tone, title] = ALERT_WORDS[code] ?? ['warning', spaced(code)];
+  const isVague = node !== undefined || code === 'deviation';
+  return (
+    <Callout tone={tone} title={capitalized(isVague && cause !== undefined ? spaced(cause) : title)}>
+      <span class="alert-about">
+        {node === undefined ? <GroupLink cluster={cluster} name={group} isRow /> : <b>node {node}</b>}, raised{' '}
+        <Ago wallMs={alert.sinceWallMs} />
+      </span>
+      <p>{alert.message}</p>
+      {commandsOfAlert(alert, isBrokerSet).map((line) => (
+        <Command key={line} line={line} />
+      ))}
+    </Callout>
+  );
+}
+
+function Stops({ frame, stops }: { readonly frame: PulseFrame; readonly stops: PulseFrame['stops'] }) {
+  const idcs = idcNamesOf(frame).map((site) => ({ kind: 'idc', site }) as const);
+  const button = (
+    <ActionButton opens={() => <StopAutomatic scopes={[{ kind: 'all' }, ...idcs]} />}>
+      Stop automatic failover…
+    </ActionButton>
+  );
+  return (
+    <Card title="Automatic failover" aside={button}>
+      {stops.length === 0 ? (
+        <State tone="ok">It is on everywhere.</State>
+      ) : (
+        <Table
+          headings={['Stopped', 'Reason', 'By', 'Since', 'Until', 'Action']}
+          rows={stops.map(({ scope, reason, by, sinceWallMs, untilWallMs }) => ({
+            key: JSON.stringify(scope),
+            cells: [
+              <State tone="warning">{capitalized(scopeText(scope))}</State>,
+              reason || UNKNOWN,
+              by,
+              <Ago wallMs={sinceWallMs} />,
+              untilWallMs === null ? 'it is lifted' : <Time wallMs={untilWallMs} />,
+              <ActionButton opens={() => <ResumeAutomatic scope={scope} />}>Lift the stop…</ActionButton>,
+            ],
+          }))}
+        />
+      )}
+    </Card>
+  );
+}
+
+export function Alerts({ frame }: { readonly frame: PulseFrame }) {
+  const { sums, health } = frame;
+  // The status is large, so it is read only where a frame leaves something out.
+  const isCut = sums.alerts > frame.alerts.length || sums.stops > frame.stops.length;
+  const { alerts, stops } = useAnswer('status', isCut ? {} : null, { everySeconds: 10 }).value ?? frame;
+  const sets = new Set(frame.groups.filter(({ kind }) => kind === 'rocketmq').map(groupKeyOf));
+  const wanted = Number.parseInt(queryValue('offset'), 10);
+  const offset = wanted > 0 && wanted < alerts.length ? wanted : 0;
+  return (
+    <>
+      <PageHead title="Alerts" about="What needs an operator, the urgent first." />
+      {alerts.length === 0 && <Callout tone="ok" title="Nothing needs an operator." />}
+      {alerts.slice(offset, offset + PAGE_LIMITS.listRows).map((alert) => {
+        const key = groupKeyOf({ cluster: alert.cluster, name: alert.group });
+        return (
+          <Alert key={`${key} ${alert.code} ${alert.cause}`} alert={alert} isBrokerSet={sets.has(key)} />
+        );
+      })}
+      <Pager
+        offset={offset}
+        size={PAGE_LIMITS.listRows}
+        total={alerts.length}
+        onOffset={(at) => changeQuery({ offset: String(at) })}
+      />
+      {sums.alerts > alerts.length && (
+        <Empty>{sums.alerts - alerts.length} more are on the pages of their groups.</Empty>
+      )}
+      {health.reasons.length > 0 && (
+        <Card title="What the health check reports">
+          <ul class="plan">
+            {health.reasons.map((reason) => (
+              <li key={reason}>{reason}</li>
+            ))}
+          </ul>
+          <Command line="pollux status --check" />
+        </Card>
+      )}
+      <Stops frame={frame} stops={stops} />
+    </>
+  );
+}

@@ -1,0 +1,101 @@
+/** The frame of every action: the plan first, then the command that does the same, and only then the token. */
+import { useSignal } from '@preact/signals';
+import type { ComponentChildren, VNode } from 'preact';
+import { closeDialog, openDialog } from '../navigation.ts';
+import type { Failure, Outcome } from '../tier/client.ts';
+import { isStale, origin, token } from '../tier/store.ts';
+import { Callout, Command, Dialog } from './basics.tsx';
+
+/** What a header can carry. Anything else would fail in the browser, and look like a node that is gone. */
+const TOKEN_PATTERN = /^[\x21-\x7e]+$/;
+
+const WRONG_TOKEN: Failure = {
+  code: 'unauthorized',
+  message: 'This tier does not know that token, or it was revoked. Nothing was changed.',
+};
+
+export const ActionButton = (props: {
+  readonly opens: () => VNode;
+  readonly isMain?: boolean;
+  readonly children: string;
+}) => (
+  <button type="button" class={props.isMain ? 'main' : ''} onClick={() => openDialog(props.opens())}>
+    {props.children}
+  </button>
+);
+
+function Refusal({ failure }: { readonly failure: Failure }) {
+  if (failure.code !== 'unanswered') return <Callout tone="critical" title={failure.message} />;
+  return (
+    <Callout tone="warning" title={failure.message}>
+      <p>It may have been done all the same. Close this and look, before you try again.</p>
+    </Callout>
+  );
+}
+
+export function Action<Value>(props: {
+  readonly title: string;
+  readonly confirm: string;
+  readonly command: string;
+  /** Null while there is no plan, or one that cannot be carried out. It is called once for each click. */
+  readonly run: ((origin: string, token: string) => Promise<Outcome<Value>>) | null;
+  /** The page that follows what was begun. */
+  readonly next?: (value: Value) => string;
+  readonly children: ComponentChildren;
+}) {
+  const typed = useSignal('');
+  const failure = useSignal<Failure | null>(null);
+  const isSending = useSignal(false);
+  const { run } = props;
+  const submit = async (event: Event): Promise<void> => {
+    event.preventDefault();
+    if (run === null || isSending.value) return;
+    const presented = token.value ?? typed.value.trim();
+    isSending.value = true;
+    const outcome = TOKEN_PATTERN.test(presented)
+      ? await run(origin.value, presented)
+      : ({ ok: false, failure: WRONG_TOKEN } as const);
+    isSending.value = false;
+    const isWrong = !outcome.ok && outcome.failure.code === 'unauthorized';
+    if (outcome.ok || isWrong) token.value = isWrong ? null : presented;
+    if (!outcome.ok) {
+      failure.value = isWrong ? WRONG_TOKEN : outcome.failure;
+      return;
+    }
+    closeDialog();
+    if (props.next !== undefined) location.hash = props.next(outcome.value);
+  };
+  return (
+    <Dialog title={props.title}>
+      <div class="flow">{props.children}</div>
+      <h3>The same at the command line</h3>
+      <Command line={props.command} />
+      {isStale.value && (
+        <Callout tone="warning" title="The page is not current, so this plan may not be either." />
+      )}
+      <div role="alert">{failure.value !== null && <Refusal failure={failure.value} />}</div>
+      <form class="confirm" onSubmit={submit}>
+        {run !== null && token.value === null && (
+          <label class="field wide">
+            <span>Operator token, kept in the memory of this tab only</span>
+            <input
+              type="password"
+              required
+              autocomplete="off"
+              value={typed.value}
+              onInput={(event) => {
+                typed.value = event.currentTarget.value;
+              }}
+            />
+          </label>
+        )}
+        <button type="button" onClick={closeDialog}>
+          Cancel
+        </button>
+        <button type="submit" class="main" disabled={run === null} aria-busy={isSending.value}>
+          {isSending.value ? 'Sending…' : props.confirm}
+        </button>
+      </form>
+    </Dialog>
+  );
+}

@@ -1,0 +1,132 @@
+/** One box that finds groups by name, owner or server, and topics and pages. And the list of the keys. */
+import { useState } from 'preact/hooks';
+import { groupKeyOf, troublesText } from '../groups.ts';
+import { PAGE_LIMITS } from '../limits.ts';
+import { closeDialog, SECTIONS } from '../navigation.ts';
+import { groupLink, linkTo, rocketmqTopicLink, topicLink } from '../places.ts';
+import { useAnswer } from '../tier/hooks.ts';
+import { KIND_NAMES } from '../words.ts';
+import { Dialog, Facts } from './basics.tsx';
+
+type Found = { readonly name: string; readonly note: string; readonly href: string };
+
+/** Null until each answer is to this very text: Enter must not open what an earlier one has found. */
+function useFound(search: string): readonly Found[] | null {
+  const limit = PAGE_LIMITS.searchResults;
+  const seldom = { everySeconds: 60 };
+  const call = search === '' ? null : { query: { search, limit: String(limit) } };
+  const groups = useAnswer('pulseGroups', call, seldom);
+  const registered = useAnswer('rocketmqTopicList', call, seldom);
+  const topics = useAnswer('topicList', {}, seldom);
+  const matches = (text: string): boolean => text.toLowerCase().includes(search.toLowerCase());
+  if (
+    call !== null &&
+    [groups, registered, topics].some(({ value, failure }) => value === null && failure === null)
+  )
+    return null;
+  const found = [
+    ...SECTIONS.filter(({ name }) => matches(name)).map(({ name, path }) => ({
+      name,
+      note: 'page',
+      href: linkTo([path]),
+    })),
+    ...(groups.value?.groups ?? []).map((group) => ({
+      name: group.name,
+      note: [`${KIND_NAMES[group.kind]} group ${groupKeyOf(group)}`, group.owner, troublesText(group, 1)]
+        .filter(Boolean)
+        .join(' · '),
+      href: groupLink(group),
+    })),
+    ...(topics.value?.topics ?? [])
+      .filter(({ name, owner }) => call !== null && (matches(name) || matches(owner)))
+      .slice(0, limit)
+      .map((topic) => ({ name: topic.name, note: 'topic', href: topicLink(topic) })),
+    ...(registered.value?.topics ?? []).map(({ name }) => ({
+      name,
+      note: 'RocketMQ topic',
+      href: rocketmqTopicLink(name),
+    })),
+  ];
+  return found.sort((one, other) => Number(other.name === search) - Number(one.name === search));
+}
+
+export function Search() {
+  const [text, setText] = useState('');
+  const [chosen, setChosen] = useState(0);
+  const found = useFound(text.trim());
+  const count = found?.length ?? 0;
+  const onKeyDown = (event: KeyboardEvent): void => {
+    const by = { ArrowDown: 1, ArrowUp: count - 1 }[event.key];
+    const href = event.key === 'Enter' ? found?.[chosen]?.href : undefined;
+    if (by === undefined && href === undefined) return;
+    event.preventDefault();
+    if (by !== undefined) setChosen((chosen + by) % Math.max(count, 1));
+    if (href === undefined) return;
+    closeDialog();
+    location.hash = href;
+  };
+  return (
+    <Dialog title="Search">
+      <input
+        type="text"
+        role="combobox"
+        class="search"
+        aria-label="Group, owner, server, address or topic"
+        placeholder="Group, owner, server, address or topic"
+        aria-expanded={count > 0}
+        aria-controls="found"
+        aria-activedescendant={count > 0 ? `found-${chosen}` : undefined}
+        autocomplete="off"
+        value={text}
+        onKeyDown={onKeyDown}
+        onInput={(event) => {
+          setText(event.currentTarget.value);
+          setChosen(0);
+        }}
+      />
+      <div id="found" role="listbox" aria-label="Found" aria-busy={found === null} class="found">
+        {found?.map(({ name, note, href }, at) => (
+          <a
+            key={href}
+            id={`found-${at}`}
+            role="option"
+            aria-selected={at === chosen}
+            href={href}
+            onClick={closeDialog}
+          >
+            <b>{name}</b> <span class="muted small">{note}</span>
+          </a>
+        ))}
+        {found?.length === 0 && (
+          <a role="option" aria-selected={false} href={linkTo(['groups'])} onClick={closeDialog}>
+            Nothing has that in its name. See all groups.
+          </a>
+        )}
+      </div>
+    </Dialog>
+  );
+}
+
+const KEYS: readonly (readonly [string, string])[] = [
+  ['Search', '/'],
+  ['Next row, previous row', 'j k'],
+  ['Open the row', 'Enter'],
+  ['Replay the failover', 'r'],
+  ['Close', 'Esc'],
+  ['Light or dark', 'l'],
+  ['UTC or local time', 'u'],
+  ...SECTIONS.map(({ name, key }) => [`Go to ${name}`, `g ${key}`] as const),
+];
+
+export const Keys = () => (
+  <Dialog title="Keys">
+    <div class="keys">
+      <Facts
+        facts={KEYS.map(([does, keys]) => [
+          does,
+          keys.split(' ').map((key, at) => <kbd key={at}>{key}</kbd>),
+        ])}
+      />
+    </div>
+  </Dialog>
+);

@@ -1,0 +1,39 @@
+/** Addresses of the pages. They stand behind the `#`, so a node serves one file and every view has a link. */
+export type Place = { readonly path: readonly string[]; readonly query: URLSearchParams };
+
+function decoded(part: string): string {
+  try {
+    return decodeURIComponent(part);
+  } catch {
+    // Somebody has typed a name with a percent sign, which RocketMQ's names may have.
+    return part;
+  }
+}
+
+export function placeOf(hash: string): Place {
+  const [path = '', ...query] = hash.replace(/^#/, '').split('?');
+  return {
+    path: path.split('/').filter(Boolean).map(decoded),
+    query: new URLSearchParams(query.join('?')),
+  };
+}
+
+/** Empty values are left out. */
+export function linkTo(path: readonly string[], query: Readonly<Record<string, string>> = {}): string {
+  const text = new URLSearchParams(Object.entries(query).filter(([, value]) => value !== '')).toString();
+  return `#/${path.map(encodeURIComponent).join('/')}${text === '' ? '' : `?${text}`}`;
+}
+
+export const groupLink = ({ cluster, name }: { readonly cluster: string; readonly name: string }): string =>
+  linkTo(['groups', cluster, name]);
+
+export const storyLink = ({ source, id }: { readonly source: string; readonly id: string }): string =>
+  linkTo(['failovers', source, id]);
+
+export const whatIfLink = (target: string, cluster = ''): string => linkTo(['what-if'], { target, cluster });
+
+export const topicLink = ({ cluster, name }: { readonly cluster: string; readonly name: string }): string =>
+  linkTo(['topics', cluster, name]);
+
+/** A topic of RocketMQ belongs to no one cluster. */
+export const rocketmqTopicLink = (name: string): string => linkTo(['topics', name]);

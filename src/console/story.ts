@@ -1,0 +1,254 @@
+/** A record of the history as the page tells it. Moves of Redis masters and elections of RocketMQ have one shape here. */
+import type { BrokerSetRecordAnswer } from '../contract/broker-set-history.ts';
+import type { HistoryRecordAnswer } from '../contract/history.ts';
+import { unreachable } from '../core/primitives/assert.ts';
+import { PROOF_NOTES } from '../core/primitives/proof-notes.ts';
+import { groupKeyOf } from './groups.ts';
+import { bytesText, capitalized, spaced, type Tone } from './words.ts';
+
+type Evidence = HistoryRecordAnswer['evidence'][number];
+
+/** Times are counted from the start of the story. */
+export type Step = { readonly label: string; readonly detail: string; readonly atMs: number };
+export type Verdict = Omit<Evidence, 'wallMs'> & { readonly atMs: number };
+
+export type Candidate = {
+  readonly id: string;
+  readonly site: string | null;
+  readonly offset: string | null;
+  readonly chosen: boolean;
+  readonly detail: string;
+};
+
+export type Conclusion = { readonly tone: Tone; readonly text: string; readonly detail: string };
+
+export type Story = {
+  /** Unique over both histories. */
+  readonly key: string;
+  readonly id: string;
+  readonly source: 'redis' | 'rocketmq';
+  readonly cluster: string;
+  readonly group: string;
+  readonly groupKey: string;
+  readonly cause: 'failure' | 'planned' | 'firstMaster';
+  readonly title: string;
+  /** `standing`: the master is gone, and pollux does not act. `over`: it has ended without a new master. */
+  readonly state: 'running' | 'moved' | 'standing' | 'over';
+  readonly from: string | null;
+  readonly to: string | null;
+  readonly by: string;
+  readonly startWallMs: number;
+  /** The last word of each node. */
+  readonly verdicts: readonly Verdict[];
+  /** Up to the new master, or as far as it came. */
+  readonly steps: readonly Step[];
+  readonly afterwards: readonly Step[];
+  /** Null where no master was moved. */
+  readonly tookMs: number | null;
+  readonly candidates: readonly Candidate[];
+  readonly conclusion: Conclusion;
+};
+
+const STEP_LABELS: ReadonlyMap<string, string> = new Map([
+  ['active', 'Takes writes'],
+  ['returned', 'Old master is a slave'],
+  ['syncSet', 'Sync set changed'],
+  ['roleAcknowledged', 'Role acknowledged'],
+  ['wouldHave', 'Shadow failover'],
+  ['unprovable', 'No proof'],
+  ['automaticStopped', 'Held by a stop'],
+  ['coolingDown', 'Held by the cool-down'],
+]);
+
+type Reason = HistoryRecordAnswer['reason'] | BrokerSetRecordAnswer['reason'];
+
+const REASONS: Record<Reason, readonly [Story['cause'], string]> = {
+  masterLost: ['failure', 'Master lost'],
+  masterRestarted: ['failure', 'Master restarted'],
+  masterBack: ['failure', 'A master again'],
+  epochAhead: ['failure', 'A broker was ahead'],
+  promotionFailed: ['failure', 'Promotion failed'],
+  operatorFailover: ['failure', 'Forced failover'],
+  switchover: ['planned', 'Planned move'],
+  operator: ['planned', 'Planned move'],
+  drill: ['planned', 'Move of a drill'],
+  observed: ['planned', 'Moved by somebody else'],
+  adoption: ['firstMaster', 'Adopted'],
+  firstMaster: ['firstMaster', 'First master'],
+};
+
+/** Whether it opens its row by itself: a failure that moved a master, or that needs an operator. */
+export const isNews = ({ cause, state }: Story): boolean => cause === 'failure' && state !== 'over';
+
+/** `endsAt`: the index of the last step that belongs on the time axis. */
+function timesOf({ evidence, steps }: Pick<HistoryRecordAnswer, 'evidence' | 'steps'>, endsAt: number) {
+  const startWallMs = Math.min(...[...evidence, ...steps].map(({ wallMs }) => wallMs));
+  const told = steps.map(({ step, detail, wallMs }) => ({
+    label: STEP_LABELS.get(step) ?? capitalized(spaced(step)),
+    detail,
+    atMs: wallMs - startWallMs,
+  }));
+  const verdicts = new Map(
+    evidence.map(({ wallMs, ...said }) => [said.node, { ...said, atMs: wallMs - startWallMs }]),
+  );
+  const [first] = evidence;
+  const suspected =
+    first === undefined ? [] : [{ label: 'Suspected', detail: `${first.node}: ${first.detail}`, atMs: 0 }];
+  return {
+    startWallMs,
+    verdicts: [...verdicts.values()],
+    steps: [...suspected, ...told.slice(0, endsAt + 1)],
+    afterwards: told.slice(endsAt + 1),
+  };
+}
+
+type Loss = HistoryRecordAnswer['loss'];
+
+/** What is said of a loss that no proof rules out. */
+function unprovenLoss({ predictedBytes, measuredBytes }: Loss, kept: string): Conclusion {
+  const bytes = measuredBytes ?? predictedBytes;
+  const said = (text: string, basis: string): Conclusion => ({
+    tone: 'warning',
+    text,
+    detail: `${basis} ${kept}`,
+  });
+  if (bytes === null) return said('Acknowledged writes may be lost.', 'Nobody can say how many.');
+  if (measuredBytes !== null)
+    return said(
+      `At most ${bytesText(bytes)} of writes were lost.`,
+      'That was measured when the old master came back.',
+    );
+  return said(
+    bytes === '0'
+      ? 'No write is known to be lost, but that is not proven.'
+      : `About ${bytesText(bytes)} of writes may be lost.`,
+    'The figure is what the old master was last seen to hold beyond the new one. It may have taken more after that.',
+  );
+}
+
+/** The sentence that counts. Only a proof, or a measurement of nothing, lets it say that nothing was lost. */
+function lossOf({ loss, tail, reason, steps, candidates }: HistoryRecordAnswer): Conclusion {
+  const kept =
+    tail === null
+      ? ''
+      : `Node ${tail.node} keeps the last ${bytesText(tail.bytes)} of the old master in ${tail.file}.`;
+  const isEstimate =
+    steps[0]?.detail.includes(PROOF_NOTES.unsafe) === true ||
+    (reason !== 'switchover' && candidates.some(({ detail }) => detail.endsWith(PROOF_NOTES.async)));
+  if (loss.measuredBytes !== '0' && (loss.predictedBytes !== '0' || isEstimate))
+    return unprovenLoss(loss, kept);
+  const detail = `The new master holds every write that was acknowledged under the group's policy. ${kept}`;
+  return { tone: 'ok', text: 'Nothing that was acknowledged was lost.', detail };
+}
+
+/** Every member of a sync state set holds what the whole set has acknowledged. */
+function lossOfElection({ unsafe, predictedLossBytes: bytes }: BrokerSetRecordAnswer): Conclusion {
+  if (unsafe) return unprovenLoss({ predictedBytes: bytes, measuredBytes: null }, '');
+  const beyond =
+    bytes === null || bytes === '0' ? '' : ` The old master was seen with ${bytesText(bytes)} more.`;
+  const text = 'Nothing that the sync set acknowledged was lost.';
+  return {
+    tone: 'ok',
+    text,
+    detail: `Brokers wait for the whole set with allAckInSyncStateSet=true.${beyond}`,
+  };
+}
+
+function endOf(record: HistoryRecordAnswer): Pick<Story, 'state' | 'conclusion'> {
+  const last = record.steps.at(-1);
+  const said = (state: Story['state'], tone: Tone, text: string) => ({
+    state,
+    conclusion: { tone, text, detail: last?.detail ?? '' },
+  });
+  if (last?.step === 'answersAgain')
+    return said('over', 'quiet', 'The master answers again. Nothing was moved.');
+  switch (record.outcome) {
+    case 'running':
+      return last?.step === 'unprovable' || last?.step === 'barred'
+        ? said('standing', 'critical', 'No slave can be promoted safely. An operator has to decide.')
+        : said('running', 'busy', 'pollux is at it.');
+    case 'completed':
+    case 'reinstated':
+      return { state: 'moved', conclusion: lossOf(record) };
+    case 'unprovable':
+      return said(
+        'standing',
+        'critical',
+        'No slave is proven to hold every write. An operator has to decide.',
+      );
+    case 'automaticStopped':
+      return said('standing', 'critical', 'pollux does not act: automatic failover is stopped.');
+    case 'coolingDown':
+      return said('standing', 'critical', 'pollux does not act: the last failover is not acknowledged.');
+    case 'wouldHave':
+      return said('over', 'warning', 'pollux would have failed over. It only watches this group.');
+    case 'refuted':
+      return said('over', 'quiet', 'The suspicion was refuted. Nothing was moved.');
+    case 'held':
+    case 'undecided':
+      return said('over', 'warning', 'The sites could not confirm it. Nothing was moved.');
+    case 'superseded':
+    case 'carriedOut':
+      return said('over', 'quiet', 'A later record tells how it went on.');
+    default:
+      return unreachable(record.outcome);
+  }
+}
+
+export function storyOfRecord(record: HistoryRecordAnswer): Story {
+  const { id, cluster, group, from, to, by, steps } = record;
+  const end = endOf(record);
+  const [cause, title] = REASONS[record.reason];
+  const activeAt = steps.findIndex(({ step }) => step === 'active' || step === 'observed');
+  const times = timesOf(record, activeAt === -1 ? Math.min(steps.length, 3) - 1 : activeAt);
+  const isDoubt = ['refuted', 'held', 'undecided'].includes(record.outcome);
+  return {
+    ...{ key: `redis/${id}`, id, source: 'redis', cluster, group, from, to, by, cause },
+    ...times,
+    ...end,
+    groupKey: groupKeyOf({ cluster, name: group }),
+    title: isDoubt ? 'Master suspected' : title,
+    tookMs: end.state === 'moved' ? (times.steps.at(-1)?.atMs ?? null) : null,
+    candidates: record.candidates.map(({ replica, epoch: _epoch, ...rest }) => ({ id: replica, ...rest })),
+  };
+}
+
+export function storyOfElection(record: BrokerSetRecordAnswer): Story {
+  const { id, cluster, brokerSet: group, by, steps } = record;
+  const nameOf = (broker: number): string => `${group}#${broker}`;
+  const [cause, title] = REASONS[record.reason];
+  // The election is over when the new master has taken its role.
+  const takenAt = steps.findIndex(({ detail }) => detail.startsWith(`broker ${record.to} has acknowledged`));
+  const times = timesOf(record, Math.max(takenAt, 0));
+  return {
+    ...{ key: `rocketmq/${id}`, id, source: 'rocketmq', cluster, group, by, cause, title },
+    ...times,
+    groupKey: groupKeyOf({ cluster, name: group }),
+    state: record.to === null ? 'standing' : 'moved',
+    from: record.from === null ? null : nameOf(record.from),
+    to: record.to === null ? null : nameOf(record.to),
+    tookMs: record.to === null ? null : (times.steps.at(-1)?.atMs ?? null),
+    candidates: record.candidates.map((one) => ({
+      ...{ id: nameOf(one.id), site: one.site, offset: one.maxOffset },
+      ...{ chosen: one.chosen, detail: one.detail },
+    })),
+    conclusion:
+      record.to === null
+        ? { tone: 'critical', text: 'No broker could be elected.', detail: steps[0]?.detail ?? '' }
+        : lossOfElection(record),
+  };
+}
+
+/** Why this one, from the offsets that were read. */
+export function choiceText({ candidates, from, cause }: Story): string | null {
+  const chosen = candidates.find((one) => one.chosen);
+  if (chosen === undefined || chosen.offset === null || cause === 'firstMaster') return null;
+  const own = BigInt(chosen.offset);
+  const others = candidates.flatMap((one) => (one.chosen || one.offset === null ? [] : [BigInt(one.offset)]));
+  if (others.length === 0) return `${chosen.id} was the only one that answered.`;
+  const lead = Math.min(...others.map((offset) => Number(own - offset)));
+  if (lead > 0) return `${chosen.id} held the most: ${bytesText(lead)} more than the next.`;
+  if (lead < 0) return `${chosen.id} was chosen although another one showed a higher offset.`;
+  const stays = chosen.id !== from && candidates.some(({ id, site }) => id === from && site === chosen.site);
+  return `Nobody held more than ${chosen.id}${stays ? ", and it stands in the old master's IDC" : ''}.`;
+}

@@ -1,0 +1,115 @@
+/**
+ * Requests to a node, typed by the contract. Only its types are imported: the schemas would bring zod into the page. The
+ * compiler holds each method and path of the table below to the contract.
+ */
+import type {
+  AnswerOf,
+  BodyInputOf,
+  ENDPOINTS,
+  EndpointName,
+  ParametersOf,
+  QueryInputOf,
+} from '../../contract/endpoints.ts';
+import type { ErrorAnswer } from '../../contract/errors.ts';
+import { visibleLines } from '../../core/primitives/visible-text.ts';
+import { PAGE_LIMITS } from '../limits.ts';
+
+type Line<Name extends EndpointName> =
+  `${(typeof ENDPOINTS)[Name]['method']} ${(typeof ENDPOINTS)[Name]['path']}`;
+
+const LINES = {
+  status: 'GET /v1/status',
+  pulse: 'GET /v1/pulse',
+  pulseGroups: 'GET /v1/pulse/groups',
+  groupGet: 'GET /v1/groups/:group',
+  brokerSetGet: 'GET /v1/broker-sets/:brokerSet',
+  historyList: 'GET /v1/history',
+  historyGet: 'GET /v1/history/:id',
+  brokerSetHistory: 'GET /v1/broker-set-history',
+  brokerSetHistoryGet: 'GET /v1/broker-set-history/:id',
+  topicList: 'GET /v1/topics',
+  route: 'GET /v1/routes/:topic',
+  backlogList: 'GET /v1/backlogs',
+  rocketmqTopicList: 'GET /v1/rocketmq-topics',
+  rocketmqRoute: 'GET /v1/rocketmq-topics/:topic/route',
+  whatIf: 'GET /v1/what-if',
+  movePlan: 'GET /v1/groups/:group/move-plan',
+  drillPlan: 'POST /v1/drill-plans',
+  drillList: 'GET /v1/drills',
+  rotationPlan: 'POST /v1/rotation-plans',
+  rotationList: 'GET /v1/rotations',
+  reportGet: 'GET /v1/reports/:id',
+  reportExport: 'GET /v1/reports/:id/export',
+  scheduleList: 'GET /v1/rotation-schedules',
+  switchover: 'POST /v1/groups/:group/switchover',
+  brokerSetElect: 'POST /v1/broker-sets/:brokerSet/elect',
+  groupAcknowledge: 'POST /v1/groups/:group/acknowledge',
+  stopAdd: 'POST /v1/automatic-stops',
+  stopResume: 'POST /v1/automatic-stops/resume',
+  drillBegin: 'POST /v1/drills',
+  drillAbort: 'POST /v1/drills/abort',
+  rotationBegin: 'POST /v1/rotations',
+  rotationPause: 'POST /v1/rotations/:id/pause',
+  rotationResume: 'POST /v1/rotations/:id/resume',
+  rotationAbort: 'POST /v1/rotations/:id/abort',
+} as const satisfies { readonly [Name in EndpointName]?: Line<Name> };
+
+export type CallName = keyof typeof LINES;
+
+export type Call<Name extends CallName> = {
+  readonly parameters?: ParametersOf<Name>;
+  readonly query?: QueryInputOf<Name>;
+  readonly body?: BodyInputOf<Name>;
+};
+
+/** `unanswered` is no refusal: an action may have been carried out all the same. */
+export type Failure = {
+  readonly code: ErrorAnswer['error']['code'] | 'unanswered';
+  readonly message: string;
+};
+
+export type Outcome<Value> =
+  | { readonly ok: true; readonly value: Value }
+  | { readonly ok: false; readonly failure: Failure };
+
+/** Control characters and bidirectional marks become escapes here, so that no text can reorder the words around it. */
+export const parseAnswer = <Value>(text: string): Value =>
+  JSON.parse(text, (_key, value: unknown) => (typeof value === 'string' ? visibleLines(value) : value));
+
+export function urlOf<Name extends CallName>(origin: string, name: Name, call: Call<Name> = {}): string {
+  const parameters = new Map<string, unknown>(Object.entries(call.parameters ?? {}));
+  const [, pattern = ''] = LINES[name].split(' ');
+  const path = pattern.replace(/:(\w+)/g, (_all, key: string) =>
+    encodeURIComponent(String(parameters.get(key))),
+  );
+  const given = Object.entries(call.query ?? {}).filter(([, value]) => value !== undefined);
+  const query = new URLSearchParams(given.map(([key, value]) => [key, String(value)])).toString();
+  return `${origin}${path}${query === '' ? '' : `?${query}`}`;
+}
+
+export async function request<Name extends CallName>(
+  origin: string,
+  name: Name,
+  call: Call<Name> = {},
+  token: string | null = null,
+): Promise<Outcome<AnswerOf<Name>>> {
+  try {
+    const response = await fetch(urlOf(origin, name, call), {
+      method: LINES[name].startsWith('GET') ? 'GET' : 'POST',
+      headers: {
+        ...(call.body === undefined ? {} : { 'content-type': 'application/json' }),
+        ...(token === null ? {} : { authorization: `Bearer ${token}` }),
+      },
+      body: call.body === undefined ? null : JSON.stringify(call.body),
+      cache: 'no-store',
+      signal: AbortSignal.timeout(token === null ? PAGE_LIMITS.readTimeoutMs : PAGE_LIMITS.actionTimeoutMs),
+    });
+    const text = await response.text();
+    if (response.ok) return { ok: true, value: parseAnswer(text) };
+    const { code, message } = parseAnswer<ErrorAnswer>(text).error;
+    return { ok: false, failure: { code, message } };
+  } catch {
+    // What a proxy says in place of a dead node is no answer either.
+    return { ok: false, failure: { code: 'unanswered', message: `The node at ${origin} did not answer.` } };
+  }
+}

@@ -1,0 +1,66 @@
+/** How a view asks the tier for more than the frames bring. */
+import { useSignal } from '@preact/signals';
+import { useEffect } from 'preact/hooks';
+import type { AnswerOf } from '../../contract/endpoints.ts';
+import type { PulseGroup } from '../../contract/pulse.ts';
+import { groupKeyOf } from '../groups.ts';
+import { type Call, type CallName, type Failure, request } from './client.ts';
+import { frame, origin } from './store.ts';
+import { stream } from './stream.ts';
+
+/** A failure does not take the last value away: the view greys it. */
+export type Answer<Value> = { readonly value: Value | null; readonly failure: Failure | null };
+
+type Refresh = {
+  /** Asked again so often. Without it: when the replicated state changes. */
+  readonly everySeconds?: number;
+  /** The answer to the last question stays until the new one is there, so a list does not flash while somebody types. */
+  readonly keepsLast?: boolean;
+};
+
+const PENDING = { value: null, failure: null } as const;
+
+/** Asks, and keeps the answer current. Frames set the pace, so a hidden tab asks next to nothing. Null asks nothing. */
+export function useAnswer<Name extends CallName>(
+  name: Name,
+  call: Call<Name> | null,
+  { everySeconds, keepsLast = false }: Refresh = {},
+): Answer<AnswerOf<Name>> {
+  const question = JSON.stringify([name, call]);
+  const held = useSignal<Answer<AnswerOf<Name>> & { readonly question: string }>({ ...PENDING, question });
+  useEffect(() => {
+    if (call === null) return undefined;
+    let state: 'idle' | 'asking' | 'ended' = 'idle';
+    let answeredAt: string | null = null;
+    const hasEnded = (): boolean => state === 'ended';
+    const unsubscribe = frame.subscribe(async (now) => {
+      const beat =
+        everySeconds === undefined
+          ? now?.appliedIndex
+          : Math.floor((now?.wallMs ?? 0) / 1_000 / everySeconds);
+      const moment = `${now?.node} ${beat}`;
+      if (state !== 'idle' || moment === answeredAt) return;
+      state = 'asking';
+      const outcome = await request(origin.peek(), name, call);
+      if (hasEnded()) return;
+      state = 'idle';
+      answeredAt = outcome.ok ? moment : null;
+      const last = held.peek().question === question ? held.peek().value : null;
+      held.value = outcome.ok
+        ? { question, value: outcome.value, failure: null }
+        : { question, value: outcome.failure.code === 'unanswered' ? last : null, failure: outcome.failure };
+    });
+    return () => {
+      state = 'ended';
+      unsubscribe();
+    };
+  }, [question]);
+  return call !== null && (keepsLast || held.value.question === question) ? held.value : PENDING;
+}
+
+/** The groups that the frames show, with those named here among them. One view at a time may name some. */
+export function useGroups(keys: readonly string[]): ReadonlyMap<string, PulseGroup> {
+  useEffect(() => stream.ask(keys), [keys.join()]);
+  const { groups = [], asked = [] } = frame.value ?? {};
+  return new Map([...groups, ...asked].map((group) => [groupKeyOf(group), group]));
+}

@@ -1,0 +1,60 @@
+/** What the page knows of the tier, as signals. The stream writes them, and every view reads them. */
+import { computed, signal } from '@preact/signals';
+import type { PulseFrame } from '../../contract/pulse.ts';
+import { PAGE_LIMITS } from '../limits.ts';
+import { isNews, type Story } from '../story.ts';
+import { NO_TRAFFIC } from '../traffic.ts';
+
+export const frame = signal<PulseFrame | null>(null);
+export const traffic = signal(NO_TRAFFIC);
+
+/** The node that the page asks. */
+export const origin = signal(location.origin);
+
+/** How long no frame has come; null while they come. */
+export const silentMs = signal<number | null>(null);
+
+/** The node that the page has left, until somebody has read the notice. */
+export const departure = signal<{ readonly node: string; readonly why: string } | null>(null);
+
+export const isStale = computed(() => silentMs.value !== null || frame.value?.stale === true);
+
+/** By the clock of the tier, which wrote all other times. */
+export const nowWallMs = computed(() => (frame.value?.wallMs ?? Date.now()) + (silentMs.value ?? 0));
+
+/** The operator's token. It is written nowhere, so it ends with the tab. */
+export const token = signal<string | null>(null);
+
+/** Newest first. */
+export const stories = signal<readonly Story[]>([]);
+
+/** The failover whose row is open on the home page. `plays`: its slow playback is still to come. */
+export const featured = signal<{
+  readonly key: string;
+  readonly sinceMs: number;
+  readonly plays: boolean;
+} | null>(null);
+
+export function keepStories(fresh: readonly Story[]): void {
+  const byKey = new Map([...stories.peek(), ...fresh].map((story) => [story.key, story]));
+  stories.value = [...byKey.values()]
+    .sort((one, other) => other.startWallMs - one.startWallMs)
+    .slice(0, PAGE_LIMITS.records);
+}
+
+export function feature(story: Story): void {
+  featured.value = { key: story.key, sinceMs: performance.now(), plays: true };
+}
+
+/** A failover opens its row when it begins. Where many begin at once, the first one stays. */
+export function receiveStory(story: Story): void {
+  const before = stories.peek().find(({ key }) => key === story.key);
+  const open = stories.peek().find(({ key }) => key === featured.peek()?.key);
+  keepStories([story]);
+  if (!isNews(story) || (before !== undefined && isNews(before))) return;
+  // A late step, such as the return of an old master, is no reason to play an old failover.
+  if (nowWallMs.peek() - story.startWallMs > PAGE_LIMITS.newsMs) return;
+  const openMs = performance.now() - (featured.peek()?.sinceMs ?? 0);
+  if (open === undefined || open.groupKey === story.groupKey || openMs > PAGE_LIMITS.featuredMs)
+    feature(story);
+}

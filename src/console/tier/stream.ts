@@ -1,0 +1,170 @@
+/**
+ * The one stream of a tab. Drills kill nodes, so it goes on at the next node when its own falls silent or is not current.
+ * A browser allows six connections to a host, so a tab in the background only looks now and then.
+ */
+import { batch } from '@preact/signals';
+import type { PulseEvent, PulseFrame } from '../../contract/pulse.ts';
+import { unreachable } from '../../core/primitives/assert.ts';
+import { PAGE_LIMITS } from '../limits.ts';
+import { isNews, storyOfElection, storyOfRecord } from '../story.ts';
+import { trafficOf, withFrame } from '../traffic.ts';
+import { parseAnswer, request, urlOf } from './client.ts';
+import {
+  departure,
+  feature,
+  frame,
+  keepStories,
+  nowWallMs,
+  origin,
+  receiveStory,
+  silentMs,
+  stories,
+  traffic,
+} from './store.ts';
+
+const EVENTS: readonly PulseEvent['type'][] = [
+  'start',
+  'frame',
+  'record',
+  'brokerSetRecord',
+  'recordsLeftOut',
+];
+
+/** Reads the newest records. One that the page has missed, while it was hidden or between two nodes, opens its row. */
+export async function readHistory(limit: number = PAGE_LIMITS.recordsAtStart): Promise<void> {
+  const query = { limit: String(limit) };
+  const before = new Map(stories.peek().map((story) => [story.key, story]));
+  const [moves, elections] = await Promise.all([
+    request(origin.peek(), 'historyList', { query }),
+    request(origin.peek(), 'brokerSetHistory', { query }),
+  ]);
+  const held = new Map(stories.peek().map((story) => [story.key, story]));
+  // What the stream has brought meanwhile is newer than these answers.
+  const read = [
+    ...(moves.ok ? moves.value.records.map(storyOfRecord) : []),
+    ...(elections.ok ? elections.value.records.map(storyOfElection) : []),
+  ].filter(({ key }) => held.get(key) === before.get(key));
+  keepStories(read);
+  const newest = stories.peek().find(isNews);
+  if (newest === undefined || held.has(newest.key)) return;
+  if (newest.state === 'standing' || nowWallMs.peek() - newest.startWallMs < PAGE_LIMITS.newsMs)
+    feature(newest);
+}
+
+class Stream {
+  #source: EventSource | null = null;
+  #timer: ReturnType<typeof setTimeout> | undefined;
+  #groups = '';
+  #tierId: string | null = null;
+  /** Nodes that were tried since the last frame. */
+  #failures = 0;
+  #staleFrames = 0;
+  #heardMs = performance.now();
+  #leavesBecause = '';
+
+  start(): void {
+    document.addEventListener('visibilitychange', () => this.#open());
+    this.#open();
+  }
+
+  /** Every frame is to show these groups, as `cluster/name`. */
+  ask(groups: readonly string[]): void {
+    if (groups.join() === this.#groups) return;
+    this.#groups = groups.join();
+    this.#open();
+  }
+
+  #after(delayMs: number, then: () => void): void {
+    clearTimeout(this.#timer);
+    this.#timer = setTimeout(then, delayMs);
+  }
+
+  #open(): void {
+    this.#source?.close();
+    const query = this.#groups === '' ? {} : { groups: this.#groups };
+    const source = new EventSource(urlOf(origin.peek(), 'pulse', { query }));
+    for (const type of EVENTS)
+      source.addEventListener(type, ({ data }) => batch(() => this.#receive(parseAnswer(data))));
+    source.addEventListener('error', () => this.#fail());
+    this.#source = source;
+    this.#after(PAGE_LIMITS.silenceMs, () => this.#fail());
+  }
+
+  /** The page's own origin stays among them: it may be a load balancer, and the only address that the browser reaches. */
+  #origins(): string[] {
+    const named = (frame.peek()?.nodes ?? []).map(({ httpUrl }) => new URL(httpUrl).origin);
+    return [...new Set([location.origin, ...named])];
+  }
+
+  #fail(): void {
+    this.#source?.close();
+    this.#failures += 1;
+    this.#leavesBecause = 'stopped answering';
+    silentMs.value = performance.now() - this.#heardMs;
+    const origins = this.#origins();
+    origin.value = origins[(origins.indexOf(origin.peek()) + 1) % origins.length] ?? location.origin;
+    this.#after(this.#failures % origins.length === 0 ? PAGE_LIMITS.retryMs : 0, () => this.#open());
+  }
+
+  #receive(event: PulseEvent): void {
+    switch (event.type) {
+      case 'start':
+        if (event.tierId !== null && event.tierId !== this.#tierId) {
+          // Another tier answers at this address, as after a new start of the demonstration.
+          if (this.#tierId !== null) stories.value = [];
+          this.#tierId = event.tierId;
+        }
+        traffic.value = trafficOf(event.traffic);
+        void readHistory();
+        return;
+      case 'frame':
+        this.#receiveFrame(event);
+        return;
+      case 'record':
+        receiveStory(storyOfRecord(event.record));
+        return;
+      case 'brokerSetRecord':
+        receiveStory(storyOfElection(event.record));
+        return;
+      case 'recordsLeftOut':
+        void readHistory();
+        return;
+      default:
+        unreachable(event);
+    }
+  }
+
+  #receiveFrame(next: PulseFrame): void {
+    const node = frame.peek()?.node ?? next.node;
+    // Behind a load balancer each new stream may come from another node, and nothing has happened.
+    if (node !== next.node && this.#leavesBecause !== '')
+      departure.value = { node, why: this.#leavesBecause };
+    frame.value = next;
+    traffic.value = withFrame(traffic.peek(), next);
+    silentMs.value = null;
+    this.#heardMs = performance.now();
+    this.#failures = 0;
+    this.#leavesBecause = '';
+    this.#staleFrames = next.stale ? this.#staleFrames + 1 : 0;
+    if (this.#staleFrames === PAGE_LIMITS.staleFrames) void this.#seekCurrentNode();
+    if (document.hidden) {
+      this.#source?.close();
+      this.#after(PAGE_LIMITS.hiddenPeekMs, () => this.#open());
+    } else this.#after(PAGE_LIMITS.silenceMs, () => this.#fail());
+  }
+
+  /** A node that is cut off still sends frames. The page stays with it only while no other node is current. */
+  async #seekCurrentNode(): Promise<void> {
+    for (const other of this.#origins().filter((one) => one !== origin.peek())) {
+      const answer = await request(other, 'pulseGroups', { query: { limit: '1' } });
+      if (!answer.ok || answer.value.stale || frame.peek()?.stale !== true) continue;
+      this.#leavesBecause = 'lost touch with the other nodes';
+      origin.value = other;
+      this.#open();
+      break;
+    }
+    this.#staleFrames = 0;
+  }
+}
+
+export const stream = new Stream();

@@ -1,0 +1,62 @@
+/** How figures are worded. One that nobody knows is a dash, never 0. */
+import { counted, durationText } from '../core/primitives/figure-text.ts';
+
+export const UNKNOWN = '–';
+
+const DAY_MS = 86_400_000;
+
+/** `busy`: something is under way, and nothing is amiss. `quiet`: nothing is known, or nothing is to be judged. */
+export type Tone = 'ok' | 'busy' | 'warning' | 'critical' | 'quiet';
+
+export const numberText = (count: number | bigint): string => count.toLocaleString('en-US');
+
+/** `a`, `a and b`, `a, b and 3 more`. */
+export function listed(names: readonly string[], total = names.length): string {
+  const shown = total > 3 ? names.slice(0, 2) : names;
+  const all = total > shown.length ? [...shown, `${numberText(total - shown.length)} more`] : shown;
+  return all.length < 2 ? all.join() : `${all.slice(0, -1).join(', ')} and ${all.at(-1)}`;
+}
+
+export const capitalized = (text: string): string => text.charAt(0).toUpperCase() + text.slice(1);
+
+/** `coolingDown` becomes `cooling down`: for the words that later releases add. */
+export const spaced = (word: string): string =>
+  word.replace(/[A-Z]/g, (letter) => ` ${letter.toLowerCase()}`);
+
+const rounded = (value: number): string => (value < 9.95 ? value.toFixed(1) : value.toFixed(0));
+
+/** Two or three digits, so that a figure that changes every second keeps its width. */
+export function bytesText(bytes: number | string | null): string {
+  if (bytes === null) return UNKNOWN;
+  let value = Number(bytes);
+  if (value < 999.5) return `${Math.round(value)} B`;
+  for (const unit of ['KiB', 'MiB', 'GiB']) {
+    value /= 1_024;
+    if (value < 999.5) return `${rounded(value)} ${unit}`;
+  }
+  return `${rounded(value / 1_024)} TiB`;
+}
+
+export const rateText = (bytesPerSecond: number | null): string =>
+  bytesPerSecond === null ? UNKNOWN : `${bytesText(bytesPerSecond)}/s`;
+
+/** As at the command line, with a digit less below 10 ms: answer times change every second. */
+export const spanText = (durationMs: number | null): string =>
+  durationMs === null ? UNKNOWN : durationText(Number(durationMs.toFixed(1)));
+
+export function agoText(ageMs: number): string {
+  if (ageMs < 2_000) return 'just now';
+  if (ageMs < 120_000) return `${Math.floor(ageMs / 1_000)} s ago`;
+  return `${ageMs < 2 * DAY_MS ? durationText(ageMs) : counted(Math.floor(ageMs / DAY_MS), 'day')} ago`;
+}
+
+export const offsetText = (offset: string | null): string =>
+  offset === null ? UNKNOWN : numberText(BigInt(offset));
+
+/** `2027-01-31 14:02:11`. */
+export function timeText(wallMs: number, zone: 'utc' | 'local'): string {
+  const shiftMs = zone === 'utc' ? 0 : new Date(wallMs).getTimezoneOffset() * 60_000;
+  return new Date(wallMs - shiftMs).toISOString().slice(0, 19).replace('T', ' ');
+}
+
+export const KIND_NAMES = { redis: 'Redis', rocketmq: 'RocketMQ', http: 'HTTP' } as const;
