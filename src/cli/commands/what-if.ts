@@ -175,9 +175,10 @@ function answerText(paint: Paint, answer: WhatIfAnswer): string {
   const { level, verdict, tier, groups, leftOut, idcs, notes, stale, node } = answer;
   const colour = { ok: paint.good, warning: paint.warning, critical: paint.bad }[level];
   const headings = ['ORDER', 'GROUP', 'OUTCOME', 'PAUSE', 'MASTER NOW', 'AFTERWARDS', 'LOST AT WORST'];
-  const rows = groups.map((row) => groupRow(paint, row));
+  const skipped = groups.some(({ order }) => order !== null) ? 0 : 1;
+  const rows = groups.map((row) => groupRow(paint, row).slice(skipped));
   const listed = [
-    ...(rows.length === 0 ? [] : [table(paint, headings, rows)]),
+    ...(rows.length === 0 ? [] : [table(paint, headings.slice(skipped), rows)]),
     ...(leftOut === 0 ? [] : [`and ${counted(leftOut, 'more group')}; --limit and --search show them`]),
   ];
   const doubt = stale ? [`${node} cannot confirm that it is current; --node asks another one.`] : [];

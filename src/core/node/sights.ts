@@ -1,8 +1,10 @@
 /** What a node has measured of a group, in the form that `core/what-if` asks for. */
 
 import { type GroupName, groupKey, replicaId } from '../primitives/identifiers.ts';
+import type { Steps } from '../primitives/steps.ts';
 import type { BrokerGroup, MetadataState } from '../state/state.ts';
 import type { ServerSight, Sight } from '../what-if/present.ts';
+import type { NodeFace } from './face.ts';
 import type { GroupFigures, ServerFigures, ServerHealth } from './server-health.ts';
 
 /** Long enough that one burst does not decide whether an IDC can carry the load. */
@@ -64,4 +66,22 @@ export function sightOfBrokerSet(
   if (cluster === undefined) return null;
   const master = brokers.find(({ health }) => health.role === 'master')?.health.id ?? null;
   return { kind: 'routesOnly', set: { key: groupKey(cluster, name), cluster, name }, servers, master };
+}
+
+/** Of all groups and broker sets. It pauses after each, and counts its work in groups. */
+export function* sightsOf(face: Pick<NodeFace, 'state' | 'figures'>): Steps<Sight[]> {
+  const { groups, brokerSets, namedSets } = face.state();
+  const setNames = new Set([...brokerSets.keys(), ...namedSets.keys()]);
+  const sights: Sight[] = [];
+  for (const key of [...groups.keys()]) {
+    const group = face.state().groups.get(key);
+    if (group !== undefined) sights.push(sightOfGroup(face.figures(), group));
+    yield 1;
+  }
+  for (const name of setNames) {
+    const sight = sightOfBrokerSet(face.figures(), face.state(), name);
+    if (sight !== null) sights.push(sight);
+    yield 1;
+  }
+  return sights;
 }

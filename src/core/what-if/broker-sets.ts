@@ -7,11 +7,11 @@
 import { authorOf, lifting } from '../context/brakes.ts';
 import { type AskedBroker, chooseMaster } from '../rocketmq-sets/choose-master.ts';
 import { closedIdcs } from '../rocketmq-sets/records.ts';
-import { hasRemoteMember, isDegraded, stopOfBrokerSet } from '../state/rocketmq/broker-set-queries.ts';
+import { isDegraded, losesLastRemoteMember, stopOfBrokerSet } from '../state/rocketmq/broker-set-queries.ts';
 import type { BrokerSet } from '../state/rocketmq/broker-set-state.ts';
 import type { AutomaticStop } from '../state/state.ts';
 import { type Aftermath, type Fate, isGone } from './aftermath.ts';
-import { idsText, NO_MAJORITY, type Outlook, outlook, untouched, worstOf } from './outlook.ts';
+import { idsText, NO_MAJORITY, type Outlook, outlook, UNKNOWN_LOSS, untouched, worstOf } from './outlook.ts';
 import {
   type BrokerSetSight,
   brokerIdText,
@@ -112,7 +112,7 @@ function withoutSuccessor({ set, master }: Scene, left: readonly Broker[]): Outl
   const [outsider] = left;
   if (outsider === undefined) {
     const detail = `No slave is left. The set is back when ${master.server.id} is, with what its disk has kept.`;
-    return outlook('staysDown', 'noSlave', detail, { loss: { kind: 'possible', bytes: null } });
+    return outlook('staysDown', 'noSlave', detail, { loss: UNKNOWN_LOSS });
   }
   const [held, own] = [master.server.heartbeat?.maxOffset, outsider.server.heartbeat?.maxOffset];
   const bytes = held === undefined || own === undefined ? null : Math.max(0, Number(held - own));
@@ -168,7 +168,7 @@ function keep({ after, set, master, slaves, leader }: Scene): Outlook {
   if (!after.steers(leader, nextMaster))
     return blocked('masterInDoubt', `${nextMaster.id} reaches no node that could shrink its sync state set.`);
   const syncStateSet = set.syncStateSet.filter((id) => !absent.some((broker) => broker.id === id));
-  if (set.onShortage === 'block' && hasRemoteMember(set) && isDegraded({ ...set, syncStateSet })) {
+  if (losesLastRemoteMember(set, syncStateSet)) {
     const why = `No other member stands outside the master's IDC, and on shortage this set blocks.`;
     return blocked('shortage', why, `pollux broker-set set ${set.name} --on-shortage degrade`);
   }

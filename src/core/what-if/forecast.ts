@@ -15,6 +15,7 @@ import {
   type Outlook,
   outlook,
   takesWrites,
+  UNKNOWN_LOSS,
   UNTOUCHED,
   untouched,
   worstOf,
@@ -33,12 +34,17 @@ function underLeader(after: Aftermath, sight: Sight, leader: NodeSight | null): 
   if (master === null || after.fateOf(sight.set.key, master) === 'well') return untouched(master, false);
   const detail =
     'The tier is only its name server, and elects nobody. Its own controller decides, if it has one.';
-  return outlook('unknown', 'routesOnly', detail, { loss: { kind: 'possible', bytes: null } });
+  return outlook('unknown', 'routesOnly', detail, { loss: UNKNOWN_LOSS });
 }
 
 /** What becomes of one group, whoever wins the election. */
 export function outlookOf(after: Aftermath, sight: Sight): Outlook {
-  const [first, ...others] = after.leaders.map((leader) => ({
+  const seesAll = (leader: NodeSight): boolean =>
+    after.heardBy(leader).length === after.running.length &&
+    sight.servers.every((server) => after.reaches(leader, server));
+  // Leaders that hear every node and reach every server decide alike.
+  const leaders = after.leaders.every(seesAll) ? after.leaders.slice(0, 1) : after.leaders;
+  const [first, ...others] = leaders.map((leader) => ({
     condition: `${leader.node} wins the election`,
     outlook: underLeader(after, sight, leader),
   }));
@@ -100,25 +106,27 @@ function tierForecast(after: Aftermath): TierForecast {
   };
 }
 
+const byPause = (one: Row, other: Row): number => (one.pauseMs ?? 0) - (other.pauseMs ?? 0);
+
 /** Gives the groups that fail over their places, and each the time by which the last of its place is back. */
-function ordered(rows: readonly Row[]): Row[] {
-  const moving = rows.filter(({ outcome }) => outcome === 'failsOver');
+function* ordered(rows: readonly Row[]): Steps<Row[]> {
   const places: Row[][] = [];
-  for (const row of moving.sort((one, other) => (one.pauseMs ?? 0) - (other.pauseMs ?? 0))) {
+  for (const row of rows.filter(({ outcome }) => outcome === 'failsOver').sort(byPause)) {
     const place = places.at(-1);
-    if (place !== undefined && (row.pauseMs ?? 0) - (place[0]?.pauseMs ?? 0) < SAME_PLACE_MS) place.push(row);
+    if (place?.[0] !== undefined && byPause(row, place[0]) < SAME_PLACE_MS) place.push(row);
     else places.push([row]);
   }
+  const all = rows.filter(({ outcome }) => outcome !== 'failsOver');
   let doneMs = 0;
-  const placed = places.flatMap((place, at) => {
-    const beginsMs = Math.max(doneMs, place.at(-1)?.pauseMs ?? 0);
-    doneMs = beginsMs + CROWDING_MS * (place.length - 1);
-    return place.map((row) => ({ ...row, order: at + 1, pauseMs: doneMs }));
-  });
+  for (const [at, place] of places.entries()) {
+    doneMs = Math.max(doneMs, place.at(-1)?.pauseMs ?? 0) + CROWDING_MS * (place.length - 1);
+    for (const row of place) {
+      all.push({ ...row, order: at + 1, pauseMs: doneMs });
+      yield 1;
+    }
+  }
   const rank = ({ outcome, cause }: Row): number => (cause === UNTOUCHED ? 1 : -OUTCOMES.indexOf(outcome));
-  return [...placed, ...rows.filter(({ outcome }) => outcome !== 'failsOver')].sort(
-    (one, other) => rank(one) - rank(other) || (one.pauseMs ?? 0) - (other.pauseMs ?? 0),
-  );
+  return all.sort((one, other) => rank(one) - rank(other) || byPause(one, other));
 }
 
 /** A group that stays down counts where it would come back: its producers do not stop for good. */
@@ -128,11 +136,11 @@ function siteAfter(after: Aftermath, { sight, nextMaster }: Row): SiteName | nul
   return server?.site ?? null;
 }
 
-function idcLoads(
+function* idcLoads(
   after: Aftermath,
   rows: readonly Row[],
   capacityOf: (idc: SiteName) => Capacity,
-): IdcLoad[] {
+): Steps<IdcLoad[]> {
   const empty = (): Load => ({ masters: 0, unmeasured: 0, bytesPerSecond: 0 });
   const idcs = [...after.present.sites.values()]
     .filter(({ name, kind }) => kind === 'idc' && !after.isSiteLost(name))
@@ -151,6 +159,7 @@ function idcLoads(
       add(idc.later, row.sight.bytesPerSecond ?? null);
       idc.gains ||= from !== to;
     }
+    yield 1;
   }
   return idcs.map(({ name, now, later, gains }) => idcLoad(name, now, later, gains, capacityOf(name)));
 }
@@ -238,8 +247,10 @@ export function* forecast(
   capacityOf: (idc: SiteName) => Capacity,
 ): Steps<Forecast> {
   const seeing = new Set<NodeName>();
-  for (const { servers } of sights)
+  for (const { servers } of sights) {
     for (const { reachedBy } of servers) for (const node of reachedBy) seeing.add(node);
+    yield 1;
+  }
   const after = new Aftermath(present, failure, seeing);
   const anyway = new Aftermath(present, { kind: 'none' }, seeing);
   const counts = { unaffected: 0, goesOn: 0, failsOver: 0, unknown: 0, blocked: 0, staysDown: 0 };
@@ -252,7 +263,8 @@ export function* forecast(
     unordered.push({ ...found, sight, order: null, isDownAlready });
     yield 1;
   }
-  const rows = ordered(unordered);
+  const rows = yield* ordered(unordered);
+  yield 1;
   const pausesMs = rows.flatMap(({ outcome, pauseMs }) => (takesWrites(outcome) && pauseMs ? [pauseMs] : []));
   const losses = rows.filter(({ loss }) => loss.kind === 'possible').map(({ loss }) => loss.bytes);
   const sums: Sums = {
@@ -264,7 +276,7 @@ export function* forecast(
       bytes: losses.reduce((sum, bytes) => (sum === null || bytes === null ? null : sum + bytes), 0),
     },
     tier: tierForecast(after),
-    idcs: idcLoads(after, rows, capacityOf),
+    idcs: yield* idcLoads(after, rows, capacityOf),
   };
   return { ...sums, ...verdictOf(text, sums), notes: notesOf(after, sights) };
 }

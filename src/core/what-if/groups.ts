@@ -40,6 +40,7 @@ import {
   NO_MAJORITY,
   type Outlook,
   outlook,
+  UNKNOWN_LOSS,
   untouched,
   worstOf,
 } from './outlook.ts';
@@ -52,7 +53,7 @@ const ESTIMATES_MS = {
   /** From the end of a process to the probe that shows it. */
   processEnded: 100,
   /** Until two nodes have found a slave's host gone, while its master still answers. */
-  hostGone: 1_000,
+  hostGone: 1_300,
   /** A link that brings nothing says `up` for so long, and is then given time to connect again. */
   silentLink: 3_500,
   /** A slave outside the sync set catches up and joins. */
@@ -89,7 +90,10 @@ export function forecastGroup(after: Aftermath, sight: GroupSight, leader: NodeS
       command,
     });
   if (sight.servers.every(({ isUp, report }) => !isUp || report === null))
-    return outlook('unknown', 'notSeen', 'None of its servers answers any node.', { command });
+    return outlook('unknown', 'notSeen', 'None of its servers answers any node.', {
+      command,
+      loss: UNKNOWN_LOSS,
+    });
   const fateOf = (server: ServerSight): Fate => after.fateOf(group.key, server);
   const scene: Scene = { after, sight, group, master, leader, fateOf };
   const full = sight.servers.find((server) => fateOf(server) === 'diskFull');
@@ -110,11 +114,15 @@ function follow(scene: Scene): Outlook {
     return group.watchOnly ? untouched(master, false) : keep(scene, isSuspected);
   if (group.watchOnly) {
     const detail = 'pollux only watches it, and promotes nobody. Whoever steers it decides.';
-    const loss = { kind: 'possible', bytes: null } as const;
-    return outlook('unknown', 'watchOnly', detail, { loss, command: commandFor(group, 'group take') });
+    return outlook('unknown', 'watchOnly', detail, {
+      loss: UNKNOWN_LOSS,
+      command: commandFor(group, 'group take'),
+    });
   }
-  if (leader === null)
-    return outlook('staysDown', 'noMajority', `${NO_MAJORITY}, so nobody is promoted. Bring a node back.`);
+  if (leader === null) {
+    const detail = `${NO_MAJORITY}, so nobody is promoted. Bring a node back.`;
+    return outlook('staysDown', 'noMajority', detail, { loss: choose(scene, null, 0).loss });
+  }
   if (death === null || !knownTo.includes(leader.node)) return unconfirmed(scene, leader, knownTo);
   return replace(scene, leader, fate, death);
 }
@@ -128,11 +136,10 @@ function unconfirmed(scene: Scene, leader: NodeSight, knownTo: readonly NodeName
   const why = knownTo.includes(leader.node)
     ? `Too few nodes reach ${master.id} to confirm its death: that takes a majority at two sites.`
     : `The leader ${leader.node} does not reach ${master.id}, so it never suspects it.`;
-  const byHand = choose(scene, leader, 0);
-  const { command, loss } = byHand.nextMaster === null ? byHand : { ...byHand, command: null };
+  const { outcome, command, loss } = choose(scene, leader, 0);
   return outlook('staysDown', 'notConfirmed', why, {
     loss,
-    command: command ?? commandFor(group, 'failover'),
+    command: outcome === 'staysDown' ? command : commandFor(group, 'failover'),
   });
 }
 
@@ -191,10 +198,10 @@ const withOffset = (read: ServerRead, offset: bigint): ServerRead => ({
  * Probes read the slaves at different moments, so small differences between their offsets mean nothing. Those that keep up are
  * taken to be level, and then each of them is tried one byte ahead.
  */
-function choose(scene: Scene, leader: NodeSight, pauseMs: number): Outlook {
+function choose(scene: Scene, leader: NodeSight | null, pauseMs: number): Outlook {
   const { after, group, fateOf } = scene;
   const reads = slavesOf(scene).flatMap((server): ServerRead[] =>
-    server.report === null || isGone(fateOf(server)) || !after.steers(leader, server)
+    server.report === null || isGone(fateOf(server)) || (leader !== null && !after.steers(leader, server))
       ? []
       : [{ replica: replicaId(server.id), report: server.report }],
   );
@@ -235,7 +242,7 @@ function unprovable(scene: Scene, reads: readonly ServerRead[], why: string, bes
   const { group, master } = scene;
   if (reads.length === 0) {
     const detail = `No slave is left. The group is back when ${master.id} is, with what its disk has kept.`;
-    return outlook('staysDown', 'noSlave', detail, { loss: { kind: 'possible', bytes: null } });
+    return outlook('staysDown', 'noSlave', detail, { loss: UNKNOWN_LOSS });
   }
   return outlook('staysDown', 'unprovable', `No slave is proven to hold every acknowledged write: ${why}.`, {
     loss: { kind: 'ifForced', bytes: bytesAtStake(scene, best) },
@@ -262,7 +269,7 @@ function promote(scene: Scene, reads: readonly ServerRead[], pauseMs: number): O
     collectionOver: true,
   });
   if (choice.kind === 'promote') return reign(scene, choice, reads, pauseMs);
-  if (choice.kind === 'barred') return barred(scene, prediction.furthest, eligibility);
+  if (choice.kind === 'barred') return barred(scene, prediction.members, eligibility);
   if (choice.kind !== 'closed') return unprovable(scene, reads, choice.detail, choice.bestOffset);
   const sites = prediction.members.map((id) => siteOf(scene, id));
   const stop = after.present.stops.find(({ scope }) => scope.kind === 'idc' && sites.includes(scope.site));
@@ -271,11 +278,11 @@ function promote(scene: Scene, reads: readonly ServerRead[], pauseMs: number): O
 
 function barred(
   { group }: Scene,
-  furthest: readonly ReplicaId[],
+  bestFirst: readonly ReplicaId[],
   eligibility: ReadonlyMap<ReplicaId, Eligibility>,
 ): Outlook {
-  const [id] = furthest;
-  const bar = must(id === undefined ? null : eligibility.get(id)?.bar, 'the furthest server is barred');
+  const id = bestFirst.find((one) => (eligibility.get(one)?.bar ?? null) !== null);
+  const bar = must(id === undefined ? null : eligibility.get(id)?.bar, 'a server that counts is barred');
   const detail = `Only ${id} is proven to hold every acknowledged write. It is not promoted, because ${bar.why}.`;
   return outlook('staysDown', 'barred', detail, {
     loss: bar.losesData ? { kind: 'ifForced', bytes: null } : NO_LOSS,
@@ -284,10 +291,10 @@ function barred(
 }
 
 const degradedText = ({ policy }: BrokerGroup, { rule: { k } }: Pick<WriteRule, 'rule'>): string =>
-  `${policy} cannot be met then: writes are acknowledged by the master ${k === 0 ? 'alone' : `and ${k} more`}.`;
+  `The policy ${policy} cannot be met then: writes are acknowledged by the master ${k === 0 ? 'alone' : `and ${k} more`}.`;
 
 function shortage({ group }: Scene, nextMaster: ServerSight, before: string): Outlook {
-  const detail = `${before} ${group.policy} cannot be met then, and on shortage this group blocks.`;
+  const detail = `${before} The policy ${group.policy} cannot be met then, and on shortage this group blocks.`;
   const command = commandFor(group, 'group set', '--on-shortage degrade');
   return outlook('blocked', 'shortage', detail, { nextMaster, command });
 }
@@ -427,7 +434,8 @@ function keep(scene: Scene, isSuspected: boolean): Outlook {
   const isEnough = ruleWith(scene, master, staying).rule.k <= linked.length;
   const rule = ruleWith(scene, master, isEnough ? staying : left);
   if (rule.short && !rule.degraded) return shortage(scene, master, waits);
-  const goesOn = `Writes wait until the sync set does without ${idsText(absent)}.`;
+  const change = isEnough && absent.length > 0 ? `does without ${idsText(absent)}` : 'has another member';
+  const goesOn = `Writes wait until the sync set ${change}.`;
   return outlook('goesOn', 'slaveLost', rule.degraded ? `${goesOn} ${degradedText(group, rule)}` : goesOn, {
     nextMaster: master,
     degraded: rule.degraded,

@@ -9,6 +9,8 @@ export type Outcome = (typeof OUTCOMES)[number];
 export type Loss = { readonly kind: 'none' | 'possible' | 'ifForced'; readonly bytes: number | null };
 export const NO_LOSS: Loss = { kind: 'none', bytes: 0 };
 
+export const UNKNOWN_LOSS: Loss = { kind: 'possible', bytes: null };
+
 export type Outlook = {
   readonly outcome: Outcome;
   readonly cause: string;

@@ -5,13 +5,13 @@ import { capacityKey } from '../../contract/choices.ts';
 import { ENDPOINTS } from '../../contract/endpoints.ts';
 import type { GroupForecastAnswer, WhatIfAnswer } from '../../contract/what-if.ts';
 import type { NodeFace } from '../../core/node/face.ts';
-import { sightOfBrokerSet, sightOfGroup } from '../../core/node/sights.ts';
+import { sightsOf } from '../../core/node/sights.ts';
 import type { SiteName } from '../../core/primitives/identifiers.ts';
 import { accepted, type Result, refused } from '../../core/primitives/refusal.ts';
 import type { Steps } from '../../core/primitives/steps.ts';
 import { forecast, type Row } from '../../core/what-if/forecast.ts';
 import { UNTOUCHED } from '../../core/what-if/outlook.ts';
-import { masterIn, namesOf, presentOf, type ServerSight, type Sight } from '../../core/what-if/present.ts';
+import { masterIn, namesOf, presentOf, type ServerSight } from '../../core/what-if/present.ts';
 import { understand } from '../../core/what-if/question.ts';
 import { type HttpListenerPorts, serve } from '../endpoint.ts';
 
@@ -19,23 +19,6 @@ import { type HttpListenerPorts, serve } from '../endpoint.ts';
 const COST_LIMITS = { forecastsAtOnce: 4, sliceMs: 3, pauseMs: 3 } as const;
 
 type Query = z.output<typeof ENDPOINTS.whatIf.query>;
-
-function* sightsOf(face: NodeFace): Steps<Sight[]> {
-  const { groups, brokerSets, namedSets } = face.state();
-  const setNames = new Set([...brokerSets.keys(), ...namedSets.keys()]);
-  const sights: Sight[] = [];
-  for (const key of [...groups.keys()]) {
-    const group = face.state().groups.get(key);
-    if (group !== undefined) sights.push(sightOfGroup(face.figures(), group));
-    yield 1;
-  }
-  for (const name of setNames) {
-    const sight = sightOfBrokerSet(face.figures(), face.state(), name);
-    if (sight !== null) sights.push(sight);
-    yield 1;
-  }
-  return sights;
-}
 
 const placed = ({ id, site }: ServerSight) => ({ id, site });
 

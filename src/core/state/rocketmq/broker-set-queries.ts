@@ -63,6 +63,13 @@ export function hasRemoteMember(set: BrokerSet): boolean {
   return master !== null && set.syncStateSet.some((id) => isRemote(master, set.brokers.get(id)));
 }
 
+/** The set blocks on shortage, and this sync state set would leave it no member outside its master's IDC. */
+export const losesLastRemoteMember = (set: BrokerSet, syncStateSet: readonly number[]): boolean =>
+  set.policy === 'cross-idc' &&
+  set.onShortage === 'block' &&
+  hasRemoteMember(set) &&
+  !hasRemoteMember({ ...set, syncStateSet });
+
 /** It has a broker outside the master's IDC and wants one in the sync state set, and none is. */
 export function isDegraded(set: BrokerSet): boolean {
   const master = masterBrokerOf(set);

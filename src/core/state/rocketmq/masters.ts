@@ -21,7 +21,7 @@ import {
 } from '../state-parts.ts';
 import { addChange, historyStep } from '../tier/history.ts';
 import { addBrokerSetRecord, changeBrokerSet, requireBrokerSet, requireEpoch } from './broker-set-changes.ts';
-import { hasRemoteMember, isDegraded, wasNeverMastered } from './broker-set-queries.ts';
+import { isDegraded, losesLastRemoteMember, wasNeverMastered } from './broker-set-queries.ts';
 import {
   type BrokerSet,
   brokerCandidateSchema,
@@ -236,12 +236,7 @@ function brokerSetAlterSyncStateSet(
   const judged = judgeSyncStateSet(set, command);
   if (!judged.ok) return judged;
   const after = { ...set, syncStateSet: judged.value, syncStateSetEpoch: set.syncStateSetEpoch + 1 };
-  if (
-    set.policy === 'cross-idc' &&
-    set.onShortage === 'block' &&
-    hasRemoteMember(set) &&
-    !hasRemoteMember(after)
-  ) {
+  if (losesLastRemoteMember(set, judged.value)) {
     return refused(
       'lastRemoteMember',
       `${set.name} would have no member outside the IDC of its master; its policy blocks that.`,

@@ -1,0 +1,92 @@
+/** Forecasts for a RocketMQ broker set, against what three node loops and model brokers then do. */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { must } from '../../../src/core/primitives/assert.ts';
+import type { Command } from '../../../src/core/state/command.ts';
+import type { Asked } from '../../../src/core/what-if/question.ts';
+import { NAME } from '../rocketmq-sets/broker-signs.ts';
+import { B, BrokerTier, IDC_A, IDC_B } from '../rocketmq-sets/broker-tier.ts';
+import { askLoop } from './asking.ts';
+import { stopOf } from './fixture.ts';
+
+type Case = {
+  readonly asked: Asked;
+  readonly make: (brokers: BrokerTier) => void;
+  readonly before?: (brokers: BrokerTier) => void;
+  readonly foreseen: string;
+};
+
+const commit = (command: Command) => (brokers: BrokerTier) =>
+  assert.ok(brokers.tier.ask(brokers.leader, { type: 'propose', command }).ok);
+
+const killed = (id: number) => ({
+  asked: { failure: 'lost', target: `${NAME}#${id}` } as const,
+  make: (brokers: BrokerTier) => brokers.kill(id),
+});
+const siteLost = (site: typeof IDC_A) => ({
+  asked: { failure: 'lost', target: site } as const,
+  make: (brokers: BrokerTier) => {
+    brokers.cutSite(site);
+    for (const broker of brokers.brokers) if (broker.site === site) broker.state = 'down';
+  },
+});
+const blocks = commit({
+  type: 'brokerSet.setPolicy',
+  name: NAME,
+  policy: null,
+  onShortage: 'block',
+  detectionMs: null,
+  by: 'eve',
+  wallMs: 1,
+});
+
+const CASES: Readonly<Record<string, Case>> = {
+  'the master dies': { ...killed(1), foreseen: 'failsOver masterLost' },
+  'a slave dies': { ...killed(2), foreseen: 'goesOn slaveLost' },
+  "the master's IDC is lost": { ...siteLost(IDC_A), foreseen: 'blocked masterAlone' },
+  'the other IDC is lost': { ...siteLost(IDC_B), foreseen: 'goesOn slaveLost' },
+  'the other IDC is lost, and the set blocks': {
+    ...siteLost(IDC_B),
+    before: blocks,
+    foreseen: 'blocked shortage',
+  },
+  'the master dies under a stop': {
+    ...killed(1),
+    before: commit({ type: 'automatic.stop', stop: stopOf({ kind: 'all' }) }),
+    foreseen: 'staysDown automaticStopped',
+  },
+  "the master's IDC is lost after the remote slave": {
+    ...siteLost(IDC_A),
+    before: (brokers) => brokers.kill(3),
+    foreseen: 'staysDown noSlave',
+  },
+};
+
+for (const [name, { asked, make, before, foreseen }] of Object.entries(CASES)) {
+  test(name, () => {
+    const brokers = new BrokerTier([IDC_A, IDC_A, IDC_B]).begin();
+    before?.(brokers);
+    brokers.run(6_000);
+    const row = must(askLoop(brokers.tier.loop(B), brokers.tier.now, asked).rows[0], 'a row');
+    assert.equal(`${row.outcome} ${row.cause}`, foreseen);
+    make(brokers);
+    brokers.run(15_000);
+    const acknowledged = brokers.acknowledged.size;
+    brokers.run(1_000);
+    const takesWrites = brokers.acknowledged.size > acknowledged;
+    const outcome = !takesWrites ? 'none' : brokers.set.master === 1 ? 'goesOn' : 'failsOver';
+    // Model brokers take messages alone, as with minInSyncReplicas=1.
+    const expected = row.race?.otherOutcomes[0] ?? row.outcome;
+    assert.equal(
+      outcome,
+      expected === 'blocked' || expected === 'staysDown' ? 'none' : expected,
+      brokers.describe(),
+    );
+    if (!takesWrites) return;
+    assert.ok(
+      [row.nextMaster, ...row.otherCandidates].some((one) => one?.id === `${NAME}#${brokers.set.master}`),
+    );
+    if (row.race === null) assert.equal(row.degraded, brokers.set.degraded);
+    brokers.judge();
+  });
+}
