@@ -190,6 +190,7 @@ describe('evidence rows', () => {
         ageMs: 500,
         isClosed: false,
         heartbeat: { epoch: 3, maxOffset: 90n, confirmOffset: 80n, ageMs: 1_000 },
+        priority: 2_147_483_647,
       },
       { ref: refOf(1), vantage: B, ageMs: 500, isClosed: false, heartbeat: null },
       { ref: refOf(1), vantage: W, ageMs: 1_300, isClosed: true, heartbeat: null },
