@@ -10,6 +10,7 @@ import type { AlertView, EvidenceRow } from '../../src/core/context/alerts.ts';
 import type { TierEvent } from '../../src/core/context/effects.ts';
 import type { BrokerRef } from '../../src/core/context/messages.ts';
 import type { ClientReply, ClientRequest } from '../../src/core/context/requests.ts';
+import type { Lag } from '../../src/core/detection/write-rates.ts';
 import type { MasterStanding } from '../../src/core/node/discovery.ts';
 import type { NodeFace, NodeFigures, NodeStatus } from '../../src/core/node/face.ts';
 import type { NodeAlert } from '../../src/core/node/node-health.ts';
@@ -50,6 +51,8 @@ export class FakeNode implements NodeFace {
   serverRows: ServerHealth[] = [];
   /** Bytes a second; a group that is not here is not measured. */
   readonly rates = new Map<GroupKey, number>();
+  /** By the id of a server. */
+  readonly lags = new Map<string, Lag>();
   nodeAlerts: NodeAlert[] = [];
   alertRows: AlertView[] = [];
   /** What the other nodes said of their programs. */
@@ -89,7 +92,7 @@ export class FakeNode implements NodeFace {
     const serversOf = (name: string) =>
       this.serverRows
         .filter(({ group }) => group === name)
-        .map((health) => ({ health, offset: null, lag: null }));
+        .map((health) => ({ health, offset: null, lag: this.lags.get(health.id) ?? null }));
     return {
       ofGroup: ({ name }) => serversOf(name),
       ofBrokerSet: serversOf,
@@ -147,6 +150,23 @@ export class FakeNode implements NodeFace {
 
 const cluster = clusterName('default');
 export const keyOf = (group: string) => groupKey(cluster, groupName(group));
+
+/** A server of a group with its master in idc-a, counted from 1, as a node sees it that reaches it. */
+export const serverRow = (group: string, nth: number, changes: Partial<ServerHealth> = {}): ServerHealth => ({
+  cluster,
+  group: groupName(group),
+  id: `${group}-${nth}`,
+  site: siteName(nth < 3 ? 'idc-a' : 'idc-b'),
+  address: `127.0.0.1:${7_100 + nth}`,
+  role: nth === 1 ? 'master' : 'slave',
+  state: 'up',
+  detail: '',
+  heardMsAgo: 0,
+  lagBytes: null,
+  version: null,
+  restartedMsAgo: null,
+  ...changes,
+});
 
 export function must(reply: ClientReply): void {
   assert.ok(reply.ok, reply.ok ? '' : JSON.stringify(reply.refusal));

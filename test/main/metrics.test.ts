@@ -29,7 +29,7 @@ import {
   registration,
 } from '../core/state/broker-set-fixture.ts';
 import { bootstrap, Ledger } from '../core/state/ledger.ts';
-import { fakeNode, keyOf, must } from '../http/fake-node.ts';
+import { fakeNode, keyOf, must, serverRow } from '../http/fake-node.ts';
 import { recordingLogger } from '../platform/recording-logger.ts';
 import { repositoryRoot } from '../support/repository.ts';
 
@@ -37,6 +37,8 @@ describe('node metrics', () => {
   const PEERS = new Map([
     ['node-b', { connected: true, queuedBytes: 12, sentMessages: 34, droppedMessages: 5 }],
   ]);
+
+  const answerTimes = () => new Map([['node-a', new Map([['node-w', 2]])]]);
 
   function scenery() {
     const node = fakeNode();
@@ -57,7 +59,14 @@ describe('node metrics', () => {
     const configuration = readConfiguration(`${repositoryRoot}/deploy/site.example.yaml`);
     const guards = new Guards(configuration, { clock, logger: recordingLogger(), state: () => node.state() });
     guards.ofListener('http');
-    const metrics = nodeMetrics({ face: node, peers: () => PEERS, clock, guards, stateBytes: () => LIMITS });
+    const metrics = nodeMetrics({
+      face: node,
+      peers: () => PEERS,
+      answerTimes,
+      clock,
+      guards,
+      stateBytes: () => LIMITS,
+    });
     const page = async (): Promise<readonly string[]> => (await metrics.text()).text.split('\n');
     return { node, metrics, page };
   }
@@ -318,7 +327,15 @@ describe('node metrics', () => {
     metrics.observed(answered(true));
     fail(node, metrics);
     tellOfBrokerSets(node, metrics);
+    for (const { key } of [...node.store.groups.values(), ...node.store.brokerSets.values()])
+      node.rates.set(key, 7);
+    node.serverRows = [serverRow('orders-a', 2)];
+    node.lags.set('orders-a-2', { bytes: 5n, ms: 250 });
     const shown = await page();
+    assert.ok(
+      shown.includes('pollux_replica_lag_seconds{group="default/orders-a",replica="orders-a-2"} 0.25'),
+    );
+    assert.ok(shown.includes('pollux_peer_answer_seconds{peer="node-w"} 0.002'));
     const heard = 'broker_set="DefaultCluster/broker-a",broker="1",vantage="node-b"';
     assert.ok(shown.includes(`pollux_broker_evidence_age_seconds{${heard}} 0.25`));
     const without = Object.keys(METRICS).filter((name) => !shown.some((line) => line.startsWith(name)));

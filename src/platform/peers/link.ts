@@ -2,7 +2,7 @@
  * The connection to one peer: dials, proves itself, sends, and dials again when the connection is gone. Messages travel on
  * the connection that the sender dialled; the other direction has its own.
  *
- * Pings only find connections that died without a sign, as by a cut cable or a host that lost power. Such a connection is dialled
+ * Pings are timed for operators, and find connections that died without a sign, as by a cut cable or a host that lost power. Such a connection is dialled
  * afresh once the peer is back, instead of waiting minutes for TCP's own retries.
  */
 

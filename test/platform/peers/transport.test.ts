@@ -8,6 +8,7 @@ import { seededRandom } from '../../../src/core/primitives/seeded-random.ts';
 import { FEATURE_LEVEL } from '../../../src/core/state/state-parts.ts';
 import { FRAME, frameOf, jsonFrame } from '../../../src/platform/peers/frames.ts';
 import type { TcpTransportOptions } from '../../../src/platform/peers/transport.ts';
+import { eventually } from '../../support/eventually.ts';
 import { appendOf, entries, timeoutNow } from '../peer-message-samples.ts';
 import { acceptOnce, ended, join, LOOPBACK, rawPeer, tcpNetwork } from '../tcp-peers.ts';
 import { describeTransport, reach, receiverOf } from '../transport-contract.ts';
@@ -40,6 +41,18 @@ describe('TCP transport: who is let in', () => {
     assert.deepEqual([pair.atOne.received, pair.atOther.received], [[], []]);
     assert.equal(pair.one.peers().get(b)?.connected, false);
   };
+
+  it('knows the answer times of all links, also of the one between the other two', async () => {
+    const timing = { backoffShortestMs: 5, backoffLongestMs: 40, pingEveryMs: 20, pingsUnanswered: 1_000 };
+    const [one, other, witness] = [a, b, c].map((node) => network.open(node, { timing }));
+    assert.ok(one !== undefined && other !== undefined && witness !== undefined);
+    await Promise.all([one.start(), other.start(), witness.start()]);
+    const between = () => witness.answerTimes().get(a)?.get(b);
+    await eventually('the witness is told a time', () => (between() ?? 0) > 0);
+    await other.close();
+    await eventually('the witness is told that there is no answer', () => between() === null);
+    await eventually('it has no word of the silent one', () => witness.answerTimes().get(b)?.size === 0);
+  });
 
   it('refuses a node with another secret, and says so on both sides', async () => {
     const pair = await startPair({}, { secret: 'another secret of the same length...' });

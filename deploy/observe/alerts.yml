@@ -1,0 +1,215 @@
+# Every node reports the whole tier. Rules about groups ask only nodes that are current, and fire once for the tier.
+# `critical`: wake somebody. `warning`: it can wait for the morning.
+groups:
+  # Writes stand still, or may be lost.
+  - name: pollux-writes
+    rules:
+      - alert: PolluxGroupWithoutMaster
+        expr: "min by (job, group) (pollux_group_active and on (job, instance) pollux_node_current == 1) == 0"
+        for: 30s
+        labels: { severity: critical }
+        annotations:
+          summary: "Group {{ $labels.group }} has no master."
+          description: >-
+            Its failover does not end. `pollux status` names the server that it waits for, and the command that
+            helps.
+
+      - alert: PolluxGroupStandsStill
+        expr: 'sum by (job, code) (pollux_alerts{code=~"unprovable|automaticStopped|coolingDown|wouldHave"}) > 0'
+        for: 30s
+        labels: { severity: critical }
+        annotations:
+          summary: "Masters that pollux does not replace ({{ $labels.code }}): {{ $value }}."
+          description: >-
+            `pollux status` names each group, what is missing, and the command that goes on. Accept a loss only if
+            no server can be brought back.
+
+      - alert: PolluxWritesBlocked
+        expr: "max by (job, group) (pollux_group_blocked and on (job, instance) pollux_node_current == 1) == 1"
+        for: 30s
+        labels: { severity: critical }
+        annotations:
+          summary: "Group {{ $labels.group }} acknowledges no write: too few slaves are left."
+          description: >-
+            Bring back the slaves that `pollux status` names. To go on with fewer copies, run `pollux group set
+            GROUP --on-shortage degrade`.
+
+      - alert: PolluxBrokerSetWithoutMaster
+        expr: >-
+          min by (job, broker_set) (pollux_broker_set_mastered and on (job, instance) pollux_node_current == 1) == 0
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: "Broker set {{ $labels.broker_set }} has no master."
+          description: >-
+            Start a member of its sync state set, which `pollux broker-set show SET` lists. Otherwise use `pollux
+            broker-set elect`.
+
+      - alert: PolluxGroupDegraded
+        expr: "max by (job, group) (pollux_group_degraded and on (job, instance) pollux_node_current == 1) == 1"
+        for: 2m
+        labels: { severity: warning }
+        annotations:
+          summary: "Group {{ $labels.group }} keeps fewer copies than its policy asks for."
+          description: "One more failure may lose writes. Bring back the slaves that `pollux status` names."
+
+      - alert: PolluxBrokerSetDegraded
+        expr: >-
+          max by (job, broker_set) (pollux_broker_set_degraded and on (job, instance) pollux_node_current == 1) == 1
+        for: 2m
+        labels: { severity: warning }
+        annotations:
+          summary: "Broker set {{ $labels.broker_set }} has no copy outside the IDC of its master."
+          description: >-
+            Bring back its broker in the other IDC. `pollux broker-set show SET` says when each was heard last.
+
+  # Writes go on, and something needs a look.
+  - name: pollux-servers
+    rules:
+      - alert: PolluxGroupFailedOver
+        expr: >-
+          sum by (job) (increase(pollux_moves_total{reason=~"masterLost|masterRestarted",
+          outcome="completed"}[10m])) > 0
+        labels: { severity: warning }
+        annotations:
+          summary: "A group has failed over by itself in the last 10 minutes."
+          description: >-
+            Read what happened with `pollux history list`. `pollux acknowledge GROUP` ends the cool-down, in which
+            no second failover comes.
+
+      - alert: PolluxBrokerSetFailedOver
+        expr: >-
+          sum by (job) (increase(pollux_broker_set_elections_total{reason="masterLost", outcome="elected"}[10m])) >
+          0
+        labels: { severity: warning }
+        annotations:
+          summary: "A broker set has failed over by itself in the last 10 minutes."
+          description: "Read what happened with `pollux broker-set history`, and bring the old master back."
+
+      - alert: PolluxServersNotUp
+        expr: >-
+          min by (job, state) (pollux_servers{state!~"up|unknown"} and on (job, instance) pollux_node_current == 1)
+          > 0
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "Servers that are {{ $labels.state }}: {{ $value }}."
+          description: "`pollux status` lists them first, each with the cause."
+
+      - alert: PolluxSlaveLags
+        expr: "min by (job, group, replica) (pollux_replica_lag_seconds) > 5"
+        for: 2m
+        labels: { severity: warning }
+        annotations:
+          summary: "Slave {{ $labels.replica }} of {{ $labels.group }} is {{ $value | humanizeDuration }} behind."
+          description: >-
+            Check the load of its host, and the network to its master. If it is in the sync set, writers may be
+            waiting for it.
+
+      - alert: PolluxNeedsOperator
+        expr: 'sum by (job, code) (pollux_alerts{code=~"held|brokerRefused|deviation|duplicateName"}) > 0'
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: "Alerts with the code {{ $labels.code }}: {{ $value }}."
+          description: "`pollux status` prints each with the command that helps."
+
+      - alert: PolluxAutomaticFailoverStopped
+        expr: "max by (job, scope) (pollux_automatic_stops and on (job, instance) pollux_node_current == 1) > 0"
+        for: 1h
+        labels: { severity: warning }
+        annotations:
+          summary: "Automatic failover has been stopped for an hour (scope {{ $labels.scope }})."
+          description: >-
+            `pollux stop-automatic --list` says who stopped it, and why. Lift the stop if that work is over.
+
+  # The nodes themselves.
+  - name: pollux-nodes
+    rules:
+      - alert: PolluxNoMajority
+        expr: 'count by (job) (up{job=~"pollux.*"}) unless on (job) pollux_node_current == 1'
+        for: 30s
+        labels: { severity: critical }
+        annotations:
+          summary: >-
+            No node of {{ $labels.job }} is in touch with a leader. Masters go on serving, but nothing fails over.
+          description: >-
+            Start the nodes that do not run, with their data directories. If all run, check the network between
+            their peer ports.
+
+      - alert: PolluxNodeUnreachable
+        expr: 'up{job=~"pollux.*"} == 0'
+        for: 1m
+        labels: { severity: warning }
+        annotations:
+          summary: "Prometheus cannot read node {{ $labels.instance }}."
+          description: >-
+            Run `pollux status`. If the node is silent there too, start it and stop no other node. Otherwise check
+            the way from Prometheus to its HTTP port.
+
+      - alert: PolluxNodeAlert
+        expr: "max by (job, peer, cause) (pollux_node_alerts) == 1"
+        for: 1m
+        labels: { severity: warning }
+        annotations:
+          summary: "Node {{ $labels.peer }} has the alert {{ $labels.cause }}."
+          description: "`pollux status` prints it with the next step. Stop no other node meanwhile."
+
+      - alert: PolluxSlowLink
+        expr: "quantile_over_time(0.5, pollux_peer_answer_seconds[5m]) > 0.05"
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: "Node {{ $labels.peer }} takes {{ $value | humanizeDuration }} to answer {{ $labels.instance }}."
+          description: >-
+            Check the network between them, and the load of both. If the distance is the cause, raise
+            consensus.electionTimeoutMs and this threshold.
+
+      - alert: PolluxSlowDisk
+        expr: >-
+          histogram_quantile(0.99, sum by (job, instance, le) (rate(pollux_log_persist_seconds_bucket[5m]))) > 0.1
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: "Node {{ $labels.instance }} takes {{ $value | humanizeDuration }} for its slowest writes."
+          description: "Every step of a failover waits for a write. Give its data directory a disk of its own."
+
+      - alert: PolluxNodeStalls
+        expr: "rate(pollux_stalled_seconds_total[5m]) > 0.02"
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "Node {{ $labels.instance }} stands still for {{ $value | humanizePercentage }} of the time."
+          description: >-
+            It confirms no death after a stall. Check its host for swapping, a processor limit, or a clock that
+            jumps.
+
+      - alert: PolluxBackupTooOld
+        expr: "time() - (max by (job) (pollux_backup_last_success_seconds) > 0) > 3 * 3600"
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: "The newest scheduled backup is {{ $value | humanizeDuration }} old."
+          description: >-
+            The log of the node that has `backups` in its configuration says why. `pollux backup FILE` takes one by
+            hand.
+
+      - alert: PolluxStateNearlyFull
+        expr: 'max by (job, share) (pollux_state_bytes{share!="historyBytes"} / pollux_state_limit_bytes) > 0.8'
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: "The share {{ $labels.share }} of the replicated state is {{ $value | humanizePercentage }} full."
+          description: >-
+            Additions are refused once it is full. Remove what is no longer used, or split the platform over two
+            tiers.
+
+      - alert: PolluxListenerNearlyFull
+        expr: "pollux_listener_connections / pollux_listener_connection_limit > 0.8"
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: >-
+            The {{ $labels.listener }} listener of {{ $labels.instance }} has {{ $value | humanizePercentage }} of
+            its connections in use.
+          description: "Find the client that opens so many, or raise the limit of open files of the node."

@@ -1,0 +1,18 @@
+# One job for each tier. Its name has to begin with `pollux`: the rules and dashboards find the nodes by that.
+global:
+  scrape_interval: 15s
+  evaluation_interval: 15s
+
+rule_files:
+  - alerts.yml
+
+scrape_configs:
+  - job_name: pollux
+    static_configs:
+      # Every node, the witness too, at its own address and never through a load balancer.
+      - targets: ["10.1.0.5:7400"]
+        labels: { instance: pollux-a }
+      - targets: ["10.2.0.5:7400"]
+        labels: { instance: pollux-b }
+      - targets: ["10.3.0.5:7400"]
+        labels: { instance: pollux-w }

@@ -1,0 +1,122 @@
+/** The queries of `deploy/observe`, and what each asks of `/metrics` that a page does not have. */
+import { readdirSync, readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { parse } from 'yaml';
+import { z } from 'zod';
+import { repositoryRoot } from '../support/repository.ts';
+
+const FOLDER = join(repositoryRoot, 'deploy/observe');
+const read = (file: string): unknown => parse(readFileSync(join(FOLDER, file), 'utf8'));
+
+/** `texts` may name labels of the result: a legend, or the annotations of an alert. */
+export type Query = { readonly of: string; readonly expression: string; readonly texts: string };
+
+const rulesSchema = z.object({
+  groups: z.array(
+    z.object({
+      rules: z.array(
+        z.object({
+          alert: z.string(),
+          expr: z.string(),
+          labels: z.object({ severity: z.enum(['warning', 'critical']) }),
+          /** The description is the next step. */
+          annotations: z.object({ summary: z.string().min(1), description: z.string().min(1) }),
+        }),
+      ),
+    }),
+  ),
+});
+
+const dashboardSchema = z.object({
+  templating: z.object({
+    list: z.array(z.object({ name: z.string(), type: z.string(), query: z.string() })),
+  }),
+  panels: z.array(
+    z.object({
+      title: z.string(),
+      targets: z.array(z.object({ expr: z.string(), legendFormat: z.string().default('') })).min(1),
+    }),
+  ),
+});
+
+function queriesOfDashboard(file: string): Query[] {
+  const { templating, panels } = dashboardSchema.parse(read(file));
+  const variables = templating.list.filter(({ type }) => type === 'query');
+  return [
+    ...variables.map(({ name, query }) => {
+      const [, expression = query, label] = /^label_values\((.*), (\w+)\)$/.exec(query) ?? [];
+      return { of: `variable ${name}`, expression, texts: `{{${label}}}` };
+    }),
+    ...panels.flatMap(({ title, targets }) =>
+      targets.map(({ expr, legendFormat }) => ({ of: title, expression: expr, texts: legendFormat })),
+    ),
+  ];
+}
+
+export function shippedQueries(): Query[] {
+  const rules = rulesSchema.parse(read('alerts.yml')).groups.flatMap((group) => group.rules);
+  return [
+    ...rules.map(({ alert, expr, annotations }) => ({
+      of: alert,
+      expression: expr,
+      texts: Object.values(annotations).join(),
+    })),
+    ...readdirSync(FOLDER)
+      .filter((file) => file.endsWith('.json'))
+      .flatMap(queriesOfDashboard),
+  ];
+}
+
+type Series = { readonly name: string; readonly labels: ReadonlyMap<string, string> };
+
+/** Prometheus adds these labels to every series, and the series `up`. */
+const OF_PROMETHEUS = ['job', 'instance'];
+const MATCHER = /(\w+)(=~|!~|!=|=)"([^"]*)"/g;
+const GROUPING = /\b(?:by|on) \(([^)]*)\)/g;
+const OPERATORS = ['and', 'or', 'unless'];
+
+export function seriesOf(page: string): Series[] {
+  const lines = [...page.matchAll(/^(\w+)(\{.*\})? \S+$/gm)];
+  const series = lines.map(([, name = '', labels = '']) => ({
+    name,
+    labels: new Map([...labels.matchAll(MATCHER)].map(([, label = '', , value = '']) => [label, value])),
+  }));
+  return [...series, { name: 'up', labels: new Map() }];
+}
+
+/** Every word that is no function, operator, label or duration is a metric. */
+function selectorsOf(expression: string): { readonly name: string; readonly matchers: string }[] {
+  const bare = expression.replace(GROUPING, '').replace(/\[[^\]]*\]/g, '');
+  return [...bare.matchAll(/\b([a-z_]\w*)(\{[^}]*\})?(\s*\()?/g)]
+    .filter(([, name = '', , call]) => call === undefined && !OPERATORS.includes(name))
+    .map(([, name = '', matchers = '']) => ({ name, matchers }));
+}
+
+/** The metrics, labels and values of labels that the query names, and no series has. */
+export function missingOf({ of, expression, texts }: Query, all: readonly Series[]): string[] {
+  const missing: string[] = [];
+  const labels = new Set(OF_PROMETHEUS);
+  for (const { name, matchers } of selectorsOf(expression)) {
+    const series = all.filter((one) => one.name === name);
+    if (series.length === 0) missing.push(name);
+    for (const one of series) for (const label of one.labels.keys()) labels.add(label);
+    for (const [, label = '', , values = ''] of matchers.matchAll(MATCHER)) {
+      if (OF_PROMETHEUS.includes(label)) continue;
+      const shown = series.flatMap((one) => one.labels.get(label) ?? []);
+      const isShown = (value: string): boolean =>
+        value.startsWith('$') ? shown.length > 0 : shown.includes(value);
+      missing.push(
+        ...values
+          .split('|')
+          .filter((value) => !isShown(value))
+          .map((value) => `${name}{${label}="${value}"}`),
+      );
+    }
+  }
+  const grouped = [...expression.matchAll(GROUPING)].flatMap(([, names = '']) => names.split(', '));
+  const named = [...texts.matchAll(/\{\{(?: \$labels\.)?(\w+) ?\}\}/g)].map(([, label = '']) => label);
+  missing.push(
+    ...[...grouped, ...named].filter((label) => !labels.has(label)).map((label) => `label ${label}`),
+  );
+  return missing.map((what) => `${of}: ${what}`);
+}
