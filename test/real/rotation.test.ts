@@ -85,8 +85,15 @@ async function begin(options: string): Promise<string> {
   return (await pollux<{ rotationId: string }>(`drill rotation --no-wait ${options}`)).rotationId;
 }
 
-const until = (id: string, what: string, isSo: (report: DrillReport) => boolean): Promise<DrillReport> =>
+/** `first` is done before each look, for a request may get lost between two leaders. */
+const until = (
+  id: string,
+  what: string,
+  isSo: (report: DrillReport) => boolean,
+  first?: () => Promise<unknown>,
+): Promise<DrillReport> =>
   eventually(what, async () => {
+    await first?.();
     const report = taken(await ground.admin.call('rotationGet', { parameters: { id } }), 'the rotation');
     assert.ok(isSo(report), report.headline);
     return report;
@@ -122,6 +129,10 @@ test('a rotation takes every master out of its IDC and back, and producers measu
     steps,
   );
   assert.deepEqual(await masters(), before);
+  assert.deepEqual(
+    report.pauses.filter(({ cause }) => cause === 'programErrors'),
+    [],
+  );
   for (const { group, gaps } of report.groups) {
     assert.deepEqual(
       gaps.map(({ source }) => source),
@@ -168,14 +179,28 @@ test('with the leading node killed in each of its six steps, a rotation goes on 
     [serverOf('orders-b-3'), held],
   ] as const;
   for (const [master, text] of fatalMoves) writeFileSync(join(deaths, String(master?.redis.port)), text);
-  const id = await begin(`--hold 5s ${QUICKLY}`);
+  const id = await begin(`--hold 4s ${QUICKLY}`);
   let isOver = false;
   const restarts = restartNodes(() => !isOver);
   try {
     for (const hold of [1, 4]) {
       await until(id, `step ${hold + 1} has begun`, ({ steps }) => steps[hold]?.startedWallMs != null);
+      // The hold's time stands still until the node that died in the step before is back.
+      const ofId = { parameters: { id }, body: {} };
+      await until(
+        id,
+        'it is paused',
+        ({ pause, endedWallMs }) => pause?.cause === 'operator' || endedWallMs !== null,
+        () => ground.admin.call('rotationPause', ofId),
+      );
       for (const node of ground.tier.nodes)
         await eventually(`${node.name} is back`, async () => (await fetch(`${node.httpUrl}/readyz`)).ok);
+      await until(
+        id,
+        'it is resumed',
+        ({ pause }) => pause?.cause !== 'operator',
+        () => ground.admin.call('rotationResume', ofId),
+      );
       const leader = await ground.tier.leader();
       const { step } = await until(id, 'the rotation is shown', () => true);
       await leader.kill();

@@ -31,17 +31,31 @@ const receiversAmong = (clients: readonly ClientEntry[]): Receiver[] =>
     .sort((one, other) => Number(other.takesData) - Number(one.takesData))
     .slice(0, LIMITS.receiversPerMove);
 
+/**
+ * A slave whose login is refused goes on as `default`, and is denied these. That happens to every slave that has just left the
+ * sync set, and is no error of a program. Where `default` has a password, they are refused with NOAUTH instead.
+ */
+function deniedToSlaves(fields: ReadonlyMap<string, string>, refusedLogins: number): number {
+  const rejected = ['replconf', 'psync', 'sync'].map((command) =>
+    Number(/rejected_calls=(\d{1,15})/.exec(fields.get(`cmdstat_${command}`) ?? '')?.[1] ?? 0),
+  );
+  return Math.max(0, rejected.reduce((sum, one) => sum + one) - refusedLogins);
+}
+
 export async function readPrograms(session: SteeringSession, withReceivers: boolean): Promise<SteerOutcome> {
   const [fields, clients] = await Promise.all([
-    session.info(['memory', 'errorstats']),
+    session.info(['memory', 'errorstats', 'commandstats']),
     withReceivers ? listClients(session) : taken([]),
   ]);
   if (!fields.ok) return failed(fields);
   if (!clients.ok) return failed(clients);
   const count = (name: string): number => Number(/\d{1,15}/.exec(fields.value.get(name) ?? '')?.[0] ?? 0);
+  const ofSlaves = deniedToSlaves(fields.value, count('errorstat_NOAUTH'));
+  const ofPrograms = (code: string): number =>
+    Math.max(0, count(`errorstat_${code}`) - (code === 'NOPERM' ? ofSlaves : 0));
   return {
     kind: 'programsRead',
-    errors: Object.fromEntries(PROGRAM_ERRORS.map((code) => [code, count(`errorstat_${code}`)])),
+    errors: Object.fromEntries(PROGRAM_ERRORS.map((code) => [code, ofPrograms(code)])),
     cachedScripts: count('number_of_cached_scripts'),
     isNearlyFull: count('maxmemory') > 0 && count('used_memory') > NEARLY_FULL_SHARE * count('maxmemory'),
     receivers: receiversAmong(clients.value),

@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { StatusAnswer } from '../../../src/contract/status.ts';
+import { sampleReport } from '../../reports/sample-report.ts';
 import { type FakeAnswer, json, startFakeNode } from '../../sdk/fake-node.ts';
 import { detail, drillSummary, summary } from '../fixtures.ts';
 import { lines, runAgainst, runLine } from '../run-against.ts';
@@ -196,4 +197,14 @@ test('the page of 10,000 groups is bounded, and shows the one without a master',
   const { stdout } = await runAgainst(() => json(large), ['status']);
   assert.match(stdout, /^default\/last .*^and 9800 more.*^and 29800 more/ms);
   assert.ok(stdout.split('\n').length < 500);
+});
+
+test('a rotation under way stands in place of the newest drill, with the commands that act on it', async () => {
+  const shown = async (changes: Parameters<typeof sampleReport>[0]): Promise<string> =>
+    (await runAgainst(() => json({ ...status, rotation: sampleReport(changes) }), ['status'])).stdout;
+  assert.match(
+    await shown({ state: 'paused', endedWallMs: null, headline: 'Paused by anna:\nlunch.' }),
+    /\nROTATION\nrotation-1 by anna: paused\nPaused by anna:\\nlunch\.\n.*'pollux drill resume'.*\n\nBROKER GROUPS/,
+  );
+  assert.doesNotMatch(await shown({}), /ROTATION/);
 });

@@ -110,3 +110,17 @@ test('a slave connects again with its login and without a snapshot, but not once
   await steerDone(driver, target, REVOKE);
   assert.equal((await steer(driver, target, reconnect)).kind, 'failed');
 });
+
+test('what a slave without a login is denied is no error of a program', async (t) => {
+  const { driver, master, masterTarget } = await managedGroup(t, { slaves: 1 });
+  const denials = async (): Promise<number | undefined> => {
+    const read = await steer(driver, masterTarget, upkeep({ kind: 'readPrograms', withReceivers: false }));
+    return read.kind === 'programsRead' ? read.errors['NOPERM'] : assert.fail(read.kind);
+  };
+  const [before = 0, client] = [await denials(), master.client()];
+  await assert.rejects(client.call('REPLCONF', 'listening-port', '1'), /NOPERM/);
+  await assert.rejects(client.call('PSYNC', '?', '-1'), /NOPERM/);
+  assert.equal(await denials(), before);
+  await assert.rejects(client.call('CONFIG', 'REWRITE'), /NOPERM/);
+  assert.equal(await denials(), before + 1);
+});
