@@ -5,8 +5,9 @@
  */
 
 import { authorOf, lifting } from '../context/brakes.ts';
+import type { DeathKind } from '../detection/confirmation.ts';
 import { type AskedBroker, chooseMaster } from '../rocketmq-sets/choose-master.ts';
-import { closedIdcs } from '../rocketmq-sets/records.ts';
+import { closedIdcs, cooldownLeftMs } from '../rocketmq-sets/records.ts';
 import { isDegraded, losesLastRemoteMember, stopOfBrokerSet } from '../state/rocketmq/broker-set-queries.ts';
 import type { BrokerSet } from '../state/rocketmq/broker-set-state.ts';
 import type { AutomaticStop } from '../state/state.ts';
@@ -69,8 +70,8 @@ export function forecastBrokerSet(
   // A broker that any node hears is not suspected for silence.
   const isSuspected = isGone(fate) || (leader !== null && !after.steers(leader, server));
   const knownTo = server.isUp ? server.reachedBy : brokers.flatMap((broker) => broker.server.reachedBy);
-  if (leader !== null && isSuspected && after.deathOf(leader, server, fate, knownTo) !== null)
-    return replace(scene, leader);
+  const death = leader !== null && isSuspected ? after.deathOf(leader, server, fate, knownTo) : null;
+  if (leader !== null && death !== null) return replace(scene, leader, death);
   if (!isGone(fate)) return keep(scene);
   if (leader === null)
     return outlook('staysDown', 'noMajority', `${NO_MAJORITY}, so nobody is elected. Bring a node back.`);
@@ -122,7 +123,19 @@ function withoutSuccessor({ set, master }: Scene, left: readonly Broker[]): Outl
   });
 }
 
-function replace(scene: Scene, leader: NodeSight): Outlook {
+/** Only the leader knows which elections followed silence. At worst all did. */
+function coolingMs({ after: { present }, set }: Scene, death: DeathKind): number {
+  if (death !== 'silence') return 0;
+  const silentElectionsMs = present.brokerSetHistory
+    .filter(({ name, reason, to }) => name === set.name && reason === 'masterLost' && to !== null)
+    .map(({ wallMs }) => wallMs);
+  return cooldownLeftMs({ silentElectionsMs }, death, {
+    monotonicMs: present.wallMs,
+    wallMs: present.wallMs,
+  });
+}
+
+function replace(scene: Scene, leader: NodeSight, death: DeathKind): Outlook {
   const { after, set, master, slaves } = scene;
   const { present } = after;
   const stop = stopOfBrokerSet(present, set);
@@ -143,10 +156,17 @@ function replace(scene: Scene, leader: NodeSight): Outlook {
   }
   const joining = left.filter((one) => one !== next && !after.isCut(one.server.site, next.server.site));
   const detectionMs = master.fate === 'lost' || master.fate === 'down' ? 0 : set.detectionMs;
-  const elected = outlook('failsOver', 'masterLost', 'A member of its sync state set is elected.', {
+  const waitsMs = coolingMs(scene, death);
+  const isCooling = waitsMs > detectionMs;
+  const when = isCooling
+    ? ' If its last two elections followed silence too, that waits for the end of their minute.'
+    : '';
+  const detail = `A member of its sync state set is elected.${when}`;
+  const elected = outlook('failsOver', isCooling ? 'coolingDown' : 'masterLost', detail, {
+    command: isCooling ? electing(set, `--to ${next.id}`) : null,
     nextMaster: next.server,
     otherCandidates: open.filter((one) => one !== next).map(({ server }) => server),
-    pauseMs: Math.max(detectionMs, after.leaderlessMs) + ESTIMATES_MS.election,
+    pauseMs: Math.max(detectionMs, waitsMs, after.leaderlessMs) + ESTIMATES_MS.election,
     degraded: isDegraded({ ...set, master: next.id, syncStateSet: [next, ...joining].map(({ id }) => id) }),
   });
   return joining.length === 0 ? alone(next.server, elected) : elected;

@@ -175,7 +175,7 @@ function replace(scene: Scene, leader: NodeSight, fate: Fate, death: DeathKind):
   const stop = isAutomaticStopped(after.present, group);
   if (stop !== null) {
     const held = stopped(scene, stop, { loss: chosen.loss });
-    return chosen.outcome === 'failsOver'
+    return chosen.outcome === 'failsOver' || chosen.command === held.command
       ? held
       : { ...held, detail: `${held.detail} Lifting that is not enough. ${chosen.detail}` };
   }

@@ -17,7 +17,7 @@ export type NodeSight = {
 
 /** It holds nothing that a later command changes, so a forecast may take several turns of the loop. */
 export type Present = Timing &
-  Pick<MetadataState, 'stops' | 'sites'> & {
+  Pick<MetadataState, 'stops' | 'sites' | 'brokerSetHistory'> & {
     /** IDCs that are evacuated, or are being emptied. */
     readonly avoided: ReadonlySet<SiteName>;
     readonly nodes: readonly NodeSight[];
@@ -29,7 +29,7 @@ type NodesSeen = { readonly nodes: readonly (Omit<NodeSight, 'isUp'> & { readonl
 
 /** A node that has not been listened for long enough counts as up, as it does in the status. */
 export const presentOf = (
-  state: Pick<MetadataState, 'stops' | 'sites' | 'idcStates'>,
+  state: Pick<MetadataState, 'stops' | 'sites' | 'idcStates' | 'brokerSetHistory'>,
   { nodes }: NodesSeen,
   leader: NodeName | null,
   { electionTimeoutMs, probeIntervalMs }: Timing,
@@ -39,6 +39,7 @@ export const presentOf = (
   probeIntervalMs,
   stops: state.stops,
   sites: state.sites,
+  brokerSetHistory: state.brokerSetHistory,
   avoided: new Set(state.idcStates.keys()),
   nodes: nodes.map(({ node, site, state, unheard }) => ({ node, site, isUp: state !== 'silent', unheard })),
   leader,

@@ -90,3 +90,22 @@ for (const [name, { asked, make, before, foreseen }] of Object.entries(CASES)) {
     brokers.judge();
   });
 }
+
+test('the third silent master within a minute is waited for', () => {
+  const brokers = new BrokerTier([IDC_A, IDC_A, IDC_B]).begin();
+  const freezeMaster = (): number => {
+    const { reigning } = brokers;
+    reigning.state = 'silent';
+    const tookMs = brokers.until(() => brokers.set.master !== reigning.id, 'another master', 70_000);
+    reigning.state = 'up';
+    brokers.until(() => brokers.isWhole(), 'all in sync', 20_000);
+    return tookMs;
+  };
+  freezeMaster();
+  freezeMaster();
+  const [row] = askLoop(brokers.tier.loop(B), brokers.tier.now, { failure: 'frozen', target: NAME }).rows;
+  assert.equal(row?.cause, 'coolingDown');
+  const electedMs = freezeMaster();
+  const foreseenMs = row?.pauseMs ?? 0;
+  assert.ok(electedMs > 20_000 && Math.abs(foreseenMs - electedMs) < 6_000, `${foreseenMs} and ${electedMs}`);
+});

@@ -168,9 +168,8 @@ export async function prepareTrialGround(atEnd: (end: () => unknown) => void): P
     }
     groups.push({ ...declared, servers, acknowledged: [], bodyBytes: 100 });
   }
-  await Promise.all(
-    groups.map((group) => declare(admin, group, (server) => named.addressOf?.(server) ?? '')),
-  );
+  // One after the other: on a busy machine, preflights side by side run out of time and begin again.
+  for (const group of groups) await declare(admin, group, (server) => named.addressOf?.(server) ?? '');
   const producer = new Producer({
     nodes: tier.urls,
     idc: 'idc-b',
