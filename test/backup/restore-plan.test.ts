@@ -5,8 +5,10 @@ import { planRestore, type RestoreOptions } from '../../src/backup/restore-plan.
 import { consumerGroupName, nodeName, topicName } from '../../src/core/primitives/identifiers.ts';
 import { LIMITS } from '../../src/core/primitives/limits.ts';
 import { encodeSnapshot, restoreSnapshot } from '../../src/core/state/snapshot.ts';
+import { ROTATIONS_LEVEL } from '../../src/core/state/state-parts.ts';
 import { applyId, BROKER_A, elect, IDC_A, registerBroker } from '../core/state/broker-set-fixture.ts';
 import { addGroup, addTopic, bootstrap, Ledger, MAIN, ORDERS, reigning } from '../core/state/ledger.ts';
+import { command, NIGHTLY } from '../core/state/rotations/rotation-fixture.ts';
 
 const [NIGHT, DAY] = ['2026-01-01T00:00:00.000Z', '2026-01-01T12:00:00.000Z'];
 const SECONDS_AT_DAY = 365.5 * 86_400;
@@ -217,4 +219,19 @@ test('after the restore of an older backup, no consumer is refused and no messag
     keepAcknowledgedMs: LIMITS.longestRetentionMs,
   });
   assert.deepEqual(restore(night, tier), []);
+});
+
+test('a schedule comes back with the windows that it used, and a rotation leaves no IDC closed', () => {
+  const level = { type: 'tier.raiseLevel', level: ROTATIONS_LEVEL } as const;
+  const lost = reigning().accept(
+    level,
+    command('schedule.set'),
+    command('schedule.run'),
+    command('rotation.step'),
+  );
+  const tier = founded().accept(level);
+  const steps = restore(backupOf(lost), tier);
+  assert.ok(steps.includes('skip closed IDC') && steps.includes('add rotation schedule'), String(steps));
+  assert.deepEqual([tier.store.idcStates.size, tier.store.reports], [0, []]);
+  assert.equal(tier.store.schedules.get(NIGHTLY)?.progress.lastRunDay, 10);
 });

@@ -44,7 +44,10 @@ function stepView(step: Step, pause: Pause | null): ReportStep {
 }
 
 function lossDetailOf({ lostBytes, incident, isBrokerSet, moves }: ReportRow): string {
-  if (lostBytes === null) return `nobody can say what was lost: ${incident}`;
+  if (lostBytes === null && incident === null && isBrokerSet)
+    return 'each new master was in the sync state set, but brokers newer than 5.3.3 answer SEND_OK to messages that are under way when they step down, and this master is not known to be older';
+  if (lostBytes === null)
+    return `nobody can say what was lost: ${incident ?? 'see the records of its moves'}`;
   if (lostBytes > 0n) return `at most ${sizeText(Number(lostBytes))} were lost: ${incident}`;
   if (incident === null && moves.every(({ recordId }) => recordId === null))
     return 'its master did not change';

@@ -6,6 +6,7 @@ import type { DrillPlanRow, ReplyValue } from '../../core/context/requests.ts';
 import { counted } from '../../core/primitives/figure-text.ts';
 import { accepted, type Result, refused } from '../../core/primitives/refusal.ts';
 import { checkLevel } from '../../core/state/command.ts';
+import { stepsDownSafely } from '../../core/state/rocketmq/broker-set-queries.ts';
 import {
   type Prediction,
   predictedMsOf,
@@ -15,7 +16,7 @@ import {
 import { isRotation } from '../../core/state/rotations/report-queries.ts';
 import type { RotationTerms } from '../../core/state/rotations/report-state.ts';
 import { checkRotationBegin, checkTerms } from '../../core/state/rotations/rotations.ts';
-import { standingOf } from '../../core/state/site-moves/drill-queries.ts';
+import { movableSet, standingOf } from '../../core/state/site-moves/drill-queries.ts';
 import type { MetadataState } from '../../core/state/state.ts';
 import {
   type HttpListenerPorts,
@@ -48,8 +49,12 @@ function warningOf(rows: readonly DrillPlanRow[], what: string): string[] {
 
 type Plan = Extract<ReplyValue, { kind: 'rotationPlan' }>;
 
-function warningsOf({ rows, findings }: Plan): string[] {
-  const withoutOldIdc = (state: string) => rows.filter(({ move }) => move?.withoutOldIdc?.state === state);
+function warningsOf(state: MetadataState, { rows, findings }: Plan): string[] {
+  const mayLose = ({ group, isBrokerSet }: DrillPlanRow): boolean =>
+    isBrokerSet === true &&
+    [...(movableSet(state, group)?.brokers.values() ?? [])].some((broker) => !stepsDownSafely(state, broker));
+  const withoutOldIdc = (outlook: string) =>
+    rows.filter(({ move }) => move?.withoutOldIdc?.state === outlook);
   return [
     ...findings.map((detail) => `A guard would pause it now: ${detail}`),
     ...warningOf(
@@ -64,6 +69,10 @@ function warningsOf({ rows, findings }: Plan): string[] {
     ...warningOf(
       rows.filter(({ isBrokerSet }) => isBrokerSet),
       'RocketMQ moves without loss only with allAckInSyncStateSet=true, which pollux cannot see',
+    ),
+    ...warningOf(
+      rows.filter(mayLose),
+      'Brokers newer than 5.3.3 may lose the messages that are under way at a move, and these are not known to be older',
     ),
   ];
 }
@@ -91,7 +100,7 @@ function planView(state: MetadataState, terms: RotationTerms, plan: Plan): Rotat
     groups,
     leftOff: plan.leftOff,
     obstacles: checked.ok ? [] : [checked.refusal.message],
-    warnings: warningsOf(plan),
+    warnings: warningsOf(state, plan),
   };
 }
 

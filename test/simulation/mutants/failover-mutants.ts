@@ -309,9 +309,10 @@ const DRILLS: readonly Omit<Mutant, 'profile'>[] = [
     name: 'call-an-idc-drained-that-is-not',
     file: 'src/core/state/site-moves/drills.ts',
     find: `    if (drill.counts.failed > 0) return 'incomplete';
-    return drill.kind === 'evacuation' && hostsMaster(store, drill.idc) ? 'incomplete' : 'completed';
+    // An IDC is drained when no master is left there, whoever brought it there while the drill ran.
+    const isLeft = drill.kind === 'evacuation' && standingsIn(store, drill.idc).length > 0;
 `,
-    replace: `    return drill.kind === 'return' && hostsMaster(store, drill.idc) ? 'incomplete' : 'completed';
+    replace: `    const isLeft = drill.kind === 'return' && standingsIn(store, drill.idc).length > 0;
 `,
   },
   {

@@ -14,6 +14,7 @@ import { MOVE_MUTANTS } from './move-mutants.ts';
 import type { Mutant } from './mutant.ts';
 import { NODE_MUTANTS } from './node-mutants.ts';
 import { RESTART_MUTANTS } from './restart-mutants.ts';
+import { ROTATION_MUTANTS } from './rotation-mutants.ts';
 import { SERVER_CHANGE_MUTANTS } from './server-change-mutants.ts';
 import { STATUS_MUTANTS } from './status-mutants.ts';
 
@@ -22,6 +23,7 @@ export const MUTANTS: readonly Mutant[] = [
   ...FAILOVER_MUTANTS,
   ...CLOCK_MUTANTS,
   ...MOVE_MUTANTS,
+  ...ROTATION_MUTANTS,
   ...DETECTION_MUTANTS,
   ...STATUS_MUTANTS,
   ...NODE_MUTANTS,

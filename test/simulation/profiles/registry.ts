@@ -8,12 +8,14 @@ import { detection } from './detection.ts';
 import { failover } from './failover.ts';
 import type { Profile } from './profile.ts';
 import { renamedCommands } from './renamed-commands.ts';
+import { rotations } from './rotations.ts';
 import { serverChanges } from './server-changes.ts';
 import { serverClocks } from './server-clocks.ts';
 import { unlikeNodes } from './unlike-nodes.ts';
 
 const PROFILES: readonly { readonly profile: Profile; readonly weight: number }[] = [
-  { profile: consensus, weight: 2.75 },
+  { profile: consensus, weight: 2.71875 },
+  { profile: rotations, weight: 0.03125 },
   { profile: consumers, weight: 0.25 },
   { profile: failover, weight: 0.625 },
   { profile: serverChanges, weight: 0.125 },

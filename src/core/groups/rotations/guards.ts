@@ -21,6 +21,7 @@ import { isLinkedTo } from '../site-moves/return-watch.ts';
 
 /** Slaves reconnect, and catch up after a burst, within this time. */
 const PASSING_MS = 3_000;
+const BLIP_MS = 1_000;
 /** What has happened once, such as a failover, counts for this long. */
 const REMEMBERED_MS = 1_000;
 
@@ -81,10 +82,15 @@ function* ofGroup(look: Look, group: BrokerGroup): Generator<Finding> {
   const { key, phase, master } = group;
   if (group.watchOnly || master === null) return;
   if (phase.kind !== 'active') {
-    const forMs = now.monotonicMs - context.run(key, now).phaseSinceMs;
-    if (phase.reason !== 'switchover')
-      yield finding('failure', `${key} phase`, `${key} fails over (pollux history show ${phase.recordId})`);
-    else if (forMs > limits.stallMs) yield stall(key, forMs);
+    const record = `(pollux history show ${phase.recordId})`;
+    yield phase.reason === 'switchover'
+      ? finding(
+          'stall',
+          `${key} ${phase.recordId}`,
+          `${key} takes no writes in its move ${record}`,
+          limits.stallMs,
+        )
+      : finding('failure', `${key} phase`, `${key} fails over ${record}`);
     return;
   }
   if (context.freshReport(group, master, now) === null)
@@ -130,8 +136,14 @@ function* findingsOf(look: Look): Generator<Finding> {
   for (const set of brokerSets.values()) yield* ofSet(look, set);
 }
 
-/** `first`: anything at all, however young. `lasting`: what pauses a rotation. */
-export type Verdict = { readonly first: Finding | null; readonly lasting: Finding | null };
+export type Verdict = {
+  /** Anything at all, however young. */
+  readonly first: Finding | null;
+  /** What pauses a rotation. */
+  readonly lasting: Finding | null;
+  /** Nothing was found but a late answer or the like. A large tier always has some, and has to count as well all the same. */
+  readonly isWell: boolean;
+};
 
 export class Guards {
   readonly #context: Context;
@@ -163,8 +175,9 @@ export class Guards {
     ];
     const sinceMs = ({ subject }: Finding): number => this.#sinceMs.get(subject) ?? now.monotonicMs;
     const lasting = found.find((one) => now.monotonicMs - sinceMs(one) >= one.patienceMs) ?? null;
+    const isWell = lasting === null && found.every((one) => now.monotonicMs - sinceMs(one) < BLIP_MS);
     this.#sinceMs = new Map(found.map((one) => [one.subject, sinceMs(one)]));
-    return { first: found[0] ?? null, lasting };
+    return { first: found[0] ?? null, lasting, isWell };
   }
 
   /** A failover may be over between two looks. True where the command speaks against going on. */

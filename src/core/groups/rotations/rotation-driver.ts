@@ -38,7 +38,7 @@ const FINDINGS_SHOWN = 8;
 /** Whether every producer that measures has reported after that moment. */
 type AreHeardUpTo = (wallMs: number, now: Instant) => boolean;
 
-const NOTHING_FOUND: Verdict = { first: null, lasting: null };
+const NOTHING_FOUND: Verdict = { first: null, lasting: null, isWell: true };
 
 export class RotationDriver {
   readonly #context: Context;
@@ -50,7 +50,7 @@ export class RotationDriver {
   #lookedMs = Number.NEGATIVE_INFINITY;
   #verdict = NOTHING_FOUND;
   #guardedMs = Number.NEGATIVE_INFINITY;
-  /** Since when the guards have found nothing. */
+  /** Since when the guards call all well. */
   #wellSinceMs: number | null = null;
   /** When this leader first saw the rotation as it is now: in this step, and paused or not. */
   #seen = { phase: '', sinceMs: 0 };
@@ -135,7 +135,7 @@ export class RotationDriver {
     // On the way back no guard looks on: a return waits for the health of each group by itself.
     const { first, lasting } = rotation.abort === null ? this.#guard(rotation, step, now) : NOTHING_FOUND;
     if (pause !== null) {
-      const goesOn = this.#mayResume(rotation, pause, now);
+      const goesOn = first === null && this.#mayResume(rotation, pause, now);
       return goesOn ? { type: 'rotation.resume', ...named, by: AUTOMATIC_BY, isAutomatic: true } : null;
     }
     if (lasting !== null)
@@ -174,7 +174,7 @@ export class RotationDriver {
     if (now.monotonicMs - this.#guardedMs < GUARD_EVERY_MS) return this.#verdict;
     this.#guardedMs = now.monotonicMs;
     this.#verdict = this.#guards.look(terms.guards, step.kind === 'evacuation' ? null : step.idc, now);
-    this.#wellSinceMs = this.#verdict.first === null ? (this.#wellSinceMs ?? now.monotonicMs) : null;
+    this.#wellSinceMs = this.#verdict.isWell ? (this.#wellSinceMs ?? now.monotonicMs) : null;
     return this.#verdict;
   }
 

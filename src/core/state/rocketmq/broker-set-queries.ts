@@ -110,3 +110,16 @@ export function stopOfBrokerSet(state: Pick<MetadataState, 'stops'>, set: Broker
     (site) => ids.length > 0 && ids.every((id) => set.brokers.get(id)?.site === site),
   );
 }
+
+/** The ordinal of RocketMQ 5.3.3. */
+const LAST_RELEASE_THAT_STEPS_DOWN_SAFELY = 479;
+
+/**
+ * Whether this broker is known to acknowledge nothing that its slaves lack when it is replaced while it runs. Newer releases
+ * answer SEND_OK to what is under way at that moment.
+ */
+export const stepsDownSafely = (
+  { registrations }: Pick<MetadataState, 'registrations'>,
+  { address }: Broker,
+): boolean =>
+  (registrations.get(address)?.version ?? Number.POSITIVE_INFINITY) <= LAST_RELEASE_THAT_STEPS_DOWN_SAFELY;

@@ -21,7 +21,13 @@ import {
 } from '../state-parts.ts';
 import { addChange, historyStep } from '../tier/history.ts';
 import { addBrokerSetRecord, changeBrokerSet, requireBrokerSet, requireEpoch } from './broker-set-changes.ts';
-import { isDegraded, losesLastRemoteMember, wasNeverMastered } from './broker-set-queries.ts';
+import {
+  isDegraded,
+  losesLastRemoteMember,
+  masterBrokerOf,
+  stepsDownSafely,
+  wasNeverMastered,
+} from './broker-set-queries.ts';
 import {
   type BrokerSet,
   brokerCandidateSchema,
@@ -91,11 +97,17 @@ export function brokerSetElect(store: MutableMetadata, command: BrokerSetElect):
     wallMs,
   });
   const { recordId, reason } = command;
-  // What the old master held beyond a member of its sync state set was not acknowledged by all of that set.
-  const lostBytes = set.syncStateSet.includes(master) ? 0n : command.predictedLossBytes;
+  const lostBytes = lostBytesOf(store, set, command);
   const change = { recordId, reason, isPlanned: reason === 'drill', lostBytes };
   reportMaster(store, { group: set.key, isBrokerSet: true }, change);
   return accepted(null);
+}
+
+/** What the old master held beyond a member of its sync state set was not acknowledged by all of that set. */
+function lostBytesOf(store: MutableMetadata, set: BrokerSet, command: BrokerSetElect): bigint | null {
+  if (!set.syncStateSet.includes(command.master)) return command.predictedLossBytes;
+  const running = command.reason === 'masterLost' ? null : masterBrokerOf(set);
+  return running === null || stepsDownSafely(store, running) ? 0n : null;
 }
 
 /** More changes of its sync state set than any reign sees. */

@@ -98,7 +98,7 @@ export const reportRowSchema = z.strictObject({
   gaps: z.array(z.strictObject({ idc: siteNameSchema, longestMs: countSchema })),
   /** Null: nobody can say. */
   lostBytes: offsetSchema.nullable(),
-  /** Its master changed other than by a planned move, or with a loss; this names the record. */
+  /** Its master changed other than by a planned move, or with a known loss; this names the record. */
   incident: detailSchema.nullable(),
   moves: z.array(reportedMoveSchema),
 });

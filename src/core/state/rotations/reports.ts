@@ -140,7 +140,7 @@ export function reportMaster(store: MutableMetadata, movable: Movable, change: M
   const row = store.reportRows.get(movableKey(movable));
   if (row === undefined || runningReport(store) === null) return;
   const { recordId, reason, isPlanned, lostBytes } = change;
-  const isIncident = lostBytes !== 0n || (!isPlanned && row.incident === null);
+  const isIncident = (lostBytes ?? 0n) > 0n || (!isPlanned && (lostBytes === null || row.incident === null));
   store.reportRows.set(movableKey(row), {
     ...row,
     latest: standingOf(store, movable)?.master ?? null,

@@ -26,6 +26,7 @@ import {
 } from '../state-parts.ts';
 import { predictedSteps } from './prediction.ts';
 import {
+  AUTOMATIC_BY,
   currentStep,
   idcsOf,
   isAway,
@@ -242,12 +243,12 @@ const rotationEndSchema = z.strictObject({ type: z.literal('rotation.end'), ...o
 function rotationEnd(store: MutableMetadata, command: Replicated<typeof rotationEndSchema>): Result<null> {
   const found = requireRotation(store, command.rotationId);
   if (!found.ok) return found;
-  const { id, steps, abort, by } = found.value;
+  const { id, steps, abort } = found.value;
   if (currentStep(found.value) >= 0) return refused('busy', `Rotation ${id} has steps left.`);
   const isWhole =
     steps.every(({ state }) => state === 'completed') && ![...store.reportRows.values()].some(isAway);
   const outcome = abort !== null ? 'aborted' : isWhole ? 'completed' : 'incomplete';
-  endPause(store, by, command.wallMs);
+  endPause(store, AUTOMATIC_BY, command.wallMs);
   changeReport(store, (report) => ({ ...report, outcome, endedWallMs: command.wallMs }));
   return accepted(null);
 }

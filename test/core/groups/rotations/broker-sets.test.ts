@@ -54,7 +54,8 @@ test('an evacuation elects the broker that its preview names, and a return bring
   assert.deepEqual([world.set.master, world.set.syncStateSet], [3, [1, 2, 3]]);
   const record = world.state.brokerSetHistory.at(-1);
   const [move] = rowOf(world).moves;
-  assert.deepEqual([record?.reason, record?.id, rowOf(world).lostBytes], ['drill', move?.recordId, 0n]);
+  // These brokers never register, so nobody knows their release.
+  assert.deepEqual([record?.reason, record?.id, rowOf(world).lostBytes], ['drill', move?.recordId, null]);
   assert.ok(move?.heldMs != null && move.heldMs > 0 && move.heldMs <= 1_200, `${move?.heldMs} ms`);
   propose(world, drillBegin({ drillId: 'back', kind: 'return', healthyMs: 1_000 }));
   assert.equal(outcomeOf(world), 'completed');
