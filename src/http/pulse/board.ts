@@ -4,7 +4,7 @@
  */
 import type { PulseFrame, PulseGroup, PulseGroupsAnswer, PulseGroupsQuery } from '../../contract/pulse.ts';
 import type { AlertView } from '../../core/context/alerts.ts';
-import type { ServerFigures, ServerHealth } from '../../core/node/server-health.ts';
+import type { ServerHealth } from '../../core/node/server-health.ts';
 import { isServerWell } from '../../core/node/tier-health.ts';
 import {
   type GroupKey,
@@ -16,12 +16,12 @@ import { type Steps, sortedPositions, VALUE_WORK_BYTES } from '../../core/primit
 import type { MetadataState } from '../../core/state/state.ts';
 import { type Present, presentOf } from '../../core/what-if/present.ts';
 import { type HttpListenerPorts, keyParts } from '../endpoint.ts';
+import { FailureCosts } from './costs.ts';
 import { PULSE_LIMITS } from './limits.ts';
 import {
   keyOfSubject,
   kindOf,
   levelOf,
-  nextFailureOf,
   ownerOf,
   type RowTrouble,
   rowOf,
@@ -50,9 +50,8 @@ type Entry = {
   /** Over a minute, so that rows do not change places every second. */
   bytesPerSecond: number | null;
   cost: Cost;
-  /** What the cost was forecast from, and when. */
+  /** The cost holds while this and the subject stay the same. */
   costBasis: string;
-  costMs: number;
 };
 
 export type GroupSums = Omit<PulseFrame['sums'], 'topics' | 'alerts' | 'stops'>;
@@ -114,7 +113,6 @@ function newEntry(subject: Subject): Entry {
     bytesPerSecond: null,
     cost: 'unknown',
     costBasis: '',
-    costMs: -Infinity,
   };
 }
 
@@ -136,19 +134,6 @@ function matches(entry: Entry, { kind, level, idc }: PulseGroupsQuery, words: re
   return words.every((word) => text.includes(word));
 }
 
-/** What of a group's own state the cost of a failure depends on. Most commits of a group only move its checkpoint. */
-function basisOf({ subject: { kind, value }, troubles }: Entry): string {
-  const amiss = troubles.map(({ text }) => text).join();
-  if (kind !== 'group')
-    return kind === 'routesOnly' ? amiss : `${value.masterEpoch} ${value.syncStateSetEpoch} ${amiss}`;
-  const { epoch, syncSets, policy, onShortage, cooldown } = value;
-  return `${epoch} ${syncSets.length} ${syncSets.at(-1)?.version} ${policy} ${onShortage} ${cooldown === null} ${amiss}`;
-}
-
-/** The same of the tier. */
-const tierBasisOf = ({ leader, nodes, stops, avoided }: Present): string =>
-  `${leader} ${nodes.map(({ isUp, unheard }) => `${isUp} ${unheard}`)} ${stops.length} ${stops.at(-1)?.sinceWallMs} ${[...avoided]}`;
-
 function count(sums: GroupSums, { subject, level, cost, servers, unwell }: Entry): void {
   sums.groups += 1;
   sums.byKind[kindOf(subject)] += 1;
@@ -169,21 +154,12 @@ const noSums = (): GroupSums => ({
   serversInTrouble: 0,
 });
 
-/** One pass through all groups. */
-type Round = {
-  readonly present: Present;
-  readonly tierBasis: string;
-  readonly nowMs: number;
-  /** Entries that were judged before this are due. */
-  readonly dueBeforeMs: number;
-  forecastMsLeft: number;
-};
-
 export class GroupBoard {
   readonly #ports: Pick<HttpListenerPorts, 'face' | 'clock'>;
   /** Groups by their key, and broker sets by their name, which has no slash. */
   readonly #entries = new Map<string, Entry>();
   #alerts: ReadonlyMap<GroupKey, readonly AlertView[]> = new Map();
+  readonly #costs = new FailureCosts();
   #rounds = 0;
   #refreshedMs = -Infinity;
 
@@ -207,26 +183,20 @@ export class GroupBoard {
   *refresh(alerts: readonly AlertView[]): Steps<void> {
     const { face, clock } = this.#ports;
     const nowMs = clock.now().monotonicMs;
-    this.#refreshedMs = nowMs;
     this.#rounds += 1;
     yield* this.#sortAlerts(alerts);
     const present = this.#present();
-    const { frameEveryMs, groupsPerSecond, forecastMsPerFrame } = PULSE_LIMITS;
+    const { frameEveryMs, groupsPerSecond } = PULSE_LIMITS;
     const everyMs = Math.max(frameEveryMs, (1_000 * this.#entries.size) / groupsPerSecond);
-    const round = {
-      present,
-      tierBasis: tierBasisOf(present),
-      nowMs,
-      dueBeforeMs: nowMs - everyMs + frameEveryMs / 2,
-      forecastMsLeft: forecastMsPerFrame,
-    };
+    const dueBeforeMs = nowMs - everyMs + frameEveryMs / 2;
+    this.#costs.renew(present, nowMs);
     let found = 0;
     for (const subject of subjectsOf(face.state())) {
       const id = subject.kind === 'group' ? subject.value.key : subject.value.name;
       const entry = this.#entries.get(id) ?? newEntry(subject);
       if (entry.round === 0) this.#entries.set(id, entry);
-      const isDue = entry.subject.value !== subject.value || entry.judgedMs <= round.dueBeforeMs;
-      const work = isDue ? this.#judge(entry, subject, round) : VALUE_WORK_BYTES;
+      const isDue = entry.subject.value !== subject.value || entry.judgedMs <= dueBeforeMs;
+      const work = isDue ? this.#judge(entry, subject, present, nowMs) : VALUE_WORK_BYTES;
       entry.round = this.#rounds;
       entry.level = levelOf(entry.troubles, this.#alerts.get(entry.key) ?? NO_ALERTS);
       found += 1;
@@ -234,6 +204,7 @@ export class GroupBoard {
     }
     if (this.#entries.size !== found)
       for (const [id, { round: last }] of this.#entries) if (last !== this.#rounds) this.#entries.delete(id);
+    this.#refreshedMs = clock.now().monotonicMs;
   }
 
   *worst(most: number): Steps<PulseGroup[]> {
@@ -286,11 +257,12 @@ export class GroupBoard {
   }
 
   /** Returns the work that it took. */
-  #judge(entry: Entry, subject: Subject, round: Round): number {
-    const seen = this.#seen(round.present);
+  #judge(entry: Entry, subject: Subject, present: Present, nowMs: number): number {
+    const seen = this.#seen(present);
+    const isSame = entry.subject.value === subject.value;
     const servers = serversOf(subject, seen.figures);
     entry.subject = subject;
-    entry.judgedMs = round.nowMs;
+    entry.judgedMs = nowMs;
     entry.troubles = troublesOf(subject, servers);
     entry.servers = servers.length;
     entry.unwell =
@@ -300,25 +272,12 @@ export class GroupBoard {
     entry.masterSite = servers.find(({ health }) => health.role === 'master')?.health.site ?? null;
     entry.bytesPerSecond =
       subject.kind === 'routesOnly' ? null : seen.figures.bytesPerSecond(entry.key, RANKED_OVER_MS);
-    return this.#forecast(entry, servers, seen, round) ? LARGE_STEP : 2 * VALUE_WORK_BYTES;
-  }
-
-  /** False where the cost is known, or has to wait for the next round. */
-  #forecast(entry: Entry, servers: readonly ServerFigures[], seen: Seen, round: Round): boolean {
-    const basis = `${round.tierBasis} ${basisOf(entry)}`;
-    const isSame = basis === entry.costBasis;
-    if (isSame && round.nowMs - entry.costMs < PULSE_LIMITS.forecastKeptMs) return false;
-    if (round.forecastMsLeft <= 0) {
-      if (!isSame) entry.cost = 'unknown';
-      entry.judgedMs = -Infinity;
-      return false;
-    }
-    const startedMs = performance.now();
-    entry.cost = nextFailureOf(entry.subject, servers, seen)?.cost ?? 'unknown';
-    entry.costBasis = basis;
-    entry.costMs = round.nowMs;
-    round.forecastMsLeft -= performance.now() - startedMs;
-    return true;
+    const basis = `${this.#costs.generation} ${entry.troubles.map(({ text }) => text)}`;
+    if (isSame && basis === entry.costBasis) return 2 * VALUE_WORK_BYTES;
+    const cost = this.#costs.costOf(subject, servers, seen);
+    entry.cost = cost === 'later' ? 'unknown' : cost;
+    entry.costBasis = cost === 'later' ? '' : basis;
+    return LARGE_STEP;
   }
 
   *#page(
@@ -343,10 +302,15 @@ export class GroupBoard {
       const seen = this.#seen(present);
       const now = current(seen.state, entry.subject);
       if (now !== null) {
-        const row = rowOf(now, this.#alerts.get(entry.key) ?? NO_ALERTS, seen);
+        const servers = serversOf(now, seen.figures);
+        const row = {
+          ...rowOf(now, servers, this.#alerts.get(entry.key) ?? NO_ALERTS, seen),
+          nextFailure: this.#costs.inWords(now, servers, seen),
+        };
         // The sums must not contradict the rows beside them.
         entry.level = row.level;
-        entry.cost = row.nextFailure?.cost ?? 'unknown';
+        const cost = row.nextFailure?.cost ?? 'unknown';
+        if (cost !== entry.cost) [entry.cost, entry.costBasis] = [cost, ''];
         rows.push(row);
       }
       yield LARGE_STEP;

@@ -6,11 +6,11 @@ export const PULSE_LIMITS = {
   bytesPerReader: 1024 * 1024,
   /** Searches that run or wait. */
   searchesAtOnce: 16,
-  /** Work for pages gives the loop a turn after this long. */
-  sliceMs: 2,
+  /** Work for pages gives the loop a turn after a share of the time that its last turn took, within these bounds. */
+  sliceMs: { shortest: 2, longest: 20, shareOfTurn: 0.5 },
   /** Groups that are judged anew in a second although nothing of them was committed. A larger tier takes longer. */
   groupsPerSecond: 1_000,
-  /** Time of one frame for the costs of failures that have to be forecast anew. The others wait for the next frame. */
+  /** Time of one frame for the layouts whose costs have to be forecast anew. The others wait for the next frame. */
   forecastMsPerFrame: 100,
   /** The cost of a failure is forecast anew after this long, although nothing seems to have changed. */
   forecastKeptMs: 10_000,

@@ -94,13 +94,13 @@ export class Pulse {
   }
 
   search(query: PulseGroupsQuery): Promise<PulseGroupsAnswer> {
-    return this.#turns.run(this.#board.search(query));
+    return this.#turns.run('search', this.#board.search(query));
   }
 
   /** After a bug the readers are sent away, so that no page takes silence for calm. */
   async #run(steps: Steps<void>): Promise<void> {
     try {
-      await this.#turns.run(steps);
+      await this.#turns.run('frame', steps);
     } catch (error) {
       this.#ports.onBug(error instanceof Error ? error : new Error(String(error)), {
         method: 'GET',

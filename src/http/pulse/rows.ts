@@ -2,7 +2,6 @@
 import type { PulseGroup, PulseServer } from '../../contract/pulse.ts';
 import { type AlertView, isUrgent } from '../../core/context/alerts.ts';
 import type { GroupFigures, ServerFigures } from '../../core/node/server-health.ts';
-import { sightOfBrokerSet, sightOfGroup } from '../../core/node/sights.ts';
 import {
   groupTrouble,
   isServerWell,
@@ -17,7 +16,6 @@ import { activeSyncSet, isAutomaticStopped } from '../../core/state/queries.ts';
 import { stopOfBrokerSet } from '../../core/state/rocketmq/broker-set-queries.ts';
 import type { BrokerSet, NamedSet } from '../../core/state/rocketmq/broker-set-state.ts';
 import type { BrokerGroup, MetadataState } from '../../core/state/state.ts';
-import { costOfNextFailure } from '../../core/what-if/next-failure.ts';
 import type { Present } from '../../core/what-if/present.ts';
 import { PULSE_LIMITS } from './limits.ts';
 
@@ -79,18 +77,6 @@ export type Seen = {
   readonly figures: GroupFigures;
   readonly present: Present;
 };
-
-export function nextFailureOf(
-  subject: Subject,
-  servers: readonly ServerFigures[],
-  { state, figures, present }: Seen,
-): PulseGroup['nextFailure'] {
-  const sight =
-    subject.kind === 'group'
-      ? sightOfGroup(figures, subject.value, servers)
-      : sightOfBrokerSet(figures, state, subject.value.name, servers);
-  return sight === null ? null : costOfNextFailure(present, sight);
-}
 
 type Standing = Pick<
   PulseGroup,
@@ -158,8 +144,12 @@ const serverView = ({
 });
 
 /** `alerts`: those of this group. */
-export function rowOf(subject: Subject, alerts: readonly AlertView[], seen: Seen): PulseGroup {
-  const servers = serversOf(subject, seen.figures);
+export function rowOf(
+  subject: Subject,
+  servers: readonly ServerFigures[],
+  alerts: readonly AlertView[],
+  seen: Seen,
+): Omit<PulseGroup, 'nextFailure'> {
   const troubles = troublesOf(subject, servers);
   const texts = [...troubles, ...alerts.map((alert) => ({ isCritical: isUrgent(alert), text: alert.code }))]
     .sort((one, other) => Number(other.isCritical) - Number(one.isCritical))
@@ -175,7 +165,6 @@ export function rowOf(subject: Subject, alerts: readonly AlertView[], seen: Seen
     servers: servers.map(serverView),
     writtenBytesPerSecond:
       subject.kind === 'routesOnly' ? null : seen.figures.bytesPerSecond(subject.value.key),
-    nextFailure: nextFailureOf(subject, servers, seen),
     alerts: alerts.length,
   };
 }

@@ -6,10 +6,14 @@ import { PULSE_LIMITS } from './limits.ts';
 /** The clock is read after this much work. A step that reports it is followed by a look at the clock. */
 export const LARGE_STEP = 16 * VALUE_WORK_BYTES;
 
+/** The turns of a busy node are long. With the shortest slices its frames would stay out just when people need them. */
 async function inSlices<Result>(steps: Steps<Result>): Promise<Result> {
+  const { shortest, longest, shareOfTurn } = PULSE_LIMITS.sliceMs;
   for (;;) {
+    const pausedMs = performance.now();
     await nextTurn();
-    const untilMs = performance.now() + PULSE_LIMITS.sliceMs;
+    const startedMs = performance.now();
+    const untilMs = startedMs + Math.min(longest, Math.max(shortest, (startedMs - pausedMs) * shareOfTurn));
     do {
       const done = advance(steps, LARGE_STEP);
       if (done !== null) return done.value;
@@ -17,13 +21,25 @@ async function inSlices<Result>(steps: Steps<Result>): Promise<Result> {
   }
 }
 
-/** Its callers bound the queue: one frame, one first frame for each reader, and the searches that are admitted. */
-export class Turns {
-  #last: Promise<unknown> = Promise.resolve();
+type Job = () => Promise<void>;
 
-  run<Result>(steps: Steps<Result>): Promise<Result> {
-    const result = this.#last.then(() => inSlices(steps));
-    this.#last = result.catch(() => undefined);
-    return result;
+/** Its callers bound the queues: one beat, one greeting of new readers, and the searches that are admitted. */
+export class Turns {
+  readonly #waiting: Record<'frame' | 'search', Job[]> = { frame: [], search: [] };
+  #isRunning = false;
+
+  /** Frames go before searches: a page takes a missing frame for a dead node. */
+  run<Result>(kind: 'frame' | 'search', steps: Steps<Result>): Promise<Result> {
+    return new Promise((resolve, reject) => {
+      this.#waiting[kind].push(() => inSlices(steps).then(resolve, reject));
+      if (!this.#isRunning) void this.#work();
+    });
+  }
+
+  async #work(): Promise<void> {
+    this.#isRunning = true;
+    const next = (): Job | undefined => this.#waiting.frame.shift() ?? this.#waiting.search.shift();
+    for (let job = next(); job !== undefined; job = next()) await job();
+    this.#isRunning = false;
   }
 }

@@ -186,7 +186,7 @@ describe('the stream of live figures', () => {
     });
     for (; !isDone; await nextTurn()) [most, inTurn] = [Math.max(most, inTurn), 0];
     assert.equal((await found).total, 1_002);
-    assert.ok(most > 0 && most < 50, `${most} groups of 0.1 ms each were judged in one turn`);
+    assert.ok(most > 0 && most < 250, `${most} groups of 0.1 ms each were judged in one turn`);
   });
 
   it('cuts off a reader that does not read, and goes on for the others', async () => {

@@ -1,0 +1,116 @@
+/**
+ * What one more failure would cost each group. A forecast takes about a millisecond, and a large tier has few different
+ * layouts. So groups that differ in nothing but their names and offsets share one forecast.
+ */
+import type { PulseGroup } from '../../contract/pulse.ts';
+import type { ServerFigures } from '../../core/node/server-health.ts';
+import { sightOfBrokerSet, sightOfGroup } from '../../core/node/sights.ts';
+import { isAutomaticStopped } from '../../core/state/queries.ts';
+import { stopOfBrokerSet } from '../../core/state/rocketmq/broker-set-queries.ts';
+import type { BrokerGroup } from '../../core/state/state.ts';
+import { costOfNextFailure } from '../../core/what-if/next-failure.ts';
+import type { Present, Sight } from '../../core/what-if/present.ts';
+import { PULSE_LIMITS } from './limits.ts';
+import type { Seen, Subject } from './rows.ts';
+
+type NextFailure = PulseGroup['nextFailure'];
+
+const sightOf = (
+  subject: Subject,
+  servers: readonly ServerFigures[],
+  { state, figures }: Seen,
+): Sight | null =>
+  subject.kind === 'group'
+    ? sightOfGroup(figures, subject.value, servers)
+    : sightOfBrokerSet(figures, state, subject.value.name, servers);
+
+function layoutOfGroup(group: BrokerGroup, { state, present }: Seen): unknown[] {
+  const { replicas, cooldown, givenUp, retained, restored } = group;
+  const rules = group.syncSets.map(({ rule, members, leaving }) => [
+    rule,
+    leaving,
+    members.map(({ replica, caughtUp }) => [replicas.findIndex(({ id }) => id === replica), caughtUp]),
+  ]);
+  const hasPast = givenUp.length > 0 || retained !== undefined || restored !== undefined;
+  return [
+    hasPast ? group.key : group.kind,
+    [
+      group.phase.kind,
+      group.watchOnly,
+      group.policy,
+      group.onShortage,
+      group.timeFenceSeconds,
+      group.usersIn,
+    ],
+    cooldown !== null && present.wallMs < cooldown.sinceWallMs + group.cooldownMs,
+    isAutomaticStopped(state, group) !== null,
+    rules,
+    replicas.map(({ id: _id, endpoints: _endpoints, incarnation: _process, ...rest }) => rest),
+  ];
+}
+
+/** All that a forecast reads of a group, but for names and offsets. */
+function layoutOf(sight: Sight, servers: readonly ServerFigures[], seen: Seen): string {
+  const ofServers = sight.servers.map(({ site, reachedBy, report }, position) => {
+    const health = servers[position]?.health;
+    return [site, health?.role, health?.state, reachedBy.toSorted(), report?.traits?.priority];
+  });
+  if (sight.kind === 'group') return JSON.stringify([layoutOfGroup(sight.group, seen), ofServers]);
+  if (sight.kind === 'routesOnly') return sight.kind;
+  const { set } = sight;
+  const isStopped = stopOfBrokerSet(seen.state, set) !== null;
+  return JSON.stringify([set.policy, set.onShortage, set.unproven, isStopped, ofServers]);
+}
+
+const tierText = ({ leader, nodes, stops, avoided }: Present): string =>
+  JSON.stringify([leader, nodes, stops.length, stops.at(-1), [...avoided]]);
+
+export class FailureCosts {
+  /** At most one for each group; emptied with each generation. */
+  readonly #byLayout = new Map<string, NextFailure>();
+  #generation = 0;
+  #tier = '';
+  #sinceMs = -Infinity;
+  #forecastMsLeft = 0;
+
+  /** Costs of an earlier generation are void. */
+  get generation(): number {
+    return this.#generation;
+  }
+
+  /** Before each pass through all groups. */
+  renew(present: Present, nowMs: number): void {
+    this.#forecastMsLeft = PULSE_LIMITS.forecastMsPerFrame;
+    const tier = tierText(present);
+    if (tier === this.#tier && nowMs - this.#sinceMs < PULSE_LIMITS.forecastKeptMs) return;
+    [this.#tier, this.#sinceMs] = [tier, nowMs];
+    this.#generation += 1;
+    this.#byLayout.clear();
+  }
+
+  /** The cost alone. `later`: the time for forecasts is used up in this pass. */
+  costOf(
+    subject: Subject,
+    servers: readonly ServerFigures[],
+    seen: Seen,
+  ): NonNullable<NextFailure>['cost'] | 'unknown' | 'later' {
+    const sight = sightOf(subject, servers, seen);
+    if (sight === null) return 'unknown';
+    const layout = layoutOf(sight, servers, seen);
+    if (!this.#byLayout.has(layout)) {
+      if (this.#forecastMsLeft <= 0) return 'later';
+      const startedMs = performance.now();
+      this.#byLayout.set(layout, costOfNextFailure(seen.present, sight));
+      this.#forecastMsLeft -= performance.now() - startedMs;
+    }
+    return this.#byLayout.get(layout)?.cost ?? 'unknown';
+  }
+
+  /** The words of any other cost than `nothing` name servers, so they are the group's own. */
+  inWords(subject: Subject, servers: readonly ServerFigures[], seen: Seen): NextFailure {
+    const sight = sightOf(subject, servers, seen);
+    if (sight === null) return null;
+    const shared = this.#byLayout.get(layoutOf(sight, servers, seen));
+    return shared?.cost === 'nothing' ? shared : costOfNextFailure(seen.present, sight);
+  }
+}

@@ -1,0 +1,50 @@
+import assert from 'node:assert/strict';
+import { it } from 'node:test';
+import { sightOfGroup } from '../../../src/core/node/sights.ts';
+import type { BrokerGroup } from '../../../src/core/state/state.ts';
+import { costOfNextFailure } from '../../../src/core/what-if/next-failure.ts';
+import { presentOf } from '../../../src/core/what-if/present.ts';
+import { FailureCosts } from '../../../src/http/pulse/costs.ts';
+import { adoptedGroup } from '../../core/groups/adopted-group.ts';
+import { B1 } from '../../core/groups/fake-servers.ts';
+
+it('shares a forecast only among groups whose own would be the same', () => {
+  const { tier, servers, leader } = adoptedGroup({ policy: 'cross-idc', onShortage: 'degrade' });
+  tier.run(2_000);
+  const loop = tier.loop(leader);
+  const present = presentOf(
+    loop.state(),
+    loop.nodeHealth(tier.now),
+    leader,
+    loop.figures(tier.now).timing,
+    tier.now.wallMs,
+  );
+  const costs = new FailureCosts();
+  costs.renew(present, 0);
+  const generation = costs.generation;
+  const costWith = (changes: Partial<BrokerGroup>): string => {
+    costs.renew(present, 0);
+    const [figures, [group]] = [loop.figures(tier.now), loop.state().groups.values()];
+    const value = { ...(group ?? assert.fail()), ...changes };
+    const asked = [
+      { kind: 'group', value },
+      figures.ofGroup(value),
+      { state: loop.state(), figures, present },
+    ] as const;
+    const cost = costs.costOf(...asked);
+    const own = costOfNextFailure(present, sightOfGroup(figures, { ...value }));
+    assert.deepEqual([cost, costs.inWords(...asked)], [own?.cost ?? 'unknown', own]);
+    return cost;
+  };
+  assert.equal(costWith({}), 'nothing');
+  assert.equal(costWith({ onShortage: 'block' }), 'stop');
+  assert.equal(
+    costWith({ cooldown: { recordId: 'one', sinceWallMs: present.wallMs }, cooldownMs: 60_000 }),
+    'stop',
+  );
+  assert.equal(costWith({ watchOnly: true }), 'unknown');
+  servers.kill(B1);
+  tier.run(5_000);
+  assert.equal(costWith({}), 'loss');
+  assert.equal(costs.generation, generation, 'every forecast was still kept');
+});
