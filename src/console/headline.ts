@@ -160,6 +160,17 @@ function nodesAway({ nodes }: PulseFrame): Headline | null {
   };
 }
 
+/** An IDC that an operator has emptied takes its slaves out of their sync sets. That is the drill, and no trouble. */
+function lacksOnlyClosedIdc({ servers, troubles }: PulseGroup, { idcs }: PulseFrame): boolean {
+  const away = servers.filter(({ site }) =>
+    idcs.some(({ name, state }) => name === site && state !== 'active'),
+  );
+  return (
+    away.length > 0 &&
+    troubles.every((text) => text === 'degraded' || away.some(({ id }) => text.endsWith(`: ${id}`)))
+  );
+}
+
 function warning(frame: PulseFrame): Headline | null {
   const { sums, stops, health } = frame;
   const wide = stops.find(({ scope }) => scope.kind !== 'group');
@@ -168,10 +179,17 @@ function warning(frame: PulseFrame): Headline | null {
     const detail = `${wide.by} has stopped it${wide.reason === '' ? '.' : `: ${wide.reason}`}`;
     return { tone: 'warning', text: `Automatic failover is stopped ${where}.`, detail, link: ALERTS_LINK };
   }
-  const groups = troubleFirst(frame.groups).filter(({ level, move }) => level === 'warning' && move === null);
+  const all = troubleFirst(frame.groups).filter(({ level, move }) => level === 'warning' && move === null);
+  const groups = all.filter((group) => !lacksOnlyClosedIdc(group, frame));
   const [first] = groups;
-  if (first !== undefined) {
+  if (first === undefined && all.length > 0 && health.level !== 'critical') {
+    const closed = frame.idcs.filter(({ state }) => state !== 'active').map(({ name }) => name);
     const count = sums.byLevel.warning;
+    const text = `${counted(count, 'group')} ${count > 1 ? 'do' : 'does'} without ${listed(closed)}.`;
+    return { tone: 'busy', text, detail: 'Writes have fewer copies until the return.', link: DRILLS_LINK };
+  }
+  if (first !== undefined) {
+    const count = groups.length === all.length ? sums.byLevel.warning : groups.length;
     return {
       tone: 'warning',
       text:
@@ -240,7 +258,11 @@ export function headlineOf({ frame, silentMs, stories }: Situation): Headline {
   const both: Headline | null =
     planned === null || amiss === null
       ? null
-      : { ...planned, tone: amiss.tone, text: `${planned.text} ${amiss.text}` };
+      : {
+          ...planned,
+          tone: amiss.tone === 'busy' ? planned.tone : amiss.tone,
+          text: `${planned.text} ${amiss.text}`,
+        };
   const rest = both ?? planned ?? amiss ?? well(frame);
   return recentFailover(frame, stories, rest) ?? rest;
 }

@@ -132,7 +132,8 @@ function Headline() {
       <div>
         <Sentence>{text}</Sentence>
         <p>
-          {detail} {link !== undefined && link.href !== location.hash && <a href={link.href}>{link.text}</a>}
+          <span>{detail}</span>{' '}
+          {link !== undefined && !pathKey.value.startsWith(link.href) && <a href={link.href}>{link.text}</a>}
         </p>
       </div>
     </section>

@@ -69,6 +69,16 @@ describe('the headline', () => {
     );
   });
 
+  it('takes the absence of an evacuated IDC as planned, and any other trouble as trouble', () => {
+    const idcs = frame([]).idcs.map((idc) =>
+      idc.name === 'idc-b' ? { ...idc, state: 'drained' as const } : idc,
+    );
+    const during = (...troubles: string[]) =>
+      said(frame([group('a', { level: 'warning', troubles })], { idcs }));
+    assert.equal(during('degraded', 'slave down: a-2'), 'busy: 1 group does without idc-b.');
+    assert.match(during('degraded', 'deviation'), /^warning: a needs a look/);
+  });
+
   it('counts groups that the frame has left out', () => {
     const shown = frame(['a', 'b', 'c', 'd'].map((name) => ({ ...stuck, name })));
     const sums = { ...shown.sums, groups: 2_000, byLevel: { ok: 500, warning: 0, critical: 1_500 } };

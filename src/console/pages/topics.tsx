@@ -231,7 +231,7 @@ export function Topic({ topic, frame }: { readonly topic: GroupName; readonly fr
   const backlogs = useAnswer('backlogList', { query: { cluster, topic: name } }, { everySeconds: 10 });
   return (
     <>
-      <PageHead title={name} about={`Topic of cluster ${cluster}. A client tries the groups from the top.`} />
+      <PageHead title={name} about={`Topic of cluster ${cluster}. A route names the near groups first.`} />
       <div class="pair">
         {idcNamesOf(frame).map((idc) => (
           <StreamsRoute key={idc} topic={topic} idc={idc} />

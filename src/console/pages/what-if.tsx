@@ -131,9 +131,7 @@ function Forecast({ answer }: { readonly answer: WhatIfAnswer }) {
   return (
     <>
       <div class="verdict">
-        <Callout tone={answer.level} title={`If ${answer.question.text}`}>
-          <p>{answer.verdict}</p>
-        </Callout>
+        <Callout tone={answer.level} title={answer.verdict} />
       </div>
       <Figures
         figures={[

@@ -90,7 +90,14 @@ function GroupRow({ group, idcs }: { readonly group: PulseGroup; readonly idcs: 
         <div class="small">
           {group.troubles.length === 0 ? (
             <span class="muted">
-              {[KIND_NAMES[group.kind], group.policy, group.owner].filter(Boolean).join(' · ')}
+              {[
+                KIND_NAMES[group.kind],
+                group.policy,
+                group.owner,
+                group.coolingDownUntilWallMs !== null && 'cooling down',
+              ]
+                .filter(Boolean)
+                .join(' · ')}
             </span>
           ) : (
             <State tone={tone}>{capitalized(troublesText(group, 2))}</State>

@@ -1,6 +1,7 @@
 /** What the page knows of the tier, as signals. The stream writes them, and every view reads them. */
 import { computed, signal } from '@preact/signals';
 import type { PulseFrame } from '../../contract/pulse.ts';
+import { groupKeyOf } from '../groups.ts';
 import { PAGE_LIMITS } from '../limits.ts';
 import { isNews, type Story } from '../story.ts';
 import { NO_TRAFFIC } from '../traffic.ts';
@@ -44,6 +45,16 @@ export function keepStories(fresh: readonly Story[]): void {
 
 export function feature(story: Story): void {
   featured.value = { key: story.key, sinceMs: performance.now(), plays: true };
+}
+
+export const isCritical = (groupKey: string): boolean =>
+  frame.peek()?.groups.some((group) => groupKeyOf(group) === groupKey && group.level === 'critical') === true;
+
+/** Nobody clicks on a wall, so a row closes by itself unless its group is still critical. */
+export function closeOldStory(): void {
+  const open = featured.peek();
+  if (open === null || performance.now() - open.sinceMs < PAGE_LIMITS.newsMs) return;
+  if (!isCritical(stories.peek().find(({ key }) => key === open.key)?.groupKey ?? '')) featured.value = null;
 }
 
 /** A failover opens its row when it begins. Where many begin at once, the first one stays. */

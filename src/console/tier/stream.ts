@@ -10,9 +10,11 @@ import { isNews, storyOfElection, storyOfRecord } from '../story.ts';
 import { trafficOf, withFrame } from '../traffic.ts';
 import { parseAnswer, request, urlOf } from './client.ts';
 import {
+  closeOldStory,
   departure,
   feature,
   frame,
+  isCritical,
   keepStories,
   nowWallMs,
   origin,
@@ -47,7 +49,7 @@ export async function readHistory(limit: number = PAGE_LIMITS.recordsAtStart): P
   keepStories(read);
   const newest = stories.peek().find(isNews);
   if (newest === undefined || held.has(newest.key)) return;
-  if (newest.state === 'standing' || nowWallMs.peek() - newest.startWallMs < PAGE_LIMITS.newsMs)
+  if (isCritical(newest.groupKey) || nowWallMs.peek() - newest.startWallMs < PAGE_LIMITS.newsMs)
     feature(newest);
 }
 
@@ -100,8 +102,10 @@ class Stream {
     this.#source?.close();
     this.#failures += 1;
     this.#leavesBecause = 'stopped answering';
-    silentMs.value = performance.now() - this.#heardMs;
     const origins = this.#origins();
+    const unheardMs = performance.now() - this.#heardMs;
+    // A killed node refuses at once, and the next one answers at once. That is no reason for an alarm.
+    if (this.#failures >= origins.length || unheardMs >= PAGE_LIMITS.silenceMs) silentMs.value = unheardMs;
     origin.value = origins[(origins.indexOf(origin.peek()) + 1) % origins.length] ?? location.origin;
     this.#after(this.#failures % origins.length === 0 ? PAGE_LIMITS.retryMs : 0, () => this.#open());
   }
@@ -142,6 +146,7 @@ class Stream {
     frame.value = next;
     traffic.value = withFrame(traffic.peek(), next);
     silentMs.value = null;
+    closeOldStory();
     this.#heardMs = performance.now();
     this.#failures = 0;
     this.#leavesBecause = '';
