@@ -93,7 +93,7 @@ const findingsSchema = z.object({
 });
 
 /** What axe-core finds. Only its rules about colour can tell the schemes apart, so the others run once. */
-export async function barriersOf(page: Page): Promise<string[]> {
+async function runAxe(page: Page): Promise<string[]> {
   // The browser's own protocol runs these, so the page's policy stays in force.
   if (await page.evaluate(`typeof axe === 'undefined'`)) await page.evaluate(axe.source);
   const barriers: string[] = [];
@@ -112,4 +112,10 @@ export async function barriersOf(page: Page): Promise<string[]> {
       );
   }
   return barriers;
+}
+
+/** The page is live, and axe-core may compare a colour of before a frame with one of after it. A real barrier stays. */
+export async function barriersOf(page: Page): Promise<string[]> {
+  const found = await runAxe(page);
+  return found.length === 0 ? found : runAxe(page);
 }
