@@ -15,6 +15,7 @@ export const ALONE: ReadonlySet<string> = new Set([
   'test/real/rocketmq-registrations.test.ts',
   'test/real/sites.test.ts',
   'test/real/stalled-node.test.ts',
+  'test/real/what-if.test.ts',
 ]);
 
 /** Of `real`: what the short run has; README.md says why. */
@@ -64,7 +65,8 @@ export function batchesOf(files: readonly string[], group: TestGroup): readonly 
 export const needsTheMachineAlone = (file: string): boolean => ALONE.has(file);
 
 /** These take long, and have servers only so that a group exists. */
-const NOT_ABOUT_SERVERS = /^test\/real\/(package|any-text|refused-requests|http-brokers|stalled-node)\./;
+const NOT_ABOUT_SERVERS =
+  /^test\/real\/(package|any-text|refused-requests|http-brokers|stalled-node|console[a-z-]*|live-figures|rotation)\./;
 
 /** Whether a test file is about Redis servers, by its path and its text. These run once more on Valkey. */
 export const isAboutServers = (file: string, text: string): boolean =>
