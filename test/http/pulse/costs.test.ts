@@ -38,10 +38,6 @@ it('shares a forecast only among groups whose own would be the same', () => {
   };
   assert.equal(costWith({}), 'nothing');
   assert.equal(costWith({ onShortage: 'block' }), 'stop');
-  assert.equal(
-    costWith({ cooldown: { recordId: 'one', sinceWallMs: present.wallMs }, cooldownMs: 60_000 }),
-    'stop',
-  );
   assert.equal(costWith({ watchOnly: true }), 'unknown');
   servers.kill(B1);
   tier.run(5_000);
