@@ -130,7 +130,6 @@ const reasonSchema = z.strictObject({ reason: noteSchema.default('') });
 
 export type RotationRequest = z.input<typeof rotationRequestSchema>;
 export type RotationPlanAnswer = z.infer<typeof rotationPlanSchema>;
-export type ScheduleRequest = z.input<typeof scheduleRequestSchema>;
 export type ScheduleAnswer = z.infer<typeof scheduleSchema>;
 
 export const rotationEndpoints = {
