@@ -25,7 +25,7 @@ export async function findBrokers(): Promise<Jars | { readonly why: string }> {
   return findJars(() => undefined);
 }
 
-/** The witness's node serves the console as well as any, and no drill empties its site. */
+/** Every node serves the console. That of the witness is at the site that no drill empties. */
 export const consoleUrl = ({ urls }: Ground['tier']): string => `${urls.at(-1)}/`;
 
 function startGround(sites: Sites | null): Promise<Ground> {

@@ -48,7 +48,7 @@ test('gaps are passed on with the IDC of their producer and the time of the lead
   ]);
 });
 
-test('a moment is heard of once every producer has reported after it, or has been waited for in vain', () => {
+test('a moment is heard of once every producer has reported after it, or has been waited for long enough', () => {
   const { world } = listening();
   const report = (session: string) => world.report(reportOf(session, { consumer: null, gaps: [] }));
   const isHeard = (wallMs: number): boolean => world.registry.gaps.areHeardUpTo(wallMs, world.now);

@@ -55,6 +55,8 @@ export async function prepareGround(
 ): Promise<RocketmqGround> {
   const sites = await createSites();
   const directory = mkdtempSync(join(tmpdir(), 'pollux-rocketmq-'));
+  // Also after Ctrl-C, which ends a process before its ground is there to be closed.
+  if (!keep) process.once('exit', () => rmSync(directory, { recursive: true, force: true, maxRetries: 3 }));
   const opened: { close(): Promise<void> }[] = [];
   const close = async (): Promise<void> => {
     for (const one of opened.toReversed()) await one.close();
