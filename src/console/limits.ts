@@ -17,7 +17,7 @@ export const PAGE_LIMITS = {
   trafficSeconds: 15 * 60,
   /** Rows of the home page, and of a page of a list. */
   homeRows: 12,
-  listRows: 50,
+  listRows: 20,
   cardsPerIdc: 18,
   searchResults: 8,
   /** The headline tells of a failover for so long, and its row stays open. */

@@ -60,3 +60,6 @@ export function timeText(wallMs: number, zone: 'utc' | 'local'): string {
 }
 
 export const KIND_NAMES = { redis: 'Redis', rocketmq: 'RocketMQ', http: 'HTTP' } as const;
+
+/** Node names the code of a failed connection twice: `ECONNREFUSED connect ECONNREFUSED 10.1.0.5:6379`. */
+export const errorText = (text: string): string => text.replace(/\b(E[A-Z]+) \w+ \1\b/g, '$1');

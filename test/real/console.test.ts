@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict';
 import { after, afterEach, before, describe, it } from 'node:test';
 import type { Browser } from 'playwright-core';
+import { errorText } from '../../src/console/words.ts';
 import { barriersOf, goTo, openTab, reads, startBrowser, type Tab, textOf } from '../support/browser.ts';
 import { eventually } from '../support/eventually.ts';
 import { type Ground, prepareGround, TWO_GROUPS, taken } from '../support/ground.ts';
@@ -70,7 +71,7 @@ describe('the console', () => {
           .getByRole('listitem')
           .filter({ hasText: site })
           .filter({ hasText: verdict === 'dead' ? 'dead' : '' }),
-        detail,
+        errorText(detail),
       );
     for (const { replica, offset, chosen } of record.candidates) {
       const held = offset === null ? 'not read' : `offset ${Number(offset).toLocaleString('en-US')}`;

@@ -37,7 +37,7 @@ import { IdcHeadings, Lane, Legend, Mark } from '../parts/group-table.tsx';
 import { linkTo, whatIfLink } from '../places.ts';
 import { storyOfElection, storyOfRecord } from '../story.ts';
 import { useAnswer, useGroups } from '../tier/hooks.ts';
-import { capitalized, KIND_NAMES, offsetText, rateText, spaced, spanText, UNKNOWN } from '../words.ts';
+import { capitalized, errorText, KIND_NAMES, offsetText, rateText, spaced, spanText, UNKNOWN } from '../words.ts';
 import { Alert } from './alerts.tsx';
 import { StoryList } from './failovers.tsx';
 import { Outcome } from './what-if.tsx';
@@ -108,7 +108,7 @@ function Servers({ group, floor }: OfGroup & { readonly floor: string | null }) 
             server.site ?? UNKNOWN,
             <>
               {serverNote(server)}
-              {server.state !== 'up' && <span class="muted small block">{server.detail}</span>}
+              {server.state !== 'up' && <span class="muted small block">{errorText(server.detail)}</span>}
             </>,
             <span class="bar" aria-hidden="true">
               {server.offset !== null && <span style={{ width: shareOf(server.offset) }} />}
@@ -134,7 +134,7 @@ function Servers({ group, floor }: OfGroup & { readonly floor: string | null }) 
 function seenText({ outcome, answerMs }: EvidenceAnswer): ComponentChildren {
   if (outcome.kind === 'answered') return <State tone="ok">answers in {spanText(answerMs)}</State>;
   if (outcome.kind !== 'silent')
-    return <State tone="critical">{`${spaced(outcome.kind)}: ${outcome.error}`}</State>;
+    return <State tone="critical">{`${spaced(outcome.kind)}: ${errorText(outcome.error)}`}</State>;
   return (
     <State tone="critical">{outcome.obstacle?.detail ?? `silent for ${spanText(outcome.waitedMs)}`}</State>
   );

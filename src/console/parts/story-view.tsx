@@ -12,7 +12,7 @@ import { spotsOf } from '../lane.ts';
 import { PAGE_LIMITS } from '../limits.ts';
 import { prefersStillness } from '../preferences.ts';
 import { type Candidate, choiceText, type Story, type Verdict } from '../story.ts';
-import { offsetText, spanText, type Tone } from '../words.ts';
+import { errorText, offsetText, spanText, type Tone } from '../words.ts';
 import { Callout, Command, percent, State, Time } from './basics.tsx';
 import { IdcHeadings, Mark } from './group-table.tsx';
 
@@ -57,7 +57,7 @@ function Verdicts(moment: Moment) {
               <span class="later">
                 <State tone={tone}>{word}</State>
               </span>
-              <span class="later muted small words">{said?.detail ?? 'The others decided without it.'}</span>
+              <span class="later muted small words">{errorText(said?.detail ?? 'The others decided without it.')}</span>
             </li>
           );
         })}
