@@ -19,7 +19,7 @@ async function takePicture(
   const browser = await startBrowser();
   const load = startWriteLoad(nodes);
   try {
-    const options = { viewport: { width: 1_200, height: 600 }, colorScheme: 'dark' } as const;
+    const options = { viewport: { width: 1_320, height: 600 }, colorScheme: 'dark' } as const;
     const { page } = await openTab(browser, nodes[0] ?? '', options);
     say(`traffic in both IDCs for ${TRAFFIC_SECONDS} s`);
     await pause(1_000 * TRAFFIC_SECONDS);

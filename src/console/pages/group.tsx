@@ -37,7 +37,16 @@ import { IdcHeadings, Lane, Legend, Mark } from '../parts/group-table.tsx';
 import { linkTo, whatIfLink } from '../places.ts';
 import { storyOfElection, storyOfRecord } from '../story.ts';
 import { useAnswer, useGroups } from '../tier/hooks.ts';
-import { capitalized, errorText, KIND_NAMES, offsetText, rateText, spaced, spanText, UNKNOWN } from '../words.ts';
+import {
+  capitalized,
+  errorText,
+  KIND_NAMES,
+  offsetText,
+  rateText,
+  spaced,
+  spanText,
+  UNKNOWN,
+} from '../words.ts';
 import { Alert } from './alerts.tsx';
 import { StoryList } from './failovers.tsx';
 import { Outcome } from './what-if.tsx';

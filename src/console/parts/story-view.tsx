@@ -57,7 +57,9 @@ function Verdicts(moment: Moment) {
               <span class="later">
                 <State tone={tone}>{word}</State>
               </span>
-              <span class="later muted small words">{errorText(said?.detail ?? 'The others decided without it.')}</span>
+              <span class="later muted small words">
+                {errorText(said?.detail ?? 'The others decided without it.')}
+              </span>
             </li>
           );
         })}
