@@ -10,6 +10,7 @@ export type { AllocationPlanAnswer } from './allocation-plan.ts';
 export type { BrokerSetRecordAnswer } from './broker-set-history.ts';
 export type { BrokerSetDetail, BrokerSetSummary } from './broker-sets.ts';
 export type { ConsumerGroupAnswer } from './consumer-groups.ts';
+export type { DrillReport } from './drill-reports.ts';
 export type { DrillDetail, DrillPlanAnswer, DrillRequest, DrillSummary, IdcAnswer } from './drills.ts';
 export {
   type AnswerOf,
@@ -25,6 +26,8 @@ export type { TierEventAnswer } from './events.ts';
 export type { GroupDeclarationRequest, GroupDetail, GroupPlanAnswer, GroupSummary } from './groups.ts';
 export type { HeartbeatAnswer } from './heartbeat.ts';
 export type { HistoryRecordAnswer } from './history.ts';
+export type { PulseEvent, PulseFrame, PulseGroup } from './pulse.ts';
+export type { RotationPlanAnswer, RotationRequest } from './rotations.ts';
 export type { RouteAnswer, RouteGroup } from './routes.ts';
 export type { Committed, Revision } from './scalars.ts';
 export type { ClientListAnswer, StreamPlanAnswer } from './sessions.ts';
@@ -34,3 +37,4 @@ export type { BacklogAnswer, DeadLetterAnswer } from './streams.ts';
 export type { TailAnswer } from './tails.ts';
 export type { TopicAnswer, TopicDeclaration } from './topics.ts';
 export type { UpgradeAnswer } from './upgrade.ts';
+export type { WhatIfAnswer } from './what-if.ts';

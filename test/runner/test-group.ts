@@ -20,6 +20,7 @@ export const ALONE: ReadonlySet<string> = new Set([
 
 /** Of `real`: what the short run has; README.md says why. */
 export const SHORT_REAL: ReadonlySet<string> = new Set([
+  'test/real/console.test.ts',
   'test/real/package.test.ts',
   'test/real/promises.test.ts',
 ]);
