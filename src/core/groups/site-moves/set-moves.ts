@@ -65,7 +65,7 @@ export class SetMoves {
   whyNotYet(set: BrokerSet, idc: SiteName, healthyMs: number, now: Instant): string | null {
     const concerns = (site: SiteName): boolean => site === idc || site === masterBrokerOf(set)?.site;
     const stop = widestStop(this.#context.state(), set.key, concerns);
-    const why = this.#elections.whyNotWell(set, ({ site }) => site === idc, now);
+    const why = this.#elections.whyNotWell(set, ({ site, address }) => site === idc && address !== '', now);
     const sinceMs = this.#wellSinceMs.get(set.key) ?? now.monotonicMs;
     if (why === null) this.#wellSinceMs.set(set.key, sinceMs);
     else this.#wellSinceMs.delete(set.key);
