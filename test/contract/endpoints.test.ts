@@ -44,7 +44,7 @@ describe('the table of endpoints', () => {
     const open = endpoints.filter(([, { method, needsToken }]) => method !== 'GET' && !needsToken);
     assert.deepEqual(
       open.map(([name]) => name),
-      ['allocate', 'clientSession', 'streamPlan', 'allocationPlan'],
+      ['drillPlan', 'rotationPlan', 'allocate', 'clientSession', 'streamPlan', 'allocationPlan'],
     );
   });
 

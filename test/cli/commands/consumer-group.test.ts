@@ -4,6 +4,7 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
+import { FEATURE_LEVEL } from '../../../src/core/state/state-parts.ts';
 import { TOKEN } from '../../http/fake-node.ts';
 import { openListener } from '../../http/listener-fixture.ts';
 import { backlogsOf, clientsOf, fetchWith, memberOf } from '../consumer-answers.ts';
@@ -143,7 +144,10 @@ test('a retention that drops unread messages comes with a warning', async (t) =>
 test('an upgrade announces trimming, and can be finished without losing old messages', async (t) => {
   const { run, node } = await tierAt(t, 4);
   node.peers = new Map(
-    [...node.store.members.keys()].map((name) => [name, { connected: true, release: '1', featureLevel: 5 }]),
+    [...node.store.members.keys()].map((name) => [
+      name,
+      { connected: true, release: '1', featureLevel: FEATURE_LEVEL },
+    ]),
   );
   await run('consumer-group add billing');
   const asReleased = {
