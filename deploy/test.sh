@@ -6,7 +6,7 @@ cd "$root"
 
 usage() {
   cat <<'END'
-usage: deploy/test.sh [--all]
+usage: deploy/test.sh [--all [--both-servers]]
 
   without an option  the checks, the unit tests, and each promise with real processes: a node, the master and an IDC are
                      lost under traffic, and an unmodified client of Redis Sentinel writes on. Three to eight minutes on two
@@ -15,15 +15,20 @@ usage: deploy/test.sh [--all]
                      faults, benchmarks, and clients and brokers of other people at both listeners. About an hour.
                      Installs also strace, systemd, libfaketime, python3-redis, a JDK and Maven. Unpacks Valkey 8
                      from Debian's backports into a temporary folder, unless VALKEY_SERVER names one.
+                     Most real tests about servers run on one of both servers; the commit decides on which.
+  --both-servers     runs each of them on Redis and on Valkey.
 
 Each run says which step it is at, and ends with 'everything passed', or with what failed and status 1.
 END
 }
 
 all=false
-case "$#:${1:-}" in
+half_of_redis=(--half 1)
+half_of_valkey=(--half 2)
+case "$#:$*" in
   0:) ;;
   1:--all) all=true ;;
+  '2:--all --both-servers') all=true half_of_redis=() half_of_valkey=() ;;
   1:--help | 1:-h)
     usage
     exit 0
@@ -66,10 +71,9 @@ interop() {
   [ "$status" = 0 ] || [ "$status" = 3 ]
 }
 
-# Every test file about Redis servers, once more.
 on_valkey() {
   local -x REDIS_SERVER=$VALKEY_SERVER
-  tests unit --with-servers && tests real --with-servers
+  tests unit --with-servers && tests real --with-servers "${half_of_valkey[@]}"
 }
 
 need_node
@@ -104,8 +108,8 @@ fi
 next 'build, style, imports, unused code' compile_and_check
 next 'API pages' npm run -s docs:api
 next 'unit tests' tests unit
-next 'tests with real processes' tests real
-next 'the same tests on Valkey' on_valkey
+next 'tests with real processes' tests real "${half_of_redis[@]}"
+next 'tests about servers on Valkey' on_valkey
 next 'clients at the Sentinel listener' interop sentinel
 next 'brokers and clients at the RocketMQ listener' interop rocketmq --ci
 say 'everything passed'

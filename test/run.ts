@@ -1,5 +1,5 @@
 /**
- * Runs the tests of one group: `node --import tsx test/run.ts unit|real [--short] [--with-servers] [--root DIRECTORY] [FILE...]`. Run from
+ * Runs the tests of one group: `node --import tsx test/run.ts unit|real [--short] [--with-servers] [--half 1|2] [--root DIRECTORY] [FILE...]`. Run from
  * `dist` it runs what was compiled of the same files, for to compile each by itself costs a third of all unit tests' time.
  *
  * The list of files is explicit, and a run in which nothing was executed fails: the runner of Node alone calls an
@@ -22,10 +22,11 @@ import {
   groupOfTestFile,
   isAboutServers,
   isInShortRun,
+  leftToOtherServer,
   needsTheMachineAlone,
 } from './runner/test-group.ts';
 import { BUNDLE_VARIABLE } from './support/pollux-process.ts';
-import { repositoryRoot, walkFiles } from './support/repository.ts';
+import { repositoryRoot, turnOfCommit, walkFiles } from './support/repository.ts';
 import { SHORT_RUN } from './support/run-length.ts';
 import { type Lanes, sideBySide } from './support/side-by-side.ts';
 
@@ -38,23 +39,31 @@ const { values, positionals } = parseArgs({
   options: {
     root: { type: 'string', default: repositoryRoot },
     'with-servers': { type: 'boolean', default: false },
+    half: { type: 'string' },
     short: { type: 'boolean', default: false },
   },
   allowPositionals: true,
 });
 const [group, ...chosen] = positionals;
-if (group !== 'unit' && group !== 'real') {
+const half = ([1, 2] as const).find((one) => String(one) === values.half);
+if ((group !== 'unit' && group !== 'real') || (values.half !== undefined && half === undefined)) {
   process.stderr.write(
-    'usage: node --import tsx test/run.ts unit|real [--short] [--with-servers] [--root DIRECTORY] [FILE...]\n',
+    'usage: node --import tsx test/run.ts unit|real [--short] [--with-servers] [--half 1|2] [--root DIRECTORY] [FILE...]\n',
   );
   process.exit(2);
 }
 
-const found = (await walkFiles(values.root, 'test')).filter(
-  (file) =>
-    groupOfTestFile(file) === group &&
-    (!values.short || isInShortRun(file)) &&
-    (!values['with-servers'] || isAboutServers(file, readFileSync(path.join(values.root, file), 'utf8'))),
+const ofGroup = (await walkFiles(values.root, 'test')).filter((file) => groupOfTestFile(file) === group);
+const aboutServers = ofGroup.filter((file) =>
+  isAboutServers(file, readFileSync(path.join(values.root, file), 'utf8')),
+);
+const leftOut = half === undefined ? [] : leftToOtherServer(aboutServers, half, turnOfCommit());
+if (leftOut.length > 0) {
+  const names = leftOut.map((file) => path.basename(file, '.test.ts')).join(', ');
+  process.stdout.write(`${group}: for this commit the other server runs ${names}\n`);
+}
+const found = (values['with-servers'] ? aboutServers : ofGroup).filter(
+  (file) => (!values.short || isInShortRun(file)) && !leftOut.includes(file),
 );
 const wanted = chosen.map((file) => path.relative(values.root, path.resolve(file)));
 const unknown = wanted.filter((file) => !found.includes(file));

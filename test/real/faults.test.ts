@@ -9,22 +9,13 @@ import path from 'node:path';
 import { test } from 'node:test';
 import { promisify } from 'node:util';
 import { FAMILIES } from '../faults/catalogue.ts';
-import { repositoryRoot } from '../support/repository.ts';
+import { repositoryRoot, turnOfCommit } from '../support/repository.ts';
 import { whyNoSites } from '../support/sites.ts';
 
 const run = promisify(execFile);
 const ENTRY = path.join(repositoryRoot, 'dist/test/faults/run.js');
 const SHARDS = 4;
 const LANES = 2;
-
-/** From the commit where there is one, else from the day. */
-async function shard(): Promise<number> {
-  const commit = await run('git', ['-C', repositoryRoot, 'rev-parse', 'HEAD']).then(
-    ({ stdout }) => Number.parseInt(stdout.slice(0, 8), 16),
-    () => Math.floor(Date.now() / 86_400_000),
-  );
-  return 1 + (commit % SHARDS);
-}
 
 /** The faults of nodes and networks ask nothing else of another server. */
 const SERVER_FAMILIES = ['servers', 'settings', 'identities', 'restarts', 'links', 'users', 'files'];
@@ -45,7 +36,7 @@ const named = why === null ? '' : ' (LEFT OUT, see above)';
 test(`faults on real processes: no acknowledged write is lost, every group comes back${named}`, async () => {
   if (why !== null && !inIntegration) return;
   assert.equal(why, null, 'continuous integration has to be where faults can be tried');
-  const chosen = selection(await shard());
+  const chosen = selection(1 + (turnOfCommit() % SHARDS));
   process.stdout.write(`faults: ${chosen.join(' ')}\n`);
   const child = spawn(process.execPath, [ENTRY, ...chosen, '--lanes', String(LANES)], {
     stdio: ['ignore', 'inherit', 'inherit'],

@@ -6,7 +6,7 @@ import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { afterEach, beforeEach, describe, it } from 'node:test';
 import { repositoryRoot, walkFiles } from '../support/repository.ts';
-import { ALONE, LONG_UNIT, SHORT_REAL } from './test-group.ts';
+import { ALONE, LONG_UNIT, leftToOtherServer, ON_BOTH_SERVERS, SHORT_REAL } from './test-group.ts';
 
 let root = '';
 beforeEach(async () => {
@@ -95,7 +95,16 @@ describe('test/run.ts', () => {
   });
 
   it('names no file that is not there', async () => {
-    for (const file of [...ALONE, ...LONG_UNIT, ...SHORT_REAL]) await access(path.join(repositoryRoot, file));
+    for (const file of [...ALONE, ...LONG_UNIT, ...SHORT_REAL, ...ON_BOTH_SERVERS])
+      await access(path.join(repositoryRoot, file));
+  });
+
+  it('gives each file about servers to one of them, and to the other at the next turn', () => {
+    const shared = ['test/real/a.test.ts', 'test/real/b.test.ts', 'test/real/c.test.ts'];
+    const files = [...ON_BOTH_SERVERS, 'test/redis/a.test.ts', ...shared];
+    const [first, second] = [leftToOtherServer(files, 1, 7), leftToOtherServer(files, 2, 7)];
+    assert.deepEqual([...first, ...second].sort(), shared);
+    assert.deepEqual(leftToOtherServer(files, 1, 8), second);
   });
 
   it('runs files of one folder in one process, and hooks of one do not reach the others', async () => {

@@ -10,6 +10,7 @@ export function groupOfTestFile(file: string): TestGroup | null {
 /** Of `real`: files that measure time, or keep every processor busy by themselves. */
 export const ALONE: ReadonlySet<string> = new Set([
   'test/real/benchmarks.test.ts',
+  'test/real/console-sizes.test.ts',
   'test/real/faults.test.ts',
   'test/real/full-state.test.ts',
   'test/real/rocketmq-registrations.test.ts',
@@ -73,3 +74,19 @@ const NOT_ABOUT_SERVERS =
 export const isAboutServers = (file: string, text: string): boolean =>
   /^test\/(redis\/|real\/faults\.)/.test(file) ||
   (/support\/(redis-server|redis-group|ground)\.ts'/.test(text) && !NOT_ABOUT_SERVERS.test(file));
+
+/** These say what a server does, or try the main promises on it. No run leaves one of them out on either server. */
+export const ON_BOTH_SERVERS: ReadonlySet<string> = new Set([
+  'test/real/append-only-files.test.ts',
+  'test/real/faults.test.ts',
+  'test/real/promises.test.ts',
+  'test/real/redis-facts.test.ts',
+  'test/real/redis-model.test.ts',
+  'test/real/server-versions.test.ts',
+]);
+
+/** Of the `real` files about servers: those that the other server runs at this turn. The next turn swaps the halves. */
+export const leftToOtherServer = (aboutServers: readonly string[], half: 1 | 2, turn: number): string[] =>
+  aboutServers
+    .filter((file) => groupOfTestFile(file) === 'real' && !ON_BOTH_SERVERS.has(file))
+    .filter((_, place) => (place + turn + half) % 2 === 0);
