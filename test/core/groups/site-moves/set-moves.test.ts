@@ -63,6 +63,18 @@ test('an evacuation elects the broker that its preview names, and a return bring
   world.judge();
 });
 
+test('an id that was given out and never used keeps no set from returning', () => {
+  const world = upgraded();
+  const { cluster, name } = world.set;
+  // The second id takes the address away from the first. Its broker never starts, and is cleaned away.
+  const asked = { type: 'brokerSet.applyId', cluster, name, address: '10.1.0.9:10911', site: IDC_A } as const;
+  for (const brokerId of [4, 5]) propose(world, { ...asked, brokerId, registerCheckCode: `${brokerId}` });
+  propose(world, { type: 'brokerSet.clean', name, brokerIds: [5], by: 'eve', wallMs: 0 });
+  propose(world, command('rotation.begin'));
+  assert.equal(outcomeOf(world), 'completed');
+  assert.equal(world.reigning.site, IDC_A);
+});
+
 test('a tier below the feature level leaves its sets alone', () => {
   const world = new BrokerTier([IDC_A, IDC_B]).begin();
   propose(world, drillBegin());
