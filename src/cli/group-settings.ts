@@ -5,9 +5,10 @@
 import { type Command, Option } from 'commander';
 import { ON_SHORTAGE, USERS_IN, WRITE_POLICIES } from '../contract/choices.ts';
 import type { GroupSettings } from '../contract/groups.ts';
+import { durationText } from '../core/primitives/figure-text.ts';
 import { DEFAULT_PATIENCE_MS, GROUP_DEFAULTS } from '../core/primitives/limits.ts';
 import { readCount, readTimeFence } from './option-values.ts';
-import { durationText, timeFenceText } from './words.ts';
+import { timeFenceText } from './words.ts';
 
 type Setting<Value> = {
   readonly title: string;

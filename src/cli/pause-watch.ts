@@ -4,6 +4,7 @@
  */
 import type { ClientListAnswer } from '../contract/sessions.ts';
 import type { BacklogAnswer } from '../contract/streams.ts';
+import { counted } from '../core/primitives/figure-text.ts';
 import { LIMITS } from '../core/primitives/limits.ts';
 import { coversMember, type PauseScope, pauseScopeText } from '../core/streams/pauses.ts';
 import type { QueueSet } from '../core/streams/session-messages.ts';
@@ -11,7 +12,6 @@ import { askForBacklogs } from './commands/backlog.ts';
 import { failureText } from './outcome.ts';
 import type { Invocation } from './register.ts';
 import { NO_PROGRESS } from './terminal.ts';
-import { counted } from './words.ts';
 
 /** `unknowable`: more waiting would not tell. `overruled`: another command stands against this one. */
 export type Finding =

@@ -4,11 +4,9 @@ import type { ProbeOutcomeAnswer } from '../contract/evidence.ts';
 import type { GroupPhaseAnswer, GroupSummary } from '../contract/groups.ts';
 import type { StopAnswer } from '../contract/stops.ts';
 import { unreachable } from '../core/primitives/assert.ts';
-import { counted, durationText } from '../core/primitives/figure-text.ts';
+import { durationText } from '../core/primitives/figure-text.ts';
 import type { Paint } from './terminal.ts';
 import { oneLine, section, table } from './terminal.ts';
-
-export { counted, durationText };
 
 export const timeText = (wallMs: number): string => new Date(wallMs).toISOString().replace('T', ' ');
 

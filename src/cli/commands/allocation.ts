@@ -6,12 +6,13 @@ import type { AllocationPlanAnswer } from '../../contract/allocation-plan.ts';
 import { STOCK_STRATEGIES, TOPIC_NEAR_RULES } from '../../contract/choices.ts';
 import type { StreamPlanAnswer } from '../../contract/sessions.ts';
 import { must } from '../../core/primitives/assert.ts';
+import { counted } from '../../core/primitives/figure-text.ts';
 import { decodeText } from '../../core/primitives/saved-text.ts';
 import { collect, readMember } from '../option-values.ts';
 import { done, EXIT, failed, failureOutcome, type Outcome } from '../outcome.ts';
 import { type Complete, type Invocation, type Register, subcommands } from '../register.ts';
 import { facts, oneLine, type Paint, section, table } from '../terminal.ts';
-import { counted, countText, yesNo } from '../words.ts';
+import { countText, yesNo } from '../words.ts';
 
 /** `0-3 7`: runs of queue numbers. */
 export function runsText(numbers: readonly number[]): string {

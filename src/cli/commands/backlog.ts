@@ -2,12 +2,12 @@
 import { Command } from 'commander';
 import type { AnswerOf, QueryInputOf } from '../../contract/endpoints.ts';
 import type { BacklogAnswer } from '../../contract/streams.ts';
+import { counted, durationText } from '../../core/primitives/figure-text.ts';
 import { sizeText } from '../../core/primitives/size-text.ts';
 import type { AdminAnswer } from '../../sdk/admin-client.ts';
 import { done, EXIT, failureOutcome, type Outcome } from '../outcome.ts';
 import type { Complete, Invocation, Register } from '../register.ts';
 import { lineList, type Paint, section, table } from '../terminal.ts';
-import { counted, durationText } from '../words.ts';
 
 type Backlogs = Omit<AnswerOf<'backlogList'>, 'next'>;
 

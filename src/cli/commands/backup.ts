@@ -4,6 +4,7 @@ import { setTimeout as pause } from 'node:timers/promises';
 import { Option } from 'commander';
 import { type BackupHeader, parseBackup, storeBackup } from '../../backup/backup-file.ts';
 import { planRestore, type RestorePlan, type RestoreStep } from '../../backup/restore-plan.ts';
+import { counted } from '../../core/primitives/figure-text.ts';
 import { LIMITS } from '../../core/primitives/limits.ts';
 import type { AdminClient, AdminFailure } from '../../sdk/admin-client.ts';
 import { downloadBackup } from '../backup-download.ts';
@@ -11,7 +12,7 @@ import { collect, readCount } from '../option-values.ts';
 import { done, EXIT, failed, failureOutcome, type Outcome } from '../outcome.ts';
 import type { Complete, Invocation } from '../register.ts';
 import { facts, type Paint, table } from '../terminal.ts';
-import { counted, timeText } from '../words.ts';
+import { timeText } from '../words.ts';
 
 const ROWS_SHOWN_PER_KIND = 20;
 const ELECTION_PATIENCE_MS = 120_000;

@@ -4,11 +4,12 @@ import type { BrokerSetRecordAnswer } from '../../contract/broker-set-history.ts
 import type { BrokerSetDetail, BrokerSetSummary } from '../../contract/broker-sets.ts';
 import { BROKER_SET_POLICIES, ON_SHORTAGE } from '../../contract/choices.ts';
 import { must } from '../../core/primitives/assert.ts';
+import { durationText } from '../../core/primitives/figure-text.ts';
 import { readCount } from '../option-values.ts';
 import { done, failed, failureOutcome } from '../outcome.ts';
 import { type Register, subcommands } from '../register.ts';
 import { facts, type Paint, section, table } from '../terminal.ts';
-import { alertSection, durationText, protectionSection, timeText } from '../words.ts';
+import { alertSection, protectionSection, timeText } from '../words.ts';
 
 /** `pollux broker-set elect`: as `mqadmin electMaster`, with the operator's token and a record that says who. */
 const brokerSetElect = (register: Register): Command =>

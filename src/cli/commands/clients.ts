@@ -1,11 +1,12 @@
 /** `pollux clients`: the producers and consumers that the leader hears from. */
 import type { ClientListAnswer } from '../../contract/sessions.ts';
 import { commandFor } from '../../core/primitives/command-line.ts';
+import { counted } from '../../core/primitives/figure-text.ts';
 import { BUCKETS, type QueueSet, queueCount } from '../../core/streams/session-messages.ts';
 import { done, failureOutcome } from '../outcome.ts';
 import type { Complete } from '../register.ts';
 import { lineList, type Paint, section, table } from '../terminal.ts';
-import { counted, countText } from '../words.ts';
+import { countText } from '../words.ts';
 import { runsText } from './allocation.ts';
 
 type Client = ClientListAnswer['clients'][number];

@@ -3,6 +3,7 @@ import { Argument, Command, Option } from 'commander';
 import type { ConsumerGroupAnswer } from '../../contract/consumer-groups.ts';
 import { must } from '../../core/primitives/assert.ts';
 import { commandFor } from '../../core/primitives/command-line.ts';
+import { counted } from '../../core/primitives/figure-text.ts';
 import { pauseScopeText } from '../../core/streams/pauses.ts';
 import { DEFAULT_RETRY_POLICY, type RetryPolicy } from '../../core/streams/session-messages.ts';
 import type { AdminFailure } from '../../sdk/admin-client.ts';
@@ -24,7 +25,6 @@ import {
   withOwnerChange,
 } from '../setting-options.ts';
 import { facts, lineList, NO_PROGRESS, type Paint, section, table } from '../terminal.ts';
-import { counted } from '../words.ts';
 import { askForBacklogs } from './backlog.ts';
 import { pause, pauseTable, resume } from './consumer-group-pauses.ts';
 

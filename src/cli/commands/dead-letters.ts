@@ -3,13 +3,14 @@ import { isUtf8 } from 'node:buffer';
 import { Command } from 'commander';
 import type { DeadLetterAnswer } from '../../contract/streams.ts';
 import { commandFor } from '../../core/primitives/command-line.ts';
+import { counted } from '../../core/primitives/figure-text.ts';
 import { DEAD_LETTERS_PER_REQUEST } from '../../core/streams/dead-letters.ts';
 import type { AdminFailure } from '../../sdk/admin-client.ts';
 import { readCount } from '../option-values.ts';
 import { done, failed, failureOutcome, type Outcome } from '../outcome.ts';
 import { type Invocation, type Register, subcommands } from '../register.ts';
 import { facts, section, table } from '../terminal.ts';
-import { counted, timeText } from '../words.ts';
+import { timeText } from '../words.ts';
 import { askForBacklogs, doneAsFarAsRead, ownerText } from './backlog.ts';
 
 const SHOWN = { reasonCharacters: 80, binaryBytes: 1_024 } as const;

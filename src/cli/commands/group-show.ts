@@ -2,6 +2,7 @@
 import { Command } from 'commander';
 import type { GroupDetail, GroupReplica } from '../../contract/groups.ts';
 import { must } from '../../core/primitives/assert.ts';
+import { durationText } from '../../core/primitives/figure-text.ts';
 import { settingRows } from '../group-settings.ts';
 import { done, failureOutcome } from '../outcome.ts';
 import type { Register } from '../register.ts';
@@ -11,7 +12,6 @@ import {
   alertSection,
   automaticText,
   countText,
-  durationText,
   masterText,
   outcomeText,
   paintedPhase,

@@ -2,11 +2,12 @@
 import { Command } from 'commander';
 import type { HistoryRecordAnswer } from '../../contract/history.ts';
 import { must } from '../../core/primitives/assert.ts';
+import { durationText } from '../../core/primitives/figure-text.ts';
 import { readCount } from '../option-values.ts';
 import { done, failureOutcome } from '../outcome.ts';
 import { type Register, subcommands } from '../register.ts';
 import { facts, type Paint, section, table } from '../terminal.ts';
-import { durationText, scopeText, timeText } from '../words.ts';
+import { scopeText, timeText } from '../words.ts';
 
 const historyChanges = (register: Register): Command =>
   register<{ readonly limit: number }>(

@@ -5,6 +5,7 @@ import type { UserPasswords } from '../../contract/passwords.ts';
 import type { Committed } from '../../contract/scalars.ts';
 import { must } from '../../core/primitives/assert.ts';
 import { commandFor } from '../../core/primitives/command-line.ts';
+import { durationText } from '../../core/primitives/figure-text.ts';
 import { clusterName, groupName } from '../../core/primitives/identifiers.ts';
 import { LIMITS } from '../../core/primitives/limits.ts';
 import type { AdminAnswer } from '../../sdk/admin-client.ts';
@@ -14,7 +15,7 @@ import { done, failed, failureOutcome, type Outcome } from '../outcome.ts';
 import { type PasswordSource, readPassword } from '../password-source.ts';
 import { type CommandLine, type Invocation, type Register, subcommands } from '../register.ts';
 import { lineList, table } from '../terminal.ts';
-import { durationText, timeText } from '../words.ts';
+import { timeText } from '../words.ts';
 
 const POLL_INTERVAL_MS = 250;
 

@@ -15,12 +15,13 @@ import type {
   ReturnRuleScope,
 } from '../../contract/drills.ts';
 import { must } from '../../core/primitives/assert.ts';
+import { durationText } from '../../core/primitives/figure-text.ts';
 import type { AdminFailure } from '../../sdk/admin-client.ts';
 import { readCount } from '../option-values.ts';
 import { done, EXIT, failed, failureOutcome, neverShown, type Outcome } from '../outcome.ts';
 import type { Complete, Invocation } from '../register.ts';
 import { facts, type Paint, section, table } from '../terminal.ts';
-import { durationText, scopeText, timeText } from '../words.ts';
+import { scopeText, timeText } from '../words.ts';
 import { drainedText, evacuatedOutcome } from './drained-idc.ts';
 
 type Outlook = NonNullable<DrillPlanAnswer['rows'][number]['move']>['after'];

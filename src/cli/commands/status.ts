@@ -1,13 +1,14 @@
 /** `pollux status`: who is up, the tier as one node knows it, and what needs an operator. */
 import type { GroupSummary } from '../../contract/groups.ts';
 import type { NodeAnswer, RecoveryAnswer, ServerAnswer, StatusAnswer } from '../../contract/status.ts';
+import { counted, durationText } from '../../core/primitives/figure-text.ts';
 import type { AdminAnswer } from '../../sdk/admin-client.ts';
 import { askForStatus } from '../ask-for-status.ts';
 import { done, failureOutcome, type Outcome } from '../outcome.ts';
 import type { Complete } from '../register.ts';
 import type { Paint } from '../terminal.ts';
 import { facts, lineList, oneLine, section, table } from '../terminal.ts';
-import { alertSection, counted, durationText, groupTable, isServing, stopTable } from '../words.ts';
+import { alertSection, groupTable, isServing, stopTable } from '../words.ts';
 import { drillLine, idcTable } from './site-moves.ts';
 
 /** The exit codes of a monitoring plugin, as Nagios and Icinga read them. */

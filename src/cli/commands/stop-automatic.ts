@@ -1,10 +1,11 @@
 /** `pollux stop-automatic`: stops, lists and lifts automatic action. Nodes go on probing. */
 import { Option } from 'commander';
 import type { StopScopeRequest } from '../../contract/stops.ts';
+import { durationText } from '../../core/primitives/figure-text.ts';
 import { readDuration } from '../option-values.ts';
 import { done, failed, failureOutcome, type Outcome } from '../outcome.ts';
 import type { Complete, Invocation } from '../register.ts';
-import { durationText, stopTable } from '../words.ts';
+import { stopTable } from '../words.ts';
 
 type Options = {
   readonly all?: boolean;
