@@ -12,7 +12,11 @@ export const unbundledEntry = resolve(
 );
 /** `test/run.ts` names a bundle of the same code there, which starts sooner. */
 export const BUNDLE_VARIABLE = 'POLLUX_TEST_BUNDLE';
-export const polluxEntry = process.env[BUNDLE_VARIABLE] ?? unbundledEntry;
+const bundle = process.env[BUNDLE_VARIABLE];
+/** A copy of the build with a planted bug inherits the variable, and has to run its own code. */
+const isOfThisBuild =
+  bundle !== undefined && resolve(bundle, '../..') === resolve(unbundledEntry, '../../..');
+export const polluxEntry = isOfThisBuild ? bundle : unbundledEntry;
 const running = new Set<ChildProcess>();
 
 process.once('exit', () => {
