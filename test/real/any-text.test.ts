@@ -71,6 +71,10 @@ const NOT_SHOWN: readonly RegExp[] = [
   // Compared, and forgotten.
   /^(heartbeat|clientSession)\.body\.ordersSeen$/,
   /^restore\.body\.tierId$/,
+  // What is searched for, and names that have to be known already.
+  /\.query\.search$|^pulseGroups\.query\.idc$|^whatIf\.query\.|^scheduleSet\.body\.timeZone$/,
+  // These need a rotation that runs, and have a test of their own.
+  /^rotation(Pause|Abort)\.body\.reason$/,
 ];
 
 let ground: Ground;
@@ -159,6 +163,7 @@ async function examplesFor(endpoint: string): Promise<Examples> {
       topics: [TOPIC],
       consumerGroup: CONSUMER_GROUP,
     }),
+    ...(endpoint === 'rocketmqRoute' && { idc: 'idc-a' }),
     ...(endpoint === 'drillBegin' ? { plan: true, idc: 'idc-a' } : {}),
   };
 }
@@ -297,6 +302,31 @@ test('every text field of the HTTP contract', async (t) => {
       if (name === 'clientSession') await printed('clients');
       if (name.startsWith('consumerGroup')) await printed('consumer-group', 'show', CONSUMER_GROUP);
       if (name === 'topicAdd') await printed('topic', 'show', added);
+    }
+  }
+});
+
+test('the reasons for pausing and aborting a rotation', async () => {
+  // Automatic action is stopped by now, so a guard keeps the rotation from moving anything.
+  const begun = await send(ENDPOINTS.rotationBegin, { body: {} });
+  assert.ok(begun.ok, begun.json);
+  const parameters = { id: ENDPOINTS.rotationBegin.answer.parse(JSON.parse(begun.json)).rotationId };
+  const report = async (): Promise<string> => (await send(ENDPOINTS.rotationGet, { parameters })).json;
+  for (const [endpoint, more] of [
+    [ENDPOINTS.rotationPause, {}],
+    [ENDPOINTS.rotationAbort, { stay: true }],
+  ] as const) {
+    const reason = `${endpoint.path}${ALL_PIECES}`;
+    const { ok, json } = await send(endpoint, { parameters, body: { reason, ...more } });
+    assert.ok(ok, json);
+    await eventually('the reason is shown unchanged', async () => holds(await report(), reason));
+    assert.match(await printed('drill', 'show', parameters.id), /\\u001b\[31m/);
+    for (const format of ['markdown', 'html']) {
+      const exported = await fetch(`${asked.httpUrl}/v1/reports/${parameters.id}/export?format=${format}`);
+      const text = await exported.text();
+      assertText(text, format);
+      assert.match(text, /FORGED/);
+      assert.doesNotMatch(text, /<b>&/);
     }
   }
 });
