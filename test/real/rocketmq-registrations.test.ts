@@ -6,6 +6,7 @@ import assert from 'node:assert/strict';
 import { after, before, describe, it } from 'node:test';
 import { z } from 'zod';
 import { Registrants } from '../bench/processes/rocketmq-registrations.ts';
+import { eventually } from '../support/eventually.ts';
 import { startTier, type Tier } from '../support/tier.ts';
 
 const BROKERS = 50;
@@ -20,14 +21,22 @@ let brokers: Registrants;
 const statusSchema = z.object({ node: z.object({ commitIndex: z.int() }) });
 
 async function commits(): Promise<number> {
-  const { body } = await tier.call('GET', '/v1/status');
-  return statusSchema.parse(body).node.commitIndex;
+  const answers = await Promise.all(tier.nodes.map((node) => tier.call('GET', '/v1/status', undefined, node)));
+  return Math.max(...answers.map(({ body }) => statusSchema.parse(body).node.commitIndex));
 }
 
-/** All at once; answers how many commits it took. */
+/**
+ * All at once; answers how many commits it took. A node that the machine has left standing says that it is not current.
+ * Then all register again, as brokers do, and the commits of all rounds count.
+ */
 async function register(change: boolean): Promise<number> {
   const before = await commits();
-  const { answered, failed, failure } = await brokers.round(0, change);
+  let rounds = 0;
+  const { answered, failed, failure } = await eventually('every node is current for a round', async () => {
+    rounds += 1;
+    const round = await brokers.round(0, change && rounds === 1);
+    return round.failure?.includes('cannot confirm that it is current') !== true && round;
+  });
   assert.deepEqual([answered, failed, failure], [BROKERS * tier.nodes.length, 0, null]);
   return (await commits()) - before;
 }
