@@ -76,20 +76,21 @@ const slaveLags = (name: string, id: string, behindBytes: number): Pick<Failure,
     const { bodyBytes } = group;
     const narrow = await ground.sites.narrow(id, LAGGING_KILOBITS);
     group.bodyBytes = LARGE_BODY_BYTES;
+    const mend = (): Promise<unknown> => {
+      group.bodyBytes = bodyBytes;
+      return narrow.heal();
+    };
+    // A master does not list a slave that has dropped out, or that follows another member. That one is asked itself.
+    const ownOffset = async (): Promise<number> =>
+      Number(/slave_repl_offset:(\d+)/.exec(await serverOf(ground, id).client.info('replication'))?.[1]);
     await eventually(`${id} lags`, async () => {
       const info = await serverOf(ground, `${name}-1`).client.info('replication');
-      const offsets = [...info.matchAll(/(?:,offset=|master_repl_offset:)(\d+)/g)].map(([, offset]) =>
-        Number(offset),
-      );
-      return Math.max(...offsets) - Math.min(...offsets) >= behindBytes;
+      const { port } = serverOf(ground, id).redis;
+      const confirmed = new RegExp(`,port=${port},state=online,offset=(\\d+)`).exec(info)?.[1];
+      const ahead = Number(/master_repl_offset:(\d+)/.exec(info)?.[1]);
+      return ahead - (confirmed === undefined ? await ownOffset() : Number(confirmed)) >= behindBytes;
     });
-    return {
-      struck: [id],
-      mend: () => {
-        group.bodyBytes = bodyBytes;
-        return narrow.heal();
-      },
-    };
+    return { struck: [id], mend };
   },
 });
 
@@ -161,7 +162,7 @@ export const FAILURES: readonly Failure[] = [
   { name: 'DNS is gone', words: () => 'dns gone', make: takeDnsAway },
   {
     name: 'a slave lags that can be spared',
-    ...slaveLags('search', 'search-3', 200_000),
+    ...slaveLags('search', 'search-3', 5 * LARGE_BODY_BYTES),
     shows: { search: 'unaffected' },
   },
   {
