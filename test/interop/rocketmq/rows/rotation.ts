@@ -109,5 +109,6 @@ export const ROTATION_ROW: Row = {
   name: 'rotation',
   what: 'a rotation moves each master out of its IDC and back, under producers in both',
   at: 'pollux',
+  slow: true,
   run: rotate,
 };
