@@ -9,7 +9,7 @@ usage() {
 usage: deploy/test.sh [--all [--both-servers]]
 
   without an option  the checks, the unit tests, and each promise with real processes: a node, the master and an IDC are
-                     lost under traffic, and an unmodified client of Redis Sentinel writes on. Three to eight minutes on two
+                     lost under traffic, and an unmodified client of Redis Sentinel writes on. 5 to 15 minutes on two
                      cores. Installs npm packages and Debian's redis-server, openssl, iproute2, nftables and chromium.
   --all              everything, as continuous integration does: more random cases, every test with real processes,
                      faults, benchmarks, and clients and brokers of other people at both listeners. About an hour.
