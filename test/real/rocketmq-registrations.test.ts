@@ -21,7 +21,9 @@ let brokers: Registrants;
 const statusSchema = z.object({ node: z.object({ commitIndex: z.int() }) });
 
 async function commits(): Promise<number> {
-  const answers = await Promise.all(tier.nodes.map((node) => tier.call('GET', '/v1/status', undefined, node)));
+  const answers = await Promise.all(
+    tier.nodes.map((node) => tier.call('GET', '/v1/status', undefined, node)),
+  );
   return Math.max(...answers.map(({ body }) => statusSchema.parse(body).node.commitIndex));
 }
 
