@@ -13,6 +13,7 @@ import {
 } from '../../src/core/primitives/identifiers.ts';
 import type { SteerAction, SteerOutcome, SteerTarget } from '../../src/core/promotion/steering.ts';
 import { systemTimers } from '../../src/platform/clock.ts';
+import { type OpenConnection, openConnection } from '../../src/redis/connections.ts';
 import { createRedisDriver, type RedisDriverOptions } from '../../src/redis/redis-driver.ts';
 import { PATIENCE_MS } from './eventually.ts';
 import { type RedisServer, type RedisServerOptions, startRedis } from './redis-server.ts';
@@ -27,6 +28,7 @@ export function createTestDriver(
   t: TestContext,
   options: Partial<RedisDriverOptions> = {},
   tails?: TailPort,
+  open: OpenConnection = openConnection,
 ): DriverPort {
   const driver = createRedisDriver(
     { steeringSecret: STEERING_SECRET, admin: null, applicationPassword: null, tls: null, ...options },
@@ -34,6 +36,7 @@ export function createTestDriver(
       clock: systemClock,
       timers: systemTimers,
       logger: silentLogger,
+      openConnection: open,
       ...(tails === undefined ? {} : { tails }),
     },
   );

@@ -27,7 +27,7 @@ import { FENCED_SETTINGS, MANAGED_SETTINGS, setCommand, timeFenceSettings } from
 import { failed, type Step, type Stop, stop, taken } from '../outcome.ts';
 import { keptCommands, mayRun, readSettings } from '../prepare.ts';
 import { writeServerFile } from '../server-file.ts';
-import type { SteeringSession } from '../steering-session.ts';
+import { accountCommands, type SteeringSession } from '../steering-session.ts';
 import { renewUsers } from '../users/renewal.ts';
 import { lookAtProfile } from './align.ts';
 import { type ActionContext, expectIncarnation, grantChange, killStrangers } from './context.ts';
@@ -87,6 +87,7 @@ async function settingDeviations(
 
 /** Users outside of pollux that could replicate, and `default` if it could administrate. */
 async function rightDeviations(
+  { settings, target }: ActionContext,
   session: SteeringSession,
   names: readonly string[],
 ): Promise<Step<readonly Deviation[]>> {
@@ -113,7 +114,11 @@ async function rightDeviations(
     expected: 'no administrative commands',
     found: 'may administrate',
     advice: PUT_RIGHT,
-    mend: [['ACL', 'SETUSER', 'default', ...restrictedRules(kept.value)]],
+    // The standing users may have gone since they were read. An open `default` is the last way in then.
+    mend: [
+      ...accountCommands(settings, target, [KEEPER_USER, PROBE_USER]),
+      ['ACL', 'SETUSER', 'default', ...restrictedRules(kept.value)],
+    ],
   });
   return taken(deviations);
 }
@@ -217,7 +222,7 @@ async function lookAround(
   const deviations: Deviation[] = [...standingUserDeviations(context, entries)];
   const looks = [
     () => settingDeviations(session, action),
-    () => rightDeviations(session, names),
+    () => rightDeviations(context, session, names),
     () => grantDeviations(context, session, action, names),
     () => sentinelDeviations(session),
   ];

@@ -5,7 +5,14 @@ import { inspect } from 'node:util';
 import { incarnation } from '../../../src/core/primitives/identifiers.ts';
 import { LIMITS } from '../../../src/core/primitives/limits.ts';
 import type { ServerCheck, SteerAction, SteerTarget } from '../../../src/core/promotion/steering.ts';
-import { type ManagedGroup, managedGroup, reportOf, steer } from '../../support/redis-group.ts';
+import { type OpenConnection, openConnection } from '../../../src/redis/connections.ts';
+import {
+  createTestDriver,
+  type ManagedGroup,
+  managedGroup,
+  reportOf,
+  steer,
+} from '../../support/redis-group.ts';
 
 const OPERATOR = { username: 'operator', password: 'any' };
 const config = ['user operator on nopass ~* &* +@all'];
@@ -100,6 +107,26 @@ test('rights that came back, users that were let in and replicas that attached b
     'w-1',
   ]);
   assert.match(String(await session.call('ACL', 'DRYRUN', 'default', 'CONFIG', 'REWRITE')), /no permissions/);
+});
+
+test('a check does not lock pollux out of a server whose users are replaced while it looks', async (t) => {
+  const group = await managedGroup(t, { slaves: 1, config });
+  const operator = group.master.client(OPERATOR);
+  const replacingUsers: OpenConnection = async (settings) => {
+    const opened = await openConnection(settings);
+    if (!opened.ok) return opened;
+    const call: typeof opened.value.call = async (command, timeoutMs) => {
+      if (command.join(' ') === 'ACL DRYRUN default CONFIG REWRITE') {
+        await operator.call('ACL', 'SETUSER', 'default', '+@all');
+        await operator.call('ACL', 'DELUSER', 'pollux-keeper', 'pollux-probe');
+      }
+      return opened.value.call(command, timeoutMs);
+    };
+    return { ...opened, value: { ...opened.value, call } };
+  };
+  const driver = createTestDriver(t, {}, undefined, replacingUsers);
+  assert.deepEqual(whatOf(await look({ ...group, driver }, group.masterTarget)), ['user default true']);
+  assert.match(String(await operator.call('ACL', 'USERS')), /pollux-keeper,pollux-probe/);
 });
 
 test('a Sentinel that watches the server is told of, for nothing in memory drives it away', async (t) => {
