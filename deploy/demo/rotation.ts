@@ -1,6 +1,7 @@
 /** `--drill rotation`: a whole rotation under traffic in both IDCs, with prediction and outcome side by side. */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
+import { constants, setPriority } from 'node:os';
 import { setTimeout as pause } from 'node:timers/promises';
 import { facts, forScreen, type Paint, paintFor, section, table } from '../../src/cli/terminal.ts';
 import { drillReportSchema } from '../../src/contract/drill-reports.ts';
@@ -14,7 +15,7 @@ import { polluxEntry } from '../../test/support/pollux-process.ts';
 import type { Cleanups, Stage } from './stage.ts';
 
 const COMMAND = 'drill rotation --hold 3s --healthy 2s';
-const TRAFFIC_BEFORE_MS = 2_000;
+const TRAFFIC_BEFORE_MS = 5_000;
 
 export type RotationResult = {
   readonly rotation: string;
@@ -46,6 +47,7 @@ async function rotate({ tier }: Ground, cleanups: Cleanups) {
     env: { POLLUX_NODES: tier.urls.join(','), POLLUX_TOKEN: tier.token },
   });
   cleanups.push(async () => void child.kill());
+  if (child.pid !== undefined) setPriority(child.pid, constants.priority.PRIORITY_LOW);
   const [chunks] = await Promise.all([child.stdout.toArray(), once(child, 'close')]);
   const printed = Buffer.concat(chunks).toString();
   const report = drillReportSchema.safeParse(JSON.parse(printed).report);

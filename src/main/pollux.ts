@@ -3,6 +3,7 @@
  * The `pollux` command: `serve` runs a node of the tier, everything else talks to one. Only `serve` loads the server,
  * because the other commands are done in less time than that takes.
  */
+import { setFlagsFromString } from 'node:v8';
 import { Command } from 'commander';
 import { EXIT } from '../cli/outcome.ts';
 import { runCli } from '../cli/run.ts';
@@ -24,6 +25,9 @@ const serve = new Command('serve')
     const { checkOnly, serveNode } = await import('./serve.ts');
     process.exitCode = await (options.check === true ? checkOnly(options) : serveNode(options));
   });
+
+// `fetch` parses HTTP in WebAssembly. Optimising that parser takes more processor time than a whole command.
+setFlagsFromString('--liftoff-only');
 
 // A reader that leaves, as `head` does, has what it wanted. After any other failure a script must not trust the output.
 process.stdout.on('error', (error: NodeJS.ErrnoException) => {

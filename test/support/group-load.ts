@@ -10,7 +10,7 @@ import { declareTopic, type Ground, IDCS, type Idc } from './ground.ts';
 import { readBack } from './read-back.ts';
 
 /** Messages under way at once, from each IDC to each group. */
-const LANES = 2;
+const LANES = 1;
 const PAUSE_BETWEEN_SENDS_MS = 5;
 
 type Flow = {

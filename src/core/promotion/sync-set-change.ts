@@ -409,11 +409,10 @@ export function planChange(input: ChangeInput): ChangeStep {
     return { kind: 'none', detail: 'no reign, or its master does not answer: nothing is changed' };
   const step =
     grantStep(view) ??
-    // Writers wait for the joiner.
-    (input.progress.granted?.awaitsJoiner === true ? attachStep(view) : null) ??
+    // Writers wait for the members' links, and each of the next two steps takes a commit.
+    attachStep(view) ??
     markStep(view) ??
     settleStep(view) ??
-    attachStep(view) ??
     confirmFenceStep(view) ??
     removeStep(view) ??
     ruleStep(view) ??
