@@ -95,6 +95,8 @@ export class FakeNode implements NodeFace {
         .map((health) => ({ health, offset: null, lag: this.lags.get(health.id) ?? null }));
     return {
       ofGroup: ({ name }) => serversOf(name),
+      looksWell: ({ name }) =>
+        serversOf(name).every(({ health, lag }) => health.state === 'up' && lag === null),
       ofBrokerSet: serversOf,
       reportOf: () => null,
       reachedBy: () => [...this.state().members.keys()],

@@ -14,6 +14,40 @@ export type ReplicaRef = { readonly group: GroupKey; readonly replica: ReplicaId
 
 export const replicaKey = ({ group, replica }: ReplicaRef): string => `${group}#${replica}`;
 
+/** Values by replica, in the order of their first entry. Every probe looks up dozens, so no key is put together for that. */
+export class ReplicaMap<Value extends { readonly ref: ReplicaRef }> {
+  readonly #byGroup = new Map<GroupKey, Map<ReplicaId, Value>>();
+  readonly #values = new Set<Value>();
+
+  get(group: GroupKey, replica: ReplicaId): Value | undefined {
+    return this.#byGroup.get(group)?.get(replica);
+  }
+
+  /** For a replica that has no value yet. */
+  add(value: Value): void {
+    const { group, replica } = value.ref;
+    this.#byGroup.set(group, (this.#byGroup.get(group) ?? new Map<ReplicaId, Value>()).set(replica, value));
+    this.#values.add(value);
+  }
+
+  delete({ group, replica }: ReplicaRef): void {
+    const ofGroup = this.#byGroup.get(group);
+    const value = ofGroup?.get(replica);
+    if (ofGroup === undefined || value === undefined) return;
+    this.#values.delete(value);
+    ofGroup.delete(replica);
+    if (ofGroup.size === 0) this.#byGroup.delete(group);
+  }
+
+  values(): IterableIterator<Value> {
+    return this.#values.values();
+  }
+
+  get size(): number {
+    return this.#values.size;
+  }
+}
+
 /** What bears on a server's promotion beside its data. Every probe carries it, so default values are left out. */
 export type ServerTraits = {
   readonly version: string;
@@ -342,31 +376,30 @@ export const isHostGone = (evidence: ReplicaEvidence | null): boolean =>
   evidence?.host === 'gone' && evidence.newest.outcome.kind !== 'refused';
 
 export class EvidenceStore {
-  readonly #entries = new Map<string, { readonly ref: ReplicaRef; evidence: ReplicaEvidence }>();
+  readonly #entries = new ReplicaMap<{ readonly ref: ReplicaRef; evidence: ReplicaEvidence }>();
 
   /**
    * Records one observation, seen at `seenAt` (for one that another node passed on: now less its age). False when the
    * store is full and the replica is new to it.
    */
   record(observation: Observation, seenAt: Instant): boolean {
-    const key = replicaKey(observation.ref);
-    const entry = this.#entries.get(key);
+    const entry = this.#entries.get(observation.ref.group, observation.ref.replica);
     if (entry !== undefined) {
       entry.evidence = absorb(entry.evidence, observation, seenAt.monotonicMs);
       return true;
     }
     if (this.#entries.size >= EVIDENCE_ENTRIES) return false;
-    this.#entries.set(key, { ref: observation.ref, evidence: absorb(null, observation, seenAt.monotonicMs) });
+    this.#entries.add({ ref: observation.ref, evidence: absorb(null, observation, seenAt.monotonicMs) });
     return true;
   }
 
   of(ref: ReplicaRef): ReplicaEvidence | null {
-    return this.#entries.get(replicaKey(ref))?.evidence ?? null;
+    return this.#entries.get(ref.group, ref.replica)?.evidence ?? null;
   }
 
   /** For a replica that is no longer declared, or whose address changed: what was seen there is void. */
   forget(ref: ReplicaRef): void {
-    this.#entries.delete(replicaKey(ref));
+    this.#entries.delete(ref);
   }
 
   /** Everything kept, in the order in which replicas were first seen. */

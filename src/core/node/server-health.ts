@@ -8,8 +8,8 @@ import type { BrokerRef } from '../context/messages.ts';
 import {
   isLockedOut,
   type ProbeOutcome,
+  ReplicaMap,
   type ReplicaRef,
-  replicaKey,
   type ServerReport,
   wasNotAsked,
 } from '../detection/evidence.ts';
@@ -74,6 +74,11 @@ export type ServerFigures = {
 /** What this node has measured, one group at a time. It is of one moment: use it within one turn. */
 export type GroupFigures = {
   ofGroup(group: BrokerGroup): readonly ServerFigures[];
+  /**
+   * A quick look. True: by this node's own probes all servers are up, and none lags by `lagMs`. False: only {@link ofGroup}
+   * can tell.
+   */
+  looksWell(group: BrokerGroup, lagMs: number): boolean;
   ofBrokerSet(name: GroupName): readonly ServerFigures[];
   /** Null unless some node has lately had an answer of that server. */
   reportOf(group: GroupKey, replica: ReplicaId): ServerReport | null;
@@ -132,7 +137,7 @@ function conditionOfReport(group: BrokerGroup, { id, stranger }: Replica, report
 export class ServerWatch {
   readonly #context: Context;
   /** One for each declared server. It outlasts the server, whichever node had the report. */
-  readonly #last = new Map<string, LastReport>();
+  readonly #last = new ReplicaMap<LastReport>();
 
   constructor(context: Context) {
     this.#context = context;
@@ -143,8 +148,8 @@ export class ServerWatch {
     const { report } = outcome;
     if (report.role === 'master' && findGroup(this.#context.state(), ref.group)?.master === ref.replica)
       this.#context.writeRates.note(ref.group, report.lineage, { offset: report.offset, atMs: seenMs });
-    const last = this.#last.get(replicaKey(ref));
-    if (last === undefined) this.#last.set(replicaKey(ref), { ref, report, seenMs, restartedMs: -Infinity });
+    const last = this.#last.get(ref.group, ref.replica);
+    if (last === undefined) this.#last.add({ ref, report, seenMs, restartedMs: -Infinity });
     else if (seenMs >= last.seenMs) {
       if (report.incarnation !== last.report.incarnation) last.restartedMs = seenMs;
       last.report = report;
@@ -156,9 +161,9 @@ export class ServerWatch {
     const { groups, brokerSets } = this.#context.state();
     const sets = new Set([...brokerSets.values()].map(({ key }) => key));
     this.#context.writeRates.keepOnly((key) => groups.has(key) || sets.has(key));
-    for (const [key, { ref }] of this.#last) {
+    for (const { ref } of this.#last.values()) {
       const group = findGroup(this.#context.state(), ref.group);
-      if (group === null || findReplica(group, ref.replica) === null) this.#last.delete(key);
+      if (group === null || findReplica(group, ref.replica) === null) this.#last.delete(ref);
     }
   }
 
@@ -178,10 +183,11 @@ export class ServerWatch {
     const seen = { ...moment, evidenceOf, brokers: context.state().registrations.size };
     return {
       ofGroup: (group) => group.replicas.map((replica) => this.#figuresOf(group, replica, moment)),
+      looksWell: (group, lagMs) => group.replicas.every((one) => this.#looksWell(group, one, lagMs, nowMs)),
       ofBrokerSet: (name) =>
         brokersNamed(context, name).map((broker) => brokerFigures(context, broker, seen)),
       reportOf: (group, replica) => {
-        const last = this.#last.get(replicaKey({ group, replica }));
+        const last = this.#last.get(group, replica);
         const limitMs = SILENT_AFTER_MS + sharingDelayMs(this.#last.size, SHARED_AT_ONCE);
         return last !== undefined && nowMs - last.seenMs < limitMs ? last.report : null;
       },
@@ -195,9 +201,24 @@ export class ServerWatch {
     };
   }
 
+  #looksWell(group: BrokerGroup, replica: Replica, lagMs: number, nowMs: number): boolean {
+    const newest = this.#context.evidenceStore.of({ group: group.key, replica: replica.id })?.newest;
+    if (newest?.outcome.kind !== 'answered' || nowMs - newest.atMs >= this.#silentAfterMs(group))
+      return false;
+    const { report } = newest.outcome;
+    if (conditionOfReport(group, replica, report) !== UP) return false;
+    if (replica.id === group.master) return true;
+    const sample = { offset: report.offset, atMs: newest.atMs };
+    return (this.#context.writeRates.lagOf(group.key, report.lineage, sample)?.ms ?? 0) < lagMs;
+  }
+
+  #silentAfterMs({ kind, detectionMs }: BrokerGroup): number {
+    return SILENT_AFTER_MS + (kind === 'http' ? detectionMs / 2 : this.#context.options.probeIntervalMs);
+  }
+
   #figuresOf(group: BrokerGroup, replica: Replica, moment: Moment): ServerFigures {
     const health = this.#row(group, replica, moment);
-    const last = this.#last.get(replicaKey({ group: group.key, replica: replica.id }));
+    const last = this.#last.get(group.key, replica.id);
     if (last === undefined) return { health, offset: null, lag: null };
     const { lineage, offset } = last.report;
     const lag =
@@ -211,11 +232,8 @@ export class ServerWatch {
     const { key, master } = group;
     const { id } = replica;
     const ref = { group: key, replica: id };
-    const last = this.#last.get(replicaKey(ref));
-    const ahead =
-      master === null || master === id
-        ? undefined
-        : this.#last.get(replicaKey({ group: key, replica: master }));
+    const last = this.#last.get(ref.group, ref.replica);
+    const ahead = master === null || master === id ? undefined : this.#last.get(key, master);
     const { state, detail, answeredMs = -Infinity } = this.#condition(group, replica, moment);
     const ownMs = this.#context.evidenceStore.of(ref)?.heardAtMs ?? -Infinity;
     const isComparable = last !== undefined && ahead?.report.lineage === last.report.lineage;
@@ -242,9 +260,9 @@ export class ServerWatch {
     { now, listenedMs }: Moment,
   ): Condition & { readonly answeredMs?: number } {
     const context = this.#context;
-    const { self, probeIntervalMs } = context.options;
+    const { self } = context.options;
     const ref = { group: group.key, replica: replica.id };
-    const limitMs = SILENT_AFTER_MS + (group.kind === 'http' ? group.detectionMs / 2 : probeIntervalMs);
+    const limitMs = this.#silentAfterMs(group);
     const evidence = context.evidenceStore.of(ref);
     const ownMs = evidence?.heardAtMs ?? -Infinity;
     const own =
@@ -267,7 +285,7 @@ export class ServerWatch {
     const refusal = current.find(({ said }) => said.kind === 'refused')?.said;
     if (refusal?.kind === 'refused') return { state: 'down', detail: refusal.error };
     // One late answer is no silence.
-    const last = this.#last.get(replicaKey(ref));
+    const last = this.#last.get(ref.group, ref.replica);
     if (last !== undefined && now.monotonicMs - last.seenMs < limitMs)
       return conditionOfReport(group, replica, last.report);
     const unasked = current.map(({ said }) => said).filter(wasNotAsked);

@@ -13,10 +13,16 @@ const decoder = new TextDecoder('utf-8', { fatal: true });
 const tagBigint = (_key: string, value: unknown): unknown =>
   typeof value === 'bigint' ? { [TAG]: value.toString() } : value;
 
-function untagBigint(_key: string, value: unknown): unknown {
-  if (typeof value !== 'object' || value === null || !(TAG in value)) return value;
+const hasMembers = (value: unknown): value is Record<string, unknown> =>
+  typeof value === 'object' && value !== null;
+
+/** Changes what was just parsed. That takes a fraction of the time of a reviver, which is called for every value. */
+function untagBigints(value: unknown): unknown {
+  if (!hasMembers(value)) return value;
   const digits = value[TAG];
-  return typeof digits === 'string' && /^-?\d+$/.test(digits) ? BigInt(digits) : value;
+  if (typeof digits === 'string' && /^-?\d+$/.test(digits)) return BigInt(digits);
+  for (const key of Object.keys(value)) if (hasMembers(value[key])) value[key] = untagBigints(value[key]);
+  return value;
 }
 
 /** JSON text of the value, object keys in the order in which they were set. */
@@ -45,8 +51,8 @@ export const canonicalJson = (value: unknown): string => JSON.stringify(inKeyOrd
 
 /** Reads back what {@link taggedJson} wrote; throws SyntaxError for text that is no JSON. */
 export const parseTaggedJson = (text: string): unknown =>
-  // Most texts carry no bigint, and a reviver would visit every value of them.
-  text.includes(TAG_TEXT) ? JSON.parse(text, untagBigint) : JSON.parse(text);
+  // Most texts carry no bigint.
+  text.includes(TAG_TEXT) ? untagBigints(JSON.parse(text)) : JSON.parse(text);
 
 /** The same from UTF-8; throws TypeError for other bytes. */
 export const parseTaggedBytes = (bytes: Uint8Array): unknown => parseTaggedJson(decoder.decode(bytes));

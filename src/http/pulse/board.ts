@@ -50,8 +50,13 @@ type Entry = {
   /** Over a minute, so that rows do not change places every second. */
   bytesPerSecond: number | null;
   cost: Cost;
-  /** The cost holds while this and the subject stay the same. */
+  /** The words of the cost `nothing`, which name no server. */
+  noCost: PulseGroup['nextFailure'];
+  /** The cost holds for a while, as long as this and the subject stay the same. */
   costBasis: string;
+  costMs: number;
+  /** All that a search looks at; made for the first one. */
+  text: string | null;
 };
 
 export type GroupSums = Omit<PulseFrame['sums'], 'topics' | 'alerts' | 'stops'>;
@@ -112,7 +117,10 @@ function newEntry(subject: Subject): Entry {
     masterSite: null,
     bytesPerSecond: null,
     cost: 'unknown',
+    noCost: null,
     costBasis: '',
+    costMs: -Infinity,
+    text: null,
   };
 }
 
@@ -130,7 +138,8 @@ function matches(entry: Entry, { kind, level, idc }: PulseGroupsQuery, words: re
   if (idc !== undefined && idc !== entry.masterSite) return false;
   if (LEVELS.indexOf(entry.level) > LEVELS.indexOf(level)) return false;
   if (words.length === 0) return true;
-  const text = [entry.key, ownerOf(subject), ...serverWords(subject)].join(' ').toLowerCase();
+  entry.text ??= [entry.key, ownerOf(subject), ...serverWords(subject)].join(' ').toLowerCase();
+  const { text } = entry;
   return words.every((word) => text.includes(word));
 }
 
@@ -186,16 +195,22 @@ export class GroupBoard {
     this.#rounds += 1;
     yield* this.#sortAlerts(alerts);
     const present = this.#present();
-    const { frameEveryMs, groupsPerSecond } = PULSE_LIMITS;
+    const { frameEveryMs, groupsPerSecond, calmGroupsPerSecond } = PULSE_LIMITS;
     const everyMs = Math.max(frameEveryMs, (1_000 * this.#entries.size) / groupsPerSecond);
     const dueBeforeMs = nowMs - everyMs + frameEveryMs / 2;
+    const calmEveryRounds = Math.ceil(this.#entries.size / calmGroupsPerSecond) || 1;
+    const wasFollowed = nowMs - this.#refreshedMs < PULSE_LIMITS.forecastKeptMs;
     this.#costs.renew(present, nowMs);
+    const isCalm = this.#calmness();
     let found = 0;
     for (const subject of subjectsOf(face.state())) {
       const id = subject.kind === 'group' ? subject.value.key : subject.value.name;
       const entry = this.#entries.get(id) ?? newEntry(subject);
       if (entry.round === 0) this.#entries.set(id, entry);
-      const isDue = entry.subject.value !== subject.value || entry.judgedMs <= dueBeforeMs;
+      const mayRest = wasFollowed && (found + this.#rounds) % calmEveryRounds !== 0;
+      const isDue =
+        entry.subject.value !== subject.value ||
+        (entry.judgedMs <= dueBeforeMs && !(mayRest && isCalm(entry)));
       const work = isDue ? this.#judge(entry, subject, present, nowMs) : VALUE_WORK_BYTES;
       entry.round = this.#rounds;
       entry.level = levelOf(entry.troubles, this.#alerts.get(entry.key) ?? NO_ALERTS);
@@ -240,6 +255,21 @@ export class GroupBoard {
     this.#alerts = byGroup;
   }
 
+  /** Tells whether a group was well and still looks so. Figures of an earlier turn only make a silence look shorter. */
+  #calmness(): (entry: Entry) => boolean {
+    const figures = this.#ports.face.figures();
+    const wellBasis = this.#basisOf([]);
+    return ({ subject, cost, costBasis }) =>
+      costBasis === wellBasis &&
+      cost !== 'unknown' &&
+      subject.kind === 'group' &&
+      figures.looksWell(subject.value, PULSE_LIMITS.lagOfTroubleMs);
+  }
+
+  #basisOf(troubles: readonly RowTrouble[]): string {
+    return `${this.#costs.generation} ${troubles.map(({ text }) => text)}`;
+  }
+
   #present(): Present {
     const { face, clock } = this.#ports;
     return presentOf(
@@ -263,6 +293,7 @@ export class GroupBoard {
     const servers = serversOf(subject, seen.figures);
     entry.subject = subject;
     entry.judgedMs = nowMs;
+    if (!isSame) entry.text = null;
     entry.troubles = troublesOf(subject, servers);
     entry.servers = servers.length;
     entry.unwell =
@@ -272,11 +303,15 @@ export class GroupBoard {
     entry.masterSite = servers.find(({ health }) => health.role === 'master')?.health.site ?? null;
     entry.bytesPerSecond =
       subject.kind === 'routesOnly' ? null : seen.figures.bytesPerSecond(entry.key, RANKED_OVER_MS);
-    const basis = `${this.#costs.generation} ${entry.troubles.map(({ text }) => text)}`;
-    if (isSame && basis === entry.costBasis) return 2 * VALUE_WORK_BYTES;
-    const cost = this.#costs.costOf(subject, servers, seen);
-    entry.cost = cost === 'later' ? 'unknown' : cost;
-    entry.costBasis = cost === 'later' ? '' : basis;
+    const basis = this.#basisOf(entry.troubles);
+    if (isSame && basis === entry.costBasis && nowMs - entry.costMs < PULSE_LIMITS.forecastKeptMs)
+      return 2 * VALUE_WORK_BYTES;
+    const next = this.#costs.costOf(subject, servers, seen);
+    const known = next === 'later' ? null : next;
+    entry.cost = known?.cost ?? 'unknown';
+    entry.noCost = entry.cost === 'nothing' ? known : null;
+    entry.costBasis = next === 'later' ? '' : basis;
+    entry.costMs = nowMs;
     return LARGE_STEP;
   }
 
@@ -303,9 +338,11 @@ export class GroupBoard {
       const now = current(seen.state, entry.subject);
       if (now !== null) {
         const servers = serversOf(now, seen.figures);
+        const isAsJudged =
+          now.value === entry.subject.value && entry.costBasis === this.#basisOf(troublesOf(now, servers));
         const row = {
           ...rowOf(now, servers, this.#alerts.get(entry.key) ?? NO_ALERTS, seen),
-          nextFailure: this.#costs.inWords(now, servers, seen),
+          nextFailure: (isAsJudged ? entry.noCost : null) ?? this.#costs.inWords(now, servers, seen),
         };
         // The sums must not contradict the rows beside them.
         entry.level = row.level;

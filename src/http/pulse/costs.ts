@@ -66,7 +66,7 @@ const tierText = ({ leader, nodes, stops, avoided }: Present): string =>
   JSON.stringify([leader, nodes, stops.length, stops.at(-1), [...avoided]]);
 
 export class FailureCosts {
-  /** At most one for each group; emptied with each generation. */
+  /** At most one for each group; emptied with each generation, and when the forecasts are old. */
   readonly #byLayout = new Map<string, NextFailure>();
   #generation = 0;
   #tier = '';
@@ -82,20 +82,16 @@ export class FailureCosts {
   renew(present: Present, nowMs: number): void {
     this.#forecastMsLeft = PULSE_LIMITS.forecastMsPerFrame;
     const tier = tierText(present);
-    if (tier === this.#tier && nowMs - this.#sinceMs < PULSE_LIMITS.forecastKeptMs) return;
+    if (tier !== this.#tier) this.#generation += 1;
+    else if (nowMs - this.#sinceMs < PULSE_LIMITS.forecastKeptMs) return;
     [this.#tier, this.#sinceMs] = [tier, nowMs];
-    this.#generation += 1;
     this.#byLayout.clear();
   }
 
-  /** The cost alone. `later`: the time for forecasts is used up in this pass. */
-  costOf(
-    subject: Subject,
-    servers: readonly ServerFigures[],
-    seen: Seen,
-  ): NonNullable<NextFailure>['cost'] | 'unknown' | 'later' {
+  /** Its words may be another group's. `later`: the time for forecasts is used up in this pass. */
+  costOf(subject: Subject, servers: readonly ServerFigures[], seen: Seen): NextFailure | 'later' {
     const sight = sightOf(subject, servers, seen);
-    if (sight === null) return 'unknown';
+    if (sight === null) return null;
     const layout = layoutOf(sight, servers, seen);
     if (!this.#byLayout.has(layout)) {
       if (this.#forecastMsLeft <= 0) return 'later';
@@ -103,7 +99,7 @@ export class FailureCosts {
       this.#byLayout.set(layout, costOfNextFailure(seen.present, sight));
       this.#forecastMsLeft -= performance.now() - startedMs;
     }
-    return this.#byLayout.get(layout)?.cost ?? 'unknown';
+    return this.#byLayout.get(layout) ?? null;
   }
 
   /** The words of any other cost than `nothing` name servers, so they are the group's own. */

@@ -10,6 +10,8 @@ export const PULSE_LIMITS = {
   sliceMs: { shortest: 2, longest: 20, shareOfTurn: 0.5 },
   /** Groups that are judged anew in a second although nothing of them was committed. A larger tier takes longer. */
   groupsPerSecond: 1_000,
+  /** The same for groups that were well and still look so. It renews their rates and what a failure would cost them. */
+  calmGroupsPerSecond: 30,
   /** Time of one frame for the layouts whose costs have to be forecast anew. The others wait for the next frame. */
   forecastMsPerFrame: 100,
   /** The cost of a failure is forecast anew after this long, although nothing seems to have changed. */
