@@ -6,6 +6,7 @@ import { createInterface } from 'node:readline';
 import { z } from 'zod';
 import { PATIENCE_MS } from '../../support/eventually.ts';
 import type { Host } from '../../support/sites.ts';
+import type { Settings } from './ground.ts';
 import { CLASSES, type Jars } from './jars.ts';
 import { javaLine } from './java-process.ts';
 
@@ -45,6 +46,7 @@ export type AgentOptions = {
   readonly nameServers: string;
   readonly directory: string;
   readonly zone: string;
+  readonly properties?: Settings;
 };
 
 export class Agent {
@@ -72,7 +74,7 @@ export class Agent {
 
   static async start(
     host: Host,
-    { jars, version, nameServers, directory, zone }: AgentOptions,
+    { jars, version, nameServers, directory, zone, properties }: AgentOptions,
   ): Promise<Agent> {
     const line = javaLine({
       jars,
@@ -81,7 +83,7 @@ export class Agent {
       parameters: [nameServers],
       classes: CLASSES,
       // A consumer looks every 20 seconds which queues are its own, unless it is told otherwise.
-      properties: { 'rocketmq.client.rebalance.waitInterval': '1000', 'rocketmq.zone': zone },
+      properties: { 'rocketmq.client.rebalance.waitInterval': '1000', 'rocketmq.zone': zone, ...properties },
       home: join(directory, `${host.name}-home`),
       says: '',
     });

@@ -1,8 +1,8 @@
-/** A small broker in controller mode, with its own directory, that is killed and started again with what it had. */
-import { rmSync, writeFileSync } from 'node:fs';
-import { join } from 'node:path';
+/** A small broker, in controller mode as a rule, with its own directory, that is killed and started again with what it had. */
+import { mkdirSync, rmSync, writeFileSync } from 'node:fs';
+import { dirname, join } from 'node:path';
 import type { Host } from '../../support/sites.ts';
-import { CLUSTER, type Idc } from './ground.ts';
+import { type BrokerExtras, CLUSTER, type Idc, type Settings } from './ground.ts';
 import { type Jars, VERSIONS } from './jars.ts';
 import { JavaProcess } from './java-process.ts';
 
@@ -10,8 +10,10 @@ const PORT = 10_911;
 
 export type BrokerTimes = 'short' | 'default';
 
-export type BrokerPlace = {
+export type BrokerPlace = BrokerExtras & {
   readonly set: string;
+  /** In its set, from 0; the first without it. */
+  readonly position?: number;
   readonly idc: Idc;
   readonly version: keyof typeof VERSIONS;
   readonly nameServers: string;
@@ -56,6 +58,8 @@ export class Broker {
   readonly host: Host;
   readonly place: BrokerPlace;
   readonly address: string;
+  /** Its logs are in `logs/rocketmqlogs` there. */
+  readonly home: string;
   readonly #process: JavaProcess;
   readonly #directory: string;
 
@@ -65,33 +69,46 @@ export class Broker {
     this.address = `${host.address}:${PORT}`;
     this.#directory = join(directory, host.name);
     const configFile = join(directory, `${host.name}.properties`);
+    this.home = join(directory, `${host.name}-home`);
+    const { position = 0, settings: further } = place;
+    const role =
+      place.fixedRoles === true
+        ? { brokerId: position, brokerRole: position === 0 ? 'ASYNC_MASTER' : 'SLAVE' }
+        : {
+            brokerId: -1,
+            brokerRole: 'SLAVE',
+            enableControllerMode: true,
+            controllerAddr: place.controllers,
+            ...SAFE,
+          };
     const settings = {
       brokerClusterName: CLUSTER,
       brokerName: place.set,
-      brokerId: -1,
-      brokerRole: 'SLAVE',
+      ...role,
       brokerIP1: host.address,
       brokerIP2: host.address,
       listenPort: PORT,
       namesrvAddr: place.nameServers,
-      enableControllerMode: true,
-      controllerAddr: place.controllers,
       autoCreateTopicEnable: false,
       storePathRootDir: this.#directory,
       storePathCommitLog: join(this.#directory, 'commitlog'),
-      ...SAFE,
       ...(place.times === 'short' ? SHORT : {}),
       ...(place.version === 'newest' ? KEEPS_CONNECTIONS : {}),
       ...SMALL,
+      ...(typeof further === 'function' ? further(position) : further),
     };
+    for (const [path, text] of Object.entries(place.files ?? {})) {
+      mkdirSync(dirname(join(this.home, path)), { recursive: true });
+      writeFileSync(join(this.home, path), text);
+    }
     writeFileSync(configFile, propertiesOf(settings));
     this.#process = new JavaProcess(host, {
       jars,
       version: VERSIONS[place.version],
       main: 'org.apache.rocketmq.broker.BrokerStartup',
       parameters: ['-c', configFile],
-      properties: { 'rocketmq.zone': place.idc },
-      home: join(directory, `${host.name}-home`),
+      properties: { 'rocketmq.zone': place.idc, ...place.properties },
+      home: this.home,
       says: 'boot success',
     });
   }
@@ -123,7 +140,7 @@ export class Broker {
   }
 }
 
-export const propertiesOf = (settings: Readonly<Record<string, string | number | boolean>>): string =>
+export const propertiesOf = (settings: Settings): string =>
   `${Object.entries(settings)
     .map(([key, value]) => `${key}=${value}`)
     .join('\n')}\n`;

@@ -9,7 +9,7 @@ import { startPolluxTier } from './pollux-tier.ts';
 import { record, tableOf } from './results.ts';
 import { printedLines } from './rows/mqadmin.ts';
 import { chosenRows, ROWS } from './rows.ts';
-import { CONTROLLERS, startStockTier } from './stock-tier.ts';
+import { CONTROLLERS, startPlannedStockTier, startStockTier } from './stock-tier.ts';
 import { tryRows } from './try-rows.ts';
 
 const USAGE = `usage: npm run -s interop -- rocketmq [OPTIONS]
@@ -63,7 +63,10 @@ async function run(parameters: readonly string[], progress: Progress): Promise<O
     chosenRows({ only: call.only, withoutSlow: call.ci, tier: call.stock ? 'stock' : 'pollux' }),
     jars,
     call.stock
-      ? (sites, directory) => startStockTier(sites, jars, directory, call.controller)
+      ? (sites, directory, plan) =>
+          plan === undefined
+            ? startStockTier(sites, jars, directory, call.controller)
+            : startPlannedStockTier(sites, jars, directory, call.controller, plan)
       : startPolluxTier,
     progress,
     { keep: call.keep },

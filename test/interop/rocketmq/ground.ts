@@ -14,8 +14,20 @@ export type Site = (typeof SITES)[number];
 export type Idc = 'idc-a' | 'idc-b';
 export const CLUSTER = 'interop';
 export type SetName = 'set-a' | 'set-b';
+/** Lines of a properties file, or system properties of a JVM. */
+export type Settings = Readonly<Record<string, string | number | boolean>>;
+/** What brokers have beside or instead of what `broker.ts` gives them. */
+export type BrokerExtras = {
+  /** Lines of broker.conf. A function gets the broker's position in its set, from 0. */
+  readonly settings?: Settings | ((position: number) => Settings);
+  readonly properties?: Settings;
+  /** Texts by their path below the broker's home, such as `conf/plain_acl.yml`. */
+  readonly files?: Readonly<Record<string, string>>;
+  /** No controller mode: the first broker is the master with id 0, and the others are its slaves. */
+  readonly fixedRoles?: boolean;
+};
 /** Of brokers: the first one is the first master, and masters go back to its IDC between two rows. */
-export type SetPlan = {
+export type SetPlan = BrokerExtras & {
   readonly name: SetName;
   readonly version: keyof typeof VERSIONS;
   readonly idcs: readonly [Idc, ...Idc[]];
@@ -27,6 +39,26 @@ export const SETS: readonly SetPlan[] = [
 ];
 /** Where the clients are that rows look at: not in the IDC of the first set's master, which is the one that is lost. */
 export const CLIENT_IDC: Idc = 'idc-b';
+
+/** A small ground that a row brings along instead of the six brokers. It has no topics, and one client for both IDCs. */
+export type GroundPlan = {
+  /** May be empty. */
+  readonly sets: readonly SetPlan[];
+  /** The row starts the brokers itself, and nothing waits until their sets are whole. */
+  readonly startsBrokers?: boolean;
+  /** Merged over the configuration of each of our nodes, by top-level key. */
+  readonly configuration?: Readonly<Record<string, unknown>>;
+  /** A stock tier is one name server, and one controller if a set or `controller` asks for it. */
+  readonly stock?: {
+    readonly sites?: readonly Site[];
+    readonly nameServer?: Settings;
+    readonly controller?: Settings;
+    readonly properties?: Settings;
+  };
+  readonly client?: { readonly version?: keyof typeof VERSIONS; readonly properties?: Settings };
+};
+/** Called before anything runs; it may write files into the directory. */
+export type GroundPlanner = (directory: string, sites: Sites) => GroundPlan | Promise<GroundPlan>;
 
 export type TierNode = {
   readonly name: string;
@@ -48,6 +80,8 @@ export type RocketmqTier = {
   readonly what: string;
   /** What the operator's own tool asks for; null where there is none. */
   readonly operator: PolluxTier['call'] | null;
+  /** Ours with their logs, files and HTTP addresses; null at a stock tier. */
+  readonly pollux: PolluxTier | null;
   /** Null where any controller says it to whoever asks. */
   readonly leading: (() => Promise<TierNode>) | null;
   /** Only ours. Returns what loses all nodes with their disks, and restores the backup into new ones. */

@@ -11,8 +11,11 @@ import { repositoryRoot } from '../../support/repository.ts';
 
 const run = promisify(execFile);
 
-/** The newest 5.x that Maven Central has whole, the one before controllers could be trusted, and one that knows none. */
-export const VERSIONS = { newest: '5.5.0', older: '5.1.4', naming: '4.9.7' } as const;
+/**
+ * The newest 5.x that Maven Central has whole, an early one with ACL 2.0, the one before controllers could be trusted, and
+ * one that knows none.
+ */
+export const VERSIONS = { newest: '5.5.0', middle: '5.3.3', older: '5.1.4', naming: '4.9.7' } as const;
 
 const RESOLVE_TIMEOUT_MS = 300_000;
 const SHOWN_ERROR_BYTES = 400;

@@ -5,6 +5,7 @@ import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { PATIENCE_MS } from '../../support/eventually.ts';
 import type { Host } from '../../support/sites.ts';
+import type { Settings } from './ground.ts';
 import type { Jars } from './jars.ts';
 
 const KEPT_OUTPUT_BYTES = 4_000;
@@ -30,7 +31,7 @@ export type JavaProgram = {
   readonly parameters?: readonly string[];
   /** Before the jars, where the program is not one of theirs. */
   readonly classes?: string;
-  readonly properties?: Readonly<Record<string, string>>;
+  readonly properties?: Settings;
   /** What it takes for its home: files that it writes, logs among them. */
   readonly home: string;
   /** What it prints once it serves. */

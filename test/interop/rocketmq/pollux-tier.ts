@@ -5,7 +5,7 @@ import { eventually } from '../../support/eventually.ts';
 import { runPollux } from '../../support/pollux-process.ts';
 import type { Sites } from '../../support/sites.ts';
 import { type TierNode as PolluxNode, startTier, type Tier } from '../../support/tier.ts';
-import { type RocketmqTier, SITES, type Site, type TierNode } from './ground.ts';
+import { type GroundPlan, type RocketmqTier, SITES, type Site, type TierNode } from './ground.ts';
 
 function siteOf(name: string): Site {
   const found = SITES.find((site) => site === name);
@@ -13,10 +13,15 @@ function siteOf(name: string): Site {
   return found;
 }
 
-export async function startPolluxTier(sites: Sites, directory: string): Promise<RocketmqTier> {
+export async function startPolluxTier(
+  sites: Sites,
+  directory: string,
+  plan?: GroundPlan,
+): Promise<RocketmqTier> {
   const tier = await startTier({
     machineFor: (site, name) => sites.host(site, name),
     timing: 'default',
+    configuration: plan?.configuration ?? {},
   });
   return rocketmqTierOf(tier, directory);
 }
@@ -29,6 +34,7 @@ export function rocketmqTierOf(tier: Tier, directory: string): RocketmqTier {
     what: `${nodes.length} nodes`,
     nodes,
     operator: (...request) => tier.call(...request),
+    pollux: tier,
     backUp: () => backUp(tier),
     leading: async () => {
       const { name } = await tier.leader();

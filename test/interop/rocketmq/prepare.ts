@@ -10,6 +10,8 @@ import { Broker, type BrokerTimes } from './broker.ts';
 import {
   CLIENT_IDC,
   CLUSTER,
+  type GroundPlan,
+  type GroundPlanner,
   type Idc,
   type RocketmqGround,
   type RocketmqTier,
@@ -37,7 +39,7 @@ const routeSchema = z.object({
   brokerDatas: z.array(z.object({ brokerName: z.string(), brokerAddrs: z.record(z.string(), z.string()) })),
 });
 
-export type TierStarter = (sites: Sites, directory: string) => Promise<RocketmqTier>;
+export type TierStarter = (sites: Sites, directory: string, plan?: GroundPlan) => Promise<RocketmqTier>;
 
 export type GroundOptions = {
   /** What the processes wrote stays where it is. */
@@ -45,13 +47,14 @@ export type GroundOptions = {
   readonly sets?: readonly SetPlan[];
   /** Times of brokers: shorter than the defaults, or the defaults. */
   readonly times?: BrokerTimes;
+  readonly planner?: GroundPlanner | undefined;
 };
 
 export async function prepareGround(
   jars: Jars,
   startTier: TierStarter,
   progress: (line: string) => void,
-  { sets = SETS, times = 'short', keep = false }: GroundOptions = {},
+  { sets: givenSets = SETS, times = 'short', keep = false, planner }: GroundOptions = {},
 ): Promise<RocketmqGround> {
   const sites = await createSites();
   const directory = mkdtempSync(join(tmpdir(), 'pollux-rocketmq-'));
@@ -65,44 +68,78 @@ export async function prepareGround(
     else rmSync(directory, { recursive: true, force: true });
   };
   try {
-    const tier = await startTier(sites, directory);
+    const plan = await planner?.(directory, sites);
+    const sets = plan?.sets ?? givenSets;
+    const tier = await startTier(sites, directory, plan);
     opened.push(tier);
     progress(tier.what);
-    const nameServers = tier.nodes.map((node) => node.nameServer).join(';');
-    const controllers = tier.nodes.map((node) => node.controller).join(';');
-    const brokers: Broker[] = [];
+    const brokers = await placeBrokers({ sites, jars, directory, tier, sets }, times);
     opened.push({
       close: async () => {
         await Promise.all(brokers.map((broker) => broker.kill()));
       },
     });
-    for (const { name: set, version, idcs } of sets)
-      for (const [position, idc] of idcs.entries()) {
-        const host = await sites.host(idc, `${set}-${position + 1}`);
-        const place = { set, idc, version, nameServers, controllers, times };
-        brokers.push(new Broker(host, place, jars, directory));
-      }
-    const agentAt = async (idc: Idc, version: string): Promise<Agent> => {
-      const host = await sites.host(idc, `client-${idc}`);
-      return Agent.start(host, { jars, version, nameServers, directory, zone: idc });
-    };
+    const startsBrokers = plan?.startsBrokers !== true;
     // The first of each set first: it is the one that becomes the master.
-    const ofSets = sets.map(({ name }) => brokers.filter(({ place }) => place.set === name));
-    const [older, newest] = await Promise.all([
-      agentAt('idc-a', VERSIONS.older),
-      agentAt('idc-b', VERSIONS.newest),
+    const ofSets = startsBrokers
+      ? sets.map(({ name }) => brokers.filter(({ place }) => place.set === name))
+      : [];
+    const [agents] = await Promise.all([
+      startAgents({ sites, jars, directory, tier }, plan),
       ...ofSets.map(([first]) => first?.start()),
     ]);
-    const agents = { 'idc-a': older, 'idc-b': newest };
     await Promise.all(ofSets.flatMap(([, ...others]) => others.map((broker) => broker.start())));
     progress(`${brokers.length} brokers in ${sets.length} broker sets`);
     const ground = conductOf({ sites, jars, directory, tier, sets, brokers, agents }, close);
-    await ground.settle();
+    if (startsBrokers) await ground.settle();
     return ground;
   } catch (error) {
     await close();
     throw error;
   }
+}
+
+type Base = Pick<RocketmqGround, 'sites' | 'jars' | 'directory' | 'tier'>;
+
+const nameServersOf = ({ nodes }: RocketmqTier): string => nodes.map((node) => node.nameServer).join(';');
+
+async function placeBrokers(
+  { sites, jars, directory, tier, sets }: Base & Pick<RocketmqGround, 'sets'>,
+  times: BrokerTimes,
+): Promise<readonly Broker[]> {
+  const nameServers = nameServersOf(tier);
+  const controllers = tier.nodes.map((node) => node.controller).join(';');
+  const brokers: Broker[] = [];
+  for (const { name: set, idcs, ...plan } of sets)
+    for (const [position, idc] of idcs.entries()) {
+      const host = await sites.host(idc, `${set}-${position + 1}`);
+      const place = { ...plan, set, position, idc, nameServers, controllers, times };
+      brokers.push(new Broker(host, place, jars, directory));
+    }
+  return brokers;
+}
+
+async function startAgents(
+  { sites, jars, directory, tier }: Base,
+  plan: GroundPlan | undefined,
+): Promise<RocketmqGround['agents']> {
+  const shared = {
+    jars,
+    directory,
+    nameServers: nameServersOf(tier),
+    properties: plan?.client?.properties ?? {},
+  };
+  const agentAt = async (idc: Idc, version: string): Promise<Agent> =>
+    Agent.start(await sites.host(idc, `client-${idc}`), { ...shared, version, zone: idc });
+  if (plan !== undefined) {
+    const only = await agentAt(CLIENT_IDC, VERSIONS[plan.client?.version ?? 'newest']);
+    return { 'idc-a': only, 'idc-b': only };
+  }
+  const [older, newest] = await Promise.all([
+    agentAt('idc-a', VERSIONS.older),
+    agentAt('idc-b', VERSIONS.newest),
+  ]);
+  return { 'idc-a': older, 'idc-b': newest };
 }
 
 function conductOf(
@@ -149,20 +186,24 @@ function conductOf(
     };
   };
   const whatIsNotWhole = async (): Promise<string | null> => {
-    for (const { name, idcs } of sets) {
-      const { master, inSync } = await state(name);
-      if (master === null) return `${name} has no master`;
-      if (inSync.length < idcs.length) return `of ${name} only ${inSync.join(', ')} are in sync`;
+    for (const { name, idcs, fixedRoles } of sets) {
+      if (fixedRoles !== true) {
+        const { inSync } = await state(name);
+        if (inSync.length < idcs.length) return `of ${name} only ${inSync.join(', ')} are in sync`;
+      }
+      const { address } = await master(name);
       for (const { name: node, nameServer } of tier.nodes) {
         const { brokerDatas } = routeSchema.parse(await looking.ask('route', nameServer, CLUSTER));
         const known = brokerDatas.find(({ brokerName }) => brokerName === name)?.brokerAddrs ?? {};
-        if (Object.keys(known).length < idcs.length || known['0'] !== master.address)
+        if (Object.keys(known).length < idcs.length || known['0'] !== address)
           return `${node} knows of ${name}: ${JSON.stringify(known)}`;
       }
     }
     return null;
   };
   const master = async (set: string): Promise<Broker> => {
+    const fixed = brokers.find(({ place }) => place.set === set && place.fixedRoles === true);
+    if (fixed !== undefined) return fixed;
     const { master: reigning } = await state(set);
     const broker = brokers.find(({ address }) => address === reigning?.address);
     if (broker === undefined) throw new Error(`${set} has no master`);
@@ -210,7 +251,7 @@ function conductOf(
     sites,
     jars,
     directory,
-    nameServers: tier.nodes.map((node) => node.nameServer).join(';'),
+    nameServers: nameServersOf(tier),
     tier,
     sets,
     brokers,

@@ -1,5 +1,5 @@
 /** One thing that is tried on the ground, and what came of it. A row without a sentence about what is wrong is green. */
-import type { RocketmqGround } from './ground.ts';
+import type { GroundPlanner, RocketmqGround } from './ground.ts';
 
 export type Figure = {
   readonly name: string;
@@ -46,6 +46,8 @@ export type Row = {
   readonly slow?: boolean;
   /** The only tier at which it says anything. */
   readonly at?: RocketmqGround['tier']['kind'];
+  /** A small ground of its own. Rows that name the same function share one, in their order. */
+  readonly ground?: GroundPlanner;
   readonly run: (ground: RocketmqGround, findings: Findings) => Promise<void>;
 };
 

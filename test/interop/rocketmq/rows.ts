@@ -36,5 +36,9 @@ export function chosenRows({ only, withoutSlow, tier }: Choice): readonly Row[] 
   const isHere = ({ at = tier }: Row): boolean => at === tier;
   const named = ROWS.filter((row) => isNamed(row) && isHere(row) && !(withoutSlow && row.slow === true));
   const isCounted = named.some(({ counted }) => counted === true);
-  return ROWS.filter((row) => row === TOPICS_ROW || (row === COUNT_ROW ? isCounted : named.includes(row)));
+  const needsTopics = named.some(({ ground }) => ground === undefined);
+  return ROWS.filter((row) => {
+    if (row === TOPICS_ROW) return needsTopics;
+    return row === COUNT_ROW ? isCounted : named.includes(row);
+  });
 }

@@ -3,7 +3,7 @@ import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Host, Sites } from '../../support/sites.ts';
 import { propertiesOf } from './broker.ts';
-import { type RocketmqTier, SITES, type Site, type TierNode } from './ground.ts';
+import { CLIENT_IDC, type GroundPlan, type RocketmqTier, SITES, type Site, type TierNode } from './ground.ts';
 import { type Jars, VERSIONS } from './jars.ts';
 import { JavaProcess } from './java-process.ts';
 
@@ -14,6 +14,9 @@ const RAFT_PORT = 9_880;
 /** Raft libraries that a controller comes with; JRaft is the newer one. */
 export const CONTROLLERS = ['jRaft', 'DLedger'] as const;
 export type ControllerKind = (typeof CONTROLLERS)[number];
+
+/** No controller runs unless its settings are named. */
+type StockExtras = NonNullable<GroundPlan['stock']>;
 
 type Places = readonly { readonly host: Host; readonly id: string }[];
 
@@ -41,24 +44,40 @@ export async function startStockTier(
   directory: string,
   kind: ControllerKind,
   at: readonly Site[] = SITES,
+  extras: StockExtras = { controller: {} },
 ): Promise<RocketmqTier> {
   const places: { host: Host; id: string; site: Site }[] = [];
   for (const [position, site] of at.entries())
     places.push({ host: await sites.host(site, `node-${site}`), id: `n${position}`, site });
   const nodes = places.map((place) =>
-    stockNode(jars, directory, place, raftSettings(kind, places, place), kind),
+    stockNode(jars, directory, place, raftSettings(kind, places, place), kind, extras),
   );
   await Promise.all(nodes.map((node) => node.start()));
+  const controllers = extras.controller === undefined ? '' : ` and ${nodes.length} controllers (${kind})`;
   return {
     kind: 'stock',
-    what: `${nodes.length} name servers and ${nodes.length} controllers (${kind}) of RocketMQ ${VERSIONS.newest}`,
+    what: `${nodes.length} name servers${controllers} of RocketMQ ${VERSIONS.newest}`,
     nodes,
     operator: null,
+    pollux: null,
     leading: null,
     close: async () => {
       await Promise.all(nodes.map((node) => node.kill()));
     },
   };
+}
+
+/** As small as the plan allows. */
+export function startPlannedStockTier(
+  sites: Sites,
+  jars: Jars,
+  directory: string,
+  kind: ControllerKind,
+  { sets, stock = {} }: GroundPlan,
+): Promise<RocketmqTier> {
+  const isControlled = sets.some(({ fixedRoles }) => fixedRoles !== true);
+  const extras = isControlled ? { controller: {}, ...stock } : stock;
+  return startStockTier(sites, jars, directory, kind, stock.sites ?? [CLIENT_IDC], extras);
 }
 
 function stockNode(
@@ -67,6 +86,7 @@ function stockNode(
   { host, site }: { readonly host: Host; readonly site: TierNode['site'] },
   raft: object,
   controllerType: ControllerKind,
+  extras: StockExtras,
 ): TierNode {
   const home = join(directory, `${host.name}-home`);
   mkdirSync(home, { recursive: true });
@@ -75,13 +95,14 @@ function stockNode(
     writeFileSync(file, propertiesOf({ ...settings }));
     return file;
   };
-  const nameServerFile = fileOf('namesrv', { listenPort: NAME_SERVER_PORT });
+  const nameServerFile = fileOf('namesrv', { listenPort: NAME_SERVER_PORT, ...extras.nameServer });
   const controllerFile = fileOf('controller', {
     controllerType,
     controllerStorePath: join(directory, `${host.name}-controller`),
     ...raft,
+    ...extras.controller,
   });
-  const shared = { jars, version: VERSIONS.newest, home };
+  const shared = { jars, version: VERSIONS.newest, home, properties: extras.properties ?? {} };
   const nameServer = new JavaProcess(host, {
     ...shared,
     main: 'org.apache.rocketmq.namesrv.NamesrvStartup',
@@ -94,7 +115,7 @@ function stockNode(
     parameters: ['-c', controllerFile],
     says: 'boot success',
   });
-  const both = [nameServer, controller];
+  const both = extras.controller === undefined ? [nameServer] : [nameServer, controller];
   return {
     name: host.name,
     site,

@@ -1,4 +1,5 @@
-/** Rows on one ground; what is wrong with one does not keep the others from being tried. */
+/** Rows on their grounds, one ground at a time; what is wrong with one does not keep the others from being tried. */
+import type { RocketmqGround } from './ground.ts';
 import type { Jars } from './jars.ts';
 import { type GroundOptions, prepareGround, type TierStarter } from './prepare.ts';
 import { type Row, type RowResult, tryRow } from './row.ts';
@@ -13,25 +14,41 @@ export async function tryRows(
   options: GroundOptions = {},
 ): Promise<Tried> {
   const results: RowResult[] = [];
-  let done = 0;
-  const ground = await prepareGround(jars, startTier, progress, options);
-  try {
-    for (const together of groupsOf(rows))
-      results.push(
-        ...(await Promise.all(
+  const tell = (result: RowResult): void => {
+    results.push(result);
+    progress(`${results.length} of ${rows.length}: ${lineOf(result)}`);
+  };
+  let tier: string | undefined;
+  for (const planner of new Set(rows.map(({ ground }) => ground))) {
+    const here = rows.filter(({ ground }) => ground === planner);
+    const startedMs = performance.now();
+    let ground: RocketmqGround;
+    try {
+      ground = await prepareGround(jars, startTier, progress, { ...options, planner });
+    } catch (error) {
+      if (planner === undefined) throw error;
+      const wrong = [
+        `its ground does not come up: ${error instanceof Error ? error.message : String(error)}`,
+      ];
+      const tookMs = Math.round(performance.now() - startedMs);
+      for (const { name } of here) tell({ row: name, verdict: 'red', figures: [], wrong, tookMs });
+      continue;
+    }
+    if (planner === undefined || tier === undefined) tier = ground.tier.what;
+    try {
+      for (const together of groupsOf(here))
+        await Promise.all(
           together.map(async (row) => {
             progress(`${row.name}: ${row.what}`);
-            const result = await tryRow(row, ground, progress);
-            done += 1;
-            progress(`${done} of ${rows.length}: ${lineOf(result)}`);
-            return result;
+            tell(await tryRow(row, ground, progress));
           }),
-        )),
-      );
-  } finally {
-    await ground.close();
+        );
+    } finally {
+      await ground.close();
+    }
   }
-  return { tier: ground.tier.what, rows: results };
+  const inOrder = rows.flatMap(({ name }) => results.filter(({ row }) => row === name));
+  return { tier: tier ?? 'no tier', rows: inOrder };
 }
 
 /** Each row by itself, but for those side by side that follow each other. */
