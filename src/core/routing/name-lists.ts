@@ -60,6 +60,29 @@ export function topicsOfCluster(state: MetadataState, cluster: ClusterName): rea
   return topics.sort(inOrder);
 }
 
+/** Bits of a topic's `sysFlag`, set by `mqadmin updateTopic -u` and `-s`. */
+const UNIT = 1;
+const UNIT_SUBSCRIPTION = 2;
+
+export type UnitFlags = { readonly isUnit: boolean; readonly hasUnitSubscription: boolean };
+
+/** Topics by their unit flags. As at a stock name server, the first broker set of a topic speaks for all. */
+export function topicsByUnitFlags(
+  state: MetadataState,
+  isWanted: (flags: UnitFlags) => boolean,
+): readonly string[] {
+  const topics: string[] = [];
+  for (const [topic, places] of state.topicQueues) {
+    const sysFlag = places[0]?.sysFlag ?? 0;
+    const flags = {
+      isUnit: (sysFlag & UNIT) !== 0,
+      hasUnitSubscription: (sysFlag & UNIT_SUBSCRIPTION) !== 0,
+    };
+    if (isWanted(flags)) topics.push(topic);
+  }
+  return topics.sort(inOrder);
+}
+
 export type SystemTopics = {
   /** Names of clusters and of broker sets: each is a topic as well. */
   readonly topics: readonly string[];

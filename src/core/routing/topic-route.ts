@@ -31,6 +31,8 @@ export type RouteViewer = {
   readonly zone: string | null;
   /** It asks for broker sets of its zone only. */
   readonly zoneMode: boolean;
+  /** It gets the topic's order setting, and sends to every set that this names, near or not. */
+  readonly keepsOrder?: boolean;
 };
 
 export type RouteSet = {
@@ -77,6 +79,21 @@ export function routeOfTopic(state: MetadataState, topic: string, viewer: RouteV
   const isWritableSomewhere = places.some(isWritable);
   const isServed = near.some((place) => place.set.near && (isWritable(place) || !isWritableSomewhere));
   return accepted(routeOf(state, topic, isServed ? near : places, !isServed));
+}
+
+/**
+ * The route as RocketMQ's clients need it where slaves act as masters (`enableSlaveActingMaster`). Clients lock queues and
+ * ask for offsets at id 0 only, so in a set without a master the slave with the smallest id stands there. Its queues take no
+ * writes (`inForce`). Brokers read the true ids from their member topic.
+ */
+export const withActingMasters = (route: TopicRoute): TopicRoute =>
+  route.topic.startsWith(MEMBER_TOPIC_PREFIX) ? route : { ...route, sets: route.sets.map(withActingMaster) };
+
+function withActingMaster(set: RouteSet): RouteSet {
+  if (!set.enableActingMaster || set.addresses.has(0)) return set;
+  const actingId = Math.min(...set.addresses.keys());
+  const addresses = new Map([...set.addresses].map(([id, address]) => [id === actingId ? 0 : id, address]));
+  return { ...set, addresses };
 }
 
 function placesOf(state: MetadataState, topic: string, viewer: RouteViewer): readonly Place[] {
@@ -128,7 +145,7 @@ export const isWritable = ({ set, queues }: Place): boolean =>
   set.addresses.has(0) && (queues.permission & WRITE) !== 0 && queues.writeQueues > 0;
 
 function wantedOf(state: MetadataState, topic: string, viewer: RouteViewer): 'all' | 'prefer' | 'strict' {
-  if (topic.startsWith(MEMBER_TOPIC_PREFIX)) return 'all';
+  if (topic.startsWith(MEMBER_TOPIC_PREFIX) || viewer.keepsOrder === true) return 'all';
   if (viewer.site === null && viewer.zone === null) return 'all';
   const near: TopicNear = state.topicNears.get(topic) ?? state.topicNears.get(EVERY_TOPIC) ?? 'client';
   switch (near) {

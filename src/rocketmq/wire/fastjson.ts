@@ -1,7 +1,7 @@
 /**
  * Reads JSON as fastjson writes it: keys may be numbers without quotes, and a value that occurs twice is a reference
  * to its first place. Whole numbers beyond 2^53 become bigints, so no digit is lost. Texts are copied from the bytes,
- * so that no kept text holds the whole body in memory.
+ * so that no kept text holds the whole body in memory. Writes JSON in that dialect, or as the standard has it.
  *
  * Invariant: time and memory are linear in the bytes, and bounded by `REMOTING_LIMITS.json*`, references included.
  */
@@ -330,4 +330,26 @@ export function decodeFastjson(bytes: Buffer): Read<unknown> {
     const shown = bytes.toString('utf8', at, at + SHOWN_BYTES);
     return damaged(`${expected} at byte ${at}`, at >= bytes.length ? 'the end' : shown);
   }
+}
+
+/**
+ * How keys that are numbers are written. `unquoted` is fastjson's `{0:"host:port"}`, which is no JSON. Some clients read
+ * nothing else: client-go up to v2.1.1 takes every quoted key for 0, the master.
+ */
+export type NumberKeys = 'quoted' | 'unquoted';
+
+/** A map is written as an object, in its own order. Members that are undefined are left out. */
+export const encodeFastjson = (value: unknown, numberKeys: NumberKeys): Buffer =>
+  Buffer.from(textOf(value, numberKeys));
+
+function textOf(value: unknown, numberKeys: NumberKeys): string {
+  if (typeof value !== 'object' || value === null) return JSON.stringify(value);
+  if (Array.isArray(value)) return `[${value.map((item) => textOf(item, numberKeys)).join(',')}]`;
+  const members: string[] = [];
+  for (const [key, member] of value instanceof Map ? value : Object.entries(value)) {
+    if (member === undefined) continue;
+    const isBare = typeof key === 'number' && numberKeys === 'unquoted';
+    members.push(`${isBare ? key : JSON.stringify(String(key))}:${textOf(member, numberKeys)}`);
+  }
+  return `{${members.join(',')}}`;
 }

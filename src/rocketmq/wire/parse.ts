@@ -35,7 +35,7 @@ export function parseBody<Value>(schema: z.ZodType<Value>, body: Buffer): Read<V
   return damaged(path.length === 0 ? expected : `${path.join('.')}: ${expected}`, found);
 }
 
-/** Writes a body as standard JSON, which every peer of RocketMQ reads as well as fastjson's dialect. */
+/** Writes a body without numbers for keys, in which fastjson's dialect and standard JSON are the same. */
 export const jsonBody = (value: unknown): Buffer => Buffer.from(JSON.stringify(value));
 
 /**

@@ -67,6 +67,9 @@ export const OUR_VERSION: number = VERSION.v5_3_3;
 /** Newer releases register a whole RegisterBrokerBody, older ones only its topics. */
 export const sendsWholeRegistration = (version: number): boolean => version >= VERSION.v3_0_11;
 
+/** Stock name servers write routes as standard JSON from this release of a client on. */
+export const readsStandardJson = (version: number): boolean => version >= VERSION.v4_9_4;
+
 /** The form of a header: JSON, or RocketMQ's binary form. */
 export type SerializeType = 'json' | 'rocketmq';
 

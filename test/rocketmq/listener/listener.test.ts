@@ -51,7 +51,7 @@ describe('rocketmq listener', () => {
     it('says of a code that it does not know what a stock server says', async (t) => {
       const { client } = await openListener(t);
       const one = await client();
-      for (const code of [47, 311, 312, 313, 1_014, 32_000]) {
+      for (const code of [47, 314, 1_014, 32_000]) {
         const { code: answered, remark } = await one.ask(code);
         assert.deepEqual([answered, remark], [3, ` request type ${code} not supported`]);
       }

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import fc from 'fast-check';
 import { damageText } from '../../../src/rocketmq/wire/damage.ts';
-import { decodeFastjson } from '../../../src/rocketmq/wire/fastjson.ts';
+import { decodeFastjson, encodeFastjson } from '../../../src/rocketmq/wire/fastjson.ts';
 import { REMOTING_LIMITS } from '../../../src/rocketmq/wire/limits.ts';
 
 const decode = (text: string) => decodeFastjson(Buffer.from(text));
@@ -163,5 +163,26 @@ describe('fastjson', () => {
   it('refuses more values than a body has', () => {
     const text = `[${'1,'.repeat(REMOTING_LIMITS.jsonValues)}1]`;
     assert.match(damageOf(Buffer.from(text)), /^expected at most 2000000 values at byte/);
+  });
+});
+
+describe('writing', () => {
+  it('leaves the quotes out of keys that are numbers, and of nothing else', () => {
+    const value = {
+      ids: new Map([[0, '{"1":"a"}']]),
+      names: new Map([['7', [true, null]]]),
+      absent: undefined,
+    };
+    const rest = '"{\\"1\\":\\"a\\"}"},"names":{"7":[true,null]}}';
+    assert.equal(encodeFastjson(value, 'unquoted').toString(), `{"ids":{0:${rest}`);
+    assert.equal(encodeFastjson(value, 'quoted').toString(), `{"ids":{"0":${rest}`);
+  });
+
+  it('writes any other value as JSON does', () => {
+    fc.assert(
+      fc.property(fc.jsonValue(), (value) => {
+        assert.equal(encodeFastjson(value, 'unquoted').toString(), JSON.stringify(value));
+      }),
+    );
   });
 });

@@ -8,21 +8,40 @@ import {
   memberGroupOf,
   registeredTopics,
   systemTopicsOf,
+  topicsByUnitFlags,
   topicsOfCluster,
+  type UnitFlags,
 } from '../../../core/routing/name-lists.ts';
-import { type RouteViewer, routeOfTopic, type TopicRoute } from '../../../core/routing/topic-route.ts';
+import {
+  type RouteViewer,
+  routeOfTopic,
+  type TopicRoute,
+  withActingMasters,
+} from '../../../core/routing/topic-route.ts';
 import type { SetQueues, StaticQueues } from '../../../core/state/rocketmq/broker-set-state.ts';
 import type { MetadataState } from '../../../core/state/state.ts';
-import { REQUEST, RESPONSE } from '../../wire/codes.ts';
+import { REQUEST, RESPONSE, type RequestCode } from '../../wire/codes.ts';
+import { encodeFastjson, type NumberKeys } from '../../wire/fastjson.ts';
 import { jsonBody } from '../../wire/parse.ts';
+import { type RemotingCommand, readsStandardJson } from '../../wire/remoting-command.ts';
 import { type Answer, failure, successBody } from '../answer.ts';
 import { whileCurrent } from '../asking.ts';
 import type { Call, ListenerCommand } from '../command.ts';
-import { requesterSite, textIn, zoneIn } from '../names.ts';
+import { flagIn, requesterSite, textIn, zoneIn } from '../names.ts';
+
+/**
+ * Standard JSON is for clients that ask for it or are new enough. That is the stock servers' rule for routes. It holds for
+ * clusters and members too, which clients read with the same parser.
+ */
+const numberKeysOf = ({ fields, version }: RemotingCommand): NumberKeys =>
+  readsStandardJson(version) || flagIn(fields, 'acceptStandardJsonOnly') === true ? 'quoted' : 'unquoted';
+
+const byId = <Value>(pairs: Iterable<readonly [number, Value]>): ReadonlyMap<number, Value> =>
+  new Map([...pairs].sort(([one], [other]) => one - other));
 
 /** Members stand in the order in which Java writes them. */
 const brokerData = ({ cluster, name, addresses, enableActingMaster, site, zone }: ListedSet) => ({
-  brokerAddrs: Object.fromEntries(addresses),
+  brokerAddrs: byId(addresses),
   brokerName: name,
   cluster,
   enableActingMaster,
@@ -40,7 +59,7 @@ const queueData = ({ name, permission, readQueues, sysFlag, writeQueues }: SetQu
 
 const queueMapping = (topic: string, { name, queues, epoch, scope, totalQueues }: StaticQueues) => ({
   bname: name,
-  currIdMap: Object.fromEntries(queues),
+  currIdMap: byId(queues),
   dirty: false,
   epoch,
   scope,
@@ -48,17 +67,30 @@ const queueMapping = (topic: string, { name, queues, epoch, scope, totalQueues }
   totalQueues,
 });
 
+/** What the answer to 105 depends on, beside the topic's queues and the brokers. */
+type RouteQuery = {
+  readonly topic: string;
+  readonly viewer: RouteViewer;
+  readonly numberKeys: NumberKeys;
+  /** The queues that producers keep to, as `set:queues;set:queues`. */
+  readonly orderSetting: string | null;
+};
+
 /** A client that gets queue mappings uses no other queues, so they are sent for static topics only. */
-const routeBody = ({ sets, queues, staticQueues, topic }: TopicRoute): Buffer =>
-  jsonBody({
-    brokerDatas: sets.map(brokerData),
-    filterServerTable: {},
-    queueDatas: queues.map(queueData),
-    topicQueueMappingByBroker:
-      staticQueues.length === 0
-        ? undefined
-        : Object.fromEntries(staticQueues.map((part) => [part.name, queueMapping(topic, part)])),
-  });
+const routeBody = ({ sets, queues, staticQueues, topic }: TopicRoute, query: RouteQuery): Buffer =>
+  encodeFastjson(
+    {
+      brokerDatas: sets.map(brokerData),
+      filterServerTable: {},
+      orderTopicConf: query.orderSetting ?? undefined,
+      queueDatas: queues.map(queueData),
+      topicQueueMappingByBroker:
+        staticQueues.length === 0
+          ? undefined
+          : new Map(staticQueues.map((part) => [part.name, queueMapping(topic, part)])),
+    },
+    query.numberKeys,
+  );
 
 const NO_SUCH_TOPIC = failure(
   RESPONSE.topicNotExist,
@@ -68,61 +100,62 @@ const NO_SUCH_TOPIC = failure(
 /** 105: the route of a topic, as seen from the IDC of the client. Its answer is cached. */
 export const getRoute: ListenerCommand = {
   code: REQUEST.getRouteInfoByTopic,
-  run: whileCurrent(({ listener, channel, request: { fields } }: Call): Answer => {
-    const topic = fields.get('topic') ?? '';
+  run: whileCurrent(({ listener, channel, request }: Call): Answer => {
+    const topic = textIn(request.fields, 'topic');
     if (topic.length > LIMITS.rocketmqTopicCharacters) return NO_SUCH_TOPIC;
     const state = listener.face.state();
-    const zone = zoneIn(fields);
+    const zone = zoneIn(request.fields);
     const site = requesterSite(state, zone.name, channel.siteByAddress);
-    const viewer = { site, zone: zone.name, zoneMode: zone.isStrict };
-    return listener.routes.answer(state, keyOf(topic, viewer), state.topicQueues.get(topic), () =>
-      routeAnswer(state, topic, viewer),
+    const orderSetting = null as string | null;
+    const viewer = { site, zone: zone.name, zoneMode: zone.isStrict, keepsOrder: Boolean(orderSetting) };
+    const query = { topic, viewer, numberKeys: numberKeysOf(request), orderSetting };
+    return listener.routes.answer(state, keyOf(query), state.topicQueues.get(topic), () =>
+      routeAnswer(state, query),
     );
   }),
 };
 
 /** No name contains a line end. */
-const keyOf = (topic: string, { site, zone, zoneMode }: RouteViewer): string =>
-  `${topic}\n${site ?? ''}\n${zone ?? ''}\n${zoneMode}`;
+const keyOf = ({ topic, viewer: { site, zone, zoneMode }, numberKeys, orderSetting }: RouteQuery): string =>
+  `${topic}\n${site ?? ''}\n${zone ?? ''}\n${zoneMode}\n${numberKeys}${orderSetting === null ? '' : `\n${orderSetting}`}`;
 
 /** A missing route is an error, as on a stock server. An empty route would make clients forget the one that they have. */
-function routeAnswer(state: MetadataState, topic: string, viewer: RouteViewer): Answer {
-  const route = routeOfTopic(state, topic, viewer);
+function routeAnswer(state: MetadataState, query: RouteQuery): Answer {
+  const route = routeOfTopic(state, query.topic, query.viewer);
   return route.ok
-    ? successBody(routeBody(route.value))
+    ? successBody(routeBody(withActingMasters(route.value), query))
     : failure(RESPONSE.topicNotExist, route.refusal.message);
 }
-
-/** No route has this key: theirs contain line ends. */
-const CLUSTER_INFO = 'cluster info';
 
 /** 106: all clusters and broker sets. Brokers of release 5 ask every five seconds, so the answer is cached. */
 export const getClusterInfo: ListenerCommand = {
   code: REQUEST.getBrokerClusterInfo,
-  run: whileCurrent(({ listener }) => {
+  run: whileCurrent(({ listener, request }) => {
     const state = listener.face.state();
-    return listener.routes.answer(state, CLUSTER_INFO, null, () => clusterInfo(state));
+    const numberKeys = numberKeysOf(request);
+    // No route has this key: theirs contain line ends.
+    const key = `cluster info, ${numberKeys}`;
+    return listener.routes.answer(state, key, null, () => clusterInfo(state, numberKeys));
   }),
 };
 
-function clusterInfo(state: MetadataState): Answer {
+function clusterInfo(state: MetadataState, numberKeys: NumberKeys): Answer {
   const { sets, clusters } = clusterInfoOf(state);
-  return successBody(
-    jsonBody({
-      brokerAddrTable: Object.fromEntries(sets.map((set) => [set.name, brokerData(set)])),
-      clusterAddrTable: Object.fromEntries(clusters),
-    }),
-  );
+  const brokerAddrTable = new Map(sets.map((set) => [set.name, brokerData(set)]));
+  return successBody(encodeFastjson({ brokerAddrTable, clusterAddrTable: clusters }, numberKeys));
 }
 
 /** 901: the brokers of a set. An unknown set has none, which is no error. */
 export const getMemberGroup: ListenerCommand = {
   code: REQUEST.getBrokerMemberGroup,
-  run: whileCurrent(({ listener, request: { fields } }) => {
-    const [cluster, brokerName] = [textIn(fields, 'clusterName'), textIn(fields, 'brokerName')];
+  run: whileCurrent(({ listener, request }) => {
+    const [cluster, brokerName] = [
+      textIn(request.fields, 'clusterName'),
+      textIn(request.fields, 'brokerName'),
+    ];
     const members = memberGroupOf(listener.face.state(), clusterName(cluster), groupName(brokerName));
-    const brokerMemberGroup = { cluster, brokerName, brokerAddrs: Object.fromEntries(members) };
-    return successBody(jsonBody({ brokerMemberGroup }));
+    const brokerMemberGroup = { brokerAddrs: byId(members), brokerName, cluster };
+    return successBody(encodeFastjson({ brokerMemberGroup }, numberKeysOf(request)));
   }),
 };
 
@@ -152,3 +185,17 @@ export const getSystemTopics: ListenerCommand = {
     return successBody(jsonBody({ ...brokerAddr, topicList: topics }));
   }),
 };
+
+const unitTopicList = (code: RequestCode, isWanted: (flags: UnitFlags) => boolean): ListenerCommand => ({
+  code,
+  run: whileCurrent(({ listener }) =>
+    successBody(jsonBody({ topicList: topicsByUnitFlags(listener.face.state(), isWanted) })),
+  ),
+});
+
+/** 311 to 313: topics of a unit, topics that units subscribe to, and of these the ones that are of no unit. */
+export const UNIT_TOPIC_LISTS: readonly ListenerCommand[] = [
+  unitTopicList(REQUEST.getUnitTopicList, ({ isUnit }) => isUnit),
+  unitTopicList(REQUEST.getHasUnitSubTopicList, ({ hasUnitSubscription }) => hasUnitSubscription),
+  unitTopicList(REQUEST.getHasUnitSubUnunitTopicList, (flags) => flags.hasUnitSubscription && !flags.isUnit),
+];

@@ -1,14 +1,17 @@
 import assert from 'node:assert/strict';
+import { connect } from 'node:net';
 import { describe, it, type TestContext } from 'node:test';
 import { groupName } from '../../../../src/core/primitives/identifiers.ts';
 import { REQUEST, RESPONSE } from '../../../../src/rocketmq/wire/codes.ts';
+import { createRequest, fieldsOf, VERSION } from '../../../../src/rocketmq/wire/remoting-command.ts';
 import { BrokerCaller } from '../../../support/broker-caller.ts';
 import { bodyOf } from '../../../support/remoting-client.ts';
+import { RawPeer } from '../../wire/raw-peer.ts';
 import { openListener } from '../open-listener.ts';
 
 describe('get route', () => {
   type Body = {
-    readonly brokerDatas: readonly { readonly brokerName: string; readonly zoneName?: string }[];
+    readonly brokerDatas: readonly { readonly brokerName: string; readonly brokerAddrs: unknown }[];
     readonly queueDatas: readonly { readonly brokerName: string; readonly perm: number }[];
   };
 
@@ -64,6 +67,62 @@ describe('get route', () => {
         ],
       });
       assert.deepEqual(bugs, []);
+    });
+
+    it('has unquoted ids unless the client asks for standard JSON or is new enough, whoever asked before', async (t) => {
+      const { port } = await opened(t);
+      const peer = new RawPeer(connect(port, '127.0.0.1'));
+      t.after(() => peer.socket.destroy());
+      const about = { topic: 'orders', clusterName: 'C', brokerName: 'broker-a' };
+      const unquoted = '"brokerAddrs":{0:"10.1.0.7:10911",2:"10.2.0.7:10911"}';
+      const quoted = '"brokerAddrs":{"0":"10.1.0.7:10911","2":"10.2.0.7:10911"}';
+      const clients = [
+        [VERSION.v4_9_4, undefined, quoted],
+        [VERSION.v4_9_4 - 1, undefined, unquoted],
+        [VERSION.v4_9_0, true, quoted],
+        [VERSION.v4_9_0, false, unquoted],
+        [VERSION.v5_5_0, false, quoted],
+      ] as const;
+      for (const code of [
+        REQUEST.getRouteInfoByTopic,
+        REQUEST.getBrokerClusterInfo,
+        REQUEST.getBrokerMemberGroup,
+      ])
+        for (const [version, acceptStandardJsonOnly, expected] of clients) {
+          const opaque = peer.received.length;
+          const fields = fieldsOf({ ...about, acceptStandardJsonOnly });
+          peer.send({ ...createRequest({ code, opaque, fields }), version });
+          const body = String((await peer.receives(opaque + 1))[opaque]?.body);
+          assert.ok(body.includes(expected), `${code} of version ${version}: ${body}`);
+        }
+    });
+
+    it('has the slave with the smallest id at 0 where slaves act as masters, without write permission', async (t) => {
+      const { one, ask } = await opened(t);
+      const members = 'rmq_sys_SYNC_BROKER_MEMBER_acting';
+      const registered = { topics: ['locked', members], fields: { enableActingMaster: 'true' } };
+      const brokerAt = (id: number) =>
+        new BrokerCaller(one, { cluster: 'C', name: 'acting', address: `10.1.1.${id}:1` });
+      const seen = async (topic: string) => {
+        const { brokerDatas, queueDatas } = bodyOf(await ask(topic)) as Body;
+        return [brokerDatas[0]?.brokerAddrs, queueDatas[0]?.perm];
+      };
+      for (const brokerId of [0, 5, 2]) await brokerAt(brokerId).register({ ...registered, brokerId });
+      const whole = [{ 0: '10.1.1.0:1', 2: '10.1.1.2:1', 5: '10.1.1.5:1' }, 6];
+      assert.deepEqual(await seen('locked'), whole);
+      await brokerAt(0).unregister();
+      assert.deepEqual(await seen('locked'), [{ 0: '10.1.1.2:1', 5: '10.1.1.5:1' }, 4]);
+      assert.deepEqual(await seen(members), [{ 2: '10.1.1.2:1', 5: '10.1.1.5:1' }, 4]);
+      await brokerAt(0).register(registered);
+      assert.deepEqual(await seen('locked'), whole);
+    });
+
+    it('has no slave at 0 where slaves do not act as masters', async (t) => {
+      const { ask, brokers } = await opened(t);
+      await brokers[0]?.unregister();
+      assert.deepEqual((bodyOf(await ask('orders')) as Body).brokerDatas[0]?.brokerAddrs, {
+        2: '10.2.0.7:10911',
+      });
     });
 
     it('lists near sets first, and only these where the client asks for its zone', async (t) => {
