@@ -21,6 +21,8 @@ export type Meter = {
   heldBytes(): number;
   /** A request has begun, and the listener waits for its rest. */
   awaitsRest(): boolean;
+  /** Where answers wait in a layer above the socket, as with TLS. */
+  unsentBytes?(): number;
 };
 
 /** One connection in the budget. It leaves when its socket closes. */
@@ -178,13 +180,13 @@ export class ConnectionBudget {
     this.#remove(entry);
     this.#options.onCut(host.address, reason, socket);
     // After an orderly close the system would keep megabytes for a reader that does not read.
-    if (socket.writableLength > 0 && !socket.destroyed) socket.resetAndDestroy();
+    if (unsentBytesOf(entry) > 0 && !socket.destroyed) socket.resetAndDestroy();
     else socket.destroy();
   }
 
   /** Returns by how many bytes the connection has grown. */
   #measure(entry: Entry): number {
-    const bytes = entry.isOpen ? entry.meter.heldBytes() + entry.socket.writableLength : 0;
+    const bytes = entry.isOpen ? entry.meter.heldBytes() + unsentBytesOf(entry) : 0;
     const grownBytes = bytes - entry.bytes;
     entry.bytes = bytes;
     entry.host.bytes += grownBytes;
@@ -240,8 +242,10 @@ export class ConnectionBudget {
 const costOf = ({ bytes, host, unfinishedChecks, unreadChecks }: Entry): number =>
   bytes * host.bytes * (1 + unfinishedChecks + unreadChecks) ** 2;
 
+const unsentBytesOf = ({ meter, socket }: Entry): number => meter.unsentBytes?.() ?? socket.writableLength;
+
 function noteReading(entry: Entry): void {
-  if (entry.socket.writableLength === 0) {
+  if (unsentBytesOf(entry) === 0) {
     entry.unreadChecks = 0;
     return;
   }

@@ -8,7 +8,7 @@ import { type ConnectionOptions, createSecureContext, type SecureContext } from 
 const READ_AGAIN_AFTER_MS = 1_000;
 
 type Pem = string | Buffer;
-type CertificateSet = { readonly ca: Pem; readonly cert?: Pem; readonly key?: Pem };
+export type CertificateSet = { readonly ca?: Pem; readonly cert?: Pem; readonly key?: Pem };
 
 export type RenewalLog = Record<'info' | 'warn', (fields: Record<string, unknown>, message: string) => void>;
 
@@ -27,7 +27,7 @@ function firstCertificate(pem: Pem, what: string): X509Certificate {
 
 /** Throws why the set cannot replace one that works. */
 function renewedContext(set: CertificateSet): SecureContext {
-  firstCertificate(set.ca, 'authorities');
+  if (set.ca !== undefined) firstCertificate(set.ca, 'authorities');
   if (set.cert !== undefined) {
     const own = firstCertificate(set.cert, 'certificate');
     if (!/-----END [\w ]*KEY-----/.test(String(set.key)))
@@ -44,15 +44,14 @@ function renewedContext(set: CertificateSet): SecureContext {
 const textOf = ({ ca, cert, key }: CertificateSet): string => [ca, cert, key].join('\n');
 
 /**
- * `options` with a `secureContext` that is current whenever a socket is opened. A copy of the result is not renewed.
+ * Gives the current files and their context; both stay the same objects until a renewal.
  * What `read` throws at first goes to the caller; later it goes to the log, once.
  */
-export function withRenewedCertificates(
-  options: ConnectionOptions,
+export function renewedCertificates(
   read: () => CertificateSet,
   log: RenewalLog | null,
   nowMs = () => performance.now(),
-): ConnectionOptions {
+): () => { readonly files: CertificateSet; readonly context: SecureContext } {
   let inUse = read();
   let context = createSecureContext(inUse);
   let readMs = nowMs();
@@ -76,11 +75,22 @@ export function withRenewedCertificates(
     }
   };
 
+  return () => {
+    if (nowMs() - readMs >= READ_AGAIN_AFTER_MS) renew();
+    return { files: inUse, context };
+  };
+}
+
+/** `options` with a `secureContext` that is current whenever a socket is opened. A copy of the result is not renewed. */
+export function withRenewedCertificates(
+  options: ConnectionOptions,
+  ...renewal: Parameters<typeof renewedCertificates>
+): ConnectionOptions {
+  const current = renewedCertificates(...renewal);
   return {
     ...options,
     get secureContext() {
-      if (nowMs() - readMs >= READ_AGAIN_AFTER_MS) renew();
-      return context;
+      return current().context;
     },
   };
 }

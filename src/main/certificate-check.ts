@@ -1,11 +1,12 @@
-/** Judges the files of `redis.tls` before they are used. TLS itself would fail only at a connection, and name no file. */
+/** Judges the files of all TLS settings before they are used. TLS itself would fail only at a connection, and name no file. */
 import { createPrivateKey, type KeyObject, X509Certificate } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { createSecureContext } from 'node:tls';
 import { messageOf } from '../backup/backup-file.ts';
 import { decodeText } from '../core/primitives/saved-text.ts';
-import { type Configuration, ConfigurationError } from './config.ts';
+import { type CertificateFiles, type Configuration, ConfigurationError } from './config.ts';
+import type { SettingPath } from './config-text.ts';
 
 type PemFile = {
   readonly text: string;
@@ -15,8 +16,8 @@ type PemFile = {
 
 const CERTIFICATE_START = /(?=-----BEGIN (?:TRUSTED |X509 )?CERTIFICATE)/;
 
-function readPem({ directory, placeOf }: Configuration, setting: string, path: string): PemFile {
-  const says = (predicate: string): string => `${placeOf(['redis', 'tls', setting])}: ${path} ${predicate}`;
+function readPem({ directory, placeOf }: Configuration, setting: SettingPath, path: string): PemFile {
+  const says = (predicate: string): string => `${placeOf(setting)}: ${path} ${predicate}`;
   try {
     return { text: decodeText(readFileSync(resolve(directory, path))), says };
   } catch (error) {
@@ -66,13 +67,32 @@ function validityWarnings(
 
 /** Returns warnings. Throws ConfigurationError for files with which no connection can be made. */
 export function checkCertificates(configuration: Configuration, wallMs: number): readonly string[] {
-  const tls = configuration.redis?.tls;
-  if (tls === undefined) return [];
-  const authorities = readPem(configuration, 'caFile', tls.caFile);
-  const warnings = validityWarnings(authorities, certificatesIn(authorities), wallMs);
+  const { redis, rocketmq } = configuration;
+  const check = (section: SettingPath, files: CertificateFiles | null | undefined): readonly string[] =>
+    files ? checkFiles(configuration, section, files, wallMs) : [];
+  const { listenerTls, brokers, clusters = [] } = rocketmq ?? {};
+  return [
+    ...check(['redis', 'tls'], redis?.tls),
+    ...check(['rocketmq', 'listenerTls'], listenerTls?.mode === 'disabled' ? null : listenerTls),
+    ...check(['rocketmq', 'brokers', 'tls'], brokers?.tls),
+    ...clusters.flatMap(({ tls }, position) => check(['rocketmq', 'clusters', position, 'tls'], tls)),
+  ];
+}
+
+function checkFiles(
+  configuration: Configuration,
+  section: SettingPath,
+  tls: CertificateFiles,
+  wallMs: number,
+): readonly string[] {
+  const read = (setting: string, path: string): PemFile =>
+    readPem(configuration, [...section, setting], path);
+  const authorities = tls.caFile === undefined ? null : read('caFile', tls.caFile);
+  const warnings =
+    authorities === null ? [] : validityWarnings(authorities, certificatesIn(authorities), wallMs);
   if (tls.certificateFile === undefined || tls.keyFile === undefined) return warnings;
-  const chain = readPem(configuration, 'certificateFile', tls.certificateFile);
-  const key = readPem(configuration, 'keyFile', tls.keyFile);
+  const chain = read('certificateFile', tls.certificateFile);
+  const key = read('keyFile', tls.keyFile);
   const own = certificatesIn(chain).slice(0, 1);
   if (own[0]?.checkPrivateKey(keyIn(key)) !== true)
     throw new ConfigurationError(

@@ -13,6 +13,7 @@ import { diskLogIsEmpty } from '../platform/disk-log/disk-log.ts';
 import { checkCertificates } from './certificate-check.ts';
 import { type Configuration, ConfigurationError, duplicates, hostAndPort, listenersOf } from './config.ts';
 import { type SecretReader, secretOf } from './operator-token.ts';
+import { brokerAccessOf } from './rocketmq-access.ts';
 import { addressTableOf, redisSettingsOf, sentinelClientSettingsOf, sentinelSettingsOf } from './settings.ts';
 import { weakSecretsOf, weakSecretWarning } from './weak-secrets.ts';
 
@@ -64,6 +65,25 @@ function listenerWarnings({ node, nodes, listen, placeOf }: Configuration): stri
   return warnings;
 }
 
+/** Settings that protect less than they seem to. */
+function rocketmqWarnings({ rocketmq, placeOf }: Configuration): string[] {
+  const { brokers, clusters = [], brokerRanges, listenerTls } = rocketmq ?? {};
+  const warnings: string[] = [];
+  if (brokerRanges === undefined && [brokers, ...clusters].some((section) => section?.account))
+    warnings.push(
+      `${placeOf(['rocketmq'])}: whoever registers as a broker gets signed requests, and can misuse them at real brokers; set rocketmq.brokerRanges`,
+    );
+  if (
+    listenerTls?.mode === 'permissive' &&
+    listenerTls.caFile !== undefined &&
+    listenerTls.clientCertificates !== 'none'
+  )
+    warnings.push(
+      `${placeOf(['rocketmq', 'listenerTls'])}: clients without TLS need no certificate; \`mode: enforcing\` keeps them out`,
+    );
+  return warnings;
+}
+
 /**
  * Reads all that the configuration names. Returns warnings, and throws ConfigurationError. Slips, with which a node can run, are
  * refused only for a new node: an upgrade must not take a node out of its tier.
@@ -78,10 +98,17 @@ export function checkConfiguration(configuration: Configuration, isNew: boolean)
   redisSettingsOf(configuration, secret);
   sentinelClientSettingsOf(configuration, secret);
   sentinelSettingsOf(configuration, secret);
+  brokerAccessOf(configuration, secret);
   addressTableOf(configuration);
   if (isNew && slips.size > 0) throw new ConfigurationError([...slips].join('\n  '));
   const weak = weakSecretsOf(configuration).map(weakSecretWarning);
-  return [...slips, ...warnings, ...weak, ...listenerWarnings(configuration)];
+  return [
+    ...slips,
+    ...warnings,
+    ...weak,
+    ...listenerWarnings(configuration),
+    ...rocketmqWarnings(configuration),
+  ];
 }
 
 /** Null where this user can write there. A directory is made with its parents, and a file is not. */

@@ -75,6 +75,68 @@ const sentinelUser = z.strictObject({
   idc: name.optional(),
 });
 
+const clientTls = {
+  caFile: z.string().min(1),
+  certificateFile: z.string().optional(),
+  keyFile: z.string().optional(),
+  /** The name in every server's certificate, where that is not its host. */
+  serverName: z.string().min(1).optional(),
+  /** False accepts every certificate of the authority, as Redis and RocketMQ themselves do. */
+  verifyName: z.boolean().optional(),
+};
+
+const brokerTls = z
+  .strictObject({
+    ...clientTls,
+    caFile: clientTls.caFile.optional(),
+    /** False accepts every certificate, such as the one that a broker in test mode makes at each start. */
+    verifyCertificate: z.boolean().optional(),
+  })
+  .refine(
+    ({ caFile, verifyCertificate }) => (caFile === undefined) === (verifyCertificate === false),
+    'needs either caFile, or `verifyCertificate: false` for brokers with tls.test.mode.enable=true',
+  )
+  .refine(
+    ({ certificateFile, keyFile }) => (certificateFile === undefined) === (keyFile === undefined),
+    'needs both certificateFile and keyFile, or neither',
+  );
+
+/** `false` is read as null. A union would hide what is wrong inside the section. */
+const orFalse = <Section extends z.ZodType>(section: Section) =>
+  z.preprocess((value) => (value === false ? null : (value ?? {})), section.nullable()).optional();
+
+const brokerAccess = z.strictObject({
+  /** Signs requests, for ACL 1.0 and 2.0. */
+  account: orFalse(
+    z.strictObject({ accessKey: z.string().trim().min(1).max(LIMITS.nameCharacters), secretKey: secret }),
+  ),
+  tls: orFalse(brokerTls),
+});
+
+/** Bounds the files that are read for renewals. */
+const MOST_BROKER_CLUSTERS = 256;
+
+/** The words of `mode` and `clientCertificates` are those of tls.server.mode and tls.server.need.client.auth. */
+const listenerTls = z
+  .strictObject({
+    mode: z.enum(['disabled', 'permissive', 'enforcing']).default('permissive'),
+    certificateFile: z.string().min(1).optional(),
+    keyFile: z.string().min(1).optional(),
+    /** The authorities of clients' certificates. */
+    caFile: z.string().min(1).optional(),
+    /** Left out: `require` with `caFile`, and `none` without. */
+    clientCertificates: z.enum(['none', 'optional', 'require']).optional(),
+  })
+  .refine(
+    ({ mode, certificateFile, keyFile }) =>
+      mode === 'disabled' || (certificateFile !== undefined && keyFile !== undefined),
+    'needs certificateFile and keyFile',
+  )
+  .refine(
+    ({ caFile, clientCertificates = 'none' }) => clientCertificates === 'none' || caFile !== undefined,
+    'needs caFile, by which the certificates of clients are verified',
+  );
+
 export const configurationSchema = z
   .strictObject({
     /** Which of `nodes` this process is. */
@@ -114,17 +176,7 @@ export const configurationSchema = z
         admin: z.strictObject({ username: z.string().min(1), password: secret }).optional(),
         /** What applications log in with as `default`; producers' users take the same. */
         applicationPassword: secret.optional(),
-        tls: z
-          .strictObject({
-            caFile: z.string().min(1),
-            certificateFile: z.string().optional(),
-            keyFile: z.string().optional(),
-            /** The name in every server's certificate, where that is not its declared host. */
-            serverName: z.string().min(1).optional(),
-            /** False accepts every certificate of the authority, as Redis itself does. */
-            verifyName: z.boolean().optional(),
-          })
-          .optional(),
+        tls: z.strictObject(clientTls).optional(),
         /** Sends these logins unasked to a declared address whose server has lost pollux's users. */
         trustAddresses: z.boolean().optional(),
         /** The login of real Sentinels, where they have one; needed only to take their masters over. */
@@ -143,6 +195,17 @@ export const configurationSchema = z
         operatorRanges: ranges.optional(),
         /** Where this node connects to registered brokers; left out, everywhere. */
         brokerRanges: ranges.min(1, 'needs a range, or no broker could be failed over').optional(),
+        /** Routes carry the `orderTopicConf` of ordered topics; off by default, as at a stock name server. */
+        orderMessageEnable: z.boolean().optional(),
+        /** TLS at the RocketMQ listener, on its one port; left out, there is none. */
+        listenerTls: listenerTls.optional(),
+        /** How this node gets in at brokers. */
+        brokers: brokerAccess.optional(),
+        /** The same for single clusters, by brokerClusterName. What one leaves out is taken from `brokers`. */
+        clusters: z
+          .array(brokerAccess.extend({ name: z.string().trim().min(1).max(LIMITS.nameCharacters) }))
+          .max(MOST_BROKER_CLUSTERS)
+          .optional(),
       })
       .nullish(),
     console: z
@@ -221,6 +284,10 @@ export const configurationSchema = z
       );
     if (value.sentinel !== undefined && value.listen.sentinel === undefined)
       complain(['sentinel'], 'is for the Sentinel listener, which `listen.sentinel` opens');
+    if (value.rocketmq?.listenerTls !== undefined && value.listen.rocketmq === undefined)
+      complain(['rocketmq', 'listenerTls'], 'is for the RocketMQ listener, which `listen.rocketmq` opens');
+    for (const index of duplicates((value.rocketmq?.clusters ?? []).map((one) => one.name)))
+      complain(['rocketmq', 'clusters', index, 'name'], 'is used twice');
     const users = value.sentinel?.users ?? [];
     users.forEach((one, index) => {
       const path = ['sentinel', 'users', index];
@@ -266,6 +333,9 @@ export type Configuration = z.infer<typeof configurationSchema> & {
   /** Line and name of a setting, for messages. */
   readonly placeOf: (path: SettingPath) => string;
 };
+export type BrokerAccessSection = z.infer<typeof brokerAccess>;
+export type ClientTlsSection = z.infer<typeof brokerTls>;
+export type CertificateFiles = Pick<ClientTlsSection, 'caFile' | 'certificateFile' | 'keyFile'>;
 export type SecretSource = z.infer<typeof secret>;
 
 /** Not a bug but a mistake in the file: printed as it is, without a stack. */

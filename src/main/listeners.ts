@@ -21,7 +21,7 @@ import { createRocketmqListener, type RocketmqListener } from '../rocketmq/liste
 import {
   type RocketmqListenerOptions,
   type RocketmqPeer,
-  STRANGER_MEANINGS,
+  turnedAwayText,
 } from '../rocketmq/listener/ports.ts';
 import { createSentinelListener, type SentinelListener } from '../sentinel/listener.ts';
 import { type Configuration, hostAndPort } from './config.ts';
@@ -31,6 +31,7 @@ import { type Guards, REPEATED_WARNING_MS } from './guards.ts';
 import type { NodeMetrics } from './metrics.ts';
 import type { NodeAlerts } from './node-alerts.ts';
 import type { SecretReader } from './operator-token.ts';
+import { listenerTlsOf } from './rocketmq-access.ts';
 import type { Runtime } from './runtime.ts';
 import {
   addressTableOf,
@@ -42,11 +43,15 @@ import {
 import { polluxVersion } from './version.ts';
 
 /** The RocketMQ listener's options out of a node's configuration; null where this node has no such listener. */
-type RocketmqSettings = Pick<RocketmqListenerOptions, 'self' | 'advertised' | 'peers'> & {
+type RocketmqSettings = Pick<
+  RocketmqListenerOptions,
+  'self' | 'advertised' | 'peers' | 'tls' | 'orderMessageEnable'
+> & {
   readonly listen: { readonly host: string; readonly port: number };
 };
 
-function rocketmqSettingsOf({ listen, node, nodes }: Configuration): RocketmqSettings | null {
+function rocketmqSettingsOf(configuration: Configuration, logger: Logger): RocketmqSettings | null {
+  const { listen, node, nodes } = configuration;
   if (listen.rocketmq === undefined) return null;
   const peers = nodes.flatMap(({ name, rocketmq }): RocketmqPeer[] =>
     rocketmq === undefined ? [] : [{ node: nodeName(name), address: rocketmq }],
@@ -56,6 +61,8 @@ function rocketmqSettingsOf({ listen, node, nodes }: Configuration): RocketmqSet
     self: nodeName(node),
     advertised: nodes.find(({ name }) => name === node)?.rocketmq ?? null,
     peers,
+    orderMessageEnable: configuration.rocketmq?.orderMessageEnable === true,
+    tls: listenerTlsOf(configuration, logger),
   };
 }
 
@@ -97,7 +104,7 @@ export function openListeners(configuration: Configuration, ports: ListenersPort
   );
   const settings = sentinelSettingsOf(configuration, ports.secret);
   const sentinel = settings === null ? null : sentinelListenerOf(settings, ports, undeclared);
-  const rocketmqSettings = rocketmqSettingsOf(configuration);
+  const rocketmqSettings = rocketmqSettingsOf(configuration, ports.logger);
   const rocketmq =
     rocketmqSettings === null ? null : rocketmqListenerOf(rocketmqSettings, ports, undeclared.idcOfAddress);
   const { listen } = configuration;
@@ -196,8 +203,10 @@ function rocketmqListenerOf(
       onTurnedAway: (address, reason) => {
         const host = address.slice(0, address.lastIndexOf(':'));
         if (!mayLog(`${host} ${reason.why}`, clock.now().monotonicMs)) return;
-        const meaning = reason.why === 'stranger' ? `: ${STRANGER_MEANINGS[reason.stranger]}` : '';
-        logger.warn({ address, ...reason }, `the RocketMQ listener ended a connection${meaning}`);
+        logger.warn(
+          { address, ...reason },
+          `the RocketMQ listener ended a connection: ${turnedAwayText(reason)}`,
+        );
       },
       onPassedOver: collectLessOften,
     },

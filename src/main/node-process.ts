@@ -13,7 +13,7 @@ import { nodeName, siteName } from '../core/primitives/identifiers.ts';
 import { assertLimits } from '../core/primitives/limits.ts';
 import { seededRandom } from '../core/primitives/seeded-random.ts';
 import type { RestoredLog } from '../core/raft/types.ts';
-import type { BrokerKind } from '../core/state/state.ts';
+import type { BrokerKind, MetadataState } from '../core/state/state.ts';
 import { HttpBrokers } from '../http/brokers/http-brokers.ts';
 import { startStallWatch, systemClock, systemTimers } from '../platform/clock.ts';
 import { openDiskLog } from '../platform/disk-log/disk-log.ts';
@@ -40,6 +40,7 @@ import {
 import { type NodeMetrics, nodeMetrics } from './metrics.ts';
 import { watchNodeAlerts } from './node-alerts.ts';
 import { type SecretReader, secretOf, type TokenCandidate, tokenCandidate } from './operator-token.ts';
+import { accessFindings, brokerAccessOf } from './rocketmq-access.ts';
 import { askBrokersInTurn, measuredRocketmq } from './rocketmq-answers.ts';
 import { Runtime, type RuntimePorts } from './runtime.ts';
 import { redisSettingsOf } from './settings.ts';
@@ -131,9 +132,10 @@ async function openNode(
   const candidate = tokenCandidate(configuredToken(configuration, secret), clock.now().wallMs);
   const peerSecret = secret(configuration.peerSecret, 'peerSecret');
   const tails = openTailArchive({ dataDirectory, node: self }, () => clock.now().wallMs);
-  const guards = new Guards(configuration, { clock, logger, state: () => runtime.face().state() });
+  const state = (): MetadataState => runtime.face().state();
+  const guards = new Guards(configuration, { clock, logger, state });
   const shared = { clock, logger, tails, guards };
-  const { drivers, heartbeats, rocketmq } = openBrokers(configuration, secret, shared);
+  const { drivers, heartbeats, rocketmq } = openBrokers(configuration, secret, shared, state);
   opened.push(...drivers.values(), rocketmq);
   const asking = measuredRocketmq(rocketmq, (address, answer) => metrics.brokerAnswered(address, answer));
   const log = await openDiskLog({ directory: dataDirectory, node: self });
@@ -162,9 +164,8 @@ async function openNode(
   });
   clock.follow(runtime);
   const figures = figuresOf(transport, runtime);
-  const alerts = watchNodeAlerts({ ...figures, face: runtime.face(), clock, logger }, () =>
-    runtime.nodeFindings(),
-  );
+  const findings = () => [...runtime.nodeFindings(), ...accessFindings(self, rocketmq, state())];
+  const alerts = watchNodeAlerts({ ...figures, face: runtime.face(), clock, logger }, findings);
   const metrics = nodeMetrics({ ...figures, face: runtime.face(), clock, guards, logger, alerts });
   runtime.face().subscribe((event) => metrics.published(event));
   const parts = { ...shared, runtime, metrics, alerts, transport, secret, voters: membership.voters.length };
@@ -237,6 +238,7 @@ function openBrokers(
   configuration: Configuration,
   secret: SecretReader,
   parts: Omit<Parameters<typeof createRedisDriver>[1], 'timers'> & { readonly guards: Guards },
+  state: () => MetadataState,
 ): {
   readonly drivers: ReadonlyMap<BrokerKind, DriverPort>;
   readonly heartbeats: HttpBrokers;
@@ -247,7 +249,13 @@ function openBrokers(
   const drivers = new Map<BrokerKind, DriverPort>([['http', heartbeats]]);
   const redis = redisSettingsOf(configuration, secret, parts.logger);
   if (redis !== null) drivers.set('redis', createRedisDriver(redis, ports));
-  return { drivers, heartbeats, rocketmq: new BrokerClient({ ...ports, dialGuard: parts.guards.ofDials() }) };
+  const access = brokerAccessOf(configuration, secret, parts.logger);
+  const rocketmq = new BrokerClient({
+    ...ports,
+    dialGuard: parts.guards.ofDials(),
+    accessOf: (address) => access(state(), address),
+  });
+  return { drivers, heartbeats, rocketmq };
 }
 
 /** How long this process stands still, and how fast brokers of RocketMQ answer it. */

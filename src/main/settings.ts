@@ -4,16 +4,23 @@
  */
 import { readFileSync } from 'node:fs';
 import { resolve } from 'node:path';
+import type { ConnectionOptions } from 'node:tls';
 import { DEFAULT_CLUSTER } from '../core/primitives/command-line.ts';
 import { clusterName, nodeName, siteName } from '../core/primitives/identifiers.ts';
 import { decodeText } from '../core/primitives/saved-text.ts';
 import { type AddressTable, buildAddressTable } from '../core/routing/idc-of-address.ts';
-import { type RenewalLog, withRenewedCertificates } from '../dialing/certificates.ts';
+import { type CertificateSet, type RenewalLog, withRenewedCertificates } from '../dialing/certificates.ts';
 import type { RedisDriverOptions } from '../redis/redis-driver.ts';
 import type { SentinelClientOptions } from '../redis/sentinel-client.ts';
 import { subscriberPatienceMs } from '../sentinel/events/stale-watch.ts';
 import type { SentinelListenerOptions, SentinelPeer, SentinelUserSettings } from '../sentinel/ports.ts';
-import { type Configuration, ConfigurationError, hostAndPort } from './config.ts';
+import {
+  type CertificateFiles,
+  type ClientTlsSection,
+  type Configuration,
+  ConfigurationError,
+  hostAndPort,
+} from './config.ts';
 import type { SecretReader } from './operator-token.ts';
 
 /** Null where the configuration has no such section. Throws ConfigurationError for what cannot be read. */
@@ -58,31 +65,47 @@ export function sentinelClientSettingsOf(
   };
 }
 
-function certificatesOf(
-  { redis, directory }: Configuration,
-  log: RenewalLog | null,
-): RedisDriverOptions['tls'] {
-  const tls = redis?.tls;
+function certificatesOf(configuration: Configuration, log: RenewalLog | null): RedisDriverOptions['tls'] {
+  const tls = configuration.redis?.tls;
   if (tls === undefined) return null;
+  // Node's own default. The driver has to know it: only a verified server is offered the operator's login unasked.
+  const verifyCertificate = process.env['NODE_TLS_REJECT_UNAUTHORIZED'] !== '0';
+  return clientTlsOf(configuration, 'redis.tls', { ...tls, verifyCertificate }, log);
+}
+
+/** Reads the files that the setting `section` names. The result throws ConfigurationError. */
+export function certificateReader(
+  { directory }: Configuration,
+  section: string,
+  { caFile, certificateFile, keyFile }: CertificateFiles,
+): () => CertificateSet {
   const read = (path: string, setting: string): Buffer => {
     try {
       return Buffer.from(decodeText(readFileSync(resolve(directory, path))));
     } catch (error) {
-      throw new ConfigurationError(`redis.tls.${setting}: ${path} cannot be read (${String(error)})`);
+      throw new ConfigurationError(`${section}.${setting}: ${path} cannot be read (${String(error)})`);
     }
   };
+  return () => ({
+    ...(caFile === undefined ? {} : { ca: read(caFile, 'caFile') }),
+    ...(certificateFile === undefined ? {} : { cert: read(certificateFile, 'certificateFile') }),
+    ...(keyFile === undefined ? {} : { key: read(keyFile, 'keyFile') }),
+  });
+}
+
+/** For connections that this node opens. Throws ConfigurationError for what cannot be read. */
+export function clientTlsOf(
+  configuration: Configuration,
+  section: string,
+  tls: ClientTlsSection,
+  log: RenewalLog | null,
+): ConnectionOptions {
   const checks = {
-    // Node's own default. The driver has to know it: only a verified server is offered the operator's login unasked.
-    rejectUnauthorized: process.env['NODE_TLS_REJECT_UNAUTHORIZED'] !== '0',
+    rejectUnauthorized: tls.verifyCertificate !== false,
     ...(tls.serverName === undefined ? {} : { servername: tls.serverName }),
     ...(tls.verifyName === false ? { checkServerIdentity: () => undefined } : {}),
   };
-  const readAll = () => ({
-    ca: read(tls.caFile, 'caFile'),
-    ...(tls.certificateFile === undefined ? {} : { cert: read(tls.certificateFile, 'certificateFile') }),
-    ...(tls.keyFile === undefined ? {} : { key: read(tls.keyFile, 'keyFile') }),
-  });
-  return withRenewedCertificates(checks, readAll, log);
+  return withRenewedCertificates(checks, certificateReader(configuration, section, tls), log);
 }
 
 /** The Sentinel listener's options out of a node's configuration; null where this node has no such listener. */

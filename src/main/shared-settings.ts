@@ -9,14 +9,14 @@ import { createHmac } from 'node:crypto';
 import { DIGEST_MARK, STEERING_SETTING } from '../core/node/node-comparison.ts';
 import type { SharedSettings } from '../core/node/ports.ts';
 import { weaknessOfSecret } from '../core/primitives/secret-strength.ts';
-import type { Configuration, SecretSource } from './config.ts';
+import type { BrokerAccessSection, Configuration, SecretSource } from './config.ts';
 import type { SecretReader } from './operator-token.ts';
 
 const DIGEST_CHARACTERS = 12;
 const NOT_SET = 'not set';
 
 /** Lists are hashed, in any order. Null is not compared. */
-type Values = Readonly<Record<string, number | boolean | readonly unknown[] | undefined | null>>;
+type Values = Readonly<Record<string, string | number | boolean | readonly unknown[] | undefined | null>>;
 type PasswordReader = (source: SecretSource | undefined) => string | undefined;
 
 function redisValues({ redis, sites, nodes, node }: Configuration, password: PasswordReader): Values {
@@ -38,6 +38,20 @@ function redisValues({ redis, sites, nodes, node }: Configuration, password: Pas
   };
 }
 
+/** Files of certificates are each node's own. */
+function brokerValues({ rocketmq, listen }: Configuration, password: PasswordReader): Values {
+  const { brokers, clusters, listenerTls } = rocketmq ?? {};
+  const compared = ({ account, tls }: BrokerAccessSection): unknown => ({
+    account: account && [account.accessKey, password(account.secretKey)],
+    tls: tls && true,
+  });
+  return {
+    'rocketmq.brokers': brokers && [compared(brokers)],
+    'rocketmq.clusters': clusters?.map((cluster) => [cluster.name, compared(cluster)]),
+    'rocketmq.listenerTls.mode': listen.rocketmq === undefined ? null : (listenerTls?.mode ?? 'disabled'),
+  };
+}
+
 function tierValues(configuration: Configuration, password: PasswordReader): Values {
   const { sites, nodes, consensus, listen, sentinel, rocketmq, addressRanges } = configuration;
   const users = (sentinel?.users ?? []).map((user) => [
@@ -56,6 +70,8 @@ function tierValues(configuration: Configuration, password: PasswordReader): Val
     'consensus.clockDriftRatio': consensus.clockDriftRatio,
     'sentinel.users': listen.sentinel === undefined ? null : users,
     'rocketmq.operatorRanges': listen.rocketmq === undefined ? null : rocketmq?.operatorRanges,
+    'rocketmq.orderMessageEnable':
+      listen.rocketmq === undefined ? null : rocketmq?.orderMessageEnable === true,
     'rocketmq.brokerRanges': rocketmq?.brokerRanges,
   };
 }
@@ -71,6 +87,7 @@ export function sharedSettingsOf(configuration: Configuration, secret: SecretRea
   const values: Values = {
     ...tierValues(configuration, password),
     ...redisValues(configuration, password),
+    ...brokerValues(configuration, password),
     ...(tellsSteering ? { [STEERING_SETTING]: [steering] } : {}),
   };
   const digest = (setting: string, list: readonly unknown[]): string =>

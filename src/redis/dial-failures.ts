@@ -3,41 +3,24 @@
 import type { Socket } from 'node:net';
 import type { Obstacle } from '../core/detection/evidence.ts';
 import { resolver } from '../dialing/resolver.ts';
+import { type TlsFailure, tlsFailureOf } from '../dialing/tls-failures.ts';
 import type { CallFailure } from './outcome.ts';
 
-/** By the code of the error. An alert is the server's word about this node; the rest is this node's about the server. */
-const TLS_FAILURES: readonly (readonly [code: RegExp, text: string])[] = [
-  [
-    /ALERT_CERTIFICATE_EXPIRED/,
-    "the node's certificate has expired. Renew the files of redis.tls.certificateFile and keyFile",
-  ],
-  [
-    /ALERT_CERTIFICATE_REQUIRED/,
-    'the server asks for a client certificate. Set redis.tls.certificateFile and keyFile',
-  ],
-  [
-    /ALERT_(UNKNOWN_CA|DECRYPT_ERROR|.*CERTIFICATE)/,
+const TLS_ADVICE: Readonly<Record<TlsFailure, string>> = {
+  ownExpired: "the node's certificate has expired. Renew the files of redis.tls.certificateFile and keyFile",
+  ownMissing: 'the server asks for a client certificate. Set redis.tls.certificateFile and keyFile',
+  ownRejected:
     "the server rejects the node's certificate. Compare redis.tls.certificateFile with the server's tls-ca-cert-file",
-  ],
-  [
-    /ALTNAME/,
+  otherName:
     "the server's certificate is made out to another name. Issue one for this address, or set redis.tls.serverName or redis.tls.verifyName",
-  ],
-  [
-    /CERT_HAS_EXPIRED/,
+  expired:
     "the server's certificate, or that of its authority, has expired. Renew it, and have the server load it",
-  ],
-  [/CERT_NOT_YET_VALID/, "the server's certificate is not valid yet. Check the node's clock"],
-  [
-    /SELF_SIGNED|UNABLE_TO_(GET|VERIFY)|CERT_SIGNATURE/,
+  notYetValid: "the server's certificate is not valid yet. Check the node's clock",
+  unknownAuthority:
     "the server's certificate is self-signed, or of an unknown authority. Add its authority to redis.tls.caFile",
-  ],
-  [/WRONG_VERSION_NUMBER/, "this port does not speak TLS. Declare the server's tls-port"],
-  [
-    /^ERR_(SSL|TLS)_|^EPROTO$|CERT|^INVALID_(CA|PURPOSE)/,
-    "the TLS handshake failed. Compare redis.tls with the server's tls- settings",
-  ],
-];
+  noTls: "this port does not speak TLS. Declare the server's tls-port",
+  handshake: "the TLS handshake failed. Compare redis.tls with the server's tls- settings",
+};
 
 export const blockedBy = (obstacle: Obstacle): CallFailure => ({
   ok: false,
@@ -53,8 +36,8 @@ function obstacleOf({ code = '' }: NodeJS.ErrnoException): Obstacle | null {
       cause: 'noDescriptor',
       detail: `the node has no file descriptor left. Raise its limit of open files (${code})`,
     };
-  const text = TLS_FAILURES.find(([pattern]) => pattern.test(code))?.[1];
-  return text === undefined ? null : { cause: 'certificate', detail: `${text} (${code})` };
+  const failure = tlsFailureOf(code);
+  return failure === null ? null : { cause: 'certificate', detail: `${TLS_ADVICE[failure]} (${code})` };
 }
 
 const unresolvedName = (why: string): Obstacle => ({

@@ -7,6 +7,7 @@
  */
 
 import { isIP, type Socket } from 'node:net';
+import type { ConnectionOptions } from 'node:tls';
 import type { AddressFilter } from '../../connections/address-ranges.ts';
 import { ConnectionBudget } from '../../connections/budget.ts';
 import {
@@ -29,6 +30,8 @@ import {
 } from '../wire/connection.ts';
 import { decodeBrokerEpochCache, encodeSyncStateSet } from '../wire/messages/broker.ts';
 import { fieldsOf, type RemotingCommand } from '../wire/remoting-command.ts';
+import { AccessRefusals } from './access-refusals.ts';
+import { accountAdvice, type BrokerAccess, closedAdvice, signed, tlsAdvice } from './broker-access.ts';
 import { DialBackoff } from './dial-backoff.ts';
 
 /** `DialGuard.mostRequests` bounds the requests to all brokers together. */
@@ -86,6 +89,8 @@ function answerOf(ask: BrokerAsk, answer: RemotingCommand, answerMs: number): Br
 type Dialled =
   | { readonly kind: 'connected'; readonly socket: Socket }
   | { readonly kind: 'refused'; readonly error: string }
+  /** The host took the connection, and it ended during the TLS handshake. */
+  | { readonly kind: 'disconnected'; readonly error: string }
   /** No connection by the deadline, or the network has no route to the host. */
   | { readonly kind: 'unreachable' }
   | { readonly kind: 'outOfRange' }
@@ -103,8 +108,10 @@ function failed(error: Error): Dialled {
   return NO_ROUTE.has(code) ? { kind: 'unreachable' } : { kind: 'notTried' };
 }
 
+type Endpoint = { readonly host: string; readonly port: number };
+
 /** Null for anything but `host:port`. Java writes IPv6 hosts without brackets. */
-function endpointOf(address: string): { readonly host: string; readonly port: number } | null {
+function endpointOf(address: string): Endpoint | null {
   const { host, port } = splitAddress(address);
   const isPort = /^\d{1,5}$/.test(port) && Number(port) >= 1 && Number(port) <= LARGEST_PORT;
   return host === '' || /[\s/]/.test(host) || !isPort ? null : { host, port: Number(port) };
@@ -112,7 +119,7 @@ function endpointOf(address: string): { readonly host: string; readonly port: nu
 
 /** Never rejects. `onSocket` gets the socket before it is connected, so that its owner can destroy it. */
 function dial(
-  endpoint: { readonly host: string; readonly port: number },
+  endpoint: Endpoint & { readonly tls: ConnectionOptions | null },
   timeoutMs: number,
   mayDial: AddressFilter,
   onSocket: (socket: Socket) => void,
@@ -120,18 +127,28 @@ function dial(
   if (isIP(endpoint.host) !== 0 && !mayDial(endpoint.host)) return Promise.resolve({ kind: 'outOfRange' });
   return new Promise((resolve) => {
     const socket = resolver.dial({ ...endpoint, mayDial });
+    let phase: 'connecting' | 'handshake' | 'settled' = 'connecting';
     const settle = (dialled: Dialled): void => {
+      phase = 'settled';
       clearTimeout(timer);
       resolve(dialled);
     };
     const late = (): void => {
+      if (phase === 'settled') return;
       settle({ kind: resolver.whyUnresolved(socket) === null ? 'unreachable' : 'notTried' });
-      if (socket.connecting) socket.destroy();
+      socket.destroy();
     };
     // After a stall of this process timers run before socket events, which may bring the connection.
     const timer = setTimeout(() => setImmediate(late), timeoutMs);
-    socket.once('connect', () => settle({ kind: 'connected', socket }));
-    socket.on('error', (error) => settle(failed(error)));
+    socket.once('connect', () => {
+      if (phase === 'connecting') phase = 'handshake';
+    });
+    socket.once(endpoint.tls === null ? 'connect' : 'secureConnect', () =>
+      settle({ kind: 'connected', socket }),
+    );
+    socket.on('error', (error) =>
+      settle(phase === 'handshake' ? { kind: 'disconnected', error: error.message } : failed(error)),
+    );
     socket.once('close', () => settle({ kind: 'notTried' }));
     onSocket(socket);
   });
@@ -147,7 +164,20 @@ export type DialGuard = {
   readonly onWithheld: (address: string, reason: WithheldReason) => void;
 };
 
-type BrokerClientPorts = { readonly clock: ClockPort; readonly dialGuard: DialGuard };
+type BrokerClientPorts = {
+  readonly clock: ClockPort;
+  readonly dialGuard: DialGuard;
+  readonly accessOf: (address: string) => BrokerAccess;
+};
+
+/** One request on its way. `advice` is set once the broker or its certificate has kept this node out. */
+type Attempt = {
+  readonly ask: BrokerAsk;
+  readonly access: BrokerAccess;
+  readonly startedMs: number;
+  readonly timeoutMs: number;
+  advice: string | null;
+};
 
 /** Says nothing of the bytes: they may be the greeting of another service, and anybody can read the history. */
 const NO_FRAME: BrokerAnswer = { kind: 'disconnected', error: 'what it sent is no frame' };
@@ -171,7 +201,9 @@ export class BrokerClient implements RocketmqPort {
   /** Requests that wait for their answer, by the address of the broker. */
   readonly #out = new Map<string, number>();
   readonly #guard: DialGuard;
+  readonly #accessOf: BrokerClientPorts['accessOf'];
   readonly #backoff = new DialBackoff();
+  readonly #refusals = new AccessRefusals();
   /** Sockets that were cut for what all answers took together. That is no evidence about their brokers. */
   readonly #cut = new WeakSet<Socket>();
   readonly #budget = new ConnectionBudget({
@@ -182,9 +214,10 @@ export class BrokerClient implements RocketmqPort {
   #outTogether = 0;
   #isClosed = false;
 
-  constructor({ clock, dialGuard }: BrokerClientPorts) {
+  constructor({ clock, dialGuard, accessOf }: BrokerClientPorts) {
     this.#clock = clock;
     this.#guard = dialGuard;
+    this.#accessOf = accessOf;
   }
 
   async ask(address: string, ask: BrokerAsk, timeoutMs: number): Promise<BrokerAnswer> {
@@ -198,14 +231,26 @@ export class BrokerClient implements RocketmqPort {
     if (end === null) return this.#withhold(address, 'neverAnswered');
     this.#outTogether += 1;
     this.#out.set(address, out + 1);
-    const answer = await this.#askOnNewConnection(endpoint, ask, timeoutMs);
+    const access = this.#accessOf(address);
+    const attempt: Attempt = { ask, access, startedMs: this.#nowMs(), timeoutMs, advice: null };
+    const outcome = await this.#askOnNewConnection(endpoint, attempt);
     end();
+    // A rejected certificate is no evidence that a broker is dead, nor that what listens there is a broker.
+    const answer = attempt.advice !== null && !hasAnswered(outcome) ? NEVER_SENT : outcome;
+    const isClosedWithoutWord = answer.kind === 'disconnected' && answer !== NO_FRAME;
+    const advice = isClosedWithoutWord ? closedAdvice(access) : attempt.advice;
+    this.#refusals.note(address, ask.kind, answer, advice, this.#nowMs());
     if (hasAnswered(answer)) this.#backoff.answered(address);
     this.#outTogether -= 1;
     const left = (this.#out.get(address) ?? 1) - 1;
     if (left === 0) this.#out.delete(address);
     else this.#out.set(address, left);
     return answer;
+  }
+
+  /** Which brokers keep this node out, and what to change; null if none does. Unknown addresses are forgotten. */
+  refusalsText(isKnown: (address: string) => boolean): string | null {
+    return this.#refusals.text(this.#nowMs(), isKnown);
   }
 
   #withhold(address: string, reason: WithheldReason): BrokerAnswer {
@@ -225,19 +270,22 @@ export class BrokerClient implements RocketmqPort {
     );
   }
 
-  async #askOnNewConnection(
-    endpoint: { readonly host: string; readonly port: number },
-    ask: BrokerAsk,
-    timeoutMs: number,
-  ): Promise<BrokerAnswer> {
-    const startedMs = this.#nowMs();
-    const dialled = await dial(endpoint, timeoutMs, this.#guard.mayDial, (socket) => this.#keep(socket));
+  async #askOnNewConnection(endpoint: Endpoint, attempt: Attempt): Promise<BrokerAnswer> {
+    const { access, startedMs, timeoutMs } = attempt;
+    const dialled = await dial({ ...endpoint, tls: access.tls }, timeoutMs, this.#guard.mayDial, (socket) => {
+      this.#keep(socket);
+      // With TLS 1.3 a broker rejects this node's certificate only after the handshake.
+      socket.on('error', (error) => {
+        attempt.advice ??= tlsAdvice(error, access);
+      });
+    });
     switch (dialled.kind) {
       case 'connected':
         if (this.#isClosed) return NEVER_SENT;
-        return this.#askOn(dialled.socket, ask, startedMs, timeoutMs);
+        return this.#askOn(dialled.socket, attempt);
       case 'refused':
-        return { kind: 'refused', error: shortened(dialled.error) };
+      case 'disconnected':
+        return { kind: dialled.kind, error: shortened(dialled.error) };
       case 'unreachable':
         return this.#silence(startedMs);
       case 'outOfRange':
@@ -247,11 +295,13 @@ export class BrokerClient implements RocketmqPort {
     }
   }
 
-  async #askOn(socket: Socket, ask: BrokerAsk, startedMs: number, timeoutMs: number): Promise<BrokerAnswer> {
+  async #askOn(socket: Socket, attempt: Attempt): Promise<BrokerAnswer> {
+    const { ask, access, startedMs, timeoutMs } = attempt;
     // The request's own deadline limits the time.
     const account = this.#budget.admit(socket, {
       heldBytes: () => socket.bytesRead,
       awaitsRest: () => false,
+      unsentBytes: () => 0,
     });
     const connection: RemotingConnection = new RemotingConnection(socket, BOUNDS, {
       onTraffic: () => {
@@ -267,10 +317,15 @@ export class BrokerClient implements RocketmqPort {
     });
     const askedMs = this.#nowMs();
     const leftMs = Math.max(1, timeoutMs - (askedMs - startedMs));
-    const outcome = await connection.request(requestOf(ask), leftMs);
+    const outcome = await connection.request(signed(requestOf(ask), access.account), leftMs);
     const answerMs = this.#nowMs() - askedMs;
     connection.destroy('its request is answered, or has timed out');
     if (outcome.kind !== 'answered' && this.#cut.has(socket)) return NEVER_SENT;
+    const advice = outcome.kind === 'answered' ? accountAdvice(outcome.answer, access) : null;
+    if (advice !== null) {
+      attempt.advice = advice;
+      return { kind: 'answeredError', code: RESPONSE.noPermission, remark: shortened(advice) };
+    }
     return this.#judge(outcome, ask, { startedMs, answerMs });
   }
 

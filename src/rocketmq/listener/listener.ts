@@ -5,6 +5,7 @@
  */
 
 import { createServer, type Server, type Socket } from 'node:net';
+import type { Account } from '../../connections/budget.ts';
 import { assert } from '../../core/primitives/assert.ts';
 import { LIMITS } from '../../core/primitives/limits.ts';
 import { RESPONSE } from '../wire/codes.ts';
@@ -50,9 +51,11 @@ import {
   getRoute,
   getSystemTopics,
   getTopicsByCluster,
+  UNIT_TOPIC_LISTS,
 } from './commands/routes.ts';
 import { addWritePermission, deleteTopic, registerTopic, wipeWritePermission } from './commands/topics.ts';
-import { type RocketmqListenerOptions, type RocketmqListenerPorts, strangerOf } from './ports.ts';
+import { Entrance } from './entrance.ts';
+import type { RocketmqListenerOptions, RocketmqListenerPorts } from './ports.ts';
 
 /** By request code. Any other code is answered as not supported. */
 export const COMMANDS: ReadonlyMap<number, ListenerCommand> = new Map(
@@ -88,6 +91,7 @@ export const COMMANDS: ReadonlyMap<number, ListenerCommand> = new Map(
     updateControllerConfiguration,
     updateNameServerConfiguration,
     wipeWritePermission,
+    ...UNIT_TOPIC_LISTS,
   ].map((command) => [command.code, command]),
 );
 
@@ -163,7 +167,7 @@ export function createRocketmqListener(
 ): RocketmqListener {
   assertLargestFrameFits();
   const listener = createListenerView(options, ports);
-  const shared: Shared = { listener, ports, connections: new Map() };
+  const shared: Shared = { listener, ports, entrance: new Entrance(options.tls ?? null), sockets: new Set() };
   let nextChannel = 1;
   const server = createServer({ noDelay: true }, (socket) => {
     accept(shared, socket, nextChannel);
@@ -180,7 +184,7 @@ export function createRocketmqListener(
         if (server.listening) server.close(() => resolve());
         else resolve();
       });
-      for (const connection of shared.connections.values()) connection.destroy('this node stops');
+      for (const socket of shared.sockets) socket.destroy();
       return closed;
     },
   };
@@ -189,25 +193,40 @@ export function createRocketmqListener(
 type Shared = {
   readonly listener: ListenerView;
   readonly ports: RocketmqListenerPorts;
-  readonly connections: Map<number, RemotingConnection>;
+  readonly entrance: Entrance;
+  readonly sockets: Set<Socket>;
 };
 
-function accept({ listener, ports, connections }: Shared, socket: Socket, id: number): void {
-  const host = socket.remoteAddress ?? '';
-  const address = joined(host, socket.remotePort);
+/** A connection counts towards the budget from its first moment. A TLS handshake counts as a request that has begun. */
+function accept(shared: Shared, socket: Socket, id: number): void {
+  const { ports, entrance, sockets } = shared;
+  const address = joined(socket.remoteAddress ?? '', socket.remotePort);
+  let open: { readonly stream: Socket; readonly connection: RemotingConnection } | null = null;
   const account = ports.guard.budget.admit(socket, {
-    heldBytes: () => connection.heldBytes(),
-    awaitsRest: () => connection.awaitsRest(),
+    heldBytes: () => open?.connection.heldBytes() ?? 0,
+    awaitsRest: () => open?.connection.awaitsRest() ?? socket.bytesRead > 0,
+    unsentBytes: () => open?.stream.writableLength ?? 0,
   });
   if (account === null) return;
-  const isOperator = ports.isOperator(host);
-  // This runs before the connection's own handler, which makes frames of the same bytes.
-  socket.once('data', (piece: Buffer) => {
-    const stranger = strangerOf(piece[0] ?? 0);
-    if (stranger === null) return;
-    ports.onTurnedAway(address, { why: 'stranger', stranger });
-    connection.destroy('it does not speak the remoting protocol');
+  sockets.add(socket);
+  socket.once('close', () => sockets.delete(socket));
+  entrance.receive(socket, {
+    onOpen: (stream) => {
+      open = { stream, connection: serve(shared, stream, account, id) };
+    },
+    onTurnedAway: (reason) => ports.onTurnedAway(address, reason),
   });
+}
+
+function serve(
+  { listener, ports }: Shared,
+  socket: Socket,
+  account: Account,
+  id: number,
+): RemotingConnection {
+  const host = socket.remoteAddress ?? '';
+  const address = joined(host, socket.remotePort);
+  const isOperator = ports.isOperator(host);
   const connection: RemotingConnection = new RemotingConnection(socket, CONNECTION_BOUNDS, {
     onRequest: (request, keptBytes) => {
       account.requested();
@@ -225,7 +244,6 @@ function accept({ listener, ports, connections }: Shared, socket: Socket, id: nu
     },
     onBug: (error, request) => ports.onBug(error, String(request.code)),
     onEnd: (end) => {
-      connections.delete(id);
       listener.knownBrokers.closed(id);
       if (end.kind === 'malformed') ports.onTurnedAway(address, { why: 'malformed', problem: end.problem });
     },
@@ -237,7 +255,7 @@ function accept({ listener, ports, connections }: Shared, socket: Socket, id: nu
     cameInAt: joined(socket.localAddress ?? '', socket.localPort),
     closeSoon: (why) => void setImmediate(() => connection.close(why)),
   };
-  connections.set(id, connection);
+  return connection;
 }
 
 function listening(server: Server, host: string, port: number): Promise<number> {

@@ -4,10 +4,11 @@ import type { ListenerGuard } from '../../connections/budget.ts';
 import type { NodeFace } from '../../core/node/face.ts';
 import type { ClockPort, TimerPort } from '../../core/node/ports.ts';
 import type { NodeName, SiteName } from '../../core/primitives/identifiers.ts';
+import type { CertificateSet } from '../../dialing/certificates.ts';
 
 /**
  * What speaks at this port by mistake, told by its first byte, so that the log can say what to change. The first byte
- * of a frame's length is 0, or 1 for the largest frame. This listener speaks neither TLS nor the PROXY protocol.
+ * of a frame's length is 0, or 1 for the largest frame. TLS is a mistake only where it is not configured.
  */
 type Stranger = 'tls' | 'proxyProtocol' | 'http' | 'unknown';
 
@@ -26,7 +27,7 @@ export function strangerOf(firstByte: number): Stranger | null {
 }
 
 export const STRANGER_MEANINGS: Readonly<Record<Stranger, string>> = {
-  tls: 'it speaks TLS, which this listener does not: set tls.enable=false (or drop -Dtls.enable=true) on that side',
+  tls: 'it speaks TLS, and this node has no certificate for that: set rocketmq.listenerTls',
   proxyProtocol:
     'it begins with a PROXY protocol header, which this listener does not read: switch it off at the load balancer',
   http: 'it speaks HTTP: the HTTP listener listens on another port (`listen.http`)',
@@ -36,7 +37,20 @@ export const STRANGER_MEANINGS: Readonly<Record<Stranger, string>> = {
 /** A node's RocketMQ listener, as `host:port`. */
 export type RocketmqPeer = { readonly node: NodeName; readonly address: string };
 
+export type ListenerTls = {
+  /** `permissive` takes plain connections too. */
+  readonly mode: 'permissive' | 'enforcing';
+  /** `optional`: a client need not show one, but one that is shown has to be valid. */
+  readonly clientCertificates: 'none' | 'optional' | 'require';
+  /** The same object until the files are renewed. */
+  readonly certificates: () => CertificateSet;
+};
+
 export type RocketmqListenerOptions = {
+  /** Left out, the listener speaks no TLS. */
+  readonly tls?: ListenerTls | null;
+  /** Routes carry the order settings of topics. Left out, they do not. */
+  readonly orderMessageEnable?: boolean;
   readonly self: NodeName;
   /** Where brokers reach this node's listener. Null for the address at which a broker connected. */
   readonly advertised: string | null;
@@ -49,7 +63,24 @@ export type RocketmqListenerOptions = {
 /** Why a connection was ended for what it sent, for the log. */
 export type TurnedAway =
   | { readonly why: 'stranger'; readonly stranger: Stranger }
-  | { readonly why: 'malformed'; readonly problem: string };
+  | { readonly why: 'plainText' }
+  | { readonly why: 'malformed' | 'handshake' | 'clientCertificate'; readonly problem: string };
+
+/** Half a sentence with what to change. */
+export function turnedAwayText(reason: TurnedAway): string {
+  switch (reason.why) {
+    case 'stranger':
+      return STRANGER_MEANINGS[reason.stranger];
+    case 'plainText':
+      return 'it speaks no TLS, and rocketmq.listenerTls.mode is enforcing: start it with -Dtls.enable=true';
+    case 'malformed':
+      return 'what it sent is no frame';
+    case 'handshake':
+      return 'the TLS handshake failed: compare its tls.client.trustCertPath with rocketmq.listenerTls.certificateFile';
+    case 'clientCertificate':
+      return `${reason.problem}: compare its tls.client.certPath with rocketmq.listenerTls.caFile`;
+  }
+}
 
 export type RocketmqListenerPorts = {
   readonly face: NodeFace;

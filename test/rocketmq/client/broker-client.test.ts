@@ -36,6 +36,7 @@ const clock = { now: () => ({ monotonicMs: performance.now(), wallMs: 0 }) };
 const driver = (guard: Partial<DialGuard> = {}): BrokerClient =>
   new BrokerClient({
     clock,
+    accessOf: () => ({ account: null, tls: null, settings: { account: 'account', tls: 'tls' } }),
     dialGuard: {
       mayDial: () => true,
       mostRequests: LIMITS.brokerAsksOut,

@@ -1,0 +1,84 @@
+/** Accounts and TLS of the section `rocketmq`: towards brokers, by their cluster, and at the listener. */
+import type { NodeFinding } from '../core/node/node-health.ts';
+import type { NodeName } from '../core/primitives/identifiers.ts';
+import type { MetadataState } from '../core/state/state.ts';
+import { type RenewalLog, renewedCertificates } from '../dialing/certificates.ts';
+import type { BrokerAccess } from '../rocketmq/client/broker-access.ts';
+import type { BrokerClient } from '../rocketmq/client/broker-client.ts';
+import type { ListenerTls } from '../rocketmq/listener/ports.ts';
+import type { BrokerAccessSection, Configuration } from './config.ts';
+import type { SecretReader } from './operator-token.ts';
+import { certificateReader, clientTlsOf } from './settings.ts';
+
+type Brokers = Pick<MetadataState, 'registrations' | 'brokerSets'>;
+
+/** Null for an address of which the tier knows nothing. */
+function clusterAt({ registrations, brokerSets }: Brokers, address: string): string | null {
+  const registered = registrations.get(address)?.cluster;
+  if (registered !== undefined) return registered;
+  // A broker without a role has not registered yet.
+  for (const { cluster, brokers } of brokerSets.values())
+    for (const broker of brokers.values()) if (broker.address === address) return cluster;
+  return null;
+}
+
+/** By a broker's address. Throws ConfigurationError for what cannot be read. */
+export function brokerAccessOf(
+  configuration: Configuration,
+  secret: SecretReader,
+  log: RenewalLog | null = null,
+): (state: Brokers, address: string) => BrokerAccess {
+  const { brokers = {}, clusters = [] } = configuration.rocketmq ?? {};
+  const accessOf = ({ account, tls }: BrokerAccessSection, section: string): BrokerAccess => ({
+    account: account
+      ? { accessKey: account.accessKey, secretKey: secret(account.secretKey, `${section}.account.secretKey`) }
+      : null,
+    tls: tls ? clientTlsOf(configuration, `${section}.tls`, tls, log) : null,
+    settings: { account: `${section}.account`, tls: `${section}.tls` },
+  });
+  const common = accessOf(brokers, 'rocketmq.brokers');
+  const byCluster = new Map<string | null, BrokerAccess>(
+    clusters.map((cluster, position) => {
+      const own = accessOf(cluster, `rocketmq.clusters.${position}`);
+      const [ofAccount, ofTls] = [
+        cluster.account === undefined ? common : own,
+        cluster.tls === undefined ? common : own,
+      ];
+      const settings = { account: ofAccount.settings.account, tls: ofTls.settings.tls };
+      return [cluster.name, { account: ofAccount.account, tls: ofTls.tls, settings }];
+    }),
+  );
+  return (state, address) =>
+    byCluster.size === 0 ? common : (byCluster.get(clusterAt(state, address)) ?? common);
+}
+
+/** Null where the listener speaks no TLS. Throws ConfigurationError for what cannot be read. */
+export function listenerTlsOf(
+  configuration: Configuration,
+  log: RenewalLog | null = null,
+): ListenerTls | null {
+  const tls = configuration.rocketmq?.listenerTls;
+  if (tls === undefined || tls.mode === 'disabled') return null;
+  const current = renewedCertificates(certificateReader(configuration, 'rocketmq.listenerTls', tls), log);
+  return {
+    mode: tls.mode,
+    clientCertificates: tls.clientCertificates ?? (tls.caFile === undefined ? 'none' : 'require'),
+    certificates: () => current().files,
+  };
+}
+
+/** Each node has its own files, and so its own alert. */
+export function accessFindings(node: NodeName, client: BrokerClient, state: Brokers): readonly NodeFinding[] {
+  let known: ReadonlySet<string> | undefined;
+  const text = client.refusalsText((address) => {
+    if (state.registrations.has(address)) return true;
+    known ??= new Set(
+      [...state.brokerSets.values()].flatMap(({ brokers }) =>
+        [...brokers.values()].map((one) => one.address),
+      ),
+    );
+    return known.has(address);
+  });
+  if (text === null) return [];
+  return [{ node, cause: 'brokerAccessRefused', message: `RocketMQ brokers do not let ${node} in. ${text}` }];
+}

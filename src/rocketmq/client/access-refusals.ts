@@ -1,0 +1,74 @@
+/** Which brokers keep this node out at present, and why. It is for operators only: no decision rests on it. */
+import { type BrokerAnswer, type BrokerAsk, hasAnswered } from '../../core/context/rocketmq-port.ts';
+import { LIMITS } from '../../core/primitives/limits.ts';
+
+export const REFUSAL_LIMITS = {
+  /** A broker that dies closes connections too, but not for this long. */
+  closingMs: 5_000,
+  /** Without a further refusal. Longer than the pause between two probes of an address that never answered. */
+  keptMs: 600_000,
+  /** In one message. */
+  namedCauses: 3,
+  namedBrokers: 3,
+} as const;
+
+type Refusal = {
+  readonly advice: string;
+  /** If not, an answered probe does not end it: an account may have the right to ask, and not that to change a role. */
+  readonly isOfProbes: boolean;
+  /** The refusal counts once it was repeated at or after this moment. */
+  readonly countsFromMs: number;
+  readonly lastMs: number;
+};
+
+function listed(all: readonly string[], most: number): string {
+  const more = all.length > most ? ` and ${all.length - most} more` : '';
+  return `${all.slice(0, most).join(', ')}${more}`;
+}
+
+export class AccessRefusals {
+  /** By address. */
+  readonly #refusals = new Map<string, Refusal>();
+
+  /** `advice`: what to change, if the answer may be a refusal. */
+  note(
+    address: string,
+    kind: BrokerAsk['kind'],
+    answer: BrokerAnswer,
+    advice: string | null,
+    nowMs: number,
+  ): void {
+    const before = this.#refusals.get(address);
+    if (advice === null) {
+      // Silence says nothing. A broker that is down keeps nobody out.
+      const isOver = hasAnswered(answer)
+        ? kind !== 'probe' || before?.isOfProbes === true
+        : answer.kind === 'refused';
+      if (isOver) this.#refusals.delete(address);
+      return;
+    }
+    if (before === undefined && this.#refusals.size >= LIMITS.brokersTracked) return;
+    const isRepeated = before?.advice === advice;
+    const isOfProbes =
+      kind === 'probe' || answer.kind !== 'answeredError' || (isRepeated && before.isOfProbes);
+    const doubtMs = answer.kind === 'disconnected' ? REFUSAL_LIMITS.closingMs : 0;
+    const countsFromMs = isRepeated ? before.countsFromMs : nowMs + doubtMs;
+    this.#refusals.set(address, { advice, isOfProbes, countsFromMs, lastMs: nowMs });
+  }
+
+  /** Null if no broker keeps this node out. */
+  text(nowMs: number, isKnown: (address: string) => boolean): string | null {
+    const byAdvice = new Map<string, Set<string>>();
+    for (const [address, { advice, countsFromMs, lastMs }] of this.#refusals) {
+      if (nowMs - lastMs > REFUSAL_LIMITS.keptMs || !isKnown(address)) this.#refusals.delete(address);
+      else if (lastMs >= countsFromMs) byAdvice.set(advice, (byAdvice.get(advice) ?? new Set()).add(address));
+    }
+    const sentences = [...byAdvice]
+      .slice(0, REFUSAL_LIMITS.namedCauses)
+      .map(
+        ([advice, addresses]) =>
+          `At ${listed([...addresses].sort(), REFUSAL_LIMITS.namedBrokers)}: ${advice}.`,
+      );
+    return sentences.length === 0 ? null : sentences.join(' ');
+  }
+}

@@ -1,0 +1,78 @@
+/** How this node gets in at a broker: its account and TLS. And, where a broker keeps it out, which setting has to change. */
+import { createHmac } from 'node:crypto';
+import type { ConnectionOptions } from 'node:tls';
+import { type TlsFailure, tlsFailureOf } from '../../dialing/tls-failures.ts';
+import { RESPONSE } from '../wire/codes.ts';
+import type { RequestContent } from '../wire/connection.ts';
+import type { RemotingCommand } from '../wire/remoting-command.ts';
+
+export type BrokerAccount = { readonly accessKey: string; readonly secretKey: string };
+
+export type BrokerAccess = {
+  readonly account: BrokerAccount | null;
+  readonly tls: ConnectionOptions | null;
+  /** Where the configuration has either, or would have it. */
+  readonly settings: { readonly account: string; readonly tls: string };
+};
+
+/**
+ * ACL 1.0 and 2.0 check the same signature: an HMAC over the values of all fields, in the order of their names, and the
+ * body. Brokers without ACL ignore both fields.
+ */
+export function signed(request: RequestContent, account: BrokerAccount | null): RequestContent {
+  if (account === null) return request;
+  const fields = new Map(request.fields).set('AccessKey', account.accessKey);
+  const hmac = createHmac('sha1', account.secretKey);
+  for (const name of [...fields.keys()].sort()) hmac.update(fields.get(name) ?? '');
+  if (request.body !== undefined) hmac.update(request.body);
+  return { ...request, fields: fields.set('Signature', hmac.digest('base64')) };
+}
+
+/** Null unless the broker's ACL has refused the request. Version 1.0 has no code for that: it names its exception. */
+export function accountAdvice(
+  { code, remark }: Pick<RemotingCommand, 'code' | 'remark'>,
+  { account, settings: { account: setting } }: BrokerAccess,
+): string | null {
+  const said = remark ?? '';
+  const isFirstVersion = code === RESPONSE.systemError && said.includes('AclException');
+  if (!isFirstVersion && code !== RESPONSE.noPermission) return null;
+  if (account === null) return `the broker asks for an account. Set ${setting}`;
+  const { accessKey } = account;
+  if (/signature failed/i.test(said))
+    return `the broker has another secret key for ${accessKey}. Correct ${setting}.secretKey`;
+  if (/No acl config|No PlainAccessResource|not found/.test(said)) {
+    const remedy = isFirstVersion ? 'Add it to plain_acl.yml' : 'Add it with mqadmin createUser';
+    return `the broker knows no account ${accessKey}. ${remedy}, or correct ${setting}.accessKey`;
+  }
+  if (/is disabled/.test(said))
+    return `the account ${accessKey} is disabled at the broker. Enable it with mqadmin updateUser, or change ${setting}`;
+  return `the account ${accessKey} of ${setting} lacks a right at the broker. Grant it Get and Update on the cluster with mqadmin createAcl`;
+}
+
+const TLS_ADVICE: Readonly<Record<TlsFailure, (setting: string) => string>> = {
+  ownExpired: (tls) =>
+    `the node's certificate has expired. Renew the files of ${tls}.certificateFile and keyFile`,
+  ownMissing: (tls) => `the broker asks for a client certificate. Set ${tls}.certificateFile and keyFile`,
+  ownRejected: (tls) =>
+    `the broker rejects the node's certificate, or misses one. Compare ${tls}.certificateFile with its tls.server.trustCertPath`,
+  otherName: (tls) =>
+    `the broker's certificate is made out to another name. Issue one for this address, or set ${tls}.serverName or verifyName`,
+  expired: () => "the broker's certificate, or that of its authority, has expired. Renew it",
+  notYetValid: () => "the broker's certificate is not valid yet. Check the node's clock",
+  unknownAuthority: (tls) =>
+    `the broker's certificate is self-signed, or of an unknown authority. Add its authority to ${tls}.caFile; a broker with tls.test.mode.enable=true needs verifyCertificate: false`,
+  noTls: (tls) => `this port does not speak TLS. Compare ${tls} with the broker's tls.server.mode`,
+  handshake: (tls) => `the TLS handshake failed. Compare ${tls} with the broker's tls. settings`,
+};
+
+/** Null for an error that is not about TLS. */
+export function tlsAdvice({ code = '' }: NodeJS.ErrnoException, { settings }: BrokerAccess): string | null {
+  const failure = tlsFailureOf(code);
+  return failure === null ? null : `${TLS_ADVICE[failure](settings.tls)} (${code})`;
+}
+
+/** A broker that wants the other of TLS and plain text closes the connection without a word. */
+export const closedAdvice = ({ tls, settings }: BrokerAccess): string =>
+  tls === null
+    ? `connections are closed without an answer. If the broker has tls.server.mode=enforcing, set ${settings.tls}`
+    : `TLS connections are closed without an answer. Compare ${settings.tls} with the broker's tls.server.mode and tls.server.need.client.auth`;

@@ -1,0 +1,108 @@
+/**
+ * The beginning of a connection. Its first byte tells plain frames from TLS, so one port takes both, as at stock servers.
+ * Whatever else arrives is turned away with a reason for the log.
+ */
+import { constants } from 'node:crypto';
+import type { Socket } from 'node:net';
+import { createServer, type Server, type TLSSocket } from 'node:tls';
+import type { CertificateSet } from '../../dialing/certificates.ts';
+import { IDLE_MS } from '../wire/connection.ts';
+import { type ListenerTls, strangerOf, type TurnedAway } from './ports.ts';
+
+/** At most one of the two is called. The socket of who is turned away is closed. */
+type Arrival = {
+  /** With the socket that carries frames; none of them has been read. */
+  readonly onOpen: (stream: Socket) => void;
+  readonly onTurnedAway: (reason: TurnedAway) => void;
+};
+
+/** A resumed session would show no certificate, and would outlast a change of the authorities. */
+const SECURE_OPTIONS = constants.SSL_OP_NO_TICKET | constants.SSL_OP_NO_RENEGOTIATION;
+
+/** The same for a socket and for the TLS socket above it. */
+const endsOf = ({ remoteAddress, remotePort, localAddress }: Socket): string =>
+  `${remoteAddress} ${remotePort} ${localAddress}`;
+
+/** Null if the client may stay. */
+function certificateProblem(stream: TLSSocket, { clientCertificates }: ListenerTls): string | null {
+  if (clientCertificates === 'none') return null;
+  if (stream.getPeerX509Certificate() === undefined)
+    return clientCertificates === 'require' ? 'it shows no certificate' : null;
+  return stream.authorized ? null : `its certificate is not accepted (${stream.authorizationError})`;
+}
+
+export class Entrance {
+  readonly #tls: ListenerTls | null;
+  /** By the ends of their sockets. The listener's budget bounds their number and their time. */
+  readonly #handshakes = new Map<string, Arrival>();
+  #server: { readonly handshaker: Server; readonly certificates: CertificateSet } | null = null;
+
+  constructor(tls: ListenerTls | null) {
+    this.#tls = tls;
+  }
+
+  /** Nothing has been read from the socket yet. */
+  receive(socket: Socket, { onOpen, onTurnedAway }: Arrival): void {
+    const end = (): void => void socket.destroy();
+    const turnAway = (reason: TurnedAway): void => {
+      onTurnedAway(reason);
+      end();
+    };
+    socket.on('error', end);
+    socket.setTimeout(IDLE_MS, end);
+    socket.once('data', (piece: Buffer) => {
+      socket.setTimeout(0, end).pause().unshift(piece);
+      const stranger = strangerOf(piece[0] ?? 0);
+      if (stranger === 'tls' && this.#tls !== null)
+        this.#shakeHands(socket, this.#tls, { onOpen, onTurnedAway: turnAway });
+      else if (stranger !== null) turnAway({ why: 'stranger', stranger });
+      else if (this.#tls?.mode === 'enforcing') turnAway({ why: 'plainText' });
+      else {
+        onOpen(socket);
+        socket.resume();
+      }
+    });
+  }
+
+  #shakeHands(socket: Socket, tls: ListenerTls, arrival: Arrival): void {
+    const ends = endsOf(socket);
+    this.#handshakes.set(ends, arrival);
+    socket.once('close', () => {
+      if (this.#handshakes.get(ends) === arrival) this.#handshakes.delete(ends);
+    });
+    this.#handshaker(tls).emit('connection', socket);
+  }
+
+  /** A server that listens nowhere: only a server has Node verify the certificates of clients. */
+  #handshaker(tls: ListenerTls): Server {
+    const certificates = tls.certificates();
+    if (this.#server?.certificates === certificates) return this.#server.handshaker;
+    const handshaker = createServer({
+      ...certificates,
+      secureOptions: SECURE_OPTIONS,
+      requestCert: tls.clientCertificates !== 'none',
+      // Judged below, so that the log can say why.
+      rejectUnauthorized: false,
+    });
+    handshaker.on('secureConnection', (stream) => {
+      const arrival = this.#take(stream);
+      const problem = certificateProblem(stream, tls);
+      if (arrival !== undefined && problem === null) return arrival.onOpen(stream);
+      if (problem !== null) arrival?.onTurnedAway({ why: 'clientCertificate', problem });
+      stream.destroy();
+    });
+    handshaker.on('tlsClientError', ({ code }: NodeJS.ErrnoException, stream) => {
+      this.#take(stream)?.onTurnedAway({ why: 'handshake', problem: code ?? 'unknown' });
+      stream.destroy();
+    });
+    this.#server = { handshaker, certificates };
+    return handshaker;
+  }
+
+  #take(stream: TLSSocket): Arrival | undefined {
+    const ends = endsOf(stream);
+    const arrival = this.#handshakes.get(ends);
+    this.#handshakes.delete(ends);
+    return arrival;
+  }
+}
