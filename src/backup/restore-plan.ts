@@ -164,7 +164,12 @@ function* readers(sides: Sides): Generator<Item> {
   }
 }
 
-const policyOf = ({ policy, onShortage, detectionMs }: BrokerSet) => ({ policy, onShortage, detectionMs });
+const policyOf = ({ policy, onShortage, detectionMs, uncleanElection }: BrokerSet) => ({
+  policy,
+  onShortage,
+  detectionMs,
+  ...(uncleanElection && { uncleanElection }),
+});
 
 function* brokerSets({ saved, held, author }: Sides): Generator<Item> {
   const isSameTier = saved.tierId === held.tierId;
@@ -184,7 +189,13 @@ function* brokerSets({ saved, held, author }: Sides): Generator<Item> {
       saved: policyOf(set),
       held: isRestored ? policyOf(present) : undefined,
       add: isSameTier ? 'it was cleaned; its brokers bring it back' : { type: 'restore.brokerSet', ...known },
-      overwrite: { type: 'brokerSet.setPolicy', name, ...policyOf(set), ...author },
+      overwrite: {
+        type: 'brokerSet.setPolicy',
+        name,
+        ...(present?.uncleanElection && { uncleanElection: false }),
+        ...policyOf(set),
+        ...author,
+      },
     };
   }
 }

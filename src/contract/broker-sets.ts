@@ -26,9 +26,10 @@ export const brokerSetChangeSchema = z
     policy: brokerSetPolicySchema.optional(),
     onShortage: onShortageSchema.optional(),
     detectionMs: detectionMsSchema.optional(),
+    uncleanElection: z.boolean().optional(),
   })
   .refine((change) => Object.values(change).some((value) => value !== undefined), {
-    error: 'at least one of policy, onShortage, detectionMs',
+    error: 'at least one of policy, onShortage, detectionMs, uncleanElection',
   });
 
 export const electRequestSchema = z.strictObject({
@@ -59,6 +60,8 @@ const controlledSchema = z.object({
   /** Ids or epochs came from brokers, not from us: its next master is chosen by what all of them hold. */
   unproven: z.boolean(),
   detectionMs: millisecondsSchema,
+  /** While no member of the sync state set is heard, any broker may be elected. Left out where that is off. */
+  uncleanElection: z.boolean().optional(),
   automaticStopped: z.boolean(),
 });
 
@@ -101,6 +104,16 @@ const brokerSchema = z.object({
       ageMs: millisecondsSchema,
     })
     .nullable(),
+  /** Left out where no node has had a heartbeat of it. A period is null until it is measured. */
+  periods: z
+    .object({
+      heartbeatMs: millisecondsSchema.nullable(),
+      /** Between two of its questions for its role. */
+      rolePollMs: millisecondsSchema.nullable(),
+      /** The silence after which it is suspected as the master: three heartbeats at least. */
+      detectionMs: millisecondsSchema,
+    })
+    .optional(),
   /** When each node heard it last. */
   heard: z.array(z.object({ node: knownNameSchema, ageMs: millisecondsSchema, closed: z.boolean() })),
 });

@@ -3,6 +3,7 @@
  * page never disagrees with them. The list of names is closed, and documented in `platform/README.md`.
  */
 
+import { isTrouble } from '../core/context/alerts.ts';
 import type { TierEvent } from '../core/context/effects.ts';
 import type { BrokerAnswer } from '../core/context/rocketmq-port.ts';
 import type { ClientFigures } from '../core/context/session-requests.ts';
@@ -438,7 +439,13 @@ const ALERTS: Readonly<Record<AlertCode, number>> = {
 const HEALTH_VALUES = { ok: 0, warning: 1, critical: 2 } as const;
 
 function setHealth(measures: Measures, face: NodeFace, nodeAlerts: readonly NodeAlert[]): void {
-  const codes = [...face.alerts().map(({ code }) => code), ...nodeAlerts.map(() => 'deviation' as const)];
+  const codes = [
+    ...face
+      .alerts()
+      .filter(isTrouble)
+      .map(({ code }) => code),
+    ...nodeAlerts.map(() => 'deviation' as const),
+  ];
   // Every node knows the leader's board; counted once, a sum over the nodes is right.
   for (const [code, count] of countsOf(ALERTS, face.status().role === 'leader' ? codes : []))
     measures.set('pollux_alerts', { code }, count);

@@ -101,6 +101,7 @@ export class FakeNode implements NodeFace {
       reportOf: () => null,
       reachedBy: () => [...this.state().members.keys()],
       brokerEvidence: (ref) => this.brokerEvidence([ref]),
+      hasUnaskableBrokers: () => false,
       timing: { electionTimeoutMs: 500, probeIntervalMs: 100 },
       bytesPerSecond: (group) => this.rates.get(group) ?? null,
     };

@@ -195,13 +195,15 @@ type Change = {
   readonly policy?: (typeof BROKER_SET_POLICIES)[number];
   readonly onShortage?: (typeof ON_SHORTAGE)[number];
   readonly detectionMs?: number;
+  readonly uncleanElection?: 'on' | 'off';
 };
 
-function changeText({ policy, onShortage, detectionMs }: Change): string {
+function changeText({ policy, onShortage, detectionMs, uncleanElection }: Change): string {
   const parts = [
     policy === undefined ? null : `policy ${policy}`,
     onShortage === undefined ? null : `on shortage ${onShortage}`,
     detectionMs === undefined ? null : `detection ${durationText(detectionMs)}`,
+    uncleanElection === undefined ? null : `unclean election ${uncleanElection}`,
   ];
   return parts.filter((part) => part !== null).join(', ');
 }
@@ -220,17 +222,28 @@ const brokerSetSet = (register: Register): Command =>
       .addOption(
         new Option('--on-shortage <action>', 'where the last such member would leave').choices(ON_SHORTAGE),
       )
-      .option('--detection-ms <ms>', 'silence that raises suspicion', readCount(1)),
-    async ({ client, progress }, { positionals: [name], options: body }) => {
+      .option('--detection-ms <ms>', 'silence that raises suspicion; three heartbeats at least', readCount(1))
+      .addOption(
+        new Option(
+          '--unclean-election <state>',
+          'on: elect any broker while no member of the sync state set is heard, and accept the loss',
+        ).choices(['on', 'off']),
+      ),
+    async ({ client, progress }, { positionals: [name], options }) => {
       const brokerSet = must(name, 'commander requires the name');
-      if (Object.keys(body).length === 0)
-        return failed('usage', 'nothing to change: give --policy, --on-shortage or --detection-ms');
+      if (Object.keys(options).length === 0)
+        return failed(
+          'usage',
+          'nothing to change: give --policy, --on-shortage, --detection-ms or --unclean-election',
+        );
+      const { uncleanElection, ...others } = options;
+      const body = { ...others, ...(uncleanElection && { uncleanElection: uncleanElection === 'on' }) };
       const answer = await progress.during(
         `changing ${brokerSet}`,
         client.call('brokerSetChange', { parameters: { brokerSet }, body }),
       );
       return answer.ok
-        ? done(answer.value, `broker set ${brokerSet} has ${changeText(body)}`)
+        ? done(answer.value, `broker set ${brokerSet} has ${changeText(options)}`)
         : failureOutcome(answer.failure);
     },
   );
@@ -272,6 +285,18 @@ const hintOf = ({ name, elections }: BrokerSetDetail): string => {
   return `'pollux broker-set election RECORD' shows who saw what${others}`;
 };
 
+/** What holds for the running master, and why if that is not what was set. */
+function detectionText({ brokers }: BrokerSetDetail, setMs: number): string {
+  const periods = brokers.find(({ role }) => role === 'master')?.periods;
+  if (periods === undefined || periods.detectionMs === setMs) return durationText(setMs);
+  const { heartbeatMs, detectionMs } = periods;
+  const why =
+    heartbeatMs === null
+      ? 'until the heartbeats of its master are measured'
+      : `by the time-out of its master and its heartbeats, every ${durationText(heartbeatMs)}`;
+  return `${durationText(detectionMs)} ${why}; set to ${durationText(setMs)}`;
+}
+
 function headText(paint: Paint, set: BrokerSetDetail): string {
   const { controlled } = set;
   const mark = { asRegistered: 'as registered', wiped: 'wiped', added: 'added' } as const;
@@ -293,7 +318,10 @@ function headText(paint: Paint, set: BrokerSetDetail): string {
             'degraded',
             controlled.degraded ? paint.warning('yes: no member outside the IDC of its master') : 'no',
           ],
-          ['detection', durationText(controlled.detectionMs)],
+          ['detection', detectionText(set, controlled.detectionMs)],
+          ...(controlled.uncleanElection === true
+            ? [['unclean election', paint.warning('on')] as const]
+            : []),
           ['automatic action', automatic],
         ] as const)),
     ['registered', registered],

@@ -51,6 +51,12 @@ const URGENT: Readonly<Record<AlertCode, boolean>> = {
 
 export const isUrgent = ({ code }: Pick<AlertView, 'code'>): boolean => URGENT[code];
 
+/** The cause of the alert about a release of RocketMQ with a known fault. */
+export const KNOWN_FAULT = 'knownFault';
+
+/** A known fault is shown, and counts against nobody's health: it would hide every other warning until the upgrade. */
+export const isTrouble = ({ cause }: Pick<AlertView, 'cause'>): boolean => cause !== KNOWN_FAULT;
+
 /** At most `count`, the urgent ones first: a thousand missing slaves must not hide a group that stands still. */
 export const mostUrgent = (alerts: readonly AlertView[], count: number): AlertView[] =>
   alerts.toSorted((one, other) => Number(isUrgent(other)) - Number(isUrgent(one))).slice(0, count);
@@ -68,6 +74,7 @@ export function createAlertBoard() {
       alerts.set(keyOf(subject), { ...subject, message, sinceWallMs });
       return before === undefined;
     },
+    has: (subject: AlertSubject): boolean => alerts.has(keyOf(subject)),
     /** True when the alert was up. */
     lower: (subject: AlertSubject): boolean => alerts.delete(keyOf(subject)),
     dropGroup(group: GroupKey): void {

@@ -13,11 +13,34 @@ export type BrokerRef = {
   readonly address: string;
 };
 
+/** The periods of a broker as a node has measured them; null until it has. */
+export type BrokerPeriods = {
+  readonly heartbeatMs: number | null;
+  /** Between two of its questions for its role. */
+  readonly rolePollMs: number | null;
+  /** Not measured: the silence after which the broker itself asks to be considered dead. */
+  readonly timeoutMs: number;
+};
+
+/** The newest heartbeat of a broker at one node, and what that node makes of those before it. */
+export type HeartbeatSeen = BrokerPeriods & {
+  readonly epoch: number;
+  readonly maxOffset: bigint;
+  readonly priority: number;
+  /** It has a role. A broker that waits for one sends heartbeats too. */
+  readonly serves: boolean;
+  /** Its offset is above that of the heartbeat before. */
+  readonly grows: boolean;
+  readonly ageMs: number;
+};
+
 /** When a node heard a broker last. */
 export type BrokerSeen = BrokerRef & {
   readonly ageMs: number;
   /** The connection over which it was heard has ended since. */
   readonly closed: boolean;
+  /** From feature level 6 on. */
+  readonly heartbeat?: HeartbeatSeen | undefined;
 };
 
 export type BrokerSetMessage =

@@ -26,7 +26,9 @@ import {
 } from '../primitives/identifiers.ts';
 import type { Instant } from '../primitives/instant.ts';
 import { LIMITS } from '../primitives/limits.ts';
-import type { BrokerEvidenceRow } from '../rocketmq-sets/evidence.ts';
+import { hasUnaskableBrokers } from '../rocketmq-sets/broker-access.ts';
+import { type BrokerEvidenceRow, periodsOfRows } from '../rocketmq-sets/evidence.ts';
+import { DEFAULT_HEARTBEAT_MS, heartbeatIntervalMs } from '../rocketmq-sets/periods.ts';
 import { activeSyncSet, findGroup, findReplica } from '../state/queries.ts';
 import type { BrokerSet, Registration } from '../state/rocketmq/broker-set-state.ts';
 import type { BrokerGroup, Replica } from '../state/state.ts';
@@ -85,14 +87,13 @@ export type GroupFigures = {
   /** This node if it has ever reached that server, and the others that had an answer when they last told of it. */
   reachedBy(group: GroupKey, replica: ReplicaId): readonly NodeName[];
   brokerEvidence: BrokerEvidenceOf;
+  hasUnaskableBrokers(set: GroupKey): boolean;
   /** Of a group or a broker set; see `WriteRates`. */
   bytesPerSecond(group: GroupKey, overMs?: number): number | null;
 };
 
 /** Beyond the pause between two probes or heartbeats. */
 const SILENT_AFTER_MS = 1_400;
-/** RocketMQ's default. */
-const BROKER_HEARTBEAT_MS = 1_000;
 const UP: Condition = { state: 'up', detail: '' };
 const UNKNOWN: Condition = { state: 'unknown', detail: 'this node cannot tell' };
 const SILENT: Condition = { state: 'silent', detail: 'frozen, busy, cut off, or its host is gone' };
@@ -197,6 +198,7 @@ export class ServerWatch {
         return (isReached ? [context.options.self, ...others] : others).sort();
       },
       brokerEvidence: evidenceOf,
+      hasUnaskableBrokers: (set) => hasUnaskableBrokers(context, set),
       bytesPerSecond: (group, overMs) => context.writeRates.bytesPerSecond(group, nowMs, overMs),
     };
   }
@@ -301,7 +303,7 @@ export class ServerWatch {
 type KnownBroker = Pick<ServerHealth, 'id' | 'site' | 'role'> & {
   readonly ref: BrokerRef;
   readonly masterAddress: string | undefined;
-  /** Silence after which it is shown as silent. */
+  /** Silence after which it is shown as silent, unless its heartbeats are further apart. */
   readonly limitMs: number;
 };
 
@@ -314,8 +316,7 @@ function brokersOfSet({
   detectionMs,
 }: BrokerSet): KnownBroker[] {
   const masterAddress = master === null ? undefined : brokers.get(master)?.address;
-  // Whoever lets brokers heartbeat less often has raised the detection time too.
-  const limitMs = SILENT_AFTER_MS + Math.max(BROKER_HEARTBEAT_MS, detectionMs / 3);
+  const limitMs = SILENT_AFTER_MS + Math.max(DEFAULT_HEARTBEAT_MS, detectionMs / 3);
   return [...brokers.values()].map(({ id, site, address }) => {
     const role = roleOf(id === master, syncStateSet.includes(id));
     return { ref: { cluster, name, address }, id: `${name}#${id}`, site, role, masterAddress, limitMs };
@@ -379,7 +380,12 @@ function brokerRow(
 ): ServerHealth {
   const { now, evidenceOf } = seen;
   const rows = evidenceOf(ref);
-  const { state, detail } = brokerCondition(context, rows, limitMs, seen);
+  const periods = periodsOfRows(rows);
+  const silentAfterMs = Math.max(
+    limitMs,
+    periods === null ? 0 : SILENT_AFTER_MS + heartbeatIntervalMs(periods),
+  );
+  const { state, detail } = brokerCondition(context, rows, silentAfterMs, seen);
   const hasLag = role !== 'master' && masterAddress !== undefined && state === 'up';
   const ahead = hasLag ? evidenceOf({ ...ref, address: masterAddress })[0]?.heartbeat?.maxOffset : undefined;
   const offset = rows[0]?.heartbeat?.maxOffset;

@@ -2,6 +2,7 @@
 
 import { type GroupName, groupKey, replicaId } from '../primitives/identifiers.ts';
 import type { Steps } from '../primitives/steps.ts';
+import { periodsOfRows } from '../rocketmq-sets/evidence.ts';
 import type { BrokerGroup, MetadataState } from '../state/state.ts';
 import type { ServerSight, Sight } from '../what-if/present.ts';
 import type { NodeFace } from './face.ts';
@@ -48,6 +49,7 @@ function brokerSight(figures: GroupFigures, { health }: ServerFigures): ServerSi
     reachedBy: rows.map(({ vantage }) => vantage),
     report: null,
     heartbeat: heartbeat === null ? null : { ...heartbeat, priority },
+    periods: periodsOfRows(rows),
   };
 }
 
@@ -60,8 +62,16 @@ export function sightOfBrokerSet(
 ): Sight | null {
   const servers = brokers.map((broker) => brokerSight(figures, broker));
   const set = brokerSets.get(name);
-  if (set !== undefined)
-    return { kind: 'brokerSet', set, servers, bytesPerSecond: figures.bytesPerSecond(set.key, LOAD_OVER_MS) };
+  if (set !== undefined) {
+    const bytesPerSecond = figures.bytesPerSecond(set.key, LOAD_OVER_MS);
+    return {
+      kind: 'brokerSet',
+      set,
+      servers,
+      bytesPerSecond,
+      isUnaskable: figures.hasUnaskableBrokers(set.key),
+    };
+  }
   const cluster = namedSets.get(name)?.cluster;
   if (cluster === undefined) return null;
   const master = brokers.find(({ health }) => health.role === 'master')?.health.id ?? null;

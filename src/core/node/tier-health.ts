@@ -1,6 +1,6 @@
 /** One word for the whole tier, with its reasons: the first line of `pollux status`, its `--check`, and `pollux_health`. */
 
-import { isUrgent } from '../context/alerts.ts';
+import { isTrouble, isUrgent } from '../context/alerts.ts';
 import { finish, type Steps, VALUE_WORK_BYTES } from '../primitives/steps.ts';
 import { activeSyncSet } from '../state/queries.ts';
 import type { BrokerGroup, MetadataState } from '../state/state.ts';
@@ -60,7 +60,7 @@ function* troublesOfTier(
     if (state === 'unknown') yield { isCritical: false, what: 'not heard yet', who: node };
   for (const server of servers) yield isServerWell(server) ? null : serverTrouble(server);
   yield* stateTroubles(face.state());
-  for (const alert of face.alerts())
+  for (const alert of face.alerts().filter(isTrouble))
     yield { isCritical: isUrgent(alert), what: alert.code, who: alert.group };
   if (face.state().tierId === null) yield { isCritical: true, what: 'in no tier yet', who: self };
   else if (!face.isCurrent()) yield { isCritical: false, what: 'not current', who: self };

@@ -4,6 +4,7 @@
  * keeps evidence, tells the others of it, testifies, and asks brokers for its leader.
  */
 
+import { KNOWN_FAULT } from '../context/alerts.ts';
 import type { Context } from '../context/context.ts';
 import type { Asker } from '../context/effects.ts';
 import type { BrokerRef, BrokerSetMessage } from '../context/messages.ts';
@@ -21,6 +22,8 @@ import { accepted, type Result, refused } from '../primitives/refusal.ts';
 import type { Command } from '../state/command.ts';
 import { masterBrokerOf } from '../state/rocketmq/broker-set-queries.ts';
 import type { BrokerSet, Registration } from '../state/rocketmq/broker-set-state.ts';
+import { BROKER_SETS_LEVEL } from '../state/state-parts.ts';
+import { watchAccess } from './broker-access.ts';
 import { BrokerAsks } from './broker-asks.ts';
 import { type BrokerConfirmations, confirmBrokers, testifyBroker } from './confirmation.ts';
 import {
@@ -29,12 +32,17 @@ import {
   type BrokerHeard,
   brokerEvidenceRows,
   brokerVantages,
+  knownHeartbeat,
   seenOf,
+  toldOf,
 } from './evidence.ts';
 import { type JudgeParts, judgeSet } from './judge-set.ts';
+import { KnownFaults } from './known-faults.ts';
+import { missedHeartbeatsMs } from './periods.ts';
 import { plannedElections } from './planned-elections.ts';
 import { heedRefusal, logApplied, lowerAlerts, noteElection } from './records.ts';
 import { RegistrationExpiry, RegistrationsUnderWay } from './registrations.ts';
+import { RoutesOnlyBrokers } from './routes-only.ts';
 import { SetContext } from './set-context.ts';
 import { brokerSetRequest, expireAskers } from './set-requests.ts';
 import { MasterReach } from './tell-roles.ts';
@@ -52,7 +60,7 @@ const SHARE_INTERVAL_MS = 500;
 const SILENCE_MS = 3_000;
 /** Of one that only registers: RocketMQ's own default. */
 const REGISTRATION_MS = 120_000;
-/** A leader that hears no broker for this long, while another node does, gives its place to that node. */
+/** A leader that hears no broker for this long and for three heartbeats, while another node does, gives its place to that node. */
 const NO_ACCESS_MS = 3_000;
 
 export class BrokerSets {
@@ -63,14 +71,16 @@ export class BrokerSets {
   readonly #rounds: BrokerConfirmations;
   readonly #portions = new Portions();
   readonly #expiry: RegistrationExpiry;
+  readonly #routesOnly: RoutesOnlyBrokers;
   readonly #reach: MasterReach;
+  readonly #faults: KnownFaults;
   readonly #parts: JudgeParts;
   readonly #setSweep = new GroupSweep<GroupName, BrokerSet>();
   readonly #registrationSweep = new GroupSweep<string, Registration>();
   #lastSweepMs = Number.NEGATIVE_INFINITY;
   #lastShareMs = Number.NEGATIVE_INFINITY;
-  /** When this node itself heard any broker last. */
-  #heardMs = Number.NEGATIVE_INFINITY;
+  /** Until when this node counts as one that hears brokers itself. */
+  #hearsUntilMs = Number.NEGATIVE_INFINITY;
 
   constructor(context: Context) {
     this.#context = context;
@@ -86,16 +96,23 @@ export class BrokerSets {
     });
     this.registrations = new RegistrationsUnderWay(context);
     this.#expiry = new RegistrationExpiry(this.#sets, this.#rounds);
+    this.#routesOnly = new RoutesOnlyBrokers(this.#sets);
     this.#reach = new MasterReach(this.#sets);
+    this.#faults = new KnownFaults(context);
     this.#parts = { sets: this.#sets, rounds: this.#rounds };
     this.plannedElections = plannedElections(this.#parts);
   }
 
   heard(heard: BrokerHeard, now: Instant): void {
-    if (heard.what !== 'closed') this.#heardMs = now.monotonicMs;
     const before = this.#sets.evidenceStore.of(heard);
     const evidence = this.#sets.evidenceStore.heard(heard, now);
     if (heard.what === 'heartbeat') this.#noteOffset(heard, heard.maxOffset, now);
+    if (evidence !== null && evidence.closedAtMs === null) {
+      const known = knownHeartbeat(evidence);
+      const forMs = Math.max(NO_ACCESS_MS, known?.heartbeatMs == null ? 0 : missedHeartbeatsMs(known));
+      this.#hearsUntilMs = Math.max(this.#hearsUntilMs, now.monotonicMs + forMs);
+    }
+    if (evidence !== null) this.#routesOnly.heard(before, evidence, now);
     // The end of a connection, or a sign after one, may change a verdict at once; the rest is looked at in turns.
     if (evidence === null || !this.#context.leads(now)) return;
     const isNews = evidence.closedAtMs !== null || before === null || before.closedAtMs !== null;
@@ -131,9 +148,10 @@ export class BrokerSets {
       case 'brokersSeen':
         this.#sets.vantages.record(
           from,
-          message.brokers.map(({ ageMs, closed, ...ref }) => ({ ref, said: { closed }, ageMs })),
+          message.brokers.map((seen) => toldOf(seen, now)),
           now,
         );
+        for (const seen of message.brokers) if (seen.closed) this.#routesOnly.look(seen, now);
         return;
       default:
         unreachable(message);
@@ -152,6 +170,7 @@ export class BrokerSets {
       this.#lastShareMs = now.monotonicMs;
       this.#share(now);
       this.#reach.look(now);
+      if (this.#context.leads(now)) this.#faults.look(now);
     }
     if (now.monotonicMs - this.#lastSweepMs < SWEEP_INTERVAL_MS || !this.#context.leads(now)) return;
     this.#lastSweepMs = now.monotonicMs;
@@ -161,16 +180,20 @@ export class BrokerSets {
       const run = sets.run(set, now);
       expireAskers(sets, run, now);
       lowerAlerts(sets, set, run, now);
+      watchAccess(sets, set, run, now);
     }
     const atOnce = Math.ceil(registrations.size / TURNS_OF_REGISTRATIONS);
-    for (const registration of this.#registrationSweep.next(registrations, atOnce))
+    for (const registration of this.#registrationSweep.next(registrations, atOnce)) {
       this.#expiry.look(registration, now);
+      this.#routesOnly.look(registration, now);
+    }
   }
 
   /** After a command of any kind; those about broker sets end what waited for them. */
   applied(command: Command, result: Result<null>, index: number, now: Instant): void {
     const sets = this.#sets;
     logApplied(sets, command, result, now);
+    if (result.ok) this.#routesOnly.applied(command, now);
     if (!result.ok) heedRefusal(sets, command, result.refusal, now);
     switch (command.type) {
       case 'registration.set':
@@ -180,7 +203,7 @@ export class BrokerSets {
         this.#expiry.forget(command.address);
         return;
       case 'brokerSet.clean':
-        this.#cleaned(command.name);
+        this.#cleaned(command.name, now);
         return;
       case 'brokerSet.elect':
       case 'brokerSet.loseMaster':
@@ -218,7 +241,9 @@ export class BrokerSets {
     this.#sets.asks.clear();
     this.#rounds.clear();
     this.#reach.clear();
+    this.#faults.clear();
     this.#expiry.clear();
+    this.#routesOnly.clear();
     this.registrations.clear();
   }
 
@@ -228,7 +253,7 @@ export class BrokerSets {
 
   /** Whether this node hears brokers itself. */
   hearsBrokers(now: Instant): boolean {
-    return now.monotonicMs - this.#heardMs < NO_ACCESS_MS;
+    return now.monotonicMs < this.#hearsUntilMs;
   }
 
   /** A node that hears brokers; null where none is known to. */
@@ -237,17 +262,23 @@ export class BrokerSets {
     return newest !== null && now.monotonicMs - newest.seenMs < NO_ACCESS_MS ? newest.node : null;
   }
 
-  #cleaned(name: GroupName): void {
+  #cleaned(name: GroupName, now: Instant): void {
     const sets = this.#sets;
     const run = sets.runs.get(name);
     if (run === undefined || sets.setOf(name) !== null) return;
     sets.answerAll(run, refused('unknownBrokerSet', `Broker set ${name} was cleaned away.`));
     sets.runs.delete(name);
+    const { groups } = this.#context.state();
+    for (const alert of this.#context.alerts.list()) {
+      const isOfSet = alert.group.endsWith(`/${name}`) && !groups.has(alert.group);
+      if (isOfSet && alert.cause !== KNOWN_FAULT) this.#context.setAlert(alert, null, now);
+    }
   }
 
   #share(now: Instant): void {
     const portion = this.#portions.next(this.#sets.evidenceStore.entries(), LIMITS.brokersSeenAtOnce);
-    const brokers = portion.map((evidence) => seenOf(evidence, now));
+    const withHeartbeats = this.#context.state().featureLevel >= BROKER_SETS_LEVEL;
+    const brokers = portion.map((evidence) => seenOf(evidence, now, withHeartbeats));
     if (brokers.length === 0) return;
     const { self, voters } = this.#context.options;
     for (const { node } of voters)
@@ -267,7 +298,7 @@ export class BrokerSets {
   #silenceMs(set: BrokerSet | null, registration: Registration | null, broker: BrokerRef): number {
     if (this.#sets.evidenceStore.of(broker)?.heartbeat == null)
       return registration?.timeoutMs ?? REGISTRATION_MS;
-    return set === null ? SILENCE_MS : this.#sets.masterSilenceMs(set, broker);
+    return this.#sets.masterSilenceMs(set ?? { detectionMs: SILENCE_MS }, broker);
   }
 
   #testify(broker: BrokerRef, answer: BrokerAnswer, now: Instant): Testimony {

@@ -1,6 +1,6 @@
 /**
- * Which of the brokers that were asked afresh becomes master: the one with the highest last epoch, of these the one with
- * the highest offset. Preference only breaks ties: RocketMQ's own election priority (lower is preferred), then the lower
+ * Which of the brokers that were asked afresh, or heard afresh where they cannot be asked, becomes master: the one with
+ * the highest last epoch, of these the one with the highest offset. Preference only breaks ties: RocketMQ's own election priority (lower is preferred), then the lower
  * id. The IDC is no tie-breaker: where a master was lost with its IDC its own IDC is not to be had, and an IDC that
  * masters are to stay out of is a matter of stops, which are looked at before.
  */
@@ -12,7 +12,7 @@ import type { Instant } from '../primitives/instant.ts';
 import { LIMITS } from '../primitives/limits.ts';
 import { refused } from '../primitives/refusal.ts';
 import type { BrokerCandidate, BrokerSet } from '../state/rocketmq/broker-set-state.ts';
-import type { BrokerHeartbeat } from './evidence.ts';
+import type { BrokerHeartbeat, KnownHeartbeat } from './evidence.ts';
 import { closedIdcs } from './records.ts';
 import type { SetContext, SetRun } from './set-context.ts';
 
@@ -20,9 +20,14 @@ export type AskedBroker = {
   readonly id: number;
   readonly site: SiteName | null;
   readonly priority: number;
-  /** It heartbeats as often as a broker does that serves. */
+  /** It has a role, by its heartbeats. */
   readonly serves: boolean;
   readonly answer: BrokerAnswer | null;
+  /** A heartbeat that may stand in for its answer. `reigns`: it is registered as the master. */
+  readonly heard?: Pick<KnownHeartbeat, 'epoch' | 'maxOffset' | 'grows'> & {
+    readonly ageMs: number;
+    readonly reigns: boolean;
+  };
 };
 
 export type ReadBroker = {
@@ -33,6 +38,8 @@ export type ReadBroker = {
   readonly maxOffset: bigint;
   /** It believes to be the master. */
   readonly reigns: boolean;
+  /** Only where its heartbeat was read, for want of an answer. */
+  readonly byHeartbeat?: { readonly why: string; readonly ageMs: number; readonly grows: boolean };
 };
 
 type ChosenSet = Pick<BrokerSet, 'name' | 'masterEpoch'>;
@@ -64,7 +71,7 @@ export const highestHeard = (
   );
 
 /** What a broker's answer proves of its data; a reason where it proves nothing. */
-function readBroker(
+function readAnswer(
   { name, masterEpoch }: ChosenSet,
   { id, site, priority, serves, answer }: AskedBroker,
 ): ReadBroker | string {
@@ -93,6 +100,26 @@ function readBroker(
     case 'silent':
       return 'it did not answer';
   }
+}
+
+/** By its answer, else by its heartbeat. A broker may hold more than its heartbeat said, and never less. */
+function readBroker(set: ChosenSet, asked: AskedBroker): ReadBroker | string {
+  const why = readAnswer(set, asked);
+  const { id, site, priority, serves, heard } = asked;
+  if (typeof why !== 'string' || heard === undefined) return why;
+  const { maxOffset, ageMs, grows } = heard;
+  // A broker that has never had a role names -1.
+  const epoch = Math.max(0, heard.epoch);
+  if (!isEpochOf(set, epoch) || maxOffset < 0n || maxOffset > MOST_BYTES) return why;
+  const reigns = serves && heard.reigns;
+  return { id, site, priority, epoch, maxOffset, reigns, byHeartbeat: { why, ageMs, grows } };
+}
+
+function detailOf({ reigns, byHeartbeat }: ReadBroker): string {
+  if (byHeartbeat === undefined) return reigns ? 'it reigns' : '';
+  const role = reigns ? 'it is registered as the master; ' : '';
+  const detail = `${role}by its heartbeat of ${Math.round(byHeartbeat.ageMs)} ms before, because ${byHeartbeat.why}`;
+  return detail.slice(0, LIMITS.textCharacters);
 }
 
 /** Sorts the better one to the front. `heedReign`: of the highest epoch, a broker that reigns goes before all others. */
@@ -144,7 +171,7 @@ export function chooseMaster(
       epoch,
       maxOffset,
       chosen: id === chosen?.id,
-      detail: result.reigns ? 'it reigns' : '',
+      detail: detailOf(result),
     };
   });
   const highestEpoch = [...read.values()].reduce((highest, { epoch }) => Math.max(highest, epoch), 0);
@@ -207,7 +234,7 @@ export function firstMaster(
 function whoHoldsMore(sets: SetContext, set: BrokerSet, asking: number, now: Instant): number | null {
   const heldBy = (id: number): { readonly epoch: number; readonly maxOffset: bigint } => {
     const broker = set.brokers.get(id);
-    const said = broker === undefined ? null : sets.evidenceStore.of(sets.refOf(set, broker))?.heartbeat;
+    const said = broker === undefined ? null : sets.heartbeatOf(sets.refOf(set, broker));
     return { epoch: Math.max(0, said?.epoch ?? 0), maxOffset: said?.maxOffset ?? 0n };
   };
   const own = heldBy(asking);

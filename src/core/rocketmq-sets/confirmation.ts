@@ -82,14 +82,32 @@ function wordOnRefusal({ silenceMs, now }: BrokerTestimonyInput, own: BrokerEvid
   return { verdict: 'dead', ground: 'refusal', detail: `${said}, nothing heard since` };
 }
 
+/**
+ * It was never asked: this node may not dial it, has no connection to ask on, or too many questions out. Then heartbeats
+ * alone decide, as at a stock controller. While their connection stands, that takes the broker's own time-out.
+ */
+function wordOnHeartbeats(
+  silenceMs: number,
+  { heartbeat, closedAtMs }: BrokerEvidence,
+  silentMs: number,
+): Word {
+  const detail = 'it could not be asked';
+  if (heartbeat === null || silentMs < Math.max(silenceMs, closedAtMs === null ? heartbeat.timeoutMs : 0))
+    return { verdict: 'abstain', detail };
+  return {
+    verdict: 'dead',
+    ground: 'silence',
+    detail: `${detail}, nothing heard for ${Math.round(silentMs)} ms`,
+  };
+}
+
 function wordOnSilence(
   { silenceMs, now }: BrokerTestimonyInput,
   own: BrokerEvidence,
   waitedMs: number,
 ): Word {
   const silentMs = now.monotonicMs - own.heardAtMs;
-  // It was never asked: this node has too many questions out, or no connection to ask on.
-  if (waitedMs <= 0) return { verdict: 'abstain', detail: 'it could not be asked' };
+  if (waitedMs <= 0) return wordOnHeartbeats(silenceMs, own, silentMs);
   const said = `silent for ${Math.round(waitedMs)} ms`;
   if (silentMs < waitedMs) return alive(`${said}, but heard meanwhile`);
   // A process that stands still for a moment answers nothing either, and may have closed its connections before.

@@ -3,14 +3,15 @@
  * the broker that was heard longest ago goes first. Nothing is judged here, and nothing here is ever replicated.
  */
 
-import type { BrokerRef, BrokerSeen } from '../context/messages.ts';
+import type { BrokerPeriods, BrokerRef, BrokerSeen, HeartbeatSeen } from '../context/messages.ts';
 import { reasonToAbstain } from '../detection/suspicion.ts';
 import { Vantages } from '../detection/vantages.ts';
 import type { ClusterName, GroupName, NodeName } from '../primitives/identifiers.ts';
 import type { Instant } from '../primitives/instant.ts';
 import { LIMITS } from '../primitives/limits.ts';
+import { mergedPeriods, periodOf, type Rhythm, withBeat } from './periods.ts';
 
-/** What a broker says of itself once a second (BROKER_HEARTBEAT to a controller). */
+/** What a broker says of itself, by default once a second (BROKER_HEARTBEAT to a controller). */
 export type BrokerHeartbeat = {
   /** Controller id. */
   readonly brokerId: number;
@@ -36,6 +37,8 @@ export type BrokerHeard = {
   | ({ readonly what: 'heartbeat' } & BrokerHeartbeat)
   /** Any other sign of life: a registration, changed or not, and the name server's own heartbeats. */
   | { readonly what: 'registered'; readonly brokerId: number }
+  /** It asked for its role (GET_REPLICA_INFO), which only a broker does that has one. It counts for its periods only. */
+  | { readonly what: 'polled' }
   /** The connection over which it was heard has ended. */
   | { readonly what: 'closed' }
 );
@@ -44,8 +47,12 @@ export type BrokerEvidence = {
   readonly ref: BrokerRef;
   /** Newest sign of life of any kind. */
   readonly heardAtMs: number;
-  /** `beforeMs`: when the one before it came. */
-  readonly heartbeat: (BrokerHeartbeat & { readonly atMs: number; readonly beforeMs: number | null }) | null;
+  /** The newest one. `grows`: its offset is above that of the one before. */
+  readonly heartbeat:
+    | (BrokerHeartbeat & Rhythm & { readonly channel: number; readonly grows: boolean })
+    | null;
+  /** Its questions for its role, over the connection of that heartbeat. */
+  readonly polls: Rhythm | null;
   /** Newest sign other than a heartbeat and an answer. */
   readonly registeredAtMs: number | null;
   /** The connection over which it was heard last; null where it only ever answered. */
@@ -59,6 +66,7 @@ export const brokerKey = ({ cluster, name, address }: BrokerRef): string => `${c
 const nothingBefore = (ref: BrokerRef): Omit<BrokerEvidence, 'heardAtMs'> => ({
   ref,
   heartbeat: null,
+  polls: null,
   registeredAtMs: null,
   channel: null,
   closedAtMs: null,
@@ -72,7 +80,7 @@ export class BrokerEvidenceStore {
     this.#most = most;
   }
 
-  /** The evidence after this sign; null where it changed nothing. */
+  /** The evidence after this sign; null where it changes no verdict. */
   heard(heard: BrokerHeard, { monotonicMs: atMs }: Instant): BrokerEvidence | null {
     const ref: BrokerRef = { cluster: heard.cluster, name: heard.name, address: heard.address };
     const before = this.#entries.get(brokerKey(ref));
@@ -83,13 +91,21 @@ export class BrokerEvidenceStore {
       this.#entries.set(brokerKey(ref), closed);
       return closed;
     }
+    if (heard.what === 'polled') {
+      if (before?.heartbeat?.channel === heard.channel)
+        this.#entries.set(brokerKey(ref), { ...before, polls: withBeat(before.polls, atMs) });
+      return null;
+    }
     const known = { ...(before ?? nothingBefore(ref)), heardAtMs: atMs, closedAtMs: null };
     const { channel } = heard;
     if (heard.what === 'registered') return this.#put({ ...known, channel, registeredAtMs: atMs });
     const { brokerId, epoch, maxOffset, confirmOffset, timeoutMs, priority, zone } = heard;
     const said = { brokerId, epoch, maxOffset, confirmOffset, timeoutMs, priority, zone };
-    const beforeMs = before?.heartbeat?.atMs ?? null;
-    return this.#put({ ...known, channel, heartbeat: { ...said, atMs, beforeMs } });
+    // Another connection may be that of another process, with other settings: its periods are measured anew.
+    const last = known.heartbeat?.channel === channel ? known.heartbeat : null;
+    const grows = last !== null && maxOffset > last.maxOffset;
+    const heartbeat = { ...said, ...withBeat(last, atMs), channel, grows };
+    return this.#put({ ...known, channel, heartbeat, polls: last === null ? null : known.polls });
   }
 
   /** It answered a question of this node, over a connection made for it. */
@@ -121,11 +137,28 @@ export class BrokerEvidenceStore {
   }
 }
 
+/** A heartbeat as any node had it. `atMs` is by this node's clock. */
+export type KnownHeartbeat = Omit<HeartbeatSeen, 'ageMs'> & { readonly atMs: number };
+
+/** A broker that waits for its role sends a heartbeat with every try, and tries every five seconds. */
+const STEADY_MS = 3_000;
+
+export function knownHeartbeat({ heartbeat, polls }: BrokerEvidence): KnownHeartbeat | null {
+  if (heartbeat === null) return null;
+  const { epoch, maxOffset, priority, timeoutMs, grows, atMs, gapsMs } = heartbeat;
+  const serves = polls !== null || (gapsMs.at(-1) ?? STEADY_MS) < STEADY_MS;
+  const [heartbeatMs, rolePollMs] = [periodOf(heartbeat), periodOf(polls)];
+  return { epoch, maxOffset, priority, serves, grows, atMs, heartbeatMs, rolePollMs, timeoutMs };
+}
+
 /**
  * When the other nodes heard each broker. One that reaches only a follower is alive all the same, and a leader that cannot
  * reach one asks through a node that can. `closed`: its connection there has ended since.
  */
-export type BrokerVantages = Vantages<BrokerRef, { readonly closed: boolean }>;
+export type BrokerVantages = Vantages<
+  BrokerRef,
+  { readonly closed: boolean; readonly heartbeat?: KnownHeartbeat }
+>;
 
 export const brokerVantages = (): BrokerVantages =>
   new Vantages({
@@ -135,14 +168,25 @@ export const brokerVantages = (): BrokerVantages =>
   });
 
 /** What this node tells the others of a broker. */
-export const seenOf = (
-  { ref, heardAtMs, closedAtMs }: BrokerEvidence,
+export function seenOf(
+  evidence: BrokerEvidence,
   { monotonicMs }: Instant,
-): BrokerSeen => ({
-  ...ref,
-  ageMs: Math.max(0, monotonicMs - heardAtMs),
-  closed: closedAtMs !== null,
-});
+  withHeartbeat = false,
+): BrokerSeen {
+  const { ref, heardAtMs, closedAtMs } = evidence;
+  const seen = { ...ref, ageMs: Math.max(0, monotonicMs - heardAtMs), closed: closedAtMs !== null };
+  const known = withHeartbeat ? knownHeartbeat(evidence) : null;
+  if (known === null) return seen;
+  const { atMs, ...said } = known;
+  return { ...seen, heartbeat: { ...said, ageMs: Math.max(0, monotonicMs - atMs) } };
+}
+
+/** What another node told, as it is kept. */
+export function toldOf({ ageMs, closed, heartbeat, ...ref }: BrokerSeen, { monotonicMs }: Instant) {
+  if (heartbeat === undefined) return { ref, said: { closed }, ageMs };
+  const { ageMs: heartbeatAgeMs, ...said } = heartbeat;
+  return { ref, said: { closed, heartbeat: { ...said, atMs: monotonicMs - heartbeatAgeMs } }, ageMs };
+}
 
 /**
  * Does a broker look dead from this node? Suspicion costs a question to the other nodes and nothing else; still, a node
@@ -219,7 +263,18 @@ export type BrokerEvidenceRow = {
   } | null;
   /** The election priority in that heartbeat. */
   readonly priority?: number;
+  /** Left out where that node has had no heartbeat. */
+  readonly periods?: BrokerPeriods;
 };
+
+function periodsIn(known: KnownHeartbeat | null): Pick<BrokerEvidenceRow, 'periods'> {
+  if (known === null) return {};
+  const { heartbeatMs, rolePollMs, timeoutMs } = known;
+  return { periods: { heartbeatMs, rolePollMs, timeoutMs } };
+}
+
+export const periodsOfRows = (rows: readonly BrokerEvidenceRow[]): BrokerPeriods | null =>
+  mergedPeriods(rows.flatMap(({ periods }) => periods ?? []));
 
 export function brokerEvidenceRows(
   {
@@ -238,6 +293,7 @@ export function brokerEvidenceRows(
       ageMs: monotonicMs - seenMs,
       isClosed: said.closed,
       heartbeat: null,
+      ...periodsIn(said.heartbeat ?? null),
     }));
     if (own === null) return rows;
     const { heardAtMs, closedAtMs, heartbeat } = own;
@@ -251,7 +307,14 @@ export function brokerEvidenceRows(
             ageMs: monotonicMs - heartbeat.atMs,
           };
     const isClosed = closedAtMs !== null;
-    const row = { ref, vantage: self, ageMs: monotonicMs - heardAtMs, isClosed, heartbeat: said };
+    const row = {
+      ref,
+      vantage: self,
+      ageMs: monotonicMs - heardAtMs,
+      isClosed,
+      heartbeat: said,
+      ...periodsIn(knownHeartbeat(own)),
+    };
     return [heartbeat === null ? row : { ...row, priority: heartbeat.priority }, ...rows];
   });
 }

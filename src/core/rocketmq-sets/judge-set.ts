@@ -11,7 +11,7 @@ import type { Broker, BrokerSet } from '../state/rocketmq/broker-set-state.ts';
 import { isEpochOf } from './choose-master.ts';
 import type { BrokerConfirmations, BrokerRound } from './confirmation.ts';
 import { acceptLoss, cooldownLeftMs, cooldownMessage, noteSuspicion, stopMessage } from './records.ts';
-import { beginSearch, driveSearch } from './search-master.ts';
+import { beginSearch, driveSearch, searchForSuccessor } from './search-master.ts';
 import type { SetContext, SetRun } from './set-context.ts';
 import { tellRoles } from './tell-roles.ts';
 
@@ -20,8 +20,8 @@ const NEXT_ROUND_MS = { first: 500, longest: 4_000 } as const;
 /** Pauses between searches that find nobody; a member that is heard again is asked at once. */
 const NEXT_SEARCH_MS = { first: 1_000, longest: 10_000 } as const;
 /**
- * A set whose brokers had ids before we knew of them is given this time after each that comes, to show the others: a
- * running broker asks its controller every 5 s and registers when it learns that it is unknown.
+ * A set whose brokers had ids before we knew of them is given this time after each that comes, to show the others, and at
+ * least three heartbeats: a running broker becomes known by its next one, and one that starts tries every 5 s.
  */
 const ADOPTION_MS = 12_000;
 /** How often a broker that is ahead of our epoch is looked at. */
@@ -128,8 +128,12 @@ function heedVerdict(
   if (conclusion.verdict !== 'dead') {
     run.emptyRounds += 1;
     run.nextRoundMs = now.monotonicMs + pauseMs(NEXT_ROUND_MS, run.emptyRounds);
+    // A broker that no node reaches is dead only after a whole silence, so the next round waits no longer than that.
+    const ref = sets.refOf(set, master);
+    const silentAtMs = sets.heardAtMs(ref) + sets.masterSilenceMs(set, ref);
+    if (silentAtMs > now.monotonicMs) run.nextRoundMs = Math.min(run.nextRoundMs, silentAtMs);
     const { outcome, detail } = conclusion;
-    if (outcome === 'undecided') {
+    if (outcome === 'undecided' && silentAtMs <= now.monotonicMs) {
       const message = `Master ${master.id} of broker set ${set.name} is left alone: ${detail}. Check the network from the nodes to it. If its clients fail too, move it with pollux broker-set elect ${set.name} --to ID.`;
       sets.raise(set, 'held', message, now);
     }
@@ -180,32 +184,47 @@ function seekMaster(parts: JudgeParts, set: BrokerSet, run: SetRun, now: Instant
   if (now.monotonicMs - sets.watchingSinceMs < set.detectionMs) return;
   if (run.shown.brokers !== set.brokers.size)
     run.shown = { brokers: set.brokers.size, sinceMs: now.monotonicMs };
-  const candidates = set.unproven ? [...set.brokers.keys()] : set.syncStateSet;
-  const heardAtMs = candidates.map((id) => {
-    const broker = set.brokers.get(id);
-    return broker === undefined ? Number.NEGATIVE_INFINITY : sets.heardAtMs(sets.refOf(set, broker));
-  });
-  const newestMs = Math.max(Number.NEGATIVE_INFINITY, ...heardAtMs);
+  const search = set.unproven
+    ? searchForAdoption(set)
+    : searchForSuccessor(sets, set, 'pollux', 'a member of the sync state set is heard again', now);
+  const refs = search.candidates
+    .flatMap((id) => set.brokers.get(id) ?? [])
+    .map((broker) => sets.refOf(set, broker));
+  const newestMs = Math.max(Number.NEGATIVE_INFINITY, ...refs.map((ref) => sets.heardAtMs(ref)));
   // A restored set is known before any broker has come. Those that joined after the backup need their time too.
   if (newestMs === Number.NEGATIVE_INFINITY) run.shown = { ...run.shown, sinceMs: now.monotonicMs };
-  if (set.unproven && now.monotonicMs - run.shown.sinceMs < ADOPTION_MS) return;
+  if (set.unproven) {
+    const showsMs = Math.max(
+      ADOPTION_MS,
+      ...refs.map((ref) => sets.masterSilenceMs({ detectionMs: 0 }, ref)),
+    );
+    if (now.monotonicMs - run.shown.sinceMs < showsMs) return;
+  }
   if (now.monotonicMs - newestMs >= set.detectionMs) return;
   if (now.monotonicMs < run.nextSearchMs) return;
   run.nextSearchMs = now.monotonicMs + pauseMs(NEXT_SEARCH_MS, run.emptySearches + 1);
-  const reason = set.unproven ? ('adoption' as const) : ('masterBack' as const);
-  const detail = set.unproven
-    ? 'its brokers had ids or epochs before they were known here'
-    : 'a member of the sync state set is heard again';
-  const search = { reason, candidates, wanted: null, unsafe: false, by: 'pollux', detail, evidence: [] };
   beginSearch(sets, set, run, search, now, (again, at) => judgeSet(parts, again, at));
 }
+
+const searchForAdoption = ({ brokers }: BrokerSet) =>
+  ({
+    reason: 'adoption',
+    candidates: [...brokers.keys()],
+    wanted: null,
+    unsafe: false,
+    by: 'pollux',
+    detail: 'its brokers had ids or epochs before they were known here',
+    evidence: [],
+  }) as const;
 
 const masterlessMessage = (set: BrokerSet): string =>
   `Broker set ${set.name} has no master. ` +
   (set.unproven
     ? `Nobody can tell which of its brokers holds what was acknowledged: it gets one once all of ${[...set.brokers.keys()].join(', ')} answer. `
     : `It gets one as soon as one of ${set.syncStateSet.join(', ')} is back; each of them holds everything that was acknowledged. `) +
-  acceptLoss(set);
+  (set.uncleanElection === true && !set.unproven
+    ? 'Unclean election is on: while none of them is heard, any other broker that is back becomes the master.'
+    : acceptLoss(set));
 
 /** A broker whose epoch is above ours takes no word of ours: epochs are adopted upwards, and never contradicted. */
 function heedAhead(parts: JudgeParts, set: BrokerSet, run: SetRun, now: Instant): void {

@@ -11,12 +11,12 @@ import { type JudgeParts, judgeSet } from './judge-set.ts';
 import { beginSearch } from './search-master.ts';
 import type { SetContext } from './set-context.ts';
 
-/** Brokers send a heartbeat every second. */
+/** However short the detection time is. */
 const HEARD_WITHIN_MS = 3_000;
 
 function isHeard(sets: SetContext, set: BrokerSet, broker: Broker, now: Instant): boolean {
   const ref = sets.refOf(set, broker);
-  const withinMs = Math.max(HEARD_WITHIN_MS, set.detectionMs);
+  const withinMs = Math.max(HEARD_WITHIN_MS, set.detectionMs, sets.masterSilenceMs(set, ref));
   return sets.isAlive(ref, now) && now.monotonicMs - sets.heardAtMs(ref) < withinMs;
 }
 

@@ -55,9 +55,8 @@ export function noteSuspicion(
 }
 
 /** Said once, whoever leads by then. */
-export function noteAcknowledged(sets: SetContext, set: BrokerSet, brokerId: number, now: Instant): void {
+export function noteRoleTaken(sets: SetContext, set: BrokerSet, detail: string, now: Instant): void {
   const record = recordOf(sets, set);
-  const detail = `broker ${brokerId} has acknowledged its role`;
   if (record === null || record.steps.length >= LIMITS.stepsPerRecord) return;
   if (record.steps.some((step) => step.detail === detail)) return;
   addLine(sets, record, 'roleAcknowledged', detail, now);

@@ -1,7 +1,7 @@
 /**
  * From the search for a master to its election. Everybody who may be chosen is asked afresh; whoever holds most is
  * committed as master of the next epoch, above every epoch that any broker of the set was seen in. Nobody outside of the
- * committed sync state set is ever chosen but by an operator who accepts the loss.
+ * committed sync state set is ever chosen but where an operator accepts the loss, once or by `uncleanElection`.
  */
 
 import type { BrokerAnswer } from '../context/rocketmq-port.ts';
@@ -9,7 +9,7 @@ import type { GroupName } from '../primitives/identifiers.ts';
 import type { Instant } from '../primitives/instant.ts';
 import { LIMITS } from '../primitives/limits.ts';
 import { refused } from '../primitives/refusal.ts';
-import type { BrokerCandidate, BrokerSet } from '../state/rocketmq/broker-set-state.ts';
+import type { Broker, BrokerCandidate, BrokerSet } from '../state/rocketmq/broker-set-state.ts';
 import {
   type AskedBroker,
   type Choice,
@@ -17,13 +17,14 @@ import {
   highestHeard,
   type ReadBroker,
 } from './choose-master.ts';
-import type { BrokerEvidence } from './evidence.ts';
+import { DEFAULT_HEARTBEAT_MS, heartbeatIntervalMs, missedHeartbeatsMs } from './periods.ts';
 import { acceptLoss, closedIdcs, noteSuspicion } from './records.ts';
 import type { Collection, Search, SetContext, SetRun } from './set-context.ts';
 
 /*
  * Asks brokers afresh for their epochs and offsets before one of them is chosen, on all paths at once: directly, and
- * through every node that is heard. What a heartbeat said a second ago chooses nobody.
+ * through every node that is heard. A broker that refuses the question, or that no node reaches, is read from its next
+ * heartbeat instead.
  */
 
 /** How long a broker may take to answer. */
@@ -73,30 +74,69 @@ function isCollected({ startedMs, paths, answers }: Collection, now: Instant): b
   return [...paths].every(([id, out]) => out <= 0 || answers.get(id)?.kind === 'answered');
 }
 
-export const askedOf = (
+/** For a heartbeat's jitter, and for its way through another node. */
+const HEARTBEAT_SLACK_MS = 700;
+/** One heartbeat of a broker with default settings: so long the others are waited for where somebody could be elected. */
+const ONE_HEARTBEAT_MS = DEFAULT_HEARTBEAT_MS + HEARTBEAT_SLACK_MS;
+
+/**
+ * From when on a heartbeat may stand in for an answer. A member may have died with its master, and to elect it would take
+ * the living members out of the sync state set. So it has to be heard after the search began. A broker that asks for a
+ * master has sent its heartbeat just before. A drill takes answers only, since it has to tell the running master at once.
+ */
+function heartbeatsCountFromMs(set: BrokerSet, { reason, unsafe, sinceMs }: Search): number {
+  if (reason === 'drill') return Number.POSITIVE_INFINITY;
+  if (reason === 'adoption' || (reason === 'operator' && unsafe)) return Number.NEGATIVE_INFINITY;
+  return set.master === null ? sinceMs - ONE_HEARTBEAT_MS : sinceMs;
+}
+
+/** `isAwaited`: it has not answered, and a heartbeat that would count is still due. */
+type Asked = AskedBroker & { readonly isAwaited: boolean };
+
+export function askedOf(
   sets: SetContext,
   set: BrokerSet,
-  ids: readonly number[],
-  collection: Collection,
+  search: Search,
+  broker: Broker,
   now: Instant,
-): AskedBroker[] =>
-  ids.flatMap((id) => {
-    const broker = set.brokers.get(id);
-    if (broker === undefined) return [];
-    const heartbeat = sets.evidenceStore.of(sets.refOf(set, broker))?.heartbeat ?? null;
-    const priority = heartbeat?.priority ?? Number.MAX_SAFE_INTEGER;
-    const serves = isSteady(heartbeat, now);
-    return [{ id, site: broker.site, priority, serves, answer: collection.answers.get(id) ?? null }];
-  });
+): Asked {
+  const ref = sets.refOf(set, broker);
+  const answer = search.collection.answers.get(broker.id) ?? null;
+  const heartbeat = sets.heartbeatOf(ref);
+  const periods = sets.periodsOf(ref);
+  const priority = heartbeat?.priority ?? Number.MAX_SAFE_INTEGER;
+  const asked = { id: broker.id, site: broker.site, priority, serves: false, answer, isAwaited: false };
+  if (heartbeat === null || periods === null || !sets.isAlive(ref, now)) return asked;
+  const { epoch, maxOffset, grows, atMs } = heartbeat;
+  const ageMs = Math.max(0, now.monotonicMs - atMs);
+  const heartbeatMs = Math.max(DEFAULT_HEARTBEAT_MS, periods.heartbeatMs ?? 0);
+  const serves = heartbeat.serves && ageMs < missedHeartbeatsMs({ ...periods, heartbeatMs });
+  const fromMs = heartbeatsCountFromMs(set, search);
+  if (answer?.kind === 'answered' && answer.epochs !== null && (answer.brokerName ?? set.name) === set.name)
+    return { ...asked, serves };
+  // The other nodes tell a little later that its connections have ended.
+  const closedAtMs = sets.evidenceStore.of(ref)?.closedAtMs ?? Number.NEGATIVE_INFINITY;
+  if (fromMs === Number.POSITIVE_INFINITY || atMs < closedAtMs + HEARTBEAT_SLACK_MS)
+    return { ...asked, serves };
+  const isDue = ageMs < heartbeatIntervalMs(periods) + HEARTBEAT_SLACK_MS;
+  // A refusal shows that it lives. Its next heartbeat would only say more exactly what it holds.
+  const refuses = answer?.kind === 'answeredError' && now.monotonicMs - search.sinceMs >= ONE_HEARTBEAT_MS;
+  if (atMs < fromMs && !(refuses && isDue)) return { ...asked, serves, isAwaited: isDue };
+  const reigns = sets.context.state().registrations.get(broker.address)?.brokerId === 0;
+  return { ...asked, serves, heard: { epoch, maxOffset, grows, ageMs, reigns } };
+}
 
-/** A broker that serves says so every second; one that waits for its role, with every try: not before five are over. */
-const STEADY_MS = 3_000;
-
-const isSteady = (heartbeat: BrokerEvidence['heartbeat'], { monotonicMs }: Instant): boolean =>
-  heartbeat !== null &&
-  heartbeat.beforeMs !== null &&
-  heartbeat.atMs - heartbeat.beforeMs < STEADY_MS &&
-  monotonicMs - heartbeat.atMs < STEADY_MS;
+/** Whoever is still to be heard may hold more. A broker that has answered is not kept waiting for a slow one. */
+function waitsForHeartbeats(
+  search: Search,
+  asked: readonly Asked[],
+  { chosen }: Choice,
+  now: Instant,
+): boolean {
+  const hasAnswer = chosen !== null && chosen.byHeartbeat === undefined;
+  if (hasAnswer && now.monotonicMs - search.sinceMs >= ONE_HEARTBEAT_MS) return false;
+  return asked.some(({ id, isAwaited }) => isAwaited && (search.candidates.includes(id) || !hasAnswer));
+}
 
 /** How long a confirmed death is searched a successor for before the set is without a master. */
 const LOSE_AFTER_MS = 3_000;
@@ -104,6 +144,8 @@ const LOSE_AFTER_MS = 3_000;
 const AGAIN_MS = 300;
 /** A leader that had no lease for a while must not decide by what was answered before. */
 const ANSWERS_KEPT_MS = 3_000;
+/** While heartbeats are waited for, answers are renewed before they are too old. */
+const ANSWERS_RENEWED_MS = 2_000;
 /** A planned move is refused where the one that is wanted lags further behind the running master. */
 const PLANNED_LAG_BYTES = 1_048_576n;
 
@@ -179,9 +221,15 @@ export function driveSearch(
   }
   const ids = [...search.collection.paths.keys()];
   const unasked = search.candidates.filter((id) => !search.collection.paths.has(id));
-  const asked = askedOf(sets, set, [...ids, ...unasked], search.collection, now);
+  const brokers = [...ids, ...unasked].flatMap((id) => set.brokers.get(id) ?? []);
+  const asked = brokers.map((broker) => askedOf(sets, set, search, broker, now));
   const heedReign = search.reason === 'adoption' || search.reason === 'epochAhead';
-  const choice = chooseMaster(set, asked, eligibility(sets, set, search), heedReign);
+  const choice = chooseMaster(set, asked, eligibility(sets, set, search, now), heedReign);
+  if (waitsForHeartbeats(search, asked, choice, now)) {
+    if (now.monotonicMs - search.collection.startedMs >= ANSWERS_RENEWED_MS)
+      run.search = { ...search, collection: collect(sets, set, search, now, judgeAgain) };
+    return;
+  }
   const problem = objection(set, search, choice);
   if (problem === null && choice.chosen !== null) {
     elect(sets, set, run, search, choice, choice.chosen, now);
@@ -198,11 +246,40 @@ function answersAgain(sets: SetContext, set: BrokerSet, now: Instant): boolean {
   return sets.suspicion(ref, sets.masterSilenceMs(set, ref), now).kind === 'alive';
 }
 
-function eligibility(sets: SetContext, set: BrokerSet, search: Search): (broker: ReadBroker) => boolean {
+/** The set lets a broker outside of its sync state set be elected, and no member is heard. */
+const electsUncleanly = (sets: SetContext, set: BrokerSet, now: Instant): boolean =>
+  set.uncleanElection === true &&
+  !set.syncStateSet.some((id) => {
+    const member = set.brokers.get(id);
+    return member !== undefined && sets.isHeard(set, sets.refOf(set, member), now);
+  });
+
+/** The search of a set that has lost its master, and knows who holds what was acknowledged. */
+export function searchForSuccessor(
+  sets: SetContext,
+  set: BrokerSet,
+  by: string,
+  detail: string,
+  now: Instant,
+): NewSearch {
+  const search = { reason: 'masterBack', wanted: null, by, evidence: [] } as const;
+  if (!electsUncleanly(sets, set, now))
+    return { ...search, detail, candidates: set.syncStateSet, unsafe: false };
+  const why = `no member of the sync state set (${set.syncStateSet.join(', ')}) is heard, and unclean election is on`;
+  return { ...search, detail: why, candidates: [...set.brokers.keys()], unsafe: true };
+}
+
+function eligibility(
+  sets: SetContext,
+  set: BrokerSet,
+  search: Search,
+  now: Instant,
+): (broker: ReadBroker) => boolean {
   const { wanted, candidates, unsafe, reason } = search;
   const closed = reason === 'operator' || reason === 'drill' ? new Set() : closedIdcs(sets.context.state());
   // Checked against what is committed now: the master may have shrunk its sync state set since the search began.
-  const members = set.unproven || unsafe ? candidates : set.syncStateSet;
+  const takesAnybody = unsafe && (reason === 'operator' || electsUncleanly(sets, set, now));
+  const members = set.unproven || takesAnybody ? candidates : set.syncStateSet;
   return ({ id, site }) => {
     if (wanted !== null && id !== wanted) return false;
     return candidates.includes(id) && members.includes(id) && (site === null || !closed.has(site));
@@ -227,6 +304,10 @@ function objection(set: BrokerSet, search: Search, { chosen, read, highestEpoch 
       const missing = [...set.brokers.values()].filter(({ id, address }) => address !== '' && !read.has(id));
       if (missing.length > 0)
         return `${missing.map(({ id }) => `broker ${id}`).join(', ')} did not answer, and may hold more`;
+      // Heartbeats are of different moments, so a slave may seem to be ahead of its running master.
+      const growing = [...read.values()].find(({ byHeartbeat }) => byHeartbeat?.grows === true);
+      if (!chosen.reigns && growing !== undefined && read.size > 1)
+        return `broker ${growing.id} takes messages, and cannot be asked whether it is the master`;
       const absent = chosen.reigns ? [] : idsNotSeen(set);
       if (absent.length === 0) return null;
       return `${absent.map((id) => `broker ${id}`).join(', ')} has not come yet, and may hold more`;
@@ -241,6 +322,9 @@ function objection(set: BrokerSet, search: Search, { chosen, read, highestEpoch 
       const master = set.master === null ? undefined : read.get(set.master);
       if (master === undefined && search.reason === 'drill') return `master ${set.master} did not answer`;
       if (search.unsafe || master === undefined || master.id === chosen.id) return null;
+      // Offsets of different moments show no lag. The sync state set vouches for the one that is wanted.
+      const isComparable = master.byHeartbeat === undefined && chosen.byHeartbeat === undefined;
+      if (!isComparable && chosen.epoch >= master.epoch) return null;
       if (chosen.epoch >= master.epoch && master.maxOffset - chosen.maxOffset <= PLANNED_LAG_BYTES)
         return null;
       return `broker ${chosen.id} is ${master.maxOffset - chosen.maxOffset} bytes behind the running master`;
@@ -255,12 +339,13 @@ function elect(
   set: BrokerSet,
   run: SetRun,
   search: Search,
-  { candidates, highestEpoch }: Choice,
+  choice: Choice,
   chosen: ReadBroker,
   now: Instant,
 ): void {
+  const { candidates, highestEpoch } = choice;
   const masterEpoch = Math.max(set.masterEpoch, highestEpoch, highestHeard(set, sets.heartbeatsOf(set))) + 1;
-  const lossBytes = predictedLossBytes(sets, set, search, candidates, chosen);
+  const lossBytes = predictedLossBytes(sets, set, search, choice, chosen);
   sets.context.log('warn', 'brokerSet.electing', {
     set: set.name,
     from: set.master,
@@ -271,7 +356,8 @@ function elect(
   run.electingAfter = search.reason === 'masterLost' ? (run.death?.kind ?? null) : null;
   run.search = null;
   run.death = null;
-  const { reason, unsafe, by, detail, evidence } = search;
+  const { reason, by, detail, evidence } = search;
+  const unsafe = search.unsafe && (reason === 'operator' || !set.syncStateSet.includes(chosen.id));
   sets.propose(
     run,
     {
@@ -302,14 +388,22 @@ function predictedLossBytes(
   sets: SetContext,
   set: BrokerSet,
   { reason }: Search,
-  candidates: readonly BrokerCandidate[],
+  { candidates, read }: Choice,
   chosen: ReadBroker,
 ): bigint | null {
   if (reason === 'firstMaster') return 0n;
   const furthest = candidates.flatMap(({ maxOffset }) => (maxOffset === null ? [] : [maxOffset]));
   const master = set.master === null ? undefined : set.brokers.get(set.master);
+  const isOutsider = !set.syncStateSet.includes(chosen.id) && reason !== 'adoption';
+  // What an outsider lacks is known only from somebody who holds everything.
+  if (isOutsider && !set.syncStateSet.some((id) => read.has(id))) return null;
+  // A running master that cannot be told takes writes until it asks for its role.
+  const untold = [...read.values()].find(
+    ({ id, reigns, byHeartbeat }) => byHeartbeat !== undefined && (reigns || id === set.master),
+  );
+  if (untold !== undefined && untold.id !== chosen.id) return null;
   if (master !== undefined) {
-    const heard = sets.evidenceStore.of(sets.refOf(set, master))?.heartbeat?.maxOffset;
+    const heard = sets.heartbeatOf(sets.refOf(set, master))?.maxOffset;
     const isRead = candidates.some(({ id, maxOffset }) => id === master.id && maxOffset !== null);
     if (heard === undefined && !isRead) return null;
     if (heard !== undefined) furthest.push(heard);
@@ -331,7 +425,9 @@ function giveUp(
 ): void {
   const why =
     problem ??
-    candidates.map(({ id, detail }) => `broker ${id}: ${detail || 'may not be chosen'}`).join('; ');
+    candidates
+      .map(({ id, detail, epoch }) => `broker ${id}: ${epoch === null ? detail : 'may not be chosen'}`)
+      .join('; ');
   if (search.reason === 'masterLost') {
     const hasCandidates = search.candidates.length > 0;
     const closed = closedIdcs(sets.context.state());

@@ -2,7 +2,7 @@
 
 import type { Context } from '../context/context.ts';
 import type { Asker } from '../context/effects.ts';
-import type { BrokerRef } from '../context/messages.ts';
+import type { BrokerPeriods, BrokerRef } from '../context/messages.ts';
 import type { ClientReply } from '../context/requests.ts';
 import type { BrokerAnswer } from '../context/rocketmq-port.ts';
 import type { ConfirmedDeath, DeathKind } from '../detection/confirmation.ts';
@@ -10,7 +10,6 @@ import type { Doubt } from '../detection/notes.ts';
 import type { AlertCode } from '../primitives/alert-code.ts';
 import type { GroupName, NodeName } from '../primitives/identifiers.ts';
 import type { Instant } from '../primitives/instant.ts';
-import { LIMITS } from '../primitives/limits.ts';
 import { checkCommand } from '../state/command-codec.ts';
 import type { BrokerSetCommand } from '../state/rocketmq/broker-set-command.ts';
 import type { Broker, BrokerSet, ElectionReason } from '../state/rocketmq/broker-set-state.ts';
@@ -18,12 +17,14 @@ import type { HistoryEvidence } from '../state/state-parts.ts';
 import type { BrokerAsks } from './broker-asks.ts';
 import type { BrokerRound } from './confirmation.ts';
 import {
-  type BrokerEvidence,
   type BrokerEvidenceStore,
   type BrokerSuspicion,
   type BrokerVantages,
+  type KnownHeartbeat,
+  knownHeartbeat,
   suspectBroker,
 } from './evidence.ts';
+import { DEFAULT_ROLE_POLL_MS, detectionTimeMs, mergedPeriods, missedHeartbeatsMs } from './periods.ts';
 
 /** Brokers asked afresh before one of them is chosen. */
 export type Collection = {
@@ -64,6 +65,20 @@ export type Telling = {
   nextMs: number;
 };
 
+/** Why a broker that sends heartbeats cannot be asked. */
+export type Obstacle = { readonly cause: 'brokerRefuses' | 'brokerUnreachable'; readonly detail: string };
+
+/** Whether one broker can be asked; see `broker-access.ts`. */
+export type Access = {
+  readonly address: string;
+  nextMs: number;
+  /** The last check failed, and no heartbeat has shown yet that the broker lives. */
+  failed: { readonly obstacle: Obstacle; readonly atMs: number } | null;
+  /** Checks in a row that failed while it lived, and why the last of them did. */
+  failures: number;
+  obstacle: Obstacle | null;
+};
+
 /** What came of a suspicion that moved nothing. */
 export type SetDoubt = 'refuted' | 'held' | 'undecided' | 'automaticStopped' | 'coolingDown';
 
@@ -99,6 +114,8 @@ export type SetRun = {
   aheadAskedMs: number;
   /** Why the last election that a drill asked for elected nobody. */
   abortedMove: string | null;
+  /** By broker id. */
+  readonly access: Map<number, Access>;
   /** Who waits for a master. */
   askers: WaitingAsker[];
   /** When an alert that somebody else's refused word caused was last renewed, by code. */
@@ -126,6 +143,7 @@ export const newSetRun = (nowMs: number): SetRun => ({
   silentElectionsMs: [],
   aheadAskedMs: Number.NEGATIVE_INFINITY,
   abortedMove: null,
+  access: new Map(),
   askers: [],
   alertedMs: new Map(),
   doubt: null,
@@ -224,16 +242,32 @@ export class SetContext {
   }
 
   /** What each broker of the set said last. */
-  heartbeatsOf(set: BrokerSet): (NonNullable<BrokerEvidence['heartbeat']> | null)[] {
-    return [...set.brokers.values()].map(
-      (broker) => this.evidenceStore.of(this.refOf(set, broker))?.heartbeat ?? null,
-    );
+  heartbeatsOf(set: BrokerSet): (KnownHeartbeat | null)[] {
+    return [...set.brokers.values()].map((broker) => this.heartbeatOf(this.refOf(set, broker)));
   }
 
-  /** Silence after which a master is suspected: a broker that names a shorter one is taken at its word, within reason. */
-  masterSilenceMs(set: BrokerSet, ref: BrokerRef): number {
-    const named = this.evidenceStore.of(ref)?.heartbeat?.timeoutMs ?? Number.POSITIVE_INFINITY;
-    return Math.max(LIMITS.shortestDetectionMs, Math.min(set.detectionMs, named));
+  /** Its newest heartbeat at any node. */
+  heartbeatOf(ref: BrokerRef): KnownHeartbeat | null {
+    return this.#heartbeats(ref).sort((one, other) => other.atMs - one.atMs)[0] ?? null;
+  }
+
+  /** Null where no node has had a heartbeat of it. */
+  periodsOf(ref: BrokerRef): BrokerPeriods | null {
+    return mergedPeriods(this.#heartbeats(ref));
+  }
+
+  rolePollMs(ref: BrokerRef): number {
+    return this.periodsOf(ref)?.rolePollMs ?? DEFAULT_ROLE_POLL_MS;
+  }
+
+  /** Silence after which a master is suspected. */
+  masterSilenceMs(set: Pick<BrokerSet, 'detectionMs'>, ref: BrokerRef): number {
+    return detectionTimeMs(set.detectionMs, this.periodsOf(ref));
+  }
+
+  /** Whether any node heard it within the detection time, on a connection that stands. */
+  isHeard(set: BrokerSet, ref: BrokerRef, now: Instant): boolean {
+    return now.monotonicMs - this.#connectedAtMs(ref) < this.masterSilenceMs(set, ref);
   }
 
   suspicion(ref: BrokerRef, silenceMs: number, now: Instant): BrokerSuspicion {
@@ -249,11 +283,10 @@ export class SetContext {
 
   /** Whether any node heard it within its own time: what a Controller calls alive. */
   isAlive(ref: BrokerRef, now: Instant): boolean {
-    const own = this.evidenceStore.of(ref);
-    const withinMs = own?.heartbeat?.timeoutMs ?? HEARTBEAT_TIMEOUT_MS;
-    const ownAtMs = own === null || own.closedAtMs !== null ? Number.NEGATIVE_INFINITY : own.heardAtMs;
-    const heardAtMs = Math.max(ownAtMs, this.#heardElsewhereAtMs(ref) ?? Number.NEGATIVE_INFINITY);
-    return now.monotonicMs - heardAtMs < withinMs;
+    const periods = this.periodsOf(ref);
+    const withinMs =
+      periods === null ? HEARTBEAT_TIMEOUT_MS : Math.max(periods.timeoutMs, missedHeartbeatsMs(periods));
+    return now.monotonicMs - this.#connectedAtMs(ref) < withinMs;
   }
 
   /** Newest sign of it at any node. */
@@ -277,6 +310,21 @@ export class SetContext {
 
   lower(set: BrokerSet, code: AlertCode): void {
     this.context.lower(set.key, code);
+  }
+
+  /** The newest one at each node, this node's first. */
+  #heartbeats(ref: BrokerRef): KnownHeartbeat[] {
+    const own = this.evidenceStore.of(ref);
+    const told = this.vantages.of(ref).map(({ said }) => said.heartbeat);
+    return [own && knownHeartbeat(own), ...told].flatMap((heartbeat) => heartbeat ?? []);
+  }
+
+  /** Its newest sign at any node where its connection has not ended since. */
+  #connectedAtMs(ref: BrokerRef): number {
+    const own = this.evidenceStore.of(ref);
+    const ownAtMs = own === null || own.closedAtMs !== null ? Number.NEGATIVE_INFINITY : own.heardAtMs;
+    const elsewhereAtMs = this.#heardElsewhereAtMs(ref) ?? Number.NEGATIVE_INFINITY;
+    return Math.max(ownAtMs, elsewhereAtMs);
   }
 
   /** When another node heard it last; null where none did, or where its connection there has ended since. */

@@ -10,7 +10,7 @@ import { stopOfBrokerSet, wasNeverMastered } from '../state/rocketmq/broker-set-
 import type { BrokerSet } from '../state/rocketmq/broker-set-state.ts';
 import { firstMaster } from './choose-master.ts';
 import { logAlterRefused } from './records.ts';
-import { beginSearch } from './search-master.ts';
+import { beginSearch, searchForSuccessor } from './search-master.ts';
 import { isFoundDead, type SetContext, type SetRun } from './set-context.ts';
 
 /** Who waits for a master longer than this is told to ask again; a broker waits 3 s itself. */
@@ -192,13 +192,13 @@ function volunteer(
   if (wasNeverMastered(set)) return firstMaster(sets, set, run, request, now);
   const stop = stopOfBrokerSet(sets.context.state(), set);
   if (stop !== null) return refused('automaticStopped', `Automatic action is stopped by ${stop.by}.`);
-  if (!set.unproven && brokerId !== null && !set.syncStateSet.includes(brokerId))
+  const detail = brokerId === null ? 'a master was asked for' : `broker ${brokerId} asks to become master`;
+  const search = searchForSuccessor(sets, set, by, detail, now);
+  if (!set.unproven && brokerId !== null && !search.candidates.includes(brokerId))
     return refused('notInSyncStateSet', `Broker ${brokerId} of ${set.name} is not in its sync state set.`);
   // A set whose brokers came with epochs of their own waits until all of them are known.
   if (set.unproven) return refused('notActive', `Broker set ${set.name} has no master yet; see its alerts.`);
-  const search = { reason: 'masterBack', wanted: null, unsafe: false, by, evidence: [] } as const;
-  const detail = brokerId === null ? 'a master was asked for' : `broker ${brokerId} asks to become master`;
-  beginSearch(sets, set, run, { ...search, detail, candidates: set.syncStateSet }, now, judgeAgain);
+  beginSearch(sets, set, run, search, now, judgeAgain);
   return null;
 }
 
@@ -207,6 +207,10 @@ export function expireAskers(sets: SetContext, run: SetRun, { monotonicMs }: Ins
   const overdue = run.askers.filter(({ sinceMs }) => monotonicMs - sinceMs >= ASKER_MS);
   if (overdue.length === 0) return;
   run.askers = run.askers.filter((waiting) => !overdue.includes(waiting));
-  const reply = refused('timedOut', 'No master was elected in time; ask again.');
+  const goesOn =
+    run.search?.reason === 'operator'
+      ? '. The election goes on, and waits for the next heartbeat of a broker that cannot be asked'
+      : '';
+  const reply = refused('timedOut', `No master was elected in time; ask again${goesOn}.`);
   for (const { asker } of overdue) sets.context.emit({ kind: 'reply', asker, reply });
 }

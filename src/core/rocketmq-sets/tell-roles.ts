@@ -3,7 +3,7 @@
  * node reaches it, again and again with growing pauses until it has or another epoch is committed. A new leader begins
  * anew; a broker acts only on an epoch above its own, so what arrives twice changes nothing.
  *
- * An old master that was gone and comes back as it was is left to its own question first (1004, every five seconds), whose
+ * An old master that was gone and comes back as it was is left to its own question first (1004, at its own period), whose
  * answer at the listener stops it from acknowledging. Told at once, it parts from its slaves, and one newer than 5.3.3 then
  * takes whatever waits for them for acknowledged by all.
  */
@@ -16,7 +16,7 @@ import { LIMITS } from '../primitives/limits.ts';
 import { claimsToReign } from '../state/rocketmq/broker-set-queries.ts';
 import type { Broker, BrokerSet } from '../state/rocketmq/broker-set-state.ts';
 import { brokerKey } from './evidence.ts';
-import { noteAcknowledged, recordOf } from './records.ts';
+import { noteRoleTaken, recordOf } from './records.ts';
 import type { SetContext, SetRun, Telling } from './set-context.ts';
 
 /** A broker answers once it has changed its role, and a master waits until its consume queues have caught up. */
@@ -32,8 +32,8 @@ const pauseAfter = (doublings: number): number =>
 const LOOK: BrokerAsk = { kind: 'probe' };
 /** What a broker calls itself that reigns. */
 const REIGNS = 0;
-/** Somewhat longer than brokers wait before they ask. */
-const ASKS_ITSELF_MS = 6_000;
+/** Beyond the period at which a broker asks for its role. */
+const ASKS_ITSELF_SLACK_MS = 1_000;
 
 const newTelling = (looks: boolean): Telling => ({
   looks,
@@ -76,16 +76,21 @@ function mayBeBack(
   broker: Broker,
   { monotonicMs }: Instant,
 ): boolean {
-  const isHeard = monotonicMs - sets.heardAtMs(sets.refOf(set, broker)) < set.detectionMs;
+  const ref = sets.refOf(set, broker);
+  const isHeard = monotonicMs - sets.heardAtMs(ref) < sets.masterSilenceMs(set, ref);
   const isReplaced = isFresh && isHeard && recordOf(sets, set)?.from === broker.id;
   return !isReplaced && claimsToReign(sets.context.state(), set, broker);
 }
 
 function isDue(sets: SetContext, set: BrokerSet, broker: Broker, telling: Telling, now: Instant): boolean {
-  const evidence = sets.evidenceStore.of(sets.refOf(set, broker));
+  const ref = sets.refOf(set, broker);
+  const evidence = sets.evidenceStore.of(ref);
   // Its epoch file has this epoch: it follows, or reigns, already.
-  if (evidence?.heartbeat?.brokerId === broker.id && evidence.heartbeat.epoch >= set.masterEpoch) {
+  const isOfAnother = (evidence?.heartbeat?.brokerId ?? broker.id) !== broker.id;
+  if (!isOfAnother && (sets.heartbeatOf(ref)?.epoch ?? 0) >= set.masterEpoch) {
     telling.done = true;
+    if (telling.failures > 0)
+      noteRoleTaken(sets, set, `broker ${broker.id} could not be told, and has fetched its role`, now);
     return false;
   }
   if (now.monotonicMs < telling.notBeforeMs) return false;
@@ -107,7 +112,7 @@ function tell(
   const ref = sets.refOf(set, broker);
   const paths = [null, ...sets.pathsTo(ref, now)];
   const via = paths[telling.failures % paths.length] ?? null;
-  const isHeard = now.monotonicMs - sets.heardAtMs(ref) < set.detectionMs;
+  const isHeard = now.monotonicMs - sets.heardAtMs(ref) < sets.masterSilenceMs(set, ref);
   const timeoutMs = isHeard && !telling.looks ? ROLE_CHANGE_MS : UNHEARD_MS;
   const { masterEpoch } = set;
   const question = { address: broker.address, ask: telling.looks ? LOOK : ask, timeoutMs };
@@ -133,7 +138,8 @@ function heedAnswer(
 ): void {
   if (telling.looks && answer.kind === 'answered') {
     telling.looks = false;
-    telling.notBeforeMs = now.monotonicMs + (answer.brokerId === REIGNS ? ASKS_ITSELF_MS : 0);
+    const asksItselfMs = sets.rolePollMs(sets.refOf(set, broker)) + ASKS_ITSELF_SLACK_MS;
+    telling.notBeforeMs = now.monotonicMs + (answer.brokerId === REIGNS ? asksItselfMs : 0);
     telling.nextMs = telling.notBeforeMs;
     return;
   }
@@ -145,7 +151,7 @@ function heedAnswer(
       masterEpoch: set.masterEpoch,
       role: broker.id === set.master ? 'master' : 'slave',
     });
-    noteAcknowledged(sets, set, broker.id, now);
+    noteRoleTaken(sets, set, `broker ${broker.id} has acknowledged its role`, now);
     return;
   }
   telling.failures += 1;

@@ -31,6 +31,8 @@ export const FEATURE_LEVEL = 6;
 export const CONSUMERS_LEVEL = 5;
 /** Brings rotations with their schedules, reports of drills, and RocketMQ's broker sets in evacuations and returns. */
 export const ROTATIONS_LEVEL = 6;
+/** Brings heartbeats of brokers that nodes pass on, unclean elections, and the cleaning of a broker set that has a master. */
+export const BROKER_SETS_LEVEL = 6;
 
 type Plain = string | number | bigint | boolean | null | undefined;
 type Frozen<Value> = Value extends Plain

@@ -7,12 +7,22 @@
 import { authorOf, lifting } from '../context/brakes.ts';
 import type { DeathKind } from '../detection/confirmation.ts';
 import { type AskedBroker, chooseMaster } from '../rocketmq-sets/choose-master.ts';
+import { DEFAULT_HEARTBEAT_MS, DEFAULT_ROLE_POLL_MS, detectionTimeMs } from '../rocketmq-sets/periods.ts';
 import { closedIdcs, cooldownLeftMs } from '../rocketmq-sets/records.ts';
 import { isDegraded, losesLastRemoteMember, stopOfBrokerSet } from '../state/rocketmq/broker-set-queries.ts';
 import type { BrokerSet } from '../state/rocketmq/broker-set-state.ts';
 import type { AutomaticStop } from '../state/state.ts';
 import { type Aftermath, type Fate, isGone } from './aftermath.ts';
-import { idsText, NO_MAJORITY, type Outlook, outlook, UNKNOWN_LOSS, untouched, worstOf } from './outlook.ts';
+import {
+  idsText,
+  NO_LOSS,
+  NO_MAJORITY,
+  type Outlook,
+  outlook,
+  UNKNOWN_LOSS,
+  untouched,
+  worstOf,
+} from './outlook.ts';
 import {
   type BrokerSetSight,
   brokerIdText,
@@ -41,6 +51,7 @@ type Scene = {
   readonly master: Broker;
   readonly slaves: readonly Broker[];
   readonly leader: NodeSight | null;
+  readonly isUnaskable: boolean;
 };
 
 const electing = ({ name }: BrokerSet, ...options: readonly string[]): string =>
@@ -61,7 +72,8 @@ export function forecastBrokerSet(
     const command = `pollux broker-set show ${set.name}`;
     return outlook('staysDown', 'noMaster', 'It has no master.', { command });
   }
-  const scene = { after, set, master, slaves: brokers.filter((broker) => broker !== master), leader };
+  const slaves = brokers.filter((broker) => broker !== master);
+  const scene = { after, set, master, slaves, leader, isUnaskable: sight.isUnaskable ?? false };
   const { server, fate } = master;
   if (fate === 'diskFull') {
     const detail = `${server.id} refuses messages and still sends heartbeats, so nobody is elected. Free its disk, or move it.`;
@@ -135,6 +147,10 @@ function coolingMs({ after: { present }, set }: Scene, death: DeathKind): number
   });
 }
 
+/** The election waits for a heartbeat of a broker that cannot be asked, and that broker for its turn to ask. */
+const untoldMs = ({ server: { periods } }: Broker): number =>
+  (periods?.heartbeatMs ?? DEFAULT_HEARTBEAT_MS) + (periods?.rolePollMs ?? DEFAULT_ROLE_POLL_MS);
+
 function replace(scene: Scene, leader: NodeSight, death: DeathKind): Outlook {
   const { after, set, master, slaves } = scene;
   const { present } = after;
@@ -142,9 +158,11 @@ function replace(scene: Scene, leader: NodeSight, death: DeathKind): Outlook {
   if (stop !== null) return stopped(set, stop);
   const left = slaves.filter(({ server, fate }) => !isGone(fate) && after.steers(leader, server));
   const members = left.filter(({ id }) => set.syncStateSet.includes(id));
-  if (members.length === 0) return withoutSuccessor(scene, left);
+  const isUnclean = members.length === 0 && set.uncleanElection === true;
   const closed = closedIdcs(present);
-  const open = members.filter(({ server: { site } }) => site === null || !closed.has(site));
+  const open = (isUnclean ? left : members).filter(
+    ({ server: { site } }) => site === null || !closed.has(site),
+  );
   const asked = open.map((broker) => asAsked(set, broker));
   const { chosen } = chooseMaster(set, asked, () => true, false);
   const next = open.find(({ id }) => id === chosen?.id);
@@ -155,18 +173,29 @@ function replace(scene: Scene, leader: NodeSight, death: DeathKind): Outlook {
     return closing === undefined ? withoutSuccessor(scene, left) : stopped(set, closing);
   }
   const joining = left.filter((one) => one !== next && !after.isCut(one.server.site, next.server.site));
-  const detectionMs = master.fate === 'lost' || master.fate === 'down' ? 0 : set.detectionMs;
+  const isRefused = (master.fate === 'lost' || master.fate === 'down') && !scene.isUnaskable;
+  const detectionMs = isRefused ? 0 : detectionTimeMs(set.detectionMs, master.server.periods ?? null);
   const waitsMs = coolingMs(scene, death);
   const isCooling = waitsMs > detectionMs;
   const when = isCooling
     ? ' If its last two elections followed silence too, that waits for the end of their minute.'
     : '';
-  const detail = `A member of its sync state set is elected.${when}`;
+  const who = isUnclean
+    ? 'No member of its sync state set is left, and unclean election is on: another broker is elected.'
+    : 'A member of its sync state set is elected.';
+  const how = scene.isUnaskable
+    ? ' The nodes cannot ask its brokers, so these fetch their roles themselves.'
+    : '';
+  const detail = `${who}${how}${when}`;
   const elected = outlook('failsOver', isCooling ? 'coolingDown' : 'masterLost', detail, {
     command: isCooling ? electing(set, `--to ${next.id}`) : null,
     nextMaster: next.server,
     otherCandidates: open.filter((one) => one !== next).map(({ server }) => server),
-    pauseMs: Math.max(detectionMs, waitsMs, after.leaderlessMs) + ESTIMATES_MS.election,
+    pauseMs:
+      Math.max(detectionMs, waitsMs, after.leaderlessMs) +
+      ESTIMATES_MS.election +
+      (scene.isUnaskable ? untoldMs(next) : 0),
+    loss: isUnclean ? UNKNOWN_LOSS : NO_LOSS,
     degraded: isDegraded({ ...set, master: next.id, syncStateSet: [next, ...joining].map(({ id }) => id) }),
   });
   return joining.length === 0 ? alone(next.server, elected) : elected;

@@ -1,5 +1,6 @@
 /** What a forecast starts from: the tier and its servers, as one node sees them at one moment. */
 
+import type { BrokerPeriods } from '../context/messages.ts';
 import type { ServerReport } from '../detection/evidence.ts';
 import type { ClusterName, GroupKey, GroupName, NodeName, SiteName } from '../primitives/identifiers.ts';
 import type { BrokerSet } from '../state/rocketmq/broker-set-state.ts';
@@ -62,6 +63,8 @@ export type ServerSight = {
     readonly maxOffset: bigint;
     readonly priority: number | null;
   } | null;
+  /** Of a RocketMQ broker that sends heartbeats. */
+  readonly periods?: BrokerPeriods | null;
 };
 
 type Seen = {
@@ -73,7 +76,12 @@ type Seen = {
 export type Named = { readonly key: GroupKey; readonly cluster: ClusterName; readonly name: GroupName };
 
 export type GroupSight = Seen & { readonly kind: 'group'; readonly group: BrokerGroup };
-export type BrokerSetSight = Seen & { readonly kind: 'brokerSet'; readonly set: BrokerSet };
+export type BrokerSetSight = Seen & {
+  readonly kind: 'brokerSet';
+  readonly set: BrokerSet;
+  /** Some of its brokers refuse the nodes, or no node reaches them. */
+  readonly isUnaskable?: boolean;
+};
 /** A RocketMQ broker set that only registers here: the tier is not its Controller. */
 type RoutesOnlySight = Seen & {
   readonly kind: 'routesOnly';

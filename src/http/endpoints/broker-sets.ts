@@ -5,9 +5,10 @@ import type { BrokerSetDetail, BrokerSetSummary } from '../../contract/broker-se
 import { ENDPOINTS } from '../../contract/endpoints.ts';
 import type { AlertView } from '../../core/context/alerts.ts';
 import type { BrokerRef } from '../../core/context/messages.ts';
-import { clusterName, type GroupName, groupName } from '../../core/primitives/identifiers.ts';
+import { clusterName, type GroupName, groupKey, groupName } from '../../core/primitives/identifiers.ts';
 import { accepted, type Result, refused } from '../../core/primitives/refusal.ts';
-import type { BrokerEvidenceRow } from '../../core/rocketmq-sets/evidence.ts';
+import { type BrokerEvidenceRow, periodsOfRows } from '../../core/rocketmq-sets/evidence.ts';
+import { detectionTimeMs } from '../../core/rocketmq-sets/periods.ts';
 import {
   hasRemoteMember,
   masterBrokerOf,
@@ -41,7 +42,7 @@ function brokerSetProtection(set: BrokerSet | null): ProtectionLine[] {
     {
       client:
         'producers that got SEND_OK, all brokers with allAckInSyncStateSet=true and minInSyncReplicas=2, and, newer than 5.3.3, haHousekeepingInterval=86400000',
-      protection: `every member of the sync state set has the message, and only a member becomes master without --unsafe${whereNow(set)}`,
+      protection: `every member of the sync state set has the message, ${whoFollows(set)}${whereNow(set)}`,
     },
     {
       client: 'producers that got any other status, such as FLUSH_SLAVE_TIMEOUT',
@@ -59,6 +60,11 @@ function brokerSetProtection(set: BrokerSet | null): ProtectionLine[] {
     },
   ];
 }
+
+const whoFollows = ({ uncleanElection }: BrokerSet): string =>
+  uncleanElection === true
+    ? 'but unclean election is on: while no member is heard, a broker that may lack it becomes master'
+    : 'and only a member becomes master without --unsafe';
 
 function whereNow(set: BrokerSet): string {
   if (set.master === null) return '; it has no master now, so nothing is acknowledged';
@@ -131,7 +137,7 @@ function masterView(state: MetadataState, { controlled, named }: KnownSet): Brok
 
 function controlledView(state: MetadataState, set: BrokerSet): NonNullable<BrokerSetSummary['controlled']> {
   const { masterEpoch, syncStateSet, syncStateSetEpoch, policy, onShortage } = set;
-  const { degraded, unproven, detectionMs } = set;
+  const { degraded, unproven, detectionMs, uncleanElection } = set;
   return {
     masterEpoch,
     syncStateSet: [...syncStateSet],
@@ -141,6 +147,7 @@ function controlledView(state: MetadataState, set: BrokerSet): NonNullable<Broke
     degraded,
     unproven,
     detectionMs,
+    ...(uncleanElection && { uncleanElection }),
     automaticStopped: stopOfBrokerSet(state, set) !== null,
   };
 }
@@ -198,12 +205,17 @@ function brokerSetDetailView(
   const elections = state.brokerSetHistory.filter((record) => record.name === name).reverse();
   return {
     ...brokerSetSummaryView(state, set),
-    brokers: brokersOf(set).map((broker) => ({ ...broker, ...seenOf(broker.address, seen.evidence) })),
+    brokers: brokersOf(set).map((broker) => ({
+      ...broker,
+      ...seenOf(broker.address, controlled, seen.evidence),
+    })),
     writePermission: named?.writePermission ?? null,
     topics: named?.topics ?? 0,
     elections: elections.map(brokerSetRecordView),
     protection: brokerSetProtection(controlled),
-    alerts: seen.alerts.filter(({ group }) => group === controlled?.key).map(alertAnswer),
+    alerts: seen.alerts
+      .filter(({ group }) => group === groupKey(clusterName(set.cluster), name))
+      .map(alertAnswer),
     stale: seen.stale,
   };
 }
@@ -213,11 +225,21 @@ const brokerRefsOf = (set: KnownSet): BrokerRef[] =>
 
 function seenOf(
   address: string,
+  set: BrokerSet | null,
   evidence: readonly BrokerEvidenceRow[],
-): Pick<BrokerSetDetail['brokers'][number], 'heartbeat' | 'heard'> {
+): Pick<BrokerSetDetail['brokers'][number], 'heartbeat' | 'heard' | 'periods'> {
   const rows = evidence.filter(({ ref }) => ref.address === address);
   const said = rows.find(({ heartbeat }) => heartbeat !== null)?.heartbeat ?? null;
+  const periods = periodsOfRows(rows);
   return {
+    ...(set !== null &&
+      periods !== null && {
+        periods: {
+          heartbeatMs: periods.heartbeatMs,
+          rolePollMs: periods.rolePollMs,
+          detectionMs: detectionTimeMs(set.detectionMs, periods),
+        },
+      }),
     heartbeat:
       said === null
         ? null
@@ -283,13 +305,14 @@ export const brokerSetChange = serveBody(
   async ({ parameters, body, by, ports }) => {
     const set = requireControlled(ports.face.state(), parameters.brokerSet);
     if (!set.ok) return set;
-    const { policy = null, onShortage = null, detectionMs = null } = body;
+    const { policy = null, onShortage = null, detectionMs = null, uncleanElection } = body;
     const changed = await propose(ports, {
       type: 'brokerSet.setPolicy',
       name: groupName(parameters.brokerSet),
       policy,
       onShortage,
       detectionMs,
+      ...(uncleanElection !== undefined && { uncleanElection }),
       by,
       wallMs: ports.clock.now().wallMs,
     });

@@ -1,6 +1,6 @@
 /** One shape for broker groups and RocketMQ broker sets: what is amiss with each, and its row on a page. */
 import type { PulseGroup, PulseServer } from '../../contract/pulse.ts';
-import { type AlertView, isUrgent } from '../../core/context/alerts.ts';
+import { type AlertView, isTrouble, isUrgent } from '../../core/context/alerts.ts';
 import type { GroupFigures, ServerFigures } from '../../core/node/server-health.ts';
 import {
   groupTrouble,
@@ -68,7 +68,7 @@ export function troublesOf(subject: Subject, servers: readonly ServerFigures[]):
 
 export function levelOf(troubles: readonly RowTrouble[], alerts: readonly AlertView[]): PulseGroup['level'] {
   if (troubles.some(({ isCritical }) => isCritical) || alerts.some(isUrgent)) return 'critical';
-  return troubles.length + alerts.length > 0 ? 'warning' : 'ok';
+  return troubles.length > 0 || alerts.some(isTrouble) ? 'warning' : 'ok';
 }
 
 /** What a row is made of, all of one turn. */

@@ -105,6 +105,18 @@ const brokerEpochSchema = z.looseObject({
   endOffset: z.bigint(),
 });
 
+const heartbeatSeenSchema = z.looseObject({
+  epoch: z.int(),
+  maxOffset: z.bigint(),
+  priority: z.int(),
+  serves: z.boolean(),
+  grows: z.boolean(),
+  ageMs: millisecondsSchema,
+  heartbeatMs: millisecondsSchema.nullable(),
+  rolePollMs: millisecondsSchema.nullable(),
+  timeoutMs: millisecondsSchema,
+});
+
 const answerSchema = z.discriminatedUnion('kind', [
   z.looseObject({
     kind: z.literal('answered'),
@@ -138,7 +150,14 @@ const brokerSetMessageSchemas = [
   z.looseObject({
     type: z.literal('brokersSeen'),
     brokers: z
-      .array(z.looseObject({ ...brokerRefSchema.shape, ageMs: millisecondsSchema, closed: z.boolean() }))
+      .array(
+        z.looseObject({
+          ...brokerRefSchema.shape,
+          ageMs: millisecondsSchema,
+          closed: z.boolean(),
+          heartbeat: heartbeatSeenSchema.optional(),
+        }),
+      )
       .max(LIMITS.brokersSeenAtOnce),
   }),
 ] as const satisfies readonly z.ZodType<BrokerSetMessage>[];

@@ -105,6 +105,8 @@ export type ListenerView = {
   readonly turns: Turns;
   /** The master epoch in which a connection got the answer that stops an old master. */
   readonly stopped: WeakMap<Channel, number>;
+  /** The same for a connection that had carried no heartbeat, so that its broker was guessed. */
+  readonly stoppedByGuess: WeakMap<Channel, number>;
 };
 
 export type Call = {
@@ -146,5 +148,6 @@ export function createListenerView(
     bodies: new ReadBodies(),
     turns: new Turns(),
     stopped: new WeakMap(),
+    stoppedByGuess: new WeakMap(),
   };
 }

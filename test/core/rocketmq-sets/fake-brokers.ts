@@ -65,6 +65,7 @@ export class FakeBroker {
         brokerId: this.role === 'master' ? 0 : this.id,
         brokerName: NAME,
       };
+    if (ask.kind !== 'changeRole') return { kind: 'acknowledged' };
     this.changeRole(ask.masterBrokerId, ask.masterEpoch, ask);
     return { kind: 'acknowledged' };
   }

@@ -82,8 +82,10 @@ export const brokerSetSchema = z.strictObject({
   onShortage: onShortageSchema,
   /** It has brokers outside the master's IDC, its policy wants one of them in the sync state set, and none is. */
   degraded: z.boolean(),
-  /** Silence after which the leader suspects its master; a heartbeat that names a shorter one is taken at its word. */
+  /** Silence after which the leader suspects its master, as far as the master's own periods allow. */
   detectionMs: detectionMsSchema,
+  /** While no member of the sync state set is heard, any broker may be elected. Left out where that is off. */
+  uncleanElection: z.literal(true).optional(),
 });
 export type BrokerSet = Replicated<typeof brokerSetSchema>;
 

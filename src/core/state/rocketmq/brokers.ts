@@ -5,6 +5,7 @@ import { accepted, type Result, refused } from '../../primitives/refusal.ts';
 import { commandRule } from '../command-rule.ts';
 import type { MutableMetadata } from '../state.ts';
 import {
+  BROKER_SETS_LEVEL,
   clusterNameSchema,
   groupNameSchema,
   type Replicated,
@@ -113,12 +114,14 @@ function brokerSetApplyId(store: MutableMetadata, command: BrokerSetApplyId): Re
 
 /**
  * An operator removes brokers for good (1011), or a whole set. The listener has checked before whether one of them is alive.
- * The reigning master stays; another one has to be elected first.
+ * The reigning master goes only with its whole set, and only where the operator insists. Brokers that still run then come
+ * back by themselves, as a set that is adopted.
  */
 const brokerSetCleanSchema = z.strictObject({
   type: z.literal('brokerSet.clean'),
   name: groupNameSchema,
   brokerIds: z.array(controllerIdSchema).min(1).max(LIMITS.brokersPerSet).nullable(),
+  evenWithMaster: z.literal(true).optional(),
   by: textSchema,
   wallMs: wallMsSchema,
 });
@@ -132,8 +135,10 @@ function brokerSetClean(store: MutableMetadata, command: BrokerSetClean): Result
   const unknown = [...cleaned].find((id) => !set.brokers.has(id));
   if (unknown !== undefined)
     return refused('invalidReplicas', `${set.name} has no broker ${unknown}.`, { field: 'brokerIds' });
-  if (set.master !== null && (command.brokerIds === null || cleaned.has(set.master))) {
-    return refused('masterReigns', `Broker ${set.master} is master of ${set.name}.`, { field: 'brokerIds' });
+  const takesMasterToo = command.evenWithMaster === true && cleaned.size === set.brokers.size;
+  if (set.master !== null && cleaned.has(set.master) && !takesMasterToo) {
+    const why = `Broker ${set.master} is master of ${set.name}. Elect another one first, or clean the whole set and insist.`;
+    return refused('masterReigns', why, { field: 'brokerIds' });
   }
   const brokers = new Map([...set.brokers].filter(([id]) => !cleaned.has(id)));
   if (brokers.size === 0) removeBrokerSet(store, set);
@@ -164,5 +169,7 @@ function without(set: BrokerSet, brokers: BrokerSet['brokers']): BrokerSet {
 export const BROKER_COMMANDS = [
   commandRule(brokerSetRegisterBrokerSchema, brokerSetRegisterBroker, 'nothing'),
   commandRule(brokerSetApplyIdSchema, brokerSetApplyId, 'nothing'),
-  commandRule(brokerSetCleanSchema, brokerSetClean, 'nothing'),
+  commandRule(brokerSetCleanSchema, brokerSetClean, 'nothing', {
+    fields: { evenWithMaster: BROKER_SETS_LEVEL },
+  }),
 ] as const;

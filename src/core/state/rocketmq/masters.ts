@@ -7,6 +7,7 @@ import { commandRule } from '../command-rule.ts';
 import { reportMaster } from '../rotations/reports.ts';
 import type { MutableMetadata } from '../state.ts';
 import {
+  BROKER_SETS_LEVEL,
   countSchema,
   detailSchema,
   detectionMsSchema,
@@ -290,6 +291,7 @@ const brokerSetSetPolicySchema = z.strictObject({
   policy: brokerSetPolicySchema.nullable(),
   onShortage: onShortageSchema.nullable(),
   detectionMs: detectionMsSchema.nullable(),
+  uncleanElection: z.boolean().optional(),
   by: textSchema,
   wallMs: wallMsSchema,
 });
@@ -299,13 +301,16 @@ function brokerSetSetPolicy(store: MutableMetadata, command: BrokerSetSetPolicy)
   const found = requireBrokerSet(store, command.name);
   if (!found.ok) return found;
   const set = found.value;
+  const { uncleanElection: wasUnclean = false, ...rest } = set;
+  const isUnclean = command.uncleanElection ?? wasUnclean;
   const after = {
-    ...set,
+    ...rest,
+    ...(isUnclean && { uncleanElection: isUnclean }),
     policy: command.policy ?? set.policy,
     onShortage: command.onShortage ?? set.onShortage,
     detectionMs: command.detectionMs ?? set.detectionMs,
   };
-  const fields = ['policy', 'onShortage', 'detectionMs'] as const;
+  const fields = ['policy', 'onShortage', 'detectionMs', 'uncleanElection'] as const;
   const changed = fields.filter((field) => after[field] !== set[field]);
   if (changed.length === 0) return accepted(null);
   changeBrokerSet(store, { ...after, degraded: isDegraded(after) });
@@ -313,7 +318,7 @@ function brokerSetSetPolicy(store: MutableMetadata, command: BrokerSetSetPolicy)
     scope: { kind: 'group', group: set.key },
     change: 'groupSet',
     by: command.by,
-    detail: changed.map((field) => `${field} ${set[field]} -> ${after[field]}`).join(', '),
+    detail: changed.map((field) => `${field} ${set[field] ?? false} -> ${after[field] ?? false}`).join(', '),
     wallMs: command.wallMs,
   });
   return accepted(null);
@@ -349,6 +354,8 @@ export const MASTER_COMMANDS = [
   commandRule(brokerSetLoseMasterSchema, brokerSetLoseMaster, 'nothing'),
   commandRule(brokerSetRaiseEpochSchema, brokerSetRaiseEpoch, 'nothing'),
   commandRule(brokerSetAlterSyncStateSetSchema, brokerSetAlterSyncStateSet, 'nothing'),
-  commandRule(brokerSetSetPolicySchema, brokerSetSetPolicy, 'nothing'),
+  commandRule(brokerSetSetPolicySchema, brokerSetSetPolicy, 'nothing', {
+    fields: { uncleanElection: BROKER_SETS_LEVEL },
+  }),
   commandRule(brokerSetAddStepSchema, brokerSetAddStep, 'nothing'),
 ] as const;

@@ -21,6 +21,7 @@ import { checkSetName } from '../rocketmq/registration-rules.ts';
 import { closedIdcSchema } from '../site-moves/drill-state.ts';
 import { type MetadataState, type MutableMetadata, replicaIncarnationSchema } from '../state.ts';
 import {
+  BROKER_SETS_LEVEL,
   detailSchema,
   epochSchema,
   groupKeySchema,
@@ -102,6 +103,7 @@ const restoreBrokerSetSchema = brokerSetSchema
     policy: true,
     onShortage: true,
     detectionMs: true,
+    uncleanElection: true,
   })
   .extend({
     type: z.literal('restore.brokerSet'),
@@ -118,7 +120,7 @@ function restoreBrokerSet(
   store: MutableMetadata,
   command: Replicated<typeof restoreBrokerSetSchema>,
 ): Result<null> {
-  const { cluster, name, policy, onShortage, detectionMs } = command;
+  const { cluster, name, policy, onShortage, detectionMs, uncleanElection } = command;
   const named = checkSetName(store, cluster, name);
   if (!named.ok) return named;
   const set = store.brokerSets.get(name) ?? newBrokerSet(store, cluster, name);
@@ -145,7 +147,15 @@ function restoreBrokerSet(
     masterEpoch: Math.max(set.masterEpoch, command.masterEpoch),
     syncStateSetEpoch: Math.max(set.syncStateSetEpoch, command.syncStateSetEpoch),
   };
-  const known = { ...set, brokers, nextBrokerId, policy, onShortage, detectionMs };
+  const known = {
+    ...set,
+    brokers,
+    nextBrokerId,
+    policy,
+    onShortage,
+    detectionMs,
+    ...(uncleanElection && { uncleanElection }),
+  };
   const restored = set.syncStateSet.length === 0 ? { ...known, ...unproven } : known;
   changeBrokerSet(store, { ...restored, degraded: isDegraded(restored) });
   return accepted(null);
@@ -206,7 +216,10 @@ function restoreEvacuatedSet(
 export const RESTORE_COMMANDS = [
   commandRule(restoreBeginSchema, restoreBegin, 'routes', { command: 2 }),
   groupCommandRule(restoreMasterSchema, restoreMaster, 'nothing', { command: 2 }),
-  commandRule(restoreBrokerSetSchema, restoreBrokerSet, 'nothing', { command: 2 }),
+  commandRule(restoreBrokerSetSchema, restoreBrokerSet, 'nothing', {
+    command: 2,
+    fields: { uncleanElection: BROKER_SETS_LEVEL },
+  }),
   commandRule(restoreIdcSchema, restoreIdc, 'nothing', { command: 2 }),
   commandRule(restoreEvacuatedSchema, restoreEvacuated, 'nothing', { command: 2 }),
   commandRule(restoreEvacuatedSetSchema, restoreEvacuatedSet, 'nothing', { command: ROTATIONS_LEVEL }),

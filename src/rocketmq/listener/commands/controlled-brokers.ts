@@ -157,7 +157,7 @@ const PRIORITY = 2_147_483_647;
 const HEARD: Answer = { code: RESPONSE.success, remark: 'Heart beat success' };
 
 /**
- * 904, once a second: a broker's heartbeat, to a name server or, with more fields, to a controller. It is evidence at the
+ * 904, by default once a second: a broker's heartbeat, to a name server or, with more fields, to a controller. It is evidence at the
  * node that it reaches, and nothing is committed. It counts only for the broker that is known by that id at that address.
  * Otherwise a stranger could claim the place of a dead master and prevent its replacement.
  */
@@ -182,8 +182,8 @@ function heartbeat(call: Call): Answer | Promise<Answer> {
       'brokerId is the id that the controller gave, at least 1',
     );
   const set = listener.face.state().brokerSets.get(names.value.name);
-  // A broker that joined after the backup may be the master. While it runs, it does not register with a set that is known.
-  if (listener.face.state().restoredEpoch > 0 && set?.unproven === true && !set.brokers.has(brokerId)) {
+  // A running broker does not register with a set that is known. Yet it may be the master of one that waits to be adopted.
+  if (set?.unproven === true && set.cluster === names.value.cluster && !set.brokers.has(brokerId)) {
     const claim = { ...names.value, brokerId, address: address.value, site: brokerSite(call, address.value) };
     if (livingHolder(listener, claim) === null)
       return propose(listener, { type: 'brokerSet.registerBroker', ...claim }).then(() => HEARD);

@@ -2,6 +2,7 @@
  * What a controller does for broker sets that exist: elections, sync state sets, queries and clean-up. Brokers get their
  * ids and say where they are in controlled-brokers.ts.
  */
+import { splitAddress } from '../../../core/primitives/address.ts';
 import { groupName } from '../../../core/primitives/identifiers.ts';
 import {
   claimsToReign,
@@ -144,20 +145,30 @@ export const alterSyncStateSet: ListenerCommand = {
 const NO_BROKER = 0;
 const NONE = { brokerId: NO_BROKER, epoch: 0 } as const;
 
+/** False where the host is that of another broker of the set, and not that of this one. */
+function mayBeOf(broker: Broker, host: string, { brokers }: BrokerSet): boolean {
+  const isThere = ({ address }: Broker): boolean => splitAddress(address).host === host;
+  return isThere(broker) || ![...brokers.values()].some(isThere);
+}
+
 /**
  * The answer that stops an old master which may not know its successor: in its own epoch, a sync state set that is never
  * complete, so it acknowledges nothing from then on. Only the master of that epoch reads the set. Null for any other
- * broker, and for one that had this answer on this connection.
+ * broker, and for one that had this answer on this connection. A new master that cannot be told depends on the true answer,
+ * so no connection is kept from it for ever.
  */
 function stoppingAnswer({ listener, channel }: Call, set: BrokerSet): Answer | null {
   const state = listener.face.state();
-  if (listener.stopped.get(channel) === set.masterEpoch) return null;
   const said = listener.knownBrokers.saidOn(channel.id, set.name);
   // Before its first heartbeat a connection does not show which broker it belongs to.
   const { brokerId, epoch } = said ?? formerReign(state, set) ?? NONE;
   const old = set.brokers.get(brokerId);
   if (old === undefined || epoch >= set.masterEpoch || !claimsToReign(state, set, old)) return null;
-  if (said !== null) listener.stopped.set(channel, set.masterEpoch);
+  if (said === null && !mayBeOf(old, channel.host, set)) return null;
+  // A guess may name the wrong epoch, so it does not count as the answer that a known old master has to get.
+  const given = said === null ? listener.stoppedByGuess : listener.stopped;
+  if (given.get(channel) === set.masterEpoch) return null;
+  given.set(channel, set.masterEpoch);
   const { syncStateSetEpoch } = set;
   return success(
     { masterEpoch: epoch },
@@ -165,7 +176,14 @@ function stoppingAnswer({ listener, channel }: Call, set: BrokerSet): Answer | n
   );
 }
 
-/** 1004: who the master of a set is. Every broker asks every five seconds, in case it missed a role change. */
+/** Lets the node measure how often the broker on this connection asks. */
+function notePoll({ listener, channel }: Call, { cluster, name, brokers }: BrokerSet): void {
+  const address = brokers.get(listener.knownBrokers.saidOn(channel.id, name)?.brokerId ?? NO_BROKER)?.address;
+  if (address !== undefined)
+    listener.face.brokerHeard({ cluster, name, address, channel: channel.id, what: 'polled' });
+}
+
+/** 1004: who the master of a set is. Every broker asks, by default every five seconds, in case it missed a role change. */
 export const getReplicaInfo: ListenerCommand = {
   code: REQUEST.controllerGetReplicaInfo,
   run: whileCurrent((call) => {
@@ -174,6 +192,7 @@ export const getReplicaInfo: ListenerCommand = {
     if (set === undefined) {
       return failure(RESPONSE.controllerBrokerMetadataNotExist, `no broker set ${name} is known`);
     }
+    notePoll(call, set);
     const answer = success({ ...masterFields(set), masterEpoch: set.masterEpoch }, encodeSyncStateSet(set));
     return stoppingAnswer(call, set) ?? answer;
   }),
@@ -264,10 +283,12 @@ export const cleanBrokerData: ListenerCommand = {
     const insists = flagIn(fields, 'isCleanLivingBroker') ?? false;
     const why = insists ? null : whyNotClean(listener, set, brokerIds);
     if (why !== null) return failure(REFUSED, why);
+    const takesMaster = set.master !== null && (brokerIds?.includes(set.master) ?? true);
     const done = await propose(listener, {
       type: 'brokerSet.clean',
       name: name.value,
       brokerIds,
+      ...(insists && takesMaster && { evenWithMaster: true }),
       by: `a tool at ${channel.host}`,
       wallMs: listener.clock.now().wallMs,
     });
@@ -285,7 +306,7 @@ function whyNotClean(
   if (brokerIds === null) {
     return master === null
       ? null
-      : `the broker set ${name} has a master, broker ${master}; name the brokers to be cleaned, or insist`;
+      : `the broker set ${name} has a master, broker ${master}; name the brokers to be cleaned, or insist with -l`;
   }
   for (const id of brokerIds) {
     const address = brokers.get(id)?.address;

@@ -1,0 +1,156 @@
+/**
+ * Finds brokers that send heartbeats and cannot be asked: they refuse the question, or no node reaches them. Their sets fail
+ * over all the same, by heartbeats, but more slowly. So the leader asks every broker now and then, and an alert says it
+ * before a failover does. No election depends on what is found here.
+ */
+
+import type { Context } from '../context/context.ts';
+import type { BrokerAnswer } from '../context/rocketmq-port.ts';
+import { durationText } from '../primitives/figure-text.ts';
+import type { GroupKey, NodeName } from '../primitives/identifiers.ts';
+import type { Instant } from '../primitives/instant.ts';
+import type { Broker, BrokerSet } from '../state/rocketmq/broker-set-state.ts';
+import type { Access, Obstacle, SetContext, SetRun } from './set-context.ts';
+
+/** Generous, because nothing waits for it and a busy broker is no reason for an alert. */
+const ANSWER_MS = 2_000;
+/** Pauses between two checks of one broker. Each check leaves a line in the broker's log. */
+const PAUSE_MS = { answers: 60_000, doubted: 2_000, hindered: 10_000 } as const;
+/** Checks in a row that have to fail for an alert. */
+const FAILURES_FOR_ALERT = 2;
+/** Checks wait while so many questions of any kind are out. */
+const MOST_QUESTIONS_OUT = 32;
+/** Brokers that an alert names. */
+const BROKERS_NAMED = 3;
+
+const ACCESS_CAUSES = ['brokerRefuses', 'brokerUnreachable'] as const;
+
+const alertOf = (group: GroupKey, cause: Obstacle['cause']) =>
+  ({ group, code: 'deviation', replica: null, cause }) as const;
+
+/** Every node knows it, by the leader's alerts. */
+export const hasUnaskableBrokers = ({ alerts }: Context, set: GroupKey): boolean =>
+  ACCESS_CAUSES.some((cause) => alerts.has(alertOf(set, cause)));
+
+/** Null where the broker of that set answered. */
+function obstacleOf(set: BrokerSet, answer: BrokerAnswer): Obstacle | null {
+  const unreachable = (detail: string): Obstacle => ({ cause: 'brokerUnreachable', detail });
+  switch (answer.kind) {
+    case 'acknowledged':
+      return null;
+    case 'answered':
+      return (answer.brokerName ?? set.name) === set.name
+        ? null
+        : unreachable(`a broker of ${answer.brokerName} answers there`);
+    case 'answeredError':
+      return { cause: 'brokerRefuses', detail: `error ${answer.code}, ${answer.remark}` };
+    case 'disconnected':
+      return {
+        cause: 'brokerRefuses',
+        detail: 'it ends the connection, as it does where only one side speaks TLS',
+      };
+    case 'refused':
+      return unreachable('connections are refused');
+    case 'silent':
+      return unreachable(
+        answer.waitedMs > 0
+          ? 'no answer'
+          : 'the nodes do not dial it, or a certificate is rejected; see their logs',
+      );
+  }
+}
+
+/** Begins the checks that are due, and raises or lowers the set's alerts by those that have ended. */
+export function watchAccess(sets: SetContext, set: BrokerSet, run: SetRun, now: Instant): void {
+  for (const [id, { address }] of run.access)
+    if (set.brokers.get(id)?.address !== address) run.access.delete(id);
+  for (const broker of set.brokers.values()) {
+    const access = run.access.get(broker.id);
+    const isIdle = access === undefined || (access.failed === null && now.monotonicMs >= access.nextMs);
+    if (access?.failed != null) heedFailure(sets, set, broker, access, now);
+    else if (isIdle && sets.asks.size < MOST_QUESTIONS_OUT) beginCheck(sets, set, run, broker, now);
+  }
+  for (const cause of ACCESS_CAUSES) {
+    const hindered = [...run.access].filter(
+      ([, { obstacle, failures }]) => obstacle?.cause === cause && failures >= FAILURES_FOR_ALERT,
+    );
+    const message = hindered.length === 0 ? null : accessMessage(sets, set, cause, hindered);
+    sets.context.setAlert(alertOf(set.key, cause), message, now);
+  }
+}
+
+/** Only a broker that keeps sending heartbeats is asked: anybody may register an address once. */
+function beginCheck(sets: SetContext, set: BrokerSet, run: SetRun, broker: Broker, now: Instant): void {
+  const ref = sets.refOf(set, broker);
+  if (sets.periodsOf(ref)?.heartbeatMs == null || !sets.isHeard(set, ref, now)) return;
+  const before = run.access.get(broker.id);
+  const access: Access = before ?? {
+    address: broker.address,
+    nextMs: 0,
+    failed: null,
+    failures: 0,
+    obstacle: null,
+  };
+  access.nextMs = Number.POSITIVE_INFINITY;
+  run.access.set(broker.id, access);
+  const question = { address: broker.address, ask: { kind: 'probe' }, timeoutMs: ANSWER_MS } as const;
+  const tryPaths = (
+    [via = null, ...others]: readonly (NodeName | null)[],
+    found: Obstacle | null,
+    at: Instant,
+  ) => {
+    const isAsked = sets.asks.ask(question, via, at, (answer, then) => {
+      const obstacle = obstacleOf(set, answer);
+      if (obstacle === null) {
+        Object.assign(access, { failures: 0, obstacle, nextMs: then.monotonicMs + PAUSE_MS.answers });
+        return;
+      }
+      // A refusal says more than the silence of a node that has no route.
+      const telling = found === null || obstacle.cause === 'brokerRefuses' ? obstacle : found;
+      if (others.length > 0) tryPaths(others, telling, then);
+      else access.failed = { obstacle: telling, atMs: then.monotonicMs };
+    });
+    if (!isAsked) access.nextMs = at.monotonicMs + PAUSE_MS.doubted;
+  };
+  tryPaths([null, ...sets.pathsTo(ref, now)], null, now);
+}
+
+/** A failed check counts once a heartbeat has followed it. A broker that is dead or stands still answers nobody either. */
+function heedFailure(sets: SetContext, set: BrokerSet, broker: Broker, access: Access, now: Instant): void {
+  const ref = sets.refOf(set, broker);
+  const { failed } = access;
+  if (failed === null) return;
+  if ((sets.heartbeatOf(ref)?.atMs ?? Number.NEGATIVE_INFINITY) > failed.atMs) {
+    access.failures += 1;
+    access.obstacle = failed.obstacle;
+  } else if (sets.isHeard(set, ref, now)) return;
+  access.failed = null;
+  access.nextMs =
+    now.monotonicMs + (access.failures < FAILURES_FOR_ALERT ? PAUSE_MS.doubted : PAUSE_MS.hindered);
+}
+
+const REMEDIES: Readonly<Record<Obstacle['cause'], string>> = {
+  brokerRefuses:
+    "Give the nodes the brokers' credentials and TLS settings under 'rocketmq' in their configuration.",
+  brokerUnreachable:
+    'Open brokerIP1:listenPort to the nodes, or set brokerIP1 to an address that they reach. Until then controllerAddr has to name all nodes.',
+};
+
+function accessMessage(
+  sets: SetContext,
+  set: BrokerSet,
+  cause: Obstacle['cause'],
+  hindered: readonly (readonly [number, Access])[],
+): string {
+  const named = hindered.slice(0, BROKERS_NAMED).map(([id, { address }]) => `${id} (${address})`);
+  const more = hindered.length > named.length ? ` and ${hindered.length - named.length} more` : '';
+  const who = `${hindered.length === 1 ? 'broker' : 'brokers'} ${named.join(', ')}${more} of broker set ${set.name}`;
+  const what = cause === 'brokerRefuses' ? `The nodes are refused by ${who}` : `No node reaches ${who}`;
+  const why = (hindered[0]?.[1].obstacle?.detail ?? '').replace(/\.$/, '');
+  const pollMs = Math.max(...hindered.map(([, access]) => sets.rolePollMs(sets.refOf(set, access))));
+  return (
+    `${what}: ${why}. The set still fails over, by heartbeats and within its sync state set. ` +
+    `But a broker learns its role only when it asks, every ${durationText(pollMs)}: failovers take that much longer, ` +
+    `a replaced master takes writes that much longer, and drills do not move the set. ${REMEDIES[cause]}`
+  );
+}

@@ -1,0 +1,76 @@
+/**
+ * Releases of RocketMQ with faults that look like those of a controller. An alert names the fault for as long as such a
+ * broker is registered. It changes nothing else: these brokers are served, elected and moved like all others.
+ */
+
+import { KNOWN_FAULT } from '../context/alerts.ts';
+import type { Context } from '../context/context.ts';
+import { type GroupKey, groupKey } from '../primitives/identifiers.ts';
+import type { Instant } from '../primitives/instant.ts';
+import type { Registration } from '../state/rocketmq/broker-set-state.ts';
+
+const LOSES_TOPICS =
+  'Its slaves stop copying topics once one has attributes, such as message.type. After a failover the new master lacks ' +
+  'them, under any controller. Upgrade to 5.3.4 or newer. Until then create those topics again after each failover.';
+
+/** By the ordinal that a registration names. */
+const FAULTS: ReadonlyMap<number, { readonly release: string; readonly fault: string }> = new Map([
+  [
+    437,
+    {
+      release: '5.1.2',
+      fault:
+        'That release does not start with enableControllerMode=true, under any controller. ' +
+        'Upgrade to 5.1.3 or newer before you turn failover on.',
+    },
+  ],
+  [477, { release: '5.3.2', fault: LOSES_TOPICS }],
+  [479, { release: '5.3.3', fault: LOSES_TOPICS }],
+]);
+
+/** One line for each faulty release among the brokers of one set. */
+function faultMessage(registrations: readonly Registration[]): string {
+  return [...FAULTS]
+    .flatMap(([version, { release, fault }]) => {
+      const [first, ...others] = registrations.filter((registration) => registration.version === version);
+      if (first === undefined) return [];
+      const more = others.length === 0 ? '' : ` and ${others.length} more`;
+      return `Broker set ${first.name} runs RocketMQ ${release} (${first.address}${more}). ${fault}`;
+    })
+    .join(' ');
+}
+
+export class KnownFaults {
+  readonly #context: Context;
+  /** Sets whose alert is up; at most one for each registration. */
+  #alerted: readonly GroupKey[] = [];
+  #revision: number | null = null;
+
+  constructor(context: Context) {
+    this.#context = context;
+  }
+
+  look(now: Instant): void {
+    const { registrations, brokersRevision } = this.#context.state();
+    if (brokersRevision === this.#revision) return;
+    this.#revision = brokersRevision;
+    const faulty = new Map<GroupKey, Registration[]>();
+    for (const registration of registrations.values()) {
+      if (!FAULTS.has(registration.version)) continue;
+      const key = groupKey(registration.cluster, registration.name);
+      faulty.set(key, [...(faulty.get(key) ?? []), registration]);
+    }
+    for (const group of new Set([...this.#alerted, ...faulty.keys()])) {
+      const found = faulty.get(group);
+      const subject = { group, code: 'deviation', replica: null, cause: KNOWN_FAULT } as const;
+      this.#context.setAlert(subject, found === undefined ? null : faultMessage(found), now);
+    }
+    this.#alerted = [...faulty.keys()];
+  }
+
+  /** The term is over, and its alerts are gone. */
+  clear(): void {
+    this.#alerted = [];
+    this.#revision = null;
+  }
+}
