@@ -24,6 +24,17 @@ export type BrokerAsk =
       readonly masterEpoch: number;
       readonly syncStateSet: readonly number[];
       readonly syncStateSetEpoch: number;
+    }
+  /** NOTIFY_MIN_BROKER_ID_CHANGE (905): the broker with the smallest id acts as master. No other node relays it. */
+  | {
+      readonly kind: 'changeActingMaster';
+      readonly brokerName: string;
+      readonly minBrokerId: number;
+      readonly minBrokerAddress: string;
+      /** Of the broker that left. */
+      readonly offlineAddress: string | null;
+      /** Where slaves replicate from, should the smallest id be the master's. */
+      readonly haAddress: string | null;
     };
 
 export type BrokerAnswer =
@@ -36,7 +47,7 @@ export type BrokerAnswer =
       readonly brokerId: number | null;
       readonly brokerName: string | null;
     }
-  /** To a changeRole. */
+  /** To anything but a probe. */
   | { readonly kind: 'acknowledged' }
   /** A well-formed answer that says no: a broker outside of controller mode, an error while it changed its role. */
   | { readonly kind: 'answeredError'; readonly code: number; readonly remark: string }

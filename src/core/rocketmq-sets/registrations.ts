@@ -17,6 +17,7 @@ import { isDoneAlready } from '../state/rocketmq/registration-plan.ts';
 import { isSameRegistration } from '../state/rocketmq/registration-rules.ts';
 import type { BrokerConfirmations, BrokerRound } from './confirmation.ts';
 import type { BrokerSuspicion } from './evidence.ts';
+import { decidingNodes, lastSignMs } from './routes-only.ts';
 import { HEARTBEAT_TIMEOUT_MS, type SetContext } from './set-context.ts';
 
 /** Between two rounds about one broker. */
@@ -44,7 +45,7 @@ export class RegistrationExpiry {
     if (isMaster(sets, registration)) return;
     const suspicion = sets.suspicion(registration, this.#silenceMs(registration), now);
     const watch = this.#watches.get(address);
-    if (suspicion.kind !== 'suspect') {
+    if (suspicion.kind !== 'suspect' || isLeftToHearers(sets, registration, now)) {
       this.#rounds.close(watch?.round ?? null);
       this.#watches.delete(address);
       return;
@@ -91,7 +92,7 @@ export class RegistrationExpiry {
     watch.round = null;
     const { name, address, timeoutMs } = registration;
     const isOverdue =
-      now.monotonicMs - Math.max(sets.watchingSinceMs, sets.heardAtMs(registration)) >= timeoutMs;
+      now.monotonicMs - Math.max(sets.watchingSinceMs, lastSignMs(sets, registration)) >= timeoutMs;
     const isDead = conclusion.verdict === 'dead';
     if (isDead || (isOverdue && conclusion.outcome === 'undecided')) {
       const cause = isDead ? 'foundDead' : 'unheard';
@@ -109,6 +110,11 @@ export class RegistrationExpiry {
       now.monotonicMs + Math.min(AGAIN_MS.longest, AGAIN_MS.first * 2 ** Math.min(watch.failed - 1, 10));
   }
 }
+
+/** `RoutesOnlyBrokers` checks it, for as long as its own time is not over. */
+const isLeftToHearers = (sets: SetContext, registration: Registration, now: Instant): boolean =>
+  now.monotonicMs - lastSignMs(sets, registration) < registration.timeoutMs &&
+  decidingNodes(sets, registration).length > 0;
 
 function isMaster(sets: SetContext, { name, address }: Registration): boolean {
   const set = sets.setOf(name);

@@ -14,6 +14,7 @@ import type { NodeName } from '../primitives/identifiers.ts';
 import type { Instant } from '../primitives/instant.ts';
 import { LIMITS } from '../primitives/limits.ts';
 import type { Command } from '../state/command.ts';
+import { ActingMasters } from './acting-masters.ts';
 import { type BrokerEvidence, seenOf } from './evidence.ts';
 import type { SetContext } from './set-context.ts';
 
@@ -40,11 +41,18 @@ function signsOf(sets: SetContext, ref: BrokerRef): readonly Sign[] {
 export const lastSignMs = (sets: SetContext, ref: BrokerRef): number =>
   Math.max(...signsOf(sets, ref).map(({ atMs }) => atMs));
 
-/** The nodes that heard the broker last, if its connections to all of them have ended. Otherwise none. */
-function nodesThatLost(sets: SetContext, ref: BrokerRef): readonly NodeName[] {
+/**
+ * The nodes that heard the broker last, if its connections to all of them have ended. None where the leader and a majority
+ * heard it, or where it belongs to a set of ours: a quorum decides then, in `RegistrationExpiry`.
+ */
+export function decidingNodes(sets: SetContext, ref: BrokerRef): readonly NodeName[] {
+  if (sets.setOf(ref.name) !== null) return [];
+  const { self, voters } = sets.context.options;
   const sinceMs = lastSignMs(sets, ref) - SAME_SIGN_MS;
   const last = signsOf(sets, ref).filter(({ atMs }) => atMs > sinceMs);
-  return last.every(({ isClosed }) => isClosed) ? last.map(({ node }) => node) : [];
+  if (last.some(({ isClosed }) => !isClosed)) return [];
+  const nodes = last.map(({ node }) => node);
+  return nodes.includes(self) && nodes.length * 2 > voters.length ? [] : nodes;
 }
 
 const isRefusal = (answer: BrokerAnswer | undefined): boolean =>
@@ -55,11 +63,13 @@ type Check = { open: number; tries: number; nextMs: number };
 
 export class RoutesOnlyBrokers {
   readonly #sets: SetContext;
+  readonly #actingMasters: ActingMasters;
   /** By address; of registered brokers whose connections have ended. */
   readonly #checks = new Map<string, Check>();
 
   constructor(sets: SetContext) {
     this.#sets = sets;
+    this.#actingMasters = new ActingMasters(sets);
   }
 
   /** The leader is told at once what it would otherwise learn with the next round of shared evidence. */
@@ -87,11 +97,12 @@ export class RoutesOnlyBrokers {
     if (!this.#isRoutesOnly(ref) || !this.#sets.context.leads(now)) return;
     const check = this.#checks.get(ref.address) ?? { open: 0, tries: 0, nextMs: 0 };
     if (check.open > 0) return;
-    if (this.#decidingNodes(ref).length === 0) this.#checks.delete(ref.address);
+    if (decidingNodes(this.#sets, ref).length === 0) this.#checks.delete(ref.address);
     else if (now.monotonicMs >= check.nextMs) this.#probe(ref, check, now);
   }
 
-  applied(command: Command, _now: Instant): void {
+  applied(command: Command, now: Instant): void {
+    this.#actingMasters.applied(command, now);
     if (command.type === 'registration.remove') this.#checks.delete(command.address);
   }
 
@@ -103,13 +114,6 @@ export class RoutesOnlyBrokers {
   #isRoutesOnly({ name, address }: BrokerRef): boolean {
     const sets = this.#sets;
     return sets.setOf(name) === null && sets.context.state().registrations.get(address)?.name === name;
-  }
-
-  /** None where the leader and a majority heard the broker: their quorum decides, in `RegistrationExpiry`. */
-  #decidingNodes(ref: BrokerRef): readonly NodeName[] {
-    const { self, voters } = this.#sets.context.options;
-    const nodes = nodesThatLost(this.#sets, ref);
-    return nodes.includes(self) && nodes.length * 2 > voters.length ? [] : nodes;
   }
 
   /** On every path at once. */
@@ -140,7 +144,7 @@ export class RoutesOnlyBrokers {
     const { context } = this.#sets;
     if (!context.leads(now) || !this.#isRoutesOnly(ref) || [...answers.values()].some(hasAnswered)) return;
     // Asked anew: the broker may have been heard again while the probes were out.
-    const node = this.#decidingNodes(ref).find((deciding) => isRefusal(answers.get(deciding)));
+    const node = decidingNodes(this.#sets, ref).find((deciding) => isRefusal(answers.get(deciding)));
     if (node === undefined) return;
     const { name, address } = ref;
     context.log('warn', 'registration.expired', { set: name, address, cause: 'foundDead', by: node });

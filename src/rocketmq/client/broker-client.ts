@@ -59,6 +59,18 @@ const NOTHING_SAID = {
 
 function requestOf(ask: BrokerAsk): RequestContent {
   if (ask.kind === 'probe') return { code: REQUEST.getBrokerEpochCache };
+  if (ask.kind === 'changeActingMaster') {
+    const { brokerName, minBrokerId, minBrokerAddress, offlineAddress, haAddress } = ask;
+    const addresses = {
+      minBrokerAddr: minBrokerAddress,
+      offlineBrokerAddr: offlineAddress,
+      haBrokerAddr: haAddress,
+    };
+    return {
+      code: REQUEST.notifyMinBrokerIdChange,
+      fields: fieldsOf({ brokerName, minBrokerId, ...addresses }),
+    };
+  }
   const { masterAddress, masterBrokerId, masterEpoch, syncStateSet, syncStateSetEpoch } = ask;
   return {
     code: REQUEST.notifyBrokerRoleChanged,
@@ -71,7 +83,7 @@ function answerOf(ask: BrokerAsk, answer: RemotingCommand, answerMs: number): Br
   const { code, remark } = answer;
   if (code !== RESPONSE.success)
     return { kind: 'answeredError', code, remark: (remark ?? '').slice(0, ROCKETMQ_LIMITS.errorCharacters) };
-  if (ask.kind === 'changeRole') return { kind: 'acknowledged' };
+  if (ask.kind !== 'probe') return { kind: 'acknowledged' };
   const read = decodeBrokerEpochCache(answer.body);
   if (read.kind === 'damaged') return { ...NOTHING_SAID, answerMs };
   const { epochList, maxOffset, brokerId } = read.value;

@@ -264,3 +264,29 @@ test('a host to which there is no way is silent, and a name that is nobody’s w
   assert.deepEqual(await port.ask(broker.address, PROBE, LONG_MS), { kind: 'silent', waitedMs: 0 });
   assert.deepEqual(codes, []);
 });
+
+test('905 has the fields that a broker reads', async (t) => {
+  const broker = await ScriptedBroker.start(SETUP);
+  t.after(() => broker.kill());
+  broker.script = (request, socket) => socket.write(bytesOf(request, { code: RESPONSE.success }));
+  const ask: BrokerAsk = {
+    kind: 'changeActingMaster',
+    brokerName: 'broker-a',
+    minBrokerId: 1,
+    minBrokerAddress: 'slave:10911',
+    offlineAddress: 'master:10911',
+    haAddress: 'slave:10912',
+  };
+  assert.deepEqual(await driver().ask(broker.address, ask, LONG_MS), { kind: 'acknowledged' });
+  const fields = {
+    brokerName: 'broker-a',
+    minBrokerId: '1',
+    minBrokerAddr: 'slave:10911',
+    offlineBrokerAddr: 'master:10911',
+    haBrokerAddr: 'slave:10912',
+  };
+  assert.deepEqual(
+    broker.requests.map(({ code, fields }) => [code, Object.fromEntries(fields)]),
+    [[905, fields]],
+  );
+});
