@@ -91,7 +91,8 @@ export const withActingMasters = (route: TopicRoute): TopicRoute =>
 
 function withActingMaster(set: RouteSet): RouteSet {
   if (!set.enableActingMaster || set.addresses.has(0)) return set;
-  const actingId = Math.min(...set.addresses.keys());
+  // A broker of DLedger has id -1 until it has a role.
+  const actingId = Math.min(...[...set.addresses.keys()].filter((id) => id > 0));
   const addresses = new Map([...set.addresses].map(([id, address]) => [id === actingId ? 0 : id, address]));
   return { ...set, addresses };
 }

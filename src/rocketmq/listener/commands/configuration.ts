@@ -4,7 +4,8 @@
  */
 
 import type { Command } from '../../../core/state/command.ts';
-import { REQUEST, RESPONSE, type RequestCode } from '../../wire/codes.ts';
+import type { MetadataState } from '../../../core/state/state.ts';
+import { REQUEST, RESPONSE } from '../../wire/codes.ts';
 import { jsonBody } from '../../wire/parse.ts';
 import { type Answer, failure, refusalAnswer, SUCCESS, success, successBody } from '../answer.ts';
 import { propose, whileCurrent } from '../asking.ts';
@@ -72,58 +73,119 @@ export const getKeyValues: ListenerCommand = {
   }),
 };
 
-const propertiesText = (properties: Readonly<Record<string, string | boolean | number>>): Buffer =>
-  Buffer.from(
-    Object.entries(properties)
-      .map(([name, value]) => `${name}=${value}\n`)
-      .join(''),
-  );
+/** A property of a stock server: what applies here, if anything does, and what an operator does instead of setting it. */
+type Property = { readonly value?: string | boolean; readonly instead: string };
+type Properties = Readonly<Record<string, Property>>;
 
-/** Stock names, where one fits, with what this tier really does. */
-const nameServerProperties = ({ self, version }: RocketmqListenerOptions): Buffer =>
-  propertiesText({
-    polluxNode: self,
-    polluxVersion: version,
-    enableAllTopicList: true,
-    enableTopicList: true,
-    returnOrderTopicConfigToBroker: true,
-    orderMessageEnable: false,
-    needWaitForService: false,
-    supportActingMaster: false,
-    notifyMinBrokerIdChanged: false,
-    deleteTopicWithBrokerRegistration: false,
-  });
+const inFile = (key: string): string =>
+  `set ${key} in the configuration file of each node, and restart them one by one`;
+const ALWAYS = 'it is always on';
 
-const controllerProperties = ({ self, version }: RocketmqListenerOptions): Buffer =>
-  propertiesText({
-    polluxNode: self,
-    polluxVersion: version,
-    controllerType: 'pollux',
-    enableElectUncleanMaster: false,
-    notifyBrokerRoleChanged: true,
-    isProcessReadEvent: true,
-  });
+/** Of both kinds of servers. */
+const SERVER_PROPERTIES: Properties = {
+  listenPort: { instead: inFile('listen.rocketmq') },
+  bindAddress: { instead: inFile('listen.rocketmq') },
+  configStorePath: { instead: 'a node reads the file that `pollux serve --config` names' },
+  scanNotActiveBrokerInterval: {
+    instead: 'nodes look several times a second; see `pollux broker-set set --detection-ms`',
+  },
+};
 
-const NOT_HERE =
-  'pollux is not configured over this protocol: change the configuration file of each node, or use `pollux`';
+const ACTING = 'it applies to brokers with enableSlaveActingMaster=true, so set that in their broker.conf';
 
-/** 318 and 1009. The settings of a node are in its own file. */
-const refusesUpdates = (code: RequestCode): ListenerCommand => ({
-  code,
-  run: () => failure(RESPONSE.noPermission, NOT_HERE),
+const nameServerProperties = (options: RocketmqListenerOptions): Properties => ({
+  ...SERVER_PROPERTIES,
+  enableAllTopicList: { value: true, instead: ALWAYS },
+  enableTopicList: { value: true, instead: ALWAYS },
+  returnOrderTopicConfigToBroker: { value: true, instead: ALWAYS },
+  orderMessageEnable: {
+    value: options.orderMessageEnable === true,
+    instead: inFile('rocketmq.orderMessageEnable'),
+  },
+  needWaitForService: {
+    value: false,
+    instead: 'routes are replicated, so a node that restarts has them at once',
+  },
+  supportActingMaster: { value: true, instead: ACTING },
+  notifyMinBrokerIdChanged: { value: true, instead: ACTING },
+  deleteTopicWithBrokerRegistration: { value: false, instead: 'remove a topic with `mqadmin deleteTopic`' },
+  enableControllerInNamesrv: { value: true, instead: 'every node is a controller too, on the same port' },
+  kvConfigPath: { instead: 'key-values are replicated; save them with `pollux backup`' },
 });
 
-export const updateNameServerConfiguration = refusesUpdates(REQUEST.updateNamesrvConfig);
-export const updateControllerConfiguration = refusesUpdates(REQUEST.updateControllerConfig);
+const controllerProperties = ({ brokerSets }: MetadataState): Properties => ({
+  ...SERVER_PROPERTIES,
+  controllerType: {
+    value: 'pollux',
+    instead: 'nodes replicate by their own Raft; `nodes` of their files lists them',
+  },
+  controllerStorePath: { instead: 'a node keeps its log in `dataDirectory` of its configuration file' },
+  enableElectUncleanMaster: {
+    value: [...brokerSets.values()].some((set) => set.uncleanElection === true) ? 'perBrokerSet' : false,
+    instead: 'each broker set has its own switch, `pollux broker-set set NAME --unclean-election on|off`',
+  },
+  notifyBrokerRoleChanged: { value: true, instead: ALWAYS },
+  isProcessReadEvent: { value: true, instead: ALWAYS },
+});
+
+/** As a properties file, with the stock names of what applies here. */
+function showProperties({ self, version }: RocketmqListenerOptions, properties: Properties): Answer {
+  const lines = Object.entries(properties).flatMap(([name, { value }]) =>
+    value === undefined ? [] : [`${name}=${value}\n`],
+  );
+  return successBody(Buffer.from(`polluxNode=${self}\npolluxVersion=${version}\n${lines.join('')}`));
+}
+
+/** `mqadmin` sends one property. */
+const UPDATE_LIMITS = { bytes: 4_096, explained: 8, nameCharacters: 64 } as const;
+const NOT_HERE = 'pollux is configured by the configuration file of each node, and nothing was changed.';
+
+function propertiesIn(body: Buffer): readonly (readonly [name: string, value: string])[] {
+  return body
+    .toString()
+    .split('\n')
+    .map((line) => line.trim())
+    .filter((line) => line !== '' && !line.startsWith('#'))
+    .map((line) => {
+      const [name = '', ...value] = line.split('=');
+      return [name.trim(), value.join('=').trim()];
+    });
+}
+
+/** Succeeds where the values apply already, so that scripts for stock servers go on. Otherwise it says what to do. */
+function answerUpdate(body: Buffer, properties: Properties): Answer {
+  if (body.length > UPDATE_LIMITS.bytes) return failure(RESPONSE.noPermission, NOT_HERE);
+  const advice = propertiesIn(body).flatMap(([name, wanted]) => {
+    const property = Object.hasOwn(properties, name) ? properties[name] : undefined;
+    if (property?.value !== undefined && String(property.value) === wanted.toLowerCase()) return [];
+    const instead = property?.instead ?? 'pollux has no such setting';
+    return [`${name.slice(0, UPDATE_LIMITS.nameCharacters)}: ${instead}.`];
+  });
+  return advice.length === 0
+    ? SUCCESS
+    : failure(RESPONSE.noPermission, [NOT_HERE, ...advice.slice(0, UPDATE_LIMITS.explained)].join(' '));
+}
+
+/** 318. */
+export const updateNameServerConfiguration: ListenerCommand = {
+  code: REQUEST.updateNamesrvConfig,
+  run: ({ listener, request }) => answerUpdate(request.body, nameServerProperties(listener.options)),
+};
+
+/** 1009. */
+export const updateControllerConfiguration: ListenerCommand = {
+  code: REQUEST.updateControllerConfig,
+  run: ({ listener, request }) => answerUpdate(request.body, controllerProperties(listener.face.state())),
+};
 
 /** 319. */
 export const getNameServerConfiguration: ListenerCommand = {
   code: REQUEST.getNamesrvConfig,
-  run: ({ listener }) => successBody(nameServerProperties(listener.options)),
+  run: ({ listener: { options } }) => showProperties(options, nameServerProperties(options)),
 };
 
 /** 1010. */
 export const getControllerConfiguration: ListenerCommand = {
   code: REQUEST.getControllerConfig,
-  run: ({ listener }) => successBody(controllerProperties(listener.options)),
+  run: ({ listener }) => showProperties(listener.options, controllerProperties(listener.face.state())),
 };

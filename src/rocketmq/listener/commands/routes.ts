@@ -6,6 +6,7 @@ import {
   clusterInfoOf,
   type ListedSet,
   memberGroupOf,
+  orderSettingOf,
   registeredTopics,
   systemTopicsOf,
   topicsByUnitFlags,
@@ -106,7 +107,7 @@ export const getRoute: ListenerCommand = {
     const state = listener.face.state();
     const zone = zoneIn(request.fields);
     const site = requesterSite(state, zone.name, channel.siteByAddress);
-    const orderSetting = null as string | null;
+    const orderSetting = listener.options.orderMessageEnable === true ? orderSettingOf(state, topic) : null;
     const viewer = { site, zone: zone.name, zoneMode: zone.isStrict, keepsOrder: Boolean(orderSetting) };
     const query = { topic, viewer, numberKeys: numberKeysOf(request), orderSetting };
     return listener.routes.answer(state, keyOf(query), state.topicQueues.get(topic), () =>

@@ -1,6 +1,6 @@
 /**
- * Changes of topics and write permissions in the routes. Brokers keep their own topics and permissions. Either comes back
- * when the topics of a broker change.
+ * Changes of topics and write permissions in the routes. Brokers keep their own topics and permissions: a topic that a
+ * broker still has comes back with its next registration.
  */
 import { splitAddress } from '../../../core/primitives/address.ts';
 import { clusterName, groupName } from '../../../core/primitives/identifiers.ts';

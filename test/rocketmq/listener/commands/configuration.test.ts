@@ -41,3 +41,39 @@ describe('the key-value configuration', () => {
     assert.equal(node.state().namespaces.size, 0);
   });
 });
+
+describe('properties of stock servers', () => {
+  it('are shown as they apply, and may be set to that', async (t) => {
+    const one = await (await openListener(t, { orderMessageEnable: true })).client();
+    const shown = (await one.ask(REQUEST.getNamesrvConfig)).body.toString().split('\n');
+    const applying = ['orderMessageEnable=true', 'supportActingMaster=true', 'notifyMinBrokerIdChanged=true'];
+    for (const line of applying) assert.ok(shown.includes(line), line);
+    const body = Buffer.from(`${applying.join('\r\n')}\nenableTopicList = TRUE\n`);
+    assert.equal((await one.ask(REQUEST.updateNamesrvConfig, { body })).code, RESPONSE.success);
+  });
+
+  it('are not changed, and the answer says what to do instead', async (t) => {
+    const one = await (await openListener(t)).client();
+    const cases = [
+      [
+        REQUEST.updateNamesrvConfig,
+        'orderMessageEnable=true',
+        /set rocketmq\.orderMessageEnable in the conf/,
+      ],
+      [
+        REQUEST.updateNamesrvConfig,
+        'enableTopicList=true\nlistenPort=1',
+        /changed\. listenPort: set listen\.rocketmq/,
+      ],
+      [REQUEST.updateNamesrvConfig, 'supportActingMaster=false', /enableSlaveActingMaster/],
+      [REQUEST.updateNamesrvConfig, 'constructor=undefined', /constructor: pollux has no such setting/],
+      [REQUEST.updateControllerConfig, 'enableElectUncleanMaster=true', /pollux broker-set /],
+      [REQUEST.updateControllerConfig, 'a=b\n'.repeat(10_000), /nothing was changed\.$/],
+    ] as const;
+    for (const [request, text, expected] of cases) {
+      const { code, remark } = await one.ask(request, { body: Buffer.from(text) });
+      assert.equal(code, RESPONSE.noPermission);
+      assert.match(remark ?? '', expected);
+    }
+  });
+});

@@ -16,8 +16,8 @@ describe('get route', () => {
   };
 
   /** `orders` on a set of each IDC; broker-a has a slave in the other one. */
-  async function opened(t: TestContext) {
-    const listener = await openListener(t);
+  async function opened(t: TestContext, orderMessageEnable = false) {
+    const listener = await openListener(t, { orderMessageEnable });
     const one = await listener.client();
     const places = [
       [{ cluster: 'C', name: 'broker-a', address: '10.1.0.7:10911' }, 0],
@@ -123,6 +123,24 @@ describe('get route', () => {
       assert.deepEqual((bodyOf(await ask('orders')) as Body).brokerDatas[0]?.brokerAddrs, {
         2: '10.2.0.7:10911',
       });
+    });
+
+    it('has the order setting of its topic as it is now, with all sets, if orderMessageEnable is on', async (t) => {
+      const at = { namespace: 'ORDER_TOPIC_CONFIG', key: 'orders' };
+      for (const isOn of [true, false]) {
+        const { ask, client, names } = await opened(t, isOn);
+        const setting = async (topic = 'orders') =>
+          (bodyOf(await ask(topic)) as { orderTopicConf?: string }).orderTopicConf;
+        assert.equal(await setting(), undefined);
+        for (const value of ['broker-a:1', 'broker-a:2;broker-b:2']) {
+          await client.ask(REQUEST.putKvConfig, { fields: { ...at, value } });
+          assert.equal(await setting(), isOn ? value : undefined);
+        }
+        assert.equal(await setting('payments'), undefined);
+        assert.deepEqual(await names(near('idc-b')), isOn ? ['broker-b', 'broker-a'] : ['broker-b']);
+        await client.ask(REQUEST.deleteKvConfig, { fields: at });
+        assert.equal(await setting(), undefined);
+      }
     });
 
     it('lists near sets first, and only these where the client asks for its zone', async (t) => {
@@ -281,6 +299,20 @@ describe('get cluster info', () => {
       assert.deepEqual(await topics(REQUEST.getTopicsByCluster, { cluster: 'D' }), ['TopicB', 'TopicC']);
       assert.deepEqual(await topics(REQUEST.getTopicsByCluster, { cluster: 'Z' }), []);
       assert.deepEqual(await topics(REQUEST.getSystemTopicListFromNs), ['C', 'D', 'broker-a', 'broker-b']);
+    });
+  });
+
+  describe('311 to 313, lists of unit topics', () => {
+    it('go by the flags of the topics', async (t) => {
+      const { ask, one } = await opened(t);
+      for (const [topicSysFlag, topic] of ['plain', 'unit', 'subscribed', 'both'].entries()) {
+        const body = { queueDatas: [{ brokerName: 'broker-b', topicSysFlag }] };
+        await one.ask(REQUEST.registerTopicInNamesrv, { fields: { topic }, body });
+      }
+      const topics = async (code: number) => (bodyOf(await ask(code)) as { topicList: string[] }).topicList;
+      assert.deepEqual(await topics(REQUEST.getUnitTopicList), ['both', 'unit']);
+      assert.deepEqual(await topics(REQUEST.getHasUnitSubTopicList), ['both', 'subscribed']);
+      assert.deepEqual(await topics(REQUEST.getHasUnitSubUnunitTopicList), ['subscribed']);
     });
   });
 
