@@ -23,6 +23,8 @@ export type Meter = {
   awaitsRest(): boolean;
   /** Where answers wait in a layer above the socket, as with TLS. */
   unsentBytes?(): number;
+  /** A TLS socket reads from this one. */
+  carriesTls?(): boolean;
 };
 
 /** One connection in the budget. It leaves when its socket closes. */
@@ -180,8 +182,11 @@ export class ConnectionBudget {
     this.#remove(entry);
     this.#options.onCut(host.address, reason, socket);
     // After an orderly close the system would keep megabytes for a reader that does not read.
-    if (unsentBytesOf(entry) > 0 && !socket.destroyed) socket.resetAndDestroy();
-    else socket.destroy();
+    const isReset = unsentBytesOf(entry) > 0;
+    const end = (): void => void (isReset && !socket.destroyed ? socket.resetAndDestroy() : socket.destroy());
+    // This may run in a callback of the TLS socket. Node crashes if both sockets are destroyed there, the lower one first.
+    if (entry.meter.carriesTls?.() === true) setImmediate(end);
+    else end();
   }
 
   /** Returns by how many bytes the connection has grown. */

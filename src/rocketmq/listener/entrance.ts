@@ -54,7 +54,7 @@ export class Entrance {
       socket.setTimeout(0, end).pause().unshift(piece);
       const stranger = strangerOf(piece[0] ?? 0);
       if (stranger === 'tls' && this.#tls !== null)
-        this.#shakeHands(socket, this.#tls, { onOpen, onTurnedAway: turnAway });
+        this.#shakeHands(socket, this.#tls, { onOpen, onTurnedAway });
       else if (stranger !== null) turnAway({ why: 'stranger', stranger });
       else if (this.#tls?.mode === 'enforcing') turnAway({ why: 'plainText' });
       else {
@@ -73,7 +73,10 @@ export class Entrance {
     this.#handshaker(tls).emit('connection', socket);
   }
 
-  /** A server that listens nowhere: only a server has Node verify the certificates of clients. */
+  /**
+   * A server that listens nowhere: only a server has Node verify the certificates of clients. Its handlers destroy the TLS
+   * socket alone. Node crashes if they destroy the one below it first.
+   */
   #handshaker(tls: ListenerTls): Server {
     const certificates = tls.certificates();
     if (this.#server?.certificates === certificates) return this.#server.handshaker;

@@ -206,6 +206,7 @@ function accept(shared: Shared, socket: Socket, id: number): void {
     heldBytes: () => open?.connection.heldBytes() ?? 0,
     awaitsRest: () => open?.connection.awaitsRest() ?? socket.bytesRead > 0,
     unsentBytes: () => open?.stream.writableLength ?? 0,
+    carriesTls: () => open !== null && open.stream !== socket,
   });
   if (account === null) return;
   sockets.add(socket);

@@ -41,6 +41,7 @@ export function checkingNode(): FakeNode {
 export async function openListener(
   t: TestContext,
   options: Partial<RocketmqListenerOptions> = {},
+  guard = roomyGuard(),
 ): Promise<OpenListener> {
   const node = checkingNode();
   const bugs: Error[] = [];
@@ -62,7 +63,7 @@ export async function openListener(
       clock: systemClock,
       timers: systemTimers,
       idcOfAddress,
-      guard: roomyGuard(),
+      guard,
       isOperator: () => true,
       onBug: (error) => bugs.push(error),
       onTurnedAway: (_address, reason) => turnedAway.push(reason),
