@@ -85,6 +85,8 @@ rocketmq:
   operatorRanges: [10.1.0.0/24, 10.2.0.0/24]
   # Where brokers stand. The node connects to no registered address outside, and cannot fail such a broker over.
   brokerRanges: [10.1.0.0/16, 10.2.0.0/16]
+  # As at a stock name server: producers of ordered topics keep to the queues of `mqadmin updateOrderConf`.
+  orderMessageEnable: false
 
 # Where people open the console, beside the nodes' own URLs: a proxy, a load balancer, another name (listeners.md).
 console:
