@@ -197,6 +197,8 @@ export const configurationSchema = z
         brokerRanges: ranges.min(1, 'needs a range, or no broker could be failed over').optional(),
         /** Routes carry the `orderTopicConf` of ordered topics; off by default, as at a stock name server. */
         orderMessageEnable: z.boolean().optional(),
+        /** A topic leaves the routes once its master registers without it; off by default, as at a stock name server. */
+        deleteTopicWithBrokerRegistration: z.boolean().optional(),
         /** TLS at the RocketMQ listener, on its one port; left out, there is none. */
         listenerTls: listenerTls.optional(),
         /** How this node gets in at brokers. */

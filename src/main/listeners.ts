@@ -45,7 +45,7 @@ import { polluxVersion } from './version.ts';
 /** The RocketMQ listener's options out of a node's configuration; null where this node has no such listener. */
 type RocketmqSettings = Pick<
   RocketmqListenerOptions,
-  'self' | 'advertised' | 'peers' | 'tls' | 'orderMessageEnable'
+  'self' | 'advertised' | 'peers' | 'tls' | 'orderMessageEnable' | 'deleteTopicWithBrokerRegistration'
 > & {
   readonly listen: { readonly host: string; readonly port: number };
 };
@@ -62,6 +62,7 @@ function rocketmqSettingsOf(configuration: Configuration, logger: Logger): Rocke
     advertised: nodes.find(({ name }) => name === node)?.rocketmq ?? null,
     peers,
     orderMessageEnable: configuration.rocketmq?.orderMessageEnable === true,
+    deleteTopicWithBrokerRegistration: configuration.rocketmq?.deleteTopicWithBrokerRegistration === true,
     tls: listenerTlsOf(configuration, logger),
   };
 }

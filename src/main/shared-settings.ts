@@ -72,6 +72,8 @@ function tierValues(configuration: Configuration, password: PasswordReader): Val
     'rocketmq.operatorRanges': listen.rocketmq === undefined ? null : rocketmq?.operatorRanges,
     'rocketmq.orderMessageEnable':
       listen.rocketmq === undefined ? null : rocketmq?.orderMessageEnable === true,
+    'rocketmq.deleteTopicWithBrokerRegistration':
+      listen.rocketmq === undefined ? null : rocketmq?.deleteTopicWithBrokerRegistration === true,
     'rocketmq.brokerRanges': rocketmq?.brokerRanges,
   };
 }

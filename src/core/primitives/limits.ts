@@ -176,15 +176,20 @@ export const LIMITS = {
   /** Consumers and queues of a RocketMQ topic that one allocation plan is made for. */
   consumersPerAllocationPlan: 1_000,
   queuesPerAllocationPlan: 4_096,
-  /** Longest name of a RocketMQ topic: that of a retry topic is a consumer group's with a word in front. */
-  rocketmqTopicCharacters: 300,
+  /** Longest name of a RocketMQ topic. That of a POP retry topic holds a consumer group's and a topic's: up to 390. */
+  rocketmqTopicCharacters: 1_024,
+  /** Topics of a broker set whose latest changes are remembered, and those that its alert names as left out. */
+  rewritesPerSet: 16,
+  leftOutTopicsNamed: 5,
   /** Different kinds of queues (numbers and permission) that are held once only, of all broker sets. */
   queueKinds: 8_192,
   /** Topics with a rule of their own about near and far. */
   topicNears: 10_000,
-  /** Namespaces of RocketMQ's key-value configuration, and keys in each. */
-  namespaces: 1_024,
-  keysPerNamespace: 10_000,
+  /** Namespaces of RocketMQ's key-value configuration, and keys in each. A key may be the name of a topic. */
+  namespaces: 10_000,
+  keysPerNamespace: 100_000,
+  /** One value of that configuration. It has to fit into a command. */
+  rocketmqValueCharacters: 250_000,
   /** Bytes of topics that one command of a registration carries. */
   registrationBytes: 192 * 1024,
   labelsPerObject: 32,

@@ -42,6 +42,7 @@ import { missedHeartbeatsMs } from './periods.ts';
 import { plannedElections } from './planned-elections.ts';
 import { heedRefusal, logApplied, lowerAlerts, noteElection } from './records.ts';
 import { RegistrationExpiry, RegistrationsUnderWay } from './registrations.ts';
+import { RouteAlerts } from './route-alerts.ts';
 import { RoutesOnlyBrokers } from './routes-only.ts';
 import { SetContext } from './set-context.ts';
 import { brokerSetRequest, expireAskers } from './set-requests.ts';
@@ -72,6 +73,7 @@ export class BrokerSets {
   readonly #portions = new Portions();
   readonly #expiry: RegistrationExpiry;
   readonly #routesOnly: RoutesOnlyBrokers;
+  readonly #routeAlerts: RouteAlerts;
   readonly #reach: MasterReach;
   readonly #faults: KnownFaults;
   readonly #parts: JudgeParts;
@@ -97,6 +99,7 @@ export class BrokerSets {
     this.registrations = new RegistrationsUnderWay(context);
     this.#expiry = new RegistrationExpiry(this.#sets, this.#rounds);
     this.#routesOnly = new RoutesOnlyBrokers(this.#sets);
+    this.#routeAlerts = new RouteAlerts(context);
     this.#reach = new MasterReach(this.#sets);
     this.#faults = new KnownFaults(context);
     this.#parts = { sets: this.#sets, rounds: this.#rounds };
@@ -170,7 +173,10 @@ export class BrokerSets {
       this.#lastShareMs = now.monotonicMs;
       this.#share(now);
       this.#reach.look(now);
-      if (this.#context.leads(now)) this.#faults.look(now);
+      if (this.#context.leads(now)) {
+        this.#faults.look(now);
+        this.#routeAlerts.look(now);
+      }
     }
     if (now.monotonicMs - this.#lastSweepMs < SWEEP_INTERVAL_MS || !this.#context.leads(now)) return;
     this.#lastSweepMs = now.monotonicMs;

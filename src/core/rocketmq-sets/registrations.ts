@@ -14,7 +14,7 @@ import type { Command } from '../state/command.ts';
 import type { RegistrationSet } from '../state/rocketmq/broker-set-command.ts';
 import type { Registration } from '../state/rocketmq/broker-set-state.ts';
 import { isDoneAlready } from '../state/rocketmq/registration-plan.ts';
-import { isSameRegistration } from '../state/rocketmq/registration-rules.ts';
+import { canonicalJson } from '../state/tagged-json.ts';
 import type { BrokerConfirmations, BrokerRound } from './confirmation.ts';
 import type { BrokerSuspicion } from './evidence.ts';
 import { decidingNodes, lastSignMs } from './routes-only.ts';
@@ -128,6 +128,10 @@ function isMaster(sets: SetContext, { name, address }: Registration): boolean {
  * there. Of a registration in several parts each is proposed by itself, for two nodes may have cut it differently.
  */
 type UnderWay = { readonly command: RegistrationSet; readonly askers: Asker[] };
+
+/** Topics count too: two bodies of one broker may carry one data version. */
+const isSameRegistration = (one: RegistrationSet, other: RegistrationSet): boolean =>
+  canonicalJson(one) === canonicalJson(other);
 
 export class RegistrationsUnderWay {
   readonly #context: Context;

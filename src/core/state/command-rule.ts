@@ -22,9 +22,11 @@ export type Announced = 'phase' | 'routes' | 'nothing';
  * The feature level of the tier from which a command may be proposed, and each field that it got later, by its path, such as
  * `topic.retention`. What is left out may be proposed always.
  */
-type Levels<Field extends string = string> = {
+type Levels<Field extends string = string, Of = never> = {
   readonly command?: number;
   readonly fields?: { readonly [Path in Field | `${Field}.${string}`]?: number };
+  /** For limits that were raised: `beyond` names what in the command the releases below `level` cannot read. */
+  readonly values?: { readonly level: number; beyond(command: Of): string | null };
 };
 
 type CommandRule<Schema extends CommandSchema = CommandSchema> = {
@@ -34,10 +36,10 @@ type CommandRule<Schema extends CommandSchema = CommandSchema> = {
   readonly announces: Announced;
   /** The command changes the broker group of its `key`. */
   readonly isOfGroup: boolean;
-  readonly levels: Levels;
+  readonly levels: Levels<string, Replicated<Schema>>;
 };
 
-type LevelsOf<Schema extends CommandSchema> = Levels<keyof z.output<Schema> & string>;
+type LevelsOf<Schema extends CommandSchema> = Levels<keyof z.output<Schema> & string, Replicated<Schema>>;
 
 export const commandRule = <const Schema extends CommandSchema>(
   schema: Schema,
@@ -62,20 +64,21 @@ function hasField(value: unknown, path: readonly string[]): boolean {
 }
 
 /** Refuses a command that a member of a lower release could not read: it would end on it. */
-export function checkLevels(
-  command: { readonly type: string },
-  { command: ofCommand = 0, fields = {} }: Levels,
+export function checkLevels<Of extends { readonly type: string }>(
+  command: Of,
+  { command: ofCommand = 0, fields = {}, values }: Levels<string, Of>,
   featureLevel: number,
 ): Result<null> {
   const tooNew = Object.entries(fields).find(
     ([field, level = 0]) => level > featureLevel && hasField(command, field.split('.')),
   );
-  if (ofCommand <= featureLevel && tooNew === undefined) return accepted(null);
+  const beyond = values !== undefined && values.level > featureLevel ? values.beyond(command) : null;
+  if (ofCommand <= featureLevel && tooNew === undefined && beyond === null) return accepted(null);
   const [field] = tooNew ?? [];
   const what = ofCommand > featureLevel || field === undefined ? command.type : `${field} of ${command.type}`;
   return refused(
     'upgradeUnfinished',
-    `The tier does not use ${what} before its upgrade is finished: run \`pollux upgrade finish\`, then try again.`,
+    `The tier does not use ${beyond ?? what} before its upgrade is finished: run \`pollux upgrade finish\`, then try again.`,
     field === undefined ? {} : { field },
   );
 }

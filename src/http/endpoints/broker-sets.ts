@@ -14,11 +14,12 @@ import {
   masterBrokerOf,
   stopOfBrokerSet,
 } from '../../core/state/rocketmq/broker-set-queries.ts';
-import type {
-  BrokerSet,
-  BrokerSetRecord,
-  NamedSet,
-  Registration,
+import {
+  type BrokerSet,
+  type BrokerSetRecord,
+  type NamedSet,
+  NO_ROLE_ID,
+  type Registration,
 } from '../../core/state/rocketmq/broker-set-state.ts';
 import type { MetadataState } from '../../core/state/state.ts';
 import { propose, serve, serveBody, unexpectedReply, withFieldNamed } from '../endpoint.ts';
@@ -168,7 +169,7 @@ type BrokerRow = Omit<BrokerSetDetail['brokers'][number], 'heartbeat' | 'heard'>
 const registrationView = (registration: Registration | undefined): BrokerRow['registration'] => {
   if (registration === undefined) return null;
   const { brokerId, zone, version, timeoutMs, complete } = registration;
-  return { brokerId, zone, version, timeoutMs, complete };
+  return { brokerId: brokerId === NO_ROLE_ID ? null : brokerId, zone, version, timeoutMs, complete };
 };
 
 /** Brokers with an id of the controller come first, then those that only registered. */

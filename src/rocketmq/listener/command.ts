@@ -8,6 +8,7 @@ import type { RequestCode } from '../wire/codes.ts';
 import type { RemotingCommand } from '../wire/remoting-command.ts';
 import type { Answer } from './answer.ts';
 import { KnownBrokers } from './known-brokers.ts';
+import { LeftOutTopics } from './left-out-topics.ts';
 import type { RocketmqListenerOptions, RocketmqListenerPorts } from './ports.ts';
 import { ReadBodies } from './read-bodies.ts';
 import { ReadyAnswers } from './ready-answers.ts';
@@ -101,6 +102,7 @@ export type ListenerView = {
   readonly gate: CurrentGate;
   readonly routes: ReadyAnswers;
   readonly bodies: ReadBodies;
+  readonly leftOut: LeftOutTopics;
   /** Of registrations, by the broker's address. */
   readonly turns: Turns;
   /** The master epoch in which a connection got the answer that stops an old master. */
@@ -146,6 +148,7 @@ export function createListenerView(
     gate: new CurrentGate(face, clock, timers),
     routes: new ReadyAnswers(),
     bodies: new ReadBodies(),
+    leftOut: new LeftOutTopics(),
     turns: new Turns(),
     stopped: new WeakMap(),
     stoppedByGuess: new WeakMap(),

@@ -40,6 +40,12 @@ export function addressIn(field: string, value: string): Result<string> {
   );
 }
 
+const HOST = /^[^\s/@:]+$/;
+
+/** A name server only passes addresses on, so a host without a port is taken too. No node connects to it. */
+export const registeredAddressIn = (field: string, value: string): Result<string> =>
+  value.length <= LIMITS.opaqueCharacters && HOST.test(value) ? accepted(value) : addressIn(field, value);
+
 export type SetNames = { readonly cluster: ClusterName; readonly name: GroupName };
 
 /** The names of a broker set, as most requests of brokers carry them. */
@@ -144,6 +150,6 @@ export function requesterSite(
 
 /** The IDC of a broker. The address that it registers counts before the one that it connects from. */
 export function brokerSite({ listener, channel, request }: Call, address: string): SiteName | null {
-  const own = listener.idcOfAddress(address.slice(0, address.lastIndexOf(':')));
+  const own = listener.idcOfAddress(address.replace(/:\d+$/, ''));
   return requesterSite(listener.face.state(), zoneIn(request.fields).name, own ?? channel.siteByAddress);
 }

@@ -51,6 +51,8 @@ export type RocketmqListenerOptions = {
   readonly tls?: ListenerTls | null;
   /** Routes carry the order settings of topics. Left out, they do not. */
   readonly orderMessageEnable?: boolean;
+  /** A topic leaves the routes once its master registers without it. Left out, it stays. */
+  readonly deleteTopicWithBrokerRegistration?: boolean;
   readonly self: NodeName;
   /** Where brokers reach this node's listener. Null for the address at which a broker connected. */
   readonly advertised: string | null;

@@ -1,24 +1,53 @@
 /**
- * Remembers checksums of the last registration of each broker, so that only changed topics of the next one are
- * parsed. An entry is valid while nothing else has changed the topics of the set. Invariant: the memory is bounded,
- * and the oldest entry goes first.
+ * Remembers what this node has compared with the topics of each broker set: checksums of whole registrations, and of
+ * pieces of them. A known body is dropped as it arrives, and a known piece is not parsed.
+ *
+ * Invariant: the state has every topic of what is remembered, with the same settings. A topic that is added does not change
+ * that. One that is changed or removed ends its piece and all whole bodies. The memory is bounded, and the set that
+ * registered longest ago goes first.
  */
 
+import type { GroupName } from '../../core/primitives/identifiers.ts';
 import { LIMITS } from '../../core/primitives/limits.ts';
-import type { NamedSet, Registration } from '../../core/state/rocketmq/broker-set-state.ts';
+import type { DataVersion, NamedSet } from '../../core/state/rocketmq/broker-set-state.ts';
 import { isSameVersion, type RegistrationHead } from '../../core/state/rocketmq/registration-rules.ts';
+import { rewrittenBetween, topicHash } from '../../core/state/rocketmq/topic-places.ts';
 import type { MetadataState } from '../../core/state/state.ts';
-import { type TopicPrints, topicPrints } from '../wire/messages/stock-registration.ts';
+import { type ParsedPiece, PIECE_TOPICS, type Piece } from '../wire/messages/stock-registration.ts';
 
-/** Estimated size of an entry without its checksums. */
-const BYTES_BESIDE = 512;
+/** Estimated sizes. */
+const BYTES = { set: 512, piece: 640, body: 32 } as const;
+/** Bodies of one data version: the parts of a split registration, and increments. Further ones are parsed each time. */
+const MOST_BODIES = 8_192;
 
-type Kept = { readonly prints: TopicPrints; readonly registration: Registration; readonly set: NamedSet };
+export type KnownPiece = Piece & { readonly first: string; readonly hashes: Uint32Array };
+
+type Kept = {
+  /** As it was at the last look. */
+  set: NamedSet;
+  /** By the name of the first topic. */
+  readonly pieces: Map<string, KnownPiece>;
+  dataVersion: DataVersion;
+  /** Checksums of whole bodies of that version. */
+  readonly bodies: Set<number>;
+  countedBytes: number;
+};
+
+type Head = Pick<RegistrationHead, 'name' | 'dataVersion'>;
+
+/** What the state was just seen to have. */
+type Compared = {
+  readonly skipped: readonly KnownPiece[];
+  readonly parsed: readonly ParsedPiece[];
+  /** Of the whole body; null if the state lacks some of it. */
+  readonly checksum: number | null;
+};
+
+const NO_PIECES: ReadonlyMap<string, KnownPiece> = new Map();
 
 export class ReadBodies {
   readonly #mostBytes: number;
-  /** By the broker's address. */
-  readonly #kept = new Map<string, Kept>();
+  readonly #kept = new Map<GroupName, Kept>();
   #bytes = 0;
 
   constructor(mostBytes: number = LIMITS.rocketmqPrintBytes) {
@@ -29,44 +58,63 @@ export class ReadBodies {
     return this.#bytes;
   }
 
-  /** Call it once the registration is committed. Nothing is kept if the state has changed since. */
-  keep(state: MetadataState, { name, address, dataVersion }: RegistrationHead, body: Buffer): void {
-    this.#drop(address);
-    const registration = state.registrations.get(address);
+  has(state: MetadataState, { name, dataVersion }: Head, checksum: number): boolean {
+    const kept = this.#current(state, name);
+    return kept !== null && isSameVersion(kept.dataVersion, dataVersion) && kept.bodies.has(checksum);
+  }
+
+  /** By the name of the first topic. */
+  pieces(state: MetadataState, name: GroupName): ReadonlyMap<string, KnownPiece> {
+    return this.#current(state, name)?.pieces ?? NO_PIECES;
+  }
+
+  keep(state: MetadataState, { name, dataVersion }: Head, { skipped, parsed, checksum }: Compared): void {
     const set = state.namedSets.get(name);
-    if (registration === undefined || set === undefined || registration.name !== name) return;
-    if (!registration.complete || !isSameVersion(registration.dataVersion, dataVersion)) return;
-    const prints = topicPrints(body);
-    if (prints === null || bytesOf(prints) > this.#mostBytes) return;
+    if (set === undefined) return;
+    const empty: Kept = { set, pieces: new Map(), dataVersion, bodies: new Set(), countedBytes: 0 };
+    const kept = this.#current(state, name) ?? empty;
+    const { pieces, bodies } = kept;
+    if (!isSameVersion(kept.dataVersion, dataVersion)) bodies.clear();
+    kept.dataVersion = dataVersion;
+    // A topic of a skipped piece may have changed while the rest was committed.
+    const isWhole = skipped.every((piece) => pieces.get(piece.first) === piece);
+    if (checksum !== null && isWhole && bodies.size < MOST_BODIES) bodies.add(checksum);
+    // More pieces than that overlap: they are left from bodies that were cut elsewhere.
+    if (pieces.size > set.topics / PIECE_TOPICS.least) pieces.clear();
+    for (const { names, bytes, checksum: sum } of parsed) {
+      const [first = ''] = names;
+      pieces.set(first, { first, bytes, checksum: sum, hashes: Uint32Array.from(names, topicHash) });
+    }
+    this.#drop(name);
+    kept.countedBytes = BYTES.set + pieces.size * BYTES.piece + bodies.size * BYTES.body;
+    if (kept.countedBytes > this.#mostBytes) return;
     for (const oldest of this.#kept.keys()) {
-      if (this.#bytes + bytesOf(prints) <= this.#mostBytes) break;
+      if (this.#bytes + kept.countedBytes <= this.#mostBytes) break;
       this.#drop(oldest);
     }
-    this.#kept.set(address, { prints, registration, set });
-    this.#bytes += bytesOf(prints);
+    this.#kept.set(name, kept);
+    this.#bytes += kept.countedBytes;
   }
 
-  /** The checksums of the topics that the state has of this broker; null if they are unknown or outdated. */
-  before(
-    state: MetadataState,
-    { name, address, brokerId }: Pick<RegistrationHead, 'name' | 'address' | 'brokerId'>,
-  ): TopicPrints | null {
-    const kept = this.#kept.get(address);
-    const isUntouched =
-      kept !== undefined &&
-      kept.registration.brokerId === brokerId &&
-      state.registrations.get(address) === kept.registration &&
-      state.namedSets.get(name) === kept.set;
-    return isUntouched ? kept.prints : null;
+  /** Forgets what the changes since the last look have outdated. */
+  #current(state: MetadataState, name: GroupName): Kept | null {
+    const kept = this.#kept.get(name);
+    const set = state.namedSets.get(name);
+    const rewritten = kept === undefined || set === undefined ? null : rewrittenBetween(kept.set, set);
+    if (kept === undefined || set === undefined || rewritten === null) {
+      this.#drop(name);
+      return null;
+    }
+    kept.set = set;
+    if (rewritten.length === 0) return kept;
+    kept.bodies.clear();
+    for (const { first, hashes } of kept.pieces.values())
+      if (rewritten.some((hash) => hashes.includes(hash))) kept.pieces.delete(first);
+    return kept;
   }
 
-  #drop(address: string): void {
-    const kept = this.#kept.get(address);
-    if (kept === undefined) return;
-    this.#bytes -= bytesOf(kept.prints);
-    this.#kept.delete(address);
+  #drop(name: GroupName): void {
+    this.#bytes -= this.#kept.get(name)?.countedBytes ?? 0;
+    this.#kept.delete(name);
   }
 }
-
-const bytesOf = ({ fromStart, fromEnd }: TopicPrints): number =>
-  fromStart.byteLength + fromEnd.byteLength + BYTES_BESIDE;

@@ -3,7 +3,7 @@ export const REMOTING_LIMITS = {
   /** A frame without its length field. RocketMQ's own peers close a connection for more. */
   frameBytes: 16_777_216,
   /** Header of one frame: a few names, a value of the key-value configuration or a remark. Stock peers set no bound. */
-  headerBytes: 64 * 1024,
+  headerBytes: 1024 * 1024,
   /** Fields of one header. The longest header of the protocol has about twenty. */
   headerFields: 256,
   /** Nested objects and lists in a body. The deepest body of the protocol has about eight levels. */

@@ -3,8 +3,10 @@ import { test } from 'node:test';
 import type { BrokerAnswer } from '../../../src/core/context/rocketmq-port.ts';
 import type { NodeName } from '../../../src/core/primitives/identifiers.ts';
 import type { BrokerHeard } from '../../../src/core/rocketmq-sets/evidence.ts';
+import type { Command } from '../../../src/core/state/command.ts';
+import { FEATURE_LEVEL } from '../../../src/core/state/state-parts.ts';
 import { foundedTier, type LoopHarness } from '../node/loop-harness.ts';
-import { addressOf, CLUSTER, registration } from '../state/broker-set-fixture.ts';
+import { addressOf, alike, BROKER_A, CLUSTER, registration, version } from '../state/broker-set-fixture.ts';
 import { NODES } from './broker-tier.ts';
 
 type Naming = {
@@ -86,4 +88,40 @@ test('a leader that has just started takes nobody out before it has listened for
   naming.tier.run(18_000);
   assert.ok(isRegistered());
   assert.ok(naming.tier.runUntil(() => !isRegistered(), 10_000));
+});
+
+test('two bodies of one data version that reach the leader at once are both committed, and a third like them is not', () => {
+  const { tier, leader } = registered();
+  const before = tier.loop(leader).state().appliedIndex;
+  const increment = (topic: string) => registration(1, { dataVersion: version(3), topics: [alike([topic])] });
+  const requests = ['C', 'D', 'C'].map((topic) => ({ type: 'propose', command: increment(topic) }) as const);
+  const tickets = requests.map((request) => tier.hand(leader, request));
+  assert.ok(tier.runUntil(() => tickets.every((ticket) => tier.reply(ticket)?.ok === true)));
+  const { topicQueues, appliedIndex } = tier.loop(leader).state();
+  assert.deepEqual([topicQueues.has('C'), topicQueues.has('D'), appliedIndex - before], [true, true, 2]);
+});
+
+test('topics that are left out and a wiped write permission are alerts for as long as they last', () => {
+  const { tier, leader } = registered();
+  const name = BROKER_A;
+  const alertsAfter = (...commands: readonly Command[]) => {
+    for (const command of commands) assert.ok(tier.ask(leader, { type: 'propose', command }).ok);
+    tier.run(1_000);
+    const alerts = tier.loop(leader).alerts();
+    const of = (wanted: string) => alerts.find(({ cause }) => cause === wanted)?.message ?? null;
+    return [of('topicsLeftOut'), of('writePermissionWiped')];
+  };
+  const leftOut = { count: 3, named: [{ topic: 'a\u001b"b', why: 'name' }] } as const;
+  const [topics, wiped] = alertsAfter(
+    { type: 'tier.raiseLevel', level: FEATURE_LEVEL },
+    { type: 'registration.noteLeftOut', name, leftOut },
+    { type: 'naming.setWritePermission', name, permission: 'wiped' },
+  );
+  assert.match(topics ?? '', /"a\\u001b\\"b" \(a name has 1 to 1024 characters\), and at least 2 more\./);
+  assert.match(wiped ?? '', /mqadmin addWritePerm -b broker-a/);
+  assert.deepEqual(alertsAfter({ type: 'naming.setWritePermission', name, permission: 'added' }), [
+    topics,
+    null,
+  ]);
+  assert.deepEqual(alertsAfter({ type: 'registration.remove', name, address: addressOf(1) }), [null, null]);
 });

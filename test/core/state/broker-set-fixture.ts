@@ -159,6 +159,17 @@ export const everyBrokerSetCommand: {
     complete: true,
   },
   'registration.remove': { type: 'registration.remove', name: BROKER_A, address: addressOf(1) },
+  'registration.dropTopics': {
+    type: 'registration.dropTopics',
+    name: BROKER_A,
+    address: addressOf(1),
+    topics: ['TopicA'],
+  },
+  'registration.noteLeftOut': {
+    type: 'registration.noteLeftOut',
+    name: BROKER_A,
+    leftOut: { count: 1, named: [{ topic: 'TopicZ', why: 'noRoom' }] },
+  },
   'naming.deleteTopic': { type: 'naming.deleteTopic', topic: 'TopicA', cluster: null },
   'naming.putTopic': {
     type: 'naming.putTopic',

@@ -1,84 +1,96 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
-import type { RegistrationHead } from '../../../src/core/state/rocketmq/registration-rules.ts';
+import { LIMITS } from '../../../src/core/primitives/limits.ts';
+import { FEATURE_LEVEL } from '../../../src/core/state/state-parts.ts';
 import { ReadBodies } from '../../../src/rocketmq/listener/read-bodies.ts';
-import { topicPrints } from '../../../src/rocketmq/wire/messages/stock-registration.ts';
-import { alike, BROKER_A, registration, version } from '../../core/state/broker-set-fixture.ts';
+import {
+  addressOf,
+  alike,
+  BROKER_A,
+  BROKER_B,
+  registration,
+  version,
+} from '../../core/state/broker-set-fixture.ts';
 import { Ledger } from '../../core/state/ledger.ts';
-import { registrationBody } from '../../support/broker-caller.ts';
 
-function head(number: number, changes: Partial<RegistrationHead> = {}): RegistrationHead {
-  return { ...registration(number), ...changes };
+const CHECKSUM = 7;
+const namesOf = (prefix: string): string[] => Array.from({ length: 20 }, (_, nth) => `${prefix}-${nth}`);
+const parsed = ['a', 'b'].map((prefix) => ({ names: namesOf(prefix), bytes: 100, checksum: 1 }));
+const whole = registration(1, { topics: [alike([...namesOf('a'), ...namesOf('b')])] });
+const change = (topics: readonly string[]) => registration(1, { topics: [alike(topics, { permission: 4 })] });
+
+function compared(level = FEATURE_LEVEL) {
+  const ledger = new Ledger().accept({ type: 'tier.raiseLevel', level }, whole);
+  const bodies = new ReadBodies();
+  bodies.keep(ledger.store, whole, { skipped: [], parsed, checksum: CHECKSUM });
+  const known = () => [
+    bodies.has(ledger.store, whole, CHECKSUM),
+    ...bodies.pieces(ledger.store, BROKER_A).keys(),
+  ];
+  assert.deepEqual(known(), [true, 'a-0', 'b-0']);
+  return { ledger, bodies, known };
 }
 
-const body = registrationBody({});
-const prints = topicPrints(body);
-/** Of one piece from the start. */
-const PRINT_BYTES = 4 + 512;
+describe('what a node has compared', () => {
+  it('is known by data version and checksum', () => {
+    const { ledger, bodies } = compared();
+    assert.equal(bodies.has(ledger.store, whole, CHECKSUM + 1), false);
+    assert.equal(bodies.has(ledger.store, { ...whole, dataVersion: version(2) }, CHECKSUM), false);
+  });
 
-describe('bodies of registrations that were read', () => {
-  it('are good until something but the registration itself changes the topics of the set', () => {
-    const ledger = new Ledger();
-    const bodies = new ReadBodies();
-    const read = (): void => {
-      ledger.accept(registration(1));
-      bodies.keep(ledger.store, head(1), body);
-      assert.deepEqual(bodies.before(ledger.store, head(1)), prints);
-    };
-    const kind = { readQueues: 1, writeQueues: 1, permission: 6, sysFlag: 0 };
-    read();
-    assert.equal(
-      bodies.before(ledger.store, head(1, { brokerId: 3 })),
-      null,
-      'another id is judged by all topics',
+  it('stays while topics are only added', () => {
+    const { ledger, known } = compared();
+    ledger.accept(change(['new']), registration(2, { brokerId: 1 }));
+    assert.deepEqual(known(), [true, 'a-0', 'b-0']);
+  });
+
+  it('loses whole bodies, and the piece of a topic that is changed or removed', () => {
+    const { ledger, known } = compared();
+    ledger.accept(change(['b-7']));
+    assert.deepEqual(known(), [false, 'a-0']);
+    ledger.accept({ type: 'naming.deleteTopic', topic: 'a-19', cluster: null });
+    assert.deepEqual(known(), [false]);
+  });
+
+  it('is forgotten after more changes than the state tells of', () => {
+    const { ledger, known } = compared();
+    ledger.accept(change(namesOf('b').slice(0, LIMITS.rewritesPerSet + 1)));
+    assert.deepEqual(known(), [false]);
+  });
+
+  it('is forgotten where the set has left and come back', () => {
+    const { ledger, known } = compared();
+    ledger.accept({ type: 'registration.remove', name: BROKER_A, address: addressOf(1) }, registration(1));
+    assert.deepEqual(known(), [false]);
+  });
+
+  it('is forgotten at any change of the topics before the upgrade is finished', () => {
+    const { ledger, known } = compared(FEATURE_LEVEL - 1);
+    ledger.accept(whole);
+    assert.deepEqual(known(), [true, 'a-0', 'b-0']);
+    ledger.accept(change(['b-7']));
+    assert.deepEqual(known(), [false]);
+  });
+
+  it('is no whole body where a skipped piece has changed meanwhile', () => {
+    const { ledger, bodies } = compared();
+    const skipped = [...bodies.pieces(ledger.store, BROKER_A).values()];
+    ledger.accept(change(['b-7']));
+    bodies.keep(ledger.store, whole, { skipped, parsed: [], checksum: CHECKSUM });
+    assert.equal(bodies.has(ledger.store, whole, CHECKSUM), false);
+  });
+
+  it('is bounded in bytes, and the set that registered longest ago goes first', () => {
+    const { ledger, bodies: roomy } = compared();
+    const other = { ...whole, name: BROKER_B, address: addressOf(2) };
+    ledger.accept(other);
+    const bodies = new ReadBodies(roomy.bytes);
+    for (const head of [whole, other])
+      bodies.keep(ledger.store, head, { skipped: [], parsed, checksum: CHECKSUM });
+    assert.deepEqual(
+      [whole, other].map((head) => bodies.has(ledger.store, head, CHECKSUM)),
+      [false, true],
     );
-    assert.equal(bodies.before(ledger.store, head(2)), null);
-    ledger.accept({ type: 'naming.deleteTopic', topic: 'TopicA', cluster: null });
-    assert.equal(bodies.before(ledger.store, head(1)), null);
-    read();
-    ledger.accept({ type: 'naming.putTopic', topic: 'TopicA', queues: [{ name: BROKER_A, ...kind }] });
-    assert.equal(bodies.before(ledger.store, head(1)), null);
-    read();
-    ledger.accept({ type: 'keyValue.set', key: 'k', value: 'v' });
-    assert.deepEqual(bodies.before(ledger.store, head(1)), prints);
-    ledger.accept(registration(1, { dataVersion: version(2) }));
-    assert.equal(bodies.before(ledger.store, head(1)), null);
-  });
-
-  it('are not kept of another version than the state has, nor of one that is there in part', () => {
-    const ledger = new Ledger();
-    const bodies = new ReadBodies();
-    bodies.keep(ledger.store, head(1), body);
-    ledger.accept(registration(1, { complete: false, topics: [alike(['TopicA'])] }));
-    bodies.keep(ledger.store, head(1), body);
-    bodies.keep(ledger.store, head(1, { dataVersion: version(2) }), body);
-    assert.equal(bodies.bytes, 0);
-    assert.equal(bodies.before(ledger.store, head(1)), null);
-  });
-
-  it('are bounded in bytes, the one that was read longest ago goes first, and none larger than that is kept', () => {
-    const ledger = new Ledger();
-    const bodies = new ReadBodies(2 * PRINT_BYTES + 1);
-    const topics = Array.from({ length: 2_000 }, (_, nth) => `topic-of-some-length-${nth}`);
-    for (const number of [1, 2, 3]) {
-      ledger.accept(registration(number, { brokerId: number }));
-      bodies.keep(ledger.store, head(number, { brokerId: number }), body);
-    }
-    // Each registration of the set replaces the set's own object, so that only the last one is good.
-    assert.deepEqual(bodies.before(ledger.store, head(3, { brokerId: 3 })), prints);
-    assert.equal(bodies.bytes, 2 * PRINT_BYTES);
-    bodies.keep(ledger.store, head(3, { brokerId: 3 }), registrationBody({ topics }));
-    assert.equal(bodies.bytes, 2 * PRINT_BYTES - PRINT_BYTES);
-    const small = new ReadBodies(PRINT_BYTES - 1);
-    small.keep(ledger.store, head(3, { brokerId: 3 }), body);
-    assert.equal(small.bytes, 0);
-  });
-
-  it('are those that stock brokers write', () => {
-    const ledger = new Ledger();
-    const bodies = new ReadBodies();
-    ledger.accept(registration(1));
-    bodies.keep(ledger.store, head(1), Buffer.from('{}'));
-    assert.equal(bodies.bytes, 0);
+    assert.equal(bodies.bytes, roomy.bytes);
   });
 });

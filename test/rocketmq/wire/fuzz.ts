@@ -44,7 +44,7 @@ const SAMPLES: readonly { readonly fields: readonly (readonly [string, string])[
   ];
 
 const READERS: readonly ((command: RemotingCommand) => Read<unknown>)[] = [
-  ({ body, version }) => decodeRegisterBrokerBody(body, version),
+  ({ body, version }) => decodeRegisterBrokerBody(body, version, new Map()),
   ({ body }) => decodeBrokerEpochCache(body),
   ({ body }) => decodeSyncStateSet(body),
   ({ body }) => decodeDataVersion(body),

@@ -24,6 +24,27 @@ import {
   wallMsSchema,
 } from '../state-parts.ts';
 
+/**
+ * Brings longer names and values, topics that are left out or dropped, brokers without a role, and write permissions that
+ * stay wiped.
+ */
+export const REGISTRATIONS_LEVEL = 6;
+
+/** The limits of the releases below that level. */
+export const EARLIER_LIMITS = {
+  topicCharacters: 300,
+  keyCharacters: 255,
+  valueCharacters: 8_192,
+  namespaces: 1_024,
+  keysPerNamespace: 10_000,
+} as const;
+
+/** Names the first topic that is too long for those releases. */
+export const longTopicAmong = (topics: readonly string[]): string | null =>
+  topics.some((topic) => topic.length > EARLIER_LIMITS.topicCharacters)
+    ? `topics of more than ${EARLIER_LIMITS.topicCharacters} characters`
+    : null;
+
 /** RocketMQ's own integers: those of Java. */
 const javaIntSchema = z
   .int()
@@ -148,6 +169,10 @@ export const dataVersionSchema = z.strictObject({
 });
 export type DataVersion = Replicated<typeof dataVersionSchema>;
 
+/** The id of a DLedger broker that has no role yet. */
+export const NO_ROLE_ID = -1;
+const registeredIdSchema = z.int().min(NO_ROLE_ID);
+
 const reportedShape = {
   cluster: clusterNameSchema,
   name: groupNameSchema,
@@ -166,7 +191,7 @@ const reportedShape = {
 export const registrationHeadSchema = z.strictObject({
   ...reportedShape,
   /** 0: the master. */
-  brokerId: countSchema,
+  brokerId: registeredIdSchema,
   /** Null: the broker is of a release that does not know of it. */
   enableActingMaster: z.boolean().nullable(),
 });
@@ -175,23 +200,45 @@ export const registrationHeadSchema = z.strictObject({
 export const registrationSchema = z.strictObject({
   ...reportedShape,
   /** 0: the master. Null: registered, but another one has its id by now. */
-  brokerId: countSchema.nullable(),
-  /** All its topics of that version are stored; if not, its next registration counts as changed. */
+  brokerId: registeredIdSchema.nullable(),
+  /** No part of its last registration is missing; if not, its next registration counts as changed. */
   complete: z.boolean(),
 });
 export type Registration = Replicated<typeof registrationSchema>;
+
+/** Topics that a broker registers and that are in no route. */
+export const leftOutSchema = z.strictObject({
+  count: z.int().min(1),
+  /** The first few, each by the beginning of its name. */
+  named: z
+    .array(z.strictObject({ topic: textSchema, why: z.enum(['name', 'settings', 'staticQueues', 'noRoom']) }))
+    .max(LIMITS.leftOutTopicsNamed),
+});
+export type LeftOut = Replicated<typeof leftOutSchema>;
+export type LeftOutTopic = LeftOut['named'][number];
+
+/** Which topics of a set were changed or removed lately. A node that has compared a topic before need not do so again. */
+const rewritesSchema = z.strictObject({
+  /** Log index from which they are counted. */
+  sinceIndex: countSchema,
+  count: countSchema,
+  /** Hashes of their names, newest last. */
+  latest: z.array(countSchema).max(LIMITS.rewritesPerSet),
+});
 
 /** A broker set as routes show it: exists as long as one of its brokers is registered. */
 export const namedSetSchema = z.strictObject({
   cluster: clusterNameSchema,
   name: groupNameSchema,
   /** Id to address; 0 is the master. */
-  addresses: z.array(z.tuple([countSchema, brokerAddressSchema])).transform((pairs) => new Map(pairs)),
+  addresses: z.array(z.tuple([registeredIdSchema, brokerAddressSchema])).transform((pairs) => new Map(pairs)),
   enableActingMaster: z.boolean(),
-  /** `wiped` (205) and `added` (327) stand until its topics change. */
+  /** `wiped` (205) stands until it is added or its master restarts, `added` (327) until its topics change. */
   writePermission: z.enum(['asRegistered', 'wiped', 'added']),
   /** Topics that list it. */
   topics: countSchema,
+  rewrites: rewritesSchema.optional(),
+  leftOut: leftOutSchema.optional(),
 });
 export type NamedSet = Replicated<typeof namedSetSchema>;
 

@@ -13,7 +13,14 @@ import {
   wallMsSchema,
 } from '../state-parts.ts';
 import { addChange } from '../tier/history.ts';
-import { rocketmqTopicSchema, setQueuesSchema, topicNearSchema } from './broker-set-state.ts';
+import {
+  EARLIER_LIMITS,
+  longTopicAmong,
+  REGISTRATIONS_LEVEL,
+  rocketmqTopicSchema,
+  setQueuesSchema,
+  topicNearSchema,
+} from './broker-set-state.ts';
 import {
   markBrokersChanged,
   requireRegistered,
@@ -73,9 +80,9 @@ function namingDeleteTopic(store: MutableMetadata, { topic, cluster }: NamingDel
 /** Sets one key of a namespace of RocketMQ's key-value configuration. */
 const namingPutKeyValueSchema = z.strictObject({
   type: z.literal('naming.putKeyValue'),
-  namespace: z.string().min(1).max(LIMITS.keyValueKeyCharacters),
-  key: z.string().min(1).max(LIMITS.keyValueKeyCharacters),
-  value: z.string().max(LIMITS.keyValueCharacters),
+  namespace: z.string().min(1).max(LIMITS.rocketmqTopicCharacters),
+  key: z.string().min(1).max(LIMITS.rocketmqTopicCharacters),
+  value: z.string().max(LIMITS.rocketmqValueCharacters),
 });
 type NamingPutKeyValue = Replicated<typeof namingPutKeyValueSchema>;
 
@@ -84,10 +91,11 @@ function namingPutKeyValue(
   { namespace, key, value }: NamingPutKeyValue,
 ): Result<null> {
   const pairs = store.namespaces.get(namespace);
-  if (pairs === undefined && store.namespaces.size >= LIMITS.namespaces)
-    return refused('limitReached', `At most ${LIMITS.namespaces} namespaces.`, { field: 'namespace' });
-  if (pairs !== undefined && !pairs.has(key) && pairs.size >= LIMITS.keysPerNamespace)
-    return refused('limitReached', `A namespace holds ${LIMITS.keysPerNamespace} keys.`, { field: 'key' });
+  const limits = store.featureLevel >= REGISTRATIONS_LEVEL ? LIMITS : EARLIER_LIMITS;
+  if (pairs === undefined && store.namespaces.size >= limits.namespaces)
+    return refused('limitReached', `At most ${limits.namespaces} namespaces.`, { field: 'namespace' });
+  if (pairs !== undefined && !pairs.has(key) && pairs.size >= limits.keysPerNamespace)
+    return refused('limitReached', `A namespace holds ${limits.keysPerNamespace} keys.`, { field: 'key' });
   store.namespaces.set(namespace, new Map(pairs).set(key, value));
   return accepted(null);
 }
@@ -139,8 +147,8 @@ function namingSetTopicNear(store: MutableMetadata, command: NamingSetTopicNear)
 }
 
 /**
- * Wipes (205) or adds (327) the write permission of a broker set, until its topics change. Nothing of its topics is rewritten: the
- * mark is read where routes are made.
+ * Wipes (205) or adds (327) the write permission of a broker set. Nothing of its topics is rewritten: the mark is read
+ * where routes are made.
  */
 const namingSetWritePermissionSchema = z.strictObject({
   type: z.literal('naming.setWritePermission'),
@@ -159,11 +167,25 @@ function namingSetWritePermission(
   return accepted(null);
 }
 
+const LONG_TOPICS = {
+  values: { level: REGISTRATIONS_LEVEL, beyond: ({ topic }: { topic: string }) => longTopicAmong([topic]) },
+};
+
+function longKeyValue({ namespace, key, value }: NamingPutKeyValue): string | null {
+  const { keyCharacters, valueCharacters } = EARLIER_LIMITS;
+  if (value.length > valueCharacters) return `values of more than ${valueCharacters} characters`;
+  return Math.max(namespace.length, key.length) > keyCharacters
+    ? `namespaces and keys of more than ${keyCharacters} characters`
+    : null;
+}
+
 export const NAMING_COMMANDS = [
-  commandRule(namingPutTopicSchema, namingPutTopic, 'nothing'),
-  commandRule(namingDeleteTopicSchema, namingDeleteTopic, 'nothing'),
-  commandRule(namingPutKeyValueSchema, namingPutKeyValue, 'nothing'),
+  commandRule(namingPutTopicSchema, namingPutTopic, 'nothing', LONG_TOPICS),
+  commandRule(namingDeleteTopicSchema, namingDeleteTopic, 'nothing', LONG_TOPICS),
+  commandRule(namingPutKeyValueSchema, namingPutKeyValue, 'nothing', {
+    values: { level: REGISTRATIONS_LEVEL, beyond: longKeyValue },
+  }),
   commandRule(namingDeleteKeyValueSchema, namingDeleteKeyValue, 'nothing'),
-  commandRule(namingSetTopicNearSchema, namingSetTopicNear, 'nothing'),
+  commandRule(namingSetTopicNearSchema, namingSetTopicNear, 'nothing', LONG_TOPICS),
   commandRule(namingSetWritePermissionSchema, namingSetWritePermission, 'nothing'),
 ] as const;

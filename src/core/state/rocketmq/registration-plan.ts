@@ -1,71 +1,154 @@
 /**
- * The commands that a registration (103) comes to. A broker sends all its topics every time; only what differs from the
- * replicated state is proposed, in parts that fit into commands, and nothing at all where there is no news.
+ * The commands that a registration (103) comes to. Only what differs from the replicated state is proposed, in parts that
+ * fit into commands, and nothing at all where there is no news.
+ *
+ * The data version does not tell whether there is news. Brokers of release 5 send single topics and parts of their table,
+ * and several such bodies may carry one version. So topics are always compared.
  */
+import type { GroupName } from '../../primitives/identifiers.ts';
 import { LIMITS } from '../../primitives/limits.ts';
 import { accepted, type Result } from '../../primitives/refusal.ts';
 import type { Command } from '../command.ts';
 import type { MetadataState } from '../state.ts';
 import type { BrokerSetCommand } from './broker-set-command.ts';
-import type { AlikeTopics, SetQueues, StaticQueues, StaticTopic } from './broker-set-state.ts';
+import {
+  type AlikeTopics,
+  EARLIER_LIMITS,
+  type LeftOutTopic,
+  REGISTRATIONS_LEVEL,
+  type SetQueues,
+  type StaticQueues,
+  type StaticTopic,
+  staticTopicSchema,
+} from './broker-set-state.ts';
 import {
   addressesWith,
-  isKnownAlready,
+  isHeadKnown,
   isSameVersion,
   isTopicAuthor,
   judgeRegistration,
   type RegistrationHead,
+  topicAuthorOf,
 } from './registration-rules.ts';
 import { isSameKind, placeOf } from './topic-places.ts';
 
 /** A topic as a broker reports it. */
 export type ReportedTopic = Omit<SetQueues, 'name'> & { readonly topic: string };
 
-/**
- * What is known before the topics are parsed: a refusal, or whether the registration may bring news. A registration with a
- * known data version brings none, so its body need not be parsed.
- */
-export function registrationStanding(state: MetadataState, head: RegistrationHead): Result<'known' | 'news'> {
-  const judged = judgeRegistration(state, head, null);
+export type Reported = {
+  readonly topics: readonly ReportedTopic[];
+  readonly staticTopics: readonly StaticTopic[];
+};
+
+type Standing = {
+  /** The state has this broker with this data version, and all else that its head says. */
+  readonly isHeadKnown: boolean;
+  /** Its topics count for the set. */
+  readonly isAuthor: boolean;
+};
+
+/** What can be told before the topics are parsed. */
+export function registrationStanding(
+  state: MetadataState,
+  head: RegistrationHead,
+  topicCount: number | null = null,
+): Result<Standing> {
+  const judged = judgeRegistration(state, head, topicCount);
   if (!judged.ok) return judged;
-  return accepted(isKnownAlready(state, head, judged.value) ? 'known' : 'news');
+  const id = judged.value;
+  const addresses = addressesWith(state.namedSets.get(head.name) ?? null, id, head.address);
+  return accepted({
+    isHeadKnown: isHeadKnown(state, head, id),
+    isAuthor: isTopicAuthor(addresses, id, head.enableActingMaster),
+  });
 }
 
+/** Separates what no command can carry, so that it does not cost the rest. A static topic goes with its mapping. */
+export function screenTopics(
+  { featureLevel }: MetadataState,
+  { topics, staticTopics }: Reported,
+  unreadable: readonly string[],
+): Reported & { readonly leftOut: readonly LeftOutTopic[] } {
+  const mostCharacters =
+    featureLevel >= REGISTRATIONS_LEVEL ? LIMITS.rocketmqTopicCharacters : EARLIER_LIMITS.topicCharacters;
+  const odd = new Map<string, LeftOutTopic['why']>(unreadable.map((topic) => [topic, 'settings']));
+  for (const part of staticTopics)
+    if (!staticTopicSchema.safeParse(part).success) odd.set(part.topic, 'staticQueues');
+  for (const list of [topics, staticTopics])
+    for (const { topic } of list) if (topic === '' || topic.length > mostCharacters) odd.set(topic, 'name');
+  if (odd.size === 0) return { topics, staticTopics, leftOut: [] };
+  const isFit = ({ topic }: { readonly topic: string }): boolean => !odd.has(topic);
+  return {
+    topics: topics.filter(isFit),
+    staticTopics: staticTopics.filter(isFit),
+    leftOut: [...odd].map(([topic, why]) => ({ topic, why })),
+  };
+}
+
+function hasTopic(
+  state: MetadataState,
+  name: GroupName,
+  topic: string,
+  kind: Omit<SetQueues, 'name'>,
+): boolean {
+  const kept = placeOf(state.topicQueues.get(topic), name);
+  return kept !== null && isSameKind(kept, kind);
+}
+
+function hasStaticTopic(state: MetadataState, name: GroupName, reported: StaticTopic): boolean {
+  const kept = placeOf(state.staticTopics.get(reported.topic), name);
+  return kept !== null && isSamePart(kept, reported);
+}
+
+/** What the set lacks, or has with other settings. */
+export const newsIn = (state: MetadataState, name: GroupName, reported: Reported): Reported => ({
+  topics: reported.topics.filter((one) => !hasTopic(state, name, one.topic, one)),
+  staticTopics: reported.staticTopics.filter((one) => !hasStaticTopic(state, name, one)),
+});
+
 /**
- * Whether the state already has all of the registration that this command belongs to. That is so where the broker sent the
- * same to another node, which was quicker. The command would change nothing, and cost a commit.
+ * Whether the state already has all that this command of a registration says. That is so where the broker sent the same to
+ * another node, which was quicker. The command would change nothing, and cost a commit.
  */
 export function isDoneAlready(state: MetadataState, command: Command): boolean {
   if (command.type === 'registration.set') {
     const standing = registrationStanding(state, command);
-    return standing.ok && standing.value === 'known';
-  }
-  if (command.type !== 'registration.putTopics') return false;
-  const kept = state.registrations.get(command.address);
-  return kept?.name === command.name && kept.complete && isSameVersion(kept.dataVersion, command.dataVersion);
+    if (!standing.ok || !standing.value.isHeadKnown) return false;
+    if (!standing.value.isAuthor) return true;
+  } else if (command.type === 'registration.putTopics') {
+    const kept = state.registrations.get(command.address);
+    if (kept?.name !== command.name || !kept.complete) return false;
+    if (!isSameVersion(kept.dataVersion, command.dataVersion)) return false;
+  } else return false;
+  const { name, topics, staticTopics } = command;
+  return (
+    topics.every((alike) => alike.topics.every((topic) => hasTopic(state, name, topic, alike))) &&
+    staticTopics.every((one) => hasStaticTopic(state, name, one))
+  );
 }
 
-/** What is proposed, in this order, each once the one before it is applied; empty where nothing is news. */
+/**
+ * What is proposed, in this order, each once the one before it is applied; empty where nothing is news. `topicCount`: of
+ * the whole body, of which `topics` may be a part.
+ */
 export function planRegistration(
   state: MetadataState,
   head: RegistrationHead,
   topics: readonly ReportedTopic[],
   staticTopics: readonly StaticTopic[],
+  topicCount: number = topics.length,
 ): Result<readonly BrokerSetCommand[]> {
-  const judged = judgeRegistration(state, head, topics.length);
-  if (!judged.ok) return judged;
-  const id = judged.value;
-  if (isKnownAlready(state, head, id)) return accepted([]);
-  const addresses = addressesWith(state.namedSets.get(head.name) ?? null, id, head.address);
-  const isAuthor = isTopicAuthor(addresses, id, head.enableActingMaster);
-  const parts = isAuthor ? partsOf(state, head, topics, staticTopics) : [];
+  const standing = registrationStanding(state, head, topicCount);
+  if (!standing.ok) return standing;
   const { name, address, dataVersion } = head;
+  const parts = standing.value.isAuthor ? partsOf(newsIn(state, name, { topics, staticTopics })) : [];
+  if (standing.value.isHeadKnown && parts.length === 0) return accepted([]);
   const [first = EMPTY, ...others] = parts;
   return accepted([
     {
       type: 'registration.set',
       ...headOnly(head),
-      topicCount: topics.length,
+      topicCount,
       complete: others.length === 0,
       ...first,
     },
@@ -78,6 +161,58 @@ export function planRegistration(
       complete: position === others.length - 1,
     })),
   ]);
+}
+
+/**
+ * For a registration that a later one of the same broker has overtaken. It must undo nothing. But the later one may have
+ * held other topics, so those that the set lacks are added.
+ */
+export function planOvertaken(
+  state: MetadataState,
+  { name, address }: RegistrationHead,
+  { topics, staticTopics }: Reported,
+): readonly BrokerSetCommand[] {
+  const [set, kept] = [state.namedSets.get(name), state.registrations.get(address)];
+  if (set === undefined || kept === undefined || topicAuthorOf(set) !== address) return [];
+  const isLacking = ({ topic }: { readonly topic: string }): boolean =>
+    placeOf(state.topicQueues.get(topic), name) === null;
+  const { dataVersion, complete } = kept;
+  return partsOf({ topics: topics.filter(isLacking), staticTopics: staticTopics.filter(isLacking) }).map(
+    (part) => ({ type: 'registration.putTopics', name, address, ...part, dataVersion, complete }),
+  );
+}
+
+/** Every broker has these, and cannot delete them. */
+const SYSTEM_TOPICS = ['SELF_TEST_TOPIC', 'SCHEDULE_TOPIC_XXXX', 'OFFSET_MOVED_EVENT'];
+
+/**
+ * The topics of a set that a body with these names does not have. None for a body that lacks a system topic of the set: it
+ * is an increment or a part, and says nothing about the other topics.
+ */
+export function topicsMissingFrom(
+  state: MetadataState,
+  name: GroupName,
+  names: ReadonlySet<string>,
+): readonly string[] {
+  const isMissing = (topic: string): boolean =>
+    !names.has(topic) && placeOf(state.topicQueues.get(topic), name) !== null;
+  return SYSTEM_TOPICS.some(isMissing) ? [] : [...state.topicQueues.keys()].filter(isMissing);
+}
+
+/** Takes those of the topics out of the routes that the set still has. */
+export function planDrops(
+  state: MetadataState,
+  { name, address }: RegistrationHead,
+  topics: readonly string[],
+): readonly BrokerSetCommand[] {
+  const kind = { readQueues: 0, writeQueues: 0, permission: 0, sysFlag: 0 };
+  const left = topics.filter((topic) => placeOf(state.topicQueues.get(topic), name) !== null);
+  return partsOf({ topics: left.map((topic) => ({ topic, ...kind })), staticTopics: [] }).map((part) => ({
+    type: 'registration.dropTopics',
+    name,
+    address,
+    topics: part.topics.flatMap((alike) => alike.topics),
+  }));
 }
 
 type Part = { readonly topics: readonly AlikeTopics[]; readonly staticTopics: readonly StaticTopic[] };
@@ -123,7 +258,7 @@ class Parts {
   }
 
   addStatic(part: StaticTopic): void {
-    this.#makeRoom(STATIC_BYTES + part.queues.length * STATIC_QUEUE_BYTES);
+    this.#makeRoom(STATIC_BYTES + bytesOfName(part.topic) + part.queues.length * STATIC_QUEUE_BYTES);
     this.#static.push(part);
   }
 
@@ -141,21 +276,10 @@ class Parts {
   }
 }
 
-function partsOf(
-  state: MetadataState,
-  { name }: RegistrationHead,
-  topics: readonly ReportedTopic[],
-  staticTopics: readonly StaticTopic[],
-): readonly Part[] {
+function partsOf({ topics, staticTopics }: Reported): readonly Part[] {
   const parts = new Parts();
-  for (const reported of topics) {
-    const kept = placeOf(state.topicQueues.get(reported.topic), name);
-    if (kept === null || !isSameKind(kept, reported)) parts.add(reported);
-  }
-  for (const reported of staticTopics) {
-    const kept = placeOf(state.staticTopics.get(reported.topic), name);
-    if (kept === null || !isSamePart(kept, reported)) parts.addStatic(reported);
-  }
+  for (const reported of topics) parts.add(reported);
+  for (const reported of staticTopics) parts.addStatic(reported);
   parts.close();
   return parts.all;
 }

@@ -8,7 +8,13 @@ import { accepted, type Result, refused } from '../../primitives/refusal.ts';
 import { checkClusters } from '../clusters.ts';
 import type { MetadataState, MutableMetadata } from '../state.ts';
 import type { Replicated } from '../state-parts.ts';
-import type { DataVersion, NamedSet, Registration, registrationHeadSchema } from './broker-set-state.ts';
+import {
+  type DataVersion,
+  type NamedSet,
+  REGISTRATIONS_LEVEL,
+  type Registration,
+  type registrationHeadSchema,
+} from './broker-set-state.ts';
 import { removePlacesOf } from './topic-places.ts';
 
 /** A registration but for its topics. */
@@ -83,7 +89,7 @@ function idByElection(state: MetadataState, head: RegistrationHead): Result<numb
 const isRegistered = (state: MetadataState, name: GroupName, address: string): boolean =>
   state.registrations.get(address)?.name === name;
 
-/** The id that it gets. `topicCount` null: the body was not looked at, because its version is the known one. */
+/** The id that it gets. `topicCount` null: the body was not looked at yet. */
 export function judgeRegistration(
   state: MetadataState,
   head: RegistrationHead,
@@ -121,14 +127,18 @@ export const isTopicAuthor = (
   addresses: ReadonlyMap<number, string>,
   id: number,
   enableActingMaster: boolean | null,
-): boolean => id === 0 || (enableActingMaster !== null && id === Math.min(...addresses.keys()));
+): boolean => id === 0 || (enableActingMaster !== null && id === authorIdOf(addresses));
+
+/** A broker without a role has an id below the master's. */
+const authorIdOf = (addresses: ReadonlyMap<number, string>): number =>
+  addresses.has(0) ? 0 : Math.min(...addresses.keys());
 
 /** The address whose topics a set has. */
-export const topicAuthorOf = (set: NamedSet): string | null =>
-  set.addresses.size === 0 ? null : (set.addresses.get(Math.min(...set.addresses.keys())) ?? null);
+export const topicAuthorOf = ({ addresses }: NamedSet): string | null =>
+  addresses.get(authorIdOf(addresses)) ?? null;
 
-/** Nothing that it says is news, so that it needs no commit. */
-export function isKnownAlready(state: MetadataState, head: RegistrationHead, id: number): boolean {
+/** Nothing in its head is news. Its topics may be: bodies of one data version can differ. */
+export function isHeadKnown(state: MetadataState, head: RegistrationHead, id: number): boolean {
   const kept = state.registrations.get(head.address);
   const set = state.namedSets.get(head.name);
   return (
@@ -143,19 +153,7 @@ export function isKnownAlready(state: MetadataState, head: RegistrationHead, id:
   );
 }
 
-/** Of one broker, and of one version of its topics. */
-export const isSameRegistration = (one: RegistrationHead, other: RegistrationHead): boolean =>
-  one.cluster === other.cluster &&
-  one.name === other.name &&
-  one.address === other.address &&
-  one.brokerId === other.brokerId &&
-  one.enableActingMaster === other.enableActingMaster &&
-  isSameVersion(one.dataVersion, other.dataVersion) &&
-  saysTheSame(one, other);
-
-type Said = Pick<Registration, 'haAddress' | 'site' | 'zone' | 'version' | 'timeoutMs'>;
-
-const saysTheSame = (kept: Said, head: Said): boolean =>
+const saysTheSame = (kept: Registration, head: RegistrationHead): boolean =>
   kept.haAddress === head.haAddress &&
   kept.site === head.site &&
   kept.zone === head.zone &&
@@ -218,8 +216,12 @@ export function putRegistration(
     writePermission: 'asRegistered',
     topics: 0,
   };
-  store.namedSets.set(name, { ...set, enableActingMaster });
-  setAddresses(store, { ...set, enableActingMaster }, addressesWith(set, brokerId, address));
+  const beginsRewrites = set.rewrites === undefined && store.featureLevel >= REGISTRATIONS_LEVEL;
+  const rewrites = { sinceIndex: store.appliedIndex, count: 0, latest: [] };
+  const isSame = set === known && set.enableActingMaster === enableActingMaster && !beginsRewrites;
+  const after = isSame ? set : { ...set, enableActingMaster, ...(beginsRewrites && { rewrites }) };
+  if (!isSame) store.namedSets.set(name, after);
+  setAddresses(store, after, addressesWith(set, brokerId, address));
 }
 
 /** The set ends with the last of its brokers that had an id. */

@@ -9,7 +9,13 @@ import {
   alikeTopicsSchema,
   brokerAddressSchema,
   dataVersionSchema,
+  leftOutSchema,
+  longTopicAmong,
+  NO_ROLE_ID,
+  REGISTRATIONS_LEVEL,
+  type Registration,
   registrationHeadSchema,
+  rocketmqTopicSchema,
   staticTopicSchema,
 } from './broker-set-state.ts';
 import {
@@ -24,9 +30,9 @@ import {
   setWritePermission,
   topicAuthorOf,
 } from './registration-rules.ts';
-import { checkTopics, putStaticTopics, putTopics } from './topic-places.ts';
+import { checkTopics, putStaticTopics, putTopics, removePlace } from './topic-places.ts';
 
-export /**
+/**
  * A broker registers with the NameServer (103), or says something new. Its id goes to its address; its topics count if it
  * is the one whose word on topics counts; and where the Controller knows the broker, it learns its HA address and site.
  *
@@ -65,9 +71,23 @@ function registrationSet(store: MutableMetadata, command: RegistrationSet): Resu
   putTopics(store, name, command.topics);
   putStaticTopics(store, command.name, command.staticTopics);
   if (command.staticTopics.length > 0) markBrokersChanged(store);
-  if (kept === undefined || !isSameVersion(kept.dataVersion, dataVersion))
-    setWritePermission(store, name, 'asRegistered');
+  if (endsMark(store, kept, command, brokerId)) setWritePermission(store, name, 'asRegistered');
   return accepted(null);
+}
+
+/**
+ * Whether a registration ends an operator's mark on the write permission. A wiped one outlasts new topics and failovers. It
+ * ends when the master has restarted, as at a stock name server: upgrade procedures wipe, restart, and rely on that.
+ */
+function endsMark(
+  store: MutableMetadata,
+  kept: Registration | undefined,
+  { name, dataVersion }: RegistrationSet,
+  brokerId: number,
+): boolean {
+  if (store.featureLevel >= REGISTRATIONS_LEVEL && store.namedSets.get(name)?.writePermission === 'wiped')
+    return kept === undefined && brokerId === 0;
+  return kept === undefined || !isSameVersion(kept.dataVersion, dataVersion);
 }
 
 /**
@@ -125,8 +145,64 @@ function registrationPutTopics(store: MutableMetadata, command: RegistrationPutT
   return accepted(null);
 }
 
+/** Takes topics out of the routes that the master of a set does not register any more. */
+const registrationDropTopicsSchema = z.strictObject({
+  type: z.literal('registration.dropTopics'),
+  name: groupNameSchema,
+  address: brokerAddressSchema,
+  topics: z.array(rocketmqTopicSchema).min(1),
+});
+type RegistrationDropTopics = Replicated<typeof registrationDropTopicsSchema>;
+
+function registrationDropTopics(store: MutableMetadata, command: RegistrationDropTopics): Result<null> {
+  const { name, address, topics } = command;
+  const set = requireRegistered(store, name);
+  if (!set.ok) return set;
+  if (set.value.addresses.get(0) !== address)
+    return refused('staleRegistration', `${address} is not the master of ${name} by now.`, {
+      field: 'address',
+    });
+  if (topics.some((topic) => store.staticTopics.has(topic))) markBrokersChanged(store);
+  for (const topic of topics) removePlace(store, topic, name);
+  return accepted(null);
+}
+
+/** Says which topics of a set could not be taken, for its alert; null once all are. */
+const registrationNoteLeftOutSchema = z.strictObject({
+  type: z.literal('registration.noteLeftOut'),
+  name: groupNameSchema,
+  leftOut: leftOutSchema.nullable(),
+});
+type RegistrationNoteLeftOut = Replicated<typeof registrationNoteLeftOutSchema>;
+
+function registrationNoteLeftOut(
+  store: MutableMetadata,
+  { name, leftOut }: RegistrationNoteLeftOut,
+): Result<null> {
+  const set = requireRegistered(store, name);
+  if (!set.ok) return set;
+  const { leftOut: _former, ...rest } = set.value;
+  store.namedSets.set(name, leftOut === null ? rest : { ...rest, leftOut });
+  return accepted(null);
+}
+
+const longTopicIn = ({ topics, staticTopics }: RegistrationSet | RegistrationPutTopics): string | null =>
+  longTopicAmong([...topics.flatMap((alike) => alike.topics), ...staticTopics.map(({ topic }) => topic)]);
+
+const level = REGISTRATIONS_LEVEL;
+
 export const REGISTRATION_COMMANDS = [
-  commandRule(registrationSetSchema, registrationSet, 'nothing'),
+  commandRule(registrationSetSchema, registrationSet, 'nothing', {
+    values: {
+      level,
+      beyond: (command) =>
+        command.brokerId === NO_ROLE_ID ? 'brokers without a role' : longTopicIn(command),
+    },
+  }),
   commandRule(registrationRemoveSchema, registrationRemove, 'nothing'),
-  commandRule(registrationPutTopicsSchema, registrationPutTopics, 'nothing'),
+  commandRule(registrationPutTopicsSchema, registrationPutTopics, 'nothing', {
+    values: { level, beyond: longTopicIn },
+  }),
+  commandRule(registrationDropTopicsSchema, registrationDropTopics, 'nothing', { command: level }),
+  commandRule(registrationNoteLeftOutSchema, registrationNoteLeftOut, 'nothing', { command: level }),
 ] as const;

@@ -10,6 +10,7 @@ import type { MetadataState, MutableMetadata } from '../state.ts';
 import {
   type AlikeTopics,
   kindKey,
+  type NamedSet,
   type SetQueues,
   type StaticQueues,
   type StaticTopic,
@@ -110,28 +111,58 @@ export function checkTopics(
     : accepted(null);
 }
 
+/** FNV-1a of 32 bits. Two names with one hash only make a node compare a topic again. */
+export function topicHash(topic: string): number {
+  let hash = 0x811c_9dc5;
+  for (let at = 0; at < topic.length; at += 1) hash = Math.imul(hash ^ topic.charCodeAt(at), 0x0100_0193);
+  return hash >>> 0;
+}
+
 /** The set's own object is replaced with every change of its topics, so that one can tell that there was none. */
-function countTopics(store: MutableMetadata, name: GroupName, added: number): void {
+function noteChange(
+  store: MutableMetadata,
+  name: GroupName,
+  added: number,
+  rewritten: readonly string[],
+): void {
   const set = must(store.namedSets.get(name), `${name} has topics and is not registered`);
-  store.namedSets.set(name, { ...set, topics: set.topics + added });
+  const { rewrites } = set;
+  const hashes = rewritten.slice(-LIMITS.rewritesPerSet).map(topicHash);
+  const noted = rewrites !== undefined && {
+    rewrites: {
+      sinceIndex: rewrites.sinceIndex,
+      count: rewrites.count + rewritten.length,
+      latest: [...rewrites.latest, ...hashes].slice(-LIMITS.rewritesPerSet),
+    },
+  };
+  store.namedSets.set(name, { ...set, topics: set.topics + added, ...noted });
+}
+
+/** Hashes of the topics that were changed or removed between two looks at a set; null where that cannot be told. */
+export function rewrittenBetween(before: NamedSet, after: NamedSet): readonly number[] | null {
+  if (before === after) return [];
+  if (before.rewrites === undefined || after.rewrites?.sinceIndex !== before.rewrites.sinceIndex) return null;
+  const { count, latest } = after.rewrites;
+  const from = latest.length - (count - before.rewrites.count);
+  return from < 0 ? null : latest.slice(from);
 }
 
 /** The set is registered, and `checkTopics` has passed. */
 export function putTopics(store: MutableMetadata, name: GroupName, topics: readonly AlikeTopics[]): void {
   let added = 0;
-  let isAnyNew = false;
+  const rewritten: string[] = [];
   for (const { topics: names, readQueues, writeQueues, permission, sysFlag } of topics) {
     const kind = sharedKind(store, { name, readQueues, writeQueues, permission, sysFlag });
     for (const topic of names) {
       const places = store.topicQueues.get(topic) ?? [];
       const kept = placeOf(places, name);
       if (kept === null) added += 1;
-      if (kept === kind) continue;
-      isAnyNew = true;
+      else if (isSameKind(kept, kind)) continue;
+      else rewritten.push(topic);
       store.topicQueues.set(topic, withPlace(places, kind));
     }
   }
-  if (isAnyNew) countTopics(store, name, added);
+  if (added > 0 || rewritten.length > 0) noteChange(store, name, added, rewritten);
 }
 
 export function putStaticTopics(
@@ -139,6 +170,8 @@ export function putStaticTopics(
   name: GroupName,
   staticTopics: readonly StaticTopic[],
 ): void {
+  const topics = staticTopics.map(({ topic }) => topic);
+  if (topics.length > 0) noteChange(store, name, 0, topics);
   for (const { topic, scope, totalQueues, epoch, queues } of staticTopics) {
     const place: StaticQueues = { name, scope, totalQueues, epoch, queues };
     store.staticTopics.set(topic, withPlace(store.staticTopics.get(topic) ?? [], place));
@@ -161,7 +194,8 @@ function takeOut<Place extends { readonly name: GroupName }>(
 /** Takes the set out of one topic. */
 export function removePlace(store: MutableMetadata, topic: string, name: GroupName): void {
   const queues = store.topicQueues.get(topic);
-  if (queues !== undefined && takeOut(store.topicQueues, topic, queues, name)) countTopics(store, name, -1);
+  if (queues !== undefined && takeOut(store.topicQueues, topic, queues, name))
+    noteChange(store, name, -1, [topic]);
   const parts = store.staticTopics.get(topic);
   if (parts !== undefined) takeOut(store.staticTopics, topic, parts, name);
 }

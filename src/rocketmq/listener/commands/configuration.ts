@@ -108,7 +108,10 @@ const nameServerProperties = (options: RocketmqListenerOptions): Properties => (
   },
   supportActingMaster: { value: true, instead: ACTING },
   notifyMinBrokerIdChanged: { value: true, instead: ACTING },
-  deleteTopicWithBrokerRegistration: { value: false, instead: 'remove a topic with `mqadmin deleteTopic`' },
+  deleteTopicWithBrokerRegistration: {
+    value: options.deleteTopicWithBrokerRegistration === true,
+    instead: inFile('rocketmq.deleteTopicWithBrokerRegistration'),
+  },
   enableControllerInNamesrv: { value: true, instead: 'every node is a controller too, on the same port' },
   kvConfigPath: { instead: 'key-values are replicated; save them with `pollux backup`' },
 });

@@ -10,6 +10,7 @@ import {
   addressIn,
   brokerSite,
   offsetIn,
+  registeredAddressIn,
   type SetNames,
   setNames,
   textIn,
@@ -166,7 +167,7 @@ function heartbeat(call: Call): Answer | Promise<Answer> {
   const { fields } = call.request;
   const names = setNames(textIn(fields, 'clusterName'), textIn(fields, 'brokerName'));
   if (!names.ok) return refusalAnswer(names.refusal);
-  const address = addressIn('brokerAddr', textIn(fields, 'brokerAddr'));
+  const address = registeredAddressIn('brokerAddr', textIn(fields, 'brokerAddr'));
   if (!address.ok) return refusalAnswer(address.refusal);
   const broker = { ...names.value, address: address.value, channel: channel.id };
   if (!fields.has('brokerId')) {

@@ -9,7 +9,7 @@ import { REMOTING_LIMITS } from '../limits.ts';
 import { listOf, parseBody, tableOf } from '../parse.ts';
 import { type RemotingCommand, sendsWholeRegistration } from '../remoting-command.ts';
 import { utf8Of } from '../utf8.ts';
-import { readStockRegistration } from './stock-registration.ts';
+import { type ParsedPiece, type Piece, readStockRegistration } from './stock-registration.ts';
 import {
   TOPIC_DEFAULTS,
   TOPIC_FILTER_TYPES,
@@ -43,18 +43,10 @@ const dataVersionSchema = z.object(
 export const decodeDataVersion = (body: Buffer): Read<DataVersion> =>
   body.length === 0 ? read(NO_DATA_VERSION) : parseBody(dataVersionSchema, body);
 
-type Body = Pick<RemotingCommand, 'body' | 'passedOver'>;
 const WITHOUT_SIGN = 0x7fff_ffff;
 
 /** Java's checksums have no sign bit. */
-export const bodyChecksum = ({ body, passedOver }: Body): number =>
-  (passedOver?.checksum ?? crc32(body)) & WITHOUT_SIGN;
-
-/** `bodyCrc32`: the header's field. A broker that leaves it out or sends 0 has computed no checksum. */
-export const isBodyIntact = (body: Body, bodyCrc32: string | undefined): boolean => {
-  const expected = Number(bodyCrc32 ?? 0);
-  return expected === 0 || expected === bodyChecksum(body);
-};
+export const bodyChecksum = ({ body }: Pick<RemotingCommand, 'body'>): number => crc32(body) & WITHOUT_SIGN;
 
 export type RegisterBrokerBody = {
   readonly dataVersion: DataVersion;
@@ -63,6 +55,8 @@ export type RegisterBrokerBody = {
   /** Static topics by name; mostly none. */
   readonly topicQueueMappingInfoMap: ReadonlyMap<string, TopicQueueMapping>;
   readonly filterServerList: readonly string[];
+  /** Topics whose settings or mapping cannot be read. One of them does not cost the others. */
+  readonly unreadable?: readonly string[];
 };
 
 const NOTHING_REGISTERED: RegisterBrokerBody = {
@@ -126,17 +120,20 @@ class Texts {
   }
 }
 
-const WORDS = /^([^ ]{1,255}) (\d{1,9}) (\d{1,9}) (\d{1,9}) (\w{1,32})(?: (.*))?$/s;
+const WORDS = /^([^ ]+) (\d{1,9}) (\d{1,9}) (\d{1,9}) (\w{1,32})(?: (.*))?$/s;
+const NO_ATTRIBUTES: TopicConfig['attributes'] = new Map();
 const attributesSchema = tableOf(z.string('a text'));
 
-function decodeTopic(bytes: Buffer): Read<TopicConfig> {
-  const text = utf8Of(bytes) ?? '';
-  const [, topicName, readQueues, writeQueues, perm, filterType, attributesText = ''] =
-    WORDS.exec(text) ?? [];
-  if (topicName === undefined) return damaged('a topic, its queues, permissions and filter type', text);
-  const attributes = parseBody(attributesSchema, Buffer.from(attributesText.trim() || '{}'));
-  if (attributes.kind === 'damaged') return attributes;
-  return read({
+/** Attributes are in no route, so odd ones are no reason to leave a topic out. */
+function decodeAttributes(text: string): TopicConfig['attributes'] {
+  const attributes = text === '' || text === '{}' ? null : parseBody(attributesSchema, Buffer.from(text));
+  return attributes?.kind === 'read' ? attributes.value : NO_ATTRIBUTES;
+}
+
+function decodeTopic(text: string): TopicConfig | null {
+  const [, topicName, readQueues, writeQueues, perm, filterType, attributes = ''] = WORDS.exec(text) ?? [];
+  if (topicName === undefined) return null;
+  return {
     topicName,
     readQueueNums: Number(readQueues),
     writeQueueNums: Number(writeQueues),
@@ -144,34 +141,41 @@ function decodeTopic(bytes: Buffer): Read<TopicConfig> {
     topicFilterType: TOPIC_FILTER_TYPES.find((type) => type === filterType) ?? 'SINGLE_TAG',
     topicSysFlag: TOPIC_DEFAULTS.topicSysFlag,
     order: false,
-    attributes: attributes.value,
-  });
+    attributes: decodeAttributes(attributes.trim()),
+  };
 }
 
-function decodeTopics(texts: Texts): Read<ReadonlyMap<string, TopicConfig>> {
+/** By name; null for an entry that cannot be read. */
+type Entries<Entry> = ReadonlyMap<string, Entry | null>;
+
+function decodeTopics(texts: Texts): Read<Entries<TopicConfig>> {
   const count = texts.count('topics');
   if (count.kind === 'damaged') return count;
-  const topics = new Map<string, TopicConfig>();
+  const topics = new Map<string, TopicConfig | null>();
   for (let at = 0; at < count.value; at += 1) {
     const bytes = texts.next('a topic');
-    const topic = bytes.kind === 'damaged' ? bytes : decodeTopic(bytes.value);
-    if (topic.kind === 'damaged') return topic;
-    topics.set(topic.value.topicName, topic.value);
+    if (bytes.kind === 'damaged') return bytes;
+    const topic = decodeTopic(utf8Of(bytes.value) ?? '');
+    topics.set(topic?.topicName ?? bytes.value.toString().split(' ', 1).join(''), topic);
   }
   return read(topics);
 }
 
+const mappingNameSchema = z.object({ topic: z.string('a name') }, 'the mapping of a static topic');
+
 /** Release 4 sends none. */
-function decodeMappings(texts: Texts): Read<ReadonlyMap<string, TopicQueueMapping>> {
-  const mappings = new Map<string, TopicQueueMapping>();
+function decodeMappings(texts: Texts): Read<Entries<TopicQueueMapping>> {
+  const mappings = new Map<string, TopicQueueMapping | null>();
   if (texts.isAtEnd) return read(mappings);
   const count = texts.count('mappings');
   if (count.kind === 'damaged') return count;
   for (let at = 0; at < count.value; at += 1) {
     const bytes = texts.next('a mapping');
-    const mapping = bytes.kind === 'damaged' ? bytes : parseBody(topicQueueMappingSchema, bytes.value);
-    if (mapping.kind === 'damaged') return mapping;
-    mappings.set(mapping.value.topic, mapping.value);
+    if (bytes.kind === 'damaged') return bytes;
+    const named = parseBody(mappingNameSchema, bytes.value);
+    if (named.kind === 'damaged') return named;
+    const mapping = parseBody(topicQueueMappingSchema, bytes.value);
+    mappings.set(named.value.topic, mapping.kind === 'read' ? mapping.value : null);
   }
   return read(mappings);
 }
@@ -194,31 +198,48 @@ function decodeCompressed(body: Buffer): Read<RegisterBrokerBody> {
   if (mappings.kind === 'damaged') return mappings;
   return read({
     dataVersion: dataVersion.value,
-    topicConfigTable: topics.value,
-    topicQueueMappingInfoMap: mappings.value,
+    ...readableOf(topics.value, mappings.value),
     filterServerList: servers.value,
   });
 }
 
-const MOST_TOPIC_CHARACTERS = 255;
-const topics = tableOf(topicConfigSchema).transform((table): ReadonlyMap<string, TopicConfig> => {
-  const named = new Map<string, TopicConfig>();
-  // Name servers take the key for the name, whatever the topic calls itself.
-  for (const [topicName, topic] of table) {
-    if (topicName !== '' && topicName.length <= MOST_TOPIC_CHARACTERS)
-      named.set(topicName, { ...topic, topicName });
-  }
-  return named;
-});
+function readableOf(topics: Entries<TopicConfig>, mappings: Entries<TopicQueueMapping>) {
+  const unreadable: string[] = [];
+  const readable = <Entry>(entries: Entries<Entry>): ReadonlyMap<string, Entry> => {
+    const kept = new Map<string, Entry>();
+    for (const [name, entry] of entries) {
+      if (entry === null) unreadable.push(name);
+      else kept.set(name, entry);
+    }
+    return kept;
+  };
+  const tables = { topicConfigTable: readable(topics), topicQueueMappingInfoMap: readable(mappings) };
+  return { ...tables, ...(unreadable.length > 0 && { unreadable }) };
+}
 
-const wrapperSchema = z.object(
-  {
-    dataVersion: dataVersionSchema.nullish().transform((version) => version ?? NO_DATA_VERSION),
-    topicConfigTable: topics,
-    topicQueueMappingInfoMap: tableOf(topicQueueMappingSchema),
-  },
-  'topics and their version',
+const settingsSchema = topicConfigSchema
+  .omit({ topicName: true })
+  .extend({ attributes: attributesSchema.catch(NO_ATTRIBUTES) });
+
+/** Name servers take the key for the name, whatever the topic calls itself. */
+const topics = tableOf(settingsSchema.nullable().catch(null)).transform(
+  (table): Entries<TopicConfig> =>
+    new Map([...table].map(([topicName, topic]) => [topicName, topic && { ...topic, topicName }])),
 );
+
+const wrapperSchema = z
+  .object(
+    {
+      dataVersion: dataVersionSchema.nullish().transform((version) => version ?? NO_DATA_VERSION),
+      topicConfigTable: topics,
+      topicQueueMappingInfoMap: tableOf(topicQueueMappingSchema.nullable().catch(null)),
+    },
+    'topics and their version',
+  )
+  .transform(({ dataVersion, topicConfigTable, topicQueueMappingInfoMap }) => ({
+    dataVersion,
+    ...readableOf(topicConfigTable, topicQueueMappingInfoMap),
+  }));
 
 const bodySchema = z.object(
   {
@@ -230,16 +251,39 @@ const bodySchema = z.object(
   'the body of a registration',
 );
 
-/** `version`: of the request's header. */
-export function decodeRegisterBrokerBody(body: Buffer, version: number): Read<RegisterBrokerBody> {
+type BodyInPieces<Known> = {
+  /** Without the topics of skipped pieces. */
+  readonly body: RegisterBrokerBody;
+  readonly skipped: readonly Known[];
+  readonly parsed: readonly ParsedPiece[];
+};
+
+/**
+ * `version`: of the request's header. `known`: pieces that need not be parsed, by the name of their first topic. Only a
+ * body that is written exactly as stock brokers write it has pieces.
+ */
+export function decodeRegisterBrokerBody<Known extends Piece>(
+  bytes: Buffer,
+  version: number,
+  known: ReadonlyMap<string, Known>,
+): Read<BodyInPieces<Known>> {
+  const stock = sendsWholeRegistration(version) ? readStockRegistration(bytes, known) : null;
+  const rest = stock === null ? null : parseBody(bodySchema, stock.rest);
+  if (stock !== null && rest?.kind === 'read') {
+    const { topics: topicConfigTable, skipped, parsed } = stock;
+    return read({ body: { ...bodyOf(rest.value), topicConfigTable }, skipped, parsed });
+  }
+  const body = decodeAnyForm(bytes, version);
+  return body.kind === 'damaged' ? body : read({ body: body.value, skipped: [], parsed: [] });
+}
+
+function decodeAnyForm(body: Buffer, version: number): Read<RegisterBrokerBody> {
   if (body.length === 0) return read(NOTHING_REGISTERED);
   if (isCompressed(body)) return decodeCompressed(body);
   if (!sendsWholeRegistration(version)) {
     const wrapper = parseBody(wrapperSchema, body);
     return wrapper.kind === 'damaged' ? wrapper : read({ ...NOTHING_REGISTERED, ...wrapper.value });
   }
-  const stock = decodeStock(body);
-  if (stock !== null) return read(stock);
   const parsed = parseBody(bodySchema, body);
   return parsed.kind === 'damaged' ? parsed : read(bodyOf(parsed.value));
 }
@@ -249,17 +293,9 @@ const bodyOf = ({
   filterServerList,
 }: z.infer<typeof bodySchema>): RegisterBrokerBody => ({ ...topicConfigSerializeWrapper, filterServerList });
 
-/** Null for a body that is not written exactly as stock brokers write it. */
-function decodeStock(body: Buffer): RegisterBrokerBody | null {
-  const stock = readStockRegistration(body);
-  const parsed = stock === null ? null : parseBody(bodySchema, stock.rest);
-  if (stock === null || parsed?.kind !== 'read') return null;
-  return { ...bodyOf(parsed.value), topicConfigTable: stock.topics };
-}
-
 /**
- * Finds the data version without parsing the rest. A known version shows that thousands of topics hold nothing new. Where
- * the version is not written as brokers write it, the result is null and the whole body has to be parsed.
+ * Finds the data version without parsing the rest. Where the version is not written as brokers write it, the result is null
+ * and the whole body has to be parsed.
  */
 
 /** No other member matches: a topic of this name has other members, and within a text the quotes are escaped. */

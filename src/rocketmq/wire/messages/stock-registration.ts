@@ -3,6 +3,9 @@
  * server reads nothing larger, thousands of topics from every broker whenever one topic changed. This takes a small
  * part of the time of a JSON parser.
  *
+ * Most topics of a body were in an earlier one, also where a broker splits its table at other places each time. So the
+ * topics are cut into pieces. The caller keeps their checksums, and a piece that it knows is skipped.
+ *
  * Invariant: the result equals that of the JSON parser. A body that differs in a single character is left to that
  * parser, which also reports damage.
  */
@@ -40,7 +43,6 @@ const SPACE = 0x20;
 const FIRST_OF_MORE_BYTES = 0x80;
 /** A number with more digits may not fit into 32 bits. */
 const MOST_DIGITS = 9;
-const MOST_NAME_BYTES = 255;
 /** JavaScript treats this name specially, so it is left to the JSON parser. */
 const PROTOTYPE = '__proto__';
 
@@ -54,21 +56,35 @@ const REFERENCE_NAME = '$ref';
 const REFERENCE = `"${REFERENCE_NAME}"`;
 const SECOND_THOUGHTS = [REFERENCE, '"topicConfigTable"', '"topicConfigSerializeWrapper"', '\\'];
 
-type StockRegistration = {
+/** Fewer topics in a row are read again each time, so that pieces do not get ever smaller. */
+export const PIECE_TOPICS = { least: 16, most: 64 } as const;
+
+/** The bytes of some topics in a row. */
+export type Piece = { readonly bytes: number; readonly checksum: number };
+export type ParsedPiece = Piece & { readonly names: readonly string[] };
+
+type StockRegistration<Known> = {
+  /** But for those of skipped pieces. */
   readonly topics: ReadonlyMap<string, TopicConfig>;
+  readonly skipped: readonly Known[];
+  readonly parsed: readonly ParsedPiece[];
   /** The body without its topics, for the JSON parser. */
   readonly rest: Buffer;
 };
 
-/** Null if it is written in another form. */
-export function readStockRegistration(body: Buffer): StockRegistration | null {
+/** Null if it is written in another form. `known`: pieces by the name of their first topic. */
+export function readStockRegistration<Known extends Piece>(
+  body: Buffer,
+  known: ReadonlyMap<string, Known> = new Map(),
+): StockRegistration<Known> | null {
   const firstAt = firstTopicAt(body);
   if (firstAt === null || !isUtf8(body)) return null;
-  const table = new TopicTable(body, firstAt);
-  if (!table.read(body.length)) return null;
+  const table = new TopicTable(body, firstAt, known);
+  if (!table.read()) return null;
   const behind = body.subarray(table.at);
   if (SECOND_THOUGHTS.some((word) => behind.includes(word))) return null;
-  return { topics: table.topics, rest: Buffer.concat([body.subarray(0, firstAt), behind]) };
+  const { topics, skipped, parsed } = table;
+  return { topics, skipped, parsed, rest: Buffer.concat([body.subarray(0, firstAt), behind]) };
 }
 
 /** Where the topics begin; null if anything before them is written in another form. */
@@ -79,42 +95,90 @@ function firstTopicAt(body: Buffer): number | null {
   return BEFORE_TOPICS.test(before.toString('latin1')) && !before.includes(REFERENCE) ? before.length : null;
 }
 
-class TopicTable {
+class TopicTable<Known extends Piece> {
   readonly topics = new Map<string, TopicConfig>();
+  readonly skipped: Known[] = [];
+  readonly parsed: ParsedPiece[] = [];
   readonly #bytes: Buffer;
+  readonly #known: ReadonlyMap<string, Known>;
+  /** The topics since the last skipped piece. */
+  #run: { readonly name: string; readonly from: number; readonly to: number }[] = [];
+  #count = 0;
   #at: number;
 
-  constructor(bytes: Buffer, at: number) {
+  constructor(bytes: Buffer, at: number, known: ReadonlyMap<string, Known>) {
     this.#bytes = bytes;
     this.#at = at;
+    this.#known = known;
   }
 
   get at(): number {
     return this.#at;
   }
 
-  /**
-   * Reads up to the mark that ends the table, or to the end of the topic that reaches `until`. False for another
-   * form.
-   */
-  read(until: number): boolean {
+  /** Reads up to the mark that ends the table. False for another form. */
+  read(): boolean {
     if (this.#bytes[this.#at] === CLOSE) return true;
-    while (this.#topic()) {
+    while (this.#next()) {
       const mark = this.#bytes[this.#at];
-      if (mark === CLOSE || this.#at >= until) return true;
+      if (mark === CLOSE) {
+        this.#endRun();
+        // Of two topics with one name the last counts, so a piece with the first would not say what was taken.
+        if (this.topics.size < this.#count) this.parsed.length = 0;
+        return true;
+      }
       if (mark !== COMMA) return false;
       this.#at += 1;
     }
     return false;
   }
 
-  #topic(): boolean {
-    if (this.#bytes[this.#at] !== QUOTE) return false;
+  /** Skips the known piece that begins with this topic, or reads the topic. */
+  #next(): boolean {
+    const from = this.#at;
+    const name = this.#name();
+    if (name === null) return false;
+    const piece = this.#known.get(name);
+    if (piece !== undefined && piece.checksum === crc32(this.#bytes.subarray(from, from + piece.bytes))) {
+      this.#endRun();
+      this.skipped.push(piece);
+      this.#at = from + piece.bytes;
+      return true;
+    }
+    if (!this.#settings(name)) return false;
+    this.#run.push({ name, from, to: this.#at });
+    this.#count += 1;
+    return true;
+  }
+
+  /** Cuts the topics that were read in a row into pieces of equal length. */
+  #endRun(): void {
+    const run = this.#run;
+    this.#run = [];
+    const pieces = run.length < PIECE_TOPICS.least ? 0 : Math.ceil(run.length / PIECE_TOPICS.most);
+    const edge = (piece: number): number => Math.floor((piece * run.length) / pieces);
+    for (let piece = 0; piece < pieces; piece += 1) {
+      const topics = run.slice(edge(piece), edge(piece + 1));
+      const bytes = this.#bytes.subarray(topics[0]?.from, topics.at(-1)?.to);
+      this.parsed.push({
+        names: topics.map(({ name }) => name),
+        bytes: bytes.length,
+        checksum: crc32(bytes),
+      });
+    }
+  }
+
+  #name(): string | null {
+    if (this.#bytes[this.#at] !== QUOTE) return null;
     const from = this.#at + 1;
     const isAscii = this.#skipText(from);
     const to = this.#at;
-    if (isAscii === null || to === from || to - from > MOST_NAME_BYTES || !this.#takes(LITERAL.open))
-      return false;
+    if (isAscii === null || to === from || !this.#takes(LITERAL.open)) return null;
+    const topicName = this.#bytes.toString(isAscii ? 'latin1' : 'utf8', from, to);
+    return topicName === PROTOTYPE ? null : topicName;
+  }
+
+  #settings(topicName: string): boolean {
     const attributes = this.#attributes();
     if (attributes === null || !this.#takes(LITERAL.order)) return false;
     const order = this.#takes(LITERAL.true);
@@ -124,15 +188,12 @@ class TopicTable {
     if (!this.#takes(LITERAL.filterType)) return false;
     const topicFilterType = FILTER_TYPES.find(([, letters]) => this.#takes(letters))?.[0];
     if (topicFilterType === undefined || !this.#takes(LITERAL.name)) return false;
-    const calledFrom = this.#at;
-    if (this.#skipText(calledFrom) === null || this.#at - calledFrom > MOST_NAME_BYTES) return false;
+    if (this.#skipText(this.#at) === null) return false;
     const topicSysFlag = this.#numberBehind(LITERAL.sysFlag);
     const writeQueueNums = this.#numberBehind(LITERAL.writeQueues);
     if (perm < 0 || readQueueNums < 0 || topicSysFlag < 0 || writeQueueNums < 0) return false;
     if (this.#bytes[this.#at] !== CLOSE) return false;
     this.#at += 1;
-    const topicName = this.#bytes.toString(isAscii ? 'latin1' : 'utf8', from, to);
-    if (topicName === PROTOTYPE) return false;
     this.topics.set(topicName, {
       topicName,
       readQueueNums,
@@ -207,108 +268,4 @@ class TopicTable {
     this.#at = at;
     return value;
   }
-}
-
-/**
- * Finds the topics that changed between two registrations of one broker, mostly one or two among thousands. Only
- * checksums of the earlier body are kept, one for each piece, counted from the first topic and from the last one.
- * Equal pieces at the beginning and at the end are not parsed again.
- */
-const PIECE_BYTES = 4096;
-/** How a topic ends and the next one begins, behind the number of its queues. */
-const BETWEEN = Buffer.from('},"');
-/** How the last topic and the table end. */
-const ENDS = Buffer.from('}}');
-
-/** Checksums of a registration. */
-export type TopicPrints = {
-  /** Length of all topics together. */
-  readonly bytes: number;
-  /** The last piece is the rest and may be shorter. */
-  readonly fromStart: Uint32Array;
-  /** Whole pieces only. */
-  readonly fromEnd: Uint32Array;
-  readonly behind: { readonly bytes: number; readonly sum: number };
-};
-
-/** Where the topics begin and end; null if they are written in another form. */
-function topicsIn(body: Buffer): { readonly first: number; readonly end: number } | null {
-  const first = firstTopicAt(body);
-  if (first === null) return null;
-  if (body[first] === CLOSE) return { first, end: first };
-  const endsAt = body.indexOf(ENDS, first);
-  return endsAt < 0 ? null : { first, end: endsAt + 1 };
-}
-
-const sumOf = (bytes: Buffer, from: number): number => crc32(bytes.subarray(from, from + PIECE_BYTES));
-
-export function topicPrints(body: Buffer): TopicPrints | null {
-  const found = topicsIn(body);
-  if (found === null) return null;
-  const topics = body.subarray(found.first, found.end);
-  const bytes = topics.length;
-  const behind = body.subarray(found.end);
-  const startOf = (_: unknown, piece: number): number => sumOf(topics, piece * PIECE_BYTES);
-  const endOf = (_: unknown, piece: number): number => sumOf(topics, bytes - (piece + 1) * PIECE_BYTES);
-  return {
-    bytes,
-    fromStart: Uint32Array.from({ length: Math.ceil(bytes / PIECE_BYTES) }, startOf),
-    fromEnd: Uint32Array.from({ length: Math.floor(bytes / PIECE_BYTES) }, endOf),
-    behind: { bytes: behind.length, sum: crc32(behind) },
-  };
-}
-
-/**
- * The new and changed topics, and some beside them. Null if the whole body has to be parsed, because something other
- * than a topic changed or the form is another one.
- */
-export function changedTopics(before: TopicPrints, after: Buffer): ReadonlyMap<string, TopicConfig> | null {
-  const found = topicsIn(after);
-  if (found === null) return null;
-  const { first, end } = found;
-  const behind = after.subarray(end);
-  if (behind.length !== before.behind.bytes || crc32(behind) !== before.behind.sum) return null;
-  const topics = after.subarray(first, end);
-  const shorter = Math.min(before.bytes, topics.length);
-  const alike = PIECE_BYTES * alikeAtStart(before, topics, Math.floor(shorter / PIECE_BYTES));
-  if (isSame(before, topics, alike)) return new Map();
-  const alikeAtEnd = PIECE_BYTES * alikeAtTheEnd(before, topics, Math.floor((shorter - alike) / PIECE_BYTES));
-  const from = beginningBefore(after, first, first + alike);
-  const table = new TopicTable(after, from);
-  const until = end - alikeAtEnd;
-  if (!table.read(until) || table.at < until) return null;
-  return isUtf8(after.subarray(from, table.at)) ? table.topics : null;
-}
-
-/** The number of equal pieces, at most `most`. */
-function alikeAtStart({ fromStart }: TopicPrints, topics: Buffer, most: number): number {
-  let alike = 0;
-  while (alike < most && fromStart[alike] === sumOf(topics, alike * PIECE_BYTES)) alike += 1;
-  return alike;
-}
-
-function alikeAtTheEnd({ fromEnd }: TopicPrints, topics: Buffer, most: number): number {
-  const isAlike = (piece: number): boolean =>
-    fromEnd[piece] === sumOf(topics, topics.length - (piece + 1) * PIECE_BYTES);
-  let alike = 0;
-  while (alike < most && isAlike(alike)) alike += 1;
-  return alike;
-}
-
-/** True if nothing but a shorter, equal piece is left behind the equal ones. */
-function isSame({ bytes, fromStart }: TopicPrints, topics: Buffer, alike: number): boolean {
-  if (bytes !== topics.length || bytes - alike >= PIECE_BYTES) return false;
-  return bytes === alike || fromStart.at(-1) === sumOf(topics, alike);
-}
-
-/** Where the topic begins that contains the byte at `at`. */
-function beginningBefore(body: Buffer, first: number, at: number): number {
-  for (let found = at; found > first; found -= 1) {
-    found = body.lastIndexOf(BETWEEN, found - 1);
-    if (found <= first) return first;
-    const digit = body[found - 1] ?? 0;
-    // Empty attributes, `{}`, look the same but for this digit.
-    if (digit >= ZERO && digit <= NINE && found + BETWEEN.length <= at) return found + BETWEEN.length - 1;
-  }
-  return first;
 }

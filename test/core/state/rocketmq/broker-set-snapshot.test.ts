@@ -80,7 +80,7 @@ for (const [title, prefixOf] of [
     const same = timed(() =>
       reported.forEach((_, broker) => {
         const standing = registrationStanding(store, headOf(broker, 1));
-        assert.deepEqual(standing, { ok: true, value: 'known' });
+        assert.deepEqual(standing, { ok: true, value: { isHeadKnown: true, isAuthor: true } });
       }),
     );
     const changed = timed(() =>

@@ -148,8 +148,12 @@ function commandOf(state: MetadataState, intent: Intent, step: number): BrokerSe
       const others = Object.values(everyBrokerSetCommand).filter(({ type }) => type.startsWith('naming.'));
       return others[amount % others.length] ?? others[0] ?? assert.fail();
     }
-    default:
-      return { type: 'naming.deleteTopic', topic: TOPICS[amount % 4] ?? 'TopicA', cluster };
+    default: {
+      const topic = TOPICS[amount % 4] ?? 'TopicA';
+      if (amount % 5 === 0) return { ...everyBrokerSetCommand['registration.noteLeftOut'], name };
+      if (amount % 5 === 1) return { type: 'registration.dropTopics', name, address, topics: [topic] };
+      return { type: 'naming.deleteTopic', topic, cluster };
+    }
   }
 }
 

@@ -68,9 +68,15 @@ describe('naming delete topic', () => {
   test('a broker that still has it brings it back with its next registration, changed or not', () => {
     const ledger = two().accept(remove(CLUSTER));
     const again = { ...registration(1), brokerId: 0 };
-    assert.deepEqual(registrationStanding(ledger.store, again), { ok: true, value: 'news' });
+    assert.deepEqual(registrationStanding(ledger.store, again), {
+      ok: true,
+      value: { isHeadKnown: false, isAuthor: true },
+    });
     const untouched = registration(9, { name: BROKER_B, cluster: OTHER });
-    assert.deepEqual(registrationStanding(ledger.store, untouched), { ok: true, value: 'known' });
+    assert.deepEqual(registrationStanding(ledger.store, untouched), {
+      ok: true,
+      value: { isHeadKnown: true, isAuthor: true },
+    });
     ledger.accept(registration(1, { dataVersion: version(1) }));
     assert.equal(ledger.store.topicQueues.get('TopicA')?.length, 2);
   });

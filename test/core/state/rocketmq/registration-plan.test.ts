@@ -52,11 +52,17 @@ function register(
 const many = (count: number, prefix = 'topic') =>
   Array.from({ length: count }, (_, number) => reported(`${prefix}-${number}`));
 
-test('an unchanged registration comes to nothing, and is known before its topics are read', () => {
+test('an unchanged registration comes to nothing, and its head is known before its topics are read', () => {
   const ledger = new Ledger();
-  assert.deepEqual(registrationStanding(ledger.store, head(1)), { ok: true, value: 'news' });
+  assert.deepEqual(registrationStanding(ledger.store, head(1)), {
+    ok: true,
+    value: { isHeadKnown: false, isAuthor: true },
+  });
   register(ledger, head(1), many(10));
-  assert.deepEqual(registrationStanding(ledger.store, head(1)), { ok: true, value: 'known' });
+  assert.deepEqual(registrationStanding(ledger.store, head(1)), {
+    ok: true,
+    value: { isHeadKnown: true, isAuthor: true },
+  });
   assert.deepEqual(register(ledger, head(1), many(10)), []);
 });
 
@@ -76,6 +82,28 @@ test('a command of a registration that is in the state as a whole would change n
   assert.equal(isDoneAlready(ledger.store, { type: 'keyValue.set', key: 'k', value: 'v' }), false);
 });
 
+test('a command with a known data version is not done while the state lacks one of its topics', () => {
+  const ledger = new Ledger();
+  register(ledger, head(1), many(2));
+  for (const topic of [reported('other'), reported('topic-1', { writeQueues: 1 })]) {
+    const plan = planRegistration(ledger.store, head(1), [topic], []);
+    const [command] = plan.ok ? plan.value : [];
+    assert.ok(command?.type === 'registration.set');
+    const { name, address, topics, dataVersion } = command;
+    const part = { name, address, topics, dataVersion, staticTopics: [], complete: true };
+    const both = [command, { type: 'registration.putTopics', ...part }] as const;
+    assert.deepEqual(
+      both.map((one) => isDoneAlready(ledger.store, one)),
+      [false, false],
+    );
+    ledger.accept(command);
+    assert.deepEqual(
+      both.map((one) => isDoneAlready(ledger.store, one)),
+      [true, true],
+    );
+  }
+});
+
 test('each word of a registration is news', () => {
   const ledger = new Ledger();
   register(ledger, head(1), many(2));
@@ -93,7 +121,11 @@ test('each word of a registration is news', () => {
   ];
   for (const one of news) {
     const standing = registrationStanding(ledger.store, head(1, one));
-    assert.deepEqual(standing, { ok: true, value: 'news' }, JSON.stringify(one));
+    assert.deepEqual(
+      standing,
+      { ok: true, value: { isHeadKnown: false, isAuthor: true } },
+      JSON.stringify(one),
+    );
   }
 });
 
@@ -130,7 +162,10 @@ test('a registration that stopped half-way goes on with what is missing', () => 
   const plan = planRegistration(ledger.store, head(1), topics, []);
   assert.ok(plan.ok && plan.value[0] !== undefined && plan.value.length > 2);
   ledger.accept(plan.value[0]);
-  assert.deepEqual(registrationStanding(ledger.store, head(1)), { ok: true, value: 'news' });
+  assert.deepEqual(registrationStanding(ledger.store, head(1)), {
+    ok: true,
+    value: { isHeadKnown: false, isAuthor: true },
+  });
   const rest = register(ledger, head(1), topics);
   assert.equal(rest.length, plan.value.length - 1);
   assert.equal(ledger.store.topicQueues.size, 20_000);

@@ -106,7 +106,21 @@ describe('registration set', () => {
     assert.equal(ledger.store.namedSets.get(BROKER_A)?.enableActingMaster, false);
   });
 
-  test('a wiped write permission comes back with the next changed registration of the master, and no other', () => {
+  test('a wiped write permission outlasts new topics and another master, and ends when the master has restarted', () => {
+    const wipe = { type: 'naming.setWritePermission', name: BROKER_A, permission: 'wiped' } as const;
+    const ledger = new Ledger().accept({ type: 'tier.raiseLevel', level: 6 });
+    const mark = () => ledger.store.namedSets.get(BROKER_A)?.writePermission;
+    const leaves = (number: number) =>
+      ({ type: 'registration.remove', name: BROKER_A, address: addressOf(number) }) as const;
+    ledger.accept(registration(1), registration(2, { brokerId: 1 }), wipe);
+    ledger.accept(registration(1, { dataVersion: version(2), topics: [alike(['TopicNew'])] }));
+    ledger.accept(leaves(1), registration(2, { dataVersion: version(3) }), registration(1, { brokerId: 1 }));
+    assert.equal(mark(), 'wiped');
+    ledger.accept(leaves(2), registration(2, { dataVersion: version(3) }));
+    assert.equal(mark(), 'asRegistered');
+  });
+
+  test('before the upgrade is finished, it comes back with the next changed registration of the master', () => {
     const wipe = { type: 'naming.setWritePermission', name: BROKER_A, permission: 'wiped' } as const;
     const ledger = new Ledger().accept(registration(1), registration(2, { brokerId: 1 }), wipe);
     const mark = () => ledger.store.namedSets.get(BROKER_A)?.writePermission;

@@ -154,8 +154,10 @@ describe('register broker', () => {
         isOvertaken = true;
         return { ...status(), role: 'follower' };
       };
-      assert.equal((await broker.register({ counter: 2, topics: ['TopicC'] })).code, RESPONSE.success);
-      assert.deepEqual(proposals(listener), ['registration.set']);
+      const overtaken = await broker.register({ counter: 2, topics: ['TopicA', 'TopicC'], queues: 1 });
+      assert.equal(overtaken.code, RESPONSE.success);
+      const queuesOf = (topic: string) => listener.node.state().topicQueues.get(topic)?.[0]?.readQueues;
+      assert.deepEqual([queuesOf('TopicA'), queuesOf('TopicC')], [4, 1], 'what the set lacks is added');
       assert.equal(listener.node.state().registrations.get(A.address)?.dataVersion.counter, 3);
       // An earlier one than what was there when it came in is news: the broker may have lost its disk.
       await broker.register({ counter: 1 });
@@ -188,14 +190,13 @@ describe('register broker', () => {
       assert.equal(asked, refusals.length + 1);
     });
 
-    it('is not read any further once its version is known', async (t) => {
+    it('is read though its version is known, and refused where it cannot be', async (t) => {
       const listener = await opened(t);
       const broker = await listener.broker(A);
       for (const compress of [false, true]) {
-        const counter = compress ? 2 : 1;
         const topics = Array.from({ length: 500 }, (_, nth) => `topic-of-some-length-${nth}`);
-        await broker.register({ topics, compress, counter });
-        const body = registrationBody({ topics, compress, counter }).subarray(0, 700);
+        await broker.register({ topics, compress });
+        const body = registrationBody({ topics, compress }).subarray(0, 700);
         const fields = {
           clusterName: A.cluster,
           brokerName: A.name,
@@ -205,11 +206,10 @@ describe('register broker', () => {
           enableActingMaster: false,
           __ZONE_NAME: 'idc-a',
         };
-        const { code, remark } = await broker.client.ask(REQUEST.registerBroker, { fields, body });
-        assert.equal(code, RESPONSE.success, remark ?? '');
-        const other = registrationBody({ topics, compress, counter: 3 }).subarray(0, 700);
-        const cut = await broker.client.ask(REQUEST.registerBroker, { fields, body: other });
-        assert.equal(cut.code, RESPONSE.systemError, 'another version is read, and this one cannot be');
+        assert.equal(
+          (await broker.client.ask(REQUEST.registerBroker, { fields, body })).code,
+          RESPONSE.systemError,
+        );
       }
     });
 
@@ -281,9 +281,10 @@ describe('register broker', () => {
     });
 
     const wrong: readonly (readonly [field: string, value: string, remark: RegExp])[] = [
-      ['brokerAddr', 'here', /^brokerAddr "here" is no address/],
-      ['haServerAddr', '', /^haServerAddr "" is no address/],
-      ['brokerId', '-1', /^brokerId is a whole number/],
+      ['brokerAddr', 'over here', /^brokerAddr "over here" is no address/],
+      ['brokerAddr', '', /^brokerAddr "" is no address/],
+      ['haServerAddr', 'here:0', /^haServerAddr "here:0" is no address/],
+      ['brokerId', '-2', /^brokerId is a whole number/],
       ['brokerId', '1e3', /^brokerId is a whole number/],
       ['brokerId', '9007199254740993', /^brokerId is a whole number/],
       ['bodyCrc32', 'none', /^crc32 not match$/],
@@ -441,7 +442,7 @@ describe('registration', () => {
       assert.equal(listener.node.heard.length, 2);
     });
 
-    it('is refused where its bytes are not what their checksum says', async (t) => {
+    it('is read and refused where its checksum is not that of its bytes', async (t) => {
       const { listener, peer } = await registeredOnce(t);
       const { first, rest } = begun(12_345);
       peer.socket.write(Buffer.concat([first, rest]));

@@ -7,7 +7,6 @@ import { REMOTING_LIMITS } from '../../../../src/rocketmq/wire/limits.ts';
 import {
   bodyChecksum,
   decodeRegisterBrokerBody,
-  isBodyIntact,
   type RegisterBrokerBody,
   registeredVersion,
 } from '../../../../src/rocketmq/wire/messages/registration.ts';
@@ -17,12 +16,13 @@ import { registrationBody } from '../../../support/broker-caller.ts';
 import { encodeRegisterBrokerBody, lengthOf, withLength } from './registration-body.ts';
 
 describe('register broker body', () => {
-  const decode = (body: Buffer, version: number = OUR_VERSION) => decodeRegisterBrokerBody(body, version);
+  const decode = (body: Buffer, version: number = OUR_VERSION) =>
+    decodeRegisterBrokerBody(body, version, new Map());
 
   function registered(body: Buffer | string, version: number = OUR_VERSION): RegisterBrokerBody {
     const result = decode(Buffer.from(body), version);
     assert.ok(result.kind === 'read', result.kind === 'damaged' ? damageText(result.damage) : '');
-    return result.value;
+    return result.value.body;
   }
 
   function damageOf(body: Buffer): string {
@@ -264,11 +264,6 @@ describe('register broker body', () => {
         [withLength('{}'), lengthOf(1), lengthOf(-5), lengthOf(0)],
         'expected a topic of at most 4 bytes, found -5',
       ],
-      [
-        'a topic without queues',
-        [withLength('{}'), lengthOf(1), withLength('TopicA')],
-        'expected a topic, its queues, permissions and filter type, found TopicA',
-      ],
       ['a version that is none', [withLength('[]')], 'expected a data version, found a list of 0'],
     ];
     for (const [what, parts, damage] of refused) {
@@ -278,22 +273,28 @@ describe('register broker body', () => {
     }
 
     it('is refused with a field that makes no sense, by its path', () => {
-      const text = '{"topicConfigSerializeWrapper":{"topicConfigTable":{"T":{"perm":"x"}}}}';
+      const text = '{"topicConfigSerializeWrapper":{"dataVersion":{"counter":"x"}}}';
       assert.equal(
         damageOf(Buffer.from(text)),
-        'expected topicConfigSerializeWrapper.topicConfigTable.T.perm: a whole number of 32 bits from 0, found "x"',
+        'expected topicConfigSerializeWrapper.dataVersion.counter: a whole number, found "x"',
       );
     });
 
-    it('has a checksum without its sign bit, of which 0 and none check nothing', () => {
+    it('names the topics and mappings that cannot be read, and has all others', () => {
+      const tables =
+        '"topicConfigTable":{"T":{"perm":"x"},"U":{"attributes":{"a":null}},"V":7},"topicQueueMappingInfoMap":{"S":{}}';
+      const plain = registered(`{"topicConfigSerializeWrapper":{${tables}}}`);
+      assert.deepEqual([[...plain.topicConfigTable.keys()], plain.unreadable], [['U'], ['T', 'V', 'S']]);
+      const topics = ['T -1 4 6 SINGLE_TAG', 'U 4 4 6 SINGLE_TAG {odd', 'V'].map(withLength);
+      const parts = [withLength('{}'), lengthOf(topics.length), ...topics, withLength('[]')];
+      const compressed = registered(deflateSync(Buffer.concat(parts)));
+      assert.deepEqual([[...compressed.topicConfigTable.keys()], compressed.unreadable], [['U'], ['T', 'V']]);
+    });
+
+    it('has a checksum without its sign bit', () => {
       const body = Buffer.from('123456789');
       assert.equal(crc32(body), 0xcbf43926);
       assert.equal(bodyChecksum({ body }), 0x4bf43926);
-      assert.ok(isBodyIntact({ body }, String(0x4bf43926)));
-      assert.ok(!isBodyIntact({ body }, String(0x4bf43927)));
-      assert.ok(!isBodyIntact({ body }, 'x'));
-      assert.ok(isBodyIntact({ body }, '0'));
-      assert.ok(isBodyIntact({ body }, undefined));
     });
   });
 });
@@ -310,8 +311,8 @@ describe('registered version', () => {
         assert.ok(body.length > 1_024);
         assert.deepEqual(registeredVersion(body), expected);
         assert.deepEqual(registeredVersion(body.subarray(0, 600)), expected);
-        const whole = decodeRegisterBrokerBody(body, OUR_VERSION);
-        assert.deepEqual(whole.kind === 'read' && whole.value.dataVersion, expected);
+        const whole = decodeRegisterBrokerBody(body, OUR_VERSION, new Map());
+        assert.deepEqual(whole.kind === 'read' && whole.value.body.dataVersion, expected);
       });
     }
 

@@ -3,11 +3,9 @@ import { describe, it } from 'node:test';
 import fc from 'fast-check';
 import { decodeRegisterBrokerBody } from '../../../../src/rocketmq/wire/messages/registration.ts';
 import {
-  changedTopics as changedSince,
+  PIECE_TOPICS,
   readStockRegistration,
-  topicPrints,
 } from '../../../../src/rocketmq/wire/messages/stock-registration.ts';
-import type { TopicConfig } from '../../../../src/rocketmq/wire/messages/topics.ts';
 import { OUR_VERSION } from '../../../../src/rocketmq/wire/remoting-command.ts';
 
 describe('stock registration', () => {
@@ -25,7 +23,10 @@ describe('stock registration', () => {
     `{"filterServerList":[],"topicConfigSerializeWrapper":{${VERSION},"mappingDataVersion":{"counter":0,"stateVersion":0,` +
     `"timestamp":17},"topicConfigTable":{${topics}}${behind}}}`;
 
-  const decode = (body: Buffer) => decodeRegisterBrokerBody(body, OUR_VERSION);
+  function decode(body: Buffer) {
+    const decoded = decodeRegisterBrokerBody(body, OUR_VERSION, new Map());
+    return decoded.kind === 'read' ? { kind: decoded.kind, value: decoded.value.body } : decoded;
+  }
   /** A space in front means nothing in JSON, and no stock broker writes one. */
   const asAnyJson = (body: Buffer) => decode(Buffer.concat([Buffer.from(' '), body]));
 
@@ -47,6 +48,7 @@ describe('stock registration', () => {
         bodyText(topicText('TopicA')),
         bodyText(`${topicText('TopicA')},${topicText('%RETRY%\u4e2d', 1)},${topicText('\u4e2d\u6587', 4)}`),
         bodyText(topicText('TopicA'), mapping),
+        bodyText(topicText('n'.repeat(2_000))),
         bodyText(topicText('A', 8, '"attributes":{"+message.type":"NORMAL","\u4e2d":""},')),
         `{"filterServerList":["10.0.0.1:1"],"topicConfigSerializeWrapper":{${VERSION},"topicConfigTable":{${topicText('TopicA', 4, '')}}}}`,
       ];
@@ -76,7 +78,6 @@ describe('stock registration', () => {
       ['a filter type of another time', bodyText(topicText('A').replace('SINGLE_TAG', 'NEW'))],
       ['a name with a backslash', bodyText(topicText('A\\u0041'))],
       ['a name without letters', bodyText(topicText(''))],
-      ['a name that is too long', bodyText(topicText('n'.repeat(256)))],
       ['a number that is too long', bodyText(topicText('A', 12_345_678_901))],
       ['a negative number', bodyText(topicText('A', -1))],
       ['a number with a fraction', bodyText(topicText('A', 1.5))],
@@ -131,39 +132,33 @@ describe('stock registration', () => {
   });
 });
 
-describe('changed topics', () => {
+describe('pieces of a registration', () => {
   const SEED = 20_261_126;
-  const changedTopics = (before: Buffer, after: Buffer) => {
-    const prints = topicPrints(before);
-    return prints === null ? null : changedSince(prints, after);
-  };
-
   type Topic = { readonly name: string; readonly queues: number };
 
   const textOf = ({ name, queues }: Topic): string =>
     `"${name}":{"attributes":{},"order":false,"perm":6,"readQueueNums":${queues},"topicFilterType":"SINGLE_TAG",` +
     `"topicName":"${name}","topicSysFlag":0,"writeQueueNums":${queues}}`;
 
-  const bodyOf = (topics: readonly Topic[], counter = 1, behind = ',"topicQueueMappingInfoMap":{}'): Buffer =>
+  const bodyOf = (topics: readonly Topic[]): Buffer =>
     Buffer.from(
-      `{"filterServerList":[],"topicConfigSerializeWrapper":{"dataVersion":{"counter":${counter},"stateVersion":0,` +
-        `"timestamp":17},"topicConfigTable":{${topics.map(textOf).join(',')}}${behind}}}`,
+      '{"filterServerList":[],"topicConfigSerializeWrapper":{"dataVersion":{"counter":1,"stateVersion":0,' +
+        `"timestamp":17},"topicConfigTable":{${topics.map(textOf).join(',')}},"topicQueueMappingInfoMap":{}}}`,
     );
 
-  function wholeOf(body: Buffer): ReadonlyMap<string, TopicConfig> {
-    const read = decodeRegisterBrokerBody(body, OUR_VERSION);
-    assert.ok(read.kind === 'read');
-    return read.value.topicConfigTable;
-  }
-
-  /** What it tells is right, and with what was there before it is everything. */
-  function assertComplete(before: Buffer, after: Buffer): ReadonlyMap<string, TopicConfig> | null {
-    const changed = changedTopics(before, after);
-    if (changed === null) return null;
-    const [old, whole] = [wholeOf(before), wholeOf(after)];
-    for (const [name, topic] of changed) assert.deepEqual(topic, whole.get(name), name);
-    for (const [name, topic] of whole) assert.deepEqual(changed.get(name) ?? old.get(name), topic, name);
-    return changed;
+  /** Checks that the parsed topics and those of skipped pieces are exactly `after`. Answers how many were parsed. */
+  function parsedAfter(before: readonly Topic[], after: readonly Topic[]): number {
+    const first = readStockRegistration(bodyOf(before));
+    assert.ok(first !== null);
+    const known = new Map(first.parsed.map((piece) => [piece.names[0] ?? '', piece]));
+    const second = readStockRegistration(bodyOf(after), known);
+    assert.ok(second !== null);
+    const skipped = second.skipped.flatMap(({ names }) => names.map((name) => first.topics.get(name)));
+    const found = [...skipped, ...second.topics.values()].map(
+      (one) => `${one?.topicName} ${one?.readQueueNums}`,
+    );
+    assert.deepEqual(found.sort(), after.map(({ name, queues }) => `${name} ${queues}`).sort());
+    return second.topics.size;
   }
 
   const many: readonly Topic[] = Array.from({ length: 3_000 }, (_, nth) => ({
@@ -171,70 +166,43 @@ describe('changed topics', () => {
     queues: 8,
   }));
 
-  describe('what is another in a registration', () => {
-    it('is nothing where only the version is', () => {
-      assert.deepEqual(changedTopics(bodyOf(many), bodyOf(many, 10)), new Map());
-      assert.deepEqual(changedTopics(bodyOf([]), bodyOf([], 2)), new Map());
-    });
+  it('are all skipped where nothing has changed', () => {
+    assert.equal(parsedAfter(many, many), 0);
+  });
 
-    for (const at of [0, 1, 1_500, 2_999]) {
-      it(`is the topic that has changed, come or gone, and few beside it, at place ${at}`, () => {
-        const changed = many.with(at, { name: `topic-${at}`, queues: 12 });
-        const more = many.toSpliced(at, 0, { name: 'topic-of-today', queues: 1 });
-        for (const now of [changed, more, many.toSpliced(at, 1)]) {
-          const found = assertComplete(bodyOf(many), bodyOf(now, 2));
-          assert.ok(found !== null && found.size < 50, `${found?.size}`);
-        }
-        assert.ok(changedTopics(bodyOf(many), bodyOf(changed))?.has(`topic-${at}`));
-        assert.ok(changedTopics(bodyOf(many), bodyOf(more))?.has('topic-of-today'));
-      });
-    }
-
-    it('is all topics where there were none', () => {
-      const topics = many.slice(0, 2);
-      assert.deepEqual(
-        [...(changedTopics(bodyOf([]), bodyOf(topics)) ?? [])].map(([name]) => name),
-        ['topic-0', 'topic-1'],
-      );
+  for (const at of [0, 1, 1_500, 2_999]) {
+    it(`are skipped but for the one in which a topic has changed, come or gone, at place ${at}`, () => {
+      const changed = many.with(at, { name: `topic-${at}`, queues: 9 });
+      const more = many.toSpliced(at, 0, { name: 'topic-of-today', queues: 1 });
+      for (const now of [changed, more, many.toSpliced(at, 1)])
+        assert.ok(parsedAfter(many, now) <= PIECE_TOPICS.most + 1);
     });
+  }
 
-    it('cannot be told where something else is another', () => {
-      const mapping =
-        ',"topicQueueMappingInfoMap":{"S":{"bname":"b","currIdMap":{0:3},"dirty":false,"epoch":0,"scope":"s","topic":"S","totalQueues":2}}';
-      const body = bodyOf(many);
-      assert.equal(changedTopics(body, bodyOf(many, 1, mapping)), null);
-      assert.equal(changedTopics(body, bodyOf(many.slice(1), 1, mapping)), null);
-      assert.equal(changedTopics(body, Buffer.from('{}')), null);
-      assert.equal(changedTopics(Buffer.from('{}'), body), null);
-      assert.equal(changedTopics(body, body.subarray(0, 1_000)), null);
-      const text = bodyOf(many.slice(0, 3)).toString();
-      const strange = Buffer.from(
-        text.replace('"SINGLE_TAG","topicName":"topic-1"', '"NEW","topicName":"topic-1"'),
-      );
-      assert.equal(changedTopics(bodyOf(many.slice(0, 3)), strange), null);
-      const broken = bodyOf(many.slice(0, 3));
-      broken[broken.indexOf('topic-1')] = 0xff;
-      assert.equal(changedTopics(bodyOf(many.slice(0, 3)), broken), null);
-    });
+  it('are found again in a part that begins and ends elsewhere', () => {
+    assert.ok(parsedAfter(many, many.slice(799, 1_599)) < 2 * PIECE_TOPICS.most);
+  });
 
-    it('is told rightly or not at all, whatever topics there were and are', () => {
-      const topic = fc.record({
-        name: fc.constantFrom('a', 'b', 'ab', 'ba', 'x8},', 'c0'),
-        queues: fc.nat(11),
-      });
-      const few = fc.uniqueArray(topic, { selector: ({ name }) => name, maxLength: 6 });
-      // So many that there are several pieces, and the few among them.
-      const topics = fc
-        .tuple(few, fc.nat(60), fc.nat(60))
-        .map(([some, count, at]) => many.slice(0, count).toSpliced(at, 0, ...some));
-      let told = 0;
-      fc.assert(
-        fc.property(topics, topics, fc.nat(20), (before, after, counter) => {
-          if (assertComplete(bodyOf(before), bodyOf(after, counter)) !== null) told += 1;
-        }),
-        { seed: SEED, numRuns: 1_000 },
-      );
-      assert.ok(told > 700, `${told}`);
+  it('are not made of a body that names a topic twice', () => {
+    assert.deepEqual(readStockRegistration(bodyOf([...many, { name: 'topic-7', queues: 1 }]))?.parsed, []);
+  });
+
+  it('never hide a change, whatever topics there were and are', () => {
+    const topic = fc.record({
+      name: fc.constantFrom('a', 'b', 'ab', 'ba', 'x8},', 'c0'),
+      queues: fc.nat(11),
     });
+    const few = fc.uniqueArray(topic, { selector: ({ name }) => name, maxLength: 6 });
+    const topics = fc
+      .tuple(few, fc.nat(200), fc.nat(200))
+      .map(([some, count, at]) => many.slice(0, count).toSpliced(at, 0, ...some));
+    let withSkips = 0;
+    fc.assert(
+      fc.property(topics, topics, (before, after) => {
+        if (parsedAfter(before, after) < after.length) withSkips += 1;
+      }),
+      { seed: SEED, numRuns: 300 },
+    );
+    assert.ok(withSkips > 30, `${withSkips}`);
   });
 });

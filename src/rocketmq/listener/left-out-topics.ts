@@ -1,0 +1,80 @@
+/**
+ * Collects the topics that could not be taken from the registrations of each broker set, for its alert. A body may hold
+ * only some topics of a broker. So a topic counts as left out until a body with all topics lacks it, or until no body has
+ * had it for a while.
+ */
+
+import type { GroupName } from '../../core/primitives/identifiers.ts';
+import { LIMITS } from '../../core/primitives/limits.ts';
+import type { LeftOut, LeftOutTopic, NamedSet } from '../../core/state/rocketmq/broker-set-state.ts';
+import { placeOf } from '../../core/state/rocketmq/topic-places.ts';
+import type { MetadataState } from '../../core/state/state.ts';
+import { canonicalJson } from '../../core/state/tagged-json.ts';
+
+/** Brokers register all their topics at least once a minute. */
+const REMEMBERED_MS = 150_000;
+/** Of one set. The alert says "at least". */
+const MOST_TOPICS = 100;
+const SHOWN_CHARACTERS = 100;
+
+type Seen = { readonly why: LeftOutTopic['why']; readonly atMs: number };
+type Collected = { readonly sinceMs: number; readonly topics: Map<string, Seen> };
+
+type Registered = {
+  readonly leftOut: readonly LeftOutTopic[];
+  /** The body had every topic of the set. */
+  readonly isWhole: boolean;
+};
+
+/** A copy, because a slice would keep a name of any length in memory. */
+const beginningOf = (topic: string, characters: number): string =>
+  topic.length <= characters ? topic : `${Buffer.from(topic.slice(0, characters)).toString()}...`;
+
+export class LeftOutTopics {
+  readonly #ofSet = new Map<GroupName, Collected>();
+
+  /** What the state should say of the set after this registration; undefined where it need not change. */
+  noteAfter(
+    state: MetadataState,
+    set: NamedSet,
+    { leftOut, isWhole }: Registered,
+    nowMs: number,
+  ): LeftOut | null | undefined {
+    const { name } = set;
+    const collected = this.#ofSet.get(name) ?? { sinceMs: nowMs, topics: new Map<string, Seen>() };
+    const { topics } = collected;
+    this.#ofSet.delete(name);
+    for (const [topic, { why, atMs }] of topics) {
+      const hasRoomNow = why === 'noRoom' && placeOf(state.topicQueues.get(topic), name) !== null;
+      if (isWhole || hasRoomNow || nowMs - atMs >= REMEMBERED_MS) topics.delete(topic);
+    }
+    for (const { topic, why } of leftOut) {
+      const key = beginningOf(topic, LIMITS.rocketmqTopicCharacters);
+      if (topics.has(key) || topics.size < MOST_TOPICS) topics.set(key, { why, atMs: nowMs });
+    }
+    if (topics.size === 0 && set.leftOut === undefined) return undefined;
+    this.#keep(name, collected);
+    // A node that has just begun to listen does not know of all parts yet.
+    const knowsAll = isWhole || nowMs - collected.sinceMs >= REMEMBERED_MS;
+    if (!knowsAll && topics.size <= (set.leftOut?.count ?? 0)) return undefined;
+    const note = noteOf(topics);
+    return canonicalJson(note) === canonicalJson(set.leftOut ?? null) ? undefined : note;
+  }
+
+  #keep(name: GroupName, collected: Collected): void {
+    this.#ofSet.set(name, collected);
+    for (const oldest of this.#ofSet.keys()) {
+      if (this.#ofSet.size <= LIMITS.brokerSets) break;
+      this.#ofSet.delete(oldest);
+    }
+  }
+}
+
+function noteOf(topics: ReadonlyMap<string, Seen>): LeftOut | null {
+  if (topics.size === 0) return null;
+  const named = [...topics]
+    .sort(([one], [other]) => (one < other ? -1 : 1))
+    .slice(0, LIMITS.leftOutTopicsNamed)
+    .map(([topic, { why }]) => ({ topic: beginningOf(topic, SHOWN_CHARACTERS), why }));
+  return { count: topics.size, named };
+}

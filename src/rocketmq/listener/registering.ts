@@ -1,0 +1,307 @@
+/**
+ * Commits what is new in a registration (103). A broker sends the same body to every node. Each node compares it with its
+ * state, and remembers what it has compared. The leader commits the difference; another node does so only where the
+ * leader has not for a while. What cannot be taken is left out and noted, and all else is served.
+ */
+
+import { accepted, type Result, refused } from '../../core/primitives/refusal.ts';
+import type { BrokerSetCommand } from '../../core/state/rocketmq/broker-set-command.ts';
+import {
+  type DataVersion,
+  type LeftOutTopic,
+  REGISTRATIONS_LEVEL,
+} from '../../core/state/rocketmq/broker-set-state.ts';
+import {
+  newsIn,
+  planDrops,
+  planOvertaken,
+  planRegistration,
+  type Reported,
+  registrationStanding,
+  screenTopics,
+  topicsMissingFrom,
+} from '../../core/state/rocketmq/registration-plan.ts';
+import {
+  isSameVersion,
+  type RegistrationHead,
+  topicAuthorOf,
+} from '../../core/state/rocketmq/registration-rules.ts';
+import { placeOf } from '../../core/state/rocketmq/topic-places.ts';
+import type { MetadataState } from '../../core/state/state.ts';
+import { damageText } from '../wire/damage.ts';
+import {
+  decodeRegisterBrokerBody,
+  type RegisterBrokerBody,
+  registeredVersion,
+} from '../wire/messages/registration.ts';
+import type { ParsedPiece } from '../wire/messages/stock-registration.ts';
+import { propose, proposeRegistration } from './asking.ts';
+import type { Call, ListenerView } from './command.ts';
+import type { KnownPiece } from './read-bodies.ts';
+
+/** A registration without its body. */
+export type RegistrationHeader = Omit<RegistrationHead, 'dataVersion'>;
+
+/** Whether a registration holds nothing new, judged by its checksum and the beginning of its body. */
+export function isKnown({ listener, request }: Call, header: RegistrationHeader, checksum: number): boolean {
+  const dataVersion = registeredVersion(request.body);
+  if (dataVersion === null) return false;
+  const [state, head] = [listener.face.state(), { ...header, dataVersion }];
+  const standing = registrationStanding(state, head);
+  if (!standing.ok || !standing.value.isHeadKnown) return false;
+  return !standing.value.isAuthor || listener.bodies.has(state, head, checksum);
+}
+
+const FORGOTTEN =
+  'What this broker had registered was changed while it registered the same again. Let it register once more.';
+
+/** Long bodies are parsed one at a time under this key. No broker has this address. */
+const PARSING = '';
+const LONG_BODY_BYTES = 16 * 1024;
+
+/**
+ * Refusals: those of the commands, of a body that cannot be parsed, and of a body that was dropped as known and turned out
+ * to be new meanwhile.
+ */
+export function register(call: Call, header: RegistrationHeader, checksum: number): Promise<Result<null>> {
+  const { listener, request } = call;
+  const atArrival = versionInState(listener.face.state(), header);
+  return listener.turns.inTurn(header.address, async () => {
+    if (isKnown(call, header, checksum)) {
+      await noteLeftOut(listener, header, [], false);
+      return accepted(null);
+    }
+    if (request.passedOver !== undefined) return refused('overloaded', FORGOTTEN);
+    const reading =
+      request.body.length < LONG_BODY_BYTES
+        ? read(call, header)
+        : await listener.turns.inTurn(PARSING, () => pause(listener, 0).then(() => read(call, header)));
+    if (!reading.ok) return reading;
+    const taking = { listener, atArrival, ...reading.value };
+    const taken = (await leftToLeader(taking, request.body.length)) ?? (await commitWhatFits(taking));
+    if (!taken.ok) return taken;
+    await conclude(taking, checksum, taken.value === 'noRoom');
+    return accepted(null);
+  });
+}
+
+type Reading = {
+  readonly head: RegistrationHead;
+  /** Of the whole body. */
+  readonly topicCount: number;
+  /** Without the topics of skipped pieces, and without those that are left out. */
+  readonly reported: Reported;
+  readonly leftOut: readonly LeftOutTopic[];
+  /** Topics of the set that the master does not have any more, where these are to leave the routes. */
+  readonly gone: readonly string[];
+  readonly skipped: readonly KnownPiece[];
+  readonly parsed: readonly ParsedPiece[];
+};
+
+type Taking = Reading & {
+  readonly listener: ListenerView;
+  /** What the state had of this broker when the registration arrived. */
+  readonly atArrival: DataVersion | null;
+};
+
+function read({ listener, request }: Call, header: RegistrationHeader): Result<Reading> {
+  const state = listener.face.state();
+  const known = listener.bodies.pieces(state, header.name);
+  const decoded = decodeRegisterBrokerBody(request.body, request.version, known);
+  if (decoded.kind === 'damaged') return refused('invalidRequest', damageText(decoded.damage));
+  const { body, skipped, parsed } = decoded.value;
+  const { leftOut, ...reported } = screenTopics(state, reportedIn(body), body.unreadable ?? []);
+  const skippedCount = skipped.reduce((sum, { hashes }) => sum + hashes.length, 0);
+  const topicCount = skippedCount + reported.topics.length + leftOut.length;
+  const head = { ...header, dataVersion: body.dataVersion };
+  const drops =
+    listener.options.deleteTopicWithBrokerRegistration === true &&
+    state.featureLevel >= REGISTRATIONS_LEVEL &&
+    head.brokerId === 0;
+  const gone = drops ? goneTopics(state, request, head, skippedCount, reported) : [];
+  return accepted({ head, topicCount, reported, leftOut, gone, skipped, parsed });
+}
+
+function goneTopics(
+  state: MetadataState,
+  request: Call['request'],
+  { name }: RegistrationHead,
+  skippedCount: number,
+  { topics }: Reported,
+): readonly string[] {
+  const held = topics.filter(({ topic }) => placeOf(state.topicQueues.get(topic), name) !== null);
+  if (skippedCount + held.length >= (state.namedSets.get(name)?.topics ?? 0)) return [];
+  // The names in skipped pieces are not kept.
+  const whole = decodeRegisterBrokerBody(request.body, request.version, new Map());
+  if (whole.kind === 'damaged') return [];
+  const { topicConfigTable, unreadable = [] } = whole.value.body;
+  return topicsMissingFrom(state, name, new Set([...topicConfigTable.keys(), ...unreadable]));
+}
+
+/** The only scope that stock brokers use. */
+const SCOPE = '__global__';
+
+const reportedIn = ({ topicConfigTable, topicQueueMappingInfoMap }: RegisterBrokerBody): Reported => ({
+  topics: Array.from(topicConfigTable.values(), (topic) => ({
+    topic: topic.topicName,
+    readQueues: topic.readQueueNums,
+    writeQueues: topic.writeQueueNums,
+    permission: topic.perm,
+    sysFlag: topic.topicSysFlag,
+  })),
+  staticTopics: Array.from(topicQueueMappingInfoMap.values(), (mapping) => ({
+    topic: mapping.topic,
+    scope: mapping.scope ?? SCOPE,
+    totalQueues: mapping.totalQueues,
+    epoch: mapping.epoch,
+    queues: [...mapping.currIdMap],
+  })),
+});
+
+function versionInState(state: MetadataState, { name, address }: RegistrationHeader): DataVersion | null {
+  const registration = state.registrations.get(address);
+  return registration?.name === name ? registration.dataVersion : null;
+}
+
+/** Another node has committed a later registration of this broker since this one arrived. */
+function isOvertaken(state: MetadataState, { head, atArrival }: Taking): boolean {
+  const [own, now] = [head.dataVersion, versionInState(state, head)];
+  return (
+    now !== null &&
+    (atArrival === null || !isSameVersion(atArrival, now)) &&
+    now.stateVersion >= own.stateVersion &&
+    now.timestamp >= own.timestamp &&
+    now.counter > own.counter
+  );
+}
+
+/** What is left to commit of the registration, with these of its topics. */
+function plan(taking: Taking, reported: Reported): Result<readonly BrokerSetCommand[]> {
+  const { listener, head, topicCount, gone } = taking;
+  const state = listener.face.state();
+  if (isOvertaken(state, taking)) return accepted(planOvertaken(state, head, reported));
+  const planned = planRegistration(state, head, reported.topics, reported.staticTopics, topicCount);
+  return planned.ok ? accepted([...planned.value, ...planDrops(state, head, gone)]) : planned;
+}
+
+/**
+ * How long a node waits for the leader to commit a registration, and for each byte more. The leader may have to read the
+ * registrations of all brokers at the same moment. Brokers wait for three seconds at least.
+ */
+const LEFT_TO_LEADER_MS = 250;
+const LEFT_TO_LEADER_PER_BYTE_MS = 0.002;
+const LEFT_TO_LEADER_AT_MOST_MS = 2_000;
+const LOOK_EVERY_MS = 25;
+
+/** Waits for the outcome while another node leads. Null once this node has to commit the registration itself. */
+async function leftToLeader(taking: Taking, bytes: number): Promise<Result<null> | null> {
+  const { listener } = taking;
+  const leftMs = Math.min(LEFT_TO_LEADER_MS + bytes * LEFT_TO_LEADER_PER_BYTE_MS, LEFT_TO_LEADER_AT_MOST_MS);
+  const untilMs = listener.clock.now().monotonicMs + leftMs;
+  let lookedAtIndex = -1;
+  while (listener.face.status().role !== 'leader' && listener.clock.now().monotonicMs < untilMs) {
+    const { appliedIndex } = listener.face.state();
+    if (appliedIndex !== lookedAtIndex) {
+      const planned = plan(taking, taking.reported);
+      if (!planned.ok) return planned;
+      if (planned.value.length === 0) return accepted(null);
+    }
+    lookedAtIndex = appliedIndex;
+    await pause(listener, LOOK_EVERY_MS);
+  }
+  return null;
+}
+
+const pause = ({ timers }: ListenerView, forMs: number): Promise<void> =>
+  new Promise((resolve) => {
+    timers.after(forMs, resolve);
+  });
+
+async function commit(taking: Taking, reported: Reported): Promise<Result<null>> {
+  const planned = plan(taking, reported);
+  if (!planned.ok) return planned;
+  for (const command of planned.value) {
+    const done = await proposeRegistration(taking.listener, command);
+    if (!done.ok) return done;
+  }
+  return accepted(null);
+}
+
+const NO_TOPICS: Reported = { topics: [], staticTopics: [] };
+
+const isFull = (outcome: Result<null>): boolean => !outcome.ok && outcome.refusal.code === 'limitReached';
+
+/**
+ * Where the tier has no room for all topics, the broker is registered without them, and as many follow as fit. Only a
+ * command shows whether its bytes fit. So the portion doubles until one is refused, and halves from then on.
+ */
+async function commitWhatFits(taking: Taking): Promise<Result<'noRoom' | null>> {
+  const { listener, head, reported } = taking;
+  const noted = listener.face.state().namedSets.get(head.name)?.leftOut?.named ?? [];
+  // A full tier would refuse the same large command at every registration.
+  const all = noted.some(({ why }) => why === 'noRoom') ? null : await commit(taking, reported);
+  if (all !== null && !isFull(all)) return all;
+  const bare = await commit(taking, NO_TOPICS);
+  if (!bare.ok) return bare;
+  const news = newsIn(listener.face.state(), head.name, reported);
+  const names = cheapestFirst(listener.face.state(), head, news);
+  let [from, portion, wasRefused] = [0, 1, false];
+  while (from < names.length && portion > 0) {
+    const chosen = new Set(names.slice(from, from + portion));
+    const isChosen = ({ topic }: { readonly topic: string }): boolean => chosen.has(topic);
+    const some = { topics: news.topics.filter(isChosen), staticTopics: news.staticTopics.filter(isChosen) };
+    const done = await commit(taking, some);
+    if (!done.ok && !isFull(done)) return done;
+    if (done.ok) from += portion;
+    wasRefused ||= !done.ok;
+    portion = wasRefused ? Math.floor(portion / 2) : portion * 2;
+  }
+  // A portion that was refused half-way has left the registration incomplete.
+  const completed = await commit(taking, NO_TOPICS);
+  return completed.ok && from < names.length ? accepted('noRoom') : completed;
+}
+
+/** Topics that the set has, then those of other sets, then new ones. Static ones have a limit of their own, and come last. */
+function cheapestFirst(state: MetadataState, { name }: RegistrationHead, news: Reported): readonly string[] {
+  const costs = new Map<string, number>();
+  for (const { topic } of news.topics) {
+    const places = state.topicQueues.get(topic);
+    costs.set(topic, places === undefined ? 2 : placeOf(places, name) === null ? 1 : 0);
+  }
+  for (const { topic } of news.staticTopics) costs.set(topic, state.staticTopics.has(topic) ? 1 : 3);
+  return [...costs].sort(([, one], [, other]) => one - other).map(([topic]) => topic);
+}
+
+/** Remembers what the state has of the body now, and notes what it lacks. */
+async function conclude(taking: Taking, checksum: number, hadNoRoom: boolean): Promise<void> {
+  const { listener, head, reported, skipped, topicCount } = taking;
+  const state = listener.face.state();
+  const standing = registrationStanding(state, head);
+  if (!standing.ok || !standing.value.isHeadKnown || !standing.value.isAuthor) return;
+  const news = newsIn(state, head.name, reported);
+  const lacking = new Set([...news.topics, ...news.staticTopics].map(({ topic }) => topic));
+  const withoutRoom = hadNoRoom ? [...lacking].map((topic) => ({ topic, why: 'noRoom' as const })) : [];
+  const leftOut = [...taking.leftOut, ...withoutRoom];
+  for (const { topic } of taking.leftOut) lacking.add(topic);
+  const parsed = taking.parsed.filter(
+    ({ names }) => lacking.size === 0 || !names.some((one) => lacking.has(one)),
+  );
+  listener.bodies.keep(state, head, { skipped, parsed, checksum: lacking.size === 0 ? checksum : null });
+  const isWhole = topicCount - leftOut.length >= (state.namedSets.get(head.name)?.topics ?? 0);
+  await noteLeftOut(listener, head, leftOut, isWhole);
+}
+
+/** A note that is refused is made again at the next registration. */
+async function noteLeftOut(
+  listener: ListenerView,
+  { name, address }: RegistrationHeader,
+  topics: readonly LeftOutTopic[],
+  isWhole: boolean,
+): Promise<void> {
+  const state = listener.face.state();
+  const set = state.namedSets.get(name);
+  if (set === undefined || topicAuthorOf(set) !== address || state.featureLevel < REGISTRATIONS_LEVEL) return;
+  const nowMs = listener.clock.now().monotonicMs;
+  const leftOut = listener.leftOut.noteAfter(state, set, { leftOut: topics, isWhole }, nowMs);
+  if (leftOut !== undefined) await propose(listener, { type: 'registration.noteLeftOut', name, leftOut });
+}
