@@ -195,23 +195,15 @@ export class GroupBoard {
     this.#rounds += 1;
     yield* this.#sortAlerts(alerts);
     const present = this.#present();
-    const { frameEveryMs, groupsPerSecond, calmGroupsPerSecond } = PULSE_LIMITS;
-    const everyMs = Math.max(frameEveryMs, (1_000 * this.#entries.size) / groupsPerSecond);
-    const dueBeforeMs = nowMs - everyMs + frameEveryMs / 2;
-    const calmEveryRounds = Math.ceil(this.#entries.size / calmGroupsPerSecond) || 1;
-    const wasFollowed = nowMs - this.#refreshedMs < PULSE_LIMITS.forecastKeptMs;
     this.#costs.renew(present, nowMs);
-    const isCalm = this.#calmness();
+    const isDue = this.#dueRule(nowMs);
     let found = 0;
     for (const subject of subjectsOf(face.state())) {
       const id = subject.kind === 'group' ? subject.value.key : subject.value.name;
       const entry = this.#entries.get(id) ?? newEntry(subject);
       if (entry.round === 0) this.#entries.set(id, entry);
-      const mayRest = wasFollowed && (found + this.#rounds) % calmEveryRounds !== 0;
-      const isDue =
-        entry.subject.value !== subject.value ||
-        (entry.judgedMs <= dueBeforeMs && !(mayRest && isCalm(entry)));
-      const work = isDue ? this.#judge(entry, subject, present, nowMs) : VALUE_WORK_BYTES;
+      const isJudged = entry.subject.value !== subject.value || isDue(entry, found);
+      const work = isJudged ? this.#judge(entry, subject, present, nowMs) : VALUE_WORK_BYTES;
       entry.round = this.#rounds;
       entry.level = levelOf(entry.troubles, this.#alerts.get(entry.key) ?? NO_ALERTS);
       found += 1;
@@ -255,15 +247,24 @@ export class GroupBoard {
     this.#alerts = byGroup;
   }
 
-  /** Tells whether a group was well and still looks so. Figures of an earlier turn only make a silence look shorter. */
-  #calmness(): (entry: Entry) => boolean {
-    const figures = this.#ports.face.figures();
+  /** Which of the groups that no command has changed are judged in this round. A calm one was well, and still looks so. */
+  #dueRule(nowMs: number): (entry: Entry, position: number) => boolean {
+    const { frameEveryMs, groupsPerSecond, calmGroupsPerSecond, looksEachSecond } = PULSE_LIMITS;
+    const { size } = this.#entries;
+    const everyMs = Math.max(frameEveryMs, (1_000 * size) / groupsPerSecond);
+    const calmEveryRounds = Math.ceil(size / calmGroupsPerSecond);
+    const followsLastRound = nowMs - this.#refreshedMs < 2 * frameEveryMs;
     const wellBasis = this.#basisOf([]);
-    return ({ subject, cost, costBasis }) =>
-      costBasis === wellBasis &&
-      cost !== 'unknown' &&
-      subject.kind === 'group' &&
-      figures.looksWell(subject.value, PULSE_LIMITS.lagOfTroubleMs);
+    // Figures of an earlier turn only make a silence look a moment shorter.
+    const figures = this.#ports.face.figures();
+    return ({ subject, cost, costBasis, judgedMs }, position) => {
+      if (judgedMs > nowMs - everyMs + frameEveryMs / 2) return false;
+      const turn = position + this.#rounds;
+      if (subject.kind !== 'group' || costBasis !== wellBasis || cost === 'unknown') return true;
+      if (turn % calmEveryRounds === 0) return true;
+      if (size > looksEachSecond && turn % 2 === 0 && followsLastRound) return false;
+      return !figures.looksWell(subject.value, PULSE_LIMITS.lagOfTroubleMs);
+    };
   }
 
   #basisOf(troubles: readonly RowTrouble[]): string {

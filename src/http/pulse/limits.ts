@@ -11,11 +11,13 @@ export const PULSE_LIMITS = {
   /** Groups that are judged anew in a second although nothing of them was committed. A larger tier takes longer. */
   groupsPerSecond: 1_000,
   /** The same for groups that were well and still look so. It renews their rates and what a failure would cost them. */
-  calmGroupsPerSecond: 30,
+  calmGroupsPerSecond: 15,
+  /** Calm groups get a quick look each second. In a tier with more than these they take turns, and get one every other second. */
+  looksEachSecond: 500,
   /** Time of one frame for the layouts whose costs have to be forecast anew. The others wait for the next frame. */
   forecastMsPerFrame: 100,
   /** The cost of a failure is forecast anew after this long, although nothing seems to have changed. */
-  forecastKeptMs: 10_000,
+  forecastKeptMs: 20_000,
   recordsEveryMs: 100,
   /** Of each history in one such turn; the newest ones go. */
   recordsAtOnce: 10,

@@ -511,11 +511,10 @@ describe('returning', () => {
     const committed = { syncSets: [syncSet([B1], 1), syncSet([], 2, { version: 2, members })] };
     assert.equal(plan(committed, ready, granted(1, [B1])).kind, 'grant');
     const justNow = granted(2, [B1, A2], 1, NOW_MS - 10);
-    const marked = plan(committed, ready, justNow);
-    assert.deepEqual(marked, { kind: 'markCaughtUp', version: 2, replicas: [B1] });
-    const first = syncSet([], 2, { version: 2, members: [memberOf(B1, true), memberOf(A2, false, 2)] });
-    const attached = plan({ syncSets: [syncSet([B1], 1), first] }, ready, justNow);
+    const attached = plan(committed, ready, justNow);
     assert.deepEqual(attached, { kind: 'attach', replica: A2, incarnation: processOf(A2, 2) });
+    const marked = plan(committed, ready, { ...justNow, notNow: new Set([A2]) });
+    assert.deepEqual(marked, { kind: 'markCaughtUp', version: 2, replicas: [B1] });
   });
 
   test('where nobody waits it attaches to the master, which lets it in first', () => {

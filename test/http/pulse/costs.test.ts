@@ -31,7 +31,8 @@ it('shares a forecast only among groups whose own would be the same', () => {
       figures.ofGroup(value),
       { state: loop.state(), figures, present },
     ] as const;
-    const cost = costs.costOf(...asked);
+    const shared = costs.costOf(...asked);
+    const cost = shared === 'later' ? shared : (shared?.cost ?? 'unknown');
     const own = costOfNextFailure(present, sightOfGroup(figures, { ...value }));
     assert.deepEqual([cost, costs.inWords(...asked)], [own?.cost ?? 'unknown', own]);
     return cost;
