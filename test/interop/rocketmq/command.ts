@@ -23,7 +23,8 @@ const USAGE = `usage: npm run -s interop -- rocketmq [OPTIONS]
   --controller KIND  of a stock tier: ${CONTROLLERS.join(' or ')}
   --keep             what brokers and nodes wrote stays on this machine
   --json             one object as the last line
-  --record           keep what was found of these rows, and the table in src/rocketmq/listener/README.md
+  --record           keep what was found of these rows, and write the tables in src/rocketmq/listener/README.md
+                     and deploy/two-datacentres.md
 `;
 
 function parseCall(parameters: readonly string[]) {
@@ -78,12 +79,8 @@ async function run(parameters: readonly string[], progress: Progress): Promise<O
   const machine = `${availableParallelism()} x ${cpus()[0]?.model.trim() ?? 'unknown processor'}, Node ${process.version}`;
   if (call.record) {
     if (call.stock) keepAnswers(printedLines);
-    record(call.stock ? 'stock' : 'pollux', {
-      measured: new Date().toISOString().slice(0, 10),
-      machine,
-      tier,
-      rows,
-    });
+    const source = `${tier}, measured on ${new Date().toISOString().slice(0, 10)}, ${machine}`;
+    record(call.stock ? 'stock' : 'pollux', source, rows);
   }
   if (call.json) process.stdout.write(`${JSON.stringify({ tier, rows, green, of: rows.length, tookS })}\n`);
   // A stock tier is judged by its makers: what it does not do is only shown.

@@ -5,7 +5,8 @@ import Table from 'cli-table3';
 import { z } from 'zod';
 import { repositoryRoot } from '../../support/repository.ts';
 import type { RocketmqTier } from './ground.ts';
-import type { RowResult } from './row.ts';
+import type { Row, RowResult } from './row.ts';
+import { OUTAGE_FIGURES, OUTAGE_ROWS } from './rows/outages.ts';
 import { ROWS } from './rows.ts';
 
 export type TierKind = RocketmqTier['kind'];
@@ -16,9 +17,6 @@ const figureSchema = z.object({
   unit: z.string().optional(),
 });
 const resultsSchema = z.object({
-  measured: z.string(),
-  machine: z.string(),
-  tier: z.string(),
   rows: z.array(
     z.object({
       row: z.string(),
@@ -26,12 +24,15 @@ const resultsSchema = z.object({
       figures: z.array(figureSchema),
       wrong: z.array(z.string()),
       tookMs: z.number(),
+      /** The tier, the day and the machine. */
+      source: z.string(),
     }),
   ),
 });
-export type Results = Omit<z.infer<typeof resultsSchema>, 'rows'> & { readonly rows: readonly RowResult[] };
+type Results = z.infer<typeof resultsSchema>;
 
 const README = resolve(repositoryRoot, 'src/rocketmq/listener/README.md');
+const LAYOUT_PAGE = resolve(repositoryRoot, 'deploy/two-datacentres.md');
 const BEGIN = '<!-- interop: written by `npm run -s interop -- rocketmq [--stock] --record` -->';
 const END = '<!-- end of interop -->';
 
@@ -70,26 +71,62 @@ function cellOf(results: Results | null, row: string): string {
   return figures === '' ? verdict : `${verdict}; ${figures}`;
 }
 
-/** Keeps what a run found, beside rows of before that it did not try, and writes the table of both tiers into the README. */
-export function record(kind: TierKind, results: Results): void {
-  const before = (kept(kind)?.rows ?? []).filter(({ row }) => results.rows.every((one) => one.row !== row));
-  const rows = [...before, ...results.rows];
-  writeFileSync(fileOf(kind), `${JSON.stringify({ ...results, rows }, null, 2)}\n`);
-  const [ours, stock] = [kept('pollux'), kept('stock')];
-  const line = (cells: readonly string[]): string => `| ${cells.join(' | ')} |`;
-  const said = [ours, stock].flatMap((one) =>
-    one === null ? [] : [`${one.tier}, measured on ${one.measured}, ${one.machine}.`],
-  );
-  const headings = ['row', 'what', 'pollux', 'stock'];
-  const text = [
-    ...said,
-    '',
-    line(headings),
-    line(headings.map(() => '---')),
-    ...ROWS.map(({ name, what }) => line([name, what, cellOf(ours, name), cellOf(stock, name)])),
-  ].join('\n');
-  const page = readFileSync(README, 'utf8');
+const line = (cells: readonly string[]): string => `| ${cells.join(' | ')} |`;
+
+const markdownTable = (headings: readonly string[], rows: readonly (readonly string[])[]): string[] =>
+  [headings, headings.map(() => '---'), ...rows].map(line);
+
+function outageCell(results: Results | null, row: string, figure: string): string {
+  const found = results?.rows.find((one) => one.row === row)?.figures.find(({ name }) => name === figure);
+  if (found === undefined) return 'not tried';
+  return found.unit === 'ms' ? `${(Number(found.value) / 1_000).toFixed(1)} s` : String(found.value);
+}
+
+function writeBetweenMarkers(file: string, lines: readonly string[]): void {
+  const page = readFileSync(file, 'utf8');
   const [from, to] = [page.indexOf(BEGIN), page.indexOf(END)];
-  if (from < 0 || to < from) throw new Error(`${README} lacks its markers: ${BEGIN}, ${END}`);
-  writeFileSync(README, `${page.slice(0, from)}${BEGIN}\n${text}\n${page.slice(to)}`);
+  if (from < 0 || to < from) throw new Error(`${file} lacks its markers: ${BEGIN}, ${END}`);
+  writeFileSync(file, `${page.slice(0, from)}${BEGIN}\n${lines.join('\n')}\n${page.slice(to)}`);
+}
+
+/** Each row says when and where it was measured, because a run may try only some. */
+function sourcesOf(results: Results | null, rows: readonly Row[]): string[] {
+  const tried = results?.rows.filter(({ row }) => rows.some(({ name }) => name === row)) ?? [];
+  const sources = [...new Set(tried.map(({ source }) => source))];
+  return sources.map((source) => {
+    const names = tried.filter((one) => one.source === source).map(({ row }) => row);
+    const which = source === sources[0] ? '' : ` (${names.join(', ')})`;
+    return `- ${source}${which}.`;
+  });
+}
+
+/** Keeps what a run found, beside rows of before that it did not try, and writes the tables of both tiers into their pages. */
+export function record(kind: TierKind, source: string, found: readonly RowResult[]): void {
+  const before = (kept(kind)?.rows ?? []).filter(({ row }) => found.every((one) => one.row !== row));
+  const rows = [...before, ...found.map((result) => ({ ...result, source }))];
+  writeFileSync(fileOf(kind), `${JSON.stringify({ rows }, null, 2)}\n`);
+  const tiers = [kept('pollux'), kept('stock')];
+  const others = ROWS.filter((row) => !OUTAGE_ROWS.includes(row));
+  writeBetweenMarkers(README, [
+    ...tiers.flatMap((tier) => sourcesOf(tier, others)),
+    '',
+    ...markdownTable(
+      ['row', 'what', 'pollux', 'stock'],
+      others.map(({ name, what }) => [name, what, ...tiers.map((tier) => cellOf(tier, name))]),
+    ),
+  ]);
+  const figures = Object.values(OUTAGE_FIGURES);
+  writeBetweenMarkers(LAYOUT_PAGE, [
+    ...markdownTable(
+      ['what fails', 'tier', ...figures],
+      OUTAGE_ROWS.flatMap(({ name, what }) =>
+        tiers.map((tier, position) => [
+          ...(position === 0 ? [what, 'pollux'] : ['', 'stock']),
+          ...figures.map((figure) => outageCell(tier, name, figure)),
+        ]),
+      ),
+    ),
+    '',
+    ...tiers.flatMap((tier) => sourcesOf(tier, OUTAGE_ROWS)),
+  ]);
 }

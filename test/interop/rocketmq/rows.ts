@@ -9,6 +9,7 @@ import { MESSAGE_ROWS, TOPICS_ROW } from './rows/messages.ts';
 import { MOVING_IN_ROWS } from './rows/moving-in.ts';
 import { LOOKING_ROWS, MOVING_ROWS } from './rows/mqadmin.ts';
 import { NAMING_ROW } from './rows/naming.ts';
+import { OUTAGE_ROWS } from './rows/outages.ts';
 import { ROTATION_ROW } from './rows/rotation.ts';
 
 export const ROWS: readonly Row[] = [
@@ -17,6 +18,7 @@ export const ROWS: readonly Row[] = [
   NAMING_ROW,
   ...LOOKING_ROWS,
   ...FAULT_ROWS,
+  ...OUTAGE_ROWS,
   COUNT_ROW,
   ROTATION_ROW,
   ...MOVING_ROWS,
