@@ -58,6 +58,7 @@ import {
   SHARE_INTERVAL_MS,
   shareLostHost,
   shareWithOthers,
+  successorAcrossCut,
   successorWithBrokerAccess,
   watchTargets,
 } from './watching.ts';
@@ -127,8 +128,11 @@ export class Coordinator {
   successor(now: Instant, outvotedBy: () => readonly NodeName[]): NodeName | null {
     const context = this.#context;
     const successor = successorWithBrokerAccess(context, this.#brokerSets, now);
-    const hasLooked = context.lookedForSuccessorMs === now.monotonicMs;
-    return successor ?? (hasLooked ? successorOfUnfitLeader(context, outvotedBy(), now) : null);
+    if (successor !== null || context.lookedForSuccessorMs !== now.monotonicMs) return successor;
+    return (
+      successorOfUnfitLeader(context, outvotedBy(), now) ??
+      successorAcrossCut(context, this.#nodes.view(now), this.#brokerSets, now)
+    );
   }
 
   alerts(): readonly AlertView[] {

@@ -1,6 +1,6 @@
 /**
  * Which nodes are up. Every node works that out by itself, so that it is known without a leader and without a majority.
- * It is for operators only: no decision rests on it.
+ * It is for operators, and tells a leader which node is better connected. No verdict on a broker rests on it.
  */
 
 import { type Context, PEER_SILENT_MS } from '../context/context.ts';

@@ -1,6 +1,6 @@
 /**
  * What a node does about brokers beside judging them: whom it probes, what it tells clients, operators and other nodes, and
- * to whom a leader without broker access gives its place.
+ * to whom a leader gives its place that has no broker access, or is cut off from an IDC.
  */
 
 import { type EvidenceRow, mostUrgent } from '../context/alerts.ts';
@@ -15,7 +15,7 @@ import {
   type ReplicaRef,
 } from '../detection/evidence.ts';
 import { successorOutsideDrainedIdc } from '../groups/server-changes/stages.ts';
-import type { NodeName } from '../primitives/identifiers.ts';
+import type { NodeName, SiteName } from '../primitives/identifiers.ts';
 import type { Instant } from '../primitives/instant.ts';
 import { LIMITS } from '../primitives/limits.ts';
 import { announcedBy, type CommandType } from '../state/command.ts';
@@ -23,6 +23,7 @@ import { accountsOf } from '../state/groups/accounts.ts';
 import { patienceOf } from '../state/groups/settings.ts';
 import { findGroup, masterOf } from '../state/queries.ts';
 import type { BrokerGroup } from '../state/state.ts';
+import type { NodesView } from './node-health.ts';
 
 export const isDeclared = (context: Context, { group, replica }: ReplicaRef): boolean =>
   findGroup(context.state(), group)?.replicas.some(({ id }) => id === replica) === true;
@@ -218,5 +219,37 @@ export function successorWithBrokerAccess(
     }
   }
   if (successor !== null) context.handedOverMs = now.monotonicMs;
+  return successor;
+}
+
+/**
+ * A leader that is cut off from an IDC gives its place to a node that hears all others. That is the witness when the link
+ * between the IDCs is cut. The cut-off IDC's masters would otherwise wait for their remote slaves until the link is back,
+ * because a leader changes no sync set of a master that it suspects. Its node would not be current either.
+ */
+export function successorAcrossCut(
+  context: Context,
+  { self, nodes }: NodesView,
+  brokers: HeardBrokers,
+  now: Instant,
+): NodeName | null {
+  const unheard = nodes.find(({ node }) => node === self)?.unheard ?? [];
+  const isIdc = (site: SiteName): boolean => context.state().sites.get(site)?.kind === 'idc';
+  if (!nodes.some(({ node, site }) => unheard.includes(node) && isIdc(site))) return null;
+  // A successor without broker access would hand leadership back.
+  const withAccess = context.vantages.all().filter(({ said }) => said.kind === 'answered');
+  const successor = nodes.find(
+    ({ node, state }) =>
+      state === 'up' &&
+      node !== self &&
+      context.hears(node, now) &&
+      (withAccess.some((seen) => seen.node === node) || brokers.nodeThatHears(now) === node),
+  )?.node;
+  if (successor === undefined) return null;
+  context.handedOverMs = now.monotonicMs;
+  context.log('warn', 'leadership.givenAway', {
+    successor,
+    why: `this node does not hear ${unheard.join(', ')}`,
+  });
   return successor;
 }

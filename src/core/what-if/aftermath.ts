@@ -27,9 +27,11 @@ export class Aftermath {
   readonly present: Present;
   readonly failure: Failure;
   readonly running: readonly NodeSight[];
-  /** The leader if it keeps a majority; otherwise every node that can win an election. */
+  /** The leader if it keeps a majority, or the node that it hands over to; otherwise every node that can win an election. */
   readonly leaders: readonly NodeSight[];
   readonly keepsLeader: boolean;
+  /** The leader is cut off from an IDC, and gives its place to a node that is not. */
+  readonly handsOver: boolean;
 
   /** `seeing`: the nodes that reach some server. A leader that reaches none gives its place to one of them. */
   constructor(present: Present, failure: Failure, seeing: ReadonlySet<NodeName> = new Set()) {
@@ -42,13 +44,20 @@ export class Aftermath {
     const able = this.running.filter((one) => 2 * this.heardBy(one).length > present.nodes.length);
     const staying = able.filter(({ node }) => node === present.leader);
     const fit = able.filter(({ node }) => seeing.has(node));
-    this.keepsLeader = staying.length > 0;
-    this.leaders = this.keepsLeader ? staying : fit.length > 0 ? fit : able;
+    const elected = staying.length > 0 ? staying : fit.length > 0 ? fit : able;
+    const between = fit.find((one) => this.heardBy(one).length === this.running.length);
+    const missesIdc = (one: NodeSight): boolean =>
+      this.running.some(
+        (other) => !this.heardBy(one).includes(other) && present.sites.get(other.site)?.kind === 'idc',
+      );
+    this.leaders = [...new Set(elected.map((one) => (missesIdc(one) ? (between ?? one) : one)))];
+    this.keepsLeader = staying.some((one) => this.leaders.includes(one));
+    this.handsOver = staying.length > 0 && !this.keepsLeader;
   }
 
   /** Each follower waits between one and two election timeouts, and the first of them wins. */
   get leaderlessMs(): number {
-    return this.keepsLeader ? 0 : Math.round(1.5 * this.present.electionTimeoutMs);
+    return this.keepsLeader || this.handsOver ? 0 : Math.round(1.5 * this.present.electionTimeoutMs);
   }
 
   isSiteLost(site: SiteName | null): boolean {

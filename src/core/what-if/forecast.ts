@@ -91,7 +91,7 @@ function tierForecast(after: Aftermath): TierForecast {
   const isLast = 2 * (left.length - 1) <= nodes.length;
   const leads = keepsLeader
     ? `${leader} goes on leading`
-    : `${listText(nextLeaders, 'or')} is elected${leaders.length > 1 ? ', whichever is first' : ''}`;
+    : `${listText(nextLeaders, 'or')} ${after.handsOver ? `takes over from ${leader}` : 'is elected'}${leaders.length > 1 ? ', whichever is first' : ''}`;
   const detail = keepsMajority
     ? `The tier keeps its majority with ${count}${isLast ? ', and has none to spare' : ''}. ${leads}.`
     : `The tier loses its majority, with ${count}. Masters go on serving, but nothing fails over and nothing can be changed.`;

@@ -56,6 +56,8 @@ const ESTIMATES_MS = {
   hostGone: 1_300,
   /** A link that brings nothing says `up` for so long, and is then given time to connect again. */
   silentLink: 3_500,
+  /** Until a leader finds itself cut off from an IDC, and gives its place away. */
+  handOver: 2_500,
   /** A slave outside the sync set catches up and joins. */
   joining: 2_000,
 } as const;
@@ -351,7 +353,11 @@ function removalMs({ after, group, master, fateOf }: Scene, slave: ServerSight):
   if (fate === 'siteLost' && group.kind === 'redis' && after.keepsLeader && patienceOf(group).hurriesWhenGone)
     return ESTIMATES_MS.hostGone;
   const isSilentLink = after.isCut(slave.site, master.site);
-  return after.leaderlessMs + Math.max(removeAfterMs(group), isSilentLink ? ESTIMATES_MS.silentLink : 0);
+  const handOverMs = after.handsOver ? ESTIMATES_MS.handOver : 0;
+  return (
+    after.leaderlessMs +
+    Math.max(handOverMs + removeAfterMs(group), isSilentLink ? ESTIMATES_MS.silentLink : 0)
+  );
 }
 
 const isHostName = (address: string): boolean => !/^[\d.]+$|:/.test(splitAddress(address).host);

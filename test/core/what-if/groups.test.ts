@@ -101,13 +101,15 @@ test('a witness without a route confirms the loss of an IDC, but not that of a p
   assert.equal(brief(rowOf(group, 'm', present({}, ['pollux-b']))).split(' ')[1], 'notConfirmed');
 });
 
-test('a cut between the IDCs blocks the groups whose master the leader does not reach', () => {
-  const under = (leader: string | null) =>
+test('a cut between the IDCs blocks a group only where neither the leader nor the witness reaches its master', () => {
+  const ofIdcs = { reachedBy: [nodeName('pollux-a'), nodeName('pollux-b')] };
+  const under = (leader: string | null, seen: object = ofIdcs) =>
     rowOf(
-      sight([B1], DEGRADE),
+      sight([B1], DEGRADE, { m: seen, b1: seen }),
       { failure: 'linkCut' },
       present({ leader: leader === null ? null : nodeName(leader) }),
     );
+  assert.equal(brief(under('pollux-b', {})), 'goesOn slaveLost m');
   assert.equal(brief(under('pollux-a')), 'goesOn slaveLost m');
   assert.equal(brief(under('pollux-b')), 'blocked masterInDoubt m');
   assert.match(

@@ -85,8 +85,14 @@ export const PARTITIONS: readonly Fault[] = [
   {
     ...PLAIN,
     name: 'idcs-cut-from-each-other',
-    what: 'the two IDCs cannot reach each other, the witness reaches both',
-    run: cutFor(LONG_MS, ({ ground: { sites } }) => sites.cut('idc-a', 'idc-b')),
+    what: 'the two IDCs cannot reach each other, the witness reaches both; the master goes on, whoever led',
+    run: async (scene) => {
+      const { site } = await scene.master();
+      await scene.ground.sites.cut('idc-a', 'idc-b');
+      await pause(LONG_MS);
+      await scene.acknowledges(30, [site]);
+      await scene.ground.sites.heal();
+    },
   },
   {
     ...PLAIN,
