@@ -15,7 +15,8 @@ import { polluxEntry } from '../../test/support/pollux-process.ts';
 import type { Cleanups, Stage } from './stage.ts';
 
 const COMMAND = 'drill rotation --hold 3s --healthy 2s';
-const TRAFFIC_BEFORE_MS = 5_000;
+/** Traffic before the rotation. The first part warms the processes up, and the second one is the rotation's peer. */
+const BEFORE_MS = { warming: 3_000, atRest: 5_000 } as const;
 
 export type RotationResult = {
   readonly rotation: string;
@@ -35,12 +36,14 @@ export type RotationResult = {
   /** Why no real brokers took part; null where they did. */
   readonly rocketmqLeftOut: string | null;
   readonly longestRedisGapMs: number;
+  /** The same just before the rotation: what this machine adds by itself. */
+  readonly longestRedisGapAtRestMs: number;
   readonly acknowledged: number;
   /** Read back from the servers and brokers. */
   readonly lost: number;
 };
 
-/** The command is a process of its own, so that it takes no time from the producers. It shows its own progress. */
+/** The command is a process of its own with a low priority, as if it ran elsewhere. It shows its own progress. */
 async function rotate({ tier }: Ground, cleanups: Cleanups) {
   const child = spawn(process.execPath, [polluxEntry, ...COMMAND.split(' '), '--json'], {
     stdio: ['ignore', 'pipe', 'inherit'],
@@ -64,7 +67,10 @@ export async function runRotation({ ground, rocketmq }: Stage, cleanups: Cleanup
   await sets?.start();
   const load = await startGroupLoad(ground);
   cleanups.push(() => load.stop());
-  await pause(TRAFFIC_BEFORE_MS);
+  await pause(BEFORE_MS.warming);
+  await load.takeGaps();
+  await pause(BEFORE_MS.atRest);
+  const gapsAtRest = await load.takeGaps();
   tell(
     `$ pollux ${COMMAND} --plan`,
     await eventually('nothing is in the way', () => operate(ground, `${COMMAND} --plan`)),
@@ -97,6 +103,7 @@ export async function runRotation({ ground, rocketmq }: Stage, cleanups: Cleanup
       .sort((one, other) => one.group.localeCompare(other.group)),
     rocketmqLeftOut: 'why' in rocketmq ? rocketmq.why : null,
     longestRedisGapMs: Math.max(...redisGaps.map(({ longestMs }) => longestMs)),
+    longestRedisGapAtRestMs: Math.max(...gapsAtRest.map(({ longestMs }) => longestMs)),
     acknowledged: flows.reduce((sum, flow) => sum + flow.acknowledged, acknowledged),
     lost: flows.reduce((sum, flow) => sum + flow.lost, lost.length),
   };
@@ -122,6 +129,7 @@ export function describeRotation(paint: Paint, result: RotationResult): string {
       result.rocketmqLeftOut === null ? 'real brokers took part' : `LEFT OUT: ${result.rocketmqLeftOut}`,
     ],
     ['longest gap of a Redis group', time(result.longestRedisGapMs)],
+    ['the same before the rotation', time(result.longestRedisGapAtRestMs)],
     ['writes acknowledged', String(result.acknowledged)],
     ['lost, read back from the servers', String(result.lost)],
   ]);
