@@ -85,6 +85,15 @@ rocketmq:
   operatorRanges: [10.1.0.0/24, 10.2.0.0/24]
   # Where brokers stand. The node connects to no registered address outside, and cannot fail such a broker over.
   brokerRanges: [10.1.0.0/16, 10.2.0.0/16]
+  # For brokers with ACL, and for those that enforce TLS (rocketmq-security.md).
+  # brokers:
+  #   account: { accessKey: pollux-nodes, secretKey: { file: /etc/pollux/rocketmq-secret-key } }
+  #   tls: { caFile: /etc/pollux/rocketmq-ca.pem, serverName: broker.example.com }
+  # Clusters that need another account or other TLS, by brokerClusterName.
+  # clusters:
+  #   - { name: legacy, tls: false }
+  # TLS on the port of listen.rocketmq; `enforcing` refuses plain text. With caFile, clients need certificates.
+  # listenerTls: { mode: permissive, certificateFile: /etc/pollux/rocketmq.pem, keyFile: /etc/pollux/rocketmq.key }
   # As at a stock name server: producers of ordered topics keep to the queues of `mqadmin updateOrderConf`.
   orderMessageEnable: false
 
