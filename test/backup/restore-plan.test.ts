@@ -5,7 +5,7 @@ import { planRestore, type RestoreOptions } from '../../src/backup/restore-plan.
 import { consumerGroupName, nodeName, topicName } from '../../src/core/primitives/identifiers.ts';
 import { LIMITS } from '../../src/core/primitives/limits.ts';
 import { encodeSnapshot, restoreSnapshot } from '../../src/core/state/snapshot.ts';
-import { ROTATIONS_LEVEL } from '../../src/core/state/state-parts.ts';
+import { BROKER_SETS_LEVEL, ROTATIONS_LEVEL } from '../../src/core/state/state-parts.ts';
 import { applyId, BROKER_A, elect, IDC_A, registerBroker } from '../core/state/broker-set-fixture.ts';
 import { addGroup, addTopic, bootstrap, Ledger, MAIN, ORDERS, reigning } from '../core/state/ledger.ts';
 import { command, NIGHTLY } from '../core/state/rotations/rotation-fixture.ts';
@@ -117,6 +117,20 @@ test('a takeover is refused with a wrong clock, a wrong epoch or an unfinished u
   assert.equal(restore(night, newTier(), { epoch: 1 }), 'staleEpoch');
   assert.equal(restore(night, newTier(), { epoch: 2 ** 31 }), 'limitReached');
   assert.equal(restore(night, founded()), 'upgradeUnfinished');
+});
+
+test('a restored broker set keeps its unclean election', () => {
+  const upgraded = { type: 'tier.raiseLevel', level: BROKER_SETS_LEVEL } as const;
+  const unchanged = { policy: null, onShortage: null, detectionMs: null, by: 'eve', wallMs: 1 };
+  const unclean = {
+    type: 'brokerSet.setPolicy',
+    name: BROKER_A,
+    ...unchanged,
+    uncleanElection: true,
+  } as const;
+  const tier = newTier().accept(upgraded);
+  restore(backupOf(new Ledger().accept(bootstrap, upgraded, applyId(1), unclean)), tier);
+  assert.equal(tier.store.brokerSets.get(BROKER_A)?.uncleanElection, true);
 });
 
 test('a broker set that came early learns of its other brokers, unless it elected a master of an old epoch', () => {

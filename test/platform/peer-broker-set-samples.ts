@@ -72,6 +72,27 @@ const messages: readonly BrokerSetMessage[] = [
     }),
   ),
   { type: 'brokersSeen', brokers: [{ ...broker, ageMs: 12.5, closed: false }] },
+  {
+    type: 'brokersSeen',
+    brokers: [
+      {
+        ...broker,
+        ageMs: 0,
+        closed: false,
+        heartbeat: {
+          epoch: -1,
+          maxOffset: 2n ** 63n - 1n,
+          priority: 1,
+          serves: true,
+          grows: false,
+          ageMs: 0.5,
+          heartbeatMs: 5_000,
+          rolePollMs: null,
+          timeoutMs: 10_000,
+        },
+      },
+    ],
+  },
 ];
 
 export const brokerSetSamples: readonly PeerMessage[] = [

@@ -71,9 +71,9 @@ export function watchAccess(sets: SetContext, set: BrokerSet, run: SetRun, now: 
     else if (isIdle && sets.asks.size < MOST_QUESTIONS_OUT) beginCheck(sets, set, run, broker, now);
   }
   for (const cause of ACCESS_CAUSES) {
-    const hindered = [...run.access].filter(
-      ([, { obstacle, failures }]) => obstacle?.cause === cause && failures >= FAILURES_FOR_ALERT,
-    );
+    const hindered = [...run.access]
+      .filter(([, { obstacle, failures }]) => obstacle?.cause === cause && failures >= FAILURES_FOR_ALERT)
+      .sort(([one], [other]) => one - other);
     const message = hindered.length === 0 ? null : accessMessage(sets, set, cause, hindered);
     sets.context.setAlert(alertOf(set.key, cause), message, now);
   }

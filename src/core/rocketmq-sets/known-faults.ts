@@ -44,16 +44,16 @@ export class KnownFaults {
   readonly #context: Context;
   /** Sets whose alert is up; at most one for each registration. */
   #alerted: readonly GroupKey[] = [];
-  #revision: number | null = null;
+  #lookedAtIndex: number | null = null;
 
   constructor(context: Context) {
     this.#context = context;
   }
 
   look(now: Instant): void {
-    const { registrations, brokersRevision } = this.#context.state();
-    if (brokersRevision === this.#revision) return;
-    this.#revision = brokersRevision;
+    const { registrations, appliedIndex } = this.#context.state();
+    if (appliedIndex === this.#lookedAtIndex) return;
+    this.#lookedAtIndex = appliedIndex;
     const faulty = new Map<GroupKey, Registration[]>();
     for (const registration of registrations.values()) {
       if (!FAULTS.has(registration.version)) continue;
@@ -71,6 +71,6 @@ export class KnownFaults {
   /** The term is over, and its alerts are gone. */
   clear(): void {
     this.#alerted = [];
-    this.#revision = null;
+    this.#lookedAtIndex = null;
   }
 }

@@ -86,7 +86,9 @@ const ONE_HEARTBEAT_MS = DEFAULT_HEARTBEAT_MS + HEARTBEAT_SLACK_MS;
  */
 function heartbeatsCountFromMs(set: BrokerSet, { reason, unsafe, sinceMs }: Search): number {
   if (reason === 'drill') return Number.POSITIVE_INFINITY;
-  if (reason === 'adoption' || (reason === 'operator' && unsafe)) return Number.NEGATIVE_INFINITY;
+  // Brokers that wait for a role are heard rarely, and here no member loses its place to them.
+  const isForced = reason === 'operator' && unsafe && set.master === null;
+  if (reason === 'adoption' || isForced) return Number.NEGATIVE_INFINITY;
   return set.master === null ? sinceMs - ONE_HEARTBEAT_MS : sinceMs;
 }
 

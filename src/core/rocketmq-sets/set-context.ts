@@ -61,6 +61,8 @@ export type Telling = {
   out: boolean;
   /** Attempts that failed, over all paths. */
   failures: number;
+  /** It was heard when the last of them failed, so its next heartbeat is no reason to try again. */
+  wasHeard: boolean;
   triedAtMs: number;
   nextMs: number;
 };

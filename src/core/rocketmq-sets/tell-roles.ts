@@ -41,6 +41,7 @@ const newTelling = (looks: boolean): Telling => ({
   done: false,
   out: false,
   failures: 0,
+  wasHeard: false,
   triedAtMs: 0,
   nextMs: 0,
 });
@@ -82,12 +83,23 @@ function mayBeBack(
   return !isReplaced && claimsToReign(sets.context.state(), set, broker);
 }
 
+/** An epoch file takes no new epoch while nothing is written. A broker that changes its role registers in it all the same. */
+function hasRegisteredInEpoch(
+  sets: SetContext,
+  { name, masterEpoch }: BrokerSet,
+  { address }: Broker,
+): boolean {
+  const registration = sets.context.state().registrations.get(address);
+  return registration?.name === name && registration.dataVersion.stateVersion >= masterEpoch;
+}
+
 function isDue(sets: SetContext, set: BrokerSet, broker: Broker, telling: Telling, now: Instant): boolean {
   const ref = sets.refOf(set, broker);
   const evidence = sets.evidenceStore.of(ref);
   // Its epoch file has this epoch: it follows, or reigns, already.
   const isOfAnother = (evidence?.heartbeat?.brokerId ?? broker.id) !== broker.id;
-  if (!isOfAnother && (sets.heartbeatOf(ref)?.epoch ?? 0) >= set.masterEpoch) {
+  const isInEpoch = !isOfAnother && (sets.heartbeatOf(ref)?.epoch ?? 0) >= set.masterEpoch;
+  if (isInEpoch || (telling.failures > 0 && hasRegisteredInEpoch(sets, set, broker))) {
     telling.done = true;
     if (telling.failures > 0)
       noteRoleTaken(sets, set, `broker ${broker.id} could not be told, and has fetched its role`, now);
@@ -97,7 +109,7 @@ function isDue(sets: SetContext, set: BrokerSet, broker: Broker, telling: Tellin
   if (now.monotonicMs >= telling.nextMs) return true;
   // It is back: what could not be said before is said at once.
   const isBack = evidence !== null && evidence.closedAtMs === null && evidence.heardAtMs > telling.triedAtMs;
-  return isBack && now.monotonicMs - telling.triedAtMs >= PAUSE_MS.first;
+  return isBack && !telling.wasHeard && now.monotonicMs - telling.triedAtMs >= PAUSE_MS.first;
 }
 
 function tell(
@@ -155,6 +167,7 @@ function heedAnswer(
     return;
   }
   telling.failures += 1;
+  telling.wasHeard = sets.isHeard(set, sets.refOf(set, broker), now);
   // Whatever becomes of it meanwhile: it is not told at once when it is reached the next time.
   telling.looks ||= claimsToReign(sets.context.state(), set, broker);
   const rounds = Math.floor(telling.failures / paths);

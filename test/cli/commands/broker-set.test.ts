@@ -233,6 +233,12 @@ test('pollux broker-set set sends what is named, and wants something named', asy
     onShortage: 'degrade',
     detectionMs: 2_000,
   });
+  const off = await runAgainst(
+    () => json({ kind: 'committed', index: 8 }),
+    ['broker-set', 'set', 'broker-a', '--unclean-election', 'off'],
+  );
+  assert.equal(off.stdout, lines('broker set broker-a has unclean election off'));
+  assert.deepEqual(JSON.parse(off.requests[0]?.body ?? ''), { uncleanElection: false });
   const nothing = await runAgainst(() => json({}), ['broker-set', 'set', 'broker-a']);
   assert.deepEqual([nothing.exit, nothing.requests.length], [2, 0]);
 });

@@ -9,12 +9,16 @@ import { test } from 'node:test';
 import { seededRandom } from '../../../src/core/primitives/seeded-random.ts';
 import { CLUSTER, NAME } from './broker-signs.ts';
 import { BrokerTier, IDC_A, IDC_B, NODES } from './broker-tier.ts';
+import { OBSTACLES } from './fake-brokers.ts';
 
 const LIVES = 24;
 const FAULTS_MS = 40_000;
 
-function live(seed: number): { readonly elections: number; readonly epoch: number } {
-  const world = new BrokerTier([IDC_A, IDC_A, IDC_B], seed).begin();
+function live(
+  seed: number,
+  world = new BrokerTier([IDC_A, IDC_A, IDC_B], seed),
+): { readonly elections: number; readonly epoch: number } {
+  world.begin();
   const random = seededRandom(seed);
   const pick = <Value>(from: readonly Value[]): Value => {
     const picked = from[random.integer(0, from.length)];
@@ -98,4 +102,15 @@ test(`in ${LIVES} lives no message that was acknowledged is lost, and no epoch h
   // Lives in which nothing happens prove nothing.
   assert.ok(elections >= LIVES * 2, `${elections} elections`);
   assert.ok(highest > 3, `epoch ${highest}`);
+});
+
+test('the same holds where no broker can be asked, also with rare heartbeats', () => {
+  let elections = 0;
+  for (const [position, obstacle] of Object.values(OBSTACLES).entries())
+    for (const [turn, heartbeatMs] of [1_000, 2_000].entries()) {
+      const seed = 1 + 2 * position + turn;
+      const world = new BrokerTier([IDC_A, IDC_A, IDC_B], seed).upgraded().with({ obstacle, heartbeatMs });
+      elections += live(seed, world).elections;
+    }
+  assert.ok(elections >= 16, `${elections} elections`);
 });

@@ -16,8 +16,9 @@ import { seededRandom } from '../../../src/core/primitives/seeded-random.ts';
 import type { Command } from '../../../src/core/state/command.ts';
 import type { BrokerSet } from '../../../src/core/state/rocketmq/broker-set-state.ts';
 import type { MetadataState } from '../../../src/core/state/state.ts';
+import { FEATURE_LEVEL } from '../../../src/core/state/state-parts.ts';
 import { foundedTier, type LoopHarness, PLACES } from '../node/loop-harness.ts';
-import { CLUSTER, heartbeat, NAME } from './broker-signs.ts';
+import { CLUSTER, heartbeat, NAME, refOf } from './broker-signs.ts';
 import { CommittedElections } from './committed-elections.ts';
 import { FakeBroker } from './fake-brokers.ts';
 
@@ -26,8 +27,6 @@ export const NODES: readonly NodeName[] = [A, B, W];
 export const [IDC_A, IDC_B] = [siteName('idc-a'), siteName('idc-b')] as const;
 
 const STEP_MS = 100;
-const HEARTBEAT_MS = 1_000;
-const POLL_MS = 2_000;
 const CHECK_MS = 1_000;
 
 const siteOf = (node: NodeName): SiteName => PLACES.find((place) => place.node === node)?.site ?? IDC_A;
@@ -104,7 +103,7 @@ export class BrokerTier {
     for (const { id, address, site } of this.brokers) {
       const name = { cluster: CLUSTER, name: NAME, brokerId: id, address, site };
       const registerCheckCode = `${address};${id}`;
-      this.#must({ type: 'brokerSet.applyId', ...name, registerCheckCode });
+      this.commit({ type: 'brokerSet.applyId', ...name, registerCheckCode });
     }
     const name = { cluster: CLUSTER, name: NAME, brokerId: 1 };
     const request = { kind: 'electMaster', ...name, designated: false, unsafe: false, by: 'broker' } as const;
@@ -113,6 +112,47 @@ export class BrokerTier {
     // Whoever has listened for less than this accuses nobody.
     this.run(3_000);
     return this;
+  }
+
+  /** Gives every broker these traits. */
+  with(traits: Partial<Pick<FakeBroker, 'obstacle' | 'heartbeatMs' | 'pollMs'>>): this {
+    for (const broker of this.brokers) Object.assign(broker, traits);
+    return this;
+  }
+
+  /** As a tier whose upgrade is finished. */
+  upgraded(): this {
+    this.commit({ type: 'tier.raiseLevel', level: FEATURE_LEVEL });
+    return this;
+  }
+
+  /** An operator wants this master. */
+  elect(brokerId: number, unsafe = false): ClientReply {
+    const name = { cluster: CLUSTER, name: NAME, brokerId };
+    const request = { kind: 'electMaster', ...name, designated: true, unsafe, by: 'eve' } as const;
+    const ticket = this.tier.request(this.leader, { type: 'brokerSet', request });
+    let reply = this.tier.reply(ticket);
+    this.until(() => {
+      reply ??= this.tier.reply(ticket);
+      return reply !== null;
+    }, 'answered');
+    return reply ?? assert.fail();
+  }
+
+  msToPoll({ id, pollMs }: FakeBroker): number {
+    return pollMs - (((this.#steps + id) * STEP_MS) % pollMs);
+  }
+
+  isShownUp(address: string): boolean {
+    const servers = this.tier.loop(this.leader).serverHealth(this.tier.now);
+    return servers.find((server) => server.address === address)?.state === 'up';
+  }
+
+  alertOf(cause: string): string | undefined {
+    return this.tier
+      .loop(this.leader)
+      .alerts()
+      .find((alert) => alert.cause === cause)?.message;
   }
 
   isWhole(): boolean {
@@ -206,9 +246,9 @@ export class BrokerTier {
   #live(broker: FakeBroker): void {
     const offsetMs = broker.id * STEP_MS;
     const isDue = (everyMs: number): boolean => (this.#steps * STEP_MS + offsetMs) % everyMs === 0;
-    if (isDue(HEARTBEAT_MS)) for (const node of NODES) this.#heartbeat(broker, node);
+    if (isDue(broker.heartbeatMs)) for (const node of NODES) this.#heartbeat(broker, node);
     if (broker.role === 'master') this.#write(broker);
-    if (isDue(POLL_MS)) this.#poll(broker);
+    if (isDue(broker.pollMs)) this.#poll(broker);
     if (broker.role === 'master' && isDue(CHECK_MS)) this.#reportSyncStateSet(broker);
   }
 
@@ -263,6 +303,9 @@ export class BrokerTier {
     if (node === null) return;
     const set = this.tier.loop(node).state().brokerSets.get(NAME);
     if (set === undefined) return;
+    const channel = broker.channels.get(node);
+    if (channel !== undefined && broker.role !== 'fenced')
+      this.tier.input(node, { kind: 'broker', heard: { ...refOf(broker.id), what: 'polled', channel } });
     if (set.master !== null) {
       broker.learn(set, node);
       return;
@@ -340,11 +383,11 @@ export class BrokerTier {
     if (broker === undefined || !this.#reaches(broker, node) || this.#isLost()) return silent;
     switch (broker.state) {
       case 'up':
-        return broker.answer(ask);
+        return broker.obstacle?.alive ?? broker.answer(ask);
       case 'down':
-        return { kind: 'refused', error: 'ECONNREFUSED' };
+        return broker.obstacle?.dead ?? { kind: 'refused', error: 'ECONNREFUSED' };
       case 'silent':
-        return silent;
+        return broker.obstacle?.dead ?? silent;
     }
   }
 
@@ -386,7 +429,7 @@ export class BrokerTier {
     return NODES.filter((node) => this.tier.runs(node));
   }
 
-  #must(command: Command): void {
+  commit(command: Command): void {
     const reply = this.tier.ask(this.leader, { type: 'propose', command });
     assert.ok(reply.ok, reply.ok ? '' : reply.refusal.message);
   }

@@ -16,6 +16,17 @@ const LIVE_STEPS = 10;
 
 type SyncStateSet = Pick<BrokerSet, 'syncStateSet' | 'syncStateSetEpoch'>;
 
+const NO_ANSWER = { kind: 'silent', waitedMs: 300 } as const;
+const NOT_DIALLED = { kind: 'silent', waitedMs: 0 } as const;
+
+/** Why a broker that reaches the nodes cannot be asked by them. */
+export const OBSTACLES = {
+  acl: { alive: { kind: 'answeredError', code: 16, remark: 'no credentials' } },
+  tls: { alive: { kind: 'disconnected', error: 'closed by the other side' } },
+  firewall: { alive: NO_ANSWER, dead: NO_ANSWER },
+  ranges: { alive: NOT_DIALLED, dead: NOT_DIALLED },
+} as const satisfies Record<string, FakeBroker['obstacle']>;
+
 export class FakeBroker {
   readonly id: number;
   readonly site: SiteName;
@@ -45,6 +56,12 @@ export class FakeBroker {
   readonly #heldIn = new Map<string, number>();
   /** Nodes that hear nothing of it, and cannot reach it. */
   readonly unreachableFrom = new Set<NodeName>();
+  /** What a node gets that asks it while it runs, or also when it does not (`dead`); null: it is asked as usual. */
+  obstacle: { readonly alive: BrokerAnswer; readonly dead?: BrokerAnswer } | null = null;
+  /** `brokerHeartbeatInterval`. */
+  heartbeatMs = 1_000;
+  /** `syncBrokerMetadataPeriod`. */
+  pollMs = 2_000;
   /** Of the connection to each node; a new one where the last has ended. */
   readonly channels = new Map<NodeName, number>();
 
@@ -115,7 +132,7 @@ export class FakeBroker {
     const connection = `${node} ${this.channels.get(node)}`;
     const isFirst = this.#heldIn.get(connection) !== set.masterEpoch;
     this.#heldIn.set(connection, set.masterEpoch);
-    if (!isFirst || this.masterEpoch >= set.masterEpoch) this.heed(set);
+    if (!isFirst || set.master === this.id || this.masterEpoch >= set.masterEpoch) this.heed(set);
     else if (this.role === 'master')
       this.#changeSyncStateSet({ syncStateSet: [0, this.id], syncStateSetEpoch: set.syncStateSetEpoch });
   }

@@ -6,6 +6,7 @@ import type { Command } from '../../../src/core/state/command.ts';
 import type { Asked } from '../../../src/core/what-if/question.ts';
 import { NAME } from '../rocketmq-sets/broker-signs.ts';
 import { B, BrokerTier, IDC_A, IDC_B } from '../rocketmq-sets/broker-tier.ts';
+import { OBSTACLES } from '../rocketmq-sets/fake-brokers.ts';
 import { askLoop } from './asking.ts';
 import { stopOf } from './fixture.ts';
 
@@ -42,6 +43,14 @@ const blocks = commit({
 
 const CASES: Readonly<Record<string, Case>> = {
   'the master dies': { ...killed(1), foreseen: 'failsOver masterLost' },
+  'the master dies, and no node reaches a broker': {
+    ...killed(1),
+    before: (brokers) =>
+      brokers
+        .with({ obstacle: OBSTACLES.firewall })
+        .until(() => brokers.alertOf('brokerUnreachable') !== undefined, 'told', 80_000),
+    foreseen: 'failsOver masterLost',
+  },
   'a slave dies': { ...killed(2), foreseen: 'goesOn slaveLost' },
   "the master's IDC is lost": { ...siteLost(IDC_A), foreseen: 'blocked masterAlone' },
   'the other IDC is lost': { ...siteLost(IDC_B), foreseen: 'goesOn slaveLost' },
@@ -108,4 +117,21 @@ test('the third silent master within a minute is waited for', () => {
   const electedMs = freezeMaster();
   const foreseenMs = row?.pauseMs ?? 0;
   assert.ok(electedMs > 20_000 && Math.abs(foreseenMs - electedMs) < 6_000, `${foreseenMs} and ${electedMs}`);
+});
+
+test('the pause that is foreseen follows the measured heartbeats, and unclean election is foreseen with a loss', () => {
+  const brokers = new BrokerTier([IDC_A, IDC_A, IDC_B]).upgraded().with({ heartbeatMs: 5_000 }).begin();
+  const foreseen = () =>
+    must(
+      askLoop(brokers.tier.loop(B), brokers.tier.now, { failure: 'frozen', target: NAME }).rows[0],
+      'a row',
+    );
+  brokers.run(15_000);
+  assert.equal(foreseen().pauseMs, 15_000 + 5_000);
+  for (const id of [2, 3]) brokers.broker(id).follows = null;
+  brokers.until(() => brokers.set.syncStateSet.length === 1, 'alone');
+  const unchanged = { policy: null, onShortage: null, detectionMs: null, by: 'eve', wallMs: 1 };
+  brokers.commit({ type: 'brokerSet.setPolicy', name: NAME, ...unchanged, uncleanElection: true });
+  brokers.run(500);
+  assert.deepEqual([foreseen().outcome, foreseen().loss.kind], ['failsOver', 'possible']);
 });

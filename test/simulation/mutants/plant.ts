@@ -8,7 +8,10 @@ import ts from 'typescript';
 import type { Change, Mutant } from './mutant.ts';
 
 /** All places of a mutant. */
-export const changesOf = (mutant: Mutant): readonly Change[] => [mutant, ...(mutant.also ?? [])];
+export const changesOf = (mutant: Change & Pick<Mutant, 'also'>): readonly Change[] => [
+  mutant,
+  ...(mutant.also ?? []),
+];
 
 /** Why a change cannot be made; null where it can. The code has moved on, and the list has to follow it. */
 export function objectionTo({ find, replace }: Change, source: string): string | null {
@@ -38,7 +41,7 @@ export class PlantedCopy {
   }
 
   /** The copy holds this mutant, and no other, until the returned function was called. */
-  plant(mutant: Mutant): () => void {
+  plant(mutant: Change & Pick<Mutant, 'also'>): () => void {
     const files = new Set(changesOf(mutant).map(({ file }) => file));
     const undo = [...files].map((file) =>
       this.#write(

@@ -184,6 +184,15 @@ describe('register controlled broker', () => {
       const { fields } = await b.replicaInfo();
       assert.deepEqual([fields.get('masterEpoch'), fields.get('masterBrokerId')], ['2', `${idB}`]);
     });
+
+    it('reaches a new master whose heartbeats go over another connection, while the old one is gone', async (t) => {
+      const listener = await opened(t);
+      const [a, b] = [await listener.broker(A), await listener.broker(B)];
+      elect(listener.node, 'broker-a', await a.applyForId(), 1);
+      elect(listener.node, 'broker-a', await b.applyForId(), 2);
+      await b.replicaInfo();
+      assert.equal((await b.replicaInfo()).fields.get('masterBrokerId'), '2');
+    });
   });
 });
 
@@ -356,6 +365,33 @@ describe('heartbeat', () => {
       };
       assert.equal((await broker.client.ask(REQUEST.cleanBrokerData, { fields })).code, RESPONSE.success);
       assert.equal(node.state().brokerSets.size, 0);
+    });
+
+    it('clean a whole set with its master where the operator insists, and its running brokers come back', async (t) => {
+      const { broker, node, client, served } = await opened(t);
+      const other = new BrokerCaller(await client(), { ...A, address: '10.2.0.7:10911' });
+      await other.applyForId();
+      await broker.applyForId();
+      elect(node, 'broker-a', 2, 1);
+      const clean = (more = {}) =>
+        broker.client.ask(REQUEST.cleanBrokerData, {
+          fields: { clusterName: 'C', brokerName: 'broker-a', isCleanLivingBroker: true, ...more },
+        });
+      assert.match(
+        (await clean({ brokerControllerIdsToClean: '2' })).remark ?? '',
+        /Elect another one first/,
+      );
+      assert.equal((await clean()).code, RESPONSE.success);
+      assert.equal(node.state().brokerSets.size, 0);
+      // Only the first to ask learns that its set is unknown. The others merely go on with their heartbeats.
+      await other.registerToController(1);
+      broker.heartbeat(2);
+      await served();
+      const set = node.state().brokerSets.get(groupName('broker-a'));
+      assert.deepEqual(
+        [set?.unproven, set?.masterEpoch, [...(set?.brokers.keys() ?? [])]],
+        [true, 1, [1, 2]],
+      );
     });
   });
 });

@@ -1,0 +1,79 @@
+/** The main simulation has no RocketMQ brokers. Bugs of their controller are planted for the simulated sets of `test/core`. */
+import assert from 'node:assert/strict';
+import { spawnSync } from 'node:child_process';
+import path from 'node:path';
+import { after, before, test } from 'node:test';
+import { PlantedCopy } from '../simulation/mutants/plant.ts';
+import { repositoryRoot } from '../support/repository.ts';
+
+/** `shownBy`: a file of `test/core/rocketmq-sets`, and the beginning of the name of a test in it. */
+type Bug = {
+  readonly name: string;
+  readonly file: string;
+  readonly find: string;
+  readonly replace: string;
+  readonly shownBy: readonly [string, string];
+};
+
+const BUGS: readonly Bug[] = [
+  {
+    name: 'elect-only-who-answers',
+    file: 'choose-master.ts',
+    find: "typeof why !== 'string' || heard === undefined",
+    replace: 'true',
+    shownBy: ['broker-sets-unaskable', 'acl'],
+  },
+  {
+    name: 'elect-by-a-heartbeat-from-before-the-death',
+    file: 'search-master.ts',
+    find: 'sinceMs - ONE_HEARTBEAT_MS : sinceMs',
+    replace: 'sinceMs - ONE_HEARTBEAT_MS : 0',
+    shownBy: ['broker-sets-unaskable', 'a member that died'],
+  },
+  {
+    name: 'elect-whoever-is-heard-first',
+    file: 'search-master.ts',
+    find: 'chosen !== null && chosen.byHeartbeat === undefined;',
+    replace: 'chosen !== null; if (hasAnswer) return false;',
+    shownBy: ['broker-sets-unaskable', 'of members that'],
+  },
+  {
+    name: 'suspect-after-one-heartbeat',
+    file: 'periods.ts',
+    find: 'wantedMs, missedHeartbeatsMs(periods))',
+    replace: 'wantedMs)',
+    shownBy: ['periods', 'a master with a heartbeat every five'],
+  },
+  {
+    name: 'tell-an-old-master-before-it-has-asked',
+    file: 'tell-roles.ts',
+    find: 'sets.rolePollMs(sets.refOf(set, broker))',
+    replace: '5_000',
+    shownBy: ['periods', 'an old master'],
+  },
+  {
+    name: 'elect-an-outsider-while-a-member-is-heard',
+    file: 'search-master.ts',
+    find: 'member !== undefined && sets.isHeard(',
+    replace: 'false && sets.isHeard(',
+    shownBy: ['broker-sets-unclean', 'a member goes before'],
+  },
+];
+
+let copy: PlantedCopy | null = null;
+before(() => {
+  copy = new PlantedCopy(repositoryRoot);
+});
+after(() => copy?.remove());
+
+for (const { name, file, find, replace, shownBy } of BUGS)
+  test(`simulated broker sets show: ${name}`, () => {
+    assert.ok(copy !== null);
+    const uproot = copy.plant({ file: `src/core/rocketmq-sets/${file}`, find, replace });
+    const tests = path.join(copy.directory, 'test/core/rocketmq-sets', `${shownBy[0]}.test.js`);
+    const line = ['--test-reporter=tap', `--test-name-pattern=^${shownBy[1]}`, tests];
+    // Without the runner's variables, so that it reports as a program of its own.
+    const { stdout } = spawnSync(process.execPath, line, { encoding: 'utf8', env: {} });
+    uproot();
+    assert.match(stdout, /code: 'ERR_ASSERTION'/);
+  });
