@@ -7,7 +7,7 @@ import { reportRemoval } from '../rotations/reports.ts';
 import type { MetadataState, MutableMetadata } from '../state.ts';
 import { boundedEvidence, historyLines } from '../tier/history.ts';
 import { brokerByAddress, isDegraded } from './broker-set-queries.ts';
-import type { Broker, BrokerSet, BrokerSetRecord } from './broker-set-state.ts';
+import { type Broker, type BrokerSet, type BrokerSetRecord, NO_ROLE_ID } from './broker-set-state.ts';
 import { checkAddress, checkSetName, markBrokersChanged } from './registration-rules.ts';
 
 /** The bounded history of elections, for people: an election reads nothing from it, but for the epochs of sets cleaned away. */
@@ -95,7 +95,7 @@ export function checkClaim(state: MetadataState, claim: BrokerClaim): Result<nul
   const registered = state.registrations.get(address)?.brokerId ?? null;
   const master = state.brokerSets.get(name)?.master ?? null;
   const owner = registered === 0 ? master : registered;
-  return owner === null || owner === brokerId
+  return owner === null || owner === NO_ROLE_ID || owner === brokerId
     ? accepted(null)
     : refused('addressTaken', `${address} is registered as broker ${owner} of ${name}.`, {
         field: 'address',

@@ -138,6 +138,10 @@ describe('broker set apply id', () => {
     ledger.refuse(applyId(1, { cluster, name: BROKER_B }), 'brokerNameTaken', 'name');
   });
 
+  test('a broker that has registered without a role gets an id', () => {
+    new Ledger().accept(registration(1, { brokerId: -1 }), applyId(1), registerBroker(1));
+  });
+
   test('an address of a registered broker is not given to another; a forgotten one goes over', () => {
     const ledger = new Ledger().accept(applyId(1), elect(1, 0), registration(1));
     const claim = { registerCheckCode: 'other;1', address: addressOf(1) };

@@ -2,7 +2,11 @@ import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
 import { clusterName } from '../../../../src/core/primitives/identifiers.ts';
 import { LIMITS } from '../../../../src/core/primitives/limits.ts';
-import { EVERY_TOPIC } from '../../../../src/core/state/rocketmq/broker-set-state.ts';
+import {
+  EARLIER_LIMITS,
+  EVERY_TOPIC,
+  REGISTRATIONS_LEVEL,
+} from '../../../../src/core/state/rocketmq/broker-set-state.ts';
 import { registrationStanding } from '../../../../src/core/state/rocketmq/registration-plan.ts';
 import {
   BROKER_A,
@@ -100,14 +104,26 @@ describe('naming put key value', () => {
   });
 
   test('namespaces and their keys are limited; what is there can still change', () => {
-    const ledger = new Ledger().accept(put);
-    const pairs = new Map(Array.from({ length: LIMITS.keysPerNamespace }, (_, number) => [`${number}`, '']));
-    ledger.store.namespaces.set(put.namespace, pairs);
-    ledger.refuse(put, 'limitReached', 'key');
-    ledger.accept({ ...put, key: '7' });
-    for (let number = 1; number < LIMITS.namespaces; number += 1)
-      ledger.store.namespaces.set(`n-${number}`, new Map());
-    ledger.refuse({ ...put, namespace: 'more' }, 'limitReached', 'namespace');
+    for (const [level, limits] of [
+      [0, EARLIER_LIMITS],
+      [REGISTRATIONS_LEVEL, LIMITS],
+    ] as const) {
+      const ledger = new Ledger().accept({ type: 'tier.raiseLevel', level });
+      const pairs = new Map(
+        Array.from({ length: limits.keysPerNamespace - 1 }, (_, number) => [`${number}`, '']),
+      );
+      ledger.store.namespaces.set(put.namespace, pairs);
+      const refusedField = (command: typeof put) => {
+        const applied = ledger.apply(command);
+        return applied.ok ? null : `${applied.refusal.code} ${applied.refusal.field}`;
+      };
+      const keys = ['last', 'more', '7'].map((key) => refusedField({ ...put, key }));
+      assert.deepEqual(keys, [null, 'limitReached key', null]);
+      for (let number = 2; number < limits.namespaces; number += 1)
+        ledger.store.namespaces.set(`n-${number}`, new Map());
+      const namespaces = ['last', 'more'].map((namespace) => refusedField({ ...put, namespace }));
+      assert.deepEqual(namespaces, [null, 'limitReached namespace']);
+    }
   });
 });
 
