@@ -30,6 +30,7 @@ import { placeOf } from '../../core/state/rocketmq/topic-places.ts';
 import type { MetadataState } from '../../core/state/state.ts';
 import { damageText } from '../wire/damage.ts';
 import {
+  bodyChecksum,
   decodeRegisterBrokerBody,
   type RegisterBrokerBody,
   registeredVersion,
@@ -46,7 +47,7 @@ export type RegistrationHeader = Omit<RegistrationHead, 'dataVersion'>;
 export function isKnown({ listener, request }: Call, header: RegistrationHeader, checksum: number): boolean {
   const dataVersion = registeredVersion(request.body);
   if (dataVersion === null) return false;
-  const [state, head] = [listener.face.state(), { ...header, dataVersion }];
+  const [state, head] = [listener.face.state(), { dataVersion, ...header }];
   const standing = registrationStanding(state, head);
   if (!standing.ok || !standing.value.isHeadKnown) return false;
   return !standing.value.isAuthor || listener.bodies.has(state, head, checksum);
@@ -60,6 +61,8 @@ const PARSING = '';
 const LONG_BODY_BYTES = 16 * 1024;
 
 /**
+ * `checksum`: as the header has it. It is checked only if something is taken from the body.
+ *
  * Refusals: those of the commands, of a body that cannot be parsed, and of a body that was dropped as known and turned out
  * to be new meanwhile.
  */
@@ -71,11 +74,13 @@ export function register(call: Call, header: RegistrationHeader, checksum: numbe
       await noteLeftOut(listener, header, [], false);
       return accepted(null);
     }
-    if (request.passedOver !== undefined) return refused('overloaded', FORGOTTEN);
+    if (request.isPassedOver === true) return refused('overloaded', FORGOTTEN);
     const reading =
       request.body.length < LONG_BODY_BYTES
-        ? read(call, header)
-        : await listener.turns.inTurn(PARSING, () => pause(listener, 0).then(() => read(call, header)));
+        ? read(call, header, checksum)
+        : await listener.turns.inTurn(PARSING, () =>
+            pause(listener, 0).then(() => read(call, header, checksum)),
+          );
     if (!reading.ok) return reading;
     const taking = { listener, atArrival, ...reading.value };
     const taken = (await leftToLeader(taking, request.body.length)) ?? (await commitWhatFits(taking));
@@ -104,16 +109,18 @@ type Taking = Reading & {
   readonly atArrival: DataVersion | null;
 };
 
-function read({ listener, request }: Call, header: RegistrationHeader): Result<Reading> {
+function read({ listener, request }: Call, header: RegistrationHeader, checksum: number): Result<Reading> {
   const state = listener.face.state();
   const known = listener.bodies.pieces(state, header.name);
   const decoded = decodeRegisterBrokerBody(request.body, request.version, known);
+  if (bodyChecksum(request, decoded.kind === 'read' ? decoded.value.summed : []) !== checksum)
+    return refused('invalidRequest', 'crc32 not match');
   if (decoded.kind === 'damaged') return refused('invalidRequest', damageText(decoded.damage));
   const { body, skipped, parsed } = decoded.value;
   const { leftOut, ...reported } = screenTopics(state, reportedIn(body), body.unreadable ?? []);
   const skippedCount = skipped.reduce((sum, { hashes }) => sum + hashes.length, 0);
   const topicCount = skippedCount + reported.topics.length + leftOut.length;
-  const head = { ...header, dataVersion: body.dataVersion };
+  const head = { dataVersion: body.dataVersion, ...header };
   const drops =
     listener.options.deleteTopicWithBrokerRegistration === true &&
     state.featureLevel >= REGISTRATIONS_LEVEL &&

@@ -7,7 +7,6 @@
  * Reserved memory is never more than twice what arrived, whatever length a frame claims. After `broken` the reader is
  * useless, because nobody knows where the next frame begins.
  */
-import { crc32 } from 'node:zlib';
 import { type Damage, damaged, type Read, read } from './damage.ts';
 import { decodeBinaryHeader, decodeJsonHeader, encodeBinaryHeader, encodeJsonHeader } from './headers.ts';
 import { REMOTING_LIMITS } from './limits.ts';
@@ -133,7 +132,7 @@ type Head = {
 type NeedsRest = (begun: RemotingCommand) => boolean;
 
 /** A command whose body is dropped as it arrives. */
-type Passing = { readonly begun: RemotingCommand; checksum: number; missingBytes: number };
+type Passing = { readonly begun: RemotingCommand; missingBytes: number };
 
 export class FrameReader {
   readonly #limitBytes: number;
@@ -193,7 +192,7 @@ export class FrameReader {
     if (begun.kind === 'damaged') return this.#breakBy(begun.damage);
     if (this.#needsRest(begun.value)) return INCOMPLETE;
     const arrived = this.#pieces.take(this.waitingBytes);
-    this.#passing = { begun: begun.value, checksum: 0, missingBytes: frameBytes - headerEnd };
+    this.#passing = { begun: begun.value, missingBytes: frameBytes - headerEnd };
     this.#passOver(arrived.subarray(headerEnd));
     return INCOMPLETE;
   }
@@ -202,16 +201,15 @@ export class FrameReader {
   #passOver(piece: Buffer): number {
     if (this.#passing === null) return 0;
     const passed = piece.subarray(0, this.#passing.missingBytes);
-    this.#passing.checksum = crc32(passed, this.#passing.checksum);
     this.#passing.missingBytes -= passed.length;
     return passed.length;
   }
 
-  #passedBy({ begun, checksum, missingBytes }: Passing): FrameOutcome {
+  #passedBy({ begun, missingBytes }: Passing): FrameOutcome {
     if (missingBytes > 0) return INCOMPLETE;
     this.#passing = null;
     this.#isUndecided = true;
-    return { kind: 'command', command: { ...begun, passedOver: { checksum } } };
+    return { kind: 'command', command: { ...begun, isPassedOver: true } };
   }
 
   /** Null while the head has not arrived. Damage is reported as soon as it can be seen. */

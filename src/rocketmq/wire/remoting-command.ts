@@ -93,10 +93,8 @@ export type RemotingCommand = {
   /** Empty if there is none, because the wire does not tell the two apart. */
   readonly body: Buffer;
   readonly serializeType: SerializeType;
-  /**
-   * Set if the rest of the body was dropped as it arrived. `body` is its beginning, and this the CRC-32 of all of it.
-   */
-  readonly passedOver?: { readonly checksum: number };
+  /** The rest of the body was dropped as it arrived, and `body` is its beginning. */
+  readonly isPassedOver?: true;
 };
 
 export type FieldValue = string | number | bigint | boolean | null | undefined;

@@ -1,6 +1,5 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
-import { crc32 } from 'node:zlib';
 import fc from 'fast-check';
 import { REQUEST } from '../../../src/rocketmq/wire/codes.ts';
 import { damageText } from '../../../src/rocketmq/wire/damage.ts';
@@ -179,7 +178,7 @@ describe('frame reader', () => {
     const passedOver = {
       ...long,
       body: body.subarray(0, 1_024),
-      passedOver: { checksum: crc32(body) },
+      isPassedOver: true,
     };
     const split = (bytes: Buffer, pieceBytes: number): readonly Buffer[] =>
       Array.from({ length: Math.ceil(bytes.length / pieceBytes) }, (_, nth) =>

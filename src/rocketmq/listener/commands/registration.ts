@@ -41,7 +41,8 @@ function headerOf(call: Call): Result<RegistrationHeader> {
       field: 'brokerId',
     });
   return accepted({
-    ...names.value,
+    cluster: names.value.cluster,
+    name: names.value.name,
     address: address.value,
     haAddress: haAddress.value,
     brokerId,
@@ -54,8 +55,11 @@ function headerOf(call: Call): Result<RegistrationHeader> {
   });
 }
 
-/** 0 where the broker has computed none. */
-const saidChecksum = ({ request }: Call): number => Number(request.fields.get('bodyCrc32') ?? 0);
+/** Null where the broker has computed none. */
+function saidChecksum({ request }: Call): number | null {
+  const said = Number(request.fields.get('bodyCrc32') ?? 0);
+  return said === 0 ? null : said;
+}
 
 /** 103. */
 export const registerBroker: ListenerCommand = {
@@ -64,23 +68,26 @@ export const registerBroker: ListenerCommand = {
     const { listener, channel, request } = call;
     const header = headerOf(call);
     if (!header.ok) return refusalAnswer(header.refusal);
-    const said = saidChecksum(call);
-    // Nothing is taken from a body that was dropped as known, so its bytes need no check.
-    const checksum = request.passedOver === undefined ? bodyChecksum(request) : said;
-    if (said !== 0 && said !== checksum) return failure(RESPONSE.systemError, 'crc32 not match');
+    const checksum = saidChecksum(call) ?? bodyChecksum(request);
     if (!(await listener.gate.whenCurrent())) return notCurrent(request.code);
     const { cluster, name, address, brokerId } = header.value;
     const registered = await register(call, header.value, checksum);
     if (!registered.ok && registered.refusal.code !== 'staleRegistration')
       return failedAnswer(registered.refusal);
-    const heard = { cluster, name, address, brokerId, channel: channel.id };
-    listener.knownBrokers.heard({ ...heard, what: 'registered' });
+    listener.knownBrokers.heard({
+      cluster,
+      name,
+      address,
+      brokerId,
+      channel: channel.id,
+      what: 'registered',
+    });
     return registered.ok ? answerTo(call, header.value) : SUCCESS;
   },
   needsRest: (begun: Call): boolean => {
     const header = headerOf(begun);
     const said = saidChecksum(begun);
-    return header.ok && (said === 0 || !isKnown(begun, header.value, said));
+    return header.ok && (said === null || !isKnown(begun, header.value, said));
   },
 };
 

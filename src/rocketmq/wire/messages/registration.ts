@@ -2,8 +2,9 @@
  * The body of a registration (103): all topics of a broker and the version of them. It is plain JSON or compressed. The
  * first byte tells which: release 5 compresses and sets the header's flag to false.
  */
-import { constants, crc32, inflateSync } from 'node:zlib';
+import { constants, inflateSync } from 'node:zlib';
 import { z } from 'zod';
+import { checksumWith, type Stretch } from '../checksum.ts';
 import { damaged, type Read, read } from '../damage.ts';
 import { REMOTING_LIMITS } from '../limits.ts';
 import { listOf, parseBody, tableOf } from '../parse.ts';
@@ -46,7 +47,10 @@ export const decodeDataVersion = (body: Buffer): Read<DataVersion> =>
 const WITHOUT_SIGN = 0x7fff_ffff;
 
 /** Java's checksums have no sign bit. */
-export const bodyChecksum = ({ body }: Pick<RemotingCommand, 'body'>): number => crc32(body) & WITHOUT_SIGN;
+export const bodyChecksum = (
+  { body }: Pick<RemotingCommand, 'body'>,
+  summed: readonly Stretch[] = [],
+): number => checksumWith(body, summed) & WITHOUT_SIGN;
 
 export type RegisterBrokerBody = {
   readonly dataVersion: DataVersion;
@@ -256,6 +260,7 @@ type BodyInPieces<Known> = {
   readonly body: RegisterBrokerBody;
   readonly skipped: readonly Known[];
   readonly parsed: readonly ParsedPiece[];
+  readonly summed: readonly Stretch[];
 };
 
 /**
@@ -268,13 +273,24 @@ export function decodeRegisterBrokerBody<Known extends Piece>(
   known: ReadonlyMap<string, Known>,
 ): Read<BodyInPieces<Known>> {
   const stock = sendsWholeRegistration(version) ? readStockRegistration(bytes, known) : null;
-  const rest = stock === null ? null : parseBody(bodySchema, stock.rest);
+  const rest = stock === null ? null : decodeRest(stock.rest);
   if (stock !== null && rest?.kind === 'read') {
-    const { topics: topicConfigTable, skipped, parsed } = stock;
-    return read({ body: { ...bodyOf(rest.value), topicConfigTable }, skipped, parsed });
+    const { topics: topicConfigTable, skipped, parsed, summed } = stock;
+    return read({ body: { ...rest.value, topicConfigTable }, skipped, parsed, summed });
   }
   const body = decodeAnyForm(bytes, version);
-  return body.kind === 'damaged' ? body : read({ body: body.value, skipped: [], parsed: [] });
+  return body.kind === 'damaged' ? body : read({ body: body.value, skipped: [], parsed: [], summed: [] });
+}
+
+/** What is left of a body without its topics, for a broker without static topics and filter servers. */
+const USUAL_REST =
+  /^\{"filterServerList":\[\],"topicConfigSerializeWrapper":\{"dataVersion":\{[^{}]*\},(?:"mappingDataVersion":\{"counter":\d{1,15},"stateVersion":\d{1,15},"timestamp":\d{1,15}\},)?"topicConfigTable":\{\}(?:,"topicQueueMappingDetailMap":\{\},"topicQueueMappingInfoMap":\{\})?\}\}$/;
+
+function decodeRest(rest: Buffer): Read<RegisterBrokerBody> {
+  const dataVersion = USUAL_REST.test(rest.toString('latin1')) ? registeredVersion(rest) : null;
+  if (dataVersion !== null) return read({ ...NOTHING_REGISTERED, dataVersion });
+  const parsed = parseBody(bodySchema, rest);
+  return parsed.kind === 'damaged' ? parsed : read(bodyOf(parsed.value));
 }
 
 function decodeAnyForm(body: Buffer, version: number): Read<RegisterBrokerBody> {
@@ -301,6 +317,7 @@ const bodyOf = ({
 /** No other member matches: a topic of this name has other members, and within a text the quotes are escaped. */
 const KEY = '"dataVersion":';
 const NUMBERS = /^\{(?:"(?:counter|stateVersion|timestamp)":\d{1,16}[,}]){2,3}$/;
+const USUAL_NUMBERS = /^\{"counter":(\d{1,15}),(?:"stateVersion":(\d{1,15}),)?"timestamp":(\d{1,15})\}$/;
 /** A version of three names and three numbers is shorter. */
 const MOST_BYTES = 128;
 const CLOSE = 0x7d;
@@ -319,7 +336,11 @@ export function registeredVersion(body: Buffer): DataVersion | null {
 function versionAt(bytes: Buffer): DataVersion | null {
   const end = bytes.subarray(0, MOST_BYTES).indexOf(CLOSE) + 1;
   const object = bytes.subarray(0, end);
-  if (!NUMBERS.test(object.toString('latin1'))) return null;
+  const text = object.toString('latin1');
+  const [, counter, stateVersion = 0, timestamp] = USUAL_NUMBERS.exec(text) ?? [];
+  if (counter !== undefined)
+    return { stateVersion: Number(stateVersion), timestamp: Number(timestamp), counter: Number(counter) };
+  if (!NUMBERS.test(text)) return null;
   const version = parseBody(dataVersionSchema, object);
   return version.kind === 'read' ? version.value : null;
 }

@@ -11,6 +11,7 @@
  */
 import { isUtf8 } from 'node:buffer';
 import { crc32 } from 'node:zlib';
+import type { Stretch } from '../checksum.ts';
 import { TOPIC_FILTER_TYPES, type TopicConfig } from './topics.ts';
 
 const LITERAL = {
@@ -68,6 +69,8 @@ type StockRegistration<Known> = {
   readonly topics: ReadonlyMap<string, TopicConfig>;
   readonly skipped: readonly Known[];
   readonly parsed: readonly ParsedPiece[];
+  /** Where the skipped pieces stand. */
+  readonly summed: readonly Stretch[];
   /** The body without its topics, for the JSON parser. */
   readonly rest: Buffer;
 };
@@ -83,8 +86,8 @@ export function readStockRegistration<Known extends Piece>(
   if (!table.read()) return null;
   const behind = body.subarray(table.at);
   if (SECOND_THOUGHTS.some((word) => behind.includes(word))) return null;
-  const { topics, skipped, parsed } = table;
-  return { topics, skipped, parsed, rest: Buffer.concat([body.subarray(0, firstAt), behind]) };
+  const { topics, skipped, parsed, summed } = table;
+  return { topics, skipped, parsed, summed, rest: Buffer.concat([body.subarray(0, firstAt), behind]) };
 }
 
 /** Where the topics begin; null if anything before them is written in another form. */
@@ -99,6 +102,7 @@ class TopicTable<Known extends Piece> {
   readonly topics = new Map<string, TopicConfig>();
   readonly skipped: Known[] = [];
   readonly parsed: ParsedPiece[] = [];
+  readonly summed: Stretch[] = [];
   readonly #bytes: Buffer;
   readonly #known: ReadonlyMap<string, Known>;
   /** The topics since the last skipped piece. */
@@ -142,6 +146,7 @@ class TopicTable<Known extends Piece> {
     if (piece !== undefined && piece.checksum === crc32(this.#bytes.subarray(from, from + piece.bytes))) {
       this.#endRun();
       this.skipped.push(piece);
+      this.summed.push({ from, bytes: piece.bytes, checksum: piece.checksum });
       this.#at = from + piece.bytes;
       return true;
     }
@@ -154,6 +159,7 @@ class TopicTable<Known extends Piece> {
   /** Cuts the topics that were read in a row into pieces of equal length. */
   #endRun(): void {
     const run = this.#run;
+    if (run.length === 0) return;
     this.#run = [];
     const pieces = run.length < PIECE_TOPICS.least ? 0 : Math.ceil(run.length / PIECE_TOPICS.most);
     const edge = (piece: number): number => Math.floor((piece * run.length) / pieces);

@@ -1,0 +1,38 @@
+/**
+ * The CRC-32 of a body of which some stretches have been summed already, so that no byte is summed twice. A CRC is the
+ * remainder of a polynomial, and appending n bytes multiplies the remainder so far by x to the power of 8n.
+ */
+import { crc32 } from 'node:zlib';
+
+/** Reflected, as all polynomials here are: the highest bit stands for x to the power of 0. */
+const POLYNOMIAL = 0xedb8_8320 | 0;
+const X_TO_THE_EIGHTH = 1 << 23;
+
+function times(one: number, other: number): number {
+  let product = 0;
+  for (let bits = one, term = other; bits !== 0; bits <<= 1) {
+    if (bits < 0) product ^= term;
+    term = (term >>> 1) ^ (POLYNOMIAL & -(term & 1));
+  }
+  return product;
+}
+
+/** The factors for 1, 2, 4 and so on bytes. */
+const FACTORS = [X_TO_THE_EIGHTH];
+for (let factor = X_TO_THE_EIGHTH; FACTORS.length < 31; FACTORS.push(factor)) factor = times(factor, factor);
+
+export type Stretch = { readonly from: number; readonly bytes: number; readonly checksum: number };
+
+/** `summed`: in the order of the body, without overlaps. */
+export function checksumWith(body: Buffer, summed: readonly Stretch[]): number {
+  let sum = 0;
+  let at = 0;
+  for (const { from, bytes, checksum } of summed) {
+    if (from > at) sum = crc32(body.subarray(at, from), sum) | 0;
+    for (let bit = 0; bytes >>> bit !== 0; bit += 1)
+      if (((bytes >>> bit) & 1) === 1) sum = times(FACTORS[bit] ?? 0, sum);
+    sum = (sum ^ checksum) >>> 0;
+    at = from + bytes;
+  }
+  return at < body.length ? crc32(body.subarray(at), sum) : sum;
+}
