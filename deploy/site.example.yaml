@@ -96,6 +96,8 @@ rocketmq:
   # listenerTls: { mode: permissive, certificateFile: /etc/pollux/rocketmq.pem, keyFile: /etc/pollux/rocketmq.key }
   # As at a stock name server: producers of ordered topics keep to the queues of `mqadmin updateOrderConf`.
   orderMessageEnable: false
+  # A topic leaves the routes once its master registers without it (rocketmq-topics.md).
+  deleteTopicWithBrokerRegistration: false
 
 # Where people open the console, beside the nodes' own URLs: a proxy, a load balancer, another name (listeners.md).
 console:

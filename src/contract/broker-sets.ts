@@ -120,7 +120,7 @@ const brokerSchema = z.object({
 
 export const brokerSetDetailSchema = brokerSetSummarySchema.omit({ brokers: true }).extend({
   brokers: z.array(brokerSchema),
-  /** `wiped` and `added` are an operator's marks, in force until its topics change. Null: it is not registered. */
+  /** `wiped` and `added` are an operator's marks. Null: it is not registered. */
   writePermission: z.enum(['asRegistered', 'wiped', 'added']).nullable(),
   topics: countSchema,
   /** Newest first. */
