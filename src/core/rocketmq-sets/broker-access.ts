@@ -32,6 +32,12 @@ const alertOf = (group: GroupKey, cause: Obstacle['cause']) =>
 export const hasUnaskableBrokers = ({ alerts }: Context, set: GroupKey): boolean =>
   ACCESS_CAUSES.some((cause) => alerts.has(alertOf(set, cause)));
 
+/** What an alert says of this broker; null where it can be asked, as far as the leader knows. */
+export function knownObstacle({ access }: SetRun, id: number): Obstacle | null {
+  const { failures = 0, obstacle = null } = access.get(id) ?? {};
+  return failures >= FAILURES_FOR_ALERT ? obstacle : null;
+}
+
 /** Null where the broker of that set answered. */
 function obstacleOf(set: BrokerSet, answer: BrokerAnswer): Obstacle | null {
   const unreachable = (detail: string): Obstacle => ({ cause: 'brokerUnreachable', detail });
@@ -72,7 +78,7 @@ export function watchAccess(sets: SetContext, set: BrokerSet, run: SetRun, now: 
   }
   for (const cause of ACCESS_CAUSES) {
     const hindered = [...run.access]
-      .filter(([, { obstacle, failures }]) => obstacle?.cause === cause && failures >= FAILURES_FOR_ALERT)
+      .filter(([id]) => knownObstacle(run, id)?.cause === cause)
       .sort(([one], [other]) => one - other);
     const message = hindered.length === 0 ? null : accessMessage(sets, set, cause, hindered);
     sets.context.setAlert(alertOf(set.key, cause), message, now);

@@ -7,6 +7,7 @@ import type { Instant } from '../primitives/instant.ts';
 import { accepted, type Result, refused } from '../primitives/refusal.ts';
 import { masterBrokerOf } from '../state/rocketmq/broker-set-queries.ts';
 import type { Broker, BrokerSet } from '../state/rocketmq/broker-set-state.ts';
+import { knownObstacle } from './broker-access.ts';
 import { type JudgeParts, judgeSet } from './judge-set.ts';
 import { beginSearch } from './search-master.ts';
 import type { SetContext } from './set-context.ts';
@@ -56,6 +57,12 @@ function plan(sets: SetContext, set: BrokerSet, wish: ElectionWish, now: Instant
   if (best === undefined) {
     const why = whyNotWell(sets, set, placed, now);
     return refused('notInSyncStateSet', `No slave of broker set ${set.name} can take over: ${why}.`);
+  }
+  for (const { id } of [master, best]) {
+    const obstacle = knownObstacle(sets.run(set, now), id);
+    if (obstacle === null) continue;
+    const why = `The nodes cannot ask broker ${id} of broker set ${set.name} (${obstacle.detail}), so a move could not be told in time. See its alert.`;
+    return refused('brokerUnreachable', why);
   }
   const why =
     next === undefined

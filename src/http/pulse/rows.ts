@@ -151,7 +151,10 @@ export function rowOf(
   seen: Seen,
 ): Omit<PulseGroup, 'nextFailure'> {
   const troubles = troublesOf(subject, servers);
-  const texts = [...troubles, ...alerts.map((alert) => ({ isCritical: isUrgent(alert), text: alert.code }))]
+  const texts = [
+    ...troubles,
+    ...alerts.filter(isTrouble).map((alert) => ({ isCritical: isUrgent(alert), text: alert.code })),
+  ]
     .sort((one, other) => Number(other.isCritical) - Number(one.isCritical))
     .map(({ text }) => text);
   return {

@@ -7,6 +7,8 @@ import { seededRandom } from '../../../../src/core/primitives/seeded-random.ts';
 import type { Command } from '../../../../src/core/state/command.ts';
 import { ROTATIONS_LEVEL } from '../../../../src/core/state/state-parts.ts';
 import { BrokerTier, IDC_A, IDC_B } from '../../rocketmq-sets/broker-tier.ts';
+import { OBSTACLES } from '../../rocketmq-sets/fake-brokers.ts';
+import { registration } from '../../state/broker-set-fixture.ts';
 import { drillBegin } from '../../state/ledger.ts';
 import { command, terms } from '../../state/rotations/rotation-fixture.ts';
 
@@ -73,6 +75,41 @@ test('an id that was given out and never used keeps no set from returning', () =
   propose(world, command('rotation.begin'));
   assert.equal(outcomeOf(world), 'completed');
   assert.equal(world.reigning.site, IDC_A);
+});
+
+test('the alert about a known fault holds no rotation back', () => {
+  const world = upgraded();
+  const { cluster, name } = world.set;
+  propose(
+    world,
+    registration(3, {
+      cluster,
+      name,
+      address: world.broker(3).address,
+      brokerId: 3,
+      site: IDC_B,
+      version: 479,
+    }),
+  );
+  world.until(() => world.alertOf('knownFault') !== undefined, 'told');
+  propose(world, command('rotation.begin'));
+  assert.equal(outcomeOf(world), 'completed');
+  assert.ok(world.set.masterEpoch >= 3);
+});
+
+test('the preview says that a set whose brokers cannot be asked is not moved, and it is not', () => {
+  const world = new BrokerTier([IDC_A, IDC_B]).upgraded().with({ obstacle: OBSTACLES.acl }).begin();
+  world.run(8_000);
+  const plan = world.tier.ask(world.leader, {
+    type: 'drillPlan',
+    kind: 'evacuation',
+    idc: IDC_A,
+    groups: null,
+  });
+  assert.ok(plan.ok && plan.value.kind === 'drillPlan');
+  assert.match(plan.value.rows[0]?.problem?.message ?? '', /cannot ask broker 1 .*no credentials/);
+  propose(world, drillBegin());
+  assert.deepEqual([outcomeOf(world), world.set.master], ['incomplete', 1]);
 });
 
 test('a tier below the feature level leaves its sets alone', () => {
