@@ -11,6 +11,7 @@ import { LOOKING_ROWS, MOVING_ROWS } from './rows/mqadmin.ts';
 import { NAMING_ROW } from './rows/naming.ts';
 import { OUTAGE_ROWS } from './rows/outages.ts';
 import { ROTATION_ROW } from './rows/rotation.ts';
+import { ROUTE_ROWS } from './rows/routes.ts';
 
 export const ROWS: readonly Row[] = [
   TOPICS_ROW,
@@ -23,6 +24,7 @@ export const ROWS: readonly Row[] = [
   ROTATION_ROW,
   ...MOVING_ROWS,
   ...MOVING_IN_ROWS,
+  ...ROUTE_ROWS,
 ];
 
 export type Choice = {
