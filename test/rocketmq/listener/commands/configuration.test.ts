@@ -35,7 +35,7 @@ describe('the key-value configuration', () => {
       assert.deepEqual([code, remark], [RESPONSE.systemError, 'namespace or key is null']);
       assert.equal((await one.ask(REQUEST.deleteKvConfig, { fields })).code, RESPONSE.systemError);
     }
-    const value = 'v'.repeat(LIMITS.keyValueCharacters + 1);
+    const value = 'v'.repeat(LIMITS.rocketmqValueCharacters + 1);
     const { code } = await one.ask(REQUEST.putKvConfig, { fields: { namespace: 'n', key: 'k', value } });
     assert.equal(code, RESPONSE.systemError);
     assert.equal(node.state().namespaces.size, 0);
