@@ -49,20 +49,28 @@ async function once(
 const classPathFile = (version: string): string => join(OUTPUT, `${version}.classpath`);
 const classPath = (version: string): string => readFileSync(classPathFile(version), 'utf8').trim();
 
-async function resolveVersion(version: string): Promise<void> {
-  const pom = source('pom.xml');
+/** The class path gets the name of the artifact, if one is named, and else that of the version. */
+async function resolveVersion(version: string, artifact?: string): Promise<void> {
+  const pom = source(artifact === undefined ? 'pom.xml' : 'proxy-pom.xml');
+  const name = artifact ?? version;
   const isThere = (): boolean =>
-    existsSync(classPathFile(version)) && classPath(version).split(':').every(existsSync);
-  await once(version, digest([readFileSync(pom, 'utf8')]), isThere, () => {
-    const options = [
-      `-Drocketmq=${version}`,
-      `-Doutput=${OUTPUT}`,
-      `-Dmdep.outputFile=${classPathFile(version)}`,
-    ];
-    return run('mvn', ['-q', '-B', '-f', pom, ...options, 'dependency:build-classpath'], {
-      timeout: RESOLVE_TIMEOUT_MS,
-    });
-  });
+    existsSync(classPathFile(name)) && classPath(name).split(':').every(existsSync);
+  await once(
+    artifact === undefined ? version : `${artifact}-${version}`,
+    digest([readFileSync(pom, 'utf8')]),
+    isThere,
+    () => {
+      const options = [
+        `-Drocketmq=${version}`,
+        `-Dartifact=${name}`,
+        `-Doutput=${OUTPUT}`,
+        `-Dmdep.outputFile=${classPathFile(name)}`,
+      ];
+      return run('mvn', ['-q', '-B', '-f', pom, ...options, 'dependency:build-classpath'], {
+        timeout: RESOLVE_TIMEOUT_MS,
+      });
+    },
+  );
 }
 
 async function compile(): Promise<void> {
@@ -93,5 +101,26 @@ export async function findJars(progress: (line: string) => void): Promise<Jars |
         return { why: `there is no ${tool} (Debian: apt-get install ${from})` };
     return { why: `RocketMQ's jars could not be had: ${said.slice(-SHOWN_ERROR_BYTES)}` };
   }
+  return { classPath, directory: OUTPUT };
+}
+
+/** The gRPC proxy and its client. Their class paths go by the artifact. */
+export const GRPC = {
+  proxy: { artifact: 'rocketmq-proxy', version: VERSIONS.newest },
+  client: { artifact: 'rocketmq-client-java', version: '5.0.8' },
+} as const;
+export const GRPC_CLASSES = join(OUTPUT, 'grpc-classes');
+
+/** Only the rows of the proxy need these jars, so they fetch them. */
+export async function findGrpcJars(): Promise<Jars> {
+  for (const { artifact, version } of Object.values(GRPC)) await resolveVersion(version, artifact);
+  const file = source('java-grpc/GrpcApplication.java');
+  const options = ['-nowarn', '-proc:none', '-d', GRPC_CLASSES, '-cp', classPath(GRPC.client.artifact)];
+  await once(
+    'grpc-program',
+    digest([readFileSync(file, 'utf8')]),
+    () => existsSync(GRPC_CLASSES),
+    () => run('javac', [...options, file]),
+  );
   return { classPath, directory: OUTPUT };
 }

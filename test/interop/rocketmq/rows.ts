@@ -5,6 +5,7 @@
 import type { RocketmqTier } from './ground.ts';
 import type { Row } from './row.ts';
 import { COUNT_ROW, FAULT_ROWS } from './rows/faults.ts';
+import { GRPC_PROXY_ROWS } from './rows/grpc-proxy.ts';
 import { MESSAGE_ROWS, TOPICS_ROW } from './rows/messages.ts';
 import { MOVING_IN_ROWS } from './rows/moving-in.ts';
 import { LOOKING_ROWS, MOVING_ROWS } from './rows/mqadmin.ts';
@@ -25,6 +26,7 @@ export const ROWS: readonly Row[] = [
   ...MOVING_ROWS,
   ...MOVING_IN_ROWS,
   ...ROUTE_ROWS,
+  ...GRPC_PROXY_ROWS,
 ];
 
 export type Choice = {
