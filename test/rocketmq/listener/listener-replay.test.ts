@@ -1,5 +1,5 @@
 /**
- * Requests of real clients and brokers, recorded once at a stock name server (`exchanges.json` says how), are sent to the
+ * Requests of real clients and brokers, recorded once at a stock name server (`recorded-exchanges.json` says how), are sent to the
  * listener byte for byte and in their order. Each client has to read from our answer what it read from the stock one.
  */
 import assert from 'node:assert/strict';
@@ -8,9 +8,9 @@ import { connect } from 'node:net';
 import { join } from 'node:path';
 import { describe, it } from 'node:test';
 import { z } from 'zod';
-import { repositoryRoot } from '../../../support/repository.ts';
-import { RawPeer } from '../../wire/raw-peer.ts';
-import { openListener } from '../open-listener.ts';
+import { repositoryRoot } from '../../support/repository.ts';
+import { RawPeer } from '../wire/raw-peer.ts';
+import { openListener } from './open-listener.ts';
 
 const clientSchema = z.enum(['client-go v2.1.1', 'client-go v2.1.2', 'exporter']);
 type Client = z.infer<typeof clientSchema>;
@@ -28,7 +28,7 @@ const recordingSchema = z.object({
   /** What the real parser of client-go made of these routes. */
   readings: z.array(z.object({ by: clientSchema, route: z.string(), brokerAddrs: z.array(addressesSchema) })),
 });
-const file = join(repositoryRoot, 'test/rocketmq/listener/recorded/exchanges.json');
+const file = join(repositoryRoot, 'test/rocketmq/listener/recorded-exchanges.json');
 const { exchanges, readings } = recordingSchema.parse(JSON.parse(readFileSync(file, 'utf8')));
 
 function frameOf(header: string, body: string): Buffer {
