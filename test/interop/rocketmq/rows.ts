@@ -11,6 +11,7 @@ import { MOVING_IN_ROWS } from './rows/moving-in.ts';
 import { LOOKING_ROWS, MOVING_ROWS } from './rows/mqadmin.ts';
 import { NAMING_ROW } from './rows/naming.ts';
 import { OUTAGE_ROWS } from './rows/outages.ts';
+import { REGISTRATION_ROWS } from './rows/registrations.ts';
 import { ROTATION_ROW } from './rows/rotation.ts';
 import { ROUTE_ROWS } from './rows/routes.ts';
 
@@ -27,6 +28,7 @@ export const ROWS: readonly Row[] = [
   ...MOVING_IN_ROWS,
   ...ROUTE_ROWS,
   ...GRPC_PROXY_ROWS,
+  ...REGISTRATION_ROWS,
 ];
 
 export type Choice = {
