@@ -202,18 +202,22 @@ const LOOK_EVERY_MS = 25;
 
 /** Waits for the outcome while another node leads. Null once this node has to commit the registration itself. */
 async function leftToLeader(taking: Taking, bytes: number): Promise<Result<null> | null> {
-  const { listener } = taking;
+  const { listener, head, topicCount } = taking;
   const leftMs = Math.min(LEFT_TO_LEADER_MS + bytes * LEFT_TO_LEADER_PER_BYTE_MS, LEFT_TO_LEADER_AT_MOST_MS);
   const untilMs = listener.clock.now().monotonicMs + leftMs;
-  let lookedAtIndex = -1;
+  let lookedAt: readonly unknown[] | null = null;
   while (listener.face.status().role !== 'leader' && listener.clock.now().monotonicMs < untilMs) {
-    const { appliedIndex } = listener.face.state();
-    if (appliedIndex !== lookedAtIndex) {
+    const state = listener.face.state();
+    // Fifty brokers may wait here with thousands of topics each. These are compared only when their own entries change.
+    const own = [state.registrations.get(head.address), state.namedSets.get(head.name)];
+    const standing = registrationStanding(state, head, topicCount);
+    if (!standing.ok) return standing;
+    const mayBeDone = standing.value.isHeadKnown || isOvertaken(state, taking);
+    if (mayBeDone && own.some((entry, at) => entry !== lookedAt?.[at])) {
       const planned = plan(taking, taking.reported);
-      if (!planned.ok) return planned;
-      if (planned.value.length === 0) return accepted(null);
+      if (planned.ok && planned.value.length === 0) return accepted(null);
+      lookedAt = own;
     }
-    lookedAtIndex = appliedIndex;
     await pause(listener, LOOK_EVERY_MS);
   }
   return null;
