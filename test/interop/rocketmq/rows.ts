@@ -4,6 +4,7 @@
  */
 import type { RocketmqTier } from './ground.ts';
 import type { Row } from './row.ts';
+import { CONTROLLER_ROWS } from './rows/controller.ts';
 import { COUNT_ROW, FAULT_ROWS } from './rows/faults.ts';
 import { GRPC_PROXY_ROWS } from './rows/grpc-proxy.ts';
 import { MESSAGE_ROWS, TOPICS_ROW } from './rows/messages.ts';
@@ -29,6 +30,7 @@ export const ROWS: readonly Row[] = [
   ...ROUTE_ROWS,
   ...GRPC_PROXY_ROWS,
   ...REGISTRATION_ROWS,
+  ...CONTROLLER_ROWS,
 ];
 
 export type Choice = {
