@@ -10,7 +10,7 @@ import { type StatusAnswer, statusAnswerSchema } from '../../src/contract/status
 import { ALERT_CODES, type AlertCode } from '../../src/core/primitives/alert-code.ts';
 import { runLine } from '../cli/run-against.ts';
 import { ADMINISTRATOR, specialOf } from '../faults/specials.ts';
-import { ScriptedBroker } from '../rocketmq/client/scripted-broker.ts';
+import { bytesOf, ScriptedBroker } from '../rocketmq/client/scripted-broker.ts';
 import { BrokerCaller } from '../support/broker-caller.ts';
 import { eventually } from '../support/eventually.ts';
 import { isWhole } from '../support/ground.ts';
@@ -130,7 +130,10 @@ const accepted = (ask: () => Promise<{ readonly code: number }>): Promise<true> 
   eventually('the request is accepted', async () => (await ask()).code === 0);
 
 /** The only broker of a RocketMQ broker set, and so its master. */
-async function addBroker(name: string): Promise<{ freeze(): void; wake(): void }> {
+async function addBroker(
+  name: string,
+  script: ScriptedBroker['script'] = null,
+): Promise<{ freeze(): void; wake(): void; broker: ScriptedBroker; caller: BrokerCaller }> {
   const broker = await ScriptedBroker.start({
     brokerId: 1,
     name,
@@ -139,6 +142,7 @@ async function addBroker(name: string): Promise<{ freeze(): void; wake(): void }
     epochs: [],
     maxOffset: 0n,
   });
+  broker.script = script;
   const place = { cluster: 'C', name, address: broker.address, zone: 'idc-a' };
   const clients = await Promise.all(tier.nodes.map((node) => remotingClient({ port: node.rocketmqPort })));
   const callers = clients.map((client) => new BrokerCaller(client, place));
@@ -165,6 +169,8 @@ async function addBroker(name: string): Promise<{ freeze(): void; wake(): void }
   for (const one of callers) one.heartbeat(1, { epoch: broker.model.epoch });
   await shown(`${name}#1`, 'up');
   return {
+    broker,
+    caller,
     freeze: () => {
       isFrozen = true;
       broker.stall();
@@ -288,10 +294,36 @@ const WALKS: Readonly<Record<AlertCode, (name: string) => Promise<void>>> = {
   },
 };
 
+/** Causes of `deviation` at RocketMQ's broker sets. */
+const CAUSE_WALKS: Readonly<Record<string, (name: string) => Promise<void>>> = {
+  brokerRefuses: async (name) => {
+    const { broker } = await addBroker(name, (request, socket) =>
+      socket.write(bytesOf(request, { code: 1, remark: 'not you' })),
+    );
+    await told(name, /(not you).*credentials/, 'deviation');
+    broker.script = null;
+  },
+  brokerUnreachable: async (name) => {
+    const { broker } = await addBroker(name, () => undefined);
+    await told(name, /(Open brokerIP1:listenPort)/, 'deviation');
+    broker.script = null;
+  },
+  knownFault: async (name) => {
+    const { caller } = await addBroker(name);
+    await accepted(() => caller.register());
+    await told(name, /runs RocketMQ 5\.3\.3.*(Upgrade)/, 'deviation');
+    // An upgrade begins with the end of the old process.
+    await accepted(() => caller.unregister());
+  },
+};
+
 describe('doing what the alert says ends the trouble', { concurrency: true }, () => {
-  for (const code of ALERT_CODES) {
+  for (const [code, walk] of [
+    ...ALERT_CODES.map((one) => [one, WALKS[one]] as const),
+    ...Object.entries(CAUSE_WALKS),
+  ]) {
     it(code, async () => {
-      await WALKS[code](code);
+      await walk(code);
       await eventually(`${code} has a master, all its servers, and no alert`, async () => {
         const { alerts, servers: all = [], stale } = await status();
         const own = all.filter(({ group }) => group === code);
