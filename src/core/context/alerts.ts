@@ -57,9 +57,11 @@ export const KNOWN_FAULT = 'knownFault';
 /** A known fault is shown, and counts against nobody's health: it would hide every other warning until the upgrade. */
 export const isTrouble = ({ cause }: Pick<AlertView, 'cause'>): boolean => cause !== KNOWN_FAULT;
 
-/** At most `count`, the urgent ones first: a thousand missing slaves must not hide a group that stands still. */
+const rankOf = (alert: AlertView): number => Number(isUrgent(alert)) + Number(isTrouble(alert));
+
+/** At most `count`, urgent ones first and known faults last: a thousand slaves must not hide a stalled group. */
 export const mostUrgent = (alerts: readonly AlertView[], count: number): AlertView[] =>
-  alerts.toSorted((one, other) => Number(isUrgent(other)) - Number(isUrgent(one))).slice(0, count);
+  alerts.toSorted((one, other) => rankOf(other) - rankOf(one)).slice(0, count);
 
 const keyOf = ({ group, code, replica, cause }: AlertSubject): string =>
   `${group}#${code}#${replica ?? ''}#${cause ?? ''}`;
