@@ -1,6 +1,7 @@
 /** Which brokers keep this node out at present, and why. It is for operators only: no decision rests on it. */
 import { type BrokerAnswer, type BrokerAsk, hasAnswered } from '../../core/context/rocketmq-port.ts';
 import { LIMITS } from '../../core/primitives/limits.ts';
+import { LACKS_A_RIGHT } from './broker-access.ts';
 
 export const REFUSAL_LIMITS = {
   /** A broker that dies closes connections too, but not for this long. */
@@ -50,7 +51,7 @@ export class AccessRefusals {
     if (before === undefined && this.#refusals.size >= LIMITS.brokersTracked) return;
     const isRepeated = before?.advice === advice;
     const isOfProbes =
-      kind === 'probe' || answer.kind !== 'answeredError' || (isRepeated && before.isOfProbes);
+      kind === 'probe' || !advice.includes(LACKS_A_RIGHT) || (isRepeated && before.isOfProbes);
     const doubtMs = answer.kind === 'disconnected' ? REFUSAL_LIMITS.closingMs : 0;
     const countsFromMs = isRepeated ? before.countsFromMs : nowMs + doubtMs;
     this.#refusals.set(address, { advice, isOfProbes, countsFromMs, lastMs: nowMs });

@@ -28,6 +28,9 @@ export function signed(request: RequestContent, account: BrokerAccount | null): 
   return { ...request, fields: fields.set('Signature', hmac.digest('base64')) };
 }
 
+/** Part of the one advice that an answered probe does not refute: probes need no right. */
+export const LACKS_A_RIGHT = 'lacks a right at the broker';
+
 /** Null unless the broker's ACL has refused the request. Version 1.0 has no code for that: it names its exception. */
 export function accountAdvice(
   { code, remark }: Pick<RemotingCommand, 'code' | 'remark'>,
@@ -46,7 +49,7 @@ export function accountAdvice(
   }
   if (/is disabled/.test(said))
     return `the account ${accessKey} is disabled at the broker. Enable it with mqadmin updateUser, or change ${setting}`;
-  return `the account ${accessKey} of ${setting} lacks a right at the broker. Grant it Get and Update on the cluster with mqadmin createAcl`;
+  return `the account ${accessKey} of ${setting} ${LACKS_A_RIGHT}. Grant it Update on the cluster with mqadmin createAcl`;
 }
 
 const TLS_ADVICE: Readonly<Record<TlsFailure, (setting: string) => string>> = {

@@ -5,7 +5,6 @@
 import { constants } from 'node:crypto';
 import type { Socket } from 'node:net';
 import { createServer, type Server, type TLSSocket } from 'node:tls';
-import type { CertificateSet } from '../../dialing/certificates.ts';
 import { IDLE_MS } from '../wire/connection.ts';
 import { type ListenerTls, strangerOf, type TurnedAway } from './ports.ts';
 
@@ -35,7 +34,7 @@ export class Entrance {
   readonly #tls: ListenerTls | null;
   /** By the ends of their sockets. The listener's budget bounds their number and their time. */
   readonly #handshakes = new Map<string, Arrival>();
-  #server: { readonly handshaker: Server; readonly certificates: CertificateSet } | null = null;
+  #server: { readonly handshaker: Server; readonly certificates: object } | null = null;
 
   constructor(tls: ListenerTls | null) {
     this.#tls = tls;

@@ -1,10 +1,10 @@
 /** What the RocketMQ listener needs of the process around it. */
+import type { SecureContextOptions } from 'node:tls';
 import type { AddressFilter } from '../../connections/address-ranges.ts';
 import type { ListenerGuard } from '../../connections/budget.ts';
 import type { NodeFace } from '../../core/node/face.ts';
 import type { ClockPort, TimerPort } from '../../core/node/ports.ts';
 import type { NodeName, SiteName } from '../../core/primitives/identifiers.ts';
-import type { CertificateSet } from '../../dialing/certificates.ts';
 
 /**
  * What speaks at this port by mistake, told by its first byte, so that the log can say what to change. The first byte
@@ -43,7 +43,7 @@ export type ListenerTls = {
   /** `optional`: a client need not show one, but one that is shown has to be valid. */
   readonly clientCertificates: 'none' | 'optional' | 'require';
   /** The same object until the files are renewed. */
-  readonly certificates: () => CertificateSet;
+  readonly certificates: () => Pick<SecureContextOptions, 'ca' | 'cert' | 'key'>;
 };
 
 export type RocketmqListenerOptions = {

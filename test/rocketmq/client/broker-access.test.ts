@@ -107,7 +107,7 @@ for (const [hasAccount, code, remark, advice] of [
   test(`"${remark}" is told with the setting, until the broker lets the node in`, async (t) => {
     const { broker, ask, told } = await sceneOf(t, hasAccount ? { account } : {});
     broker.script = (request, socket) => socket.write(bytesOf(request, { code, remark }));
-    const answer = await ask();
+    const answer = await ask(/createAcl/.test(advice.source) ? PROBE : CHANGE);
     assert.ok(answer.kind === 'answeredError' && answer.code === RESPONSE.noPermission);
     assert.match(answer.remark, advice);
     assert.equal(told(), `At ${broker.address}: ${answer.remark}.`);
