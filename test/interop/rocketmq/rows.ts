@@ -15,6 +15,7 @@ import { OUTAGE_ROWS } from './rows/outages.ts';
 import { REGISTRATION_ROWS } from './rows/registrations.ts';
 import { ROTATION_ROW } from './rows/rotation.ts';
 import { ROUTE_ROWS } from './rows/routes.ts';
+import { SECURED_ROWS } from './rows/secured.ts';
 
 export const ROWS: readonly Row[] = [
   TOPICS_ROW,
@@ -27,6 +28,7 @@ export const ROWS: readonly Row[] = [
   ROTATION_ROW,
   ...MOVING_ROWS,
   ...MOVING_IN_ROWS,
+  ...SECURED_ROWS,
   ...ROUTE_ROWS,
   ...GRPC_PROXY_ROWS,
   ...REGISTRATION_ROWS,

@@ -1,0 +1,243 @@
+/** Brokers with ACL or enforced TLS: the nodes get in, and a killed master is replaced. */
+import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { dirname, join } from 'node:path';
+import { stringify } from 'yaml';
+import { issue } from '../../../support/certificates.ts';
+import { eventually } from '../../../support/eventually.ts';
+import type { Tier } from '../../../support/tier.ts';
+import {
+  CLIENT_IDC,
+  CLUSTER,
+  type GroundPlan,
+  type RocketmqGround,
+  type SetName,
+  type SetPlan,
+} from '../ground.ts';
+import { VERSIONS } from '../jars.ts';
+import type { Findings, Row } from '../row.ts';
+
+const COUNT = 30;
+/** The first command of a JVM also prints how its logging is set up. */
+const SHOWN_CHARACTERS = 1_500;
+const NODES = { accessKey: 'pollux-nodes', secretKey: 'the-secret-key-of-the-nodes' };
+const ADMIN = { accessKey: 'administrator', secretKey: 'the-secret-key-of-mqadmin' };
+const UNKNOWN_ACCOUNT = `knows no account ${NODES.accessKey}. Add it with mqadmin createUser`;
+/** What producers and readers send. The row's client has no account. */
+const CLIENT_CODES = '10,11,30,31,34,35,310';
+
+function written(path: string, text: string): string {
+  mkdirSync(dirname(path), { recursive: true });
+  writeFileSync(path, text, { mode: 0o600 });
+  return path;
+}
+
+const accountIn = (directory: string, { accessKey, secretKey } = NODES) => ({
+  accessKey,
+  secretKey: { file: written(join(directory, accessKey), secretKey) },
+});
+
+const pair = (name: SetName, version: SetPlan['version'], settings = {}, properties = {}): SetPlan => ({
+  name,
+  version,
+  idcs: ['idc-a', 'idc-b'],
+  settings: { totalReplicas: 2, minInSyncReplicas: 1, ...settings },
+  properties,
+});
+
+const statusesOf = async (tier: Tier): Promise<string> =>
+  JSON.stringify(
+    await Promise.all(tier.nodes.map((node) => tier.call('GET', '/v1/status', undefined, node))),
+  );
+
+const logsOf = ({ nodes }: Tier): string =>
+  nodes.map(({ logFile }) => readFileSync(logFile, 'utf8')).join('');
+
+/** The controller would also do without an answer, so a new master alone does not show that the nodes get in. */
+async function awaitAccess(tier: Tier, set: SetName): Promise<void> {
+  const answered = new RegExp(`^pollux_broker_answer_seconds_count\\{[^}]*${set}[^}]*\\} [1-9]`, 'm');
+  for (const node of tier.nodes)
+    await eventually(`${set} answers ${node.name}`, async () =>
+      answered.test(String((await tier.call('GET', '/metrics', undefined, node)).body)),
+    );
+}
+
+/** Every broker has a topic with the name of its set. */
+async function killMaster(ground: RocketmqGround, set: SetPlan, findings: Findings): Promise<void> {
+  const agent = ground.agents[CLIENT_IDC];
+  const { name } = set;
+  const { taken, last } = await agent.send(`${name}-before`, name, { count: COUNT });
+  findings.expect(taken === COUNT, `${name}: ${taken} of ${COUNT} were taken, the last with ${last}`);
+  const master = await ground.master(name);
+  const killedMs = Date.now();
+  await master.kill();
+  await eventually(`${name} has another master`, async () => (await ground.master(name)) !== master);
+  findings.figure(`${VERSIONS[set.version]} has another master after`, Date.now() - killedMs, 'ms');
+  await eventually(
+    `${name} takes messages again`,
+    async () => (await agent.send(`${name}-after`, name, { count: 1 })).taken === 1,
+  );
+  const held = (await agent.read(name)).get(`${name}-before`)?.size ?? 0;
+  findings.expect(held === taken, `${name}: ${taken - held} with SEND_OK are gone`);
+}
+
+async function killMasters(ground: RocketmqGround, findings: Findings): Promise<void> {
+  const { pollux } = ground.tier;
+  await ground.whole();
+  if (pollux !== null) for (const { name } of ground.sets) await awaitAccess(pollux, name);
+  const refusals = (): number =>
+    pollux === null ? 0 : logsOf(pollux).split(/roleRefused|nodeAlert.raised.*brokerAccess/).length;
+  const before = refusals();
+  for (const set of ground.sets) await killMaster(ground, set, findings);
+  findings.expect(refusals() === before, 'a broker refused a node during the failover');
+  if (pollux !== null) findings.expect(!logsOf(pollux).includes(NODES.secretKey), 'a log has the secret key');
+}
+
+/** The account for all other clusters is one that these brokers do not know. */
+const firstAclGround = (directory: string): GroundPlan => ({
+  sets: [pair('set-a', 'older', { aclEnable: true })],
+  startsBrokers: true,
+  configuration: {
+    rocketmq: {
+      brokers: { account: accountIn(directory, ADMIN) },
+      clusters: [{ name: CLUSTER, account: accountIn(directory) }],
+    },
+  },
+});
+
+async function withFirstAcl(ground: RocketmqGround, findings: Findings): Promise<void> {
+  // These brokers sign nothing that they send to each other.
+  const hosts = [...ground.brokers, ground.agents[CLIENT_IDC]].map(({ host }) => host.address);
+  const accounts = [{ ...NODES, admin: false, defaultTopicPerm: 'DENY', defaultGroupPerm: 'DENY' }];
+  for (const { home } of ground.brokers)
+    written(join(home, 'conf/plain_acl.yml'), stringify({ globalWhiteRemoteAddresses: hosts, accounts }));
+  await ground.mend();
+  await killMasters(ground, findings);
+}
+
+const AUTH = 'org.apache.rocketmq.auth';
+const SECOND_ACL = {
+  authenticationEnabled: true,
+  authenticationProvider: `${AUTH}.authentication.provider.DefaultAuthenticationProvider`,
+  authenticationMetadataProvider: `${AUTH}.authentication.provider.LocalAuthenticationMetadataProvider`,
+  authenticationWhitelist: CLIENT_CODES,
+  authorizationEnabled: true,
+  authorizationProvider: `${AUTH}.authorization.provider.DefaultAuthorizationProvider`,
+  authorizationMetadataProvider: `${AUTH}.authorization.provider.LocalAuthorizationMetadataProvider`,
+  authorizationWhitelist: CLIENT_CODES,
+  initAuthenticationUser: JSON.stringify({ username: ADMIN.accessKey, password: ADMIN.secretKey }),
+  innerClientAuthenticationCredentials: JSON.stringify(ADMIN),
+};
+
+const secondAclGround = (directory: string): GroundPlan => ({
+  sets: [pair('set-a', 'newest', SECOND_ACL), pair('set-b', 'middle', SECOND_ACL)],
+  startsBrokers: true,
+  configuration: { rocketmq: { brokers: { account: accountIn(directory) } } },
+  // A Java client adds its zone to a request after it has signed it, and the broker then refuses the signature.
+  client: { properties: { 'rocketmq.zone': '' } },
+});
+
+/** The account is made while the brokers run, with the commands of deploy/rocketmq-security.md. */
+async function withSecondAcl(ground: RocketmqGround, findings: Findings): Promise<void> {
+  const agent = ground.agents[CLIENT_IDC];
+  const { pollux } = ground.tier;
+  written(join(ground.directory, `${agent.host.name}-home/conf/tools.yml`), stringify(ADMIN));
+  await ground.mend();
+  if (pollux !== null)
+    await eventually('an alert names the account', async () =>
+      (await statusesOf(pollux)).includes(UNKNOWN_ACCOUNT),
+    );
+  for (const { address } of ground.brokers)
+    for (const [command = '', ...words] of [
+      ['createUser', '-u', NODES.accessKey, '-p', NODES.secretKey, '-t', 'Normal'],
+      [
+        'createAcl',
+        '-s',
+        `User:${NODES.accessKey}`,
+        '-r',
+        `Cluster:${CLUSTER}`,
+        '-a',
+        'Update',
+        '-d',
+        'Allow',
+      ],
+    ]) {
+      const printed = await agent.mqadmin(command, '-n', ground.nameServers, '-b', address, ...words);
+      if (!printed.includes('success'))
+        throw new Error(`${command} at ${address}: ${printed.slice(-SHOWN_CHARACTERS)}`);
+    }
+  if (pollux !== null)
+    await eventually('the alert ends', async () => !(await statusesOf(pollux)).includes(UNKNOWN_ACCOUNT));
+  await killMasters(ground, findings);
+}
+
+/** One authority, and one certificate for the nodes and one for all Java programs. */
+function certificatesIn(directory: string) {
+  issue(directory, 'ca');
+  const filesOf = (name: string) => {
+    issue(directory, name, 'ca');
+    return { certificateFile: join(directory, `${name}.pem`), keyFile: join(directory, `${name}.key`) };
+  };
+  return { caFile: join(directory, 'ca.pem'), node: filesOf('node'), java: filesOf('java') };
+}
+
+function mutualTlsGround(directory: string): GroundPlan {
+  const { caFile, node, java } = certificatesIn(directory);
+  const properties = {
+    'tls.enable': true,
+    'tls.test.mode.enable': false,
+    'tls.server.mode': 'enforcing',
+    'tls.server.need.client.auth': 'require',
+    'tls.server.authClient': true,
+    'tls.client.authServer': true,
+    ...Object.fromEntries(
+      ['server', 'client'].flatMap((side) => [
+        [`tls.${side}.certPath`, java.certificateFile],
+        [`tls.${side}.keyPath`, java.keyFile],
+        [`tls.${side}.trustCertPath`, caFile],
+      ]),
+    ),
+  };
+  const listenerTls = { mode: 'enforcing', caFile, ...node };
+  return {
+    sets: [pair('set-a', 'newest', {}, properties)],
+    configuration: { rocketmq: { listenerTls, brokers: { tls: { caFile, ...node, serverName: 'java' } } } },
+    stock: { properties },
+    client: { properties },
+  };
+}
+
+function testModeGround(directory: string): GroundPlan {
+  const listenerTls = certificatesIn(directory).node;
+  return {
+    sets: [pair('set-a', 'older', {}, { 'tls.server.mode': 'enforcing' })],
+    configuration: { rocketmq: { listenerTls, brokers: { tls: { verifyCertificate: false } } } },
+    client: { properties: { 'tls.enable': true } },
+  };
+}
+
+export const SECURED_ROWS: readonly Row[] = [
+  {
+    name: 'secured-acl-1',
+    what: `a master of ${VERSIONS.older} with plain_acl.yml is killed; the nodes' account has no rights`,
+    ground: firstAclGround,
+    run: withFirstAcl,
+  },
+  {
+    name: 'secured-acl-2',
+    what: `masters of ${VERSIONS.newest} and ${VERSIONS.middle} with authentication and authorization are killed`,
+    ground: secondAclGround,
+    run: withSecondAcl,
+  },
+  {
+    name: 'secured-tls-mutual',
+    what: 'a master is killed; brokers, nodes and the client enforce TLS and verify each other',
+    ground: mutualTlsGround,
+    run: killMasters,
+  },
+  {
+    name: 'secured-tls-test-mode',
+    what: `a master of ${VERSIONS.older} is killed that enforces TLS with a certificate of its own making`,
+    ground: testModeGround,
+    run: killMasters,
+  },
+].map((row) => ({ ...row, slow: true }));
