@@ -1,6 +1,6 @@
 /**
  * The two that a load of registrations and route lookups is put on, both on loopback: three nodes of ours, and three
- * stock name servers with three stock controllers. The stock ones run as their start script has it, but for the size of
+ * stock name servers. The stock ones run as their start script has it, but for the size of
  * the heap, which is a quarter of that.
  */
 import { type ChildProcess, spawn } from 'node:child_process';
@@ -17,8 +17,6 @@ export type NameServers = {
   readonly what: string;
   /** Where each is asked, and the process that answers. */
   readonly servers: readonly { readonly host: string; readonly port: number; readonly pid: number }[];
-  /** The stock controllers, processes of their own; with us the same nodes are both. */
-  readonly controllers: readonly number[];
   close(): Promise<void>;
 };
 
@@ -42,7 +40,6 @@ export async function startOurs(): Promise<NameServers> {
   return {
     what: `${tier.nodes.length} nodes`,
     servers: tier.nodes.map((node) => ({ host: HOST, port: node.rocketmqPort, pid: node.pid() })),
-    controllers: [],
     close: () => tier.close(),
   };
 }
@@ -93,41 +90,21 @@ async function startJava(jars: Jars, home: string, main: string, settings: objec
   return child;
 }
 
-const pidOf = ({ pid }: ChildProcess): number => pid ?? -1;
-
 async function startStockServers(
   jars: Jars,
   directory: string,
   children: ChildProcess[],
-): Promise<Pick<NameServers, 'servers' | 'controllers'>> {
+): Promise<NameServers['servers']> {
   const servers: { host: string; port: number; pid: number }[] = [];
-  const controllers: number[] = [];
-  const raftPorts = [await freePort(), await freePort(), await freePort()];
-  const controllerPorts = [await freePort(), await freePort(), await freePort()];
-  const listed = (ports: readonly number[]): string => ports.map((port) => `${HOST}:${port}`).join(',');
-  const start = async (home: string, main: string, settings: object): Promise<number> => {
-    const child = await startJava(jars, home, `org.apache.rocketmq.${main}`, settings);
-    children.push(child);
-    return pidOf(child);
-  };
   for (let number = 0; number < SERVERS; number += 1) {
-    const home = join(directory, `server-${number}`);
-    const port = await freePort();
-    servers.push({
-      host: HOST,
-      port,
-      pid: await start(home, 'namesrv.NamesrvStartup', { listenPort: port }),
+    const [home, port] = [join(directory, `server-${number}`), await freePort()];
+    const child = await startJava(jars, home, 'org.apache.rocketmq.namesrv.NamesrvStartup', {
+      listenPort: port,
     });
-    const controller = {
-      controllerType: 'jRaft',
-      controllerStorePath: join(home, 'controller'),
-      jRaftServerId: `${HOST}:${raftPorts[number]}`,
-      jRaftInitConf: listed(raftPorts),
-      jRaftControllerRPCAddr: listed(controllerPorts),
-    };
-    controllers.push(await start(home, 'controller.ControllerStartup', controller));
+    children.push(child);
+    servers.push({ host: HOST, port, pid: child.pid ?? -1 });
   }
-  return { servers, controllers };
+  return servers;
 }
 
 export async function startStock(progress: Progress): Promise<NameServers> {
@@ -147,8 +124,8 @@ export async function startStock(progress: Progress): Promise<NameServers> {
     rmSync(directory, { recursive: true, force: true });
   };
   try {
-    const what = `${SERVERS} name servers and ${SERVERS} controllers (JRaft) of RocketMQ ${VERSIONS.newest}`;
-    return { what, ...(await startStockServers(jars, directory, children)), close };
+    const what = `${SERVERS} name servers of RocketMQ ${VERSIONS.newest}`;
+    return { what, servers: await startStockServers(jars, directory, children), close };
   } catch (error) {
     await close();
     throw error;

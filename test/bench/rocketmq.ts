@@ -1,14 +1,16 @@
 /**
  * What name servers cost: route lookups as fast as one of them answers, and brokers that register all of their topics
- * again and again with each of them. Ours are nodes that are controllers as well; the stock ones stand beside controllers
- * of their own. Both stand all the time, and take turns.
+ * again and again with each of them. Both stand all the time, and take turns. Registrations count once neither side gets
+ * faster any more, and without what each side uses while nobody registers.
  */
+import { setTimeout as pause } from 'node:timers/promises';
 import { z } from 'zod';
 import type { Benchmark, Outcome, Progress, Size } from './benchmark.ts';
 import { type NameServers, startOurs, startStock } from './name-servers.ts';
 import { type Forked, forkBeside } from './processes/forked.ts';
 import { processorTimeMs } from './processes/processor-time.ts';
 import { residentBytes } from './processes/resident-memory.ts';
+import { type Step, UNCHANGED } from './processes/rocketmq-registrations.ts';
 import { median, rounded, sum } from './samples.ts';
 
 const GOAL_LOOKUPS = 1;
@@ -20,8 +22,10 @@ const SIZES = {
   full: {
     near: { brokers: 4, topics: 1_000 },
     wide: { brokers: 50, topics: 5_000 },
-    everyMs: 10_000,
-    rounds: 6,
+    firstWithinMs: 10_000,
+    everyMs: 2_500,
+    mostWarmups: 20,
+    rounds: 5,
     lookups: { topics: 500, connections: 32, depth: 8, warmupMs: 500, durationMs: 4_000 },
     warmups: 5,
     turns: 7,
@@ -29,7 +33,9 @@ const SIZES = {
   tiny: {
     near: { brokers: 2, topics: 4 },
     wide: { brokers: 3, topics: 10 },
+    firstWithinMs: 100,
     everyMs: 100,
+    mostWarmups: 1,
     rounds: 1,
     lookups: { topics: 2, connections: 2, depth: 2, warmupMs: 20, durationMs: 200 },
     warmups: 1,
@@ -38,10 +44,36 @@ const SIZES = {
 } as const satisfies Record<Size, unknown>;
 /** Nobody listens at the addresses of the brokers. */
 const FIRST_PORTS = { near: 21_000, wide: 30_000 } as const;
+/** Brokers register again after an error, as on a busy machine. The details show the failures of the first time. */
+const FIRST_REPEATS = 3;
 const SLACK_MS = 120_000;
 /** Between looking up, while nothing is measured, all brokers register once more. */
 const TURNS_BETWEEN_SIGNS = 4;
 const KEPT_ALIVE_WITHIN_MS = 1_000;
+
+/** A side is warm once this many turns in a row have not been cheaper by this share than its cheapest before. */
+const WARM = { turns: 2, share: 0.05 } as const;
+
+/** The rounds of one turn, in their order: each finds what the one before it has left. */
+const STEPS = {
+  changed: { change: 'queues', form: 'whole' },
+  unchanged: UNCHANGED,
+  splitChanged: { change: 'topic', form: 'split' },
+  splitUnchanged: { change: 'none', form: 'split' },
+  increment: { change: 'topic', form: 'increment' },
+  afterIncrement: UNCHANGED,
+} as const satisfies Record<string, Step>;
+type StepName = keyof typeof STEPS;
+const STEP_NAMES = Object.keys(STEPS) as readonly StepName[];
+
+/** What the goal is about. A broker that has sent an increment still sends all its topics at its usual time. */
+const KINDS: Readonly<Record<string, readonly StepName[]>> = {
+  unchanged: ['unchanged'],
+  changed: ['changed'],
+  splitUnchanged: ['splitUnchanged'],
+  splitChanged: ['splitChanged'],
+  incremental: ['increment', 'afterIncrement'],
+};
 
 type ClusterName = keyof typeof FIRST_PORTS;
 const NAMES = ['ours', 'stock'] as const;
@@ -69,9 +101,9 @@ const lookupSchema = z.object({
 });
 
 type Registered = z.infer<typeof roundSchema> & {
-  /** Processor time of the servers, and of the controllers beside them, within the round. */
+  /** Processor time of all servers within the round, and how long that was. */
   readonly servingMs: number;
-  readonly controllersMs: number;
+  readonly tookMs: number;
 };
 type LookedUp = z.infer<typeof lookupSchema> & {
   readonly perSecond: number;
@@ -81,8 +113,11 @@ type System = {
   readonly servers: NameServers;
   readonly generator: Forked;
   readonly lookups: Record<ClusterName, LookedUp[]>;
-  readonly unchanged: Registered[];
-  readonly changed: Registered[];
+  readonly rounds: (Registered & { readonly step: StepName })[];
+  /** Processor time for each millisecond in which nobody registers. */
+  readonly idleShares: number[];
+  /** Processor time of each turn of the warm-up. */
+  readonly warmupsMs: number[];
   readonly first: Registered[];
 };
 type Systems = Readonly<Record<SystemName, System>>;
@@ -92,13 +127,12 @@ const processorMsOf = (pids: readonly number[]): number => sum(pids.map(processo
 
 /** One question to the load of a cluster, and what the servers took for it. */
 async function registered(system: System, question: object, everyMs: number): Promise<Registered> {
-  const [serving, { controllers }] = [servingOf(system), system.servers];
-  const before = { serving: processorMsOf(serving), controllers: processorMsOf(controllers) };
+  const [startedMs, beforeMs] = [performance.now(), processorMsOf(servingOf(system))];
   const round = await system.generator.ask({ ...question, everyMs }, roundSchema, everyMs + SLACK_MS);
   return {
     ...round,
-    servingMs: processorMsOf(serving) - before.serving,
-    controllersMs: processorMsOf(controllers) - before.controllers,
+    servingMs: processorMsOf(servingOf(system)) - beforeMs,
+    tookMs: performance.now() - startedMs,
   };
 }
 
@@ -106,9 +140,13 @@ async function open(system: System, cluster: ClusterName, size: Size): Promise<R
   const servers = system.servers.servers.map(({ host, port }) => `${host}:${port}`);
   const firstPort = FIRST_PORTS[cluster];
   const question = { kind: 'open', servers, cluster, firstPort, ...SIZES[size][cluster] };
-  const round = await registered(system, question, SIZES[size].everyMs);
+  const { firstWithinMs } = SIZES[size];
+  const first = await registered(system, question, firstWithinMs);
+  let round = first;
+  for (let again = 0; again < FIRST_REPEATS && round.failed > 0; again += 1)
+    round = await registered(system, { kind: 'register', cluster, ...UNCHANGED }, firstWithinMs);
   if (round.failed > 0) throw new Error(`${system.servers.what}: ${round.failed} brokers: ${round.failure}`);
-  return round;
+  return first;
 }
 
 /** At one server, whose time alone counts. */
@@ -129,7 +167,7 @@ async function lookUp(system: System, cluster: ClusterName, size: Size): Promise
 
 /** A broker that says nothing for two minutes is forgotten; a real one registers every half minute. */
 async function keepAlive(systems: Systems, cluster: ClusterName): Promise<void> {
-  const question = { kind: 'register', cluster, change: false };
+  const question = { kind: 'register', cluster, ...UNCHANGED };
   await Promise.all(NAMES.map((name) => registered(systems[name], question, KEPT_ALIVE_WITHIN_MS)));
 }
 
@@ -156,18 +194,48 @@ async function lookUpInTurns(
   }
 }
 
+const registerWide = (system: System, step: StepName, everyMs: number): Promise<Registered> =>
+  registered(system, { kind: 'register', cluster: 'wide', ...STEPS[step] }, everyMs);
+
+function isWarm({ warmupsMs }: System): boolean {
+  const [before, last] = [warmupsMs.slice(0, -WARM.turns), warmupsMs.slice(-WARM.turns)];
+  return before.length > 0 && Math.min(...last) > Math.min(...before) * (1 - WARM.share);
+}
+
+/** Rounds without pauses. Both sides get the same ones, so that they hold the same topics afterwards. */
+async function warmUp(systems: Systems, size: Size, progress: Progress): Promise<void> {
+  const { mostWarmups } = SIZES[size];
+  for (let turn = 0; turn < mostWarmups && !NAMES.every((name) => isWarm(systems[name])); turn += 1)
+    for (const name of orderOf(turn)) {
+      let servingMs = 0;
+      for (const step of STEP_NAMES) servingMs += (await registerWide(systems[name], step, 0)).servingMs;
+      systems[name].warmupsMs.push(servingMs);
+      progress(`warm-up ${turn + 1} of registrations, ${name}: ${servingMs} ms of processor time`);
+    }
+}
+
+async function measureIdle(system: System, forMs: number): Promise<void> {
+  const [startedMs, beforeMs] = [performance.now(), processorMsOf(servingOf(system))];
+  await pause(forMs);
+  system.idleShares.push((processorMsOf(servingOf(system)) - beforeMs) / (performance.now() - startedMs));
+}
+
 async function registerInTurns(systems: Systems, size: Size, progress: Progress): Promise<void> {
-  for (let turn = 0; turn < SIZES[size].rounds; turn += 1)
-    for (const kind of ['unchanged', 'changed'] as const)
+  const { rounds, everyMs } = SIZES[size];
+  for (let turn = 0; turn < rounds; turn += 1) {
+    for (const step of STEP_NAMES)
       for (const name of orderOf(turn)) {
-        const question = { kind: 'register', cluster: 'wide', change: kind === 'changed' };
-        const round = await registered(systems[name], question, SIZES[size].everyMs);
-        systems[name][kind].push(round);
+        const round = await registerWide(systems[name], step, everyMs);
+        systems[name].rounds.push({ ...round, step });
         progress(
-          `round ${turn + 1}, ${kind}, ${name}: ${round.servingMs} ms of processor time, ${round.answered} answered, ` +
+          `round ${turn + 1}, ${step}, ${name}: ${round.servingMs} ms of processor time, ${round.answered} answered, ` +
             `${round.failed} failed ${round.failure ?? ''}`,
         );
       }
+    await Promise.all(NAMES.map((name) => measureIdle(systems[name], everyMs)));
+    for (const name of NAMES)
+      progress(`idle, ${name}: ${Math.round((systems[name].idleShares.at(-1) ?? 0) * 1_000)} ms a second`);
+  }
 }
 
 const middle = <Row>(rows: readonly Row[], of: (row: Row) => number): number => median(rows.map(of));
@@ -187,7 +255,6 @@ function describeLookups(found: readonly LookedUp[]) {
 function describeRounds(rounds: readonly Registered[]) {
   return {
     servingMs: Math.round(middle(rounds, ({ servingMs }) => servingMs)),
-    controllersMs: Math.round(middle(rounds, ({ controllersMs }) => controllersMs)),
     p50Ms: rounded(middle(rounds, ({ p50Ms }) => p50Ms)),
     p99Ms: rounded(middle(rounds, ({ p99Ms }) => p99Ms)),
     worstMs: rounded(Math.max(...rounds.map(({ worstMs }) => worstMs))),
@@ -198,25 +265,37 @@ function describeRounds(rounds: readonly Registered[]) {
 
 const megabytes = (pids: readonly number[]): number => sum(pids.map(residentBytes)) / MEGABYTE;
 
-function describe(system: System, memory: Memory) {
-  const { servers, lookups, first, unchanged, changed } = system;
+const roundsOf = ({ rounds }: System, step: StepName): readonly Registered[] =>
+  rounds.filter((round) => round.step === step);
+
+/** Processor time of these rounds together, without what the servers would have used anyway. */
+const netMsOf = (system: System, steps: readonly StepName[]): number =>
+  sum(
+    steps.map((step) =>
+      middle(
+        roundsOf(system, step),
+        ({ servingMs, tookMs }) => servingMs - median(system.idleShares) * tookMs,
+      ),
+    ),
+  );
+
+function describe(system: System) {
+  const { servers, lookups, first, idleShares, warmupsMs } = system;
+  const ofStep = (step: StepName) => ({
+    netMs: Math.round(netMsOf(system, [step])),
+    ...describeRounds(roundsOf(system, step)),
+  });
   return {
     what: servers.what,
     lookups: describeLookups(lookups.near),
     wideLookups: describeLookups(lookups.wide),
     firstRegistration: describeRounds(first),
-    unchanged: describeRounds(unchanged),
-    changed: describeRounds(changed),
-    residentMb: rounded(memory.serving),
-    controllersResidentMb: rounded(memory.controllers),
+    warmupsMs,
+    idleMsPerSecond: Math.round(median(idleShares) * 1_000),
+    ...Object.fromEntries(STEP_NAMES.map((step) => [step, ofStep(step)])),
+    residentMb: rounded(megabytes(servingOf(system))),
   };
 }
-
-type Memory = { readonly serving: number; readonly controllers: number };
-const memoryOf = (system: System): Memory => ({
-  serving: megabytes(servingOf(system)),
-  controllers: megabytes(system.servers.controllers),
-});
 
 function outcomeOf(systems: Systems, size: Size): Outcome {
   const { ours, stock } = systems;
@@ -225,23 +304,16 @@ function outcomeOf(systems: Systems, size: Size): Outcome {
   const figure = perProcessorSecond(ours, 'near');
   const peer = perProcessorSecond(stock, 'near');
   const wideRatio = perProcessorSecond(ours, 'wide') / perProcessorSecond(stock, 'wide');
-  // Our nodes are name servers and controllers, so both of the stock tier count; its name servers alone stand beside.
-  const processorRatio = (kind: 'unchanged' | 'changed', of: (row: Registered) => number): number =>
-    middle(ours[kind], of) / middle(stock[kind], of);
-  const memory = { ours: memoryOf(ours), stock: memoryOf(stock) };
-  const memoryRatio = memory.ours.serving / memory.stock.serving;
-  const ratiosOf = (of: (row: Registered) => number) => ({
-    unchanged: processorRatio('unchanged', of),
-    changed: processorRatio('changed', of),
-  });
-  const ratios = ratiosOf(({ servingMs, controllersMs }) => servingMs + controllersMs);
-  const toServersAlone = ratiosOf(({ servingMs }) => servingMs);
+  const ratioOf = (steps: readonly StepName[]): number => netMsOf(ours, steps) / netMsOf(stock, steps);
+  const ratios = Object.entries(KINDS).map(([kind, steps]) => [kind, rounded(ratioOf(steps))] as const);
+  const memoryRatio = megabytes(servingOf(ours)) / megabytes(servingOf(stock));
   const failed = sum(
     NAMES.flatMap((name) => {
-      const { lookups, unchanged, changed } = systems[name];
-      return [...lookups.near, ...lookups.wide, ...unchanged, ...changed].map((row) => row.failed);
+      const { lookups, rounds } = systems[name];
+      return [...lookups.near, ...lookups.wide, ...rounds].map((row) => row.failed);
     }),
   );
+  const wereWarm = NAMES.every((name) => isWarm(systems[name]));
   const { wide, near, everyMs, lookups } = SIZES[size];
   return {
     figure,
@@ -250,27 +322,25 @@ function outcomeOf(systems: Systems, size: Size): Outcome {
     unit: 'lookups/processor second',
     met:
       failed === 0 &&
+      wereWarm &&
       figure / peer >= GOAL_LOOKUPS &&
-      ratios.unchanged <= GOAL_PROCESSOR &&
-      ratios.changed <= GOAL_PROCESSOR &&
+      ratios.every(([, ratio]) => ratio <= GOAL_PROCESSOR) &&
       memoryRatio <= GOAL_MEMORY,
     goal:
       `at least ${GOAL_LOOKUPS} of the stock name server's lookups; registrations with at most ${GOAL_PROCESSOR} of ` +
-      'the processor time of the stock name servers and controllers, changed or not; at most ' +
-      `${GOAL_MEMORY} of the stock name servers' resident memory; no failure`,
+      'the processor time of warm stock name servers, without idle work: changed or not, split and incremental; at most ' +
+      `${GOAL_MEMORY} of their resident memory; no failure`,
     comparedWith: stock.servers.what,
     details: {
-      registrationProcessorRatio: { unchanged: rounded(ratios.unchanged), changed: rounded(ratios.changed) },
-      toStockServersAlone: {
-        unchanged: rounded(toServersAlone.unchanged),
-        changed: rounded(toServersAlone.changed),
-      },
+      registrationProcessorRatio: Object.fromEntries(ratios),
+      incrementAloneRatio: rounded(ratioOf(['increment'])),
+      wereWarm,
       residentMemoryRatio: rounded(memoryRatio),
       wideLookupsRatio: rounded(wideRatio),
       registering: { ...wide, everyMs, bodyBytes: ours.first[0]?.bodyBytes ?? 0 },
       lookedUp: { ...near, connections: lookups.connections, underWayOnEach: lookups.depth },
-      ours: describe(ours, memory.ours),
-      stock: describe(stock, memory.stock),
+      ours: describe(ours),
+      stock: describe(stock),
     },
   };
 }
@@ -281,7 +351,7 @@ async function measure(size: Size, progress: Progress): Promise<Outcome> {
     const servers = await starting;
     const lookups = { near: [], wide: [] };
     const generator = forkBeside('rocketmq-load');
-    const system = { servers, generator, lookups, unchanged: [], changed: [], first: [] };
+    const system = { servers, generator, lookups, rounds: [], idleShares: [], warmupsMs: [], first: [] };
     opened.push(system);
     progress(servers.what);
     return system;
@@ -297,6 +367,7 @@ async function measure(size: Size, progress: Progress): Promise<Outcome> {
       system.first.push(first);
       progress(`first registration, ${name}: ${first.servingMs} ms of processor time, p99 ${first.p99Ms} ms`);
     }
+    await warmUp(systems, size, progress);
     await registerInTurns(systems, size, progress);
     await lookUpInTurns(systems, 'wide', size, progress);
     return outcomeOf(systems, size);

@@ -1,16 +1,18 @@
 /**
  * Brokers with thousands of topics at three real nodes, each registering with all of them at the same moment, as real ones
- * do: fifty that come back together, the same again with nothing new, and each with one topic changed.
+ * do: fifty that come back together, the same again with nothing new, each with one topic changed, and in increments and parts.
  */
 import assert from 'node:assert/strict';
 import { after, before, describe, it } from 'node:test';
 import { z } from 'zod';
-import { Registrants } from '../bench/processes/rocketmq-registrations.ts';
+import { Registrants, type Step, UNCHANGED } from '../bench/processes/rocketmq-registrations.ts';
 import { eventually } from '../support/eventually.ts';
 import { startTier, type Tier } from '../support/tier.ts';
 
 const BROKERS = 50;
 const TOPICS = 5_000;
+/** Of 800 topics each. */
+const PARTS = 7;
 const FIRST_PORT = 30_000;
 /** A change of the leader takes one, and what was under way then may be committed again. */
 const SPARE_COMMITS = 5;
@@ -31,15 +33,16 @@ async function commits(): Promise<number> {
  * All at once; answers how many commits it took. A node that the machine has left standing says that it is not current.
  * Then all register again, as brokers do, and the commits of all rounds count.
  */
-async function register(change: boolean): Promise<number> {
+async function register(step: Step): Promise<number> {
   const before = await commits();
   let rounds = 0;
   const { answered, failed, failure } = await eventually('every node is current for a round', async () => {
     rounds += 1;
-    const round = await brokers.round(0, change && rounds === 1);
+    const round = await brokers.round(0, rounds === 1 ? step : { ...step, change: 'none' });
     return round.failure?.includes('cannot confirm that it is current') !== true && round;
   });
-  assert.deepEqual([answered, failed, failure], [BROKERS * tier.nodes.length, 0, null]);
+  const bodies = step.form === 'split' ? PARTS : 1;
+  assert.deepEqual([answered, failed, failure], [BROKERS * tier.nodes.length * bodies, 0, null]);
   return (await commits()) - before;
 }
 
@@ -61,14 +64,19 @@ describe('fifty brokers with 5,000 topics each, at all nodes at once', () => {
   });
 
   it('register, with one commit for each broker', async () => {
-    assertEachOnce(await register(false));
+    assertEachOnce(await register(UNCHANGED));
   });
 
   it('register again without a commit', async () => {
-    assert.ok((await register(false)) <= SPARE_COMMITS);
+    assert.ok((await register(UNCHANGED)) <= SPARE_COMMITS);
   });
 
   it('register a topic that changed with one commit each', async () => {
-    assertEachOnce(await register(true));
+    assertEachOnce(await register({ change: 'queues', form: 'whole' }));
+  });
+
+  it('register a new topic alone with one commit each, and then all topics in parts without one', async () => {
+    assertEachOnce(await register({ change: 'topic', form: 'increment' }));
+    assert.ok((await register({ change: 'none', form: 'split' })) <= SPARE_COMMITS);
   });
 });

@@ -5,7 +5,7 @@
 import { z } from 'zod';
 import { answerQuestions } from './forked.ts';
 import { lookUp } from './rocketmq-lookups.ts';
-import { Registrants, topicName } from './rocketmq-registrations.ts';
+import { Registrants, topicName, UNCHANGED } from './rocketmq-registrations.ts';
 
 const question = z.discriminatedUnion('kind', [
   /** Connects the brokers of a cluster, and lets each register for the first time. */
@@ -18,12 +18,13 @@ const question = z.discriminatedUnion('kind', [
     topics: z.int().min(1),
     everyMs: z.number(),
   }),
-  /** Every broker of the cluster registers once more, with one topic changed or as it is. */
+  /** Every broker of the cluster registers once more. */
   z.strictObject({
     kind: z.literal('register'),
     cluster: z.string(),
     everyMs: z.number(),
-    change: z.boolean(),
+    change: z.enum(['none', 'queues', 'topic']),
+    form: z.enum(['whole', 'split', 'increment']),
   }),
   /** The first topics of the cluster are asked for. */
   z.strictObject({
@@ -52,10 +53,10 @@ answerQuestions(question, async (asked) => {
     case 'open': {
       const registrants = await Registrants.open(asked);
       clusters.set(asked.cluster, registrants);
-      return registrants.round(asked.everyMs, false);
+      return registrants.round(asked.everyMs, UNCHANGED);
     }
     case 'register':
-      return opened(asked.cluster).round(asked.everyMs, asked.change);
+      return opened(asked.cluster).round(asked.everyMs, asked);
     case 'lookUp': {
       const { cluster, topics: count } = asked;
       const topics = Array.from({ length: count }, (_, number) => topicName(cluster, number));

@@ -1,5 +1,5 @@
 /**
- * Masters of broker sets that register with name servers as RocketMQ's brokers do: each with all of its topics, at
+ * Masters of broker sets that register with name servers as RocketMQ's brokers do: each at
  * every server, on a connection that stays. Their topics are the same ones, as in a cluster whose topics lie on all
  * of its sets. What they send is made before the round in which it is sent.
  */
@@ -8,7 +8,7 @@ import { crc32 } from 'node:zlib';
 import { REQUEST, RESPONSE } from '../../../src/rocketmq/wire/codes.ts';
 import { IDLE_MS, RemotingConnection } from '../../../src/rocketmq/wire/connection.ts';
 import { fieldsOf } from '../../../src/rocketmq/wire/remoting-command.ts';
-import { percentile } from '../samples.ts';
+import { percentile, sum } from '../samples.ts';
 
 export type RegistrationPlan = {
   /** host:port of every name server. */
@@ -26,7 +26,7 @@ export type Round = {
   /** What was said to one of those that failed. */
   readonly failure: string | null;
   readonly elapsedMs: number;
-  /** Of one registration. */
+  /** Of all that one broker sent to one server. */
   readonly bodyBytes: number;
   readonly p50Ms: number;
   readonly p99Ms: number;
@@ -38,14 +38,27 @@ type Broker = {
   readonly address: string;
   readonly haAddress: string;
   readonly connections: readonly RemotingConnection[];
-  /** Counter of its data version: one more with each change. */
-  changes: number;
-  body: Buffer;
 };
+
+/** What has happened at every broker since the last round, and what it sends. */
+export type Step = {
+  /** `queues`: a topic has other numbers of queues. `topic`: there is one more. */
+  readonly change: 'none' | 'queues' | 'topic';
+  /** All topics in one body; all in several of one data version; or the newest topic alone. */
+  readonly form: 'whole' | 'split' | 'increment';
+};
+
+export const UNCHANGED: Step = { change: 'none', form: 'whole' };
+
+type Body = { readonly bytes: Buffer; readonly checksum: number };
 
 const ANSWER_TIMEOUT_MS = 24_000;
 const PORTS_APART = 10;
 const QUEUES = 8;
+/** The default of `splitRegistrationSize`. */
+const SPLIT_TOPICS = 800;
+/** A broker's table is a hash table, so a new topic may stand anywhere. This steps through all places evenly. */
+const GOLDEN_RATIO = 0.618_034;
 const SIGN_BIT = 0x7fff_ffff;
 const BOUNDS = {
   frameBytes: 16 * 1024 * 1024,
@@ -59,21 +72,18 @@ export const topicName = (cluster: string, number: number): string => `topic-of-
 
 const DIGITS = /^[0-9]+$/;
 
-/** As fastjson writes it, keys sorted. The change gives the first topic other numbers of queues. */
-function bodyOf({ cluster, topics }: RegistrationPlan, startedAtMs: number, changes: number): Buffer {
+/** As fastjson writes it, keys sorted. */
+const topicText = (name: string, queues: number = QUEUES): string =>
+  `"${name}":{"attributes":{},"order":false,"perm":6,"readQueueNums":${queues},"topicFilterType":"SINGLE_TAG",` +
+  `"topicName":"${name}","topicSysFlag":0,"writeQueueNums":${queues}}`;
+
+function bodyOf(topics: readonly string[], startedAtMs: number, changes: number): Body {
   const version = `{"counter":${changes},"stateVersion":0,"timestamp":${startedAtMs}}`;
-  const table = Array.from({ length: topics }, (_, number) => {
-    const queues = number === 0 ? QUEUES + (changes % QUEUES) : QUEUES;
-    const name = topicName(cluster, number);
-    return (
-      `"${name}":{"attributes":{},"order":false,"perm":6,"readQueueNums":${queues},"topicFilterType":"SINGLE_TAG",` +
-      `"topicName":"${name}","topicSysFlag":0,"writeQueueNums":${queues}}`
-    );
-  });
   const wrapper =
     `{"dataVersion":${version},"mappingDataVersion":{"counter":0,"stateVersion":0,"timestamp":${startedAtMs}},` +
-    `"topicConfigTable":{${table.join(',')}},"topicQueueMappingDetailMap":{},"topicQueueMappingInfoMap":{}}`;
-  return Buffer.from(`{"filterServerList":[],"topicConfigSerializeWrapper":${wrapper}}`);
+    `"topicConfigTable":{${topics.join(',')}},"topicQueueMappingDetailMap":{},"topicQueueMappingInfoMap":{}}`;
+  const bytes = Buffer.from(`{"filterServerList":[],"topicConfigSerializeWrapper":${wrapper}}`);
+  return { bytes, checksum: crc32(bytes) & SIGN_BIT };
 }
 
 function dial(server: string): Promise<RemotingConnection> {
@@ -99,10 +109,18 @@ export class Registrants {
   readonly #plan: RegistrationPlan;
   readonly #brokers: readonly Broker[];
   readonly #startedAtMs = Date.now();
+  /** As they are written in a body. */
+  readonly #topics: string[];
+  #newest = '';
+  /** Counter of the data version: one more with each change. */
+  #changes = 0;
 
   private constructor(plan: RegistrationPlan, brokers: readonly Broker[]) {
     this.#plan = plan;
     this.#brokers = brokers;
+    this.#topics = Array.from({ length: plan.topics }, (_, number) =>
+      topicText(topicName(plan.cluster, number)),
+    );
   }
 
   /** Connected, and not registered yet. */
@@ -115,25 +133,22 @@ export class Registrants {
         address: `127.0.0.1:${port}`,
         haAddress: `127.0.0.1:${port + 1}`,
         connections: await Promise.all(plan.servers.map(dial)),
-        changes: 0,
-        body: Buffer.alloc(0),
       });
     }
-    const registrants = new Registrants(plan, brokers);
-    registrants.#change(0);
-    return registrants;
+    return new Registrants(plan, brokers);
   }
 
-  /** Each broker registers once with every server, evenly over the time. With `change`, one of its topics is another. */
-  async round(everyMs: number, change: boolean): Promise<Round> {
-    this.#change(change ? 1 : 0);
+  /** Each broker registers once with every server, evenly over the time. */
+  async round(everyMs: number, { change, form }: Step): Promise<Round> {
+    this.#change(change);
+    const bodies = this.#bodies(form);
     const latenciesMs: number[] = [];
     let failed = 0;
     let failure: string | null = null;
     const startedMs = performance.now();
-    const register = async (broker: Broker, connection: RemotingConnection): Promise<void> => {
+    const register = async (broker: Broker, connection: RemotingConnection, body: Body): Promise<void> => {
       const askedMs = performance.now();
-      const refusal = await this.#register(broker, connection);
+      const refusal = await this.#register(broker, connection, body);
       if (refusal === null) latenciesMs.push(performance.now() - askedMs);
       else failed += 1;
       failure ??= refusal;
@@ -141,7 +156,8 @@ export class Registrants {
     await Promise.all(
       this.#brokers.map(async (broker, number) => {
         await pause((everyMs * number) / this.#brokers.length);
-        await Promise.all(broker.connections.map((connection) => register(broker, connection)));
+        for (const body of bodies)
+          await Promise.all(broker.connections.map((connection) => register(broker, connection, body)));
       }),
     );
     const elapsedMs = performance.now() - startedMs;
@@ -151,7 +167,7 @@ export class Registrants {
       failed,
       failure,
       elapsedMs,
-      bodyBytes: this.#brokers[0]?.body.length ?? 0,
+      bodyBytes: sum(bodies.map(({ bytes }) => bytes.length)),
       p50Ms: percentile(latenciesMs, 0.5),
       p99Ms: percentile(latenciesMs, 0.99),
       worstMs: percentile(latenciesMs, 1),
@@ -163,19 +179,32 @@ export class Registrants {
       for (const connection of connections) connection.destroy('the load is over');
   }
 
-  #change(by: number): void {
-    for (const broker of this.#brokers) {
-      if (by === 0 && broker.body.length > 0) continue;
-      broker.changes += by;
-      broker.body = bodyOf(this.#plan, this.#startedAtMs, broker.changes);
+  #change(change: Step['change']): void {
+    if (change === 'none') return;
+    this.#changes += 1;
+    const [{ cluster }, topics] = [this.#plan, this.#topics];
+    if (change === 'queues') {
+      const queues = topics[0] === topicText(topicName(cluster, 0)) ? QUEUES + 1 : QUEUES;
+      topics[0] = topicText(topicName(cluster, 0), queues);
+      return;
     }
+    this.#newest = topicText(topicName(cluster, topics.length));
+    topics.splice(1 + Math.floor(((this.#changes * GOLDEN_RATIO) % 1) * topics.length), 0, this.#newest);
+  }
+
+  #bodies(form: Step['form']): readonly Body[] {
+    const topics = form === 'increment' ? [this.#newest] : this.#topics;
+    const size = form === 'split' ? SPLIT_TOPICS : topics.length;
+    return Array.from({ length: Math.ceil(topics.length / size) }, (_, part) =>
+      bodyOf(topics.slice(part * size, (part + 1) * size), this.#startedAtMs, this.#changes),
+    );
   }
 
   /** Null where it is registered, else why not. */
-  async #register(broker: Broker, connection: RemotingConnection): Promise<string | null> {
-    const { name, address, haAddress, body } = broker;
+  async #register(broker: Broker, connection: RemotingConnection, body: Body): Promise<string | null> {
+    const { name, address, haAddress } = broker;
     const fields = fieldsOf({
-      bodyCrc32: crc32(body) & SIGN_BIT,
+      bodyCrc32: body.checksum,
       brokerAddr: address,
       brokerId: 0,
       brokerName: name,
@@ -185,7 +214,7 @@ export class Registrants {
       haServerAddr: haAddress,
     });
     const outcome = await connection.request(
-      { code: REQUEST.registerBroker, fields, body },
+      { code: REQUEST.registerBroker, fields, body: body.bytes },
       ANSWER_TIMEOUT_MS,
     );
     if (outcome.kind !== 'answered') return `${outcome.kind} ${JSON.stringify(outcome)}`;
