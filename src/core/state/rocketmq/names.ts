@@ -171,7 +171,10 @@ const LONG_TOPICS = {
   values: { level: REGISTRATIONS_LEVEL, beyond: ({ topic }: { topic: string }) => longTopicAmong([topic]) },
 };
 
-function longKeyValue({ namespace, key, value }: NamingPutKeyValue): string | null {
+function longKeyValue(command: NamingPutKeyValue): string | null {
+  // An upgrade does not help with what no release takes.
+  if (!namingPutKeyValueSchema.safeParse(command).success) return null;
+  const { namespace, key, value } = command;
   const { keyCharacters, valueCharacters } = EARLIER_LIMITS;
   if (value.length > valueCharacters) return `values of more than ${valueCharacters} characters`;
   return Math.max(namespace.length, key.length) > keyCharacters

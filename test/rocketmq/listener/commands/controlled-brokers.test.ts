@@ -299,7 +299,7 @@ describe('heartbeat', () => {
       assert.deepEqual([heard.code, heard.remark], [RESPONSE.success, 'Heart beat success']);
       assert.equal((await ask({ brokerId: 0 })).code, RESPONSE.controllerInvalidRequest);
       assert.equal((await ask({ brokerId: 'one' })).code, RESPONSE.controllerInvalidRequest);
-      assert.equal((await ask({ brokerAddr: 'nowhere', brokerId: 1 })).code, RESPONSE.systemError);
+      assert.equal((await ask({ brokerAddr: 'no where', brokerId: 1 })).code, RESPONSE.systemError);
       assert.equal((await ask({ brokerName: '', brokerId: 1 })).code, RESPONSE.systemError);
     });
   });
