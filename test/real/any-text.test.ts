@@ -227,11 +227,17 @@ before(async () => {
   assert.ok(added.ok, added.json);
   assert.ok((await send(ENDPOINTS.consumerGroupAdd, { body: { name: CONSUMER_GROUP } })).ok);
 });
-after(() => ground?.close());
+/** It stays open for the later tests: a broker whose only connection ends, and that answers nobody, leaves the routes. */
+let brokerConnection: { close(): void } | undefined;
 
-test('every field of every RocketMQ request', async (t) => {
+after(() => {
+  brokerConnection?.close();
+  return ground?.close();
+});
+
+test('every field of every RocketMQ request', async () => {
   const client = await remotingClient({ port: asked.rocketmqPort });
-  t.after(() => client.close());
+  brokerConnection = client;
   const names = rocketmqFieldNames();
   assert.ok(names.includes('__ZONE_NAME') && names.length > 20);
   const valid = {
