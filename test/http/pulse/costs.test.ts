@@ -40,8 +40,12 @@ it('shares a forecast only among groups whose own would be the same', () => {
   assert.equal(costWith({}), 'nothing');
   assert.equal(costWith({ onShortage: 'block' }), 'stop');
   assert.equal(costWith({ watchOnly: true }), 'unknown');
+  const looksWell = (): boolean =>
+    [...loop.state().groups.values()].every((group) => loop.figures(tier.now).looksWell(group, 2_000));
+  assert.equal(looksWell(), true);
   servers.kill(B1);
   tier.run(5_000);
+  assert.equal(looksWell(), false, 'the quick look of a page sees a dead slave');
   assert.equal(costWith({}), 'loss');
   assert.equal(costs.generation, generation, 'every forecast was still kept');
 });
