@@ -82,6 +82,7 @@ const messages: readonly BrokerSetMessage[] = [
         heartbeat: {
           epoch: -1,
           maxOffset: 2n ** 63n - 1n,
+          confirmOffset: -1n,
           priority: 1,
           serves: true,
           grows: false,

@@ -58,6 +58,27 @@ const BUGS: readonly Bug[] = [
     replace: 'false && sets.isHeard(',
     shownBy: ['broker-sets-unclean', 'a member goes before'],
   },
+  {
+    name: 'wait-for-a-silent-slave',
+    file: 'broker-sets.ts',
+    find: 'dropStuckMembers(sets, set, run, now);',
+    replace: '',
+    shownBy: ['stuck-members', 'with the link'],
+  },
+  {
+    name: 'leave-a-waiting-master-alone',
+    file: 'stuck-members.ts',
+    find: ' || staying.length === 1',
+    replace: '',
+    shownBy: ['stuck-members', 'a master that no slave'],
+  },
+  {
+    name: 'drop-a-slave-that-only-pauses',
+    file: 'stuck-members.ts',
+    find: 'atMs - stall.atMs < patienceMs',
+    replace: 'atMs === stall.atMs',
+    shownBy: ['stuck-members', 'a pause shorter'],
+  },
 ];
 
 let copy: PlantedCopy | null = null;

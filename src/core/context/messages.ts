@@ -26,6 +26,8 @@ export type BrokerPeriods = {
 export type HeartbeatSeen = BrokerPeriods & {
   readonly epoch: number;
   readonly maxOffset: bigint;
+  /** How far a master's whole sync state set has confirmed. Nodes of an earlier version leave it out. */
+  readonly confirmOffset?: bigint | undefined;
   readonly priority: number;
   /** It has a role. A broker that waits for one sends heartbeats too. */
   readonly serves: boolean;

@@ -46,6 +46,7 @@ import { RouteAlerts } from './route-alerts.ts';
 import { RoutesOnlyBrokers } from './routes-only.ts';
 import { SetContext } from './set-context.ts';
 import { brokerSetRequest, expireAskers } from './set-requests.ts';
+import { dropStuckMembers } from './stuck-members.ts';
 import { MasterReach } from './tell-roles.ts';
 
 /** How often sets are looked at in turns, beside the moments at which something about one is heard. */
@@ -187,6 +188,7 @@ export class BrokerSets {
       expireAskers(sets, run, now);
       lowerAlerts(sets, set, run, now);
       watchAccess(sets, set, run, now);
+      dropStuckMembers(sets, set, run, now);
     }
     const atOnce = Math.ceil(registrations.size / TURNS_OF_REGISTRATIONS);
     for (const registration of this.#registrationSweep.next(registrations, atOnce)) {

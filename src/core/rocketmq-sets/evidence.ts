@@ -145,10 +145,21 @@ const STEADY_MS = 3_000;
 
 export function knownHeartbeat({ heartbeat, polls }: BrokerEvidence): KnownHeartbeat | null {
   if (heartbeat === null) return null;
-  const { epoch, maxOffset, priority, timeoutMs, grows, atMs, gapsMs } = heartbeat;
+  const { epoch, maxOffset, confirmOffset, priority, timeoutMs, grows, atMs, gapsMs } = heartbeat;
   const serves = polls !== null || (gapsMs.at(-1) ?? STEADY_MS) < STEADY_MS;
   const [heartbeatMs, rolePollMs] = [periodOf(heartbeat), periodOf(polls)];
-  return { epoch, maxOffset, priority, serves, grows, atMs, heartbeatMs, rolePollMs, timeoutMs };
+  return {
+    epoch,
+    maxOffset,
+    confirmOffset,
+    priority,
+    serves,
+    grows,
+    atMs,
+    heartbeatMs,
+    rolePollMs,
+    timeoutMs,
+  };
 }
 
 /**

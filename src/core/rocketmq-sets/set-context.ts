@@ -81,6 +81,14 @@ export type Access = {
   obstacle: Obstacle | null;
 };
 
+/** The first heartbeat of a master in which it waited for its slaves at this offset. */
+type Stall = {
+  readonly confirmOffset: bigint;
+  readonly maxOffset: bigint;
+  readonly syncStateSetEpoch: number;
+  readonly atMs: number;
+};
+
 /** What came of a suspicion that moved nothing. */
 export type SetDoubt = 'refuted' | 'held' | 'undecided' | 'automaticStopped' | 'coolingDown';
 
@@ -106,6 +114,7 @@ export type SetRun = {
   nextSearchMs: number;
   emptySearches: number;
   readonly tellings: Map<number, Telling>;
+  stall: Stall | null;
   /** It was elected just now, before the eyes of this leader. */
   isFresh: boolean;
   /** Of what death the election followed that is proposed. */
@@ -140,6 +149,7 @@ export const newSetRun = (nowMs: number): SetRun => ({
   nextSearchMs: 0,
   emptySearches: 0,
   tellings: new Map(),
+  stall: null,
   isFresh: false,
   electingAfter: null,
   silentElectionsMs: [],
@@ -164,6 +174,7 @@ function enterEpoch(run: SetRun, masterEpoch: number): void {
   run.nextSearchMs = 0;
   run.emptySearches = 0;
   run.tellings.clear();
+  run.stall = null;
   run.isFresh = false;
   run.doubt = null;
 }

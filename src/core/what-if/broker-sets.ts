@@ -39,7 +39,7 @@ export const BROKER_SETTINGS_ASSUMED =
 const ESTIMATES_MS = {
   /** From the verdict until a slave has joined the new master, and it takes messages. */
   election: 5_000,
-  /** `haMaxTimeSlaveNotCatchup`: so long a master waits before it drops a slave. */
+  /** `haMaxTimeSlaveNotCatchup`: so long a master waits before it drops a slave that lags. */
   slaveDropped: 15_000,
 } as const;
 
@@ -204,7 +204,7 @@ function replace(scene: Scene, leader: NodeSight, death: DeathKind): Outlook {
 function keep({ after, set, master, slaves, leader }: Scene): Outlook {
   const nextMaster = master.server;
   const members = slaves.filter(({ id }) => set.syncStateSet.includes(id));
-  // A slave that lags or cannot write falls behind, and its master drops it like one that is gone.
+  // A slave that lags or cannot write falls behind, and is dropped like one that is gone.
   const absent = members.filter(
     ({ server, fate }) => fate !== 'well' || after.isCut(server.site, nextMaster.site),
   );
@@ -221,9 +221,11 @@ function keep({ after, set, master, slaves, leader }: Scene): Outlook {
     const why = `No other member stands outside the master's IDC, and on shortage this set blocks.`;
     return blocked('shortage', why, `pollux broker-set set ${set.name} --on-shortage degrade`);
   }
-  const goesOn = outlook('goesOn', 'slaveLost', `Messages wait until the master drops ${names}.`, {
+  const isStuck = syncStateSet.length > 1 && absent.every(({ fate }) => fate !== 'lagging');
+  const stuckMs = detectionTimeMs(set.detectionMs, nextMaster.periods ?? null) + untoldMs(master);
+  const goesOn = outlook('goesOn', 'slaveLost', `Messages wait until the sync state set drops ${names}.`, {
     nextMaster,
-    pauseMs: ESTIMATES_MS.slaveDropped,
+    pauseMs: isStuck ? Math.max(stuckMs, after.leaderlessMs) : ESTIMATES_MS.slaveDropped,
     degraded: isDegraded({ ...set, syncStateSet }),
   });
   return syncStateSet.length === 1 ? alone(nextMaster, goesOn) : goesOn;

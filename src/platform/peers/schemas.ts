@@ -108,6 +108,7 @@ const brokerEpochSchema = z.looseObject({
 const heartbeatSeenSchema = z.looseObject({
   epoch: z.int(),
   maxOffset: z.bigint(),
+  confirmOffset: z.bigint().optional(),
   priority: z.int(),
   serves: z.boolean(),
   grows: z.boolean(),

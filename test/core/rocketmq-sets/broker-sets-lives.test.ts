@@ -104,6 +104,16 @@ test(`in ${LIVES} lives no message that was acknowledged is lost, and no epoch h
   assert.ok(highest > 3, `epoch ${highest}`);
 });
 
+test('the same holds where only the nodes drop silent slaves', () => {
+  let drops = 0;
+  for (let seed = 1; seed <= 8; seed += 1) {
+    const world = new BrokerTier([IDC_A, IDC_A, IDC_B], seed).upgraded().with({ noticesSilence: false });
+    live(seed, world);
+    drops += world.logged.filter((line) => line.endsWith('brokerSet.membersStuck')).length;
+  }
+  assert.ok(drops >= 4, `${drops} drops`);
+});
+
 test('the same holds where no broker can be asked, also with rare heartbeats', () => {
   let elections = 0;
   for (const [position, obstacle] of Object.values(OBSTACLES).entries())

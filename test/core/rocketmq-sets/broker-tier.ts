@@ -115,7 +115,7 @@ export class BrokerTier {
   }
 
   /** Gives every broker these traits. */
-  with(traits: Partial<Pick<FakeBroker, 'obstacle' | 'heartbeatMs' | 'pollMs'>>): this {
+  with(traits: Partial<Pick<FakeBroker, 'obstacle' | 'heartbeatMs' | 'pollMs' | 'noticesSilence'>>): this {
     for (const broker of this.brokers) Object.assign(broker, traits);
     return this;
   }
@@ -194,6 +194,11 @@ export class BrokerTier {
     this.#cutNodes();
   }
 
+  cutLink(): void {
+    this.cutSites.add(pairOf(IDC_A, IDC_B));
+    this.#cutNodes();
+  }
+
   heal(): void {
     this.cutSites.clear();
     this.tier.cut.clear();
@@ -261,7 +266,8 @@ export class BrokerTier {
       broker.channels.set(node, channel);
     }
     const maxOffset = BigInt(broker.log.length);
-    const said = { epoch: broker.epochs.at(-1) ?? 0, maxOffset, confirmOffset: maxOffset, zone: broker.site };
+    const confirmOffset = broker.role === 'master' ? BigInt(broker.confirmed) : maxOffset;
+    const said = { epoch: broker.epochs.at(-1) ?? 0, maxOffset, confirmOffset, zone: broker.site };
     this.tier.input(node, { kind: 'broker', heard: heartbeat(broker.id, { channel, ...said }) });
   }
 
@@ -283,6 +289,7 @@ export class BrokerTier {
       if (one === undefined) return 0;
       return one === master ? master.log.length : this.#heldOf(one, master);
     });
+    master.confirmed = Math.max(master.confirmed, Math.min(...held));
     for (const message of master.log.slice(0, Math.min(...held))) this.acknowledged.add(message);
   }
 
@@ -327,8 +334,8 @@ export class BrokerTier {
     const caughtUp = this.brokers
       .filter(({ id }) => id === master.id || nowMs - (master.caughtUpMs.get(id) ?? -Infinity) < 2_500)
       .map(({ id }) => id);
-    const left = master.syncStateSet.filter((id) => caughtUp.includes(id));
-    const inSync = left.length < master.syncStateSet.length ? left : caughtUp;
+    const left = master.syncStateSet.filter((id) => caughtUp.includes(id) || !master.noticesSilence);
+    const inSync = left.length < master.syncStateSet.length ? left : union(left, caughtUp);
     if (inSync.join() === master.syncStateSet.join()) return;
     const node = this.#someNode(master);
     if (node === null) return;

@@ -49,6 +49,10 @@ export class FakeBroker {
   /** Members of a change whose outcome it does not know: they have to hold everything as well. */
   doubted: readonly number[] = [];
   readonly caughtUpMs = new Map<number, number>();
+  /** False: as a real master that keeps its connections, it never reports a slave that has fallen silent. */
+  noticesSilence = true;
+  /** As a master: how many messages all of its sync state set hold. */
+  confirmed = 0;
   /** How long it has reigned beside its successor. */
   ghostSteps = 0;
   /** What it took for acknowledged by all when its slaves and it parted. */
@@ -101,6 +105,7 @@ export class FakeBroker {
       return;
     }
     this.role = 'master';
+    this.confirmed = this.log.length;
     this.epochs.push(masterEpoch);
     this.#changeSyncStateSet(told);
   }

@@ -1,0 +1,71 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { NAME } from './broker-signs.ts';
+import { BrokerTier, IDC_A, IDC_B } from './broker-tier.ts';
+
+const worldOf = (seed = 1): BrokerTier =>
+  new BrokerTier([IDC_A, IDC_A, IDC_B], seed).with({ noticesSilence: false }).upgraded().begin();
+
+function acknowledgesWithin(world: BrokerTier, withinMs: number): void {
+  world.run(200);
+  const before = world.acknowledged.size;
+  world.until(() => world.acknowledged.size > before, 'messages are acknowledged again', withinMs);
+}
+
+test('with the link between the IDCs cut, a master goes on with its near slave, whoever leads', () => {
+  const leaders = new Set<string>();
+  for (let seed = 1; seed <= 8; seed += 1) {
+    const world = worldOf(seed);
+    leaders.add(world.leader);
+    world.cutLink();
+    acknowledgesWithin(world, 12_000);
+    assert.deepEqual([world.set.master, world.set.syncStateSet, world.set.degraded], [1, [1, 2], true]);
+    world.heal();
+    world.until(() => world.isWhole(), 'whole', 20_000);
+    world.judge();
+  }
+  assert.equal(leaders.size, 3);
+});
+
+test('a slave whose machine falls silent is dropped, and the other one takes over without loss', () => {
+  const world = worldOf();
+  world.broker(2).state = 'silent';
+  acknowledgesWithin(world, 7_000);
+  assert.deepEqual([world.set.syncStateSet, world.set.degraded], [[1, 3], false]);
+  world.kill(1);
+  world.until(() => world.set.master === 3, 'elected');
+  world.judge();
+});
+
+test('a pause shorter than the detection time costs no member', () => {
+  const world = worldOf();
+  const { syncStateSetEpoch } = world.set;
+  for (let round = 0; round < 5; round += 1) {
+    world.broker(2).state = 'silent';
+    world.run(2_500);
+    world.broker(2).state = 'up';
+    world.run(1_700);
+  }
+  assert.equal(world.set.syncStateSetEpoch, syncStateSetEpoch);
+});
+
+test('a master that no slave follows keeps them all as its successors', () => {
+  const world = worldOf();
+  for (const id of [2, 3]) world.broker(id).follows = null;
+  world.run(15_000);
+  assert.deepEqual(world.set.syncStateSet, [1, 2, 3]);
+  world.kill(1);
+  world.until(() => world.set.master !== 1 && world.set.master !== null, 'elected');
+  world.judge();
+});
+
+test('a set that blocks on shortage keeps its remote member, and an alert says why messages wait', () => {
+  const world = worldOf();
+  const settings = { policy: null, onShortage: 'block', detectionMs: null } as const;
+  world.commit({ type: 'brokerSet.setPolicy', name: NAME, ...settings, by: 'eve', wallMs: 1 });
+  world.broker(3).state = 'silent';
+  world.run(15_000);
+  assert.deepEqual(world.set.syncStateSet, [1, 2, 3]);
+  const alerts = world.tier.loop(world.leader).alerts();
+  assert.ok(alerts.some(({ code }) => code === 'shortage'));
+});
