@@ -122,6 +122,7 @@ export function buildAddressTable(ranges: readonly AddressRange[]): Result<Addre
 
 /** Null when the text is no address, or no range holds it. */
 export function idcOfAddress(table: AddressTable, address: string): SiteName | null {
+  if (table[4].length + table[6].length === 0) return null;
   const parsed = parseIpAddress(address);
   if (parsed === null) return null;
   for (const { prefixBits, sites } of table[parsed.family]) {

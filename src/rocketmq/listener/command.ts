@@ -91,6 +91,39 @@ export class Turns {
   }
 }
 
+/**
+ * Parses long bodies one at a time, and lets the node do its other work between two that follow each other closely, as
+ * when fifty brokers with thousands of topics each come back at once.
+ */
+export class Parsing {
+  readonly #clock: ClockPort;
+  readonly #timers: TimerPort;
+  #last: Promise<unknown> = Promise.resolve();
+  #closeUntilMs = Number.NEGATIVE_INFINITY;
+
+  constructor(clock: ClockPort, timers: TimerPort) {
+    this.#clock = clock;
+    this.#timers = timers;
+  }
+
+  inTurn<Value>(parse: () => Value): Promise<Value> {
+    const run = async (): Promise<Value> => {
+      if (this.#clock.now().monotonicMs < this.#closeUntilMs)
+        await new Promise<void>((resolve) => this.#timers.after(0, resolve));
+      const startedMs = this.#clock.now().monotonicMs;
+      const value = parse();
+      this.#closeUntilMs = 2 * this.#clock.now().monotonicMs - startedMs;
+      return value;
+    };
+    const turn = this.#last.then(run);
+    // Not the turn itself, which would keep the last body in memory.
+    this.#last = turn.then(nothing, nothing);
+    return turn;
+  }
+}
+
+const nothing = (): null => null;
+
 /** What all commands share. */
 export type ListenerView = {
   readonly options: RocketmqListenerOptions;
@@ -105,6 +138,7 @@ export type ListenerView = {
   readonly leftOut: LeftOutTopics;
   /** Of registrations, by the broker's address. */
   readonly turns: Turns;
+  readonly parsing: Parsing;
   /** The master epoch in which a connection got the answer that stops an old master. */
   readonly stopped: WeakMap<Channel, number>;
   /** The same for a connection that had carried no heartbeat, so that its broker was guessed. */
@@ -150,6 +184,7 @@ export function createListenerView(
     bodies: new ReadBodies(),
     leftOut: new LeftOutTopics(),
     turns: new Turns(),
+    parsing: new Parsing(clock, timers),
     stopped: new WeakMap(),
     stoppedByGuess: new WeakMap(),
   };

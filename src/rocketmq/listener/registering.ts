@@ -56,8 +56,6 @@ export function isKnown({ listener, request }: Call, header: RegistrationHeader,
 const FORGOTTEN =
   'What this broker had registered was changed while it registered the same again. Let it register once more.';
 
-/** Long bodies are parsed one at a time under this key. No broker has this address. */
-const PARSING = '';
 const LONG_BODY_BYTES = 16 * 1024;
 
 /**
@@ -78,11 +76,13 @@ export function register(call: Call, header: RegistrationHeader, checksum: numbe
     const reading =
       request.body.length < LONG_BODY_BYTES
         ? read(call, header, checksum)
-        : await listener.turns.inTurn(PARSING, () =>
-            pause(listener, 0).then(() => read(call, header, checksum)),
-          );
+        : await listener.parsing.inTurn(() => read(call, header, checksum));
     if (!reading.ok) return reading;
     const taking = { listener, atArrival, ...reading.value };
+    if (needsNoCommit(taking, checksum)) {
+      await remember(taking, checksum, new Set(), []);
+      return accepted(null);
+    }
     const taken = (await leftToLeader(taking, request.body.length)) ?? (await commitWhatFits(taking));
     if (!taken.ok) return taken;
     await conclude(taking, checksum, taken.value === 'noRoom');
@@ -112,7 +112,7 @@ type Taking = Reading & {
 function read({ listener, request }: Call, header: RegistrationHeader, checksum: number): Result<Reading> {
   const state = listener.face.state();
   const known = listener.bodies.pieces(state, header.name);
-  const decoded = decodeRegisterBrokerBody(request.body, request.version, known);
+  const decoded = decodeRegisterBrokerBody(request.body, request.version, known, checksum);
   if (bodyChecksum(request, decoded.kind === 'read' ? decoded.value.summed : []) !== checksum)
     return refused('invalidRequest', 'crc32 not match');
   if (decoded.kind === 'damaged') return refused('invalidRequest', damageText(decoded.damage));
@@ -168,6 +168,35 @@ const reportedIn = ({ topicConfigTable, topicQueueMappingInfoMap }: RegisterBrok
 function versionInState(state: MetadataState, { name, address }: RegistrationHeader): DataVersion | null {
   const registration = state.registrations.get(address);
   return registration?.name === name ? registration.dataVersion : null;
+}
+
+/** Whether the body of a set's author has nothing that is to be committed now. */
+function needsNoCommit(taking: Taking, checksum: number): boolean {
+  const { listener, head, reported, topicCount, leftOut, gone } = taking;
+  const state = listener.face.state();
+  const before = versionInState(state, head);
+  if (before === null || leftOut.length + gone.length > 0) return false;
+  const known = mayLeaveVersion(taking, before, checksum) ? { ...head, dataVersion: before } : head;
+  const standing = registrationStanding(state, known, topicCount);
+  if (!standing.ok || !standing.value.isHeadKnown || !standing.value.isAuthor) return false;
+  const news = newsIn(state, head.name, reported);
+  return news.topics.length + news.staticTopics.length === 0;
+}
+
+/**
+ * A part of a split registration leaves its new data version to the part with the change, which saves a commit. Where no part
+ * has a change, the version is committed when this body comes again.
+ */
+function mayLeaveVersion(
+  { listener, head, topicCount }: Taking,
+  before: DataVersion,
+  checksum: number,
+): boolean {
+  const state = listener.face.state();
+  const { stateVersion, counter } = head.dataVersion;
+  const isPart = topicCount > 1 && topicCount < (state.namedSets.get(head.name)?.topics ?? 0);
+  const isNewer = before.stateVersion === stateVersion && before.counter < counter;
+  return isPart && isNewer && !listener.bodies.has(state, head, checksum);
 }
 
 /** Another node has committed a later registration of this broker since this one arrived. */
@@ -283,21 +312,33 @@ function cheapestFirst(state: MetadataState, { name }: RegistrationHead, news: R
   return [...costs].sort(([, one], [, other]) => one - other).map(([topic]) => topic);
 }
 
-/** Remembers what the state has of the body now, and notes what it lacks. */
+/** After the commit: finds what the state still lacks of the body. */
 async function conclude(taking: Taking, checksum: number, hadNoRoom: boolean): Promise<void> {
-  const { listener, head, reported, skipped, topicCount } = taking;
+  const { listener, head, reported } = taking;
   const state = listener.face.state();
   const standing = registrationStanding(state, head);
   if (!standing.ok || !standing.value.isHeadKnown || !standing.value.isAuthor) return;
   const news = newsIn(state, head.name, reported);
   const lacking = new Set([...news.topics, ...news.staticTopics].map(({ topic }) => topic));
   const withoutRoom = hadNoRoom ? [...lacking].map((topic) => ({ topic, why: 'noRoom' as const })) : [];
-  const leftOut = [...taking.leftOut, ...withoutRoom];
   for (const { topic } of taking.leftOut) lacking.add(topic);
-  const parsed = taking.parsed.filter(
-    ({ names }) => lacking.size === 0 || !names.some((one) => lacking.has(one)),
-  );
-  listener.bodies.keep(state, head, { skipped, parsed, checksum: lacking.size === 0 ? checksum : null });
+  await remember(taking, checksum, lacking, [...taking.leftOut, ...withoutRoom]);
+}
+
+/** Remembers what the state has of the body, and notes what is left out. */
+async function remember(
+  { listener, head, skipped, parsed, topicCount }: Taking,
+  checksum: number,
+  lacking: ReadonlySet<string>,
+  leftOut: readonly LeftOutTopic[],
+): Promise<void> {
+  const state = listener.face.state();
+  const held = parsed.filter(({ names }) => lacking.size === 0 || !names.some((one) => lacking.has(one)));
+  listener.bodies.keep(state, head, {
+    skipped,
+    parsed: held,
+    checksum: lacking.size === 0 ? checksum : null,
+  });
   const isWhole = topicCount - leftOut.length >= (state.namedSets.get(head.name)?.topics ?? 0);
   await noteLeftOut(listener, head, leftOut, isWhole);
 }

@@ -6,6 +6,7 @@ import { crc32 } from 'node:zlib';
 
 /** Reflected, as all polynomials here are: the highest bit stands for x to the power of 0. */
 const POLYNOMIAL = 0xedb8_8320 | 0;
+const ONE = 1 << 31;
 const X_TO_THE_EIGHTH = 1 << 23;
 
 function times(one: number, other: number): number {
@@ -21,6 +22,21 @@ function times(one: number, other: number): number {
 const FACTORS = [X_TO_THE_EIGHTH];
 for (let factor = X_TO_THE_EIGHTH; FACTORS.length < 31; FACTORS.push(factor)) factor = times(factor, factor);
 
+/** Pieces have few different lengths. */
+const FACTORS_KEPT = 4_096;
+const factorsByBytes = new Map<number, number>();
+
+function factorFor(bytes: number): number {
+  const kept = factorsByBytes.get(bytes);
+  if (kept !== undefined) return kept;
+  let factor = ONE;
+  for (let bit = 0; bytes >>> bit !== 0; bit += 1)
+    if (((bytes >>> bit) & 1) === 1) factor = times(FACTORS[bit] ?? 0, factor);
+  if (factorsByBytes.size >= FACTORS_KEPT) factorsByBytes.clear();
+  factorsByBytes.set(bytes, factor);
+  return factor;
+}
+
 export type Stretch = { readonly from: number; readonly bytes: number; readonly checksum: number };
 
 /** `summed`: in the order of the body, without overlaps. */
@@ -29,9 +45,7 @@ export function checksumWith(body: Buffer, summed: readonly Stretch[]): number {
   let at = 0;
   for (const { from, bytes, checksum } of summed) {
     if (from > at) sum = crc32(body.subarray(at, from), sum) | 0;
-    for (let bit = 0; bytes >>> bit !== 0; bit += 1)
-      if (((bytes >>> bit) & 1) === 1) sum = times(FACTORS[bit] ?? 0, sum);
-    sum = (sum ^ checksum) >>> 0;
+    sum = (times(factorFor(bytes), sum) ^ checksum) >>> 0;
     at = from + bytes;
   }
   return at < body.length ? crc32(body.subarray(at), sum) : sum;

@@ -184,8 +184,10 @@ export class Registrants {
     this.#changes += 1;
     const [{ cluster }, topics] = [this.#plan, this.#topics];
     if (change === 'queues') {
-      const queues = topics[0] === topicText(topicName(cluster, 0)) ? QUEUES + 1 : QUEUES;
-      topics[0] = topicText(topicName(cluster, 0), queues);
+      // In the middle of the table, so that neither side finds it at once.
+      const name = topicName(cluster, Math.floor(this.#plan.topics / 2));
+      const at = topics.findIndex((text) => text.startsWith(`"${name}"`));
+      topics[at] = topicText(name, topics[at] === topicText(name) ? QUEUES + 1 : QUEUES);
       return;
     }
     this.#newest = topicText(topicName(cluster, topics.length));

@@ -82,6 +82,20 @@ for (const level of [0, FEATURE_LEVEL]) {
         assert.equal(node.submitted.length, parts.length);
       });
 
+    it('cost one commit where one part has changed; a version without a change is committed the second time', async (t) => {
+      const { node, register, isRouted } = await opened(t, { level });
+      const [first, second] = [numbered(100, 'a'), numbered(100, 'b')];
+      const counterInState = () => node.store.registrations.get(A.address)?.dataVersion.counter;
+      for (const topics of [first, second]) await register({ topics, counter: 1 });
+      for (const topics of [first, [...second, 'new']]) await register({ topics, counter: 2 });
+      assert.deepEqual([node.submitted.length, await isRouted('new')], [3, true]);
+      const committed = counterInState();
+      await register({ topics: first, counter: 3 });
+      assert.equal(counterInState(), committed);
+      await register({ topics: first, counter: 3 });
+      assert.notEqual(counterInState(), committed);
+    });
+
     it('change a topic, and change it back', async (t) => {
       const { node, register } = await opened(t, { level });
       const many = numbered(200);

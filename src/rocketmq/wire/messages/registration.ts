@@ -10,7 +10,7 @@ import { REMOTING_LIMITS } from '../limits.ts';
 import { listOf, parseBody, tableOf } from '../parse.ts';
 import { type RemotingCommand, sendsWholeRegistration } from '../remoting-command.ts';
 import { utf8Of } from '../utf8.ts';
-import { type ParsedPiece, type Piece, readStockRegistration } from './stock-registration.ts';
+import { type AddsUp, type ParsedPiece, type Piece, readStockRegistration } from './stock-registration.ts';
 import {
   TOPIC_DEFAULTS,
   TOPIC_FILTER_TYPES,
@@ -265,14 +265,17 @@ type BodyInPieces<Known> = {
 
 /**
  * `version`: of the request's header. `known`: pieces that need not be parsed, by the name of their first topic. Only a
- * body that is written exactly as stock brokers write it has pieces.
+ * body that is written exactly as stock brokers write it has pieces. `checksum`: as the header has it; it saves time.
  */
 export function decodeRegisterBrokerBody<Known extends Piece>(
   bytes: Buffer,
   version: number,
   known: ReadonlyMap<string, Known>,
+  checksum: number | null = null,
 ): Read<BodyInPieces<Known>> {
-  const stock = sendsWholeRegistration(version) ? readStockRegistration(bytes, known) : null;
+  const addsUp: AddsUp | null =
+    checksum === null ? null : (summed) => bodyChecksum({ body: bytes }, summed) === checksum;
+  const stock = sendsWholeRegistration(version) ? readStockRegistration(bytes, known, addsUp) : null;
   const rest = stock === null ? null : decodeRest(stock.rest);
   if (stock !== null && rest?.kind === 'read') {
     const { topics: topicConfigTable, skipped, parsed, summed } = stock;

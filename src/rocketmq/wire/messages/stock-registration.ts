@@ -75,15 +75,39 @@ type StockRegistration<Known> = {
   readonly rest: Buffer;
 };
 
+/** Whether the body has the checksum that its sender named, if these stretches have theirs. */
+export type AddsUp = (summed: readonly Stretch[]) => boolean;
+
+/**
+ * Summing each piece takes longer than all the rest. So a piece that ends where a known one begins is taken on trust, and the
+ * checksum of the whole body shows whether that was right. If not, pieces are summed up to the first changed one, and then all.
+ */
+const CHANGES_SOUGHT = [0, 1] as const;
+
+function readTable<Known extends Piece>(
+  body: Buffer,
+  firstAt: number,
+  known: ReadonlyMap<string, Known>,
+  addsUp: AddsUp | null,
+): TopicTable<Known> | null {
+  if (addsUp !== null && known.size > 0)
+    for (const changesSought of CHANGES_SOUGHT) {
+      const trusting = new TopicTable(body, firstAt, known, changesSought);
+      if (trusting.read() && addsUp(trusting.summed)) return trusting;
+    }
+  const table = new TopicTable(body, firstAt, known, Number.POSITIVE_INFINITY);
+  return table.read() ? table : null;
+}
+
 /** Null if it is written in another form. `known`: pieces by the name of their first topic. */
 export function readStockRegistration<Known extends Piece>(
   body: Buffer,
   known: ReadonlyMap<string, Known> = new Map(),
+  addsUp: AddsUp | null = null,
 ): StockRegistration<Known> | null {
   const firstAt = firstTopicAt(body);
-  if (firstAt === null || !isUtf8(body)) return null;
-  const table = new TopicTable(body, firstAt, known);
-  if (!table.read()) return null;
+  const table = firstAt !== null && isUtf8(body) ? readTable(body, firstAt, known, addsUp) : null;
+  if (firstAt === null || table === null) return null;
   const behind = body.subarray(table.at);
   if (SECOND_THOUGHTS.some((word) => behind.includes(word))) return null;
   const { topics, skipped, parsed, summed } = table;
@@ -109,8 +133,11 @@ class TopicTable<Known extends Piece> {
   #run: { readonly name: string; readonly from: number; readonly to: number }[] = [];
   #count = 0;
   #at: number;
+  /** So many more pieces have to be found changed before any is taken on trust. */
+  #changesSought: number;
 
-  constructor(bytes: Buffer, at: number, known: ReadonlyMap<string, Known>) {
+  constructor(bytes: Buffer, at: number, known: ReadonlyMap<string, Known>, changesSought: number) {
+    this.#changesSought = changesSought;
     this.#bytes = bytes;
     this.#at = at;
     this.#known = known;
@@ -143,7 +170,7 @@ class TopicTable<Known extends Piece> {
     const name = this.#name();
     if (name === null) return false;
     const piece = this.#known.get(name);
-    if (piece !== undefined && piece.checksum === crc32(this.#bytes.subarray(from, from + piece.bytes))) {
+    if (piece !== undefined && this.#standsAt(from, piece)) {
       this.#endRun();
       this.skipped.push(piece);
       this.summed.push({ from, bytes: piece.bytes, checksum: piece.checksum });
@@ -154,6 +181,23 @@ class TopicTable<Known extends Piece> {
     this.#run.push({ name, from, to: this.#at });
     this.#count += 1;
     return true;
+  }
+
+  #standsAt(from: number, piece: Piece): boolean {
+    const to = from + piece.bytes;
+    if (this.#changesSought <= 0 && this.#isKnownBehind(to)) return true;
+    const isSame = piece.checksum === crc32(this.#bytes.subarray(from, to));
+    if (!isSame) this.#changesSought -= 1;
+    return isSame;
+  }
+
+  #isKnownBehind(end: number): boolean {
+    if (this.#bytes[end] !== COMMA) return false;
+    const at = this.#at;
+    this.#at = end + 1;
+    const name = this.#name();
+    this.#at = at;
+    return name !== null && this.#known.has(name);
   }
 
   /** Cuts the topics that were read in a row into pieces of equal length. */

@@ -1,6 +1,8 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
+import { crc32 } from 'node:zlib';
 import fc from 'fast-check';
+import { checksumWith } from '../../../../src/rocketmq/wire/checksum.ts';
 import { decodeRegisterBrokerBody } from '../../../../src/rocketmq/wire/messages/registration.ts';
 import {
   PIECE_TOPICS,
@@ -151,8 +153,10 @@ describe('pieces of a registration', () => {
     const first = readStockRegistration(bodyOf(before));
     assert.ok(first !== null);
     const known = new Map(first.parsed.map((piece) => [piece.names[0] ?? '', piece]));
-    const second = readStockRegistration(bodyOf(after), known);
+    const body = bodyOf(after);
+    const second = readStockRegistration(body, known, (summed) => checksumWith(body, summed) === crc32(body));
     assert.ok(second !== null);
+    assert.deepEqual(second, readStockRegistration(body, known), 'as if every piece had been summed');
     const skipped = second.skipped.flatMap(({ names }) => names.map((name) => first.topics.get(name)));
     const found = [...skipped, ...second.topics.values()].map(
       (one) => `${one?.topicName} ${one?.readQueueNums}`,
@@ -178,6 +182,11 @@ describe('pieces of a registration', () => {
         assert.ok(parsedAfter(many, now) <= PIECE_TOPICS.most + 1);
     });
   }
+
+  it('show several changes that leave every length as it was', () => {
+    const changed = many.map((topic, nth) => (nth % 1_000 === 500 ? { ...topic, queues: 9 } : topic));
+    assert.ok(parsedAfter(many, changed) <= 3 * PIECE_TOPICS.most);
+  });
 
   it('are found again in a part that begins and ends elsewhere', () => {
     assert.ok(parsedAfter(many, many.slice(799, 1_599)) < 2 * PIECE_TOPICS.most);
