@@ -25,6 +25,8 @@ import { stopSchema } from './stops.ts';
 /** The most that one frame or one answer holds. */
 export const PULSE_SIZES = {
   worstGroups: 50,
+  /** In a tier with more groups than a frame takes, those that are well fill it up to so many only. */
+  fewestGroups: 12,
   askedGroups: 50,
   alerts: 20,
   stops: 20,
@@ -146,7 +148,7 @@ const pulseFrameSchema = z.object({
     alerts: countSchema,
     stops: countSchema,
   }),
-  /** The worst: by level, then by the cost of one more failure, then by traffic. */
+  /** The worst: by level, then by the cost of one more failure, then by traffic. All of a small tier. */
   groups: z.array(pulseGroupSchema),
   /** Those that the query names, as far as they exist. */
   asked: z.array(pulseGroupSchema),

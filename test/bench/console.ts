@@ -4,6 +4,7 @@
  * that also lists groups once a second, as its busiest view does.
  */
 import { setTimeout as pause } from 'node:timers/promises';
+import { PAGE_LIMITS } from '../../src/console/limits.ts';
 import { nameOfGroup } from '../support/large-tier.ts';
 import { startManyGroups } from '../support/many-groups.ts';
 import { readPulse } from '../support/pulse-reader.ts';
@@ -15,7 +16,7 @@ import { median, rounded } from './samples.ts';
 const GOAL_PERCENT = 2;
 const MANY_PAGES = 20;
 const SIZES = {
-  full: { groups: 1_000, rounds: 5, seconds: 10, warmUpSeconds: 30 },
+  full: { groups: 1_000, rounds: 9, seconds: 8, warmUpSeconds: 30 },
   tiny: { groups: 10, rounds: 1, seconds: 0.2, warmUpSeconds: 0 },
 } as const satisfies Record<Size, unknown>;
 
@@ -39,7 +40,9 @@ async function turn(node: TierNode, peer: TierNode, pages: number, seconds: numb
   const isUncounted = (): boolean =>
     processorTimeMs(node.pid()) === usedMs || processorTimeMs(peer.pid()) === peerUsedMs;
   for (let second = 0; second < seconds || isUncounted(); second += 1) {
-    await (await fetch(`${node.httpUrl}/v1/pulse/groups?search=orders&order=name`)).arrayBuffer();
+    await (
+      await fetch(`${node.httpUrl}/v1/pulse/groups?search=orders&order=name&limit=${PAGE_LIMITS.listRows}`)
+    ).arrayBuffer();
     await pause(Math.max(0, startedMs + Math.min(second + 1, seconds) * 1_000 - performance.now()));
   }
   const tookMs = performance.now() - startedMs;
@@ -102,6 +105,7 @@ async function measure(size: Size, progress: Progress): Promise<Outcome> {
       details: {
         groups,
         pagePercent: rounded(cost(1)),
+        pagePercentOfEachRound: turns.get(1)?.map((done) => rounded(done.percent - done.peerPercent)),
         manyPages: MANY_PAGES,
         manyPagesPercent: rounded(cost(MANY_PAGES)),
         streamKilobytesPerSecond: rounded(medianOf(1, (done) => done.kilobytesPerSecond)),

@@ -31,9 +31,17 @@ export function groupTrouble(group: BrokerGroup): Trouble | null {
   return activeSyncSet(group)?.degraded === true ? { isCritical: false, what: 'degraded', who } : null;
 }
 
-/** Null for a group or a broker set that is well, so that its caller can pause. */
+/** A step costs more than a look at a group without trouble. */
+const CALM_GROUPS_PER_STEP = 16;
+
+/** Null for groups and broker sets that are well, so that its caller can pause. */
 function* stateTroubles({ groups, brokerSets, namedSets, stops }: MetadataState): Generator<Trouble | null> {
-  for (const group of groups.values()) yield groupTrouble(group);
+  let looked = 0;
+  for (const group of groups.values()) {
+    const trouble = groupTrouble(group);
+    looked += 1;
+    if (trouble !== null || looked % CALM_GROUPS_PER_STEP === 0) yield trouble;
+  }
   for (const set of brokerSets.values()) yield set.master === null ? noMaster(set) : null;
   for (const set of namedSets.values())
     yield brokerSets.has(set.name) || set.addresses.has(0) ? null : noMaster(set);

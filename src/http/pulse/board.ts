@@ -2,7 +2,13 @@
  * A short verdict on every group and broker set: enough to count, rank and search them. Frames and searches share it, and
  * nothing keeps it up while nobody asks. Whole rows are made only of the groups that an answer shows, and always afresh.
  */
-import type { PulseFrame, PulseGroup, PulseGroupsAnswer, PulseGroupsQuery } from '../../contract/pulse.ts';
+import {
+  PULSE_SIZES,
+  type PulseFrame,
+  type PulseGroup,
+  type PulseGroupsAnswer,
+  type PulseGroupsQuery,
+} from '../../contract/pulse.ts';
 import type { AlertView } from '../../core/context/alerts.ts';
 import type { ServerHealth } from '../../core/node/server-health.ts';
 import { isServerWell } from '../../core/node/tier-health.ts';
@@ -49,6 +55,7 @@ type Entry = {
   masterSite: SiteName | null;
   /** Over a minute, so that rows do not change places every second. */
   bytesPerSecond: number | null;
+  rateStep: number;
   cost: Cost;
   /** The words of the cost `nothing`, which name no server. */
   noCost: PulseGroup['nextFailure'];
@@ -69,17 +76,26 @@ const RANKED_OVER_MS = 60_000;
 const RATE_STEP = 4;
 const NO_ALERTS: readonly AlertView[] = [];
 
-const descending = (value: number, digits: number): string =>
-  String(10 ** digits - 1 - value).padStart(digits, '0');
+/** More than the steps of any rate. */
+const RATE_STEPS = 100;
+/** Passes over all entries do little for each, so they report their work for this many at once. */
+const ENTRIES_PER_STEP = 64;
+const CALM_ROWS_PER_STEP = 10;
 
-const ORDERS: Readonly<Record<PulseGroupsQuery['order'], (entry: Entry) => string>> = {
-  trouble: ({ level, cost, bytesPerSecond, nameKey }) => {
-    const rate = descending(Math.floor(Math.log1p(bytesPerSecond ?? 0) / Math.log(RATE_STEP)), 2);
-    return `${LEVELS.indexOf(level)}${COSTS.indexOf(cost)}${rate}${nameKey}`;
-  },
-  name: ({ nameKey }) => nameKey,
-  traffic: ({ bytesPerSecond, nameKey }) => `${descending((bytesPerSecond ?? -1) + 1, 15)}${nameKey}`,
+/** The lowest rank comes first, and entries of one rank are in the order of their names. */
+const RANKS: Readonly<Record<PulseGroupsQuery['order'], (entry: Entry) => number>> = {
+  trouble: ({ level, cost, rateStep }) =>
+    (LEVELS.indexOf(level) * COSTS.length + COSTS.indexOf(cost)) * RATE_STEPS - rateStep,
+  name: () => 0,
+  traffic: ({ bytesPerSecond }) => -(bytesPerSecond ?? -1),
 };
+
+function* visit(entries: readonly Entry[], look: (entry: Entry) => void): Steps<void> {
+  for (let from = 0; from < entries.length; from += ENTRIES_PER_STEP) {
+    for (const entry of entries.slice(from, from + ENTRIES_PER_STEP)) look(entry);
+    yield LARGE_STEP;
+  }
+}
 
 function setNamed({ brokerSets, namedSets }: MetadataState, name: GroupName): Subject | null {
   const [controlled, named] = [brokerSets.get(name), namedSets.get(name)];
@@ -116,6 +132,7 @@ function newEntry(subject: Subject): Entry {
     unwell: [],
     masterSite: null,
     bytesPerSecond: null,
+    rateStep: 0,
     cost: 'unknown',
     noCost: null,
     costBasis: '',
@@ -167,6 +184,9 @@ export class GroupBoard {
   readonly #ports: Pick<HttpListenerPorts, 'face' | 'clock'>;
   /** Groups by their key, and broker sets by their name, which has no slash. */
   readonly #entries = new Map<string, Entry>();
+  #byName: readonly Entry[] = [];
+  /** In the order of the state, as the last refresh found them. That saves most look-ups. */
+  readonly #inOrder: Entry[] = [];
   #alerts: ReadonlyMap<GroupKey, readonly AlertView[]> = new Map();
   readonly #costs = new FailureCosts();
   #rounds = 0;
@@ -178,15 +198,12 @@ export class GroupBoard {
 
   *sums(): Steps<GroupSums> {
     const sums = noSums();
-    for (const entry of this.#entries.values()) {
-      count(sums, entry);
-      yield VALUE_WORK_BYTES;
-    }
+    yield* visit(this.#byName, (entry) => count(sums, entry));
     return sums;
   }
 
   *unwellServers(): Generator<ServerHealth> {
-    for (const { unwell } of this.#entries.values()) yield* unwell;
+    for (const { unwell } of this.#byName.filter((entry) => entry.unwell.length > 0)) yield* unwell;
   }
 
   *refresh(alerts: readonly AlertView[]): Steps<void> {
@@ -198,24 +215,29 @@ export class GroupBoard {
     this.#costs.renew(present, nowMs);
     const isDue = this.#dueRule(nowMs);
     let found = 0;
+    let work = 0;
     for (const subject of subjectsOf(face.state())) {
-      const id = subject.kind === 'group' ? subject.value.key : subject.value.name;
-      const entry = this.#entries.get(id) ?? newEntry(subject);
-      if (entry.round === 0) this.#entries.set(id, entry);
+      const entry = this.#entryOf(subject, found);
       const isJudged = entry.subject.value !== subject.value || isDue(entry, found);
-      const work = isJudged ? this.#judge(entry, subject, present, nowMs) : VALUE_WORK_BYTES;
+      work += isJudged ? this.#judge(entry, subject, present, nowMs) : LARGE_STEP / ENTRIES_PER_STEP;
       entry.round = this.#rounds;
-      entry.level = levelOf(entry.troubles, this.#alerts.get(entry.key) ?? NO_ALERTS);
+      if (isJudged || entry.level !== 'ok' || alerts.length > 0)
+        entry.level = levelOf(entry.troubles, this.#alerts.get(entry.key) ?? NO_ALERTS);
       found += 1;
+      if (work < LARGE_STEP) continue;
       yield work;
+      work = 0;
     }
-    if (this.#entries.size !== found)
-      for (const [id, { round: last }] of this.#entries) if (last !== this.#rounds) this.#entries.delete(id);
+    if (this.#entries.size !== found || found !== this.#byName.length) yield* this.#sortByName();
     this.#refreshedMs = clock.now().monotonicMs;
   }
 
-  *worst(most: number): Steps<PulseGroup[]> {
-    return yield* this.#page([...this.#entries.values()], { order: 'trouble', offset: 0, limit: most });
+  *worst(): Steps<PulseGroup[]> {
+    const { worstGroups, fewestGroups } = PULSE_SIZES;
+    const all = this.#byName;
+    const troubled = all.reduce((sum, { level }) => sum + (level === 'ok' ? 0 : 1), 0);
+    const wanted = all.length <= worstGroups ? all.length : Math.max(fewestGroups, troubled);
+    return yield* this.#page(all, { order: 'trouble', offset: 0, limit: Math.min(wanted, worstGroups) });
   }
 
   /** A group and a broker set may have the same key. */
@@ -231,11 +253,29 @@ export class GroupBoard {
       yield* this.refresh(face.alerts());
     const words = query.search.toLowerCase().match(/\S+/g) ?? [];
     const found: Entry[] = [];
-    for (const entry of this.#entries.values()) {
+    yield* visit(this.#byName, (entry) => {
       if (matches(entry, query, words)) found.push(entry);
-      yield VALUE_WORK_BYTES;
-    }
+    });
     return { groups: yield* this.#page(found, query), total: found.length, stale: !face.isCurrent() };
+  }
+
+  #entryOf(subject: Subject, position: number): Entry {
+    const asBefore = this.#inOrder[position];
+    if (asBefore?.subject.value === subject.value) return asBefore;
+    const id = subject.kind === 'group' ? subject.value.key : subject.value.name;
+    const entry = this.#entries.get(id) ?? newEntry(subject);
+    this.#entries.set(id, entry);
+    this.#inOrder[position] = entry;
+    return entry;
+  }
+
+  /** After groups have come or gone. */
+  *#sortByName(): Steps<void> {
+    for (const [id, { round }] of this.#entries) if (round !== this.#rounds) this.#entries.delete(id);
+    this.#inOrder.length = this.#entries.size;
+    const entries = [...this.#entries.values()];
+    const positions = yield* sortedPositions(entries.map(({ nameKey }) => nameKey));
+    this.#byName = [...positions].flatMap((at) => entries[at] ?? []);
   }
 
   *#sortAlerts(alerts: readonly AlertView[]): Steps<void> {
@@ -304,6 +344,7 @@ export class GroupBoard {
     entry.masterSite = servers.find(({ health }) => health.role === 'master')?.health.site ?? null;
     entry.bytesPerSecond =
       subject.kind === 'routesOnly' ? null : seen.figures.bytesPerSecond(entry.key, RANKED_OVER_MS);
+    entry.rateStep = Math.floor(Math.log1p(entry.bytesPerSecond ?? 0) / Math.log(RATE_STEP));
     const basis = this.#basisOf(entry.troubles);
     if (isSame && basis === entry.costBasis && nowMs - entry.costMs < PULSE_LIMITS.forecastKeptMs)
       return 2 * VALUE_WORK_BYTES;
@@ -316,43 +357,57 @@ export class GroupBoard {
     return LARGE_STEP;
   }
 
+  /** `entries`: in the order of their names. */
   *#page(
     entries: readonly Entry[],
     { order, offset, limit }: Pick<PulseGroupsQuery, 'order' | 'offset' | 'limit'>,
   ): Steps<PulseGroup[]> {
-    const keys: string[] = [];
-    for (const entry of entries) {
-      keys.push(ORDERS[order](entry));
-      yield VALUE_WORK_BYTES;
-    }
-    const positions = yield* sortedPositions(keys);
-    return yield* this.#rows(
-      [...positions.subarray(offset, offset + limit)].flatMap((at) => entries[at] ?? []),
-    );
+    const byRank = new Map<number, Entry[]>();
+    yield* visit(entries, (entry) => {
+      const rank = RANKS[order](entry);
+      const alike = byRank.get(rank);
+      if (alike === undefined) byRank.set(rank, [entry]);
+      else if (alike.length < offset + limit) alike.push(entry);
+    });
+    const ranks = [
+      ...Float64Array.from(byRank.keys())
+        .sort()
+        .subarray(0, offset + limit),
+    ];
+    return yield* this.#rows(ranks.flatMap((rank) => byRank.get(rank) ?? []).slice(offset, offset + limit));
   }
 
   *#rows(entries: readonly Entry[]): Steps<PulseGroup[]> {
     const present = this.#present();
     const rows: PulseGroup[] = [];
-    for (const entry of entries) {
-      const seen = this.#seen(present);
-      const now = current(seen.state, entry.subject);
-      if (now !== null) {
-        const servers = serversOf(now, seen.figures);
-        const isAsJudged =
-          now.value === entry.subject.value && entry.costBasis === this.#basisOf(troublesOf(now, servers));
-        const row = {
-          ...rowOf(now, servers, this.#alerts.get(entry.key) ?? NO_ALERTS, seen),
-          nextFailure: (isAsJudged ? entry.noCost : null) ?? this.#costs.inWords(now, servers, seen),
-        };
-        // The sums must not contradict the rows beside them.
-        entry.level = row.level;
-        const cost = row.nextFailure?.cost ?? 'unknown';
-        if (cost !== entry.cost) [entry.cost, entry.costBasis] = [cost, ''];
-        rows.push(row);
-      }
+    let seen: Seen | null = null;
+    for (const [position, entry] of entries.entries()) {
+      seen ??= this.#seen(present);
+      const row = this.#row(entry, seen);
+      if (row !== null) rows.push(row);
+      // A row with a cost takes a forecast of its own, which is long.
+      if (entry.cost === 'nothing' && (position + 1) % CALM_ROWS_PER_STEP !== 0) continue;
+      seen = null;
       yield LARGE_STEP;
     }
     return rows;
+  }
+
+  /** Null if the group is gone. */
+  #row(entry: Entry, seen: Seen): PulseGroup | null {
+    const now = current(seen.state, entry.subject);
+    if (now === null) return null;
+    const servers = serversOf(now, seen.figures);
+    const isAsJudged =
+      now.value === entry.subject.value && entry.costBasis === this.#basisOf(troublesOf(now, servers));
+    const row = {
+      ...rowOf(now, servers, this.#alerts.get(entry.key) ?? NO_ALERTS, seen),
+      nextFailure: (isAsJudged ? entry.noCost : null) ?? this.#costs.inWords(now, servers, seen),
+    };
+    // The sums must not contradict the rows beside them.
+    entry.level = row.level;
+    const cost = row.nextFailure?.cost ?? 'unknown';
+    if (cost !== entry.cost) [entry.cost, entry.costBasis] = [cost, ''];
+    return row;
   }
 }

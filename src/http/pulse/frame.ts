@@ -67,7 +67,7 @@ export function* makeFrame(
   yield LARGE_STEP;
   yield* board.refresh(alerts);
   const health = yield* judgeHealth(face, board.unwellServers(), nodeAlerts);
-  const groups = yield* board.worst(PULSE_SIZES.worstGroups);
+  const groups = yield* board.worst();
   const sums = yield* board.sums();
   const idcs = yield* idcsOf(ports, traffic);
   const state = face.state();

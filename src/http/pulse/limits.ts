@@ -11,7 +11,7 @@ export const PULSE_LIMITS = {
   /** Groups that are judged anew in a second although nothing of them was committed. A larger tier takes longer. */
   groupsPerSecond: 1_000,
   /** The same for groups that were well and still look so. It renews their rates and what a failure would cost them. */
-  calmGroupsPerSecond: 15,
+  calmGroupsPerSecond: 10,
   /** Calm groups get a quick look each second. In a tier with more than these they take turns, and get one every other second. */
   looksEachSecond: 500,
   /** Time of one frame for the layouts whose costs have to be forecast anew. The others wait for the next frame. */

@@ -43,6 +43,8 @@ it('shares a forecast only among groups whose own would be the same', () => {
   const looksWell = (): boolean =>
     [...loop.state().groups.values()].every((group) => loop.figures(tier.now).looksWell(group, 2_000));
   assert.equal(looksWell(), true);
+  const [calm] = loop.state().groups.values();
+  assert.equal(loop.figures(tier.now).looksWell(calm ?? assert.fail(), 0), false, 'no lag is below 0 ms');
   servers.kill(B1);
   tier.run(5_000);
   assert.equal(looksWell(), false, 'the quick look of a page sees a dead slave');

@@ -102,7 +102,7 @@ describe('the stream of live figures', () => {
         ['many-170', 'warning', 'slave lags: many-170-2'],
       ],
     );
-    assert.equal(groups.length, PULSE_SIZES.worstGroups);
+    assert.equal(groups.length, PULSE_SIZES.fewestGroups);
     assert.deepEqual([sums.byLevel, sums.serversInTrouble], [{ ok: 198, warning: 2, critical: 2 }, 2]);
     assert.deepEqual(
       [health.level, health.reasons[0], alerts[0]?.message],
@@ -112,6 +112,8 @@ describe('the stream of live figures', () => {
     node.store.groups.delete(keyOf('many-199'));
     const later = await nextFrame(one);
     assert.deepEqual([later.sums.groups, later.asked], [201, []]);
+    node.serverRows = Array.from({ length: 60 }, (_, nth) => serverRow(`many-${nth}`, 3, { state: 'down' }));
+    assert.equal((await nextFrame(one)).groups.length, PULSE_SIZES.worstGroups);
     await Promise.all([one.close(), other.close()]);
   });
 
