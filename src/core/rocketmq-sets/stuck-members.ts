@@ -1,5 +1,5 @@
 /**
- * Takes a member out of a sync state set when its master waits for it in vain. Masters do not notice a slave whose machine or
+ * Takes a member out of a sync state set when it keeps its master waiting. Masters do not notice a slave whose machine or
  * link falls silent: they count it as caught up for as long as their socket takes what they send. Only the end of the
  * connection frees them, and brokers newer than 5.3.3 have to be set to keep it (`haHousekeepingInterval`).
  *

@@ -289,7 +289,7 @@ export class BrokerTier {
       if (one === undefined) return 0;
       return one === master ? master.log.length : this.#heldOf(one, master);
     });
-    master.confirmed = Math.max(master.confirmed, Math.min(...held));
+    master.confirmed = Math.max(master.confirmed, Math.min(master.log.length, ...held));
     for (const message of master.log.slice(0, Math.min(...held))) this.acknowledged.add(message);
   }
 

@@ -79,7 +79,7 @@ type StockRegistration<Known> = {
 export type AddsUp = (summed: readonly Stretch[]) => boolean;
 
 /**
- * Summing each piece takes longer than all the rest. So a piece that ends where a known one begins is taken on trust, and the
+ * Summing each piece takes longer than all the rest. So a piece that ends where a known one begins is skipped unsummed, and the
  * checksum of the whole body shows whether that was right. If not, pieces are summed up to the first changed one, and then all.
  */
 const CHANGES_SOUGHT = [0, 1] as const;
@@ -133,7 +133,7 @@ class TopicTable<Known extends Piece> {
   #run: { readonly name: string; readonly from: number; readonly to: number }[] = [];
   #count = 0;
   #at: number;
-  /** So many more pieces have to be found changed before any is taken on trust. */
+  /** So many more pieces have to be found changed before any is skipped unsummed. */
   #changesSought: number;
 
   constructor(bytes: Buffer, at: number, known: ReadonlyMap<string, Known>, changesSought: number) {
