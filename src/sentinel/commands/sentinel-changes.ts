@@ -118,10 +118,9 @@ async function declareOnce(call: Call, named: Named, master: string, by: string)
     const group = declared();
     if (group === undefined || !hasServer(group, master)) return reply;
   }
-  await held.until(
-    () => declared()?.master !== null && face.masterStanding(key).kind !== 'awaitsSlaves',
-    TAKES_EFFECT_MS,
-  );
+  // A follower may get the leader's reply before it has applied the declaration.
+  const hasMaster = (): boolean => (declared()?.master ?? null) !== null;
+  await held.until(() => hasMaster() && face.masterStanding(key).kind !== 'awaitsSlaves', TAKES_EFFECT_MS);
   return OK;
 }
 

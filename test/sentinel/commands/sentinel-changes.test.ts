@@ -1,18 +1,31 @@
 import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
+import type { ClientRequest } from '../../../src/core/context/requests.ts';
+import { groupKey } from '../../../src/core/primitives/identifiers.ts';
 import { LIMITS } from '../../../src/core/primitives/limits.ts';
 import { accepted, refused } from '../../../src/core/primitives/refusal.ts';
 import { FakeSentinels } from '../../core/adoption/fake-sentinels.ts';
-import { TOKEN } from '../../http/fake-node.ts';
+import { type FakeNode, TOKEN } from '../../http/fake-node.ts';
 import { openListener } from '../open-listener.ts';
 
 const MASTER = '10.1.0.1:6379';
+const COMMITTED = accepted({ kind: 'committed', index: 9 } as const);
+
+/** The listener looks only for a group of that key that has a master, so a copy of another one will do. */
+function applyDeclaration({ store }: FakeNode, request: ClientRequest): void {
+  const [other] = store.groups.values();
+  assert.ok(request.type === 'addGroup' && other !== undefined);
+  store.groups.set(groupKey(request.declaration.cluster, request.declaration.name), other);
+}
 
 async function asOperator(t: TestContext) {
   const sentinels = new FakeSentinels();
   sentinels.serve(MASTER, ['10.1.0.2:6379', '10.2.0.3:6379']);
   const listener = await openListener(t, [], sentinels);
-  listener.node.answer = () => accepted({ kind: 'committed', index: 9 });
+  listener.node.answer = (request) => {
+    applyDeclaration(listener.node, request);
+    return COMMITTED;
+  };
   const one = await listener.client();
   await one.ask('AUTH', TOKEN);
   const monitor = (...words: readonly string[]): Promise<string> => one.ask('SENTINEL', 'MONITOR', ...words);
@@ -34,6 +47,17 @@ test('a group is declared with the slaves of its master, each in the IDC of its 
     ['stock-1 idc-a 10.1.0.1:6379', 'stock-2 idc-a 10.1.0.2:6379', 'stock-3 idc-b 10.2.0.3:6379'],
   );
   assert.deepEqual(bugs, []);
+});
+
+test('a follower says OK only once it has applied the declaration that the leader has confirmed', async (t) => {
+  const { monitor, node } = await asOperator(t);
+  const groupsBefore = node.store.groups.size;
+  node.answer = (request) => {
+    setTimeout(() => applyDeclaration(node, request), 200);
+    return COMMITTED;
+  };
+  assert.equal(await monitor('stock', '10.1.0.1', '6379', '2'), '+OK\r\n');
+  assert.equal(node.store.groups.size, groupsBefore + 1);
 });
 
 test('in one IDC no policy over two is asked for; a name of another cluster and an IPv6 address are taken', async (t) => {
