@@ -1,4 +1,4 @@
-/** The main simulation has no RocketMQ brokers. Bugs of their controller are planted for the simulated sets of `test/core`. */
+/** The main simulation has no RocketMQ brokers. Bugs of controller and name server are planted for the tiers of `test/core`. */
 import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
 import path from 'node:path';
@@ -6,7 +6,10 @@ import { after, before, test } from 'node:test';
 import { PlantedCopy } from '../simulation/mutants/plant.ts';
 import { repositoryRoot } from '../support/repository.ts';
 
-/** `shownBy`: a file of `test/core/rocketmq-sets`, and the beginning of the name of a test in it. */
+/**
+ * `file`: seen from `src/core/rocketmq-sets`. `shownBy`: a file of `test/core/rocketmq-sets`, and the beginning of the name of
+ * a test or suite in it.
+ */
 type Bug = {
   readonly name: string;
   readonly file: string;
@@ -78,6 +81,55 @@ const BUGS: readonly Bug[] = [
     find: 'atMs - stall.atMs < patienceMs',
     replace: 'atMs === stall.atMs',
     shownBy: ['stuck-members', 'a pause shorter'],
+  },
+  {
+    name: 'take-a-known-data-version-for-no-news',
+    file: '../state/rocketmq/registration-plan.ts',
+    find: 'if (!standing.value.isAuthor) return true;',
+    replace: 'return true;',
+    shownBy: ['broker-sets-registrations', 'a body of a data version'],
+  },
+  {
+    name: 'take-two-bodies-of-one-data-version-for-one',
+    file: 'registrations.ts',
+    find: 'canonicalJson(one) === canonicalJson(other)',
+    replace: 'canonicalJson(one.dataVersion) === canonicalJson(other.dataVersion)',
+    shownBy: ['broker-sets-registrations', 'two bodies of one data version'],
+  },
+  {
+    name: 'leave-topics-out-in-silence',
+    file: 'route-alerts.ts',
+    find: "set.leftOut !== undefined || set.writePermission === 'wiped'",
+    replace: "set.writePermission === 'wiped'",
+    shownBy: ['broker-sets-registrations', 'topics that are left out'],
+  },
+  {
+    name: 'give-a-wiped-permission-back-with-a-new-topic',
+    file: '../state/rocketmq/registrations.ts',
+    find: 'return kept === undefined && brokerId === 0;',
+    replace: 'return true;',
+    shownBy: ['broker-sets-registrations', 'a wiped write permission outlasts'],
+  },
+  {
+    name: 'forget-a-known-fault',
+    file: 'known-faults.ts',
+    find: '!FAULTS.has(registration.version)',
+    replace: 'true',
+    shownBy: ['known-faults', 'a release with a known fault'],
+  },
+  {
+    name: 'wait-for-a-quorum-that-never-heard-the-broker',
+    file: 'routes-only.ts',
+    find: 'nodes.includes(self) && nodes.length * 2 > voters.length ? [] : nodes',
+    replace: '[]',
+    shownBy: ['routes-only', 'a broker that was given one address'],
+  },
+  {
+    name: 'remove-a-broker-that-another-node-reaches',
+    file: 'routes-only.ts',
+    find: ' || [...answers.values()].some(hasAnswered)',
+    replace: '',
+    shownBy: ['routes-only', 'a broker that was given one address'],
   },
 ];
 

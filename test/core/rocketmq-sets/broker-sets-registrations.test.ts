@@ -101,6 +101,27 @@ test('two bodies of one data version that reach the leader at once are both comm
   assert.deepEqual([topicQueues.has('C'), topicQueues.has('D'), appliedIndex - before], [true, true, 2]);
 });
 
+test('a body of a data version that is committed already adds its topic', () => {
+  const { tier, leader } = registered();
+  for (const topic of ['C', 'D']) {
+    const command = registration(1, { dataVersion: version(3), topics: [alike([topic])] });
+    assert.ok(tier.ask(leader, { type: 'propose', command }).ok);
+    assert.ok(tier.loop(leader).state().topicQueues.has(topic));
+  }
+});
+
+test('a wiped write permission outlasts a new topic', () => {
+  const { tier, leader } = registered();
+  const commands: readonly Command[] = [
+    { type: 'tier.raiseLevel', level: FEATURE_LEVEL },
+    { type: 'naming.setWritePermission', name: BROKER_A, permission: 'wiped' },
+    registration(1, { dataVersion: version(3), topics: [alike(['C'])] }),
+  ];
+  for (const command of commands) assert.ok(tier.ask(leader, { type: 'propose', command }).ok);
+  const { topicQueues, namedSets } = tier.loop(leader).state();
+  assert.deepEqual([topicQueues.has('C'), namedSets.get(BROKER_A)?.writePermission], [true, 'wiped']);
+});
+
 test('topics that are left out and a wiped write permission are alerts for as long as they last', () => {
   const { tier, leader } = registered();
   const name = BROKER_A;
@@ -112,11 +133,11 @@ test('topics that are left out and a wiped write permission are alerts for as lo
     return [of('topicsLeftOut'), of('writePermissionWiped')];
   };
   const leftOut = { count: 3, named: [{ topic: 'a\u001b"b', why: 'name' }] } as const;
-  const [topics, wiped] = alertsAfter(
+  const [topics] = alertsAfter(
     { type: 'tier.raiseLevel', level: FEATURE_LEVEL },
     { type: 'registration.noteLeftOut', name, leftOut },
-    { type: 'naming.setWritePermission', name, permission: 'wiped' },
   );
+  const [, wiped] = alertsAfter({ type: 'naming.setWritePermission', name, permission: 'wiped' });
   assert.match(topics ?? '', /"a\\u001b\\"b" \(a name has 1 to 1024 characters\), and at least 2 more\./);
   assert.match(wiped ?? '', /mqadmin addWritePerm -b broker-a/);
   assert.deepEqual(alertsAfter({ type: 'naming.setWritePermission', name, permission: 'added' }), [
