@@ -8,7 +8,7 @@
  */
 
 import type { Instant } from '../primitives/instant.ts';
-import { masterBrokerOf } from '../state/rocketmq/broker-set-queries.ts';
+import { losesLastRemoteMember, masterBrokerOf } from '../state/rocketmq/broker-set-queries.ts';
 import type { BrokerSet } from '../state/rocketmq/broker-set-state.ts';
 import type { SetContext, SetRun } from './set-context.ts';
 
@@ -39,17 +39,20 @@ export function dropStuckMembers(sets: SetContext, set: BrokerSet, run: SetRun, 
   );
   // A master alone could not fail over, and with `minInSyncReplicas=2` it would take no messages either.
   if (staying.length === members.length || staying.length === 1) return;
-  sets.context.log('warn', 'brokerSet.membersStuck', {
-    set: set.name,
-    brokers: members.filter((one) => !staying.includes(one)).map(({ id }) => id),
-    waitedMs: Math.round(atMs - stall.atMs),
-  });
+  const syncStateSet = staying.map(({ id }) => id);
+  // A set that blocks on shortage refuses the command. The refusal keeps up an alert, so no warning is repeated beside it.
+  if (!losesLastRemoteMember(set, syncStateSet))
+    sets.context.log('warn', 'brokerSet.membersStuck', {
+      set: set.name,
+      brokers: set.syncStateSet.filter((id) => !syncStateSet.includes(id)),
+      waitedMs: Math.round(atMs - stall.atMs),
+    });
   const command = {
     type: 'brokerSet.alterSyncStateSet',
     name: set.name,
     masterBrokerId: master.id,
     masterEpoch: set.masterEpoch,
-    syncStateSet: staying.map(({ id }) => id),
+    syncStateSet,
     syncStateSetEpoch,
   } as const;
   // Not `sets.propose`: the watch over the master must not rest meanwhile.

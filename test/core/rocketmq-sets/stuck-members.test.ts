@@ -68,4 +68,5 @@ test('a set that blocks on shortage keeps its remote member, and an alert says w
   assert.deepEqual(world.set.syncStateSet, [1, 2, 3]);
   const alerts = world.tier.loop(world.leader).alerts();
   assert.ok(alerts.some(({ code }) => code === 'shortage'));
+  assert.ok(!world.logged.some((line) => line.endsWith('membersStuck')));
 });

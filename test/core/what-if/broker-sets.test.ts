@@ -100,6 +100,22 @@ for (const [name, { asked, make, before, foreseen }] of Object.entries(CASES)) {
   });
 }
 
+test('the pause that is foreseen for a frozen slave covers the one that follows', () => {
+  const brokers = new BrokerTier([IDC_A, IDC_A, IDC_B]).upgraded().with({ noticesSilence: false }).begin();
+  brokers.run(6_000);
+  const [row] = askLoop(brokers.tier.loop(B), brokers.tier.now, {
+    failure: 'frozen',
+    target: `${NAME}#2`,
+  }).rows;
+  brokers.broker(2).state = 'silent';
+  brokers.run(100);
+  const acknowledged = brokers.acknowledged.size;
+  const pausedMs = brokers.until(() => brokers.acknowledged.size > acknowledged, 'messages go on', 20_000);
+  const foreseenMs = row?.pauseMs ?? 0;
+  // Where in its period of five seconds the master asks for its role is chance.
+  assert.ok(pausedMs <= foreseenMs && foreseenMs < pausedMs + 6_000, `${foreseenMs} and ${pausedMs}`);
+});
+
 test('the third silent master within a minute is waited for', () => {
   const brokers = new BrokerTier([IDC_A, IDC_A, IDC_B]).begin();
   const freezeMaster = (): number => {
