@@ -98,7 +98,7 @@ export class Turns {
 export class Parsing {
   readonly #clock: ClockPort;
   readonly #timers: TimerPort;
-  #last: Promise<unknown> = Promise.resolve();
+  readonly #turns = new Turns();
   #closeUntilMs = Number.NEGATIVE_INFINITY;
 
   constructor(clock: ClockPort, timers: TimerPort) {
@@ -107,22 +107,16 @@ export class Parsing {
   }
 
   inTurn<Value>(parse: () => Value): Promise<Value> {
-    const run = async (): Promise<Value> => {
+    return this.#turns.inTurn('parsing', async () => {
       if (this.#clock.now().monotonicMs < this.#closeUntilMs)
         await new Promise<void>((resolve) => this.#timers.after(0, resolve));
       const startedMs = this.#clock.now().monotonicMs;
       const value = parse();
       this.#closeUntilMs = 2 * this.#clock.now().monotonicMs - startedMs;
       return value;
-    };
-    const turn = this.#last.then(run);
-    // Not the turn itself, which would keep the last body in memory.
-    this.#last = turn.then(nothing, nothing);
-    return turn;
+    });
   }
 }
-
-const nothing = (): null => null;
 
 /** What all commands share. */
 export type ListenerView = {

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import { LIMITS } from '../../../src/core/primitives/limits.ts';
-import { CURRENT_PATIENCE_MS, CurrentGate, Turns } from '../../../src/rocketmq/listener/command.ts';
+import { CURRENT_PATIENCE_MS, CurrentGate, Parsing, Turns } from '../../../src/rocketmq/listener/command.ts';
 
 describe('turns', () => {
   it('runs what has the same key one after the other, whatever becomes of it, and the rest at once', async () => {
@@ -30,6 +30,32 @@ describe('turns', () => {
     steps.get('second')?.();
     steps.get('other')?.();
     assert.deepEqual(await Promise.all([second, other]), ['second', 'other']);
+  });
+});
+
+describe('parsing', () => {
+  it('lets the node do other work between two bodies that follow each other closely, and only then', async () => {
+    let nowMs = 0;
+    const log: string[] = [];
+    const parsing = new Parsing(
+      { now: () => ({ monotonicMs: nowMs, wallMs: nowMs }) },
+      {
+        after: (_delayMs, action) => {
+          log.push('other work');
+          action();
+          return () => undefined;
+        },
+      },
+    );
+    const parse = (body: string): Promise<void> =>
+      parsing.inTurn(() => {
+        log.push(body);
+        nowMs += 10;
+      });
+    await Promise.all([parse('first'), parse('second')]);
+    nowMs += 10;
+    await parse('later');
+    assert.deepEqual(log, ['first', 'other work', 'second', 'later']);
   });
 });
 
