@@ -49,7 +49,14 @@ test('a tier with short secrets goes on with a warning, and takes a replacement 
   }
 });
 
-const AT_A_TERMINAL = ['/usr/bin/python3', '-c', 'import pty, sys; pty.spawn(sys.argv[1:])'];
+/** A node outlasts the end of its terminal, so it is told to end with it. */
+const ENDS_WITH_PARENT = ['setpriv', '--pdeathsig', 'KILL'];
+const AT_A_TERMINAL = [
+  '/usr/bin/python3',
+  '-c',
+  'import pty, sys; pty.spawn(sys.argv[1:])',
+  ...ENDS_WITH_PARENT,
+];
 
 test('the first token is shown at a terminal, and elsewhere only the path of its file', async (t) => {
   for (const under of [[], AT_A_TERMINAL]) {
