@@ -3,6 +3,7 @@
  * the flag after each collection. Nodes that read little and hold little keep the engine's default.
  */
 import { getHeapStatistics, setFlagsFromString } from 'node:v8';
+import { runInNewContext } from 'node:vm';
 import { Worker } from 'node:worker_threads';
 
 const GROWING_PERCENT = { readsMuch: 100, holdsMuch: 20 } as const;
@@ -10,6 +11,8 @@ const GROWING_PERCENT = { readsMuch: 100, holdsMuch: 20 } as const;
 const HOLDS_MUCH_BYTES = 192 * 1024 * 1024;
 const WORTH_A_THREAD_BYTES = 32 * 1024 * 1024;
 const LOOK_INTERVAL_MS = 500;
+/** Well below the 64 MB of new buffers at which the engine marks the whole heap. */
+const YOUNG_BUFFERS = { mostBytes: 12 * 1024 * 1024, lookIntervalMs: 250 } as const;
 /** The flag's value for the engine's own choice. */
 const ENGINE_DEFAULT = 0;
 
@@ -26,6 +29,23 @@ function tune(): void {
 }
 
 /**
+ * Node 24 waits so long with a minor collection that dead socket buffers cause a major one first. That made unchanged
+ * registrations three times as expensive as on Node 20.
+ */
+function collectYoungBuffers(): void {
+  setFlagsFromString('--expose-gc');
+  const collect: (options: { readonly type: 'minor' }) => void = runInNewContext('gc');
+  let lowestBytes = Number.POSITIVE_INFINITY;
+  setInterval(() => {
+    const bytes = getHeapStatistics().external_memory;
+    lowestBytes = Math.min(lowestBytes, bytes);
+    if (bytes - lowestBytes < YOUNG_BUFFERS.mostBytes) return;
+    collect({ type: 'minor' });
+    lowestBytes = bytes;
+  }, YOUNG_BUFFERS.lookIntervalMs).unref();
+}
+
+/**
  * For nodes that read much and keep little of it. What sockets read lies outside of the heap, but counts towards its limit.
  * With a heap of 30 MB, every ten megabytes of repeated registrations had the whole heap marked again, which cost a node more
  * than the registrations themselves. Calling this again changes nothing.
@@ -34,6 +54,7 @@ export function collectLessOften(): void {
   if (readsMuch) return;
   readsMuch = true;
   tune();
+  collectYoungBuffers();
 }
 
 /** The engine lets a heap grow to four times its live part. With a large state that would be a gigabyte of garbage. */
