@@ -238,7 +238,7 @@ function well(frame: PulseFrame): Headline {
   if (stop + loss > 0 && risky?.nextFailure != null) {
     const cost =
       loss > 0 ? `could lose writes of ${counted(loss, 'group')}` : `would stop ${counted(stop, 'group')}`;
-    const detail = `${risky.name}: ${risky.nextFailure.detail}`;
+    const detail = `${risky.name} without ${risky.nextFailure.of}: ${risky.nextFailure.detail}`;
     return { tone: 'ok', text: `All well, but one more failure ${cost}.`, detail, link: openLink(risky) };
   }
   const isProven = unknown === 0 && stop + loss === 0 && outlivesAnySite(frame);

@@ -16,7 +16,7 @@ function said(
 }
 
 const well = group('well');
-const risky = group('risky', { nextFailure: { cost: 'stop', of: 'idc-a', detail: '' } });
+const risky = group('risky', { nextFailure: { cost: 'stop', of: 'idc-a', detail: 'No slave is left.' } });
 const ailing = group('ailing', { level: 'warning', troubles: ['slave down: ailing-2'] });
 const stuck = group('stuck', { level: 'critical', troubles: ['unprovable'], alerts: 1 });
 const failing = group('failing', {
@@ -33,6 +33,11 @@ describe('the headline', () => {
     assert.equal(said(frame([well, risky])), 'ok: All well, but one more failure would stop 1 group.');
     assert.equal(said(frame([well])), 'ok: All well. Any one site may be lost.');
     assert.equal(said(frame([])), 'quiet: The tier is ready. It has no broker groups yet.');
+  });
+
+  it('names the failure that a risk depends on, so that nobody takes it for the present', () => {
+    const { detail } = headlineOf({ frame: frame([risky]), silentMs: null, stories: [] });
+    assert.equal(detail, 'risky without idc-a: No slave is left.');
   });
 
   it('never calls a tier well that it cannot see', () => {

@@ -283,7 +283,10 @@ function Known({ group, frame }: OfGroup & { readonly frame: PulseFrame }) {
               />
             </Card>
             <Card title="Which clients are protected">
-              <Facts facts={detail.protection.map(({ client, protection }) => [client, protection])} />
+              <Facts
+                isStacked
+                facts={detail.protection.map(({ client, protection }) => [client, protection])}
+              />
             </Card>
           </div>
         </>

@@ -114,8 +114,13 @@ export function Table({
   );
 }
 
-export const Facts = ({ facts }: { readonly facts: readonly (readonly [string, ComponentChildren])[] }) => (
-  <dl class="facts">
+type FactList = {
+  readonly facts: readonly (readonly [string, ComponentChildren])[];
+  readonly isStacked?: boolean;
+};
+
+export const Facts = ({ facts, isStacked = false }: FactList) => (
+  <dl class={isStacked ? 'facts stacked' : 'facts'}>
     {facts.map(([name, value]) => (
       <div key={name}>
         <dt>{name}</dt>
