@@ -7,7 +7,7 @@ import type { HttpListenerPorts } from '../http/endpoint.ts';
 import { createHttpListener, type HttpListener } from '../http/listener.ts';
 import { systemTimers } from '../platform/clock.ts';
 import type { TailArchive } from '../platform/disk-log/tail-archive.ts';
-import { collectLessOften } from '../platform/garbage-collection.ts';
+import { tuneForMuchReading } from '../platform/garbage-collection.ts';
 import { createLogThrottle } from '../platform/log-throttle.ts';
 import type { Logger } from '../platform/logger.ts';
 import type { TcpTransport } from '../platform/peers/transport.ts';
@@ -209,7 +209,7 @@ function rocketmqListenerOf(
           `the RocketMQ listener ended a connection: ${turnedAwayText(reason)}`,
         );
       },
-      onPassedOver: collectLessOften,
+      onPassedOver: tuneForMuchReading,
     },
   );
 }

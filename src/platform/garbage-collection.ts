@@ -50,7 +50,7 @@ function collectYoungBuffers(): void {
  * With a heap of 30 MB, every ten megabytes of repeated registrations had the whole heap marked again, which cost a node more
  * than the registrations themselves. Calling this again changes nothing.
  */
-export function collectLessOften(): void {
+export function tuneForMuchReading(): void {
   if (readsMuch) return;
   readsMuch = true;
   tune();

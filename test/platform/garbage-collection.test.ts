@@ -21,8 +21,8 @@ test('the memory of a large array goes although somebody still refers to it, and
 const READER = `
   import { constants } from 'node:perf_hooks';
   import { setTimeout as pause } from 'node:timers/promises';
-  const { collectLessOften } = await import(process.argv[1]);
-  collectLessOften();
+  const { tuneForMuchReading } = await import(process.argv[1]);
+  tuneForMuchReading();
   await pause(300);
   new PerformanceObserver((list) => {
     console.log(list.getEntries()[0].detail.kind === constants.NODE_PERFORMANCE_GC_MINOR ? 'minor' : 'major');
