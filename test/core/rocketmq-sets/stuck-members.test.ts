@@ -20,6 +20,7 @@ test('with the link between the IDCs cut, a master goes on with its near slave, 
     world.cutLink();
     acknowledgesWithin(world, 12_000);
     assert.deepEqual([world.set.master, world.set.syncStateSet, world.set.degraded], [1, [1, 2], true]);
+    assert.ok(world.logged.some((line) => line.endsWith('membersStuck')));
     world.heal();
     world.until(() => world.isWhole(), 'whole', 20_000);
     world.judge();
