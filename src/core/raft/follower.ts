@@ -2,6 +2,7 @@
 import { assert } from '../primitives/assert.ts';
 import type { NodeName } from '../primitives/identifiers.ts';
 import type { NodeState } from './node-state.ts';
+import { NO_ROUND } from './rounds.ts';
 import { SnapshotAssembly } from './snapshot-assembly.ts';
 import type { RaftEntry, RaftMessage, RaftSnapshot } from './types.ts';
 
@@ -22,7 +23,8 @@ export class Follower {
     const state = this.#state;
     // Until the snapshot is on disk nothing follows it; the leader sends again.
     if (state.durability.isReplacingLog) return;
-    this.#answer(from, message.round, this.#judge(message));
+    const outcome = this.#judge(message);
+    if (message.round !== NO_ROUND) this.#answer(from, message.round, outcome);
   }
 
   onSnapshotChunk(from: NodeName, message: Chunk): void {

@@ -7,6 +7,7 @@ import type { NodeName } from '../primitives/identifiers.ts';
 import type { NodeState } from './node-state.ts';
 import { Progress, type SnapshotTransfer } from './progress.ts';
 import { reachedByMajority } from './quorum.ts';
+import { NO_ROUND } from './rounds.ts';
 import type { RaftEntry, RaftMessage } from './types.ts';
 
 type AppendReply = Extract<RaftMessage, { type: 'appendReply' }>;
@@ -233,10 +234,11 @@ export class Replication {
       isSent = true;
     }
     if (isSent) return;
-    // A follower that is throttled gets heartbeats only: an answer to an empty append would cause the next one.
+    // A follower that is throttled gets heartbeats only: it would be sent the same news with every batch.
     const hasNews = progress.sentCommitIndex < commitIndex && !progress.inFlight.isFull;
-    if (isBroadcast || hasNews)
-      this.#append(peer, progress, log.termAt(progress.nextIndex - 1) ?? 0, NO_ENTRIES);
+    if (!isBroadcast && !hasNews) return;
+    const round = isBroadcast ? this.#round() : NO_ROUND;
+    this.#append(peer, progress, log.termAt(progress.nextIndex - 1) ?? 0, NO_ENTRIES, round);
   }
 
   #beginSnapshot(peer: NodeName, progress: Progress, isBroadcast: boolean): void {
@@ -287,7 +289,13 @@ export class Replication {
     });
   }
 
-  #append(peer: NodeName, progress: Progress, previousTerm: number, entries: readonly RaftEntry[]): void {
+  #append(
+    peer: NodeName,
+    progress: Progress,
+    previousTerm: number,
+    entries: readonly RaftEntry[],
+    round: number = this.#round(),
+  ): void {
     const { term, commitIndex, outbox } = this.#state;
     const previousIndex = progress.nextIndex - 1;
     progress.sentCommitIndex = Math.min(commitIndex, previousIndex + entries.length);
@@ -298,7 +306,7 @@ export class Replication {
       previousTerm,
       commitIndex,
       entries,
-      round: this.#round(),
+      round,
     });
   }
 

@@ -8,6 +8,9 @@
  * number meant a round of the later term too, somebody who promised nothing would renew a lease.
  */
 
+/** Of an append that only tells of a commit. It gets no answer, and a leader ignores the answer of an older release. */
+export const NO_ROUND = 0;
+
 export class Rounds {
   readonly #begunMs: Float64Array;
   readonly #before: number;

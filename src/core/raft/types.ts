@@ -52,7 +52,7 @@ export type RaftMessage =
       readonly previousTerm: number;
       readonly commitIndex: number;
       readonly entries: readonly RaftEntry[];
-      /** Leader's count of rounds; the answer repeats it, which is what leases and reads are counted by. */
+      /** Leader's count of rounds, or `NO_ROUND`; the answer repeats it, which is what leases and reads are counted by. */
       readonly round: number;
     }
   | {

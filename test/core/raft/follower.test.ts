@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { InvariantError } from '../../../src/core/primitives/assert.ts';
 import { isWellFormed } from '../../../src/core/raft/follower.ts';
+import { NO_ROUND } from '../../../src/core/raft/rounds.ts';
 import type { RaftMessage } from '../../../src/core/raft/types.ts';
 import { append, B, bytes, C, entry, newCore, only, restored, sent, settle } from './harness.ts';
 
@@ -37,6 +38,14 @@ test('entries, their term and the answer: written in one batch, answered only af
     done.committed.map(({ index }) => index),
     [1, 2],
   );
+});
+
+test('news of a commit is applied, and not answered', () => {
+  const core = newCore({}, restored([1]));
+  core.step(B, append(2, [1, 1], [entry(2, 2)], 1), NOW_MS);
+  settle(core);
+  core.step(B, { ...append(2, [2, 2], [], 2), round: NO_ROUND }, NOW_MS);
+  assert.deepEqual([settle(core).after, core.status().appliedIndex], [[], 2]);
 });
 
 test('a gap or another term is refused with where the logs may still agree', () => {

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { describe, it, test } from 'node:test';
 import type { RaftCore } from '../../../src/core/raft/raft-core.ts';
+import { NO_ROUND } from '../../../src/core/raft/rounds.ts';
 import type { RaftMessage } from '../../../src/core/raft/types.ts';
 import { B, bytes, C, elect, established, newCore, only, restored, sent, settle, took } from './harness.ts';
 
@@ -51,6 +52,17 @@ test('a follower that is throttled gets a sign of life at each heartbeat, and no
   assert.deepEqual(sent(settle(core).before, 'append'), []);
   core.tick(NOW_MS + 150);
   assert.deepEqual(only(sent(settle(core).before, 'append')).entries, []);
+});
+
+test('news of a commit belongs to no round, so the answer of an older release renews no lease', () => {
+  const core = established();
+  core.propose(commands(1), NOW_MS);
+  core.step(B, took(only(sent(settle(core).before, 'append'))), NOW_MS + 100);
+  const news = only(sent(settle(core).before, 'append'));
+  assert.deepEqual([news.commitIndex, news.entries, news.round], [2, [], NO_ROUND]);
+  const { leaseUntilMs } = core.status();
+  core.step(B, took(news), NOW_MS + 110);
+  assert.equal(core.status().leaseUntilMs, leaseUntilMs);
 });
 
 test('an append that was lost shows at the next heartbeat and is sent again', () => {
