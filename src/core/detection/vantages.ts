@@ -119,8 +119,13 @@ export class Relay<Key, Order extends { readonly term: Term }> {
   }
 
   /** Whom the result belongs to; null where it is this node's own. */
+  find(key: Key): { readonly from: NodeName; readonly order: Order } | null {
+    return this.#orders.get(key) ?? null;
+  }
+
+  /** The same, and it is no longer under way. */
   finish(key: Key): { readonly from: NodeName; readonly order: Order } | null {
-    const relayed = this.#orders.get(key) ?? null;
+    const relayed = this.find(key);
     this.#orders.delete(key);
     return relayed;
   }

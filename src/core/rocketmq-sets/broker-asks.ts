@@ -62,6 +62,12 @@ export class BrokerAsks {
     return true;
   }
 
+  /** Who asked this node for the question with that id, and about which address; null for one of its own. */
+  relayedFor(askId: number): { readonly from: NodeName; readonly address: string } | null {
+    const relayed = this.#relay.find(askId);
+    return relayed === null ? null : { from: relayed.from, address: relayed.order.address };
+  }
+
   /** The port's answer to a question of this node, whoever had asked for it. */
   answered(askId: number, answer: BrokerAnswer, now: Instant): void {
     const relayed = this.#relay.finish(askId);

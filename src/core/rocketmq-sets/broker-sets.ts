@@ -130,6 +130,8 @@ export class BrokerSets {
   }
 
   answered(askId: number, answer: BrokerAnswer, now: Instant): void {
+    const relayed = this.#sets.asks.relayedFor(askId);
+    if (relayed !== null) this.#routesOnly.tellLastSign(relayed.from, relayed.address, now);
     this.#sets.asks.answered(askId, answer, now);
   }
 

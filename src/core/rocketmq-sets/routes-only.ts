@@ -72,7 +72,7 @@ export class RoutesOnlyBrokers {
     this.#actingMasters = new ActingMasters(sets);
   }
 
-  /** The leader is told at once what it would otherwise learn with the next round of shared evidence. */
+  /** The leader is told at once that a connection has begun or ended. Other signs wait for the next round of shared evidence. */
   heard(before: BrokerEvidence | null, evidence: BrokerEvidence, now: Instant): void {
     const { context } = this.#sets;
     const { leader } = context.leadership;
@@ -81,16 +81,18 @@ export class RoutesOnlyBrokers {
       this.look(evidence.ref, now);
       return;
     }
-    const isNews =
-      before === null ||
-      before.closedAtMs !== evidence.closedAtMs ||
-      evidence.heardAtMs - before.heardAtMs > SAME_SIGN_MS / 2;
-    if (isNews)
-      context.emit({
-        kind: 'send',
-        to: leader,
-        message: { type: 'brokersSeen', brokers: [seenOf(evidence, now)] },
-      });
+    if (before?.channel !== evidence.channel || before.closedAtMs !== evidence.closedAtMs)
+      this.tellLastSign(leader, evidence.ref.address, now);
+  }
+
+  /** Also goes ahead of the answer to the leader's probe, so that no verdict overlooks a sign that was not shared yet. */
+  tellLastSign(leader: NodeName, address: string, now: Instant): void {
+    const { context, evidenceStore } = this.#sets;
+    const ref = context.state().registrations.get(address);
+    const evidence = ref !== undefined && this.#isRoutesOnly(ref) ? evidenceStore.of(ref) : null;
+    if (evidence === null) return;
+    const brokers = [seenOf(evidence, now)];
+    context.emit({ kind: 'send', to: leader, message: { type: 'brokersSeen', brokers } });
   }
 
   look(ref: BrokerRef, now: Instant): void {

@@ -93,6 +93,16 @@ describe('a broker that was given one address of the tier', () => {
     assert.ok(!tier.runUntil(isGone, 10_000));
   });
 
+  it('stays where a node has heard it on its old connection since that node last shared its evidence', () => {
+    const { tier, follower, other, broker, registersAt, heardAt, closedAt, isGone } = registered();
+    for (const node of [follower, other]) registersAt(node);
+    tier.run(10_000);
+    broker.answer = () => REFUSED;
+    for (const node of [follower, other]) heardAt(node);
+    closedAt(follower);
+    assert.ok(!tier.runUntil(isGone, 10_000));
+  });
+
   it('leaves after its own time when it is silent from the end of its connection on', () => {
     const { tier, follower, broker, registersAt, closedAt, isGone } = registered();
     registersAt(follower);
