@@ -6,13 +6,13 @@ import { getHeapStatistics, setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
 import { Worker } from 'node:worker_threads';
 
-const GROWING_PERCENT = { readsMuch: 100, holdsMuch: 20 } as const;
+const GROWING_PERCENT = { readsMuch: 250, holdsMuch: 20 } as const;
 /** Of heap and buffers together. */
 const HOLDS_MUCH_BYTES = 192 * 1024 * 1024;
 const WORTH_A_THREAD_BYTES = 32 * 1024 * 1024;
 const LOOK_INTERVAL_MS = 500;
 /** Well below the 64 MB of new buffers at which the engine marks the whole heap. */
-const YOUNG_BUFFERS = { mostBytes: 12 * 1024 * 1024, lookIntervalMs: 250 } as const;
+const YOUNG_BUFFERS = { mostBytes: 24 * 1024 * 1024, lookIntervalMs: 250 } as const;
 /** The flag's value for the engine's own choice. */
 const ENGINE_DEFAULT = 0;
 
@@ -30,9 +30,11 @@ function tune(): void {
 
 /**
  * Node 24 waits so long with a minor collection that dead socket buffers cause a major one first. That made unchanged
- * registrations three times as expensive as on Node 20.
+ * registrations three times as expensive as on Node 20. Buffers that another thread frees count until the next collection,
+ * and cause major ones as well.
  */
 function collectYoungBuffers(): void {
+  setFlagsFromString('--no-concurrent-array-buffer-sweeping');
   setFlagsFromString('--expose-gc');
   const collect: (options: { readonly type: 'minor' }) => void = runInNewContext('gc');
   let lowestBytes = Number.POSITIVE_INFINITY;

@@ -17,7 +17,7 @@ test('the memory of a large array goes although somebody still refers to it, and
   assert.deepEqual([large.length, small.length], [0, 36]);
 });
 
-/** Leaves 20 MB of dead buffers, too few for the engine to act, and prints the kind of the next collection. */
+/** Leaves 28 MB of dead buffers, too few for the engine to act, and prints the kind of the next collection. */
 const READER = `
   import { constants } from 'node:perf_hooks';
   import { setTimeout as pause } from 'node:timers/promises';
@@ -28,7 +28,7 @@ const READER = `
     console.log(list.getEntries()[0].detail.kind === constants.NODE_PERFORMANCE_GC_MINOR ? 'minor' : 'major');
     process.exit();
   }).observe({ entryTypes: ['gc'] });
-  for (let megabytes = 0; megabytes < 20; megabytes += 1) Buffer.allocUnsafeSlow(2 ** 20);
+  for (let megabytes = 0; megabytes < 28; megabytes += 1) Buffer.allocUnsafeSlow(2 ** 20);
   setInterval(() => {}, 1_000);`;
 
 test('a node that reads much frees its dead buffers by a minor collection', () => {
