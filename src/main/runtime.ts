@@ -73,6 +73,7 @@ export class Runtime {
   readonly #ports: RuntimePorts;
   readonly #replies = new Map<number, (reply: ClientReply) => void>();
   readonly #listeners = new Set<(event: TierEvent) => void>();
+  readonly #appliedListeners = new Set<() => void>();
   #nextRequestId = 1;
   #ticker: NodeJS.Timeout | null = null;
   #stage: Stage = 'still';
@@ -139,7 +140,10 @@ export class Runtime {
   input(input: NodeInput): void {
     if (this.#stage !== 'runs' && !(this.#stage === 'follows' && isForFollower(input))) return;
     try {
+      const { appliedIndex } = this.#loop.state();
       for (const effect of this.#loop.step(input, this.#ports.clock.now())) this.#perform(effect);
+      if (this.#loop.state().appliedIndex !== appliedIndex)
+        for (const listener of this.#appliedListeners) listener();
     } catch (error) {
       this.#fail(error);
       return;
@@ -187,6 +191,10 @@ export class Runtime {
       subscribe: (listener) => {
         this.#listeners.add(listener);
         return () => this.#listeners.delete(listener);
+      },
+      onApplied: (listener) => {
+        this.#appliedListeners.add(listener);
+        return () => this.#appliedListeners.delete(listener);
       },
     };
   }

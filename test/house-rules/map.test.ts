@@ -88,6 +88,7 @@ function clientAt(): { readonly oracle: Oracle; readonly face: () => NodeFace } 
       figures: () => assert.fail('nobody asks'),
       alerts: () => [],
       brokerHeard: () => undefined,
+      onApplied: () => assert.fail('routes wait for events'),
       submit: () => assert.fail('a route is read without asking anybody'),
       subscribe: (listener) => {
         listeners.add(listener);

@@ -43,6 +43,7 @@ export class FakeNode implements NodeFace {
   readonly submitted: ClientRequest[] = [];
   readonly heard: BrokerHeard[] = [];
   readonly listeners = new Set<(event: TierEvent) => void>();
+  readonly appliedListeners = new Set<() => void>();
   readonly standings = new Map<GroupKey, MasterStanding>();
   current = true;
   leader: NodeStatus['leader'] = nodeName('node-a');
@@ -138,6 +139,11 @@ export class FakeNode implements NodeFace {
     return () => this.listeners.delete(listener);
   }
 
+  onApplied(listener: () => void): () => void {
+    this.appliedListeners.add(listener);
+    return () => this.appliedListeners.delete(listener);
+  }
+
   publish(event: TierEvent): void {
     for (const listener of this.listeners) listener(event);
   }
@@ -147,6 +153,7 @@ export class FakeNode implements NodeFace {
     const result = applyCommand(this.store, command, { index, term: 1 });
     if (!result.ok) return result;
     if (announcedBy(command.type) !== 'nothing') this.#revision = index;
+    for (const listener of this.appliedListeners) listener();
     return accepted({ kind: 'committed', index });
   }
 }

@@ -139,6 +139,24 @@ test('until it is started, a node keeps still and says so', async () => {
   );
 });
 
+test('listeners hear of each input that has applied something, until they leave', () => {
+  const store = createMetadata();
+  const { runtime, loop, fromPeer } = scenery(({ kind }) => {
+    if (kind === 'peer') store.appliedIndex += 1;
+    return [];
+  }, neverDone);
+  loop.state = () => store;
+  const heard: number[] = [];
+  const leave = runtime.face().onApplied(() => heard.push(store.appliedIndex));
+  runtime.start();
+  fromPeer();
+  runtime.input({ kind: 'tick' });
+  fromPeer();
+  leave();
+  fromPeer();
+  assert.deepEqual(heard, [1, 2]);
+});
+
 test('a node that only follows takes what its leader sends, and neither the time, nor requests, nor the lead', async () => {
   const { runtime, inputs, fromPeer } = scenery(() => [], neverDone);
   runtime.follow();

@@ -68,6 +68,8 @@ export type NodeFace = {
   brokerHeard(heard: BrokerHeard): void;
   submit(request: ClientRequest): Promise<ClientReply>;
   subscribe(listener: (event: TierEvent) => void): () => void;
+  /** Calls after each input that has applied entries or a snapshot, until the returned function is called. */
+  onApplied(listener: () => void): () => void;
 };
 
 /** What a node says of itself to listeners: consensus as it stands, and how long ago its leader was heard. */

@@ -138,9 +138,6 @@ function dispatchWithinBudget(
   }
 }
 
-/** Asked for a long request of which only the beginning is there. */
-const needsRest = (begun: Call): boolean => COMMANDS.get(begun.request.code)?.needsRest?.(begun) ?? true;
-
 export type RocketmqListener = {
   /** Starts to listen and answers the port; 0 takes a free one. Rejects when the port is taken. */
   listen(at: { readonly host: string; readonly port: number }): Promise<number>;
@@ -237,11 +234,10 @@ function serve(
     },
     onTraffic: account.measure,
     onSlowReader: () => account.cut('slowReader'),
-    needsRest: (request) => {
-      const isNeeded = needsRest({ listener, channel, request });
-      if (isNeeded) return true;
-      ports.onPassedOver();
-      return false;
+    restOf: (request) => {
+      const rest = COMMANDS.get(request.code)?.restOf?.({ listener, channel, request }) ?? 'joined';
+      if (rest === 'dropped') ports.onPassedOver();
+      return rest;
     },
     onBug: (error, request) => ports.onBug(error, String(request.code)),
     onEnd: (end) => {

@@ -1,6 +1,6 @@
 /**
  * Remembers what this node has compared with the topics of each broker set: checksums of whole registrations, and of
- * pieces of them. A known body is dropped as it arrives, and a known piece is not parsed.
+ * pieces of them. A known body is dropped as it arrives, also under a new data version, and a known piece is not parsed.
  *
  * Invariant: the state has every topic of what is remembered, with the same settings. A topic that is added does not change
  * that. One that is changed or removed ends its piece and all whole bodies. The memory is bounded, and the set that
@@ -13,23 +13,32 @@ import type { DataVersion, NamedSet } from '../../core/state/rocketmq/broker-set
 import { isSameVersion, type RegistrationHead } from '../../core/state/rocketmq/registration-rules.ts';
 import { rewrittenBetween, topicHash } from '../../core/state/rocketmq/topic-places.ts';
 import type { MetadataState } from '../../core/state/state.ts';
+import type { Fingerprint } from '../wire/messages/registration.ts';
 import { type ParsedPiece, PIECE_TOPICS, type Piece } from '../wire/messages/stock-registration.ts';
 
 /** Estimated sizes. */
-const BYTES = { set: 512, piece: 640, body: 32 } as const;
+const BYTES = { set: 512, piece: 416, body: 32, content: 96 } as const;
 /** Bodies of one data version: the parts of a split registration, and increments. Further ones are parsed each time. */
 const MOST_BODIES = 8_192;
+/** Contents outlast data versions. Beyond one for each of the smallest pieces and so many more, most are outdated. */
+const SPARE_CONTENTS = 16;
 
-export type KnownPiece = Piece & { readonly first: string; readonly hashes: Uint32Array };
+/** What a body says apart from its data version. */
+type Content = Fingerprint & { readonly topicCount: number };
+/** `isSkipped`: it was known, and nothing of the body was parsed. */
+export type ComparedContent = { readonly of: Content; readonly isSkipped: boolean };
+export type KnownPiece = Piece & { readonly hashes: readonly number[] };
 
 type Kept = {
   /** As it was at the last look. */
   set: NamedSet;
-  /** By the name of the first topic. */
-  readonly pieces: Map<string, KnownPiece>;
+  /** By their keys. */
+  readonly pieces: Map<number, KnownPiece>;
   dataVersion: DataVersion;
   /** Checksums of whole bodies of that version. */
   readonly bodies: Set<number>;
+  /** By their checksums. */
+  readonly contents: Map<number, Content>;
   countedBytes: number;
 };
 
@@ -41,9 +50,19 @@ type Compared = {
   readonly parsed: readonly ParsedPiece[];
   /** Of the whole body; null if the state lacks some of it. */
   readonly checksum: number | null;
+  readonly content: ComparedContent | null;
 };
 
-const NO_PIECES: ReadonlyMap<string, KnownPiece> = new Map();
+const NO_PIECES: ReadonlyMap<number, KnownPiece> = new Map();
+
+const nothingKept = (set: NamedSet, dataVersion: DataVersion): Kept => ({
+  set,
+  pieces: new Map(),
+  dataVersion,
+  bodies: new Set(),
+  contents: new Map(),
+  countedBytes: 0,
+});
 
 export class ReadBodies {
   readonly #mostBytes: number;
@@ -63,30 +82,39 @@ export class ReadBodies {
     return kept !== null && isSameVersion(kept.dataVersion, dataVersion) && kept.bodies.has(checksum);
   }
 
-  /** By the name of the first topic. */
-  pieces(state: MetadataState, name: GroupName): ReadonlyMap<string, KnownPiece> {
+  content(state: MetadataState, name: GroupName, { checksum, bytes }: Fingerprint): Content | null {
+    const content = this.#current(state, name)?.contents.get(checksum);
+    return content?.bytes === bytes ? content : null;
+  }
+
+  /** By their keys. */
+  pieces(state: MetadataState, name: GroupName): ReadonlyMap<number, KnownPiece> {
     return this.#current(state, name)?.pieces ?? NO_PIECES;
   }
 
-  keep(state: MetadataState, { name, dataVersion }: Head, { skipped, parsed, checksum }: Compared): void {
+  keep(state: MetadataState, { name, dataVersion }: Head, compared: Compared): void {
+    const { skipped, parsed, checksum, content } = compared;
     const set = state.namedSets.get(name);
     if (set === undefined) return;
-    const empty: Kept = { set, pieces: new Map(), dataVersion, bodies: new Set(), countedBytes: 0 };
-    const kept = this.#current(state, name) ?? empty;
-    const { pieces, bodies } = kept;
+    const kept = this.#current(state, name) ?? nothingKept(set, dataVersion);
+    const { pieces, bodies, contents } = kept;
     if (!isSameVersion(kept.dataVersion, dataVersion)) bodies.clear();
     kept.dataVersion = dataVersion;
-    // A topic of a skipped piece may have changed while the rest was committed.
-    const isWhole = skipped.every((piece) => pieces.get(piece.first) === piece);
-    if (checksum !== null && isWhole && bodies.size < MOST_BODIES) bodies.add(checksum);
+    // A topic that was skipped may have changed while the rest was committed.
+    const isWhole =
+      checksum !== null &&
+      skipped.every((piece) => pieces.get(piece.key) === piece) &&
+      (content?.isSkipped !== true || contents.get(content.of.checksum) === content.of);
+    if (isWhole && bodies.size < MOST_BODIES) bodies.add(checksum);
+    if (contents.size > SPARE_CONTENTS + set.topics / PIECE_TOPICS.least) contents.clear();
+    if (isWhole && content !== null) contents.set(content.of.checksum, content.of);
     // More pieces than that overlap: they are left from bodies that were cut elsewhere.
     if (pieces.size > set.topics / PIECE_TOPICS.least) pieces.clear();
-    for (const { names, bytes, checksum: sum } of parsed) {
-      const [first = ''] = names;
-      pieces.set(first, { first, bytes, checksum: sum, hashes: Uint32Array.from(names, topicHash) });
-    }
+    for (const { key, bytes, checksum: sum, names } of parsed)
+      pieces.set(key, { key, bytes, checksum: sum, hashes: names.map(topicHash) });
     this.#drop(name);
-    kept.countedBytes = BYTES.set + pieces.size * BYTES.piece + bodies.size * BYTES.body;
+    kept.countedBytes =
+      BYTES.set + pieces.size * BYTES.piece + bodies.size * BYTES.body + contents.size * BYTES.content;
     if (kept.countedBytes > this.#mostBytes) return;
     for (const oldest of this.#kept.keys()) {
       if (this.#bytes + kept.countedBytes <= this.#mostBytes) break;
@@ -108,8 +136,9 @@ export class ReadBodies {
     kept.set = set;
     if (rewritten.length === 0) return kept;
     kept.bodies.clear();
-    for (const { first, hashes } of kept.pieces.values())
-      if (rewritten.some((hash) => hashes.includes(hash))) kept.pieces.delete(first);
+    kept.contents.clear();
+    for (const { key, hashes } of kept.pieces.values())
+      if (rewritten.some((hash) => hashes.includes(hash))) kept.pieces.delete(key);
     return kept;
   }
 

@@ -22,6 +22,7 @@ import {
   topicsMissingFrom,
 } from '../../core/state/rocketmq/registration-plan.ts';
 import {
+  headOf,
   isSameVersion,
   type RegistrationHead,
   topicAuthorOf,
@@ -32,26 +33,67 @@ import { damageText } from '../wire/damage.ts';
 import {
   bodyChecksum,
   decodeRegisterBrokerBody,
+  type Fingerprint,
+  fingerprintOf,
   type RegisterBrokerBody,
   registeredVersion,
 } from '../wire/messages/registration.ts';
 import type { ParsedPiece } from '../wire/messages/stock-registration.ts';
+import { isPassedOver } from '../wire/remoting-command.ts';
 import { propose, proposeRegistration } from './asking.ts';
 import type { Call, ListenerView } from './command.ts';
-import type { KnownPiece } from './read-bodies.ts';
+import type { ComparedContent, KnownPiece } from './read-bodies.ts';
 
 /** A registration without its body. */
 export type RegistrationHeader = Omit<RegistrationHead, 'dataVersion'>;
 
-/** Whether a registration holds nothing new, judged by its checksum and the beginning of its body. */
-export function isKnown({ listener, request }: Call, header: RegistrationHeader, checksum: number): boolean {
+/** What the header and the beginning of the body say. */
+export type Outline = {
+  readonly header: RegistrationHeader;
+  /** As the header has it. It is checked only if something is taken from the body. */
+  readonly checksum: number;
+  /** Null where the data version cannot be found without parsing. */
+  readonly head: RegistrationHead | null;
+  readonly fingerprint: Fingerprint | null;
+};
+
+export function outlineOf(request: Call['request'], header: RegistrationHeader, checksum: number): Outline {
   const dataVersion = registeredVersion(request.body);
-  if (dataVersion === null) return false;
-  const [state, head] = [listener.face.state(), { dataVersion, ...header }];
+  if (dataVersion === null) return { header, checksum, head: null, fingerprint: null };
+  const fingerprint = fingerprintOf(request, checksum);
+  return { header, checksum, head: headOf(header, dataVersion), fingerprint };
+}
+
+/** Whether a registration holds nothing new. */
+function isKnown(listener: ListenerView, { head, checksum }: Outline): boolean {
+  if (head === null) return false;
+  const state = listener.face.state();
   const standing = registrationStanding(state, head);
   if (!standing.ok || !standing.value.isHeadKnown) return false;
   return !standing.value.isAuthor || listener.bodies.has(state, head, checksum);
 }
+
+const NO_TOPICS: Reported = { topics: [], staticTopics: [] };
+
+/**
+ * The reading of a body that this node has compared before, under another data version of the same master. Many parts of a
+ * split registration are such bodies. Null for any other, and where a topic that is missing has to be noticed.
+ */
+function recognize(listener: ListenerView, { head, fingerprint }: Outline): Reading | null {
+  if (head === null || fingerprint === null || listener.options.deleteTopicWithBrokerRegistration === true)
+    return null;
+  const state = listener.face.state();
+  const known = listener.bodies.content(state, head.name, fingerprint);
+  const before = versionInState(state, head);
+  if (known === null || before?.stateVersion !== head.dataVersion.stateVersion) return null;
+  const standing = registrationStanding(state, headOf(head, before));
+  if (!standing.ok || !standing.value.isHeadKnown) return null;
+  const [{ topicCount }, content] = [known, { of: known, isSkipped: true }];
+  return { head, topicCount, reported: NO_TOPICS, leftOut: [], gone: [], skipped: [], parsed: [], content };
+}
+
+export const needsBody = (listener: ListenerView, outline: Outline): boolean =>
+  !isKnown(listener, outline) && recognize(listener, outline) === null;
 
 const FORGOTTEN =
   'What this broker had registered was changed while it registered the same again. Let it register once more.';
@@ -59,36 +101,43 @@ const FORGOTTEN =
 const LONG_BODY_BYTES = 16 * 1024;
 
 /**
- * `checksum`: as the header has it. It is checked only if something is taken from the body.
- *
  * Refusals: those of the commands, of a body that cannot be parsed, and of a body that was dropped as known and turned out
  * to be new meanwhile.
  */
-export function register(call: Call, header: RegistrationHeader, checksum: number): Promise<Result<null>> {
+export function register(call: Call, outline: Outline): Promise<Result<null>> {
   const { listener, request } = call;
+  const { header, checksum } = outline;
   const atArrival = versionInState(listener.face.state(), header);
   return listener.turns.inTurn(header.address, async () => {
-    if (isKnown(call, header, checksum)) {
+    if (isKnown(listener, outline)) {
       await noteLeftOut(listener, header, [], false);
       return accepted(null);
     }
-    if (request.isPassedOver === true) return refused('overloaded', FORGOTTEN);
-    const reading =
-      request.body.length < LONG_BODY_BYTES
-        ? read(call, header, checksum)
-        : await listener.parsing.inTurn(() => read(call, header, checksum));
+    const reading = await readingOf(call, outline);
     if (!reading.ok) return reading;
-    const taking = { listener, atArrival, ...reading.value };
+    const taking = { ...reading.value, listener, atArrival };
     if (needsNoCommit(taking, checksum)) {
       await remember(taking, checksum, new Set(), []);
       return accepted(null);
     }
-    const taken = (await leftToLeader(taking, request.body.length)) ?? (await commitWhatFits(taking));
+    const taken = (await leftToLeader(taking, bytesOf(request))) ?? (await commitWhatFits(taking));
     if (!taken.ok) return taken;
     await conclude(taking, checksum, taken.value === 'noRoom');
     return accepted(null);
   });
 }
+
+function readingOf(call: Call, outline: Outline): Result<Reading> | Promise<Result<Reading>> {
+  const { listener, request } = call;
+  const recognized = recognize(listener, outline);
+  if (recognized !== null) return accepted(recognized);
+  if (isPassedOver(request)) return refused('overloaded', FORGOTTEN);
+  return bytesOf(request) < LONG_BODY_BYTES
+    ? read(call, outline)
+    : listener.parsing.inTurn(() => read(call, outline));
+}
+
+const bytesOf = ({ body, bodyBytes }: Call['request']): number => bodyBytes ?? body.length;
 
 type Reading = {
   readonly head: RegistrationHead;
@@ -101,6 +150,7 @@ type Reading = {
   readonly gone: readonly string[];
   readonly skipped: readonly KnownPiece[];
   readonly parsed: readonly ParsedPiece[];
+  readonly content: ComparedContent | null;
 };
 
 type Taking = Reading & {
@@ -109,24 +159,25 @@ type Taking = Reading & {
   readonly atArrival: DataVersion | null;
 };
 
-function read({ listener, request }: Call, header: RegistrationHeader, checksum: number): Result<Reading> {
+function read({ listener, request }: Call, { header, checksum, fingerprint }: Outline): Result<Reading> {
   const state = listener.face.state();
   const known = listener.bodies.pieces(state, header.name);
-  const decoded = decodeRegisterBrokerBody(request.body, request.version, known, checksum);
-  if (bodyChecksum(request, decoded.kind === 'read' ? decoded.value.summed : []) !== checksum)
+  const decoded = decodeRegisterBrokerBody(request, known, checksum);
+  if ((decoded.kind === 'read' ? decoded.value.checksum : bodyChecksum(request)) !== checksum)
     return refused('invalidRequest', 'crc32 not match');
   if (decoded.kind === 'damaged') return refused('invalidRequest', damageText(decoded.damage));
   const { body, skipped, parsed } = decoded.value;
   const { leftOut, ...reported } = screenTopics(state, reportedIn(body), body.unreadable ?? []);
   const skippedCount = skipped.reduce((sum, { hashes }) => sum + hashes.length, 0);
   const topicCount = skippedCount + reported.topics.length + leftOut.length;
-  const head = { dataVersion: body.dataVersion, ...header };
+  const head = headOf(header, body.dataVersion);
   const drops =
     listener.options.deleteTopicWithBrokerRegistration === true &&
     state.featureLevel >= REGISTRATIONS_LEVEL &&
     head.brokerId === 0;
   const gone = drops ? goneTopics(state, request, head, skippedCount, reported) : [];
-  return accepted({ head, topicCount, reported, leftOut, gone, skipped, parsed });
+  const content = fingerprint === null ? null : { of: { ...fingerprint, topicCount }, isSkipped: false };
+  return accepted({ head, topicCount, reported, leftOut, gone, skipped, parsed, content });
 }
 
 function goneTopics(
@@ -139,7 +190,7 @@ function goneTopics(
   const held = topics.filter(({ topic }) => placeOf(state.topicQueues.get(topic), name) !== null);
   if (skippedCount + held.length >= (state.namedSets.get(name)?.topics ?? 0)) return [];
   // The names in skipped pieces are not kept.
-  const whole = decodeRegisterBrokerBody(request.body, request.version, new Map());
+  const whole = decodeRegisterBrokerBody(request, new Map());
   if (whole.kind === 'damaged') return [];
   const { topicConfigTable, unreadable = [] } = whole.value.body;
   return topicsMissingFrom(state, name, new Set([...topicConfigTable.keys(), ...unreadable]));
@@ -149,14 +200,14 @@ function goneTopics(
 const SCOPE = '__global__';
 
 const reportedIn = ({ topicConfigTable, topicQueueMappingInfoMap }: RegisterBrokerBody): Reported => ({
-  topics: Array.from(topicConfigTable.values(), (topic) => ({
+  topics: [...topicConfigTable.values()].map((topic) => ({
     topic: topic.topicName,
     readQueues: topic.readQueueNums,
     writeQueues: topic.writeQueueNums,
     permission: topic.perm,
     sysFlag: topic.topicSysFlag,
   })),
-  staticTopics: Array.from(topicQueueMappingInfoMap.values(), (mapping) => ({
+  staticTopics: [...topicQueueMappingInfoMap.values()].map((mapping) => ({
     topic: mapping.topic,
     scope: mapping.scope ?? SCOPE,
     totalQueues: mapping.totalQueues,
@@ -176,7 +227,7 @@ function needsNoCommit(taking: Taking, checksum: number): boolean {
   const state = listener.face.state();
   const before = versionInState(state, head);
   if (before === null || leftOut.length + gone.length > 0) return false;
-  const known = mayLeaveVersion(taking, before, checksum) ? { ...head, dataVersion: before } : head;
+  const known = mayLeaveVersion(taking, before, checksum) ? headOf(head, before) : head;
   const standing = registrationStanding(state, known, topicCount);
   if (!standing.ok || !standing.value.isHeadKnown || !standing.value.isAuthor) return false;
   const news = newsIn(state, head.name, reported);
@@ -227,35 +278,45 @@ function plan(taking: Taking, reported: Reported): Result<readonly BrokerSetComm
 const LEFT_TO_LEADER_MS = 250;
 const LEFT_TO_LEADER_PER_BYTE_MS = 0.002;
 const LEFT_TO_LEADER_AT_MOST_MS = 2_000;
-const LOOK_EVERY_MS = 25;
 
 /** Waits for the outcome while another node leads. Null once this node has to commit the registration itself. */
 async function leftToLeader(taking: Taking, bytes: number): Promise<Result<null> | null> {
   const { listener, head, topicCount } = taking;
   const leftMs = Math.min(LEFT_TO_LEADER_MS + bytes * LEFT_TO_LEADER_PER_BYTE_MS, LEFT_TO_LEADER_AT_MOST_MS);
   const untilMs = listener.clock.now().monotonicMs + leftMs;
-  let lookedAt: readonly unknown[] | null = null;
-  while (listener.face.status().role !== 'leader' && listener.clock.now().monotonicMs < untilMs) {
+  const remainingMs = (): number => Math.max(0, untilMs - listener.clock.now().monotonicMs);
+  while (listener.face.status().role !== 'leader' && remainingMs() > 0) {
     const state = listener.face.state();
-    // Fifty brokers may wait here with thousands of topics each. These are compared only when their own entries change.
-    const own = [state.registrations.get(head.address), state.namedSets.get(head.name)];
     const standing = registrationStanding(state, head, topicCount);
     if (!standing.ok) return standing;
-    const mayBeDone = standing.value.isHeadKnown || isOvertaken(state, taking);
-    if (mayBeDone && own.some((entry, at) => entry !== lookedAt?.[at])) {
+    if (standing.value.isHeadKnown || isOvertaken(state, taking)) {
       const planned = plan(taking, taking.reported);
       if (planned.ok && planned.value.length === 0) return accepted(null);
-      lookedAt = own;
     }
-    await pause(listener, LOOK_EVERY_MS);
+    await nextChange(taking, remainingMs());
   }
   return null;
 }
 
-const pause = ({ timers }: ListenerView, forMs: number): Promise<void> =>
-  new Promise((resolve) => {
-    timers.after(forMs, resolve);
+/**
+ * Ends once the state of this broker or its set changes, this node leads, or the time is over. Fifty brokers may wait here
+ * with thousands of topics each, so the commits of others wake nobody.
+ */
+function nextChange({ listener: { face, timers }, head }: Taking, withinMs: number): Promise<void> {
+  const entries = () => [face.state().registrations.get(head.address), face.state().namedSets.get(head.name)];
+  const before = entries();
+  return new Promise((resolve) => {
+    const end = (): void => {
+      stopTimer();
+      stopListening();
+      resolve();
+    };
+    const stopTimer = timers.after(Math.ceil(withinMs), end);
+    const stopListening = face.onApplied(() => {
+      if (entries().some((entry, at) => entry !== before[at]) || face.status().role === 'leader') end();
+    });
   });
+}
 
 async function commit(taking: Taking, reported: Reported): Promise<Result<null>> {
   const planned = plan(taking, reported);
@@ -266,8 +327,6 @@ async function commit(taking: Taking, reported: Reported): Promise<Result<null>>
   }
   return accepted(null);
 }
-
-const NO_TOPICS: Reported = { topics: [], staticTopics: [] };
 
 const isFull = (outcome: Result<null>): boolean => !outcome.ok && outcome.refusal.code === 'limitReached';
 
@@ -327,7 +386,7 @@ async function conclude(taking: Taking, checksum: number, hadNoRoom: boolean): P
 
 /** Remembers what the state has of the body, and notes what is left out. */
 async function remember(
-  { listener, head, skipped, parsed, topicCount }: Taking,
+  { listener, head, skipped, parsed, content, topicCount }: Taking,
   checksum: number,
   lacking: ReadonlySet<string>,
   leftOut: readonly LeftOutTopic[],
@@ -337,6 +396,7 @@ async function remember(
   listener.bodies.keep(state, head, {
     skipped,
     parsed: held,
+    content,
     checksum: lacking.size === 0 ? checksum : null,
   });
   const isWhole = topicCount - leftOut.length >= (state.namedSets.get(head.name)?.topics ?? 0);

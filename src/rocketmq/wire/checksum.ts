@@ -3,6 +3,10 @@
  * remainder of a polynomial, and appending n bytes multiplies the remainder so far by x to the power of 8n.
  */
 import { crc32 } from 'node:zlib';
+import type { Chunks } from './chunks.ts';
+
+/** Java's checksums have no sign bit. Those of whole bodies lack it here too, and those of stretches have it. */
+const WITHOUT_SIGN = 0x7fff_ffff;
 
 /** Reflected, as all polynomials here are: the highest bit stands for x to the power of 0. */
 const POLYNOMIAL = 0xedb8_8320 | 0;
@@ -12,7 +16,7 @@ const X_TO_THE_EIGHTH = 1 << 23;
 function times(one: number, other: number): number {
   let product = 0;
   for (let bits = one, term = other; bits !== 0; bits <<= 1) {
-    if (bits < 0) product ^= term;
+    product ^= term & (bits >> 31);
     term = (term >>> 1) ^ (POLYNOMIAL & -(term & 1));
   }
   return product;
@@ -37,16 +41,27 @@ function factorFor(bytes: number): number {
   return factor;
 }
 
+/** The checksum of a body of `bodyBytes` without the bytes `from` to `to`. `beginning` holds at least those up to `to`. */
+export function checksumWithout(
+  beginning: Buffer,
+  { from, to }: { readonly from: number; readonly to: number },
+  { bodyBytes, checksum }: { readonly bodyBytes: number; readonly checksum: number },
+): number {
+  const before = crc32(beginning.subarray(0, from));
+  const difference = before ^ crc32(beginning.subarray(from, to), before);
+  return (times(factorFor(bodyBytes - to), difference) ^ checksum) & WITHOUT_SIGN;
+}
+
 export type Stretch = { readonly from: number; readonly bytes: number; readonly checksum: number };
 
 /** `summed`: in the order of the body, without overlaps. */
-export function checksumWith(body: Buffer, summed: readonly Stretch[]): number {
+export function checksumWith(body: Chunks, summed: readonly Stretch[]): number {
   let sum = 0;
   let at = 0;
   for (const { from, bytes, checksum } of summed) {
-    if (from > at) sum = crc32(body.subarray(at, from), sum) | 0;
-    sum = (times(factorFor(bytes), sum) ^ checksum) >>> 0;
+    if (from > at) sum = body.checksum(at, from, sum >>> 0) | 0;
+    sum = times(factorFor(bytes), sum) ^ checksum;
     at = from + bytes;
   }
-  return at < body.length ? crc32(body.subarray(at), sum) : sum;
+  return body.checksum(at, body.length, sum >>> 0) & WITHOUT_SIGN;
 }

@@ -7,6 +7,7 @@
  * Reserved memory is never more than twice what arrived, whatever length a frame claims. After `broken` the reader is
  * useless, because nobody knows where the next frame begins.
  */
+import { Chunks } from './chunks.ts';
 import { type Damage, damaged, type Read, read } from './damage.ts';
 import { decodeBinaryHeader, decodeJsonHeader, encodeBinaryHeader, encodeJsonHeader } from './headers.ts';
 import { REMOTING_LIMITS } from './limits.ts';
@@ -17,7 +18,7 @@ const LARGEST_BLOCK_BYTES = 64 * 1024;
 const LONG_BYTES = 16 * 1024;
 
 /**
- * Bytes that arrived in pieces and wait until a frame is complete. Long pieces are joined once, at the end. Short
+ * Bytes that arrived in pieces and wait until a frame is complete. Long pieces are joined at most once. Short
  * pieces are copied into blocks, so that many of them do not become many objects. Invariant: bytes that were handed
  * out are never overwritten.
  */
@@ -71,6 +72,19 @@ export class Pieces {
     return taken;
   }
 
+  /** As `take`, in the pieces that they are kept in. */
+  takeUnjoined(bytes: number): readonly Buffer[] {
+    const taken: Buffer[] = [];
+    let left = bytes;
+    for (const piece of this.#pieces) {
+      if (left <= 0) break;
+      taken.push(piece.length > left ? piece.subarray(0, left) : piece);
+      left -= piece.length;
+    }
+    this.drop(bytes);
+    return taken;
+  }
+
   drop(bytes: number): void {
     this.#bytes -= bytes;
     let left = bytes;
@@ -117,7 +131,7 @@ const LENGTH_BYTES = 4;
 /** The byte for the form of the header, and the header's length. */
 const HEAD_BYTES = 4;
 const HEADER_AT = LENGTH_BYTES + HEAD_BYTES;
-/** How much of a long body `needsRest` gets to see. */
+/** How much of a long body `restOf` gets to see. */
 const BEGINNING_BYTES = 1_024;
 
 const SERIALIZE_TYPES: readonly SerializeType[] = ['json', 'rocketmq'];
@@ -128,25 +142,30 @@ type Head = {
   readonly headerEnd: number;
 };
 
-/** Gets a command with the beginning of its body, and tells whether the rest is needed. */
-type NeedsRest = (begun: RemotingCommand) => boolean;
+/**
+ * What becomes of the rest of a long body. `joined`: the command comes with all of its `body`, as a short one does. Otherwise
+ * it comes with the beginning, and with `chunks` unless the rest is `dropped` as it arrives.
+ */
+export type Rest = 'joined' | 'inChunks' | 'dropped';
+/** Gets a command with the beginning of its body. */
+export type RestOf = (begun: RemotingCommand) => Rest;
 
-/** A command whose body is dropped as it arrives. */
-type Passing = { readonly begun: RemotingCommand; missingBytes: number };
+/** The frame that is arriving, once its beginning is there. */
+type Arriving = { readonly begun: RemotingCommand; readonly rest: Rest };
 
 export class FrameReader {
   readonly #limitBytes: number;
-  readonly #needsRest: NeedsRest;
+  readonly #restOf: RestOf;
   readonly #pieces = new Pieces();
-  #passing: Passing | null = null;
-  /** `needsRest` has not been asked yet for the frame that is arriving. */
-  #isUndecided = true;
+  #arriving: Arriving | null = null;
+  /** Of a body that is dropped. */
+  #missingBytes = 0;
   #broken: FrameOutcome | null = null;
 
   /** `limitBytes`: the longest frame that is accepted, where less than the protocol allows is enough. */
-  constructor(limitBytes: number = REMOTING_LIMITS.frameBytes, needsRest: NeedsRest = () => true) {
+  constructor(limitBytes: number = REMOTING_LIMITS.frameBytes, restOf: RestOf = () => 'joined') {
     this.#limitBytes = Math.min(limitBytes, REMOTING_LIMITS.frameBytes);
-    this.#needsRest = needsRest;
+    this.#restOf = restOf;
   }
 
   /** Bytes that arrived and were neither handed out nor dropped yet. */
@@ -155,61 +174,58 @@ export class FrameReader {
   }
 
   get hasBegun(): boolean {
-    return this.#passing !== null || this.waitingBytes > 0;
+    return this.#arriving !== null || this.waitingBytes > 0;
   }
 
   push(piece: Buffer): void {
     if (this.#broken !== null) return;
-    const isPassing = this.#passing !== null && this.#passing.missingBytes > 0;
-    this.#pieces.push(isPassing ? piece.subarray(this.#passOver(piece)) : piece);
+    const droppedBytes = Math.min(this.#missingBytes, piece.length);
+    this.#missingBytes -= droppedBytes;
+    if (droppedBytes < piece.length)
+      this.#pieces.push(droppedBytes === 0 ? piece : piece.subarray(droppedBytes));
   }
 
   next(): FrameOutcome {
     if (this.#broken !== null) return this.#broken;
-    if (this.#passing !== null) return this.#passedBy(this.#passing);
+    const arriving = this.#arriving;
+    if (arriving?.rest === 'dropped') return this.#missingBytes > 0 ? INCOMPLETE : this.#end(arriving.begun);
     if (this.waitingBytes < LENGTH_BYTES) return INCOMPLETE;
     const head = this.#readHead();
     if (head === null) return INCOMPLETE;
     if (head.kind === 'damaged') return this.#breakBy(head.damage);
-    const { frameBytes } = head.value;
-    if (this.waitingBytes < frameBytes) return this.#begin(head.value);
-    this.#isUndecided = true;
+    const { frameBytes, headerEnd } = head.value;
+    if (this.waitingBytes < frameBytes) return arriving === null ? this.#begin(head.value) : INCOMPLETE;
+    if (arriving?.rest === 'inChunks') {
+      this.#pieces.drop(headerEnd);
+      const chunks = new Chunks(this.#pieces.takeUnjoined(frameBytes - headerEnd));
+      return this.#end({ ...arriving.begun, chunks });
+    }
     const command = readCommand(this.#pieces.take(frameBytes), head.value);
-    return command.kind === 'damaged'
-      ? this.#breakBy(command.damage)
-      : { kind: 'command', command: command.value };
+    return command.kind === 'damaged' ? this.#breakBy(command.damage) : this.#end(command.value);
   }
 
-  /** Asks once for each frame whether the rest is needed, as soon as its beginning is there. */
+  /** Asks once for each frame what becomes of the rest, as soon as its beginning is there. */
   #begin(head: Head): FrameOutcome {
     const { frameBytes, headerEnd } = head;
     const seenBytes = headerEnd + BEGINNING_BYTES;
-    if (!this.#isUndecided || this.waitingBytes < seenBytes) return INCOMPLETE;
-    this.#isUndecided = false;
+    if (this.waitingBytes < seenBytes) return INCOMPLETE;
     // This is a copy, so that the pieces can be freed.
     const seen = Buffer.from(this.#pieces.peek(seenBytes).subarray(0, seenBytes));
-    const begun = readCommand(seen, head);
-    if (begun.kind === 'damaged') return this.#breakBy(begun.damage);
-    if (this.#needsRest(begun.value)) return INCOMPLETE;
-    const arrived = this.#pieces.take(this.waitingBytes);
-    this.#passing = { begun: begun.value, missingBytes: frameBytes - headerEnd };
-    this.#passOver(arrived.subarray(headerEnd));
+    const command = readCommand(seen, head);
+    if (command.kind === 'damaged') return this.#breakBy(command.damage);
+    const begun = begunOf(command.value, frameBytes - headerEnd);
+    const rest = this.#restOf(begun);
+    this.#arriving = { begun, rest };
+    if (rest === 'dropped') {
+      this.#missingBytes = frameBytes - this.waitingBytes;
+      this.#pieces.clear();
+    }
     return INCOMPLETE;
   }
 
-  /** How many bytes of the piece were dropped. */
-  #passOver(piece: Buffer): number {
-    if (this.#passing === null) return 0;
-    const passed = piece.subarray(0, this.#passing.missingBytes);
-    this.#passing.missingBytes -= passed.length;
-    return passed.length;
-  }
-
-  #passedBy({ begun, missingBytes }: Passing): FrameOutcome {
-    if (missingBytes > 0) return INCOMPLETE;
-    this.#passing = null;
-    this.#isUndecided = true;
-    return { kind: 'command', command: { ...begun, isPassedOver: true } };
+  #end(command: RemotingCommand): FrameOutcome {
+    this.#arriving = null;
+    return { kind: 'command', command };
   }
 
   /** Null while the head has not arrived. Damage is reported as soon as it can be seen. */
@@ -247,6 +263,26 @@ function readCommand(frame: Buffer, { serializeType, headerEnd }: Head): Read<Re
   const body = frame.subarray(headerEnd);
   // Written member by member because spreading creates a new object shape, which is slower.
   return read({ code, language, version, opaque, isResponse, isOneWay, remark, fields, body, serializeType });
+}
+
+function begunOf(command: RemotingCommand, bodyBytes: number): RemotingCommand {
+  const { code, language, version, opaque, isResponse, isOneWay, remark, fields, body, serializeType } =
+    command;
+  const chunks = null;
+  return {
+    code,
+    language,
+    version,
+    opaque,
+    isResponse,
+    isOneWay,
+    remark,
+    fields,
+    body,
+    serializeType,
+    bodyBytes,
+    chunks,
+  };
 }
 
 /** The bytes of a command's frame. */

@@ -44,7 +44,7 @@ const SAMPLES: readonly { readonly fields: readonly (readonly [string, string])[
   ];
 
 const READERS: readonly ((command: RemotingCommand) => Read<unknown>)[] = [
-  ({ body, version }) => decodeRegisterBrokerBody(body, version, new Map()),
+  (command) => decodeRegisterBrokerBody(command, new Map()),
   ({ body }) => decodeBrokerEpochCache(body),
   ({ body }) => decodeSyncStateSet(body),
   ({ body }) => decodeDataVersion(body),
@@ -209,7 +209,7 @@ export function fuzz(frames: number, seed: number): Tally {
   const fresh = (): FrameReader =>
     new FrameReader(
       random.integer(0, 8) === 0 ? REMOTING_LIMITS.frameBytes : SHORT_FRAME_BYTES * 64,
-      () => random.integer(0, 2) === 0,
+      () => (['joined', 'inChunks', 'dropped'] as const)[random.integer(0, 3)] ?? 'joined',
     );
   let reader = fresh();
   for (let count = 0; count < frames; count += 1) {

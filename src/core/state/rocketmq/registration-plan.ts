@@ -23,6 +23,7 @@ import {
 } from './broker-set-state.ts';
 import {
   addressesWith,
+  headOf,
   isHeadKnown,
   isSameVersion,
   isTopicAuthor,
@@ -147,7 +148,7 @@ export function planRegistration(
   return accepted([
     {
       type: 'registration.set',
-      ...headOnly(head),
+      ...headOf(head, dataVersion),
       topicCount,
       complete: others.length === 0,
       ...first,
@@ -217,21 +218,6 @@ export function planDrops(
 
 type Part = { readonly topics: readonly AlikeTopics[]; readonly staticTopics: readonly StaticTopic[] };
 const EMPTY: Part = { topics: [], staticTopics: [] };
-
-/** Without whatever else the caller's object carries: a command is strict. */
-const headOnly = (head: RegistrationHead): RegistrationHead => ({
-  cluster: head.cluster,
-  name: head.name,
-  address: head.address,
-  brokerId: head.brokerId,
-  haAddress: head.haAddress,
-  site: head.site,
-  zone: head.zone,
-  version: head.version,
-  timeoutMs: head.timeoutMs,
-  dataVersion: head.dataVersion,
-  enableActingMaster: head.enableActingMaster,
-});
 
 /** Bytes of a kind's numbers and their names in JSON, rounded up; as of a static topic without its queues. */
 const KIND_BYTES = 160;

@@ -20,6 +20,24 @@ import { removePlacesOf } from './topic-places.ts';
 /** A registration but for its topics. */
 export type RegistrationHead = Replicated<typeof registrationHeadSchema>;
 
+/** Without whatever else the caller's object carries: a command is strict. */
+export const headOf = (
+  header: Omit<RegistrationHead, 'dataVersion'>,
+  dataVersion: DataVersion,
+): RegistrationHead => ({
+  cluster: header.cluster,
+  name: header.name,
+  address: header.address,
+  brokerId: header.brokerId,
+  haAddress: header.haAddress,
+  site: header.site,
+  zone: header.zone,
+  version: header.version,
+  timeoutMs: header.timeoutMs,
+  dataVersion,
+  enableActingMaster: header.enableActingMaster,
+});
+
 export const isSameVersion = (one: DataVersion, other: DataVersion): boolean =>
   one.stateVersion === other.stateVersion &&
   one.timestamp === other.timestamp &&

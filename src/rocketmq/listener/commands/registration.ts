@@ -20,7 +20,7 @@ import {
   wholeIn,
   zoneIn,
 } from '../names.ts';
-import { isKnown, type RegistrationHeader, register } from '../registering.ts';
+import { needsBody, type Outline, outlineOf, type RegistrationHeader, register } from '../registering.ts';
 import { keyValueTable } from './configuration.ts';
 
 /** For how long a broker may be silent that does not say it. */
@@ -61,17 +61,29 @@ function saidChecksum({ request }: Call): number | null {
   return said === 0 ? null : said;
 }
 
+/** Outlines of long registrations that are still arriving, by the beginning of the body. */
+const BEGUN = new WeakMap<Buffer, Outline>();
+
+function outlineIn(call: Call): Result<Outline> {
+  const { request } = call;
+  const begun = BEGUN.get(request.body);
+  if (begun !== undefined) return accepted(begun);
+  const header = headerOf(call);
+  if (!header.ok) return header;
+  return accepted(outlineOf(request, header.value, saidChecksum(call) ?? bodyChecksum(request)));
+}
+
 /** 103. */
 export const registerBroker: ListenerCommand = {
   code: REQUEST.registerBroker,
   run: async (call: Call): Promise<Answer> => {
     const { listener, channel, request } = call;
-    const header = headerOf(call);
-    if (!header.ok) return refusalAnswer(header.refusal);
-    const checksum = saidChecksum(call) ?? bodyChecksum(request);
+    const outline = outlineIn(call);
+    if (!outline.ok) return refusalAnswer(outline.refusal);
     if (!(await listener.gate.whenCurrent())) return notCurrent(request.code);
-    const { cluster, name, address, brokerId } = header.value;
-    const registered = await register(call, header.value, checksum);
+    const { header } = outline.value;
+    const { cluster, name, address, brokerId } = header;
+    const registered = await register(call, outline.value);
     if (!registered.ok && registered.refusal.code !== 'staleRegistration')
       return failedAnswer(registered.refusal);
     listener.knownBrokers.heard({
@@ -82,12 +94,17 @@ export const registerBroker: ListenerCommand = {
       channel: channel.id,
       what: 'registered',
     });
-    return registered.ok ? answerTo(call, header.value) : SUCCESS;
+    return registered.ok ? answerTo(call, header) : SUCCESS;
   },
-  needsRest: (begun: Call): boolean => {
+  restOf: (begun) => {
     const header = headerOf(begun);
+    if (!header.ok) return 'dropped';
     const said = saidChecksum(begun);
-    return header.ok && (said === null || !isKnown(begun, header.value, said));
+    const outline = said === null ? null : outlineOf(begun.request, header.value, said);
+    // The checksum or the data version has to be found in the whole body.
+    if (outline === null || outline.head === null) return 'joined';
+    BEGUN.set(begun.request.body, outline);
+    return needsBody(begun.listener, outline) ? 'inChunks' : 'dropped';
   },
 };
 

@@ -4,13 +4,13 @@
  */
 import { constants, inflateSync } from 'node:zlib';
 import { z } from 'zod';
-import { checksumWith, type Stretch } from '../checksum.ts';
+import { checksumWith, checksumWithout } from '../checksum.ts';
 import { damaged, type Read, read } from '../damage.ts';
 import { REMOTING_LIMITS } from '../limits.ts';
 import { listOf, parseBody, tableOf } from '../parse.ts';
-import { type RemotingCommand, sendsWholeRegistration } from '../remoting-command.ts';
+import { chunksOf, type RemotingCommand, sendsWholeRegistration } from '../remoting-command.ts';
 import { utf8Of } from '../utf8.ts';
-import { type AddsUp, type ParsedPiece, type Piece, readStockRegistration } from './stock-registration.ts';
+import { type ParsedPiece, type Piece, readStockRegistration } from './stock-registration.ts';
 import {
   TOPIC_DEFAULTS,
   TOPIC_FILTER_TYPES,
@@ -44,13 +44,8 @@ const dataVersionSchema = z.object(
 export const decodeDataVersion = (body: Buffer): Read<DataVersion> =>
   body.length === 0 ? read(NO_DATA_VERSION) : parseBody(dataVersionSchema, body);
 
-const WITHOUT_SIGN = 0x7fff_ffff;
-
-/** Java's checksums have no sign bit. */
-export const bodyChecksum = (
-  { body }: Pick<RemotingCommand, 'body'>,
-  summed: readonly Stretch[] = [],
-): number => checksumWith(body, summed) & WITHOUT_SIGN;
+export const bodyChecksum = (request: Pick<RemotingCommand, 'body' | 'chunks'>): number =>
+  checksumWith(chunksOf(request), []);
 
 export type RegisterBrokerBody = {
   readonly dataVersion: DataVersion;
@@ -260,29 +255,29 @@ type BodyInPieces<Known> = {
   readonly body: RegisterBrokerBody;
   readonly skipped: readonly Known[];
   readonly parsed: readonly ParsedPiece[];
-  readonly summed: readonly Stretch[];
+  /** Of the whole body. */
+  readonly checksum: number;
 };
 
 /**
- * `version`: of the request's header. `known`: pieces that need not be parsed, by the name of their first topic. Only a
- * body that is written exactly as stock brokers write it has pieces. `checksum`: as the header has it; it saves time.
+ * `known`: pieces that need not be parsed, by their keys. Only a body that is written exactly as stock
+ * brokers write it has pieces. `saidChecksum`: as the header has it; it saves time.
  */
 export function decodeRegisterBrokerBody<Known extends Piece>(
-  bytes: Buffer,
-  version: number,
-  known: ReadonlyMap<string, Known>,
-  checksum: number | null = null,
+  request: Pick<RemotingCommand, 'body' | 'chunks' | 'version'>,
+  known: ReadonlyMap<number, Known>,
+  saidChecksum: number | null = null,
 ): Read<BodyInPieces<Known>> {
-  const addsUp: AddsUp | null =
-    checksum === null ? null : (summed) => bodyChecksum({ body: bytes }, summed) === checksum;
-  const stock = sendsWholeRegistration(version) ? readStockRegistration(bytes, known, addsUp) : null;
+  const [chunks, { version }] = [chunksOf(request), request];
+  const stock = sendsWholeRegistration(version) ? readStockRegistration(chunks, known, saidChecksum) : null;
   const rest = stock === null ? null : decodeRest(stock.rest);
   if (stock !== null && rest?.kind === 'read') {
-    const { topics: topicConfigTable, skipped, parsed, summed } = stock;
-    return read({ body: { ...rest.value, topicConfigTable }, skipped, parsed, summed });
+    const { topics: topicConfigTable, skipped, parsed, checksum } = stock;
+    return read({ body: { ...rest.value, topicConfigTable }, skipped, parsed, checksum });
   }
-  const body = decodeAnyForm(bytes, version);
-  return body.kind === 'damaged' ? body : read({ body: body.value, skipped: [], parsed: [], summed: [] });
+  const body = decodeAnyForm(chunks.slice(), version);
+  if (body.kind === 'damaged') return body;
+  return read({ body: body.value, skipped: [], parsed: [], checksum: bodyChecksum(request) });
 }
 
 /** What is left of a body without its topics, for a broker without static topics and filter servers. */
@@ -334,6 +329,21 @@ export function registeredVersion(body: Buffer): DataVersion | null {
   if (isCompressed(body)) return compressedVersion(body);
   const keyAt = body.indexOf(KEY);
   return keyAt < 0 ? null : versionAt(body.subarray(keyAt + KEY.length));
+}
+
+/** Tells what a body says apart from its data version. */
+export type Fingerprint = { readonly checksum: number; readonly bytes: number };
+
+/** For a body with a {@link registeredVersion}, of which the beginning is enough. `checksum`: of the whole body. Null for a compressed one. */
+export function fingerprintOf(
+  { body, bodyBytes = body.length }: Pick<RemotingCommand, 'body' | 'bodyBytes'>,
+  checksum: number,
+): Fingerprint | null {
+  const from = isCompressed(body) ? -1 : body.indexOf(KEY);
+  if (from < 0) return null;
+  const to = body.indexOf(CLOSE, from) + 1;
+  const without = checksumWithout(body, { from, to }, { bodyBytes, checksum });
+  return { checksum: without, bytes: bodyBytes - (to - from) };
 }
 
 function versionAt(bytes: Buffer): DataVersion | null {

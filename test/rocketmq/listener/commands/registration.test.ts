@@ -128,6 +128,28 @@ describe('register broker', () => {
       assert.deepEqual(proposals(listener), []);
     });
 
+    it('waits at a node that does not lead until its own commit is applied, and not for a timer', async (t) => {
+      const [leader, follower] = [await opened(t), await opened(t)];
+      await (await leader.broker({ ...A, name: 'broker-b', address: '10.1.0.8:10911' })).register();
+      await (await leader.broker(A)).register();
+      const { node } = follower;
+      const status = node.status.bind(node);
+      node.status = () => ({ ...status(), role: 'follower' });
+      const waitingAfterEach: number[] = [];
+      const onApplied = node.onApplied.bind(node);
+      node.onApplied = (listener) => {
+        queueMicrotask(() => {
+          for (const request of leader.node.submitted) {
+            if (request.type === 'propose') must(node.apply(request.command));
+            waitingAfterEach.push(node.appliedListeners.size);
+          }
+        });
+        return onApplied(listener);
+      };
+      assert.equal((await (await follower.broker(A)).register()).code, RESPONSE.success);
+      assert.deepEqual([waitingAfterEach, proposals(follower)], [[1, 0], []]);
+    });
+
     it('is committed by a node that does not lead where the leader has not got it for a while', async (t) => {
       const listener = await opened(t);
       const status = listener.node.status.bind(listener.node);

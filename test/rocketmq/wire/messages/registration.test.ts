@@ -17,7 +17,7 @@ import { encodeRegisterBrokerBody, lengthOf, withLength } from './registration-b
 
 describe('register broker body', () => {
   const decode = (body: Buffer, version: number = OUR_VERSION) =>
-    decodeRegisterBrokerBody(body, version, new Map());
+    decodeRegisterBrokerBody({ body, version }, new Map());
 
   function registered(body: Buffer | string, version: number = OUR_VERSION): RegisterBrokerBody {
     const result = decode(Buffer.from(body), version);
@@ -311,7 +311,7 @@ describe('registered version', () => {
         assert.ok(body.length > 1_024);
         assert.deepEqual(registeredVersion(body), expected);
         assert.deepEqual(registeredVersion(body.subarray(0, 600)), expected);
-        const whole = decodeRegisterBrokerBody(body, OUR_VERSION, new Map());
+        const whole = decodeRegisterBrokerBody({ body, version: OUR_VERSION }, new Map());
         assert.deepEqual(whole.kind === 'read' && whole.value.body.dataVersion, expected);
       });
     }

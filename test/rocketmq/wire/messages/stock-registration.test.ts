@@ -2,13 +2,22 @@ import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import { crc32 } from 'node:zlib';
 import fc from 'fast-check';
-import { checksumWith } from '../../../../src/rocketmq/wire/checksum.ts';
+import { Chunks } from '../../../../src/rocketmq/wire/chunks.ts';
 import { decodeRegisterBrokerBody } from '../../../../src/rocketmq/wire/messages/registration.ts';
 import {
   PIECE_TOPICS,
   readStockRegistration,
 } from '../../../../src/rocketmq/wire/messages/stock-registration.ts';
 import { OUR_VERSION } from '../../../../src/rocketmq/wire/remoting-command.ts';
+
+const inOne = (body: Buffer): Chunks => new Chunks([body]);
+
+const cutEvery = (bytes: number, body: Buffer): Chunks =>
+  new Chunks(
+    Array.from({ length: Math.ceil(body.length / bytes) }, (_, nth) =>
+      body.subarray(nth * bytes, (nth + 1) * bytes),
+    ),
+  );
 
 describe('stock registration', () => {
   const SEED = 20_261_126;
@@ -26,7 +35,7 @@ describe('stock registration', () => {
     `"timestamp":17},"topicConfigTable":{${topics}}${behind}}}`;
 
   function decode(body: Buffer) {
-    const decoded = decodeRegisterBrokerBody(body, OUR_VERSION, new Map());
+    const decoded = decodeRegisterBrokerBody({ body, version: OUR_VERSION }, new Map());
     return decoded.kind === 'read' ? { kind: decoded.kind, value: decoded.value.body } : decoded;
   }
   /** A space in front means nothing in JSON, and no stock broker writes one. */
@@ -39,7 +48,7 @@ describe('stock registration', () => {
     if (stock.kind === 'read') assert.deepEqual(stock, any, body.toString());
   }
 
-  const isStock = (text: string): boolean => readStockRegistration(Buffer.from(text)) !== null;
+  const isStock = (text: string): boolean => readStockRegistration(inOne(Buffer.from(text))) !== null;
 
   describe('a registration as stock brokers write it', () => {
     it('is read to the same as any JSON, of releases 4 and 5', () => {
@@ -107,10 +116,21 @@ describe('stock registration', () => {
       });
 
     it('is left to the other way where it is no UTF-8', () => {
-      const body = Buffer.from(bodyText(topicText('A?')));
-      body[body.indexOf('?')] = 0xff;
-      assert.equal(readStockRegistration(body), null);
-      assertReadAlike(body);
+      const text = bodyText(topicText('A?', 8, '"attributes":{"?":"?"},'), ',"?":1').replace('[]', '["?"]');
+      assert.ok(isStock(text));
+      for (const { index } of text.matchAll(/\?/g)) {
+        const body = Buffer.from(text).fill(0xff, index, index + 1);
+        assert.equal(readStockRegistration(inOne(body)), null, `at ${index}`);
+        assertReadAlike(body);
+      }
+    });
+
+    it('is read to the same where a topic is longer than the window in which it is read', () => {
+      const body = Buffer.from(bodyText(`${topicText('A')},${topicText('n'.repeat(9_000))}`));
+      const inChunks = { body: body.subarray(0, 1_024), chunks: cutEvery(1_460, body), version: OUR_VERSION };
+      const decoded = decodeRegisterBrokerBody(inChunks, new Map());
+      assert.ok(decoded.kind === 'read' && decoded.value.body.topicConfigTable.size === 2);
+      assert.deepEqual({ kind: 'read', value: decoded.value.body }, asAnyJson(body));
     });
 
     it('is read to the same, or not at all, whatever byte of it is another one', () => {
@@ -124,7 +144,7 @@ describe('stock registration', () => {
         fc.property(fc.nat(text.length - 1), fc.constantFrom(...interesting), (at, byte) => {
           const body = Buffer.from(text);
           body[at] = byte;
-          if (readStockRegistration(body) !== null) stillStock += 1;
+          if (readStockRegistration(inOne(body)) !== null) stillStock += 1;
           assertReadAlike(body);
         }),
         { seed: SEED, numRuns: 3_000 },
@@ -150,13 +170,19 @@ describe('pieces of a registration', () => {
 
   /** Checks that the parsed topics and those of skipped pieces are exactly `after`. Answers how many were parsed. */
   function parsedAfter(before: readonly Topic[], after: readonly Topic[]): number {
-    const first = readStockRegistration(bodyOf(before));
+    const first = readStockRegistration(inOne(bodyOf(before)));
     assert.ok(first !== null);
-    const known = new Map(first.parsed.map((piece) => [piece.names[0] ?? '', piece]));
+    const known = new Map(first.parsed.map((piece) => [piece.key, piece]));
     const body = bodyOf(after);
-    const second = readStockRegistration(body, known, (summed) => checksumWith(body, summed) === crc32(body));
-    assert.ok(second !== null);
-    assert.deepEqual(second, readStockRegistration(body, known), 'as if every piece had been summed');
+    const second = readStockRegistration(inOne(body), known, crc32(body) % 2 ** 31);
+    assert.ok(second?.checksum === crc32(body) % 2 ** 31);
+    assert.deepEqual(second, readStockRegistration(inOne(body), known), 'as if every piece had been summed');
+    for (const bytes of [97, 16_384])
+      assert.deepEqual(
+        readStockRegistration(cutEvery(bytes, body), known, second.checksum),
+        second,
+        'in chunks',
+      );
     const skipped = second.skipped.flatMap(({ names }) => names.map((name) => first.topics.get(name)));
     const found = [...skipped, ...second.topics.values()].map(
       (one) => `${one?.topicName} ${one?.readQueueNums}`,
@@ -193,7 +219,10 @@ describe('pieces of a registration', () => {
   });
 
   it('are not made of a body that names a topic twice', () => {
-    assert.deepEqual(readStockRegistration(bodyOf([...many, { name: 'topic-7', queues: 1 }]))?.parsed, []);
+    assert.deepEqual(
+      readStockRegistration(inOne(bodyOf([...many, { name: 'topic-7', queues: 1 }])))?.parsed,
+      [],
+    );
   });
 
   it('never hide a change, whatever topics there were and are', () => {
