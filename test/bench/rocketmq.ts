@@ -11,7 +11,7 @@ import { type Forked, forkBeside } from './processes/forked.ts';
 import { processorTimeMs } from './processes/processor-time.ts';
 import { residentBytes } from './processes/resident-memory.ts';
 import { type Step, UNCHANGED } from './processes/rocketmq-registrations.ts';
-import { median, rounded, sum } from './samples.ts';
+import { mean, median, rounded, sum } from './samples.ts';
 
 const GOAL_LOOKUPS = 1;
 const GOAL_PROCESSOR = 0.5;
@@ -24,8 +24,8 @@ const SIZES = {
     wide: { brokers: 50, topics: 5_000 },
     firstWithinMs: 10_000,
     everyMs: 2_500,
-    mostWarmups: 20,
-    rounds: 5,
+    mostWarmups: 30,
+    rounds: 7,
     lookups: { topics: 500, connections: 32, depth: 8, warmupMs: 500, durationMs: 4_000 },
     warmups: 5,
     turns: 7,
@@ -51,8 +51,10 @@ const SLACK_MS = 120_000;
 const TURNS_BETWEEN_SIGNS = 4;
 const KEPT_ALIVE_WITHIN_MS = 1_000;
 
-/** A side is warm once this many turns in a row have not been cheaper by this share than its cheapest before. */
-const WARM = { turns: 2, share: 0.05 } as const;
+/** A side is warm once this many turns together have not been cheaper by this share than as many before them. */
+const WARM = { turns: 5, share: 0.03 } as const;
+/** Rounds that do not count are quicker. Without any pause commits would share batches, and leave other code cold. */
+const UNCOUNTED_SPEED = 10;
 
 /** The rounds of one turn, in their order: each finds what the one before it has left. */
 const STEPS = {
@@ -194,21 +196,27 @@ async function lookUpInTurns(
   }
 }
 
-const registerWide = (system: System, step: StepName, everyMs: number): Promise<Registered> =>
-  registered(system, { kind: 'register', cluster: 'wide', ...STEPS[step] }, everyMs);
-
-function isWarm({ warmupsMs }: System): boolean {
-  const [before, last] = [warmupsMs.slice(0, -WARM.turns), warmupsMs.slice(-WARM.turns)];
-  return before.length > 0 && Math.min(...last) > Math.min(...before) * (1 - WARM.share);
+async function registerWide(system: System, step: StepName, everyMs: number): Promise<Registered> {
+  const round = (name: StepName, withinMs: number): Promise<Registered> =>
+    registered(system, { kind: 'register', cluster: 'wide', ...STEPS[name] }, withinMs);
+  // A broker that splits its table did so before the change too.
+  if (step === 'splitChanged') await round('splitUnchanged', everyMs / UNCOUNTED_SPEED);
+  return round(step, everyMs);
 }
 
-/** Rounds without pauses. Both sides get the same ones, so that they hold the same topics afterwards. */
+function isWarm({ warmupsMs }: System): boolean {
+  const [before, last] = [warmupsMs.slice(-2 * WARM.turns, -WARM.turns), warmupsMs.slice(-WARM.turns)];
+  return before.length === WARM.turns && sum(last) > sum(before) * (1 - WARM.share);
+}
+
+/** Both sides get the same rounds, so that they hold the same topics afterwards. */
 async function warmUp(systems: Systems, size: Size, progress: Progress): Promise<void> {
-  const { mostWarmups } = SIZES[size];
+  const { mostWarmups, everyMs } = SIZES[size];
   for (let turn = 0; turn < mostWarmups && !NAMES.every((name) => isWarm(systems[name])); turn += 1)
     for (const name of orderOf(turn)) {
       let servingMs = 0;
-      for (const step of STEP_NAMES) servingMs += (await registerWide(systems[name], step, 0)).servingMs;
+      for (const step of STEP_NAMES)
+        servingMs += (await registerWide(systems[name], step, everyMs / UNCOUNTED_SPEED)).servingMs;
       systems[name].warmupsMs.push(servingMs);
       progress(`warm-up ${turn + 1} of registrations, ${name}: ${servingMs} ms of processor time`);
     }
@@ -268,16 +276,16 @@ const megabytes = (pids: readonly number[]): number => sum(pids.map(residentByte
 const roundsOf = ({ rounds }: System, step: StepName): readonly Registered[] =>
   rounds.filter((round) => round.step === step);
 
-/** Processor time of these rounds together, without what the servers would have used anyway. */
-const netMsOf = (system: System, steps: readonly StepName[]): number =>
-  sum(
-    steps.map((step) =>
-      middle(
-        roundsOf(system, step),
-        ({ servingMs, tookMs }) => servingMs - median(system.idleShares) * tookMs,
-      ),
-    ),
-  );
+/**
+ * Processor time of these rounds together, without what the servers would have used anyway. It is the mean, because a median
+ * would leave out collections of garbage that come only now and then.
+ */
+function netMsOf(system: System, steps: readonly StepName[]): number {
+  const idleShare = mean(system.idleShares);
+  const ofStep = (step: StepName): number =>
+    mean(roundsOf(system, step).map(({ servingMs, tookMs }) => servingMs - idleShare * tookMs));
+  return sum(steps.map(ofStep));
+}
 
 function describe(system: System) {
   const { servers, lookups, first, idleShares, warmupsMs } = system;
@@ -291,7 +299,7 @@ function describe(system: System) {
     wideLookups: describeLookups(lookups.wide),
     firstRegistration: describeRounds(first),
     warmupsMs,
-    idleMsPerSecond: Math.round(median(idleShares) * 1_000),
+    idleMsPerSecond: Math.round(mean(idleShares) * 1_000),
     ...Object.fromEntries(STEP_NAMES.map((step) => [step, ofStep(step)])),
     residentMb: rounded(megabytes(servingOf(system))),
   };
@@ -333,6 +341,7 @@ function outcomeOf(systems: Systems, size: Size): Outcome {
     comparedWith: stock.servers.what,
     details: {
       registrationProcessorRatio: Object.fromEntries(ratios),
+      allKindsRatio: rounded(ratioOf(STEP_NAMES)),
       incrementAloneRatio: rounded(ratioOf(['increment'])),
       wereWarm,
       residentMemoryRatio: rounded(memoryRatio),

@@ -17,5 +17,7 @@ export function median(samples: readonly number[]): number {
 export const sum = (samples: readonly number[]): number =>
   samples.reduce((total, sample) => total + sample, 0);
 
+export const mean = (samples: readonly number[]): number => sum(samples) / samples.length;
+
 /** To three decimals, which is more than any of these figures can tell. */
 export const rounded = (value: number): number => Math.round(value * 1_000) / 1_000;
