@@ -69,17 +69,14 @@ export class Leadership {
   }
 
   tick(): LeaderTick {
-    const { nowMs, options } = this.#state;
+    const { nowMs } = this.#state;
     if (!this.#replication.isHeardByMajority()) return 'stepsDown';
     if (this.#transfer !== null && nowMs >= this.#transfer.deadlineMs) {
       // The lease of this term is gone for good, so this node takes a new term rather than lead on without one.
       if (this.#timeoutNowSent) return 'leadsAnew';
       this.#transfer = null;
     }
-    if (nowMs >= this.#nextHeartbeatMs) {
-      this.#nextHeartbeatMs = nowMs + options.heartbeatIntervalMs;
-      this.#isBroadcastDue = true;
-    }
+    this.#beatIfDueWithin(0);
     if (this.#replication.hasOverdueChunk()) this.#isSendDue = true;
     return 'leads';
   }
@@ -96,6 +93,8 @@ export class Leadership {
       this.#uncommittedBytes += data.byteLength;
     }
     this.#isSendDue = true;
+    // These appends can stand for a heartbeat that would follow them soon.
+    this.#beatIfDueWithin(this.#state.options.heartbeatIntervalMs / 2);
     return indexes;
   }
 
@@ -179,6 +178,13 @@ export class Leadership {
     const begunMs = this.#replication.begunMs(this.#replication.answeredByMajority());
     if (begunMs === null) return;
     this.#leaseUntilMs = Math.max(this.#leaseUntilMs, begunMs + electionTimeoutMs * (1 - clockDriftRatio));
+  }
+
+  #beatIfDueWithin(withinMs: number): void {
+    const { nowMs, options } = this.#state;
+    if (nowMs + withinMs < this.#nextHeartbeatMs) return;
+    this.#nextHeartbeatMs = nowMs + options.heartbeatIntervalMs;
+    this.#isBroadcastDue = true;
   }
 
   #handOverWhenCaughtUp(): void {

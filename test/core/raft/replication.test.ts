@@ -6,6 +6,8 @@ import type { RaftMessage } from '../../../src/core/raft/types.ts';
 import { B, bytes, C, elect, established, newCore, only, restored, sent, settle, took } from './harness.ts';
 
 const NOW_MS = 5_000;
+/** Of the harness. */
+const HEARTBEAT_MS = 100;
 
 const commands = (count: number, size = 10): Uint8Array[] =>
   Array.from({ length: count }, () => bytes('x'.repeat(size)));
@@ -63,6 +65,22 @@ test('news of a commit belongs to no round, so the answer of an older release re
   const { leaseUntilMs } = core.status();
   core.step(B, took(news), NOW_MS + 110);
   assert.equal(core.status().leaseUntilMs, leaseUntilMs);
+});
+
+test('entries take the place of a heartbeat that is due soon, and of no other', () => {
+  const heartbeatsAfter = (proposedAfterMs: number): number => {
+    const core = established();
+    core.tick(NOW_MS + 150);
+    settle(core);
+    core.propose(commands(1), NOW_MS + 150 + proposedAfterMs);
+    settle(core);
+    core.tick(NOW_MS + 150 + HEARTBEAT_MS);
+    return sent(settle(core).before, 'append').length;
+  };
+  assert.deepEqual(
+    [0.4, 0.6].map((share) => heartbeatsAfter(share * HEARTBEAT_MS)),
+    [1, 0],
+  );
 });
 
 test('an append that was lost shows at the next heartbeat and is sent again', () => {
