@@ -24,8 +24,11 @@ function tune(): void {
   const ofSmallHeap = readsMuch ? GROWING_PERCENT.readsMuch : ENGINE_DEFAULT;
   const wanted =
     used_heap_size + external_memory > HOLDS_MUCH_BYTES ? GROWING_PERCENT.holdsMuch : ofSmallHeap;
-  if (wanted !== growingPercent) setFlagsFromString(`--heap-growing-percent=${wanted}`);
+  if (wanted === growingPercent) return;
   growingPercent = wanted;
+  setFlagsFromString(`--heap-growing-percent=${wanted}`);
+  // Where little survives a minor collection, waking other threads for it costs more than they help.
+  setFlagsFromString(wanted === GROWING_PERCENT.readsMuch ? '--no-parallel-scavenge' : '--parallel-scavenge');
 }
 
 /**
