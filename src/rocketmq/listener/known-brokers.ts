@@ -13,10 +13,13 @@ import type { BrokerHeard } from '../../core/rocketmq-sets/evidence.ts';
 /** For a broker that does not say how long it may be silent. */
 const HEARTBEAT_TIMEOUT_MS = 10_000;
 
+/** The parts of a split registration follow each other more closely. */
+const ONE_REGISTRATION_MS = 50;
+
 type Identity = Pick<BrokerHeard, 'cluster' | 'name' | 'address'>;
 /** What a broker last said of itself to a controller. */
 export type Said = { readonly brokerId: number; readonly epoch: number };
-type Spoken = Identity & { said: Said | null };
+type Spoken = Identity & { said: Said | null; registeredAtMs?: number };
 type Living = { untilMs: number; channel: number };
 
 const identityKey = ({ cluster, name, address }: Identity): string => `${cluster}/${name}/${address}`;
@@ -40,7 +43,7 @@ export class KnownBrokers {
     this.#ofChannel.set(channel, brokers);
     if (brokers.has(key) || brokers.size < LIMITS.rocketmqBrokersPerConnection) {
       const { cluster, name, address } = heard;
-      const spoken = brokers.get(key) ?? { cluster, name, address, said: null };
+      const spoken: Spoken = brokers.get(key) ?? { cluster, name, address, said: null };
       brokers.set(key, spoken);
       if (heard.what === 'heartbeat') {
         spoken.said = { brokerId: heard.brokerId, epoch: heard.epoch };
@@ -48,6 +51,16 @@ export class KnownBrokers {
       }
     }
     this.#face.brokerHeard(heard);
+  }
+
+  /** A body of a registration. The parts of a split one count as one sign. */
+  registered(sign: Extract<BrokerHeard, { what: 'registered' }>): void {
+    const spokenOn = (): Spoken | undefined => this.#ofChannel.get(sign.channel)?.get(identityKey(sign));
+    const nowMs = this.#clock.now().monotonicMs;
+    if (nowMs - (spokenOn()?.registeredAtMs ?? Number.NEGATIVE_INFINITY) < ONE_REGISTRATION_MS) return;
+    this.heard(sign);
+    const spoken = spokenOn();
+    if (spoken !== undefined) spoken.registeredAtMs = nowMs;
   }
 
   closed(channel: number): void {

@@ -255,9 +255,12 @@ export class FrameReader {
 }
 
 /** `frame`: a whole frame, or its beginning. */
-function readCommand(frame: Buffer, { serializeType, headerEnd }: Head): Read<RemotingCommand> {
+function readCommand(frame: Buffer, { serializeType, frameBytes, headerEnd }: Head): Read<RemotingCommand> {
   const bytes = frame.subarray(HEADER_AT, headerEnd);
-  const header = serializeType === 'rocketmq' ? decodeBinaryHeader(bytes) : decodeJsonHeader(bytes);
+  const header =
+    serializeType === 'rocketmq'
+      ? decodeBinaryHeader(bytes)
+      : decodeJsonHeader(bytes, frameBytes - headerEnd);
   if (header.kind === 'damaged') return header;
   const { code, language, version, opaque, isResponse, isOneWay, remark, fields } = header.value;
   const body = frame.subarray(headerEnd);

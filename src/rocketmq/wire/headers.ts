@@ -279,8 +279,12 @@ function decodeCommonHeader(bytes: Buffer): Header | null {
 /** Shared by all connections, because many clients ask for the same. */
 const known = new KnownHeaders();
 
-export function decodeJsonHeader(bytes: Buffer): Read<Header> {
-  const header = known.read(bytes, decodeCommonHeader);
+/** A header before a longer body mostly names the checksum of that body, and would push others out of the cache. */
+const CACHED_BODY_BYTES = 256;
+
+export function decodeJsonHeader(bytes: Buffer, bodyBytes = 0): Read<Header> {
+  const header =
+    bodyBytes > CACHED_BODY_BYTES ? decodeCommonHeader(bytes) : known.read(bytes, decodeCommonHeader);
   return header === null ? decodeWithCare(bytes) : read(header);
 }
 

@@ -33,6 +33,16 @@ function knownAt() {
 }
 
 describe('KnownBrokers', () => {
+  it('takes registrations that follow each other closely on one connection for one sign', () => {
+    const { knownBrokers, heard, at } = knownAt();
+    const isSign = (nowMs: number, channel: number): boolean => {
+      at.nowMs = nowMs;
+      knownBrokers.registered({ ...identity(1), what: 'registered', channel, brokerId: 0 });
+      return heard.splice(0).length === 1;
+    };
+    assert.deepEqual([isSign(0, 7), isSign(30, 7), isSign(30, 8), isSign(60, 7)], [true, false, true, true]);
+  });
+
   it('tells of the end of a connection once for every broker that spoke on it, and of no other', () => {
     const { knownBrokers, heard, heartbeat } = knownAt();
     heartbeat(1, 7);

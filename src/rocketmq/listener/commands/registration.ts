@@ -86,7 +86,7 @@ export const registerBroker: ListenerCommand = {
     const registered = await register(call, outline.value);
     if (!registered.ok && registered.refusal.code !== 'staleRegistration')
       return failedAnswer(registered.refusal);
-    listener.knownBrokers.heard({
+    listener.knownBrokers.registered({
       cluster,
       name,
       address,

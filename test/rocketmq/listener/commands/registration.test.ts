@@ -50,13 +50,14 @@ describe('register broker', () => {
 
     it('costs no commit while nothing has changed, and is evidence every time', async (t) => {
       const listener = await opened(t);
-      const broker = await listener.broker(A);
-      for (let nth = 0; nth < 5; nth += 1) assert.equal((await broker.register()).code, RESPONSE.success);
+      for (let nth = 0; nth < 5; nth += 1)
+        assert.equal((await (await listener.broker(A)).register()).code, RESPONSE.success);
       assert.equal(listener.node.submitted.length, 1);
       assert.deepEqual(
         listener.node.heard.map(({ what, address }) => [what, address]),
         Array.from({ length: 5 }, () => ['registered', A.address]),
       );
+      const broker = await listener.broker(A);
       await broker.register({ counter: 2 });
       assert.equal(listener.node.submitted.length, 2, 'another data version is news');
       await broker.register({ counter: 2, fields: { haServerAddr: '10.1.0.7:10999' } });
