@@ -53,8 +53,8 @@ const KEPT_ALIVE_WITHIN_MS = 1_000;
 
 /** A side is warm once this many turns together have not been cheaper by this share than as many before them. */
 const WARM = { turns: 5, share: 0.03 } as const;
-/** Rounds that do not count are quicker. Without any pause commits would share batches, and leave other code cold. */
-const UNCOUNTED_SPEED = 10;
+/** Rounds of the warm-up are quicker. Without any pause commits would share batches, and leave other code cold. */
+const WARMUP_SPEED = 10;
 
 /** The rounds of one turn, in their order: each finds what the one before it has left. */
 const STEPS = {
@@ -197,11 +197,11 @@ async function lookUpInTurns(
 }
 
 async function registerWide(system: System, step: StepName, everyMs: number): Promise<Registered> {
-  const round = (name: StepName, withinMs: number): Promise<Registered> =>
-    registered(system, { kind: 'register', cluster: 'wide', ...STEPS[name] }, withinMs);
-  // A broker that splits its table did so before the change too.
-  if (step === 'splitChanged') await round('splitUnchanged', everyMs / UNCOUNTED_SPEED);
-  return round(step, everyMs);
+  const round = (name: StepName): Promise<Registered> =>
+    registered(system, { kind: 'register', cluster: 'wide', ...STEPS[name] }, everyMs);
+  // A broker that splits its table did so before the change too. That round does not count.
+  if (step === 'splitChanged') await round('splitUnchanged');
+  return round(step);
 }
 
 function isWarm({ warmupsMs }: System): boolean {
@@ -216,7 +216,7 @@ async function warmUp(systems: Systems, size: Size, progress: Progress): Promise
     for (const name of orderOf(turn)) {
       let servingMs = 0;
       for (const step of STEP_NAMES)
-        servingMs += (await registerWide(systems[name], step, everyMs / UNCOUNTED_SPEED)).servingMs;
+        servingMs += (await registerWide(systems[name], step, everyMs / WARMUP_SPEED)).servingMs;
       systems[name].warmupsMs.push(servingMs);
       progress(`warm-up ${turn + 1} of registrations, ${name}: ${servingMs} ms of processor time`);
     }
