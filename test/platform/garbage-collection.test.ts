@@ -36,3 +36,34 @@ test('a node that reads much frees its dead buffers by a minor collection', () =
   const line = ['--input-type=module', '--eval', READER, built];
   assert.equal(execFileSync(process.execPath, line, { encoding: 'utf8', timeout: PATIENCE_MS }), 'minor\n');
 });
+
+/** Old connections drop one long request each. Prints how many bytes of buffers outlast two minor collections. */
+const DROPPER = `
+  const { FrameReader, encodeFrame } = await import(process.argv[1]);
+  const command = { code: 103, opaque: 1, version: 0, language: null, remark: null, fields: new Map() };
+  const frame = encodeFrame({ ...command, serializeType: 'json', body: Buffer.alloc(100_000) });
+  const readers = Array.from({ length: 200 }, () => new FrameReader(undefined, () => 'dropped'));
+  gc();
+  gc();
+  const before = process.memoryUsage().arrayBuffers;
+  for (const reader of readers) {
+    reader.push(Buffer.from(frame.subarray(0, 65_536)));
+    if (reader.next().kind !== 'incomplete' || reader.waitingBytes > 0) throw new Error('it was not dropped');
+  }
+  gc({ type: 'minor' });
+  gc({ type: 'minor' });
+  console.log(process.memoryUsage().arrayBuffers - before, readers.length);`;
+
+test('the beginning of a request that is dropped does not wait for a major collection', () => {
+  const built = pathToFileURL(join(repositoryRoot, 'dist/src/rocketmq/wire/frames.js')).href;
+  const line = [
+    '--expose-gc',
+    '--no-concurrent-array-buffer-sweeping',
+    '--input-type=module',
+    '--eval',
+    DROPPER,
+    built,
+  ];
+  const printed = execFileSync(process.execPath, line, { encoding: 'utf8', timeout: PATIENCE_MS });
+  assert.ok(Number.parseInt(printed, 10) < 50 * 65_536, printed);
+});

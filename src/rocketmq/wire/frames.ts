@@ -101,9 +101,8 @@ export class Pieces {
   }
 
   clear(): void {
-    this.#pieces = [];
-    this.#bytes = 0;
-    this.#block = null;
+    // The array is emptied, not replaced. A dead one of the old generation would keep its pieces until a major collection.
+    this.drop(this.#bytes);
   }
 
   #join(bytes: number): { readonly joined: Buffer; readonly whole: number } {
