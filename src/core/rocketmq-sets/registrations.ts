@@ -165,7 +165,9 @@ export class RegistrationsUnderWay {
 
   applied(command: RegistrationSet, result: Result<null>, index: number): void {
     const underWay = this.#underWay.get(command.address);
-    if (underWay === undefined || !isSameRegistration(underWay.command, command)) return;
+    if (underWay === undefined) return;
+    // Mostly nobody waits, and the comparison is spared. At worst a later asker has the command committed once more.
+    if (underWay.askers.length > 0 && !isSameRegistration(underWay.command, command)) return;
     this.#underWay.delete(command.address);
     const value = { kind: 'applied', index, changed: false } as const;
     this.#reply(underWay.askers, result.ok ? accepted(value) : result);
