@@ -94,13 +94,18 @@ describe('a broker that was given one address of the tier', () => {
   });
 
   it('stays where a node has heard it on its old connection since that node last shared its evidence', () => {
-    const { tier, follower, other, broker, registersAt, heardAt, closedAt, isGone } = registered();
-    for (const node of [follower, other]) registersAt(node);
-    tier.run(10_000);
-    broker.answer = () => REFUSED;
-    for (const node of [follower, other]) heardAt(node);
-    closedAt(follower);
-    assert.ok(!tier.runUntil(isGone, 10_000));
+    // At least one of the two moments is far from the next round of sharing.
+    for (const quietMs of [10_000, 10_250]) {
+      const { tier, leader, follower, other, broker, registersAt, heardAt, closedAt, isGone } = registered();
+      for (const node of [follower, other]) heardAt(node);
+      registersAt(leader);
+      tier.run(quietMs);
+      assert.equal(tier.leader(), leader);
+      broker.answer = () => REFUSED;
+      for (const node of [follower, other]) heardAt(node);
+      closedAt(follower);
+      assert.ok(!tier.runUntil(isGone, 3_000), `after ${quietMs} ms`);
+    }
   });
 
   it('leaves after its own time when it is silent from the end of its connection on', () => {

@@ -154,9 +154,11 @@ describe('a long body that comes again with another data version', () => {
 
   it('is read where topics that it lacks have to leave the routes', async (t) => {
     const { register, isRouted } = await opened(t, { options: { deleteTopicWithBrokerRegistration: true } });
-    await register({ topics: first });
+    const topics = ['SELF_TEST_TOPIC', ...first];
+    await register({ topics });
     await register({ topics: ['brief'], counter: 2 });
-    await register({ topics: first, counter: 3 });
+    assert.deepEqual([await isRouted('brief'), await isRouted('a-7')], [true, true]);
+    await register({ topics, counter: 3 });
     assert.equal(await isRouted('brief'), false);
   });
 });
