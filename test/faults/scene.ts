@@ -11,6 +11,8 @@ export type Site = Idc | 'witness';
 /** A node that stands still does not answer; the others do. */
 const ASK_TIMEOUT_MS = 2_000;
 const LEADER_TRIES = 6;
+/** Longer than an election timeout. Until that is over, a leader that stops may hand over to a node that is asleep. */
+const UNHEARD_MS = 600;
 
 export const pause = (ms: number): Promise<void> => new Promise((done) => setTimeout(done, ms));
 
@@ -91,6 +93,7 @@ export class Scene {
       if (leader.name === wanted.name) return wanted;
       const third = this.ground.tier.nodes.find(({ name }) => name !== leader.name && name !== wanted.name);
       third?.signal('SIGSTOP');
+      await pause(UNHEARD_MS);
       await leader.stop();
       third?.signal('SIGCONT');
       await leader.start();
