@@ -267,6 +267,7 @@ function readCommand(frame: Buffer, { serializeType, frameBytes, headerEnd }: He
   return read({ code, language, version, opaque, isResponse, isOneWay, remark, fields, body, serializeType });
 }
 
+/** Member by member, for the same reason as in `readCommand`. */
 function begunOf(command: RemotingCommand, bodyBytes: number): RemotingCommand {
   const { code, language, version, opaque, isResponse, isOneWay, remark, fields, body, serializeType } =
     command;
