@@ -2,7 +2,7 @@
  * Records what a rule changes in the store, so that the change can be measured and taken back. Rules need not know of it: they
  * get a store that passes everything on. Values are replaced and never changed, so the former value is all there is to keep.
  */
-import type { FieldName, MutableMetadata } from './state.ts';
+import { FIELD_NAMES, type FieldName, type MutableMetadata } from './state.ts';
 
 type AnyMap = Map<unknown, unknown>;
 
@@ -57,21 +57,31 @@ function recordingMap(map: AnyMap, field: FieldName, record: (change: Change) =>
   };
 }
 
-/** The same store. `record` is called right after each change. */
-export function recordingStore(store: MutableMetadata, record: (change: Change) => void): MutableMetadata {
-  const maps = new WeakMap<AnyMap, AnyMap>();
-  return new Proxy(store, {
-    get(_, field: FieldName) {
-      const held = store[field];
-      if (!(held instanceof Map)) return held;
-      if (!maps.has(held)) maps.set(held, recordingMap(held, field, record));
-      return maps.get(held);
+function recordingField(
+  store: MutableMetadata,
+  field: FieldName,
+  record: (change: Change) => void,
+): PropertyDescriptor {
+  let held: unknown;
+  let shown: unknown;
+  return {
+    enumerable: true,
+    get: () => {
+      if (held === store[field]) return shown;
+      held = store[field];
+      shown = held instanceof Map ? recordingMap(held, field, record) : held;
+      return shown;
     },
-    set(_, field: FieldName, after: unknown) {
+    set: (after: unknown) => {
       const before = store[field];
       Reflect.set(store, field, after);
       record({ field, before, after, undo: () => Reflect.set(store, field, before) });
-      return true;
     },
-  });
+  };
+}
+
+/** The same store. `record` is called right after each change. */
+export function recordingStore(store: MutableMetadata, record: (change: Change) => void): MutableMetadata {
+  const fields = FIELD_NAMES.map((field) => [field, recordingField(store, field, record)]);
+  return Object.create(Object.prototype, Object.fromEntries(fields));
 }

@@ -79,13 +79,15 @@ export function unframeJson(version: number, framed: Uint8Array, what: string): 
 export function jsonBytes(value: unknown): number {
   if (typeof value === 'string') return textBytes(value);
   if (typeof value === 'bigint') return jsonBytes(tagBigint('', value));
-  if (typeof value !== 'object' || value === null) return String(value).length;
+  if (!hasMembers(value)) return String(value).length;
   // The opening bracket; each member brings a comma or the closing one.
   let bytes = 1;
   if (Array.isArray(value)) for (const member of value) bytes += jsonBytes(member) + ','.length;
   else {
-    for (const [key, member] of Object.entries(value))
+    for (const key in value) {
+      const member = value[key];
       if (member !== undefined) bytes += textBytes(key) + jsonBytes(member) + ':,'.length;
+    }
   }
   return Math.max(bytes, '[]'.length);
 }

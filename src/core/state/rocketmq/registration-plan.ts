@@ -22,7 +22,6 @@ import {
   staticTopicSchema,
 } from './broker-set-state.ts';
 import {
-  addressesWith,
   headOf,
   isHeadKnown,
   isSameVersion,
@@ -57,10 +56,9 @@ export function registrationStanding(
   const judged = judgeRegistration(state, head, topicCount);
   if (!judged.ok) return judged;
   const id = judged.value;
-  const addresses = addressesWith(state.namedSets.get(head.name) ?? null, id, head.address);
   return accepted({
     isHeadKnown: isHeadKnown(state, head, id),
-    isAuthor: isTopicAuthor(addresses, id, head.enableActingMaster),
+    isAuthor: isTopicAuthor(state, head, id),
   });
 }
 

@@ -141,11 +141,11 @@ export function judgeRegistration(
  * Whether this broker's registration says which topics the set has. The master's does. Without a master it is that of the
  * broker with the smallest id, if its release knows acting masters.
  */
-export const isTopicAuthor = (
-  addresses: ReadonlyMap<number, string>,
-  id: number,
-  enableActingMaster: boolean | null,
-): boolean => id === 0 || (enableActingMaster !== null && id === authorIdOf(addresses));
+export function isTopicAuthor(state: MetadataState, head: RegistrationHead, id: number): boolean {
+  if (id === 0) return true;
+  const addresses = addressesWith(state.namedSets.get(head.name) ?? null, id, head.address);
+  return head.enableActingMaster !== null && id === authorIdOf(addresses);
+}
 
 /** A broker without a role has an id below the master's. */
 const authorIdOf = (addresses: ReadonlyMap<number, string>): number =>
@@ -206,7 +206,7 @@ function setAddresses(store: MutableMetadata, set: NamedSet, addresses: Readonly
 }
 
 /** The ids of a set once `address` has `id`: it had none other, and nobody else has that one. */
-export function addressesWith(set: NamedSet | null, id: number, address: string): Map<number, string> {
+function addressesWith(set: NamedSet | null, id: number, address: string): Map<number, string> {
   const addresses = new Map(set?.addresses);
   for (const [other, held] of addresses) if (held === address && other !== id) addresses.delete(other);
   return addresses.set(id, address);

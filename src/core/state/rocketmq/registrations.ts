@@ -19,7 +19,6 @@ import {
   staticTopicSchema,
 } from './broker-set-state.ts';
 import {
-  addressesWith,
   isSameVersion,
   isTopicAuthor,
   judgeRegistration,
@@ -54,8 +53,7 @@ function registrationSet(store: MutableMetadata, command: RegistrationSet): Resu
   const brokerId = judged.value;
   const { cluster, name, address, haAddress, site, zone, version, timeoutMs, dataVersion, complete } =
     command;
-  const addresses = addressesWith(store.namedSets.get(name) ?? null, brokerId, address);
-  const isAuthor = isTopicAuthor(addresses, brokerId, command.enableActingMaster);
+  const isAuthor = isTopicAuthor(store, command, brokerId);
   const checked = isAuthor ? checkTopics(store, name, command.topics, command.staticTopics) : accepted(null);
   if (!checked.ok) return checked;
 
