@@ -75,20 +75,28 @@ export class CurrentGate {
   }
 }
 
+/** Most registrations have nothing to wait for, and are answered without a promise. */
+export type NowOrLater<Value> = Value | Promise<Value>;
+
+export const andThen = <Value, Next>(
+  value: NowOrLater<Value>,
+  next: (value: Value) => NowOrLater<Next>,
+): NowOrLater<Next> => (value instanceof Promise ? value.then(next) : next(value));
+
 /** Runs one task at a time for each key, so that a registration does not overtake an earlier one of the same broker. */
 export class Turns {
   readonly #last = new Map<string, Promise<unknown>>();
 
-  /** Runs once all earlier tasks of the key have ended, also those that failed. */
-  async inTurn<Value>(key: string, run: () => Promise<Value>): Promise<Value> {
-    const before = this.#last.get(key) ?? Promise.resolve();
-    const turn = before.then(run, run);
-    this.#last.set(key, turn);
-    try {
-      return await turn;
-    } finally {
+  /** Runs once all earlier tasks of the key have ended, also those that failed. Without such tasks it runs at once. */
+  inTurn<Value>(key: string, run: () => NowOrLater<Value>): NowOrLater<Value> {
+    const turn = this.#last.get(key)?.then(run, run) ?? run();
+    if (!(turn instanceof Promise)) return turn;
+    const end = (): void => {
       if (this.#last.get(key) === turn) this.#last.delete(key);
-    }
+    };
+    this.#last.set(key, turn);
+    turn.then(end, end);
+    return turn;
   }
 }
 
@@ -107,15 +115,19 @@ export class Parsing {
     this.#timers = timers;
   }
 
-  inTurn<Value>(parse: () => Value): Promise<Value> {
-    return this.#turns.inTurn('parsing', async () => {
-      if (this.#clock.now().monotonicMs < this.#closeUntilMs)
-        await new Promise<void>((resolve) => this.#timers.after(0, resolve));
-      const startedMs = this.#clock.now().monotonicMs;
-      const value = parse();
-      this.#closeUntilMs = 2 * this.#clock.now().monotonicMs - startedMs;
-      return value;
+  inTurn<Value>(parse: () => Value): NowOrLater<Value> {
+    return this.#turns.inTurn('parsing', () => {
+      const nowMs = this.#clock.now().monotonicMs;
+      if (nowMs >= this.#closeUntilMs) return this.#timed(parse, nowMs);
+      const otherWork = new Promise<void>((resolve) => this.#timers.after(0, resolve));
+      return otherWork.then(() => this.#timed(parse, this.#clock.now().monotonicMs));
     });
+  }
+
+  #timed<Value>(parse: () => Value, startedMs: number): Value {
+    const value = parse();
+    this.#closeUntilMs = 2 * this.#clock.now().monotonicMs - startedMs;
+    return value;
   }
 }
 
@@ -147,7 +159,7 @@ export type Call = {
 };
 
 /** The connection drops the answer to a one-way request. */
-export type Run = (call: Call) => Answer | Promise<Answer>;
+export type Run = (call: Call) => NowOrLater<Answer>;
 
 export type ListenerCommand = {
   readonly code: RequestCode;

@@ -14,7 +14,13 @@ import { isSameVersion, type RegistrationHead } from '../../core/state/rocketmq/
 import { rewrittenBetween, topicHash } from '../../core/state/rocketmq/topic-places.ts';
 import type { MetadataState } from '../../core/state/state.ts';
 import type { Fingerprint } from '../wire/messages/registration.ts';
-import { type ParsedPiece, PIECE_TOPICS, type Piece } from '../wire/messages/stock-registration.ts';
+import {
+  type KnownPieces,
+  NO_PIECES,
+  type ParsedPiece,
+  PIECE_TOPICS,
+  type Piece,
+} from '../wire/messages/stock-registration.ts';
 
 /** Estimated sizes. */
 const BYTES = { set: 512, piece: 416, body: 32, content: 96 } as const;
@@ -27,7 +33,8 @@ const SPARE_CONTENTS = 16;
 type Content = Fingerprint & { readonly topicCount: number };
 /** `isSkipped`: it was known, and nothing of the body was parsed. */
 export type ComparedContent = { readonly of: Content; readonly isSkipped: boolean };
-export type KnownPiece = Piece & { readonly hashes: readonly number[] };
+/** `topicCount` is the number of `hashes`. Counting them in each piece would fetch each array from memory. */
+export type KnownPiece = Piece & { readonly topicCount: number; readonly hashes: readonly number[] };
 
 type Kept = {
   /** As it was at the last look. */
@@ -53,8 +60,6 @@ type Compared = {
   readonly content: ComparedContent | null;
 };
 
-const NO_PIECES: ReadonlyMap<number, KnownPiece> = new Map();
-
 const nothingKept = (set: NamedSet, dataVersion: DataVersion): Kept => ({
   set,
   pieces: new Map(),
@@ -68,6 +73,8 @@ export class ReadBodies {
   readonly #mostBytes: number;
   readonly #kept = new Map<GroupName, Kept>();
   #bytes = 0;
+  /** Of the topic that changed last, at any set. Operators mostly change a topic at all sets of a cluster. */
+  #lastChangedHash = -1;
 
   constructor(mostBytes: number = LIMITS.rocketmqPrintBytes) {
     this.#mostBytes = mostBytes;
@@ -87,9 +94,11 @@ export class ReadBodies {
     return content?.bytes === bytes ? content : null;
   }
 
-  /** By their keys. */
-  pieces(state: MetadataState, name: GroupName): ReadonlyMap<number, KnownPiece> {
-    return this.#current(state, name)?.pieces ?? NO_PIECES;
+  pieces(state: MetadataState, name: GroupName): KnownPieces<KnownPiece> {
+    const byKey = this.#current(state, name)?.pieces;
+    if (byKey === undefined) return NO_PIECES;
+    const suspect = () => [...byKey.values()].find(({ hashes }) => hashes.includes(this.#lastChangedHash));
+    return { byKey, suspect };
   }
 
   keep(state: MetadataState, { name, dataVersion }: Head, compared: Compared): void {
@@ -111,7 +120,7 @@ export class ReadBodies {
     // More pieces than that overlap: they are left from bodies that were cut elsewhere.
     if (pieces.size > set.topics / PIECE_TOPICS.least) pieces.clear();
     for (const { key, bytes, checksum: sum, names } of parsed)
-      pieces.set(key, { key, bytes, checksum: sum, hashes: names.map(topicHash) });
+      pieces.set(key, { key, bytes, checksum: sum, topicCount: names.length, hashes: names.map(topicHash) });
     this.#drop(name);
     kept.countedBytes =
       BYTES.set + pieces.size * BYTES.piece + bodies.size * BYTES.body + contents.size * BYTES.content;
@@ -134,7 +143,9 @@ export class ReadBodies {
       return null;
     }
     kept.set = set;
-    if (rewritten.length === 0) return kept;
+    const lastHash = rewritten.at(-1);
+    if (lastHash === undefined) return kept;
+    this.#lastChangedHash = lastHash;
     kept.bodies.clear();
     kept.contents.clear();
     for (const { key, hashes } of kept.pieces.values())

@@ -34,14 +34,14 @@ import {
   bodyChecksum,
   decodeRegisterBrokerBody,
   type Fingerprint,
+  findVersion,
   fingerprintOf,
   type RegisterBrokerBody,
-  registeredVersion,
 } from '../wire/messages/registration.ts';
 import type { ParsedPiece } from '../wire/messages/stock-registration.ts';
 import { isPassedOver } from '../wire/remoting-command.ts';
 import { propose, proposeRegistration } from './asking.ts';
-import type { Call, ListenerView } from './command.ts';
+import { andThen, type Call, type ListenerView, type NowOrLater } from './command.ts';
 import type { ComparedContent, KnownPiece } from './read-bodies.ts';
 
 /** A registration without its body. */
@@ -58,10 +58,10 @@ export type Outline = {
 };
 
 export function outlineOf(request: Call['request'], header: RegistrationHeader, checksum: number): Outline {
-  const dataVersion = registeredVersion(request.body);
-  if (dataVersion === null) return { header, checksum, head: null, fingerprint: null };
-  const fingerprint = fingerprintOf(request, checksum);
-  return { header, checksum, head: headOf(header, dataVersion), fingerprint };
+  const found = findVersion(request.body);
+  if (found === null) return { header, checksum, head: null, fingerprint: null };
+  const fingerprint = fingerprintOf(found, bytesOf(request), checksum);
+  return { header, checksum, head: headOf(header, found.dataVersion), fingerprint };
 }
 
 /** Whether a registration holds nothing new. */
@@ -88,7 +88,8 @@ function recognize(listener: ListenerView, { head, fingerprint }: Outline): Read
   if (known === null || before?.stateVersion !== head.dataVersion.stateVersion) return null;
   const standing = registrationStanding(state, headOf(head, before));
   if (!standing.ok || !standing.value.isHeadKnown) return null;
-  const [{ topicCount }, content] = [known, { of: known, isSkipped: true }];
+  const { topicCount } = known;
+  const content = { of: known, isSkipped: true };
   return { head, topicCount, reported: NO_TOPICS, leftOut: [], gone: [], skipped: [], parsed: [], content };
 }
 
@@ -99,35 +100,35 @@ const FORGOTTEN =
   'What this broker had registered was changed while it registered the same again. Let it register once more.';
 
 const LONG_BODY_BYTES = 16 * 1024;
+const NONE_LACKING: ReadonlySet<string> = new Set();
+const TAKEN: Result<null> = accepted(null);
 
 /**
  * Refusals: those of the commands, of a body that cannot be parsed, and of a body that was dropped as known and turned out
  * to be new meanwhile.
  */
-export function register(call: Call, outline: Outline): Promise<Result<null>> {
+export function register(call: Call, outline: Outline): NowOrLater<Result<null>> {
   const { listener, request } = call;
   const { header, checksum } = outline;
   const atArrival = versionInState(listener.face.state(), header);
-  return listener.turns.inTurn(header.address, async () => {
-    if (isKnown(listener, outline)) {
-      await noteLeftOut(listener, header, [], false);
-      return accepted(null);
-    }
-    const reading = await readingOf(call, outline);
-    if (!reading.ok) return reading;
-    const taking = { ...reading.value, listener, atArrival };
-    if (needsNoCommit(taking, checksum)) {
-      await remember(taking, checksum, new Set(), []);
-      return accepted(null);
-    }
-    const taken = (await leftToLeader(taking, bytesOf(request))) ?? (await commitWhatFits(taking));
-    if (!taken.ok) return taken;
-    await conclude(taking, checksum, taken.value === 'noRoom');
-    return accepted(null);
+  return listener.turns.inTurn(header.address, () => {
+    if (isKnown(listener, outline)) return noteLeftOut(listener, header, [], false);
+    return andThen(readingOf(call, outline), (reading) => {
+      if (!reading.ok) return reading;
+      const taking = { listener, atArrival, reading: reading.value };
+      return needsNoCommit(taking, checksum)
+        ? remember(taking, checksum, NONE_LACKING, [])
+        : commitAndRemember(taking, checksum, bytesOf(request));
+    });
   });
 }
 
-function readingOf(call: Call, outline: Outline): Result<Reading> | Promise<Result<Reading>> {
+async function commitAndRemember(taking: Taking, checksum: number, bytes: number): Promise<Result<null>> {
+  const taken = (await leftToLeader(taking, bytes)) ?? (await commitWhatFits(taking));
+  return taken.ok ? conclude(taking, checksum, taken.value === 'noRoom') : taken;
+}
+
+function readingOf(call: Call, outline: Outline): NowOrLater<Result<Reading>> {
   const { listener, request } = call;
   const recognized = recognize(listener, outline);
   if (recognized !== null) return accepted(recognized);
@@ -153,7 +154,8 @@ type Reading = {
   readonly content: ComparedContent | null;
 };
 
-type Taking = Reading & {
+type Taking = {
+  readonly reading: Reading;
   readonly listener: ListenerView;
   /** What the state had of this broker when the registration arrived. */
   readonly atArrival: DataVersion | null;
@@ -167,8 +169,9 @@ function read({ listener, request }: Call, { header, checksum, fingerprint }: Ou
     return refused('invalidRequest', 'crc32 not match');
   if (decoded.kind === 'damaged') return refused('invalidRequest', damageText(decoded.damage));
   const { body, skipped, parsed } = decoded.value;
-  const { leftOut, ...reported } = screenTopics(state, reportedIn(body), body.unreadable ?? []);
-  const skippedCount = skipped.reduce((sum, { hashes }) => sum + hashes.length, 0);
+  const { topics, staticTopics, leftOut } = screenTopics(state, reportedIn(body), body.unreadable ?? []);
+  const reported = { topics, staticTopics };
+  const skippedCount = skipped.reduce((sum, piece) => sum + piece.topicCount, 0);
   const topicCount = skippedCount + reported.topics.length + leftOut.length;
   const head = headOf(header, body.dataVersion);
   const drops =
@@ -176,7 +179,10 @@ function read({ listener, request }: Call, { header, checksum, fingerprint }: Ou
     state.featureLevel >= REGISTRATIONS_LEVEL &&
     head.brokerId === 0;
   const gone = drops ? goneTopics(state, request, head, skippedCount, reported) : [];
-  const content = fingerprint === null ? null : { of: { ...fingerprint, topicCount }, isSkipped: false };
+  const content = fingerprint && {
+    of: { checksum: fingerprint.checksum, bytes: fingerprint.bytes, topicCount },
+    isSkipped: false,
+  };
   return accepted({ head, topicCount, reported, leftOut, gone, skipped, parsed, content });
 }
 
@@ -190,7 +196,7 @@ function goneTopics(
   const held = topics.filter(({ topic }) => placeOf(state.topicQueues.get(topic), name) !== null);
   if (skippedCount + held.length >= (state.namedSets.get(name)?.topics ?? 0)) return [];
   // The names in skipped pieces are not kept.
-  const whole = decodeRegisterBrokerBody(request, new Map());
+  const whole = decodeRegisterBrokerBody(request);
   if (whole.kind === 'damaged') return [];
   const { topicConfigTable, unreadable = [] } = whole.value.body;
   return topicsMissingFrom(state, name, new Set([...topicConfigTable.keys(), ...unreadable]));
@@ -223,7 +229,8 @@ function versionInState(state: MetadataState, { name, address }: RegistrationHea
 
 /** Whether the body of a set's author has nothing that is to be committed now. */
 function needsNoCommit(taking: Taking, checksum: number): boolean {
-  const { listener, head, reported, topicCount, leftOut, gone } = taking;
+  const { listener, reading } = taking;
+  const { head, reported, topicCount, leftOut, gone } = reading;
   const state = listener.face.state();
   const before = versionInState(state, head);
   if (before === null || leftOut.length + gone.length > 0) return false;
@@ -239,7 +246,7 @@ function needsNoCommit(taking: Taking, checksum: number): boolean {
  * has a change, the version is committed when this body comes again.
  */
 function mayLeaveVersion(
-  { listener, head, topicCount }: Taking,
+  { listener, reading: { head, topicCount } }: Taking,
   before: DataVersion,
   checksum: number,
 ): boolean {
@@ -251,7 +258,7 @@ function mayLeaveVersion(
 }
 
 /** Another node has committed a later registration of this broker since this one arrived. */
-function isOvertaken(state: MetadataState, { head, atArrival }: Taking): boolean {
+function isOvertaken(state: MetadataState, { reading: { head }, atArrival }: Taking): boolean {
   const [own, now] = [head.dataVersion, versionInState(state, head)];
   return (
     now !== null &&
@@ -264,8 +271,8 @@ function isOvertaken(state: MetadataState, { head, atArrival }: Taking): boolean
 
 /** What is left to commit of the registration, with these of its topics. */
 function plan(taking: Taking, reported: Reported): Result<readonly BrokerSetCommand[]> {
-  const { listener, head, topicCount, gone } = taking;
-  const state = listener.face.state();
+  const { head, topicCount, gone } = taking.reading;
+  const state = taking.listener.face.state();
   if (isOvertaken(state, taking)) return accepted(planOvertaken(state, head, reported));
   const planned = planRegistration(state, head, reported.topics, reported.staticTopics, topicCount);
   return planned.ok ? accepted([...planned.value, ...planDrops(state, head, gone)]) : planned;
@@ -281,7 +288,8 @@ const LEFT_TO_LEADER_AT_MOST_MS = 2_000;
 
 /** Waits for the outcome while another node leads. Null once this node has to commit the registration itself. */
 async function leftToLeader(taking: Taking, bytes: number): Promise<Result<null> | null> {
-  const { listener, head, topicCount } = taking;
+  const { listener, reading } = taking;
+  const { head, topicCount, reported } = reading;
   const leftMs = Math.min(LEFT_TO_LEADER_MS + bytes * LEFT_TO_LEADER_PER_BYTE_MS, LEFT_TO_LEADER_AT_MOST_MS);
   const untilMs = listener.clock.now().monotonicMs + leftMs;
   const remainingMs = (): number => Math.max(0, untilMs - listener.clock.now().monotonicMs);
@@ -290,7 +298,7 @@ async function leftToLeader(taking: Taking, bytes: number): Promise<Result<null>
     const standing = registrationStanding(state, head, topicCount);
     if (!standing.ok) return standing;
     if (standing.value.isHeadKnown || isOvertaken(state, taking)) {
-      const planned = plan(taking, taking.reported);
+      const planned = plan(taking, reported);
       if (planned.ok && planned.value.length === 0) return accepted(null);
     }
     await nextChange(taking, remainingMs());
@@ -302,7 +310,10 @@ async function leftToLeader(taking: Taking, bytes: number): Promise<Result<null>
  * Ends once the state of this broker or its set changes, this node leads, or the time is over. Fifty brokers may wait here
  * with thousands of topics each, so the commits of others wake nobody.
  */
-function nextChange({ listener: { face, timers }, head }: Taking, withinMs: number): Promise<void> {
+function nextChange(
+  { listener: { face, timers }, reading: { head } }: Taking,
+  withinMs: number,
+): Promise<void> {
   const entries = () => [face.state().registrations.get(head.address), face.state().namedSets.get(head.name)];
   const before = entries();
   return new Promise((resolve) => {
@@ -335,7 +346,8 @@ const isFull = (outcome: Result<null>): boolean => !outcome.ok && outcome.refusa
  * command shows whether its bytes fit. So the portion doubles until one is refused, and halves from then on.
  */
 async function commitWhatFits(taking: Taking): Promise<Result<'noRoom' | null>> {
-  const { listener, head, reported } = taking;
+  const { listener, reading } = taking;
+  const { head, reported } = reading;
   const noted = listener.face.state().namedSets.get(head.name)?.leftOut?.named ?? [];
   // A full tier would refuse the same large command at every registration.
   const all = noted.some(({ why }) => why === 'noRoom') ? null : await commit(taking, reported);
@@ -372,25 +384,25 @@ function cheapestFirst(state: MetadataState, { name }: RegistrationHead, news: R
 }
 
 /** After the commit: finds what the state still lacks of the body. */
-async function conclude(taking: Taking, checksum: number, hadNoRoom: boolean): Promise<void> {
-  const { listener, head, reported } = taking;
-  const state = listener.face.state();
+function conclude(taking: Taking, checksum: number, hadNoRoom: boolean): NowOrLater<Result<null>> {
+  const { head, reported, leftOut } = taking.reading;
+  const state = taking.listener.face.state();
   const standing = registrationStanding(state, head);
-  if (!standing.ok || !standing.value.isHeadKnown || !standing.value.isAuthor) return;
+  if (!standing.ok || !standing.value.isHeadKnown || !standing.value.isAuthor) return TAKEN;
   const news = newsIn(state, head.name, reported);
   const lacking = new Set([...news.topics, ...news.staticTopics].map(({ topic }) => topic));
   const withoutRoom = hadNoRoom ? [...lacking].map((topic) => ({ topic, why: 'noRoom' as const })) : [];
-  for (const { topic } of taking.leftOut) lacking.add(topic);
-  await remember(taking, checksum, lacking, [...taking.leftOut, ...withoutRoom]);
+  for (const { topic } of leftOut) lacking.add(topic);
+  return remember(taking, checksum, lacking, [...leftOut, ...withoutRoom]);
 }
 
 /** Remembers what the state has of the body, and notes what is left out. */
-async function remember(
-  { listener, head, skipped, parsed, content, topicCount }: Taking,
+function remember(
+  { listener, reading: { head, skipped, parsed, content, topicCount } }: Taking,
   checksum: number,
   lacking: ReadonlySet<string>,
   leftOut: readonly LeftOutTopic[],
-): Promise<void> {
+): NowOrLater<Result<null>> {
   const state = listener.face.state();
   const held = parsed.filter(({ names }) => lacking.size === 0 || !names.some((one) => lacking.has(one)));
   listener.bodies.keep(state, head, {
@@ -400,20 +412,22 @@ async function remember(
     checksum: lacking.size === 0 ? checksum : null,
   });
   const isWhole = topicCount - leftOut.length >= (state.namedSets.get(head.name)?.topics ?? 0);
-  await noteLeftOut(listener, head, leftOut, isWhole);
+  return noteLeftOut(listener, head, leftOut, isWhole);
 }
 
-/** A note that is refused is made again at the next registration. */
-async function noteLeftOut(
+/** The registration is taken even if the note is refused. The note is made again at the next one. */
+function noteLeftOut(
   listener: ListenerView,
   { name, address }: RegistrationHeader,
   topics: readonly LeftOutTopic[],
   isWhole: boolean,
-): Promise<void> {
+): NowOrLater<Result<null>> {
   const state = listener.face.state();
   const set = state.namedSets.get(name);
-  if (set === undefined || topicAuthorOf(set) !== address || state.featureLevel < REGISTRATIONS_LEVEL) return;
+  if (set === undefined || topicAuthorOf(set) !== address || state.featureLevel < REGISTRATIONS_LEVEL)
+    return TAKEN;
   const nowMs = listener.clock.now().monotonicMs;
   const leftOut = listener.leftOut.noteAfter(state, set, { leftOut: topics, isWhole }, nowMs);
-  if (leftOut !== undefined) await propose(listener, { type: 'registration.noteLeftOut', name, leftOut });
+  if (leftOut === undefined) return TAKEN;
+  return propose(listener, { type: 'registration.noteLeftOut', name, leftOut }).then(() => TAKEN);
 }

@@ -41,16 +41,9 @@ function factorFor(bytes: number): number {
   return factor;
 }
 
-/** The checksum of a body of `bodyBytes` without the bytes `from` to `to`. `beginning` holds at least those up to `to`. */
-export function checksumWithout(
-  beginning: Buffer,
-  { from, to }: { readonly from: number; readonly to: number },
-  { bodyBytes, checksum }: { readonly bodyBytes: number; readonly checksum: number },
-): number {
-  const before = crc32(beginning.subarray(0, from));
-  const difference = before ^ crc32(beginning.subarray(from, to), before);
-  return (times(factorFor(bodyBytes - to), difference) ^ checksum) & WITHOUT_SIGN;
-}
+/** The checksum of the `bytes` that follow the `beginning` of a body, from the `checksum` of the whole body. */
+export const checksumBehind = (beginning: string, bytes: number, checksum: number): number =>
+  (times(factorFor(bytes), crc32(beginning)) ^ checksum) & WITHOUT_SIGN;
 
 export type Stretch = { readonly from: number; readonly bytes: number; readonly checksum: number };
 
@@ -59,9 +52,9 @@ export function checksumWith(body: Chunks, summed: readonly Stretch[]): number {
   let sum = 0;
   let at = 0;
   for (const { from, bytes, checksum } of summed) {
-    if (from > at) sum = body.checksum(at, from, sum >>> 0) | 0;
+    if (from > at) sum = body.checksum(at, from, sum);
     sum = times(factorFor(bytes), sum) ^ checksum;
     at = from + bytes;
   }
-  return body.checksum(at, body.length, sum >>> 0) & WITHOUT_SIGN;
+  return body.checksum(at, body.length, sum) & WITHOUT_SIGN;
 }

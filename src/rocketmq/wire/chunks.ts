@@ -5,11 +5,12 @@ const EMPTY = Buffer.alloc(0);
 
 export class Chunks {
   readonly length: number;
-  readonly #buffers: readonly Buffer[];
+  readonly #buffers: Buffer[];
   /** Where each buffer begins in the body. */
   readonly #starts: number[] = [];
 
-  constructor(buffers: readonly Buffer[]) {
+  /** Takes the array over. */
+  constructor(buffers: Buffer[]) {
     this.#buffers = buffers;
     let length = 0;
     for (const buffer of buffers) {
@@ -31,11 +32,19 @@ export class Chunks {
     return this.slice(from, end - from >= leastBytes ? end : from + 2 * leastBytes);
   }
 
-  /** The CRC-32 of these bytes, behind bytes whose CRC-32 is `before`. */
+  /** The CRC-32 of these bytes, behind bytes whose CRC-32 is `before`. Both have a sign, so that they are small integers. */
   checksum(from: number, to: number, before = 0): number {
-    let sum = before;
+    let sum = before >>> 0;
     for (const part of this.#parts(from, to)) sum = crc32(part, sum);
-    return sum;
+    return sum | 0;
+  }
+
+  /**
+   * Nothing can be read afterwards. Once many bodies have waited at a time, the engine puts such arrays into its old
+   * generation at once. There a dead one would keep its buffers until a major collection, and cause one every 64 MB.
+   */
+  release(): void {
+    this.#buffers.fill(EMPTY);
   }
 
   /** None of them is empty. */

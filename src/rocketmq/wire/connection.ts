@@ -264,6 +264,7 @@ export class RemotingConnection {
   }
 
   #answer(request: RemotingCommand, parts: ResponseParts): void {
+    request.chunks?.release();
     if (request.isOneWay || this.#end !== null) return;
     const frame = encodeFrame(createResponse(request, parts));
     if (frame === 'tooLarge') this.#answer(request, TOO_LARGE);
@@ -318,7 +319,8 @@ export class RemotingConnection {
 
   #flush(): void {
     if (this.#gathered.length === 0 || this.#end !== null) return;
-    const bytes = Buffer.concat(this.#gathered, this.#gatheredBytes);
+    const only = this.#gathered.length === 1 ? this.#gathered[0] : undefined;
+    const bytes = only ?? Buffer.concat(this.#gathered, this.#gatheredBytes);
     this.#gathered = [];
     this.#gatheredBytes = 0;
     this.#socket.write(bytes);

@@ -73,7 +73,7 @@ export class Pieces {
   }
 
   /** As `take`, in the pieces that they are kept in. */
-  takeUnjoined(bytes: number): readonly Buffer[] {
+  takeUnjoined(bytes: number): Buffer[] {
     const taken: Buffer[] = [];
     let left = bytes;
     for (const piece of this.#pieces) {
@@ -212,7 +212,7 @@ export class FrameReader {
     const seen = Buffer.from(this.#pieces.peek(seenBytes).subarray(0, seenBytes));
     const command = readCommand(seen, head);
     if (command.kind === 'damaged') return this.#breakBy(command.damage);
-    const begun = begunOf(command.value, frameBytes - headerEnd);
+    const begun = Object.assign(command.value, { bodyBytes: frameBytes - headerEnd, chunks: null });
     const rest = this.#restOf(begun);
     this.#arriving = { begun, rest };
     if (rest === 'dropped') {
@@ -254,42 +254,15 @@ export class FrameReader {
 }
 
 /** `frame`: a whole frame, or its beginning. */
-function readCommand(frame: Buffer, { serializeType, frameBytes, headerEnd }: Head): Read<RemotingCommand> {
+function readCommand(frame: Buffer, { serializeType, headerEnd }: Head): Read<RemotingCommand> {
   const bytes = frame.subarray(HEADER_AT, headerEnd);
-  const header =
-    serializeType === 'rocketmq'
-      ? decodeBinaryHeader(bytes)
-      : decodeJsonHeader(bytes, frameBytes - headerEnd);
+  const header = serializeType === 'rocketmq' ? decodeBinaryHeader(bytes) : decodeJsonHeader(bytes);
   if (header.kind === 'damaged') return header;
   const { code, language, version, opaque, isResponse, isOneWay, remark, fields } = header.value;
   const body = frame.subarray(headerEnd);
   // Written member by member because spreading creates a new object shape, which is slower.
   return read({ code, language, version, opaque, isResponse, isOneWay, remark, fields, body, serializeType });
 }
-
-/** Member by member, for the same reason as in `readCommand`. */
-function begunOf(command: RemotingCommand, bodyBytes: number): RemotingCommand {
-  const { code, language, version, opaque, isResponse, isOneWay, remark, fields, body, serializeType } =
-    command;
-  const chunks = null;
-  return {
-    code,
-    language,
-    version,
-    opaque,
-    isResponse,
-    isOneWay,
-    remark,
-    fields,
-    body,
-    serializeType,
-    bodyBytes,
-    chunks,
-  };
-}
-
-/** The bytes of a command's frame. */
-const HEADER_OFFSET = LENGTH_BYTES + HEAD_BYTES;
 
 /** `tooLarge`: a Java peer would close the connection, so the sender has to answer with an error instead. */
 export function encodeFrame(command: RemotingCommand): Buffer | 'tooLarge' {
@@ -303,14 +276,14 @@ function jsonFrame(command: RemotingCommand): Buffer | 'tooLarge' {
   const encoding = isPlain ? 'latin1' : 'utf8';
   const headerBytes = isPlain ? header.length : Buffer.byteLength(header);
   const frame = frameFor(command, headerBytes);
-  if (frame !== 'tooLarge') frame.write(header, HEADER_OFFSET, headerBytes, encoding);
+  if (frame !== 'tooLarge') frame.write(header, HEADER_AT, headerBytes, encoding);
   return frame;
 }
 
 function binaryFrame(command: RemotingCommand): Buffer | 'tooLarge' {
   const header = encodeBinaryHeader(command);
   const frame = frameFor(command, header.length);
-  if (frame !== 'tooLarge') header.copy(frame, HEADER_OFFSET);
+  if (frame !== 'tooLarge') header.copy(frame, HEADER_AT);
   return frame;
 }
 
@@ -322,6 +295,6 @@ function frameFor({ body, serializeType }: RemotingCommand, headerBytes: number)
   frame.writeInt32BE(length, 0);
   frame.writeUInt8(SERIALIZE_TYPES.indexOf(serializeType), LENGTH_BYTES);
   frame.writeUIntBE(headerBytes, LENGTH_BYTES + 1, HEAD_BYTES - 1);
-  body.copy(frame, HEADER_OFFSET + headerBytes);
+  body.copy(frame, HEADER_AT + headerBytes);
   return frame;
 }

@@ -136,11 +136,15 @@ const ZERO = 0x30;
 const NINE = 0x39;
 const COMMA = 0x2c;
 const CLOSE = 0x7d;
-/**
- * Caches parsed headers, because clients send the same header again and again with another opaque. Invariant: the
- * cache is bounded in number and bytes, and a hit needs the same bytes apart from the digits of the opaque.
- */
+/** The field in which a registration names the checksum of its body. */
+export const BODY_CHECKSUM = 'bodyCrc32';
+const CHECKSUM_DIGITS = new RegExp(String.raw`"${BODY_CHECKSUM}":"(\d+)"`);
+const ZERO_CHECKSUM = `"${BODY_CHECKSUM}":"0"`;
 
+/**
+ * Caches parsed headers, because clients send the same header again and again with another opaque, and brokers with another
+ * checksum too. Invariant: the cache is bounded in number and bytes, and a hit needs the same bytes apart from those digits.
+ */
 export class KnownHeaders {
   #young = new Map<string, Header>();
   #old = new Map<string, Header>();
@@ -157,16 +161,24 @@ export class KnownHeaders {
     const begin = text.indexOf(NUMBER_AFTER) + NUMBER_AFTER.length;
     const end = endOfNumber(text, begin);
     if (end === null) return decode(bytes);
-    const key = text.slice(0, begin) + text.slice(end);
-    const known = this.#young.get(key) ?? this.#old.get(key);
-    if (known === undefined) return this.#keep(key, text, decode(bytes));
-    if (!this.#young.has(key)) this.#add(key, known);
-    return withOpaque(known, Number(text.slice(begin, end)));
+    const before = text.slice(0, begin);
+    const checksum = CHECKSUM_DIGITS.exec(before);
+    const key = (checksum === null ? before : withZeroChecksum(checksum)) + text.slice(end);
+    const known = this.#find(key);
+    if (known !== undefined) return withNumbers(known, Number(text.slice(begin, end)), checksum?.[1]);
+    const header = decode(bytes);
+    const isChecksumPlain =
+      checksum === null || (isOnce(text, BODY_CHECKSUM) && header?.fields.has(BODY_CHECKSUM) === true);
+    if (header !== null && isOnce(text, 'opaque') && isChecksumPlain) this.#add(key, header);
+    return header;
   }
 
-  #keep(key: string, text: string, header: Header | null): Header | null {
-    if (header !== null && isNumberedOnce(text)) this.#add(key, header);
-    return header;
+  #find(key: string): Header | undefined {
+    const young = this.#young.get(key);
+    if (young !== undefined) return young;
+    const old = this.#old.get(key);
+    if (old !== undefined) this.#add(key, old);
+    return old;
   }
 
   #add(key: string, header: Header): void {
@@ -191,11 +203,14 @@ function endOfNumber(text: string, begin: number): number | null {
 
 const isDigit = (code: number): boolean => code >= ZERO && code <= NINE;
 
-/** True if the digits belong to the real opaque: nothing is escaped, and the name occurs once. */
-const isNumberedOnce = (text: string): boolean =>
-  !text.includes('\\') && text.indexOf('"opaque"') === text.lastIndexOf('"opaque"');
+/** True if digits behind this name belong to the real member: nothing is escaped, and the name occurs once. */
+const isOnce = (text: string, name: string): boolean =>
+  !text.includes('\\') && text.indexOf(`"${name}"`) === text.lastIndexOf(`"${name}"`);
 
-const withOpaque = (header: Header, opaque: number): Header => ({
+const withZeroChecksum = ({ input, index, 0: member }: RegExpExecArray): string =>
+  input.slice(0, index) + ZERO_CHECKSUM + input.slice(index + member.length);
+
+const withNumbers = (header: Header, opaque: number, checksum: string | undefined): Header => ({
   code: header.code,
   language: header.language,
   version: header.version,
@@ -203,7 +218,7 @@ const withOpaque = (header: Header, opaque: number): Header => ({
   isResponse: header.isResponse,
   isOneWay: header.isOneWay,
   remark: header.remark,
-  fields: header.fields,
+  fields: checksum === undefined ? header.fields : new Map(header.fields).set(BODY_CHECKSUM, checksum),
 });
 
 /**
@@ -279,12 +294,8 @@ function decodeCommonHeader(bytes: Buffer): Header | null {
 /** Shared by all connections, because many clients ask for the same. */
 const known = new KnownHeaders();
 
-/** A header before a longer body mostly names the checksum of that body, and would push others out of the cache. */
-const CACHED_BODY_BYTES = 256;
-
-export function decodeJsonHeader(bytes: Buffer, bodyBytes = 0): Read<Header> {
-  const header =
-    bodyBytes > CACHED_BODY_BYTES ? decodeCommonHeader(bytes) : known.read(bytes, decodeCommonHeader);
+export function decodeJsonHeader(bytes: Buffer): Read<Header> {
+  const header = known.read(bytes, decodeCommonHeader);
   return header === null ? decodeWithCare(bytes) : read(header);
 }
 

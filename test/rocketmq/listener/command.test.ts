@@ -24,12 +24,28 @@ describe('turns', () => {
     await settle();
     assert.deepEqual(log, ['first begins', 'other begins']);
     steps.get('first')?.();
-    await assert.rejects(first, /first/);
+    await assert.rejects(async () => first, /first/);
     await settle();
     assert.deepEqual(log, ['first begins', 'other begins', 'first ends', 'second begins']);
     steps.get('second')?.();
     steps.get('other')?.();
     assert.deepEqual(await Promise.all([second, other]), ['second', 'other']);
+  });
+
+  it('gives a result at once unless an earlier task of the key is under way', async () => {
+    const turns = new Turns();
+    assert.equal(
+      turns.inTurn('a', () => 1),
+      1,
+    );
+    const slow = turns.inTurn('a', async () => 2);
+    const behind = turns.inTurn('a', () => 3);
+    assert.ok(behind instanceof Promise);
+    assert.deepEqual([await slow, await behind], [2, 3]);
+    assert.equal(
+      turns.inTurn('a', () => 4),
+      4,
+    );
   });
 });
 
@@ -47,7 +63,7 @@ describe('parsing', () => {
         },
       },
     );
-    const parse = (body: string): Promise<void> =>
+    const parse = (body: string) =>
       parsing.inTurn(() => {
         log.push(body);
         nowMs += 10;

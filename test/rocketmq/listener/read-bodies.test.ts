@@ -27,7 +27,7 @@ function compared(level = FEATURE_LEVEL) {
   bodies.keep(ledger.store, whole, { skipped: [], parsed, checksum: CHECKSUM, content: COMPARED });
   const known = () => [
     bodies.has(ledger.store, whole, CHECKSUM),
-    ...[...bodies.pieces(ledger.store, BROKER_A).keys()].map((key) => parsed[key]?.names[0]),
+    ...[...bodies.pieces(ledger.store, BROKER_A).byKey.keys()].map((key) => parsed[key]?.names[0]),
   ];
   assert.deepEqual(known(), [true, 'a-0', 'b-0']);
   return { ledger, bodies, known };
@@ -54,6 +54,21 @@ describe('what a node has compared', () => {
     assert.deepEqual(known(), [false]);
   });
 
+  it('suspects the piece with the topic that changed last at another set', () => {
+    const { ledger, bodies, known } = compared();
+    const other = { ...whole, name: BROKER_B, address: addressOf(2) };
+    bodies.keep(ledger.accept(other).store, other, {
+      skipped: [],
+      parsed,
+      checksum: CHECKSUM,
+      content: null,
+    });
+    const suspect = () => bodies.pieces(ledger.store, BROKER_B).suspect()?.key;
+    assert.equal(suspect(), undefined);
+    ledger.accept(change(['b-7']));
+    assert.deepEqual([known(), suspect()], [[false, 'a-0'], 1]);
+  });
+
   it('is forgotten after more changes than the state tells of', () => {
     const { ledger, known } = compared();
     ledger.accept(change(namesOf('b').slice(0, LIMITS.rewritesPerSet + 1)));
@@ -76,7 +91,7 @@ describe('what a node has compared', () => {
 
   it('is no whole body where a skipped piece has changed meanwhile', () => {
     const { ledger, bodies } = compared();
-    const skipped = [...bodies.pieces(ledger.store, BROKER_A).values()];
+    const skipped = [...bodies.pieces(ledger.store, BROKER_A).byKey.values()];
     ledger.accept(change(['b-7']));
     bodies.keep(ledger.store, whole, { skipped, parsed: [], checksum: CHECKSUM, content: COMPARED });
     assert.equal(bodies.has(ledger.store, whole, CHECKSUM), false);

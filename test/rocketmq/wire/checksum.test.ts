@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { crc32 } from 'node:zlib';
 import fc from 'fast-check';
-import { checksumWith, checksumWithout, type Stretch } from '../../../src/rocketmq/wire/checksum.ts';
+import { checksumBehind, checksumWith, type Stretch } from '../../../src/rocketmq/wire/checksum.ts';
 import { Chunks } from '../../../src/rocketmq/wire/chunks.ts';
 
 const body = Buffer.from(Array.from({ length: 200_000 }, (_, at) => (at * at) % 251));
@@ -26,14 +26,12 @@ test('a checksum made of summed stretches is that of the whole body', () => {
   );
 });
 
-test('the checksum of a body without some bytes follows from its beginning and the checksum of all', () => {
+test('the checksum of what follows the beginning of a body follows from that beginning and the checksum of all', () => {
   fc.assert(
-    fc.property(fc.nat(100), fc.nat(100), fc.nat(150_000), (from, bytes, behind) => {
-      const to = from + bytes;
-      const whole = body.subarray(0, to + behind);
-      const all = { bodyBytes: whole.length, checksum: asInJava(whole) };
-      const without = Buffer.concat([whole.subarray(0, from), whole.subarray(to)]);
-      assert.equal(checksumWithout(whole.subarray(0, to), { from, to }, all), asInJava(without));
+    fc.property(fc.string(), fc.nat(150_000), (beginning, bytes) => {
+      const behind = body.subarray(0, bytes);
+      const ofAll = asInJava(Buffer.concat([Buffer.from(beginning), behind]));
+      assert.equal(checksumBehind(beginning, behind.length, ofAll), asInJava(behind));
     }),
     { seed: 20_261_226, numRuns: 200 },
   );

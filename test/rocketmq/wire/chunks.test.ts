@@ -15,7 +15,7 @@ test('chunks read as the bytes that they would be if they were joined', () => {
       const wanted = joined.subarray(from, from + bytes);
       assert.deepEqual([chunks.length, chunks.slice()], [joined.length, joined]);
       assert.deepEqual(chunks.slice(from, from + bytes), wanted);
-      assert.equal(chunks.checksum(from, from + bytes, 7), wanted.length === 0 ? 7 : crc32(wanted, 7));
+      assert.equal(chunks.checksum(from, from + bytes, 7), wanted.length === 0 ? 7 : crc32(wanted, 7) | 0);
       const window = chunks.window(from, bytes);
       assert.ok(window.length >= wanted.length);
       assert.deepEqual(window, joined.subarray(from, from + window.length));

@@ -13,7 +13,7 @@ import { decodeBrokerEpochCache, decodeSyncStateSet } from '../../../src/rocketm
 import {
   decodeDataVersion,
   decodeRegisterBrokerBody,
-  registeredVersion,
+  findVersion,
 } from '../../../src/rocketmq/wire/messages/registration.ts';
 import type { RemotingCommand } from '../../../src/rocketmq/wire/remoting-command.ts';
 import { bytesOf } from './sample-frames.ts';
@@ -44,11 +44,11 @@ const SAMPLES: readonly { readonly fields: readonly (readonly [string, string])[
   ];
 
 const READERS: readonly ((command: RemotingCommand) => Read<unknown>)[] = [
-  (command) => decodeRegisterBrokerBody(command, new Map()),
+  (command) => decodeRegisterBrokerBody(command),
   ({ body }) => decodeBrokerEpochCache(body),
   ({ body }) => decodeSyncStateSet(body),
   ({ body }) => decodeDataVersion(body),
-  ({ body }) => ({ kind: 'read', value: registeredVersion(body) }),
+  ({ body }) => ({ kind: 'read', value: findVersion(body) }),
 ];
 
 /** Put into bodies and headers at any place. */

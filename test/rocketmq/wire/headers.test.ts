@@ -261,6 +261,30 @@ describe('known headers', () => {
         );
       });
 
+    const registrationOf = (fields: string, more = ''): string =>
+      `{${more}"code":103,"extFields":{${fields},"brokerName":"a"},"opaque":7}`;
+    const checksumsIn = (read: (text: string) => Header | null, texts: readonly string[]) =>
+      texts.map(read).map((header) => header?.fields.get('bodyCrc32'));
+
+    it('takes the header of a registration apart once, whatever checksum it names', () => {
+      const { read, decoded } = reader();
+      const checksums = ['12345', '0', '007', '2147483647', '12345'];
+      const texts = checksums.map((digits) => registrationOf(`"bodyCrc32":"${digits}"`));
+      assert.deepEqual([checksumsIn(read, texts), decoded()], [checksums, 1]);
+    });
+
+    const misleading: Readonly<Record<string, (digits: string) => string>> = {
+      'outside of the fields': (digits) => registrationOf('"a":"b"', `"bodyCrc32":"${digits}",`),
+      twice: (digits) => registrationOf(`"bodyCrc32":"${digits}","bodyCrc32":"9"`),
+      'a second time, escaped': (digits) => registrationOf(`"bodyCrc32":"${digits}","\\u0062odyCrc32":"9"`),
+    };
+    for (const [where, textOf] of Object.entries(misleading))
+      it(`is not misled by a checksum that stands ${where}`, () => {
+        const texts = ['1', '2'].map(textOf);
+        const afresh = (text: string) => reader().read(text);
+        assert.deepEqual(checksumsIn(reader().read, texts), checksumsIn(afresh, texts));
+      });
+
     it('refuses zeros in front every time, whatever it knows', () => {
       assert.equal(decodeJsonHeader(Buffer.from(routeOf(7))).kind, 'read');
       const zeros = (): unknown => decodeJsonHeader(Buffer.from(routeOf('007')));

@@ -5,11 +5,12 @@ import { dataVersionOf, orderSettingsOf } from '../../../core/routing/name-lists
 import { masterAddressesOf } from '../../../core/state/rocketmq/broker-set-queries.ts';
 import { NO_ROLE_ID } from '../../../core/state/rocketmq/broker-set-state.ts';
 import { REQUEST, RESPONSE } from '../../wire/codes.ts';
+import { BODY_CHECKSUM } from '../../wire/headers.ts';
 import { bodyChecksum, decodeDataVersion } from '../../wire/messages/registration.ts';
 import { jsonBody } from '../../wire/parse.ts';
-import { type Answer, failure, refusalAnswer, SUCCESS, success, unreadable } from '../answer.ts';
+import { type Answer, failure, refusalAnswer, SUCCESS, success, successBody, unreadable } from '../answer.ts';
 import { notCurrent, propose, whileCurrent } from '../asking.ts';
-import type { Call, ListenerCommand } from '../command.ts';
+import { andThen, type Call, type ListenerCommand, type NowOrLater } from '../command.ts';
 import {
   brokerSite,
   flagIn,
@@ -57,7 +58,7 @@ function headerOf(call: Call): Result<RegistrationHeader> {
 
 /** Null where the broker has computed none. */
 function saidChecksum({ request }: Call): number | null {
-  const said = Number(request.fields.get('bodyCrc32') ?? 0);
+  const said = Number(request.fields.get(BODY_CHECKSUM) ?? 0);
   return said === 0 ? null : said;
 }
 
@@ -76,25 +77,13 @@ function outlineIn(call: Call): Result<Outline> {
 /** 103. */
 export const registerBroker: ListenerCommand = {
   code: REQUEST.registerBroker,
-  run: async (call: Call): Promise<Answer> => {
-    const { listener, channel, request } = call;
+  run: (call) => {
+    const { gate } = call.listener;
     const outline = outlineIn(call);
     if (!outline.ok) return refusalAnswer(outline.refusal);
-    if (!(await listener.gate.whenCurrent())) return notCurrent(request.code);
-    const { header } = outline.value;
-    const { cluster, name, address, brokerId } = header;
-    const registered = await register(call, outline.value);
-    if (!registered.ok && registered.refusal.code !== 'staleRegistration')
-      return failedAnswer(registered.refusal);
-    listener.knownBrokers.registered({
-      cluster,
-      name,
-      address,
-      brokerId,
-      channel: channel.id,
-      what: 'registered',
-    });
-    return registered.ok ? answerTo(call, header) : SUCCESS;
+    return andThen(gate.isCurrent() || gate.whenCurrent(), (isCurrent) =>
+      isCurrent ? registerAndAnswer(call, outline.value) : notCurrent(call.request.code),
+    );
   },
   restOf: (begun) => {
     const header = headerOf(begun);
@@ -107,6 +96,17 @@ export const registerBroker: ListenerCommand = {
     return needsBody(begun.listener, outline) ? 'inChunks' : 'dropped';
   },
 };
+
+function registerAndAnswer(call: Call, outline: Outline): NowOrLater<Answer> {
+  return andThen(register(call, outline), (registered) => {
+    if (!registered.ok && registered.refusal.code !== 'staleRegistration')
+      return failedAnswer(registered.refusal);
+    const { cluster, name, address, brokerId } = outline.header;
+    const channel = call.channel.id;
+    call.listener.knownBrokers.registered({ cluster, name, address, brokerId, channel, what: 'registered' });
+    return registered.ok ? answerTo(call, outline.header) : SUCCESS;
+  });
+}
 
 const failedAnswer = (refusal: Refusal): Answer =>
   refusal.code === 'singleTopicRegistration'
@@ -121,10 +121,9 @@ function answerTo({ listener }: Call, { name, address, brokerId }: RegistrationH
   const state = listener.face.state();
   const master = brokerId === 0 ? null : masterAddressesOf(state, name);
   const isOther = master !== null && master.address !== address;
-  return success(
-    isOther ? { masterAddr: master.address, haServerAddr: master.haAddress } : {},
-    keyValueTable(orderSettingsOf(state)) ?? undefined,
-  );
+  const body = keyValueTable(orderSettingsOf(state)) ?? undefined;
+  if (isOther) return success({ masterAddr: master.address, haServerAddr: master.haAddress }, body);
+  return body === undefined ? SUCCESS : successBody(body);
 }
 
 /** 104: a broker that stops in good order takes its registration back. */

@@ -4,13 +4,19 @@
  */
 import { constants, inflateSync } from 'node:zlib';
 import { z } from 'zod';
-import { checksumWith, checksumWithout } from '../checksum.ts';
+import { checksumBehind, checksumWith } from '../checksum.ts';
 import { damaged, type Read, read } from '../damage.ts';
 import { REMOTING_LIMITS } from '../limits.ts';
 import { listOf, parseBody, tableOf } from '../parse.ts';
 import { chunksOf, type RemotingCommand, sendsWholeRegistration } from '../remoting-command.ts';
 import { utf8Of } from '../utf8.ts';
-import { type ParsedPiece, type Piece, readStockRegistration } from './stock-registration.ts';
+import {
+  type KnownPieces,
+  NO_PIECES,
+  type ParsedPiece,
+  type Piece,
+  readStockRegistration,
+} from './stock-registration.ts';
 import {
   TOPIC_DEFAULTS,
   TOPIC_FILTER_TYPES,
@@ -260,35 +266,55 @@ type BodyInPieces<Known> = {
 };
 
 /**
- * `known`: pieces that need not be parsed, by their keys. Only a body that is written exactly as stock
+ * `known`: pieces that need not be parsed. Only a body that is written exactly as stock
  * brokers write it has pieces. `saidChecksum`: as the header has it; it saves time.
  */
 export function decodeRegisterBrokerBody<Known extends Piece>(
   request: Pick<RemotingCommand, 'body' | 'chunks' | 'version'>,
-  known: ReadonlyMap<number, Known>,
+  known: KnownPieces<Known> = NO_PIECES,
   saidChecksum: number | null = null,
 ): Read<BodyInPieces<Known>> {
-  const [chunks, { version }] = [chunksOf(request), request];
+  const { version } = request;
+  const chunks = chunksOf(request);
   const stock = sendsWholeRegistration(version) ? readStockRegistration(chunks, known, saidChecksum) : null;
-  const rest = stock === null ? null : decodeRest(stock.rest);
-  if (stock !== null && rest?.kind === 'read') {
-    const { topics: topicConfigTable, skipped, parsed, checksum } = stock;
-    return read({ body: { ...rest.value, topicConfigTable }, skipped, parsed, checksum });
+  const ofStock = stock === null ? null : bodyAround(stock.topics, stock.rest);
+  if (stock !== null && ofStock !== null) {
+    const { skipped, parsed, checksum } = stock;
+    return read({ body: ofStock, skipped, parsed, checksum });
   }
   const body = decodeAnyForm(chunks.slice(), version);
   if (body.kind === 'damaged') return body;
   return read({ body: body.value, skipped: [], parsed: [], checksum: bodyChecksum(request) });
 }
 
-/** What is left of a body without its topics, for a broker without static topics and filter servers. */
-const USUAL_REST =
-  /^\{"filterServerList":\[\],"topicConfigSerializeWrapper":\{"dataVersion":\{[^{}]*\},(?:"mappingDataVersion":\{"counter":\d{1,15},"stateVersion":\d{1,15},"timestamp":\d{1,15}\},)?"topicConfigTable":\{\}(?:,"topicQueueMappingDetailMap":\{\},"topicQueueMappingInfoMap":\{\})?\}\}$/;
+/** As stock brokers write it. Release 4 has no state version. */
+const USUAL_VERSION = String.raw`\{"counter":(\d{1,15}),(?:"stateVersion":(\d{1,15}),)?"timestamp":(\d{1,15})\}`;
+/** Up to the data version, for a broker without filter servers. */
+const USUAL_BEGINNING = String.raw`^\{"filterServerList":\[\],"topicConfigSerializeWrapper":\{"dataVersion":${USUAL_VERSION}`;
+/** What is left of a body without its topics, for such a broker without static topics. */
+const USUAL_REST = new RegExp(
+  String.raw`${USUAL_BEGINNING},(?:"mappingDataVersion":${USUAL_VERSION},)?"topicConfigTable":\{\}` +
+    String.raw`(?:,"topicQueueMappingDetailMap":\{\},"topicQueueMappingInfoMap":\{\})?\}\}$`,
+);
 
-function decodeRest(rest: Buffer): Read<RegisterBrokerBody> {
-  const dataVersion = USUAL_REST.test(rest.toString('latin1')) ? registeredVersion(rest) : null;
-  if (dataVersion !== null) return read({ ...NOTHING_REGISTERED, dataVersion });
-  const parsed = parseBody(bodySchema, rest);
-  return parsed.kind === 'damaged' ? parsed : read(bodyOf(parsed.value));
+const usualVersion = (match: RegExpExecArray): DataVersion => ({
+  stateVersion: Number(match[2] ?? 0),
+  timestamp: Number(match[3]),
+  counter: Number(match[1]),
+});
+
+/** Null where the whole body is left to the JSON parser. */
+function bodyAround(
+  topicConfigTable: RegisterBrokerBody['topicConfigTable'],
+  rest: string,
+): RegisterBrokerBody | null {
+  const usual = USUAL_REST.exec(rest);
+  if (usual !== null) {
+    const { topicQueueMappingInfoMap, filterServerList } = NOTHING_REGISTERED;
+    return { dataVersion: usualVersion(usual), topicConfigTable, topicQueueMappingInfoMap, filterServerList };
+  }
+  const parsed = parseBody(bodySchema, Buffer.from(rest, 'latin1'));
+  return parsed.kind === 'damaged' ? null : { ...bodyOf(parsed.value), topicConfigTable };
 }
 
 function decodeAnyForm(body: Buffer, version: number): Read<RegisterBrokerBody> {
@@ -315,45 +341,48 @@ const bodyOf = ({
 /** No other member matches: a topic of this name has other members, and within a text the quotes are escaped. */
 const KEY = '"dataVersion":';
 const NUMBERS = /^\{(?:"(?:counter|stateVersion|timestamp)":\d{1,16}[,}]){2,3}$/;
-const USUAL_NUMBERS = /^\{"counter":(\d{1,15}),(?:"stateVersion":(\d{1,15}),)?"timestamp":(\d{1,15})\}$/;
 /** A version of three names and three numbers is shorter. */
 const MOST_BYTES = 128;
 const CLOSE = 0x7d;
+const BEGINS_AS_USUAL = new RegExp(USUAL_BEGINNING);
 
 /** This many bytes of a zlib stream hold its first table and the version behind it. */
 const HEAD_BYTES = 512;
 const MOST_INFLATED_BYTES = 1024 * 1024;
 
-/** Null where the version cannot be found this way. */
-export function registeredVersion(body: Buffer): DataVersion | null {
-  if (isCompressed(body)) return compressedVersion(body);
-  const keyAt = body.indexOf(KEY);
-  return keyAt < 0 ? null : versionAt(body.subarray(keyAt + KEY.length));
+/** `beginning`: the body up to the end of the version, if it begins as those of stock brokers do. */
+type FoundVersion = { readonly dataVersion: DataVersion; readonly beginning: string | null };
+
+/** The beginning of a long body is enough. Null where the version cannot be found this way. */
+export function findVersion(body: Buffer): FoundVersion | null {
+  const usual = BEGINS_AS_USUAL.exec(body.toString('latin1', 0, 2 * MOST_BYTES));
+  if (usual !== null) return { dataVersion: usualVersion(usual), beginning: usual[0] };
+  const dataVersion = isCompressed(body) ? compressedVersion(body) : versionBehindKey(body);
+  return dataVersion === null ? null : { dataVersion, beginning: null };
 }
 
 /** Tells what a body says apart from its data version. */
 export type Fingerprint = { readonly checksum: number; readonly bytes: number };
 
-/** For a body with a {@link registeredVersion}, of which the beginning is enough. `checksum`: of the whole body. Null for a compressed one. */
+/** `bodyBytes` and `checksum`: of the whole body. Null for a body that does not begin as usual. */
 export function fingerprintOf(
-  { body, bodyBytes = body.length }: Pick<RemotingCommand, 'body' | 'bodyBytes'>,
+  { beginning }: FoundVersion,
+  bodyBytes: number,
   checksum: number,
 ): Fingerprint | null {
-  const from = isCompressed(body) ? -1 : body.indexOf(KEY);
-  if (from < 0) return null;
-  const to = body.indexOf(CLOSE, from) + 1;
-  const without = checksumWithout(body, { from, to }, { bodyBytes, checksum });
-  return { checksum: without, bytes: bodyBytes - (to - from) };
+  if (beginning === null) return null;
+  const bytes = bodyBytes - beginning.length;
+  return { checksum: checksumBehind(beginning, bytes, checksum), bytes };
+}
+
+function versionBehindKey(body: Buffer): DataVersion | null {
+  const keyAt = body.indexOf(KEY);
+  return keyAt < 0 ? null : versionAt(body.subarray(keyAt + KEY.length));
 }
 
 function versionAt(bytes: Buffer): DataVersion | null {
-  const end = bytes.subarray(0, MOST_BYTES).indexOf(CLOSE) + 1;
-  const object = bytes.subarray(0, end);
-  const text = object.toString('latin1');
-  const [, counter, stateVersion = 0, timestamp] = USUAL_NUMBERS.exec(text) ?? [];
-  if (counter !== undefined)
-    return { stateVersion: Number(stateVersion), timestamp: Number(timestamp), counter: Number(counter) };
-  if (!NUMBERS.test(text)) return null;
+  const object = bytes.subarray(0, bytes.subarray(0, MOST_BYTES).indexOf(CLOSE) + 1);
+  if (!NUMBERS.test(object.toString('latin1'))) return null;
   const version = parseBody(dataVersionSchema, object);
   return version.kind === 'read' ? version.value : null;
 }

@@ -8,7 +8,6 @@
  * Invariant: the result equals that of the JSON parser. A body that differs in a single character is left to that
  * parser, which also reports damage.
  */
-import { isUtf8 } from 'node:buffer';
 import { crc32 } from 'node:zlib';
 import { checksumWith, type Stretch } from '../checksum.ts';
 import type { Chunks } from '../chunks.ts';
@@ -17,13 +16,12 @@ import type { TopicConfig } from './topics.ts';
 
 const COMMA = 0x2c;
 const CLOSE = 0x7d;
-const COMMA_CHECKSUM = crc32(',');
+const COMMA_CHECKSUM = crc32(',') | 0;
 
 const BEFORE_TOPICS =
-  /^\{"filterServerList":\[[^\]\\]*\],"topicConfigSerializeWrapper":\{"dataVersion":\{[^{}\\]*\},(?:"mappingDataVersion":\{[^{}\\]*\},)?"topicConfigTable":\{$/;
-const TABLE = Buffer.from('"topicConfigTable":{');
-/** The lists and versions before the topics are shorter. */
-const MOST_BYTES_BEFORE = 4096;
+  /^\{"filterServerList":\[[^\]\\]*\],"topicConfigSerializeWrapper":\{"dataVersion":\{[^{}\\]*\},(?:"mappingDataVersion":\{[^{}\\]*\},)?"topicConfigTable":\{/;
+/** The list and the versions before the topics are shorter, unless a broker has dozens of filter servers. */
+const MOST_BYTES_BEFORE = 1_024;
 /** Outside of the topics these words could refer to them or replace them. */
 const REFERENCE = `"${REFERENCE_NAME}"`;
 const SECOND_THOUGHTS = [REFERENCE, '"topicConfigTable"', '"topicConfigSerializeWrapper"', '\\'];
@@ -42,50 +40,65 @@ type StockRegistration<Known> = {
   readonly parsed: readonly ParsedPiece[];
   /** Of the whole body. */
   readonly checksum: number;
-  /** The body without its topics, for the JSON parser. */
-  readonly rest: Buffer;
+  /** The body without its topics, for the JSON parser. One character stands for one byte. */
+  readonly rest: string;
 };
+
+/** What the caller knows of earlier bodies. */
+export type KnownPieces<Known> = {
+  readonly byKey: ReadonlyMap<number, Known>;
+  /** The one that has most likely changed. It is asked for only after some piece has. */
+  readonly suspect: () => Known | undefined;
+};
+
+export const NO_PIECES: KnownPieces<never> = { byKey: new Map<number, never>(), suspect: () => undefined };
+
+/** Which pieces are summed before they are skipped: the suspect, and all until so many were found changed. */
+type Doubt = { readonly suspect?: Piece; readonly changesSought: number };
+
+const DOUBT = {
+  none: { changesSought: 0 },
+  oneChange: { changesSought: 1 },
+  all: { changesSought: Number.POSITIVE_INFINITY },
+} as const satisfies Record<string, Doubt>;
 
 /**
  * Summing each piece takes longer than all the rest. So a piece that ends where a known one begins is skipped unsummed, and the
- * checksum of the whole body shows whether that was right. If not, pieces are summed up to the first changed one, and then all.
+ * checksum of the whole body shows whether that was right. If not, the body is read again with more doubt.
  */
-const CHANGES_SOUGHT = [0, 1, Number.POSITIVE_INFINITY] as const;
+function doubtAfter(doubt: Doubt, known: KnownPieces<Piece>): Doubt | null {
+  if (doubt.changesSought > 0) return doubt === DOUBT.all ? null : DOUBT.all;
+  const suspect = doubt === DOUBT.none ? known.suspect() : undefined;
+  return suspect === undefined ? DOUBT.oneChange : { suspect, changesSought: 0 };
+}
 
-/**
- * Null if it is written in another form. `known`: pieces by their keys. `saidChecksum`: as the sender
- * named it; it saves time.
- */
+/** Null if it is written in another form. `saidChecksum`: as the sender named it; it saves time. */
 export function readStockRegistration<Known extends Piece>(
   body: Chunks,
-  known: ReadonlyMap<number, Known> = new Map(),
+  known: KnownPieces<Known> = NO_PIECES,
   saidChecksum: number | null = null,
 ): StockRegistration<Known> | null {
   const before = beforeTopics(body);
   if (before === null) return null;
-  const tries = saidChecksum === null || known.size === 0 ? CHANGES_SOUGHT.slice(-1) : CHANGES_SOUGHT;
-  for (const changesSought of tries) {
-    const table = new TopicTable(body, known, changesSought);
+  const first = saidChecksum === null || known.byKey.size === 0 ? DOUBT.all : DOUBT.none;
+  for (let doubt: Doubt | null = first; doubt !== null; doubt = doubtAfter(doubt, known)) {
+    const table = new TopicTable(body, known.byKey, doubt);
     const end = table.read(before.length);
     if (end === null) continue;
     const checksum = checksumWith(body, table.summed);
-    if (checksum !== saidChecksum && changesSought !== tries.at(-1)) continue;
-    const behind = body.slice(end);
-    const rest = Buffer.concat([before, behind]);
-    if (SECOND_THOUGHTS.some((word) => behind.includes(word)) || !isUtf8(rest)) return null;
+    if (checksum !== saidChecksum && doubt !== DOUBT.all) continue;
+    const behind = body.slice(end).toString('latin1');
+    if (SECOND_THOUGHTS.some((word) => behind.includes(word))) return null;
+    const rest = before + behind;
     return { topics: table.topics, skipped: table.skipped, parsed: table.parsed, checksum, rest };
   }
   return null;
 }
 
 /** Null if it is written in another form. */
-function beforeTopics(body: Chunks): Buffer | null {
-  const beginning = body.slice(0, MOST_BYTES_BEFORE);
-  const tableAt = beginning.indexOf(TABLE);
-  if (tableAt < 0) return null;
-  const before = beginning.subarray(0, tableAt + TABLE.length);
-  const text = before.toString('latin1');
-  return BEFORE_TOPICS.test(text) && !text.includes(REFERENCE) ? before : null;
+function beforeTopics(body: Chunks): string | null {
+  const before = BEFORE_TOPICS.exec(body.slice(0, MOST_BYTES_BEFORE).toString('latin1'))?.[0];
+  return before === undefined || before.includes(REFERENCE) ? null : before;
 }
 
 class TopicTable<Known extends Piece> {
@@ -102,12 +115,14 @@ class TopicTable<Known extends Piece> {
   #count = 0;
   /** So many more pieces have to be found changed before any is skipped unsummed. */
   #changesSought: number;
+  readonly #suspect: Piece | undefined;
 
-  constructor(body: Chunks, known: ReadonlyMap<number, Known>, changesSought: number) {
+  constructor(body: Chunks, known: ReadonlyMap<number, Known>, { suspect, changesSought }: Doubt) {
     this.#body = body;
     this.#reader = new TopicReader(body);
     this.#known = known;
     this.#changesSought = changesSought;
+    this.#suspect = suspect;
   }
 
   /** Tells where the mark stands that ends the table. Null for another form. */
@@ -138,9 +153,9 @@ class TopicTable<Known extends Piece> {
     return this.#reader.byteAt(end) === COMMA ? this.#pieceAt(end + 1) : undefined;
   }
 
-  #stands({ bytes, checksum }: Piece, from: number, isKnownBehind: boolean): boolean {
-    if (this.#changesSought <= 0 && isKnownBehind) return true;
-    const isSame = this.#body.checksum(from, from + bytes) === checksum;
+  #stands(piece: Piece, from: number, isKnownBehind: boolean): boolean {
+    if (this.#changesSought <= 0 && isKnownBehind && piece !== this.#suspect) return true;
+    const isSame = this.#body.checksum(from, from + piece.bytes) === piece.checksum;
     if (!isSame) this.#changesSought -= 1;
     return isSame;
   }

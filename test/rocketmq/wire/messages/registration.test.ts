@@ -7,8 +7,8 @@ import { REMOTING_LIMITS } from '../../../../src/rocketmq/wire/limits.ts';
 import {
   bodyChecksum,
   decodeRegisterBrokerBody,
+  findVersion,
   type RegisterBrokerBody,
-  registeredVersion,
 } from '../../../../src/rocketmq/wire/messages/registration.ts';
 import type { TopicConfig } from '../../../../src/rocketmq/wire/messages/topics.ts';
 import { OUR_VERSION, VERSION } from '../../../../src/rocketmq/wire/remoting-command.ts';
@@ -16,8 +16,7 @@ import { registrationBody } from '../../../support/broker-caller.ts';
 import { encodeRegisterBrokerBody, lengthOf, withLength } from './registration-body.ts';
 
 describe('register broker body', () => {
-  const decode = (body: Buffer, version: number = OUR_VERSION) =>
-    decodeRegisterBrokerBody({ body, version }, new Map());
+  const decode = (body: Buffer, version: number = OUR_VERSION) => decodeRegisterBrokerBody({ body, version });
 
   function registered(body: Buffer | string, version: number = OUR_VERSION): RegisterBrokerBody {
     const result = decode(Buffer.from(body), version);
@@ -302,6 +301,7 @@ describe('register broker body', () => {
 describe('registered version', () => {
   const topics = Array.from({ length: 500 }, (_, nth) => `topic-of-some-length-${nth}`);
   const expected = { stateVersion: 7, timestamp: 1_000, counter: 3 };
+  const registeredVersion = (body: Buffer) => findVersion(body)?.dataVersion ?? null;
   const of = (text: string) => registeredVersion(Buffer.from(text));
 
   describe('the version of a registration', () => {
@@ -311,7 +311,7 @@ describe('registered version', () => {
         assert.ok(body.length > 1_024);
         assert.deepEqual(registeredVersion(body), expected);
         assert.deepEqual(registeredVersion(body.subarray(0, 600)), expected);
-        const whole = decodeRegisterBrokerBody({ body, version: OUR_VERSION }, new Map());
+        const whole = decodeRegisterBrokerBody({ body, version: OUR_VERSION });
         assert.deepEqual(whole.kind === 'read' && whole.value.body.dataVersion, expected);
       });
     }

@@ -5,6 +5,8 @@ import fc from 'fast-check';
 import { Chunks } from '../../../../src/rocketmq/wire/chunks.ts';
 import { decodeRegisterBrokerBody } from '../../../../src/rocketmq/wire/messages/registration.ts';
 import {
+  type KnownPieces,
+  type ParsedPiece,
   PIECE_TOPICS,
   readStockRegistration,
 } from '../../../../src/rocketmq/wire/messages/stock-registration.ts';
@@ -35,7 +37,7 @@ describe('stock registration', () => {
     `"timestamp":17},"topicConfigTable":{${topics}}${behind}}}`;
 
   function decode(body: Buffer) {
-    const decoded = decodeRegisterBrokerBody({ body, version: OUR_VERSION }, new Map());
+    const decoded = decodeRegisterBrokerBody({ body, version: OUR_VERSION });
     return decoded.kind === 'read' ? { kind: decoded.kind, value: decoded.value.body } : decoded;
   }
   /** A space in front means nothing in JSON, and no stock broker writes one. */
@@ -115,12 +117,12 @@ describe('stock registration', () => {
         assertReadAlike(Buffer.from(text));
       });
 
-    it('is left to the other way where it is no UTF-8', () => {
+    it('is damaged where it is no UTF-8, as any JSON is', () => {
       const text = bodyText(topicText('A?', 8, '"attributes":{"?":"?"},'), ',"?":1').replace('[]', '["?"]');
       assert.ok(isStock(text));
       for (const { index } of text.matchAll(/\?/g)) {
         const body = Buffer.from(text).fill(0xff, index, index + 1);
-        assert.equal(readStockRegistration(inOne(body)), null, `at ${index}`);
+        assert.equal(decode(body).kind, 'damaged', `at ${index}`);
         assertReadAlike(body);
       }
     });
@@ -128,7 +130,7 @@ describe('stock registration', () => {
     it('is read to the same where a topic is longer than the window in which it is read', () => {
       const body = Buffer.from(bodyText(`${topicText('A')},${topicText('n'.repeat(9_000))}`));
       const inChunks = { body: body.subarray(0, 1_024), chunks: cutEvery(1_460, body), version: OUR_VERSION };
-      const decoded = decodeRegisterBrokerBody(inChunks, new Map());
+      const decoded = decodeRegisterBrokerBody(inChunks);
       assert.ok(decoded.kind === 'read' && decoded.value.body.topicConfigTable.size === 2);
       assert.deepEqual({ kind: 'read', value: decoded.value.body }, asAnyJson(body));
     });
@@ -168,11 +170,16 @@ describe('pieces of a registration', () => {
         `"timestamp":17},"topicConfigTable":{${topics.map(textOf).join(',')}},"topicQueueMappingInfoMap":{}}}`,
     );
 
+  const knownOf = (pieces: readonly ParsedPiece[], suspected: string): KnownPieces<ParsedPiece> => ({
+    byKey: new Map(pieces.map((piece) => [piece.key, piece])),
+    suspect: () => pieces.find(({ names }) => names.includes(suspected)),
+  });
+
   /** Checks that the parsed topics and those of skipped pieces are exactly `after`. Answers how many were parsed. */
   function parsedAfter(before: readonly Topic[], after: readonly Topic[]): number {
     const first = readStockRegistration(inOne(bodyOf(before)));
     assert.ok(first !== null);
-    const known = new Map(first.parsed.map((piece) => [piece.key, piece]));
+    const known = knownOf(first.parsed, 'topic-1500');
     const body = bodyOf(after);
     const second = readStockRegistration(inOne(body), known, crc32(body) % 2 ** 31);
     assert.ok(second?.checksum === crc32(body) % 2 ** 31);
@@ -212,6 +219,20 @@ describe('pieces of a registration', () => {
   it('show several changes that leave every length as it was', () => {
     const changed = many.map((topic, nth) => (nth % 1_000 === 500 ? { ...topic, queues: 9 } : topic));
     assert.ok(parsedAfter(many, changed) <= 3 * PIECE_TOPICS.most);
+  });
+
+  it('are not summed where the suspect is the one that has changed', (t) => {
+    const pieces = readStockRegistration(inOne(bodyOf(many)))?.parsed ?? [];
+    const body = bodyOf(many.with(1_500, { name: 'topic-1500', queues: 9 }));
+    const summedShare = (suspected: string): number => {
+      const chunks = inOne(body);
+      const { mock } = t.mock.method(chunks, 'checksum');
+      const read = readStockRegistration(chunks, knownOf(pieces, suspected), crc32(body) % 2 ** 31);
+      assert.equal(read?.topics.get('topic-1500')?.readQueueNums, 9);
+      return mock.calls.reduce((sum, { arguments: [from, to] }) => sum + to - from, 0) / body.length;
+    };
+    assert.ok(summedShare('topic-1500') < 0.1);
+    for (const other of ['topic-7', 'none']) assert.ok(summedShare(other) > 0.5);
   });
 
   it('are found again in a part that begins and ends elsewhere', () => {
