@@ -18,6 +18,7 @@ import {
   createListenerView,
   type ListenerCommand,
   type ListenerView,
+  type NowOrLater,
 } from './command.ts';
 import {
   deleteKeyValue,
@@ -95,7 +96,7 @@ export const COMMANDS: ReadonlyMap<number, ListenerCommand> = new Map(
   ].map((command) => [command.code, command]),
 );
 
-export function dispatch(call: Call): Answer | Promise<Answer> {
+export function dispatch(call: Call): NowOrLater<Answer> {
   const command = COMMANDS.get(call.request.code);
   return command === undefined ? notSupported(call.request.code) : command.run(call);
 }
@@ -124,11 +125,11 @@ function dispatchWithinBudget(
   call: Call,
   bytes: number,
   { guard }: RocketmqListenerPorts,
-): Answer | Promise<Answer> {
+): NowOrLater<Answer> {
   if (bytes <= SMALL_REQUEST_BYTES) return dispatch(call);
   const release = guard.budget.reserve(bytes);
   if (release === null) return BUSY;
-  let answer: Answer | Promise<Answer> | undefined;
+  let answer: NowOrLater<Answer> | undefined;
   try {
     answer = dispatch(call);
     return answer;

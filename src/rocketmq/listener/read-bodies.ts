@@ -33,8 +33,7 @@ const SPARE_CONTENTS = 16;
 type Content = Fingerprint & { readonly topicCount: number };
 /** `isSkipped`: it was known, and nothing of the body was parsed. */
 export type ComparedContent = { readonly of: Content; readonly isSkipped: boolean };
-/** `topicCount` is the number of `hashes`. Counting them in each piece would fetch each array from memory. */
-export type KnownPiece = Piece & { readonly topicCount: number; readonly hashes: readonly number[] };
+export type KnownPiece = Piece & { readonly hashes: readonly number[] };
 
 type Kept = {
   /** As it was at the last look. */
@@ -120,7 +119,7 @@ export class ReadBodies {
     // More pieces than that overlap: they are left from bodies that were cut elsewhere.
     if (pieces.size > set.topics / PIECE_TOPICS.least) pieces.clear();
     for (const { key, bytes, checksum: sum, names } of parsed)
-      pieces.set(key, { key, bytes, checksum: sum, topicCount: names.length, hashes: names.map(topicHash) });
+      pieces.set(key, { key, bytes, checksum: sum, hashes: names.map(topicHash) });
     this.#drop(name);
     kept.countedBytes =
       BYTES.set + pieces.size * BYTES.piece + bodies.size * BYTES.body + contents.size * BYTES.content;

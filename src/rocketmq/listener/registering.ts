@@ -169,9 +169,8 @@ function read({ listener, request }: Call, { header, checksum, fingerprint }: Ou
     return refused('invalidRequest', 'crc32 not match');
   if (decoded.kind === 'damaged') return refused('invalidRequest', damageText(decoded.damage));
   const { body, skipped, parsed } = decoded.value;
-  const { topics, staticTopics, leftOut } = screenTopics(state, reportedIn(body), body.unreadable ?? []);
-  const reported = { topics, staticTopics };
-  const skippedCount = skipped.reduce((sum, piece) => sum + piece.topicCount, 0);
+  const { leftOut, ...reported } = screenTopics(state, reportedIn(body), body.unreadable ?? []);
+  const skippedCount = skipped.reduce((sum, { hashes }) => sum + hashes.length, 0);
   const topicCount = skippedCount + reported.topics.length + leftOut.length;
   const head = headOf(header, body.dataVersion);
   const drops =
@@ -179,10 +178,7 @@ function read({ listener, request }: Call, { header, checksum, fingerprint }: Ou
     state.featureLevel >= REGISTRATIONS_LEVEL &&
     head.brokerId === 0;
   const gone = drops ? goneTopics(state, request, head, skippedCount, reported) : [];
-  const content = fingerprint && {
-    of: { checksum: fingerprint.checksum, bytes: fingerprint.bytes, topicCount },
-    isSkipped: false,
-  };
+  const content = fingerprint === null ? null : { of: { ...fingerprint, topicCount }, isSkipped: false };
   return accepted({ head, topicCount, reported, leftOut, gone, skipped, parsed, content });
 }
 

@@ -40,8 +40,8 @@ export class Chunks {
   }
 
   /**
-   * Nothing can be read afterwards. Once many bodies have waited at a time, the engine puts such arrays into its old
-   * generation at once. There a dead one would keep its buffers until a major collection, and cause one every 64 MB.
+   * Lets go of the buffers; nothing can be read afterwards. After a burst of waiting bodies, the engine allocates their arrays
+   * in its old generation. A dead array would keep its buffers there, and every 64 MB of them cause a major collection.
    */
   release(): void {
     this.#buffers.fill(EMPTY);

@@ -5,7 +5,7 @@ import { REQUEST, RESPONSE } from '../../wire/codes.ts';
 import { encodeSyncStateSet } from '../../wire/messages/broker.ts';
 import { type Answer, controllerRefusal, failure, refusalAnswer, success } from '../answer.ts';
 import { propose, readBarrier } from '../asking.ts';
-import type { Call, ListenerCommand, ListenerView } from '../command.ts';
+import type { Call, ListenerCommand, ListenerView, NowOrLater } from '../command.ts';
 import {
   addressIn,
   brokerSite,
@@ -162,7 +162,7 @@ const HEARD: Answer = { code: RESPONSE.success, remark: 'Heart beat success' };
  * node that it reaches, and nothing is committed. It counts only for the broker that is known by that id at that address.
  * Otherwise a stranger could claim the place of a dead master and prevent its replacement.
  */
-function heartbeat(call: Call): Answer | Promise<Answer> {
+function heartbeat(call: Call): NowOrLater<Answer> {
   const { listener, channel } = call;
   const { fields } = call.request;
   const names = setNames(textIn(fields, 'clusterName'), textIn(fields, 'brokerName'));
