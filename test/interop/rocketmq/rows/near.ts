@@ -12,6 +12,11 @@ import type { Findings, Row } from '../row.ts';
 const DEFAULT_POLL_MS = 30_000;
 /** What the manual promises. */
 const SETTLED_WITHIN_MS = { quickPoll: 30_000, defaultPoll: 60_000, silentCut: 150_000 } as const;
+/**
+ * Without a rule no route has changed: that step waits for consumers that have just started. A broker may learn of one only
+ * with its next heartbeat, after 30 s, and the others with their next rebalance.
+ */
+const STARTED_WITHIN_MS = 60_000;
 
 type Story = {
   readonly topic: string;
@@ -28,8 +33,9 @@ export async function tell(ground: RocketmqGround, findings: Findings, story: St
   const fleet = new Fleet(ground, topic, groups);
   const results = await runStory(ground, fleet, steps, findings.progress).finally(() => fleet.stop());
   for (const [at, { step, settledMs, sendsFailed, unread, lost, readTwice, sent }] of results.entries()) {
-    const { isSilent, mayFailSends } = steps[at] ?? {};
-    const limitMs = isSilent === true ? SETTLED_WITHIN_MS.silentCut : settledWithinMs;
+    const { isSilent, isWithoutRule, mayFailSends } = steps[at] ?? {};
+    const usualMs = isWithoutRule === true ? STARTED_WITHIN_MS : settledWithinMs;
+    const limitMs = isSilent === true ? SETTLED_WITHIN_MS.silentCut : usualMs;
     findings.figure(
       step,
       `${Math.round(settledMs / 1_000)} s (${sendsFailed} of ${sent} failed, ${readTwice} twice)`,
