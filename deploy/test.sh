@@ -30,6 +30,8 @@ usage: deploy/test.sh [--all] [--long [PART...]]
     both-servers     The tests and faults about servers, on Valkey. After a change to src/redis.
     rocketmq         The slow rows with real brokers: outages, restore, rotation, migration, older releases.
                      After a change to src/rocketmq or src/core/rocketmq-sets.
+    nearness         Real RocketMQ producers and consumers in two IDCs, through rules, faults, pauses and drills.
+                     After a change to src/governance, src/core/routing or the Java library.
     tools            The API pages, and the tests of developers' commands: test runner, simulator, benchmarks, import rules.
                      After a change to one of them, or to what the package exports.
 
@@ -40,7 +42,7 @@ or with the failed steps and status 1.
 END
 }
 
-known_parts=(planted-bugs simulations faults operations limits both-servers rocketmq tools)
+known_parts=(planted-bugs simulations faults operations limits both-servers rocketmq nearness tools)
 
 refuse() {
   printf '%s\n' "$1" >&2
@@ -198,7 +200,8 @@ run_part() {
       try 'both-servers: test files' on_valkey tests real --run both-servers
       try 'both-servers: faults' on_valkey faults --of-servers
       ;;
-    rocketmq) try 'rocketmq' interop rocketmq --not-ci --lanes 2 ;;
+    rocketmq) try 'rocketmq' interop rocketmq --not-ci --except near- --lanes 2 ;;
+    nearness) try 'nearness' interop rocketmq --not-ci --only near- --lanes 2 ;;
     tools)
       try 'tools: test files' tests unit --run tools
       try 'tools: API pages' npm run -s docs:api

@@ -17,6 +17,7 @@ const MOST_LANES = 4;
 const USAGE = `usage: npm run -s interop -- rocketmq [OPTIONS]
   --only ROW         rows with this in their name, and what they need (may be repeated):
                      ${ROWS.map(({ name }) => name).join(', ')}
+  --except ROW       without the rows that have this in their name (may be repeated)
   --ci               the rows of 'deploy/test.sh --all':
                      ${CI_ROWS.join(', ')}
   --not-ci           the other rows
@@ -34,6 +35,7 @@ function parseCall(parameters: readonly string[]) {
     args: [...parameters],
     options: {
       only: { type: 'string', multiple: true, default: [] },
+      except: { type: 'string', multiple: true, default: [] },
       stock: { type: 'boolean', default: false },
       real: { type: 'boolean', default: false },
       controller: { type: 'string', default: CONTROLLERS[0] },
@@ -47,7 +49,7 @@ function parseCall(parameters: readonly string[]) {
   });
   const controller = CONTROLLERS.find((kind) => kind === values.controller);
   if (controller === undefined) throw new Error(`there is no controller ${values.controller}`);
-  for (const name of values.only)
+  for (const name of [...values.only, ...values.except])
     if (!ROWS.some((row) => row.name.includes(name))) throw new Error(`there is no row ${name}`);
   if (values.ci && values['not-ci']) throw new Error('--ci and --not-ci exclude each other');
   const share = values.ci ? 'ci' : values['not-ci'] ? 'notCi' : 'all';
@@ -70,7 +72,7 @@ async function run(parameters: readonly string[], progress: Progress): Promise<O
   const jars = await findJars(progress);
   if ('why' in jars) return { kind: 'impossible', why: [jars.why] };
   const { tier, rows } = await tryRows(
-    chosenRows({ only: call.only, share: call.share, tier: call.stock ? 'stock' : 'pollux' }),
+    chosenRows({ ...call, tier: call.stock ? 'stock' : 'pollux' }),
     jars,
     call.stock
       ? (sites, directory, plan) =>

@@ -58,14 +58,17 @@ export const CI_ROWS: readonly string[] = [
 export type Choice = {
   /** Parts of names; all rows where there is none. */
   readonly only: readonly string[];
+  readonly except: readonly string[];
   /** Only the rows of `CI_ROWS`, or only the others. */
   readonly share: 'ci' | 'notCi' | 'all';
   readonly tier: RocketmqTier['kind'];
 };
 
 /** With what they need: the topics, and the count of what was acknowledged meanwhile. */
-export function chosenRows({ only, share, tier }: Choice): readonly Row[] {
-  const isNamed = ({ name }: Row): boolean => only.length === 0 || only.some((part) => name.includes(part));
+export function chosenRows({ only, except, share, tier }: Choice): readonly Row[] {
+  const isNamed = ({ name }: Row): boolean =>
+    (only.length === 0 || only.some((part) => name.includes(part))) &&
+    !except.some((part) => name.includes(part));
   const isHere = ({ at = tier }: Row): boolean => at === tier;
   const isInShare = ({ name }: Row): boolean =>
     share === 'all' || CI_ROWS.includes(name) === (share === 'ci');
