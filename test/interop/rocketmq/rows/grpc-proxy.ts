@@ -115,7 +115,9 @@ async function consumedAfter({ sent, got }: Application, sinceMs: number): Promi
   );
   return eventually(`the next ${COUNT} messages are consumed`, () => {
     const next = sent.flatMap(({ n }) => (n > first.n ? [n] : [])).slice(0, COUNT);
-    return next.length === COUNT && next.every((n) => got.has(n)) && next;
+    const missing = next.filter((n) => !got.has(n));
+    if (missing.length > 0) throw new Error(`not consumed: ${missing.join(', ')}`);
+    return next.length === COUNT && next;
   });
 }
 
@@ -178,6 +180,8 @@ export const GRPC_PROXY_ROWS: readonly Row[] = [
     what: 'a proxy writes to the broker set in its own IDC, and the tier sees the backlog of its consumers',
     at: 'pollux',
     ground: popGround,
+    // It starts a proxy and a client beside two brokers, and waits for the brokers' timers to repeat failed messages.
+    alone: true,
     run: writesNear,
   },
 ];
