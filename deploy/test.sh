@@ -180,8 +180,17 @@ run_all() {
   try 'RocketMQ brokers and clients' interop rocketmq --ci --lanes 2
 }
 
+# One process would compute for nearly an hour.
+mutants_in_two_shards() {
+  local status=0
+  node dist/test/simulation/mutants/run.js --shard 1/2 &
+  node dist/test/simulation/mutants/run.js --shard 2/2 || status=$?
+  wait $! || status=$?
+  return $status
+}
+
 planted-bugs() {
-  try 'planted-bugs: in simulated tiers' node dist/test/simulation/mutants/run.js
+  try 'planted-bugs: in simulated tiers' mutants_in_two_shards
   try 'planted-bugs: in scenarios and broker sets' tests real --run planted-bugs
 }
 
