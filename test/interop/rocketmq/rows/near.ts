@@ -12,10 +12,7 @@ import type { Findings, Row } from '../row.ts';
 const DEFAULT_POLL_MS = 30_000;
 /** What the manual promises. */
 const SETTLED_WITHIN_MS = { quickPoll: 30_000, defaultPoll: 60_000, silentCut: 150_000 } as const;
-/**
- * Without a rule no route has changed: that step waits for consumers that have just started. A broker may learn of one only
- * with its next heartbeat, after 30 s, and the others with their next rebalance.
- */
+/** The step without a rule changes no route. It waits for consumers that have just started, which can take over 30 s. */
 const STARTED_WITHIN_MS = 60_000;
 
 type Story = {
