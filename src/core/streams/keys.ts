@@ -27,3 +27,16 @@ export const ONLY_FOR_FIELD = 'onlyFor';
 
 /** A hash. Its field `messages` counts what a retention limit took from a queue before every group had acknowledged it. */
 export const droppedKey = (stream: string): string => `${stream}:dropped`;
+
+/**
+ * A hash that the tier writes while the queues of an ordered topic change. A consumer group takes no new entry beyond the
+ * cut until it has passed, because older messages of the same keys may still wait in other queues.
+ */
+export const cutKey = (stream: string): string => `${stream}:cut`;
+
+export const CUT_FIELDS = {
+  /** The last entry that every group may take; `0-0` for none. */
+  id: 'id',
+  /** Followed by the name of a consumer group that may read on. Any value counts. */
+  passedPrefix: 'passed:',
+} as const;

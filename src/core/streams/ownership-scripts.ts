@@ -2,7 +2,7 @@
  * The scripts by which a consumer owns a queue and reads it. The README of this folder gives the rules and the fields.
  * All of them run at `maxmemory`, because only consuming lets a full server trim.
  */
-import { DEAD_LETTER_FIELDS, ONLY_FOR_FIELD } from './keys.ts';
+import { CUT_FIELDS, DEAD_LETTER_FIELDS, ONLY_FOR_FIELD } from './keys.ts';
 
 /** All owners read under this Redis consumer name, so a hand-over moves nothing. No member's name has a colon. */
 export const OWNER_CONSUMER = 'pollux:owner';
@@ -168,17 +168,19 @@ end
 
 /** Counts how many entries the group has passed, because Redis 7.0 does not replicate its own count. */
 const TAKE_NEW = `
-local function takeNew()
+local function takeNew(cut)
   local before = field(groupOf(stream) or {}, 'last-delivered-id')
   local first, last, read = nil, before, 0
   repeat
     local wanted = math.min(count - read, 64)
-    local found = call('XREADGROUP', 'GROUP', group, reader, 'COUNT', decimal(wanted), 'STREAMS', stream, '>')
+    -- XREADGROUP takes no upper bound, so the entries up to the cut are counted first.
+    local allowed = cut and last and #call('XRANGE', stream, '(' .. last, cut, 'COUNT', decimal(wanted)) or wanted
+    local found = allowed > 0 and call('XREADGROUP', 'GROUP', group, reader, 'COUNT', decimal(allowed), 'STREAMS', stream, '>')
     local entries = found and found[1][2] or {}
     for index = 1, #entries do pack(entries[index]) end
     if entries[1] then first, last, read = first or entries[1][1], entries[#entries][1], read + #entries end
-    state = #entries < wanted and 'drained' or 'more'
-  until state == 'drained' or read >= count or bytes >= maxBytes
+    state = allowed < wanted and 'blocked' or #entries < wanted and 'drained' or 'more'
+  until state ~= 'more' or read >= count or bytes >= maxBytes
   local about = call('XINFO', 'STREAM', stream)
   local added, oldest = field(about, 'entries-added'), field(about, 'first-entry')
   newest = field(about, 'last-generated-id')
@@ -197,9 +199,9 @@ end
 `;
 
 /**
- * Acknowledges, then takes. ARGV: the entries to acknowledge, a count, a number of bytes, the pending entries to take again
- * (none: new ones), and `ordered`. Answers heads, bodies, the pending entries beyond the bytes, how many entries were
- * trimmed unhandled, `drained|more|blocked`, and the newest id of the Stream.
+ * Acknowledges, then takes. KEYS[3]: the cut. ARGV: the entries to acknowledge, a count, a number of bytes, the pending
+ * entries to take again (none: new ones), and `ordered`. Answers heads, bodies, the pending entries beyond the bytes, how
+ * many entries were trimmed unhandled, `drained|more|blocked`, and the newest id of the Stream.
  */
 export const TAKE = `${AS_OWNER}
 if ARGV[4] ~= '' then call('XACK', stream, group, unpack(words(ARGV[4]))) end
@@ -221,7 +223,12 @@ end
 if ARGV[7] ~= '' then
   for _, id in ipairs(words(ARGV[7])) do takeAgain(id) end
 elseif count > 0 then
-  if ARGV[8] == 'ordered' and othersHaveEntries() then state = 'blocked' else takeNew() end
+  if ARGV[8] ~= 'ordered' then takeNew()
+  elseif othersHaveEntries() then state = 'blocked'
+  else
+    local cut = call('HMGET', KEYS[3], '${CUT_FIELDS.id}', '${CUT_FIELDS.passedPrefix}' .. group)
+    takeNew(not cut[2] and cut[1])
+  end
 end
 return {table.concat(heads), table.concat(bodies), rest, trimmed, state, newest}`;
 

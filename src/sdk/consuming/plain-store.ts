@@ -2,7 +2,7 @@
  * For a Redis user that may not run the scripts. It needs only the commands of earlier releases, and promises what they
  * did: every message at least once. Nothing compares generations, and attempts are counted in memory.
  */
-import { ONLY_FOR_FIELD } from '../../core/streams/keys.ts';
+import { CUT_FIELDS, cutKey, ONLY_FOR_FIELD } from '../../core/streams/keys.ts';
 import type { BrokerReply, TimePort } from '../ports.ts';
 import { decodeMessage } from '../stream-message.ts';
 import { CONSUMER_LIMITS } from './limits.ts';
@@ -30,6 +30,11 @@ function idBefore(entryId: string): string {
 
 const idOf = (entry: BrokerReply | undefined): string => String(listOf(entry)[0] ?? '0');
 
+function fieldOf(reply: BrokerReply, name: string): string | undefined {
+  const words = listOf(reply).map(String);
+  return words.find((_, at) => at % 2 === 1 && words[at - 1] === name);
+}
+
 export class PlainStore implements QueueStore {
   readonly #link: TimedLink;
   readonly #group: string;
@@ -37,6 +42,7 @@ export class PlainStore implements QueueStore {
   readonly #time: TimePort;
   /** By Stream and entry, for pending entries of claimed queues. */
   readonly #notes = new Map<string, Map<string, Attempts & { readonly atMs: number }>>();
+  #maySeeCuts = true;
 
   constructor(link: TimedLink, { consumerGroup, member }: Claimant, time: TimePort) {
     this.#link = link;
@@ -88,21 +94,23 @@ export class PlainStore implements QueueStore {
     });
   }
 
-  async take({ stream }: Hold, { acknowledged, again, count }: Take): Promise<Taken> {
+  async take({ stream }: Hold, { acknowledged, again, count, isOrdered }: Take): Promise<Taken> {
     if (acknowledged.length > 0) await this.#link.call(['XACK', stream, this.#group, ...acknowledged]);
     for (const entryId of acknowledged) this.#notes.get(stream)?.delete(entryId);
     const readAgain = async (entryId: string): Promise<readonly BrokerReply[]> =>
       (await this.#read(stream, 1, idBefore(entryId))).filter((entry) => idOf(entry) === entryId);
     const isNew = again.length === 0 && count > 0;
-    const found = isNew
-      ? await this.#read(stream, count, '>')
-      : (await Promise.all(again.map(readAgain))).flat();
+    const allowed = isNew && isOrdered ? await this.#countBeforeCut(stream, count) : count;
+    const found =
+      isNew && allowed > 0
+        ? await this.#read(stream, allowed, '>')
+        : (await Promise.all(again.map(readAgain))).flat();
     const entries = found.map((entry) => this.#entryOf(entry));
     return {
       entries,
       rest: [],
       trimmed: 0,
-      state: found.length < count ? 'drained' : 'more',
+      state: allowed < count ? 'blocked' : found.length < count ? 'drained' : 'more',
       newestId: null,
     };
   }
@@ -119,6 +127,25 @@ export class PlainStore implements QueueStore {
 
   async release({ stream }: Hold): Promise<void> {
     this.#notes.delete(stream);
+  }
+
+  /** How many of the next `count` entries the group may take. A user that may not look is not held back. */
+  async #countBeforeCut(stream: string, count: number): Promise<number> {
+    if (!this.#maySeeCuts) return count;
+    try {
+      const fields = [CUT_FIELDS.id, CUT_FIELDS.passedPrefix + this.#group];
+      const [cut, passed] = listOf(await this.#link.call(['HMGET', cutKey(stream), ...fields]));
+      if (cut === null || passed !== null) return count;
+      const groups = listOf(await this.#link.call(['XINFO', 'GROUPS', stream]));
+      const own = groups.find((group) => fieldOf(group, 'name') === this.#group);
+      if (own === undefined) return count;
+      const after = `(${fieldOf(own, 'last-delivered-id')}`;
+      return listOf(await this.#link.call(['XRANGE', stream, after, String(cut), 'COUNT', count])).length;
+    } catch (error) {
+      if (!isRefusal(error, /^NOPERM/)) throw error;
+      this.#maySeeCuts = false;
+      return count;
+    }
   }
 
   async #makeGroup({ stream, start }: Claim): Promise<string | null> {

@@ -35,6 +35,8 @@ type Tenure = Hold & {
   needsListing: boolean;
   isListingCut: boolean;
   hasNews: boolean;
+  /** The news may not be taken yet. No new entry changes that, so the next sweep looks again. */
+  isBlocked: boolean;
   /** An entry beyond this id is news. */
   newestId: string;
   sweepAtMs: number;
@@ -153,6 +155,7 @@ export class QueueReader implements PooledQueue {
       needsListing: true,
       isListingCut: false,
       hasNews: true,
+      isBlocked: false,
       newestId: '0-0',
       sweepAtMs: Number.NEGATIVE_INFINITY,
     };
@@ -355,7 +358,9 @@ export class QueueReader implements PooledQueue {
     const due =
       this.#isOrdered && postponed.suspects.length > 0 ? 0 : postponed.countDue(now.monotonicMs, wanted);
     const hasNew =
-      tenure.hasNews && postponed.size < (this.#isOrdered ? 1 : CONSUMER_LIMITS.postponedPerQueue);
+      tenure.hasNews &&
+      !tenure.isBlocked &&
+      postponed.size < (this.#isOrdered ? 1 : CONSUMER_LIMITS.postponedPerQueue);
     if (!this.#mayTake(now) || wanted <= 0 || (due === 0 && !hasNew)) {
       pool.withdraw(this);
       return null;
@@ -415,8 +420,11 @@ export class QueueReader implements PooledQueue {
     if (!wasNew) return;
     if (taken.newestId !== null && isLater(taken.newestId, tenure.newestId)) tenure.newestId = taken.newestId;
     if (taken.state === 'more') tenure.hasNews = true;
-    else if (taken.state === 'blocked') tenure.sweepAtMs = Math.min(tenure.sweepAtMs, nowMs + times.pollMs);
-    else {
+    else if (taken.state === 'blocked') {
+      tenure.hasNews = true;
+      tenure.isBlocked = true;
+      tenure.sweepAtMs = Math.min(tenure.sweepAtMs, nowMs + times.pollMs);
+    } else {
       // What has not shown up by now is acknowledged, or was lost with a master.
       if (this.#postponed.size === 0) this.#work.carried.clear();
       this.#host.onDrained();
@@ -456,6 +464,7 @@ export class QueueReader implements PooledQueue {
     this.#tellTrimmed(trimmed);
     tenure.needsListing ||= adopted > 0;
     tenure.hasNews = true;
+    tenure.isBlocked = false;
     const isFullPage = adopted + trimmed === CONSUMER_LIMITS.idsPerCall;
     const pauseMs = Math.max(
       times.pollMs,

@@ -1,6 +1,6 @@
 /** What a consumer asks of one master, and how the ownership scripts answer it. */
 import { isAscii } from 'node:buffer';
-import { ownerKey } from '../../core/streams/keys.ts';
+import { cutKey, ownerKey } from '../../core/streams/keys.ts';
 import {
   ADOPT,
   CLAIM,
@@ -65,7 +65,7 @@ export type Taken = {
   /** Pending now, but beyond the bytes. */
   readonly rest: readonly string[];
   readonly trimmed: number;
-  /** `blocked`: a consumer of an earlier release still has entries of this ordered queue. */
+  /** `blocked`: this ordered queue is at its cut, or a consumer of an earlier release still has entries of it. */
   readonly state: 'drained' | 'more' | 'blocked';
   readonly newestId: string | null;
 };
@@ -134,7 +134,7 @@ export function scriptStore(work: TimedLink, leases: TimedLink, claimant: Claima
       listOf(await asOwner(LIST_PENDING, hold, [afterId, idsPerCall])).map(pendingOf),
     take: async (hold, { acknowledged, again, count, bytes, isOrdered }) => {
       const values = [acknowledged.join(' '), count, bytes, again.join(' '), isOrdered ? 'ordered' : ''];
-      return takenOf(await asOwner(TAKE, hold, values));
+      return takenOf(await asOwner(TAKE, hold, values, [cutKey(hold.stream)]));
     },
     note: async (hold, notes) => {
       const values = notes.flatMap((note) => [note.entryId, deliveryCountOf(note)]);

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { z } from 'zod';
-import { ownerKey, streamKey } from '../../../src/core/streams/keys.ts';
+import { CUT_FIELDS, cutKey, ownerKey, streamKey } from '../../../src/core/streams/keys.ts';
 import {
   ADOPT,
   LIST_PENDING,
@@ -151,6 +151,49 @@ test('an ordered queue waits for what an earlier release still handles, whose na
   await member.sees(2);
   assert.deepEqual(attemptsOf(member), ['a 1', 'b 1']);
   assert.doesNotMatch(String(await client.xinfo('CONSUMERS', STREAM, GROUP)), /released/);
+});
+
+for (const username of [undefined, 'plain']) {
+  test(`an ordered queue stops at its cut until the group has passed (user: ${username})`, async (t) => {
+    const { client, join, write, pending } = await startStage(t, { order: true });
+    await client.acl('SETUSER', 'plain', 'on', 'nopass', '~*', '+@stream', '+@hash');
+    const ids = await write(...numbers(100));
+    const cutAt = (id: string) => client.hset(cutKey(STREAM), CUT_FIELDS.id, id);
+    const polls = async (): Promise<number> =>
+      Number(/cmdstat_xrange:calls=(\d+)/.exec(await client.info('commandstats'))?.[1] ?? 0);
+    const polled = async (): Promise<void> => {
+      const before = await polls();
+      await eventually('it has looked again', async () => (await polls()) >= before + 3);
+    };
+    await cutAt('0-0');
+    await client.hset(cutKey(STREAM), `${CUT_FIELDS.passedPrefix}shipping`, 1);
+    const member = join({ username, times: { pollMs: 10 } });
+    await polled();
+    assert.deepEqual([member.bodies, await pending()], [[], 0]);
+    await cutAt(ids[69] ?? '');
+    await member.sees(70);
+    await polled();
+    assert.deepEqual(member.bodies, numbers(70));
+    await client.hset(cutKey(STREAM), CUT_FIELDS.passedPrefix + GROUP, 1);
+    await member.sees(100);
+    await write('100');
+    await member.sees(101);
+    assert.deepEqual([member.bodies, member.detailsOf('messagesTrimmed')], [numbers(101), []]);
+  });
+}
+
+test('new entries behind a cut cause no takes, and a queue without order has no cut', async (t) => {
+  const { client, join, write, renewed, reroute } = await startStage(t, { order: true });
+  await client.hset(cutKey(STREAM), CUT_FIELDS.id, '0-0');
+  await write('first');
+  const member = join({ times: { pollMs: 3_600_000 } });
+  await eventually('it has looked', async () => /cmdstat_xrange/.test(await client.info('commandstats')));
+  for (const body of numbers(20)) await write(body);
+  await renewed();
+  assert.match(await client.info('commandstats'), /cmdstat_xrange:calls=1,/);
+  await member.member.close(60_000);
+  reroute({}, { order: false });
+  await join().sees(21);
 });
 
 test('delays double up to the longest', () => {

@@ -39,7 +39,7 @@ const expect = (server: string, line: Line, reply: unknown): Step => ({
 const claim = (session: string, mark = '', lowest = GENERATION): Line =>
   lua(CLAIM, ['q', 'owner'], 'g', session, 'pod', lowest, mark, 'first 0');
 const asOwner = (source: string, session: string, generation: number, ...values: Values): Line =>
-  lua(source, ['q', 'owner', ...(source === PUT_ASIDE ? ['dead'] : [])], 'g', session, generation, ...values);
+  lua(source, ['q', 'owner', source === PUT_ASIDE ? 'dead' : 'cut'], 'g', session, generation, ...values);
 const take = (acknowledged: string): Line => asOwner(TAKE, 'a', GENERATION, acknowledged, 2, 1_000, '', '');
 
 const STATE: readonly Line[] = [
@@ -64,6 +64,7 @@ function byChance(seed: number): Step[] {
       () => Array.from({ length: count() }, () => add(++newestMs)),
       () => [owned(TAKE, `${id()} ${id()}`, count(), dice.pick([1, 1_000]), '', dice.pick(['', 'ordered']))],
       () => [owned(TAKE, '', count(), 1_000, dice.pick(['', `${id()} ${id()}`]), '')],
+      () => [dice.pick([`HSET cut id ${id()}`, 'HSET cut passed:g 1', 'DEL cut'])],
       () => [owned(NOTE_ATTEMPTS, id(), count()), owned(LIST_PENDING, id(), count())],
       () => [owned(PUT_ASIDE, id(), 0, 3, 'why', 'pod', 3, 1_000_000)],
       () => [owned(RENEW, `${id()} ${id()}`), claim('b')],
