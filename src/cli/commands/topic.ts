@@ -28,6 +28,7 @@ import {
 import { facts, type Paint, section, table } from '../terminal.ts';
 import { yesNo } from '../words.ts';
 import { isRefusedWith, orOnRocketmq, rocketmqTopicOutcome, rocketmqTopicRow } from './rocketmq-topic.ts';
+import { removalWarning, writeOnlyQueuesWarning } from './topic-warnings.ts';
 
 type RetentionOptions = {
   readonly keepAcknowledged?: Setting;
@@ -141,7 +142,7 @@ async function addTopic(
     query: { cluster },
     body: { ...topic, queues, near: near ?? 'prefer', retention },
   });
-  const shows = `'${commandLine('route', [name], { idc: 'IDC', cluster })}' shows its route`;
+  const shows = `'${commandLine('route', [name], { idc: 'IDC', cluster })}' shows its route${writeOnlyQueuesWarning({ cluster, paint }, name, queues)}`;
   if (answer.ok)
     return done(
       answer.value,
@@ -320,12 +321,17 @@ const topicRemove = (register: Register): Command =>
       .description('remove a topic; its Streams stay, and RocketMQ brokers delete its messages')
       .argument('<topic>')
       .option('--force', 'RocketMQ: also if messages are unread'),
-    async ({ client, cluster, progress }, { positionals: [name], options: { force = false } }) => {
+    async (invocation, { positionals: [name], options: { force = false } }) => {
+      const { client, cluster, progress } = invocation;
       const topic = must(name, 'commander requires the topic');
       const during = <Value>(work: Promise<Value>) => progress.during(`removing ${topic}`, work);
+      const warning = await removalWarning(invocation, topic);
       const answer = await during(client.call('topicRemove', { parameters: { topic }, query: { cluster } }));
       if (answer.ok)
-        return done(answer.value, `topic ${cluster}/${topic} is removed; its data on the brokers stays`);
+        return done(
+          answer.value,
+          `topic ${cluster}/${topic} is removed; its data on the brokers stays${warning}`,
+        );
       return orOnRocketmq(
         answer.failure,
         () =>
