@@ -28,6 +28,7 @@ import type {
 } from '../core/state/state.ts';
 import { CONSUMERS_LEVEL } from '../core/state/state-parts.ts';
 import { lowestTerm } from '../core/state/tier/restore.ts';
+import { withChangeBegunAnew } from '../core/state/tier/topic-changes.ts';
 import type { Backup } from './backup-file.ts';
 
 /**
@@ -233,7 +234,7 @@ function savedTopic({ saved, held }: Sides, topic: Topic, present: Topic | undef
 function* topics(sides: Sides): Generator<Item> {
   for (const [key, original] of sides.saved.topics) {
     const held = sides.held.topics.get(key);
-    const topic = savedTopic(sides, original, held);
+    const topic = savedTopic(sides, withChangeBegunAnew(original), held);
     const { cluster, name, owner } = topic;
     const patches = {
       labels: patchTo(topic.labels, held?.labels),
@@ -249,7 +250,7 @@ function* topics(sides: Sides): Generator<Item> {
         sides.held.featureLevel >= CONSUMERS_LEVEL && isDeepStrictEqual(fixedPartOf(topic), fixedPartOf(held))
           ? { type: 'topic.set', cluster, name, owner, ...patches, ...sides.author }
           : 'it differs; remove it first to get that of the backup',
-      ...(topic !== original &&
+      ...(topic.retention !== original.retention &&
         held === undefined && { detail: 'never trimmed, until `pollux topic set --keep-acknowledged`' }),
     };
   }

@@ -56,7 +56,8 @@ const NEXT_STEPS: Readonly<Record<string, string>> = {
     "'pollux broker-set show NAME' shows who is in it; --unsafe accepts the loss of what only its members have",
   notCaughtUp:
     "try again once it has caught up: 'broker-set show NAME' or 'group show GROUP' says how far it is",
-  groupNotEmpty: "remove its topics first: 'pollux topic list', 'pollux topic remove TOPIC'",
+  groupNotEmpty:
+    "'pollux group drain GROUP --to OTHER' moves its topics away; 'pollux topic remove TOPIC' removes one",
   preflightFailed: 'the same command with --plan shows every finding and changes nothing',
   brokerUnreachable:
     "'pollux status' and the page of the group ('group show', 'broker-set show') say who answers",

@@ -36,6 +36,7 @@ import {
 } from './history.ts';
 import { passwordEndpoints } from './passwords.ts';
 import { pulseEndpoints } from './pulse.ts';
+import { queueChangeEndpoints } from './queue-changes.ts';
 import { readerEndpoints } from './readers.ts';
 import { releaseEndpoints } from './releases.ts';
 import { replicaTakeEndpoints } from './replica-take.ts';
@@ -448,6 +449,7 @@ export const ENDPOINTS = {
   ...pulseEndpoints,
   ...readerEndpoints,
   ...topicEndpoints,
+  ...queueChangeEndpoints,
   ...sessionEndpoints,
   ...consumerGroupEndpoints,
   ...streamEndpoints,

@@ -59,6 +59,8 @@ export const topicAnswerSchema = z.object({
   cluster: knownNameSchema,
   name: knownNameSchema,
   queues: z.array(z.object(topicQueuesSchema.shape)),
+  /** Only while the queues change: the groups of the old and of the new ones. */
+  changingGroups: z.array(knownNameSchema).optional(),
   permission: permissionSchema,
   order: z.boolean(),
   near: z.enum(NEAR_RULES),

@@ -39,6 +39,7 @@ import { heartbeat } from './endpoints/heartbeat.ts';
 import { changeList, historyGet, historyList, tailGet } from './endpoints/history.ts';
 import { keyValueGet, keyValueList, keyValueRemove, keyValueSet } from './endpoints/key-values.ts';
 import { passwordChange, passwordFinish, passwordList } from './endpoints/passwords.ts';
+import { queueChangeHandlers } from './endpoints/queue-changes.ts';
 import { readerAdd, readerList, readerRemove } from './endpoints/readers.ts';
 import { releaseForget, releaseGet, releaseRetry } from './endpoints/releases.ts';
 import { rocketmqTopicHandlers } from './endpoints/rocketmq-topics.ts';
@@ -123,6 +124,7 @@ export const SERVED_ENDPOINTS: Readonly<
   topicGet,
   topicRemove,
   topicChange,
+  ...queueChangeHandlers,
   ...sessionHandlers,
   ...consumerGroupHandlers,
   ...streamHandlers,

@@ -78,7 +78,12 @@ function queueOfKey(route: RouteAnswer, key: string): QueueChoice | null {
 function chooseOrdered(route: RouteAnswer, key: string): Result<QueueChoice> {
   const choice = queueOfKey(route, key);
   if (choice?.group.writable === true) return accepted(choice);
-  const group = choice === null ? 'no group' : `broker group ${choice.group.group}`;
+  if (choice === null)
+    return refused(
+      'noWritableGroup',
+      `Ordered topic ${route.topic} takes no writes now, because its queues are changing.`,
+    );
+  const group = `broker group ${choice.group.group}`;
   return refused(
     'noWritableGroup',
     `Key ${key} of ordered topic ${route.topic} belongs to ${group}, which takes no writes now.`,

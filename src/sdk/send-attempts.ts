@@ -8,8 +8,7 @@ import type { RouteAnswer } from '../contract/routes.ts';
 import { nameSchema } from '../contract/scalars.ts';
 import { commandLine } from '../core/primitives/command-line.ts';
 import { type RefusalCode, type Result, refused } from '../core/primitives/refusal.ts';
-import { delayedKey, SCHEDULE_SCRIPT } from '../core/streams/delayed.ts';
-import { streamKey } from '../core/streams/keys.ts';
+import { OUTDATED_ROUTE } from '../core/streams/queue-changes.ts';
 import type { GroupWait } from './gap-meter.ts';
 import { type ChannelPoolSettings, GroupChannels } from './group-channels.ts';
 import { backoffMs, SDK_LIMITS } from './limits.ts';
@@ -20,7 +19,8 @@ import { chooseQueue, groupsAwaited, type QueueChoice } from './queue-choice.ts'
 import type { RouteClient } from './route-client.ts';
 import { RouteNews } from './route-news.ts';
 import { unlessAborted } from './signals.ts';
-import type { UnknownReason, WriteAttempt, WriteChannel } from './write-channel.ts';
+import type { UnknownReason, WriteAttempt, WriteChannel, WriteRequest } from './write-channel.ts';
+import { needsFence, writeCommand } from './write-command.ts';
 
 /** How a send ended. Switch over `kind`; only `acknowledged` is a promise. */
 export type SendOutcome =
@@ -96,6 +96,10 @@ export class SendAttempts {
   readonly #channels: GroupChannels;
   readonly #news: RouteNews;
   readonly #topicsInUse = new Set<string>();
+  /** When a current node gave each route. By the wall clock, which goes on while a machine sleeps. */
+  readonly #confirmedWallMs = new WeakMap<RouteAnswer, number>();
+  /** Broker groups whose master knows no EVAL. pollux cannot change queues there either. */
+  readonly #withoutScripts = new Set<string>();
 
   constructor(routes: RouteClient, session: ProducerSession, settings: Settings) {
     this.#routes = routes;
@@ -164,6 +168,7 @@ export class SendAttempts {
     const obstacle = sends.some(({ message }) => message.delayMs > 0) ? this.#session.delayRefusal : null;
     const channels: WriteChannel[] = [];
     const writes: Promise<void>[] = [];
+    const isFenced = needsFence(route, Date.now() - (this.#confirmedWallMs.get(route) ?? 0));
     for (const send of sends) {
       const choice =
         obstacle === null ? this.#choose(call, send, route) : refused(obstacle.code, obstacle.message);
@@ -178,7 +183,14 @@ export class SendAttempts {
       const channel = shared ?? this.#channels.channelFor(route.revision.incarnation, group, queue);
       if (shared === undefined) channels.push(channel);
       this.#await(send, group.group);
-      writes.push(this.#write(call, send, channel, queue));
+      const { encoded, delayMs } = send.message;
+      const command = writeCommand(route, {
+        queue,
+        fields: encoded.fields,
+        delayMs,
+        isFenced: isFenced && !this.#withoutScripts.has(group.group),
+      });
+      writes.push(this.#write(call, send, channel, queue, command));
     }
     return (writes.length === 1 && writes[0]) || Promise.all(writes);
   }
@@ -194,19 +206,14 @@ export class SendAttempts {
     return refused('brokerFull', [...full.values(), advice].join(' '));
   }
 
-  #write(call: Call, send: Send, channel: WriteChannel, queue: number): Promise<void> {
-    const { cluster } = this.#routes;
-    const { encoded, delayMs } = send.message;
-    const stream = streamKey(cluster, call.topic, queue);
-    const write = channel.write({
-      command: delayMs > 0 ? 'eval' : 'xadd',
-      words:
-        delayMs > 0
-          ? [SCHEDULE_SCRIPT, '1', delayedKey(cluster), String(delayMs), stream, ...encoded.fields]
-          : [stream, '*', ...encoded.fields],
-      bytes: encoded.bytes,
-      call,
-    });
+  #write(
+    call: Call,
+    send: Send,
+    channel: WriteChannel,
+    queue: number,
+    { command, words }: Pick<WriteRequest, 'command' | 'words'>,
+  ): Promise<void> {
+    const write = channel.write({ command, words, bytes: send.message.encoded.bytes, call });
     const { group, epoch } = channel.terms;
     return write.then((attempt) => {
       if (attempt.kind !== 'acknowledged') return this.#judge(call, send, group, attempt);
@@ -234,6 +241,12 @@ export class SendAttempts {
       call.full = (call.full ?? new Map()).set(group, message);
       this.#channels.avoid(group);
       return;
+    } else if (detail.startsWith(OUTDATED_ROUTE)) {
+      const message = `The queues of topic ${call.topic} have changed, and no node has given this producer the new route in time.`;
+      refuse(send, { code: 'noWritableGroup', message });
+    } else if (/unknown command .eval/i.test(detail) && send.message.delayMs <= 0) {
+      this.#withoutScripts.add(group);
+      refuse(send, { code: attempt.code, message: detail }, true);
     } else {
       // A deposed master denies its users too, so a denial is believed only when the time is over.
       const message =
@@ -259,20 +272,28 @@ export class SendAttempts {
       });
       return route;
     }
+    this.#noteConfirmed(route.value);
     this.#session.use(topic);
     const { index } = route.value.revision;
     if (known?.revision.index !== index) this.#settings.onEvent({ type: 'routeChanged', topic, index });
     return route;
   }
 
+  /** Each answer of a node is a new value. While no node answers, the known route comes back, and keeps its age. */
+  #noteConfirmed(route: RouteAnswer): void {
+    if (!route.stale && !this.#confirmedWallMs.has(route)) this.#confirmedWallMs.set(route, Date.now());
+  }
+
   #learn(route: RouteAnswer): void {
+    this.#noteConfirmed(route);
     this.#settings.onEvent({ type: 'routeChanged', topic: route.topic, index: route.revision.index });
     this.#channels.learn(route);
   }
 
   #pollRoutes(): void {
     for (const topic of this.#topicsInUse)
-      if (this.#routes.known(topic) !== null) void this.#routes.refresh(topic);
+      if (this.#routes.known(topic) !== null)
+        void this.#routes.refresh(topic).then((route) => route.ok && this.#noteConfirmed(route.value));
     this.#topicsInUse.clear();
   }
 }

@@ -13,6 +13,7 @@ import { groupAdopt } from './group-adopt.ts';
 import { groupAlign } from './group-align.ts';
 import { groupRelease } from './group-release.ts';
 import { groupShow } from './group-show.ts';
+import { groupDrain } from './queue-changes.ts';
 
 const groupList = (register: Register): Command =>
   register(
@@ -104,5 +105,6 @@ export const group = subcommands(
   groupSet,
   groupAlign,
   groupTake,
+  groupDrain,
   groupRelease,
 );

@@ -27,6 +27,14 @@ import {
 } from '../setting-options.ts';
 import { facts, type Paint, section, table } from '../terminal.ts';
 import { yesNo } from '../words.ts';
+import {
+  type ChangeOptions,
+  changeQueues,
+  changeSection,
+  topicAbort,
+  topicMove,
+  withChangeOptions,
+} from './queue-changes.ts';
 import { isRefusedWith, orOnRocketmq, rocketmqTopicOutcome, rocketmqTopicRow } from './rocketmq-topic.ts';
 import { removalWarning, writeOnlyQueuesWarning } from './topic-warnings.ts';
 
@@ -164,29 +172,49 @@ async function addTopic(
   );
 }
 
-type SetOptions = RetentionOptions & OwnerOptions & Partial<Pick<AddOptions, 'queues' | 'permission'>>;
+type SetOptions = RetentionOptions &
+  ChangeOptions &
+  OwnerOptions &
+  Partial<Pick<AddOptions, 'queues' | 'permission'>>;
 
 const topicSet = (register: Register): Command =>
   register<SetOptions>(
-    withOwnerChange(withRetention(new Command('set')))
+    withChangeOptions(withOwnerChange(withRetention(new Command('set'))))
       .description('change a topic; what is left out stays')
       .argument('<topic>')
       .option(
-        '--queues <set=count>',
-        'RocketMQ: SET=QUEUES or SET=READ/WRITE, repeatable',
+        '--queues <group=count>',
+        'grow or shrink the topic: GROUP=QUEUES or GROUP=READ/WRITE, repeatable; GROUP=0 leaves a group',
         collect(readTopicQueues),
       )
       .addOption(
         new Option('--permission <permission>', 'RocketMQ: what clients may do').choices(PERMISSIONS),
       ),
     (invocation, { positionals: [name], options }) =>
-      invocation.progress.during(
-        `changing ${name}`,
-        changeTopic(invocation, must(name, 'commander requires the topic'), options),
-      ),
+      changeTopic(invocation, must(name, 'commander requires the topic'), options),
   );
 
-async function changeTopic(
+/** Settings change at once. A change of queues takes its time, and has a plan of its own. */
+async function changeTopic(invocation: Invocation, topic: string, options: SetOptions): Promise<Outcome> {
+  const { client, cluster, progress } = invocation;
+  const { queues, permission, plan } = options;
+  const during = <Value>(work: Promise<Value>) => progress.during(`changing ${topic}`, work);
+  const isOnStreams =
+    queues !== undefined &&
+    (await during(client.call('topicGet', { parameters: { topic }, query: { cluster } }))).ok;
+  if (!isOnStreams)
+    return plan
+      ? failed('usage', '--plan needs --queues, and a topic on Streams')
+      : during(changeSettings(invocation, topic, options));
+  if (
+    ifAnySet({ ...ownerChangeOf(options), retention: retentionFrom(options, inChange), permission }) !==
+    undefined
+  )
+    return failed('usage', 'change the queues and the other settings in two commands');
+  return changeQueues(invocation, [topic], { queues }, options);
+}
+
+async function changeSettings(
   { client, cluster, paint }: Invocation,
   topic: string,
   options: SetOptions,
@@ -203,7 +231,7 @@ async function changeTopic(
     ? await client.call('topicGet', request)
     : await client.call('topicChange', { ...request, body: { ...owned, retention } });
   if (answer.ok && ofBrokers)
-    return failed('usage', `the queues and the permission of a topic on Streams cannot be changed`);
+    return failed('usage', 'the permission of a topic on Streams cannot be changed');
   if (answer.ok)
     return done(answer.value, `topic ${cluster}/${topic} is changed${dropWarning(paint, retention)}`);
   return orOnRocketmq(
@@ -355,6 +383,14 @@ const topicShow = (register: Register): Command =>
         `asking for ${topic}`,
         client.call('topicGet', { parameters: { topic }, query: { cluster } }),
       );
+      if (answer.ok && answer.value.changingGroups !== undefined) {
+        const asked = client.call('queueChangeGet', { parameters: { topic }, query: { cluster } });
+        const found = await progress.during('asking for the change of its queues', asked);
+        if (!found.ok) return failureOutcome(found.failure);
+        const { change } = found.value;
+        const ofChange = change === null ? '' : `\n${changeSection(paint, change)}`;
+        return done({ ...answer.value, change }, topicText(paint, answer.value) + ofChange);
+      }
       if (answer.ok) return done(answer.value, topicText(paint, answer.value));
       return orOnRocketmq(
         answer.failure,
@@ -396,4 +432,13 @@ function topicText(paint: Paint, topic: TopicAnswer): string {
   return `${head}\n${section(paint, 'QUEUES', queues)}`;
 }
 
-export const topic = subcommands(topicList, topicShow, topicAdd, topicSet, topicRemove, topicNear);
+export const topic = subcommands(
+  topicList,
+  topicShow,
+  topicAdd,
+  topicSet,
+  topicMove,
+  topicAbort,
+  topicRemove,
+  topicNear,
+);

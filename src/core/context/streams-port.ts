@@ -26,6 +26,8 @@ export type DeadLetterQuery = { readonly after?: string | undefined; readonly li
 export type Subscription = { readonly topic: Topic; readonly consumerGroup: string };
 
 export type StreamsPort = {
+  /** What keeps the change of a topic's queues from ending, in sentences. */
+  changeObstacles(topic: Topic): Promise<Result<readonly string[]>>;
   /** Answers on how many queues the group was. */
   forget(of: Subscription): Promise<Result<{ readonly queues: number }>>;
   deadLetters(of: Subscription, query: DeadLetterQuery): Promise<Result<DeadLetterPage>>;

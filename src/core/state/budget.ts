@@ -75,6 +75,7 @@ const ADDING: ReadonlySet<CommandType> = new Set([
   'replica.add',
   'topic.add',
   'topic.set',
+  'queueChange.begin',
   'consumerGroup.add',
   'consumerGroup.set',
   'consumerGroup.pause',

@@ -33,6 +33,7 @@ import { RESTORE_COMMANDS } from './tier/restore.ts';
 import { STOP_COMMANDS } from './tier/stops.ts';
 import { TIER_COMMANDS } from './tier/tier.ts';
 import { TOKEN_COMMANDS } from './tier/tokens.ts';
+import { QUEUE_CHANGE_COMMANDS } from './tier/topic-changes.ts';
 import { TOPIC_COMMANDS } from './tier/topics.ts';
 import { UPGRADE_COMMANDS } from './tier/upgrade.ts';
 
@@ -54,6 +55,7 @@ const [first, ...others] = [
   ...HISTORY_COMMANDS,
   ...STOP_COMMANDS,
   ...TOPIC_COMMANDS,
+  ...QUEUE_CHANGE_COMMANDS,
   ...CONSUMER_GROUP_COMMANDS,
   ...DRILL_COMMANDS,
   ...ROTATION_COMMANDS,

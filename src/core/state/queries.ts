@@ -136,3 +136,8 @@ export const awaitsRestoredMaster = ({ restored, phase }: BrokerGroup): boolean 
 /** The group came from a backup, and has had no reign in this tier. */
 export const isBeingRestored = ({ restored, master }: BrokerGroup): boolean =>
   restored !== undefined && master === null;
+
+export function isManagedRedis(state: MetadataState, key: GroupKey): boolean {
+  const group = state.groups.get(key);
+  return group?.kind === 'redis' && !group.watchOnly;
+}

@@ -359,12 +359,27 @@ export const retentionSchema = z.strictObject({
   maxBytes: z.int().min(1).optional(),
 });
 
+/** No write queues: only while the queues change. */
+export const queueLayoutSchema = z
+  .array(z.strictObject({ group: groupKeySchema, readQueues: z.int().min(1), writeQueues: countSchema }))
+  .min(1);
+
+const queueChangeSchema = z.strictObject({
+  from: queueLayoutSchema,
+  to: queueLayoutSchema,
+  /** Producers write to `from` while the leader prepares, to no queue while it seals, and to `to` while consumers drain. */
+  phase: z.enum(['preparing', 'sealing', 'draining']),
+  /** The log index at which the phase began. */
+  sinceIndex: countSchema,
+  /** While the change is `returning`, `to` is what the topic had before it. */
+  abort: z.enum(['requested', 'returning']).optional(),
+});
+export type QueueChange = Replicated<typeof queueChangeSchema>;
+
 export const topicSchema = z.strictObject({
   cluster: clusterNameSchema,
   name: topicNameSchema,
-  queues: z
-    .array(z.strictObject({ group: groupKeySchema, readQueues: z.int().min(1), writeQueues: z.int().min(1) }))
-    .min(1),
+  queues: queueLayoutSchema,
   permission: z.enum(['read', 'write', 'readWrite']),
   order: z.boolean(),
   /** `strict`: only brokers of the client's own IDC; `prefer`: the other IDC as fallback. */
@@ -374,6 +389,7 @@ export const topicSchema = z.strictObject({
   owner: textSchema,
   labels: labelsSchema,
   retention: retentionSchema.optional(),
+  change: queueChangeSchema.optional(),
 });
 export type Topic = Replicated<typeof topicSchema>;
 export type TopicQueues = Topic['queues'][number];

@@ -18,7 +18,7 @@ const isRocketmqTopic = (state: MetadataState, cluster: string, topic: string): 
   state.topicQueues.has(topic) && !requireTopic(state, cluster, topic).ok;
 
 /** The barrier keeps a node that lags away from former masters and from released servers. */
-async function currentStreams(ports: HttpListenerPorts): Promise<Result<StreamsPort>> {
+export async function currentStreams(ports: HttpListenerPorts): Promise<Result<StreamsPort>> {
   const current = await readBarrier(ports);
   if (!current.ok) return current;
   const level = checkStreamsLevel(ports);

@@ -7,19 +7,23 @@ import { accepted } from '../../core/primitives/refusal.ts';
 import { type Steps, VALUE_WORK_BYTES } from '../../core/primitives/steps.ts';
 import type { MetadataState, Topic } from '../../core/state/state.ts';
 import { CONSUMERS_LEVEL } from '../../core/state/state-parts.ts';
+import { declaredQueuesOf } from '../../core/state/tier/topic-changes.ts';
 import { retentionOf } from '../../core/state/tier/topics.ts';
 import { keyOf, keyParts, propose, requireTopic, serve, serveBody, withFieldNamed } from '../endpoint.ts';
 import { inSlices } from '../pulse/turns.ts';
 
-const topicView = ({ featureLevel }: MetadataState, { retention, ...topic }: Topic): TopicAnswer => ({
-  ...topic,
-  ...(featureLevel >= CONSUMERS_LEVEL && { retention: retentionOf({ retention }) }),
-  queues: topic.queues.map(({ group, readQueues, writeQueues }) => ({
-    group: keyParts(group).group,
-    readQueues,
-    writeQueues,
-  })),
-});
+export const queuesView = (queues: Topic['queues']): TopicAnswer['queues'] =>
+  queues.map((one) => ({ ...one, group: keyParts(one.group).group }));
+
+function topicView({ featureLevel }: MetadataState, topic: Topic): TopicAnswer {
+  const { retention, change, ...fixed } = topic;
+  return {
+    ...fixed,
+    ...(featureLevel >= CONSUMERS_LEVEL && { retention: retentionOf({ retention }) }),
+    queues: queuesView(declaredQueuesOf(topic)),
+    ...(change && { changingGroups: queuesView(topic.queues).map(({ group }) => group) }),
+  };
+}
 
 export const inCluster =
   (cluster: string | undefined) =>

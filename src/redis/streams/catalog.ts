@@ -3,17 +3,12 @@ import { z } from 'zod';
 import type { QueueSeen } from '../../core/context/session-requests.ts';
 import type { GroupKey } from '../../core/primitives/identifiers.ts';
 import { accepted, type Result } from '../../core/primitives/refusal.ts';
-import { topicKey } from '../../core/state/queries.ts';
+import { isManagedRedis, topicKey } from '../../core/state/queries.ts';
 import type { MetadataState, Topic } from '../../core/state/state.ts';
 import { streamKey } from '../../core/streams/keys.ts';
 import { allOf, entryIdReply, integerReply, type MasterSession, textReply } from './master-session.ts';
 
 export const sum = (values: readonly number[]): number => values.reduce((total, value) => total + value, 0);
-
-export function isManagedRedis(state: MetadataState, key: GroupKey): boolean {
-  const group = state.groups.get(key);
-  return group?.kind === 'redis' && !group.watchOnly;
-}
 
 export const managedGroupsOf = (state: MetadataState, topic: Topic): readonly GroupKey[] =>
   topic.queues.map(({ group }) => group).filter((key) => isManagedRedis(state, key));
@@ -56,6 +51,7 @@ export type Catalog = {
   topicsByGroup(): ReadonlyMap<GroupKey, readonly Topic[]>;
   /** The consumer groups that are declared with this topic. */
   declaredFor(topic: Topic): readonly string[];
+  changingTopics(): readonly Topic[];
 };
 
 export function catalogOf(state: () => MetadataState): Catalog {
@@ -64,7 +60,13 @@ export function catalogOf(state: () => MetadataState): Catalog {
     ({ consumerGroups }) => consumerGroups,
     ({ cluster, topics = [] }) => topics.map((topic) => topicKey(cluster, topic)),
   );
+  const byChange = indexOf(
+    state,
+    ({ topics }) => topics,
+    ({ change }) => (change === undefined ? [] : ['changing']),
+  );
   return {
+    changingTopics: () => byChange().get('changing') ?? [],
     topicsByGroup: indexOf(
       state,
       ({ topics }) => topics,

@@ -1,3 +1,5 @@
+import { ROUTE_TRUSTED_MS } from '../../core/streams/queue-changes.ts';
+
 /** The pace of the upkeep. Tests and the simulator may set another. */
 export const UPKEEP_TIMING = {
   /** Between two rounds on one master. A topic that changes is tended in each. */
@@ -14,6 +16,10 @@ export const UPKEEP_TIMING = {
   failingMs: 30_000,
   /** A consumer group may hold trimming back for this long without an alert. */
   heldMs: 3_600_000,
+  /** Between two looks at a topic whose queues change. Consumers of an ordered one wait for the next look. */
+  changeMs: 100,
+  /** No queue retires sooner after the change-over. The second half covers a late answer of a node, and a late write. */
+  changeOverMs: 2 * ROUTE_TRUSTED_MS,
 };
 export type UpkeepTiming = Readonly<typeof UPKEEP_TIMING>;
 
@@ -23,6 +29,10 @@ export const STREAM_LIMITS = {
   /** With more masters that carry topics, rounds take longer. */
   mastersPerRound: 200,
   topicsAtOnce: 64,
+  /** Queue changes on which the leader works at one moment; the others take turns. */
+  changesAtOnce: 16,
+  /** Keeps the cost of looking at a changing topic the same for any number of queues. */
+  changePauseMsPerQueue: 5,
   /** For one queue in one round. */
   scriptsPerQueue: 100,
   movesAtOnce: 8,

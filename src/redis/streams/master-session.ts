@@ -138,14 +138,14 @@ export class MasterSession {
     this.#connection.close();
   }
 
-  /** Reads the server's `INFO`, and gains access to its keys once it has any. */
-  async look(): Promise<Result<InfoFields>> {
+  /** Reads the server's `INFO`, and gains access to its keys once it has any, or at once for a caller that creates some. */
+  async look({ createsKeys = false } = {}): Promise<Result<InfoFields>> {
     const text = await this.ask(['INFO', 'server', 'replication', 'memory', 'keyspace'], textReply);
     if (!text.ok) return text;
     const info = parseInfo(text.value);
     if (info.get('role') !== 'master' || info.get('run_id') !== this.#reign.master.incarnation)
       return notActive(this.group.key);
-    const entered = this.#hasKeys || !info.has('db0') ? text : await this.#enter();
+    const entered = this.#hasKeys || !(createsKeys || info.has('db0')) ? text : await this.#enter();
     return entered.ok ? accepted(info) : entered;
   }
 

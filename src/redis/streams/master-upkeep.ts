@@ -1,4 +1,5 @@
 /** The leader's work on the Streams of one broker group. Each group has its own rounds, so a silent master delays no other. */
+
 import { z } from 'zod';
 import type { NodeFace } from '../../core/node/face.ts';
 import type { TimerPort } from '../../core/node/ports.ts';
@@ -21,6 +22,7 @@ import {
   queueCountOn,
   sum,
 } from './catalog.ts';
+import { clearLeftoverCuts } from './changes/cuts.ts';
 import { STREAM_LIMITS, type UpkeepTiming } from './limits.ts';
 import {
   type AccessPorts,
@@ -238,6 +240,8 @@ export class MasterUpkeep {
   ): Promise<Result<unknown>> {
     const { session, topic } = place;
     const { catalog, timing } = this.#shared;
+    const cleared = await clearLeftoverCuts(session, this.#shared.face.state(), topic);
+    if (!cleared.ok) return cleared;
     const found = this.#foundGroups(topic);
     const everywhere = found.ok ? found.value : null;
     const names = everywhere ?? consumerGroupsOn(streams);

@@ -1,4 +1,5 @@
 /** Serves what operators ask of Streams, at any node. Each request has connections of its own, which end with it. */
+
 import type {
   DeadLetterPage,
   DeadLetterQuery,
@@ -22,6 +23,7 @@ import {
   ownerOf,
   sum,
 } from './catalog.ts';
+import { obstaclesOf, type SessionOf, surveyOf } from './changes/survey.ts';
 import {
   findDeadLetter,
   inListOrder,
@@ -250,10 +252,22 @@ async function settle(
   return count.ok ? accepted({ count: count.value }) : count;
 }
 
+async function changeObstacles(
+  { catalog, atMaster }: Visit,
+  topic: Topic,
+): Promise<Result<readonly string[]>> {
+  const { change } = topic;
+  if (change === undefined) return accepted([]);
+  const sessionOf: SessionOf = (key) => atMaster(key, async (session) => accepted(session));
+  const survey = await surveyOf({ ...topic, change }, catalog.declaredFor(topic), sessionOf);
+  return survey.ok ? accepted(change.phase === 'draining' ? obstaclesOf(topic, survey.value) : []) : survey;
+}
+
 export function createStreamsPort(settings: AccessSettings, ports: AccessPorts): StreamsPort {
   const catalog = catalogOf(() => ports.face.state());
   const forOperator = visitsOf(settings, ports, catalog);
   return {
+    changeObstacles: (topic) => forOperator((visit) => changeObstacles(visit, topic)),
     forget: (of) => forOperator((visit) => forget(visit, of)),
     deadLetters: (of, query) => forOperator((visit) => deadLetters(visit, of, query)),
     deadLetter: (of, id) =>

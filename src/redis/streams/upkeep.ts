@@ -1,7 +1,10 @@
 /** Keeps the Streams of all managed Redis groups while this node leads. A new leader needs nothing of its predecessor. */
+
 import type { GroupKey } from '../../core/primitives/identifiers.ts';
+import { isManagedRedis } from '../../core/state/queries.ts';
 import { CONSUMERS_LEVEL } from '../../core/state/state-parts.ts';
-import { catalogOf, isManagedRedis, sum } from './catalog.ts';
+import { catalogOf, sum } from './catalog.ts';
+import { QueueChangeDriver } from './changes/driver.ts';
 import { UPKEEP_TIMING, type UpkeepTiming } from './limits.ts';
 import type { AccessSettings } from './master-session.ts';
 import { MasterUpkeep, type UpkeepPorts } from './master-upkeep.ts';
@@ -32,6 +35,7 @@ export function startStreamUpkeep(
         masters.set(key, new MasterUpkeep(key, { ...ports, settings, timing, catalog, masters, shareOf }));
   };
   let lastTerm = 0;
+  let changes: QueueChangeDriver | null = null;
   const follow = (): void => {
     const { role, term } = face.status();
     // Alerts end with a term, and so does the notice that they gave.
@@ -41,6 +45,12 @@ export function startStreamUpkeep(
     const isInCharge = role === 'leader' && face.state().featureLevel >= CONSUMERS_LEVEL;
     const keys = isInCharge ? [...catalog.topicsByGroup().keys()] : [];
     keepOnly(keys.filter((key) => isManagedRedis(face.state(), key)));
+    if (isInCharge) changes ??= new QueueChangeDriver({ ...ports, settings, timing, catalog });
+    else {
+      changes?.close();
+      changes = null;
+    }
+    changes?.tick();
     stopTimer = timers.after(timing.roundMs, follow);
   };
   let stopTimer = timers.after(timing.roundMs, follow);
@@ -48,6 +58,7 @@ export function startStreamUpkeep(
     close: async () => {
       stopTimer();
       keepOnly([]);
+      changes?.close();
     },
   };
 }

@@ -367,6 +367,21 @@ const everyCommand: { readonly [Type in Command['type']]: Extract<Command, { typ
     wallMs: 1,
   },
   'topic.set': { type: 'topic.set', ...ofBilling, name: topicName('paid'), retention: { maxBytes: 1 } },
+  'queueChange.begin': {
+    type: 'queueChange.begin',
+    ...ofBilling,
+    name: topicName('paid'),
+    to: [{ group: ORDERS, readQueues: 2, writeQueues: 1 }],
+  },
+  'queueChange.abort': { type: 'queueChange.abort', ...ofBilling, name: topicName('paid') },
+  'queueChange.advance': {
+    type: 'queueChange.advance',
+    cluster: ofBilling.cluster,
+    name: topicName('paid'),
+    sinceIndex: 7,
+    to: 'sealing',
+    wallMs: 1,
+  },
   'automatic.stop': {
     type: 'automatic.stop',
     stop: { scope: { kind: 'all' }, by: 'o', reason: 'r', sinceWallMs: 1, untilWallMs: 2 },

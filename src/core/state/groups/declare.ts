@@ -282,9 +282,13 @@ export function groupRemove(store: MutableMetadata, { key, releasedWallMs }: Gro
   if (!found.ok) return found;
   for (const topic of store.topics.values()) {
     if (topic.queues.some((queues) => queues.group === key)) {
-      return refused('groupNotEmpty', `${key} carries topic ${topic.name}; remove its topics first.`, {
-        field: 'key',
-      });
+      return refused(
+        'groupNotEmpty',
+        `${key} carries topic ${topic.name}; move its topics away with \`pollux group drain\`, or remove them.`,
+        {
+          field: 'key',
+        },
+      );
     }
   }
   const { phase } = found.value;

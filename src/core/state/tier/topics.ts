@@ -6,10 +6,17 @@ import { accepted, type Result, refused } from '../../primitives/refusal.ts';
 import { checkLabels } from '../clusters.ts';
 import { commandRule } from '../command-rule.ts';
 import { topicKey } from '../queries.ts';
-import { type MutableMetadata, retentionSchema, type Topic, topicSchema } from '../state.ts';
+import {
+  type MetadataState,
+  type MutableMetadata,
+  retentionSchema,
+  type Topic,
+  topicSchema,
+} from '../state.ts';
 import {
   CONSUMERS_LEVEL,
   clusterNameSchema,
+  GOVERNANCE_LEVEL,
   type Replicated,
   textSchema,
   topicNameSchema,
@@ -38,7 +45,7 @@ const topicAddSchema = z.strictObject({
 });
 type TopicAdd = Replicated<typeof topicAddSchema>;
 
-function checkQueues(store: MutableMetadata, topic: Topic): Result<null> {
+export function checkQueues(store: MetadataState, topic: Topic): Result<null> {
   if (topic.queues.length > LIMITS.groupsPerTopic) {
     return refused('limitReached', `A topic is spread over at most ${LIMITS.groupsPerTopic} groups.`, {
       field: 'topic.queues',
@@ -76,6 +83,8 @@ export function topicAdd(store: MutableMetadata, { topic }: TopicAdd): Result<nu
   if (store.topics.size >= LIMITS.topics) {
     return refused('limitReached', `The tier holds ${LIMITS.topics} topics already.`);
   }
+  if (topic.change === undefined && topic.queues.some(({ writeQueues }) => writeQueues === 0))
+    return refused('invalidRequest', 'Each broker group needs a write queue.', { field: 'topic.queues' });
   const queues = checkQueues(store, topic);
   if (!queues.ok) return queues;
   const attributes = checkLabels(topic.attributes, 'topic.attributes');
@@ -140,7 +149,9 @@ function topicSet(store: MutableMetadata, command: Replicated<typeof topicSetSch
 }
 
 export const TOPIC_COMMANDS = [
-  commandRule(topicAddSchema, topicAdd, 'routes', { fields: { 'topic.retention': CONSUMERS_LEVEL } }),
+  commandRule(topicAddSchema, topicAdd, 'routes', {
+    fields: { 'topic.retention': CONSUMERS_LEVEL, 'topic.change': GOVERNANCE_LEVEL },
+  }),
   commandRule(topicRemoveSchema, topicRemove, 'routes'),
   commandRule(topicSetSchema, topicSet, 'nothing', { command: CONSUMERS_LEVEL }),
 ] as const;

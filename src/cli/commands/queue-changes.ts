@@ -1,0 +1,226 @@
+/** `topic set --queues`, `topic move`, `topic abort` and `group drain`: each shows its plan, begins, and follows the change to its end. */
+import { setTimeout as pause } from 'node:timers/promises';
+import { Command } from 'commander';
+import type { QueueChangePlan, QueueChangeProgress } from '../../contract/queue-changes.ts';
+import { must } from '../../core/primitives/assert.ts';
+import { commandLine } from '../../core/primitives/command-line.ts';
+import { counted } from '../../core/primitives/figure-text.ts';
+import { countsOn, groupsOf, isSameLayout, layoutText } from '../../core/state/tier/queue-counts.ts';
+import type { AdminRequest } from '../../sdk/admin-client.ts';
+import { collect, readCount } from '../option-values.ts';
+import { done, EXIT, failed, failureOutcome, type Outcome } from '../outcome.ts';
+import type { Invocation, Register } from '../register.ts';
+import { facts, lineList, NO_PROGRESS, type Paint, section, table } from '../terminal.ts';
+import { askForBacklogs } from './backlog.ts';
+import { isRefusedWith } from './rocketmq-topic.ts';
+
+const POLL_MS = 500;
+/** A line of progress is repeated this often, with a fresh count of messages. */
+const REPEAT_MS = 5_000;
+
+export type ChangeOptions = { readonly plan?: true; readonly wait: boolean; readonly waitSeconds: number };
+type QueueRequest = Omit<AdminRequest<'queueChangeBegin'>['body'], 'plan'>;
+type Goal = Pick<QueueChangePlan, 'topic' | 'to'>;
+
+const withWaiting = (command: Command): Command =>
+  command
+    .option('--no-wait', 'do not follow the change of queues to its end')
+    .option('--wait-seconds <seconds>', 'how long to follow it', readCount(1), 3_600);
+
+export const withChangeOptions = (command: Command): Command =>
+  withWaiting(command.option('--plan', 'show how the queues would change, and change nothing'));
+
+function planText(paint: Paint, plans: readonly QueueChangePlan[]): string {
+  const countText = (layout: Goal['to'], group: string): string =>
+    layoutText([{ ...countsOn(layout, group), group: '' }]).slice(1);
+  const rows = plans.flatMap(({ topic, from, to }) =>
+    groupsOf(from, to).map((group) => [topic, group, countText(from, group), countText(to, group)]),
+  );
+  const warnings = plans.flatMap(({ topic, warnings }) => warnings.map((text) => `${topic}: ${text}`));
+  return [
+    table(paint, ['TOPIC', 'GROUP', 'QUEUES NOW', 'AFTERWARDS'], rows),
+    lineList([...new Set(plans.flatMap(({ notes }) => notes))]),
+    ...warnings.map((text) => `${paint.warning('warning:')} ${lineList([text])}`),
+  ].join('\n');
+}
+
+export const changeSection = (
+  paint: Paint,
+  { from, to, phase, isAborted, waitsFor }: NonNullable<QueueChangeProgress['change']>,
+): string =>
+  section(
+    paint,
+    'CHANGE OF QUEUES',
+    facts([
+      ['from', layoutText(from)],
+      ['to', layoutText(to)],
+      ['phase', isAborted ? `${phase}, aborted` : phase],
+      ...waitsFor.map((text, at): [string, string] => [at === 0 ? 'status' : '', text]),
+    ]),
+  );
+
+async function backlogText(invocation: Invocation, topic: string): Promise<string> {
+  const answer = await askForBacklogs({ ...invocation, progress: NO_PROGRESS }, { topic });
+  const parts = (answer.ok ? answer.value.backlogs : []).flatMap(({ group, consumerGroups }) => {
+    const count = Math.max(0, ...consumerGroups.map(({ unread, pending }) => unread + pending));
+    return count === 0 ? [] : `${counted(count, 'message')} on ${group}`;
+  });
+  return parts.length === 0 ? '' : ` (backlog: ${parts.join(', ')})`;
+}
+
+/** Null once the topic has the queues of the goal. */
+async function followOne(
+  invocation: Invocation,
+  { topic, to }: Goal,
+  deadlineMs: number,
+): Promise<Outcome | null> {
+  const { client, cluster, progress } = invocation;
+  let said = { line: '', atMs: 0 };
+  for (; performance.now() < deadlineMs; await pause(POLL_MS)) {
+    const answer = await client.call('queueChangeGet', { parameters: { topic }, query: { cluster } });
+    if (!answer.ok && isRefusedWith(answer.failure, 'unknownTopic')) return failureOutcome(answer.failure);
+    if (!answer.ok) continue;
+    const { queues, change } = answer.value;
+    if (change === null && isSameLayout(queues, to)) return null;
+    if (change === null)
+      return {
+        exit: EXIT.refused,
+        json: answer.value,
+        text: `pollux: the change was aborted; ${topic} has the queues ${layoutText(queues)}`,
+      };
+    const line = `${topic}: ${change.phase}: ${change.waitsFor.join('; ')}`;
+    if (line === said.line && performance.now() - said.atMs < REPEAT_MS) continue;
+    progress.note(line + (await backlogText(invocation, topic)));
+    said = { line, atMs: performance.now() };
+  }
+  return failed(
+    'outcomeUnknown',
+    `the change of ${topic} was not over in time; it goes on by itself\n  next: '${commandLine('topic show', [topic], { cluster })}' says what it waits for`,
+  );
+}
+
+async function follow(
+  invocation: Invocation,
+  goals: readonly Goal[],
+  json: unknown,
+  options: ChangeOptions,
+): Promise<Outcome> {
+  const { cluster, interruption } = invocation;
+  const name = goals.length === 1 ? (goals[0]?.topic ?? '') : 'TOPIC';
+  const goesOn = `the change goes on in the tier; '${commandLine('topic show', [name], { cluster })}' follows it, and '${commandLine('topic abort', [name], { cluster })}' takes it back`;
+  if (!options.wait) return done(json, goesOn);
+  interruption.say(goesOn);
+  const deadlineMs = performance.now() + options.waitSeconds * 1_000;
+  for (const goal of goals) {
+    const failure = await followOne(invocation, goal, deadlineMs);
+    if (failure !== null) return failure;
+  }
+  return done(
+    json,
+    lineList(goals.map(({ topic, to }) => `topic ${topic} has the queues ${layoutText(to)}`)),
+  );
+}
+
+/** Asks for all plans before it begins any change, so that a refusal leaves nothing half done. */
+export async function changeQueues(
+  invocation: Invocation,
+  topics: readonly string[],
+  request: QueueRequest,
+  options: ChangeOptions,
+): Promise<Outcome> {
+  const { client, cluster, paint, progress } = invocation;
+  const ask = (topic: string, plan: boolean) =>
+    progress.during(
+      `${plan ? 'planning' : 'beginning'} the change of ${topic}`,
+      client.call('queueChangeBegin', {
+        parameters: { topic },
+        query: { cluster },
+        body: { ...request, plan },
+      }),
+    );
+  const plans: QueueChangePlan[] = [];
+  for (const topic of topics) {
+    const plan = await ask(topic, true);
+    if (!plan.ok) return failureOutcome(plan.failure);
+    if (!isSameLayout(plan.value.from, plan.value.to)) plans.push(plan.value);
+  }
+  if (plans.length === 0) return done({ plans }, 'nothing to do: the queues are as asked');
+  if (options.plan) return done({ plans }, `${planText(paint, plans)}\nnothing was changed`);
+  for (const line of planText(paint, plans).split('\n')) progress.note(line);
+  const begun: QueueChangePlan[] = [];
+  for (const { topic } of plans) {
+    const answer = await ask(topic, false);
+    if (!answer.ok) {
+      if (begun.length > 0)
+        progress.note(`the changes of ${begun.map((one) => one.topic).join(', ')} have begun, and go on`);
+      return failureOutcome(answer.failure);
+    }
+    begun.push(answer.value);
+  }
+  return follow(invocation, begun, { plans: begun }, options);
+}
+
+type MoveOptions = ChangeOptions & { readonly to: string[]; readonly from?: string };
+
+const withTargets = (command: Command): Command =>
+  withChangeOptions(
+    command.requiredOption('--to <group>', 'where the queues go; repeat it to divide them', collect(String)),
+  );
+
+export const topicMove = (register: Register): Command =>
+  register<MoveOptions>(
+    withTargets(new Command('move'))
+      .description('move the queues of a topic to other broker groups; no message is left unread')
+      .argument('<topic>')
+      .option('--from <group>', 'only the queues on this group'),
+    (invocation, { positionals, options }) =>
+      changeQueues(invocation, positionals, { move: { from: options.from, to: options.to } }, options),
+  );
+
+export const groupDrain = (register: Register): Command =>
+  register<MoveOptions>(
+    withTargets(new Command('drain'))
+      .description('move the queues of all topics off a broker group')
+      .argument('<group>'),
+    async (invocation, { positionals: [name], options }) => {
+      const { client, cluster, progress } = invocation;
+      const from = must(name, 'commander requires the group');
+      const [group, list] = await progress.during(
+        `asking for the topics of ${from}`,
+        Promise.all([
+          client.call('groupGet', { parameters: { group: from }, query: { cluster } }),
+          client.call('topicList', { query: { cluster } }),
+        ]),
+      );
+      if (!group.ok) return failureOutcome(group.failure);
+      if (!list.ok) return failureOutcome(list.failure);
+      const topics = list.value.topics.filter(({ queues, changingGroups = [] }) =>
+        [...groupsOf(queues), ...changingGroups].includes(from),
+      );
+      if (topics.length === 0) return done({ plans: [] }, `nothing to do: ${from} carries no topic`);
+      return changeQueues(
+        invocation,
+        topics.map((topic) => topic.name),
+        { move: { from, to: options.to } },
+        options,
+      );
+    },
+  );
+
+export const topicAbort = (register: Register): Command =>
+  register<ChangeOptions>(
+    withWaiting(new Command('abort'))
+      .description('abort a change of queues; the topic goes back to those that it had')
+      .argument('<topic>'),
+    async (invocation, { positionals: [name], options }) => {
+      const { client, cluster, progress } = invocation;
+      const topic = must(name, 'commander requires the topic');
+      const answer = await progress.during(
+        `aborting the change of ${topic}`,
+        client.call('queueChangeAbort', { parameters: { topic }, query: { cluster } }),
+      );
+      return answer.ok
+        ? follow(invocation, [{ topic, to: answer.value.to }], answer.value, options)
+        : failureOutcome(answer.failure);
+    },
+  );

@@ -1,0 +1,87 @@
+/** Growing, shrinking and moving the queues of a topic. */
+import { z } from 'zod';
+import { LIMITS } from '../core/primitives/limits.ts';
+import { type EndpointShape, read, remove, write } from './endpoint-shapes.ts';
+import { clusterQuerySchema, countSchema, knownNameSchema, nameSchema } from './scalars.ts';
+
+const queueCountSchema = countSchema.max(LIMITS.queuesPerTopic);
+const listOf = <Item extends z.ZodType>(item: Item) => z.array(item).min(1).max(LIMITS.groupsPerTopic);
+
+const requestSchema = z
+  .strictObject({
+    queues: listOf(
+      z.strictObject({ group: nameSchema, readQueues: queueCountSchema, writeQueues: queueCountSchema }),
+    )
+      .optional()
+      .meta({ description: 'only the named groups change; the topic leaves a group with 0 queues' }),
+    move: z
+      .strictObject({ from: nameSchema.optional(), to: listOf(nameSchema) })
+      .optional()
+      .meta({ description: 'divides all queues, or those on `from`, among the groups `to`' }),
+    plan: z.boolean().default(false).meta({ description: 'answer, and change nothing' }),
+  })
+  .refine(({ queues, move }) => (queues === undefined) !== (move === undefined), {
+    error: 'either `queues` or `move`',
+    path: ['queues'],
+  });
+
+const layoutSchema = z.array(
+  z.object({ group: knownNameSchema, readQueues: countSchema, writeQueues: countSchema }),
+);
+
+const planSchema = z.object({
+  topic: knownNameSchema,
+  from: layoutSchema,
+  to: layoutSchema,
+  isBegun: z
+    .boolean()
+    .meta({ description: 'false for a plan, and where the topic has these queues already' }),
+  notes: z
+    .array(z.string())
+    .meta({ description: 'what the change does to producers, consumers and the order of keys' }),
+  warnings: z.array(z.string()),
+});
+export type QueueChangePlan = z.infer<typeof planSchema>;
+
+const progressSchema = z.object({
+  queues: layoutSchema.meta({ description: 'what producers write to' }),
+  change: z
+    .object({
+      from: layoutSchema,
+      to: layoutSchema,
+      phase: z.string().meta({ description: 'on Streams: preparing, sealing or draining' }),
+      isAborted: z.boolean(),
+      waitsFor: z.array(z.string()),
+    })
+    .nullable(),
+});
+export type QueueChangeProgress = z.infer<typeof progressSchema>;
+
+const ofTopic = {
+  path: '/v1/topics/:topic/queue-change',
+  parameters: z.strictObject({ topic: nameSchema }),
+  query: clusterQuerySchema,
+} as const;
+
+export const queueChangeEndpoints = {
+  queueChangeBegin: {
+    ...write,
+    ...ofTopic,
+    summary: 'Grow, shrink or move the queues of a topic, or show the plan; no message is left unread',
+    body: requestSchema,
+    answer: planSchema,
+    successStatus: 202,
+  },
+  queueChangeGet: {
+    ...read,
+    ...ofTopic,
+    summary: 'The change of queues that is under way, and what it waits for',
+    answer: progressSchema,
+  },
+  queueChangeAbort: {
+    ...remove,
+    ...ofTopic,
+    summary: 'Take the topic back to the queues that it had before the change',
+    answer: z.object({ to: layoutSchema }),
+  },
+} as const satisfies Record<string, EndpointShape>;

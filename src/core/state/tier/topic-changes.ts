@@ -1,0 +1,204 @@
+/**
+ * A change of a topic's queues on Streams. The topic lists its old and its new queues for reading until the change ends.
+ * `redis/streams/changes` does the work of each phase at the leader, and proposes the next one.
+ */
+import { z } from 'zod';
+import { unreachable } from '../../primitives/assert.ts';
+import { commandFor } from '../../primitives/command-line.ts';
+import { accepted, type Result, refused } from '../../primitives/refusal.ts';
+import { commandRule } from '../command-rule.ts';
+import { isManagedRedis, topicKey } from '../queries.ts';
+import {
+  type MetadataState,
+  type MutableMetadata,
+  type QueueChange,
+  queueLayoutSchema,
+  type Topic,
+} from '../state.ts';
+import {
+  clusterNameSchema,
+  countSchema,
+  GOVERNANCE_LEVEL,
+  type Replicated,
+  textSchema,
+  topicNameSchema,
+  wallMsSchema,
+} from '../state-parts.ts';
+import { addChange } from './history.ts';
+import { countsOn, groupsOf, haveSame, layoutText } from './queue-counts.ts';
+import { checkQueues } from './topics.ts';
+
+/** The keys of an ordered topic get other queues, so consumers have to finish the old ones first. */
+export const needsCut = (
+  { order }: Pick<Topic, 'order'>,
+  { from, to }: Pick<QueueChange, 'from' | 'to'>,
+): boolean => order && !haveSame('writeQueues', from, to);
+
+/** The queues that producers write to once the current phase allows writes. */
+export const declaredQueuesOf = ({ queues, change }: Topic): Topic['queues'] =>
+  change === undefined ? queues : change.phase === 'draining' ? change.to : change.from;
+
+export function withChange(topic: Topic, change: QueueChange): Topic {
+  const { from, to, phase } = change;
+  const written = { preparing: from, sealing: [], draining: to }[phase];
+  const queues = groupsOf(from, to).map((group) => ({
+    group,
+    readQueues: Math.max(countsOn(from, group).readQueues, countsOn(to, group).readQueues),
+    writeQueues: countsOn(written, group).writeQueues,
+  }));
+  return { ...topic, queues, change };
+}
+
+/** For a restore: the log indexes of another tier mean nothing, and its masters may have moved on since the backup. */
+export const withChangeBegunAnew = (topic: Topic): Topic =>
+  topic.change === undefined
+    ? topic
+    : withChange(topic, { ...topic.change, phase: 'preparing', sinceIndex: 0, abort: undefined });
+
+const withoutChange = ({ change: _, ...topic }: Topic, queues: Topic['queues']): Topic => ({
+  ...topic,
+  queues,
+});
+
+/** The topic in the first phase of a change, or why it cannot begin. A plan asks this too. */
+export function beginningOf(state: MetadataState, topic: Topic, to: Topic['queues']): Result<Topic> {
+  if (topic.change !== undefined)
+    return refused(
+      'busy',
+      `The queues of ${topic.name} are being changed already. \`${commandFor(topic, 'topic show')}\` says what that waits for, and \`${commandFor(topic, 'topic abort')}\` takes it back.`,
+    );
+  // A topic may have been declared with write queues that nobody reads. Their messages have to be read too.
+  const from = topic.queues.map((one) => ({ ...one, readQueues: Math.max(one.readQueues, one.writeQueues) }));
+  const begun = withChange(topic, { from, to, phase: 'preparing', sinceIndex: state.appliedIndex });
+  const checked = checkQueues(state, begun);
+  if (!checked.ok) return { ok: false, refusal: { ...checked.refusal, field: 'queues' } };
+  const unmanaged = groupsOf(from, to).find((key) => !isManagedRedis(state, key));
+  return unmanaged === undefined
+    ? accepted(begun)
+    : refused(
+        'invalidRequest',
+        `pollux cannot tell when the queues on ${unmanaged} are read: it manages no Redis servers there.`,
+      );
+}
+
+const ofTopic = { cluster: clusterNameSchema, name: topicNameSchema };
+const author = { by: textSchema, wallMs: wallMsSchema };
+type Named = Pick<Topic, 'cluster' | 'name'>;
+
+function requireTopic(state: MetadataState, { cluster, name }: Named): Result<Topic> {
+  const topic = state.topics.get(topicKey(cluster, name));
+  return topic === undefined
+    ? refused('unknownTopic', `No topic ${topicKey(cluster, name)} is declared.`, { field: 'topic' })
+    : accepted(topic);
+}
+
+function save(store: MutableMetadata, topic: Topic): Result<null> {
+  store.topics.set(topicKey(topic.cluster, topic.name), topic);
+  return accepted(null);
+}
+
+function record(
+  store: MutableMetadata,
+  command: Named & { readonly by: string; readonly wallMs: number },
+  what: string,
+): void {
+  const { cluster, name, by, wallMs } = command;
+  addChange(store, {
+    scope: { kind: 'all' },
+    change: 'topicSet',
+    by,
+    detail: `${topicKey(cluster, name)}: ${what}`,
+    wallMs,
+  });
+}
+
+const beginSchema = z.strictObject({
+  type: z.literal('queueChange.begin'),
+  ...ofTopic,
+  to: queueLayoutSchema,
+  ...author,
+});
+
+function begin(store: MutableMetadata, command: Replicated<typeof beginSchema>): Result<null> {
+  const found = requireTopic(store, command);
+  if (!found.ok) return found;
+  const begun = beginningOf(store, found.value, command.to);
+  if (!begun.ok) return begun;
+  record(store, command, `queues change from ${layoutText(found.value.queues)} to ${layoutText(command.to)}`);
+  return save(store, begun.value);
+}
+
+/** Once producers have changed over, the new queues hold messages. The leader then turns the change round. */
+const abortSchema = z.strictObject({ type: z.literal('queueChange.abort'), ...ofTopic, ...author });
+
+function abort(store: MutableMetadata, command: Replicated<typeof abortSchema>): Result<null> {
+  const found = requireTopic(store, command);
+  if (!found.ok) return found;
+  const topic = found.value;
+  const { change } = topic;
+  if (change === undefined)
+    return refused('invalidRequest', `No change of the queues of ${topic.name} is under way.`, {
+      field: 'topic',
+    });
+  if (change.abort !== undefined) return accepted(null);
+  record(store, command, `the change of its queues is aborted, back to ${layoutText(change.from)}`);
+  return save(
+    store,
+    change.phase === 'draining'
+      ? withChange(topic, { ...change, abort: 'requested' })
+      : withoutChange(topic, change.from),
+  );
+}
+
+/** `sinceIndex` names the phase whose work was done, so that a late proposal of a former leader is refused. */
+const advanceSchema = z.strictObject({
+  type: z.literal('queueChange.advance'),
+  ...ofTopic,
+  sinceIndex: countSchema,
+  to: z.enum(['preparing', 'sealing', 'draining', 'reversed', 'finished']),
+  wallMs: wallMsSchema,
+});
+export type NextPhase = Replicated<typeof advanceSchema>['to'];
+
+function advance(store: MutableMetadata, command: Replicated<typeof advanceSchema>): Result<null> {
+  const found = requireTopic(store, command);
+  if (!found.ok) return found;
+  const topic = found.value;
+  const { change } = topic;
+  if (
+    change?.sinceIndex !== command.sinceIndex ||
+    (command.to === 'finished' && change.abort === 'requested')
+  )
+    return refused('stale', `The change of the queues of ${topic.name} has gone on meanwhile.`);
+  const sinceIndex = store.appliedIndex;
+  switch (command.to) {
+    case 'preparing':
+    case 'sealing':
+    case 'draining':
+      return save(store, withChange(topic, { ...change, phase: command.to, sinceIndex }));
+    case 'reversed':
+      return save(
+        store,
+        withChange(topic, {
+          from: change.to,
+          to: change.from,
+          phase: 'preparing',
+          sinceIndex,
+          abort: 'returning',
+        }),
+      );
+    case 'finished':
+      record(store, { ...command, by: 'pollux' }, `queues are now ${layoutText(change.to)}`);
+      return save(store, withoutChange(topic, change.to));
+    default:
+      return unreachable(command.to);
+  }
+}
+
+const level = { command: GOVERNANCE_LEVEL };
+
+export const QUEUE_CHANGE_COMMANDS = [
+  commandRule(beginSchema, begin, 'routes', level),
+  commandRule(abortSchema, abort, 'routes', level),
+  commandRule(advanceSchema, advance, 'routes', level),
+] as const;

@@ -1,0 +1,89 @@
+/**
+ * The scripts by which a topic's queues change. The README of this folder says why they keep the order of keys.
+ *
+ * KEYS[1] is the topic's route fence: a hash whose `index` is the oldest revision of a route of the tier `tier` that may still
+ * write. ARGV begins with the caller's tier and a log index. Indexes only grow, so a late script of a former leader does nothing.
+ */
+import { CUT_FIELDS } from './keys.ts';
+
+export const routeFenceKey = (cluster: string, topic: string): string => `pollux:${cluster}:{${topic}}:fence`;
+
+/** Begins the error of a write whose route is older than the fence. */
+export const OUTDATED_ROUTE = 'OUTDATEDROUTE';
+
+/** A producer writes past the fence only this long after the tier has confirmed its route. */
+export const ROUTE_TRUSTED_MS = 6_000;
+
+const FENCE = `local fence = redis.call('HMGET', KEYS[1], 'tier', 'index')
+local fenceIndex, index = fence[1] == ARGV[1] and tonumber(fence[2]) or 0, tonumber(ARGV[2])
+`;
+
+/** Runs `script` with the remaining keys and arguments, unless the route of the caller is outdated. */
+export const behindFence = (
+  script: string,
+): string => `${FENCE}if index < fenceIndex then return {err = '${OUTDATED_ROUTE} the queues of the topic have changed'} end
+local KEYS, ARGV = {KEYS[2]}, {(table.unpack or unpack)(ARGV, 3)}
+${script}`;
+
+/** KEYS[1]: the Stream. ARGV: the fields of the entry. */
+export const APPEND_SCRIPT = `return redis.call('XADD', KEYS[1], '*', (table.unpack or unpack)(ARGV))`;
+
+/**
+ * Raises the fence. Further KEYS: pairs of a Stream and its cut, which is set to the Stream's last entry in the same step.
+ * The script always writes, so that a WAIT behind it covers an earlier run too.
+ */
+export const SEAL_SCRIPT = `#!lua flags=allow-oom
+${FENCE}if index > fenceIndex then
+  for at = 2, #KEYS, 2 do
+    local last = redis.call('XREVRANGE', KEYS[at], '+', '-', 'COUNT', '1')[1]
+    redis.call('DEL', KEYS[at + 1])
+    redis.call('HSET', KEYS[at + 1], '${CUT_FIELDS.id}', last and last[1] or '0-0')
+  end
+end
+return redis.call('HSET', KEYS[1], 'tier', ARGV[1], 'index', index > fenceIndex and ARGV[2] or fence[2])`;
+
+/** Lets a consumer group read beyond the cuts in the further KEYS. ARGV[3] is its field. */
+export const PASS_CUTS_SCRIPT = `#!lua flags=allow-oom
+${FENCE}if index < fenceIndex then return 0 end
+for at = 2, #KEYS do
+  if redis.call('EXISTS', KEYS[at]) == 1 then redis.call('HSET', KEYS[at], ARGV[3], '1') end
+end
+return 1`;
+
+/** Deletes the cuts in the further KEYS. */
+export const CLEAR_CUTS_SCRIPT = `#!lua flags=allow-oom
+${FENCE}if index < fenceIndex then return 0 end
+for at = 2, #KEYS do redis.call('DEL', KEYS[at]) end
+return 1`;
+
+const DELAYED_PER_PAGE = { members: 256, bytes: 1024 * 1024 } as const;
+
+/**
+ * KEYS[1]: the delayed messages. ARGV: a cursor, then how the members for certain queues begin. Answers the next cursor, and
+ * member and score of each that it found. A page that is too large is answered in part, with the same cursor.
+ */
+export const FIND_DELAYED_SCRIPT = `local isWanted, found, bytes = {}, {}, 0
+for at = 2, #ARGV do isWanted[ARGV[at]] = true end
+local page = redis.call('ZSCAN', KEYS[1], ARGV[1], 'COUNT', '${DELAYED_PER_PAGE.members}')
+for at = 1, #page[2], 2 do
+  local member = page[2][at]
+  local _, colon, length = string.find(member, '^(%d+):')
+  if colon and isWanted[string.sub(member, 1, colon + tonumber(length))] then
+    if bytes >= ${DELAYED_PER_PAGE.bytes} then return {ARGV[1], found} end
+    found[#found + 1], bytes = {member, page[2][at + 1]}, bytes + #member
+  end
+end
+return {page[1], found}`;
+
+/**
+ * Runs the command ARGV[1] on KEYS[1] with the further arguments. A node sends each byte above 127 as two bytes of UTF-8, and
+ * this script makes one of them again, so binary bodies arrive unchanged.
+ */
+export const WITH_BYTES_SCRIPT = `#!lua flags=allow-oom
+local words = {}
+for at = 2, #ARGV do
+  words[at - 1] = string.gsub(ARGV[at], '([\\194\\195])(.)', function(lead, rest)
+    return string.char((string.byte(lead) - 194) * 64 + string.byte(rest))
+  end)
+end
+return redis.call(ARGV[1], KEYS[1], (table.unpack or unpack)(words))`;

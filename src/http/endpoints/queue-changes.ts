@@ -1,0 +1,170 @@
+/** Plans, begins, shows and aborts a change of a topic's queues. */
+import { ENDPOINTS } from '../../contract/endpoints.ts';
+import type { GroupKey } from '../../core/primitives/identifiers.ts';
+import { accepted, type Result } from '../../core/primitives/refusal.ts';
+import { checkLevel } from '../../core/state/command.ts';
+import type { Topic } from '../../core/state/state.ts';
+import {
+  countsOn,
+  groupsOf,
+  isSameLayout,
+  layoutAfter,
+  type QueueRequest,
+} from '../../core/state/tier/queue-counts.ts';
+import { beginningOf, declaredQueuesOf, needsCut } from '../../core/state/tier/topic-changes.ts';
+import {
+  type HttpListenerPorts,
+  keyOf,
+  propose,
+  readBarrier,
+  requireTopic,
+  serve,
+  serveBody,
+} from '../endpoint.ts';
+import { listClients } from './sessions.ts';
+import { currentStreams } from './streams.ts';
+import { queuesView } from './topics.ts';
+
+const CLIENTS_NAMED = 10;
+
+type Call = {
+  readonly parameters: { readonly topic: string };
+  readonly query: { readonly cluster: string };
+  readonly ports: HttpListenerPorts;
+};
+
+async function currentTopic({ parameters, query, ports }: Call): Promise<Result<Topic>> {
+  const current = await readBarrier(ports);
+  return current.ok ? requireTopic(ports.face.state(), query.cluster, parameters.topic) : current;
+}
+
+const retiresQueues = (from: Topic['queues'], to: Topic['queues']): boolean =>
+  groupsOf(from).some((group) => countsOn(from, group).readQueues > countsOn(to, group).readQueues);
+
+function notesOf(topic: Topic, to: Topic['queues']): string[] {
+  const ofOrder = needsCut(topic, { from: topic.queues, to })
+    ? 'Producers wait for a moment, and change over together. A consumer group reads the new queue of a key once it has finished the old one.'
+    : 'Producers change over with their next route, within seconds. Consumers read old and new queues side by side.';
+  const ofOldQueues =
+    'An old queue goes when every consumer group has read it. Its acknowledged messages go with it, and its delayed messages move.';
+  return [ofOrder, ...(retiresQueues(topic.queues, to) ? [ofOldQueues] : [])];
+}
+
+/** Releases before 0.2 know neither the route fence nor cuts. */
+const isOutdated = (version: string | null): boolean => version === null || /^0\.[01]\./.test(version);
+
+async function warningsOf(ports: HttpListenerPorts, topic: Topic, to: Topic['queues']): Promise<string[]> {
+  const risks = [
+    ...(needsCut(topic, { from: topic.queues, to }) ? ['keep the order of keys'] : []),
+    ...(retiresQueues(topic.queues, to) ? ['notice a retired queue after a long pause'] : []),
+  ].join(', or to ');
+  const ofStrict =
+    topic.near === 'strict'
+      ? ['The topic is `near: strict`: each IDC with queues needs consumers of its own.']
+      : [];
+  if (risks === '') return ofStrict;
+  const list = await listClients(ports, { cluster: topic.cluster });
+  const outdated = (list.ok ? list.value.clients : [])
+    .filter(({ topics, version }) => topics.includes(topic.name) && isOutdated(version))
+    .map(
+      ({ application, consumer, version }) =>
+        `${consumer === null ? `producer ${application}` : `consumer ${consumer.member} of ${consumer.consumerGroup}`} (${version ?? 'no version'})`,
+    );
+  const names = [...new Set(outdated)];
+  const more = names.length > CLIENTS_NAMED ? `, and ${names.length - CLIENTS_NAMED} more` : '';
+  const isComplete = list.ok && list.value.isComplete && list.value.leftOff === 0;
+  return [
+    ...ofStrict,
+    ...(names.length > 0
+      ? [`These clients are too old to ${risks}: ${names.slice(0, CLIENTS_NAMED).join(', ')}${more}.`]
+      : []),
+    ...(isComplete
+      ? []
+      : [
+          'The leader cannot list all clients at the moment, so clients that are too old may be missing here.',
+        ]),
+  ];
+}
+
+const queueChangeBegin = serveBody(ENDPOINTS.queueChangeBegin, async (call) => {
+  const { query, body, by, ports } = call;
+  const found = await currentTopic(call);
+  if (!found.ok) return found;
+  const topic = found.value;
+  const { queues = [], move } = body;
+  const request: QueueRequest<GroupKey> =
+    move === undefined
+      ? { kind: 'set', queues: queues.map((one) => ({ ...one, group: keyOf(query, one.group) })) }
+      : {
+          kind: 'move',
+          from: move.from === undefined ? null : keyOf(query, move.from),
+          to: move.to.map((name) => keyOf(query, name)),
+        };
+  const after = layoutAfter(declaredQueuesOf(topic), request);
+  if (!after.ok) return after;
+  const to = after.value;
+  const layouts = { topic: topic.name, from: queuesView(topic.queues), to: queuesView(to) };
+  const command = {
+    type: 'queueChange.begin',
+    cluster: topic.cluster,
+    name: topic.name,
+    to,
+    by,
+    wallMs: ports.clock.now().wallMs,
+  } as const;
+  const level = checkLevel(command, ports.face.state().featureLevel);
+  const possible = level.ok ? beginningOf(ports.face.state(), topic, to) : level;
+  if (!possible.ok) return possible;
+  if (isSameLayout(topic.queues, to))
+    return { ...accepted({ ...layouts, isBegun: false, notes: [], warnings: [] }), lookedOnly: true };
+  const plan = { ...layouts, notes: notesOf(topic, to), warnings: await warningsOf(ports, topic, to) };
+  if (body.plan) return { ...accepted({ ...plan, isBegun: false }), lookedOnly: true };
+  const committed = await propose(ports, command);
+  return committed.ok ? accepted({ ...plan, isBegun: true }) : committed;
+});
+
+async function obstaclesAt(ports: HttpListenerPorts, topic: Topic): Promise<readonly string[]> {
+  const streams = await currentStreams(ports);
+  const found = streams.ok ? await streams.value.changeObstacles(topic) : streams;
+  return found.ok ? found.value : [found.refusal.message];
+}
+
+const queueChangeGet = serve(ENDPOINTS.queueChangeGet, async (call) => {
+  const found = await currentTopic(call);
+  if (!found.ok) return found;
+  const topic = found.value;
+  const { change } = topic;
+  const queues = queuesView(declaredQueuesOf(topic));
+  if (change === undefined) return accepted({ queues, change: null });
+  const { phase, abort } = change;
+  const obstacles = await obstaclesAt(call.ports, topic);
+  const otherwise =
+    phase === 'draining'
+      ? 'the last producers have time to change over'
+      : 'the leader prepares the masters, and their slaves confirm that';
+  return accepted({
+    queues,
+    change: {
+      ...{ from: queuesView(change.from), to: queuesView(change.to), phase, isAborted: abort !== undefined },
+      waitsFor: obstacles.length > 0 ? [...obstacles] : [otherwise],
+    },
+  });
+});
+
+const queueChangeAbort = serve(ENDPOINTS.queueChangeAbort, async (call) => {
+  const found = await currentTopic(call);
+  if (!found.ok) return found;
+  const { cluster, name, change } = found.value;
+  const { by, ports } = call;
+  const committed = await propose(ports, {
+    type: 'queueChange.abort',
+    cluster,
+    name,
+    by,
+    wallMs: ports.clock.now().wallMs,
+  });
+  const to = change?.abort === 'returning' ? change.to : change?.from;
+  return committed.ok ? accepted({ to: queuesView(to ?? found.value.queues) }) : committed;
+});
+
+export const queueChangeHandlers = { queueChangeBegin, queueChangeGet, queueChangeAbort };

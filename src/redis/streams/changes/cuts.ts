@@ -1,0 +1,113 @@
+/** Route fences and cuts on the masters of a topic. `core/streams/queue-changes.ts` has the scripts. */
+import type { GroupKey } from '../../../core/primitives/identifiers.ts';
+import { accepted, type Result, refused } from '../../../core/primitives/refusal.ts';
+import { findTopic } from '../../../core/state/queries.ts';
+import type { MetadataState, Topic } from '../../../core/state/state.ts';
+import { GOVERNANCE_LEVEL } from '../../../core/state/state-parts.ts';
+import { keyClassOf } from '../../../core/state/tier/queue-counts.ts';
+import { CUT_FIELDS, cutKey } from '../../../core/streams/keys.ts';
+import {
+  CLEAR_CUTS_SCRIPT,
+  PASS_CUTS_SCRIPT,
+  routeFenceKey,
+  SEAL_SCRIPT,
+} from '../../../core/streams/queue-changes.ts';
+import { allOf, integerReply, type MasterSession, script } from '../master-session.ts';
+import { type ChangingTopic, type QueueSurvey, type Survey, streamKeysOn } from './survey.ts';
+
+/** On whose behalf a script runs: a tier, and a place in its log. */
+export type Revision = { readonly tierId: string; readonly index: number };
+
+type Call = {
+  readonly source: string;
+  readonly keys: readonly string[];
+  readonly values?: readonly string[];
+};
+
+const run = (
+  session: MasterSession,
+  topic: Topic,
+  { tierId, index }: Revision,
+  { source, keys, values = [] }: Call,
+) =>
+  session.ask(
+    script(source, [routeFenceKey(topic.cluster, topic.name), ...keys], [tierId, String(index), ...values]),
+    integerReply,
+  );
+
+export async function confirm(session: MasterSession): Promise<Result<unknown>> {
+  return (await session.isConfirmed())
+    ? accepted(null)
+    : refused('timedOut', `Too few slaves of ${session.group.name} confirm writes.`);
+}
+
+/** From now on the master refuses writes by older routes, also after a failover. With `isCut` it notes where each queue ends. */
+export async function seal(
+  session: MasterSession,
+  topic: Topic,
+  revision: Revision,
+  { isCut }: { readonly isCut: boolean },
+): Promise<Result<unknown>> {
+  const keys = isCut ? streamKeysOn(topic, session.group.key).flatMap((key) => [key, cutKey(key)]) : [];
+  const sealed = await run(session, topic, revision, { source: SEAL_SCRIPT, keys });
+  return sealed.ok ? confirm(session) : sealed;
+}
+
+/** The cuts beyond which a consumer group may read, because it has finished the old queues of all keys there. */
+function passableCuts(topic: ChangingTopic, { queues }: Survey, consumerGroup: string): QueueSurvey[] {
+  // A producer of a strict topic counts only the queues of its own IDC, so any two queues may share a key.
+  const classOf = (side: 'from' | 'to', queue: QueueSurvey): number | null =>
+    topic.near === 'strict' ? 0 : keyClassOf(topic.change, side, queue);
+  const held = new Set(
+    queues
+      .filter(({ cut }) => cut?.unfinished.includes(consumerGroup))
+      .map((queue) => classOf('from', queue)),
+  );
+  // A queue that took no writes may hold any key from earlier times.
+  if (held.has(null)) return [];
+  return queues.filter(
+    (queue) => queue.cut?.passed.includes(consumerGroup) === false && !held.has(classOf('to', queue)),
+  );
+}
+
+export const passCuts = (
+  topic: ChangingTopic,
+  survey: Survey,
+  revision: Revision,
+): Promise<Result<unknown>> =>
+  allOf(
+    survey.consumerGroups.flatMap((name) => {
+      const queues = passableCuts(topic, survey, name);
+      return [...new Set(queues.map(({ session }) => session))].map((session) =>
+        run(session, topic, revision, {
+          source: PASS_CUTS_SCRIPT,
+          keys: queues.filter((queue) => queue.session === session).map(({ key }) => cutKey(key)),
+          values: [CUT_FIELDS.passedPrefix + name],
+        }),
+      );
+    }),
+  );
+
+const cutKeysOn = (topic: Topic, group: GroupKey): string[] => streamKeysOn(topic, group).map(cutKey);
+
+export const clearCuts = (
+  session: MasterSession,
+  topic: Topic,
+  revision: Revision,
+): Promise<Result<unknown>> =>
+  run(session, topic, revision, { source: CLEAR_CUTS_SCRIPT, keys: cutKeysOn(topic, session.group.key) });
+
+/** An abort, a removal of the topic or a restore may leave cuts behind, which would stop consumers for ever. */
+export async function clearLeftoverCuts(
+  session: MasterSession,
+  state: MetadataState,
+  topic: Topic,
+): Promise<Result<unknown>> {
+  const { tierId, appliedIndex: index, featureLevel } = state;
+  const mayHaveLeftovers =
+    topic.order && (topic.change?.phase ?? 'preparing') === 'preparing' && featureLevel >= GOVERNANCE_LEVEL;
+  if (!mayHaveLeftovers || tierId === null || findTopic(state, topic.cluster, topic.name) !== topic)
+    return accepted(null);
+  const found = await session.ask(['EXISTS', ...cutKeysOn(topic, session.group.key)], integerReply);
+  return found.ok && found.value > 0 ? clearCuts(session, topic, { tierId, index }) : found;
+}

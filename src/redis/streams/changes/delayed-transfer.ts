@@ -1,0 +1,59 @@
+/** Delayed messages may wait for a year, so a queue that retires hands its own to a queue that stays. */
+import { z } from 'zod';
+import { must } from '../../../core/primitives/assert.ts';
+import { accepted, type Result } from '../../../core/primitives/refusal.ts';
+import { delayedKey } from '../../../core/streams/delayed.ts';
+import { streamKey } from '../../../core/streams/keys.ts';
+import { FIND_DELAYED_SCRIPT, WITH_BYTES_SCRIPT } from '../../../core/streams/queue-changes.ts';
+import { allOf, integerReply, type MasterSession, script } from '../master-session.ts';
+import { confirm } from './cuts.ts';
+import type { ChangingTopic, QueueSurvey, SessionOf } from './survey.ts';
+
+/** Members are bytes, one character each. */
+const pageReply = z.tuple([z.string(), z.array(z.tuple([z.string(), z.string()]))]);
+const prefixOf = (stream: string): string => `${stream.length}:${stream}`;
+
+/** Each message is confirmed at its new place before it leaves the old one. An interruption may repeat it, and never loses it. */
+export async function transferDelayed(
+  topic: ChangingTopic,
+  source: MasterSession,
+  retiring: readonly QueueSurvey[],
+  sessionOf: SessionOf,
+): Promise<Result<unknown>> {
+  const key = delayedKey(topic.cluster);
+  const prefixes = retiring.map((queue) => prefixOf(queue.key));
+  const targets = topic.change.to.flatMap(({ group, writeQueues }) =>
+    Array.from({ length: writeQueues }, (_, queue) => ({
+      group,
+      stream: streamKey(topic.cluster, topic.name, queue),
+    })),
+  );
+  const copy = async ([member, score]: readonly [string, string]): Promise<Result<MasterSession>> => {
+    const at = prefixes.findIndex((prefix) => member.startsWith(prefix));
+    const { group, stream } = must(targets[at % targets.length], 'a topic has a write queue');
+    const target = await sessionOf(group);
+    if (!target.ok) return target;
+    const fields = member.slice(prefixes[at]?.length);
+    const added = await target.value.ask(
+      script(WITH_BYTES_SCRIPT, [key], ['ZADD', score, prefixOf(stream) + fields]),
+      integerReply,
+    );
+    return added.ok ? target : added;
+  };
+  for (let cursor = '0'; ; ) {
+    const page = await source.ask(script(FIND_DELAYED_SCRIPT, [key], [cursor, ...prefixes]), pageReply);
+    if (!page.ok) return page;
+    const [next, found] = page.value;
+    const copied = await allOf(found.map(copy));
+    if (!copied.ok) return copied;
+    const confirmed = await allOf([...new Set(copied.value)].map(confirm));
+    if (!confirmed.ok) return confirmed;
+    const removed = await allOf(
+      found.map(([member]) => source.ask(script(WITH_BYTES_SCRIPT, [key], ['ZREM', member]), integerReply)),
+    );
+    if (!removed.ok) return removed;
+    // Cursor 0 also comes back with a part of the first page.
+    if (next === '0' && (cursor !== '0' || found.length === 0)) return accepted(null);
+    cursor = next;
+  }
+}

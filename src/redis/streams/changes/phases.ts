@@ -1,0 +1,137 @@
+/** The work of each phase of a queue change. All of it can be repeated, so a new leader or master needs no memory. */
+import { z } from 'zod';
+import { unreachable } from '../../../core/primitives/assert.ts';
+import { accepted, type Result } from '../../../core/primitives/refusal.ts';
+import { countsOn } from '../../../core/state/tier/queue-counts.ts';
+import { type NextPhase, needsCut } from '../../../core/state/tier/topic-changes.ts';
+import { TRIM_SCRIPT } from '../../../core/streams/trimming.ts';
+import { consumerGroupsOn } from '../catalog.ts';
+import { allOf, type MasterSession, script, textReply } from '../master-session.ts';
+import { clearCuts, confirm, passCuts, type Revision, seal } from './cuts.ts';
+import { transferDelayed } from './delayed-transfer.ts';
+import {
+  type ChangingTopic,
+  lacksReaders,
+  mastersOf,
+  type QueueSurvey,
+  type SessionOf,
+  type Survey,
+  streamKeysOn,
+  surveyOf,
+} from './survey.ts';
+
+export type Step = {
+  readonly topic: ChangingTopic;
+  readonly revision: Revision;
+  readonly declaredGroups: readonly string[];
+  readonly sessionOf: SessionOf;
+  /** No producer that has the old route writes past the fence any more. */
+  readonly haveProducersChangedOver: boolean;
+};
+
+/** Null: the phase goes on. */
+type Progress = Promise<Result<NextPhase | null>>;
+
+const LAST_ID = '18446744073709551615-18446744073709551615';
+
+/** Existing consumer groups get the new queues from their first message, whatever `startFrom` their code has. */
+async function prepare({ topic, sessionOf }: Step): Progress {
+  const masters = await mastersOf(topic, sessionOf);
+  if (!masters.ok) return masters;
+  const names = consumerGroupsOn(masters.value.flatMap(({ streams }) => streams));
+  const prepared = await allOf(
+    masters.value.map(async ({ session, streams }) => {
+      const { key: group } = session.group;
+      const added = streamKeysOn(topic, group).slice(countsOn(topic.change.from, group).readQueues);
+      const made = await allOf(
+        added.flatMap((key) => {
+          const present = consumerGroupsOn(streams.filter((stream) => stream.key === key));
+          const missing = names.filter((name) => !present.includes(name));
+          return missing.map((name) =>
+            session.ask(['XGROUP', 'CREATE', key, name, '0', 'MKSTREAM'], textReply),
+          );
+        }),
+      );
+      return made.ok ? confirm(session) : made;
+    }),
+  );
+  return prepared.ok ? accepted(needsCut(topic, topic.change) ? 'sealing' : 'draining') : prepared;
+}
+
+/** Producers wait meanwhile, so a master that fails sends the change back at once, and they write to the old queues again. */
+async function sealAll({ topic, revision, sessionOf }: Step): Progress {
+  const sealed = await allOf(
+    topic.queues.map(async ({ group }) => {
+      const session = await sessionOf(group);
+      return session.ok ? seal(session.value, topic, revision, { isCut: true }) : session;
+    }),
+  );
+  return accepted(sealed.ok ? 'draining' : 'preparing');
+}
+
+const sessionsOf = (queues: readonly QueueSurvey[]): MasterSession[] => [
+  ...new Set(queues.map(({ session }) => session)),
+];
+const retiringOf = ({ queues }: Survey): QueueSurvey[] => queues.filter(({ isRetiring }) => isRetiring);
+const isHeldUp = (survey: Survey): boolean =>
+  lacksReaders(survey) ||
+  survey.withDeadLetters.length > 0 ||
+  retiringOf(survey).some(({ unfinished }) => unfinished.length > 0);
+
+/** The fence comes first and the survey last, so no message can arrive unseen between them. */
+async function retire(step: Step, before: Survey): Progress {
+  const { topic, revision, declaredGroups, sessionOf } = step;
+  const retiring = retiringOf(before);
+  const emptied = await allOf(
+    sessionsOf(retiring).map(async (session) => {
+      const own = retiring.filter((queue) => queue.session === session);
+      const sealed = await seal(session, topic, revision, { isCut: false });
+      const transferred = sealed.ok ? await transferDelayed(topic, session, own, sessionOf) : sealed;
+      if (!transferred.ok) return transferred;
+      const trim = ({ key }: QueueSurvey) =>
+        session.ask(script(TRIM_SCRIPT, [key], [LAST_ID, ...before.consumerGroups]), z.unknown());
+      return allOf(own.filter(({ length }) => length > 0).map(trim));
+    }),
+  );
+  const after = emptied.ok ? await surveyOf(topic, declaredGroups, sessionOf) : emptied;
+  if (!after.ok) return after;
+  if (isHeldUp(after.value) || retiringOf(after.value).some(({ length }) => length > 0))
+    return accepted(null);
+  // A failover must not bring back what was acknowledged or transferred.
+  const confirmed = await allOf(sessionsOf(retiring).map(confirm));
+  return confirmed.ok ? accepted('finished') : confirmed;
+}
+
+async function drain(step: Step): Progress {
+  const { topic, revision } = step;
+  const found = await surveyOf(topic, step.declaredGroups, step.sessionOf);
+  if (!found.ok) return found;
+  const survey = found.value;
+  const withCuts = survey.queues.filter(({ cut }) => cut !== null);
+  if (withCuts.length > 0) {
+    const isNeeded = lacksReaders(survey) || withCuts.some(({ cut }) => cut?.unfinished.length !== 0);
+    const opened = isNeeded
+      ? await passCuts(topic, survey, revision)
+      : await allOf(sessionsOf(withCuts).map((session) => clearCuts(session, topic, revision)));
+    if (!opened.ok) return opened;
+    if (isNeeded) return accepted(null);
+  }
+  // A second cut would hide the first one, so an ordered topic turns round only here.
+  if (topic.change.abort === 'requested') return accepted('reversed');
+  if (retiringOf(survey).length === 0) return accepted('finished');
+  return step.haveProducersChangedOver && !isHeldUp(survey) ? retire(step, survey) : accepted(null);
+}
+
+export function workOn(step: Step): Progress {
+  const { phase } = step.topic.change;
+  switch (phase) {
+    case 'preparing':
+      return prepare(step);
+    case 'sealing':
+      return sealAll(step);
+    case 'draining':
+      return drain(step);
+    default:
+      return unreachable(phase);
+  }
+}

@@ -1,0 +1,158 @@
+/** Reads how far the consumer groups are with the old queues of a topic that changes. The driver and operators ask this. */
+import { z } from 'zod';
+import { commandFor } from '../../../core/primitives/command-line.ts';
+import { counted } from '../../../core/primitives/figure-text.ts';
+import type { GroupKey } from '../../../core/primitives/identifiers.ts';
+import { accepted, type Result } from '../../../core/primitives/refusal.ts';
+import type { QueueChange, Topic } from '../../../core/state/state.ts';
+import { countsOn } from '../../../core/state/tier/queue-counts.ts';
+import { needsCut } from '../../../core/state/tier/topic-changes.ts';
+import { CUT_FIELDS, cutKey, streamKey } from '../../../core/streams/keys.ts';
+import { POSITIONS_SCRIPT } from '../../../core/streams/trimming.ts';
+import { countDeadLetters } from '../backlogs.ts';
+import { consumerGroupsOn, type FoundStream, findStreams, queueCountOn, sum } from '../catalog.ts';
+import {
+  allOf,
+  entryIdReply,
+  integerReply,
+  type MasterSession,
+  script,
+  textReply,
+} from '../master-session.ts';
+
+export type ChangingTopic = Topic & { readonly change: QueueChange };
+export type SessionOf = (key: GroupKey) => Promise<Result<MasterSession>>;
+export type Master = { readonly session: MasterSession; readonly streams: readonly FoundStream[] };
+
+export type QueueSurvey = {
+  readonly session: MasterSession;
+  readonly group: GroupKey;
+  readonly queue: number;
+  readonly key: string;
+  readonly length: number;
+  /** The topic will not have this queue after the change. */
+  readonly isRetiring: boolean;
+  /** The consumer groups that have not acknowledged all of its messages. */
+  readonly unfinished: readonly string[];
+  /** Null without a cut. `unfinished` counts only the messages up to the cut. */
+  readonly cut: { readonly unfinished: readonly string[]; readonly passed: readonly string[] } | null;
+};
+
+export type Survey = {
+  readonly consumerGroups: readonly string[];
+  readonly queues: readonly QueueSurvey[];
+  /** The consumer groups that have dead letters on a broker group that the topic leaves. */
+  readonly withDeadLetters: readonly string[];
+};
+
+export const mastersOf = (topic: Topic, sessionOf: SessionOf): Promise<Result<Master[]>> =>
+  allOf(
+    topic.queues.map(async ({ group }) => {
+      const session = await sessionOf(group);
+      if (!session.ok) return session;
+      const streams = await findStreams(session.value, topic);
+      return streams.ok ? accepted({ session: session.value, streams: streams.value }) : streams;
+    }),
+  );
+
+export const streamKeysOn = (topic: Topic, group: GroupKey): string[] =>
+  Array.from({ length: queueCountOn(topic, group) }, (_, queue) =>
+    streamKey(topic.cluster, topic.name, queue),
+  );
+
+const groupRow = z.tuple([textReply, integerReply, entryIdReply.nullable(), entryIdReply.nullable()]);
+const positionsReply = z.tuple([integerReply, entryIdReply, entryIdReply, z.array(groupRow)]).nullable();
+const padded = (entryId: string): string => entryId.replace(/\d+/g, (digits) => digits.padStart(20, '0'));
+
+async function surveyQueue(
+  topic: ChangingTopic,
+  consumerGroups: readonly string[],
+  { session, streams }: Master,
+  key: string,
+  queue: number,
+): Promise<Result<QueueSurvey>> {
+  const group = session.group.key;
+  const isRetiring = queue >= countsOn(topic.change.to, group).readQueues;
+  const hash =
+    needsCut(topic, topic.change) && session.hasKeys
+      ? await session.ask(['HGETALL', cutKey(key)], z.array(textReply))
+      : accepted([]);
+  if (!hash.ok) return hash;
+  const cut = new Map(
+    hash.value.flatMap((name, at) => (at % 2 === 0 ? [[name, hash.value[at + 1]] as const] : [])),
+  );
+  const cutId = cut.get(CUT_FIELDS.id);
+  const isRead = (isRetiring || cutId !== undefined) && streams.some((stream) => stream.key === key);
+  const positions = isRead
+    ? await session.ask(script(POSITIONS_SCRIPT, [key], consumerGroups), positionsReply)
+    : accepted(null);
+  if (!positions.ok) return positions;
+  const [length = 0, , , rows = []] = positions.value ?? [];
+  const open = rows.flatMap(([name, , , oldest]) =>
+    oldest === null ? [] : { name, oldest: padded(oldest) },
+  );
+  return accepted({
+    ...{ session, group, queue, key, length, isRetiring },
+    unfinished: open.map(({ name }) => name),
+    cut:
+      cutId === undefined
+        ? null
+        : {
+            unfinished: open.filter(({ oldest }) => oldest <= padded(cutId)).map(({ name }) => name),
+            passed: consumerGroups.filter((name) => cut.has(CUT_FIELDS.passedPrefix + name)),
+          },
+  });
+}
+
+/** `declared`: the consumer groups that are declared with the topic. They count although no Stream may know them. */
+export async function surveyOf(
+  topic: ChangingTopic,
+  declared: readonly string[],
+  sessionOf: SessionOf,
+): Promise<Result<Survey>> {
+  const masters = await mastersOf(topic, sessionOf);
+  if (!masters.ok) return masters;
+  const consumerGroups = [
+    ...new Set([...declared, ...consumerGroupsOn(masters.value.flatMap(({ streams }) => streams))]),
+  ];
+  const queues = await allOf(
+    masters.value.flatMap((master) =>
+      streamKeysOn(topic, master.session.group.key).map((key, queue) =>
+        surveyQueue(topic, consumerGroups, master, key, queue),
+      ),
+    ),
+  );
+  if (!queues.ok) return queues;
+  // After the queues, because a consumer moves a message from its queue to the dead letters.
+  const left = masters.value.filter(
+    ({ session }) => countsOn(topic.change.to, session.group.key).readQueues === 0,
+  );
+  const counts = await allOf(
+    consumerGroups.map((name) => allOf(left.map(({ session }) => countDeadLetters(session, topic, name)))),
+  );
+  if (!counts.ok) return counts;
+  const withDeadLetters = consumerGroups.filter((_, at) => sum(counts.value[at] ?? []) > 0);
+  return accepted({ consumerGroups, queues: queues.value, withDeadLetters });
+}
+
+/** A topic that nobody reads yet keeps its messages, and their order, for its first consumer group. */
+export const lacksReaders = ({ consumerGroups, queues }: Survey): boolean =>
+  consumerGroups.length === 0 && queues.some(({ length }) => length > 0);
+
+/** What keeps the change from ending, for operators. */
+export function obstaclesOf(topic: Topic, survey: Survey): string[] {
+  const reading = survey.consumerGroups.flatMap((name) => {
+    const { length } = survey.queues.filter((one) =>
+      (one.isRetiring ? one : one.cut)?.unfinished.includes(name),
+    );
+    return length === 0 ? [] : `${name} has not finished ${counted(length, 'old queue')}`;
+  });
+  return [
+    ...(lacksReaders(survey) ? ['the old queues hold messages, and no consumer group reads the topic'] : []),
+    ...reading,
+    ...survey.withDeadLetters.map(
+      (name) =>
+        `${name} has dead letters on a broker group that the topic leaves; resend or drop them: ${commandFor(topic, 'dead-letters list', name)}`,
+    ),
+  ];
+}

@@ -1,0 +1,41 @@
+/** The command that writes one message. The simulator's producers use it too. */
+import type { RouteAnswer } from '../contract/routes.ts';
+import { delayedKey, SCHEDULE_SCRIPT } from '../core/streams/delayed.ts';
+import { streamKey } from '../core/streams/keys.ts';
+import {
+  APPEND_SCRIPT,
+  behindFence,
+  ROUTE_TRUSTED_MS,
+  routeFenceKey,
+} from '../core/streams/queue-changes.ts';
+
+const FENCED_APPEND = behindFence(APPEND_SCRIPT);
+const FENCED_SCHEDULE = behindFence(SCHEDULE_SCRIPT);
+
+/**
+ * A script costs the master more than XADD, so the fence is asked only where an outdated route could do harm: for the keys of
+ * an ordered topic, and where the tier may have retired a queue since it last confirmed the route.
+ */
+export const needsFence = ({ order }: RouteAnswer, confirmedMsAgo: number): boolean =>
+  order || Math.abs(confirmedMsAgo) > ROUTE_TRUSTED_MS;
+
+type Write<Field> = {
+  readonly queue: number;
+  readonly fields: readonly Field[];
+  readonly delayMs: number;
+  readonly isFenced: boolean;
+};
+
+export function writeCommand<Field>(
+  { cluster, topic, revision }: RouteAnswer,
+  { queue, fields, delayMs, isFenced }: Write<Field>,
+): { readonly command: 'xadd' | 'eval'; readonly words: (string | Field)[] } {
+  const stream = streamKey(cluster, topic, queue);
+  if (!isFenced && delayMs <= 0) return { command: 'xadd', words: [stream, '*', ...fields] };
+  const [key, values] =
+    delayMs > 0 ? [delayedKey(cluster), [String(delayMs), stream, ...fields]] : [stream, fields];
+  if (!isFenced) return { command: 'eval', words: [SCHEDULE_SCRIPT, '1', key, ...values] };
+  const script = delayMs > 0 ? FENCED_SCHEDULE : FENCED_APPEND;
+  const ofRoute = [revision.incarnation, String(revision.index)];
+  return { command: 'eval', words: [script, '2', routeFenceKey(cluster, topic), key, ...ofRoute, ...values] };
+}
