@@ -116,7 +116,8 @@ export type Moment =
   | 'group.activate'
   | 'group.changeSyncSet'
   | 'server.resyncs'
-  | 'server.resynced';
+  | 'server.resynced'
+  | `queues.${'preparing' | 'sealing' | 'draining' | 'finished'}`;
 
 export type PlannedStrike = {
   /** From the moment on at which all groups were adopted. */

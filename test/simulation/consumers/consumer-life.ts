@@ -1,8 +1,11 @@
 /** Carries out a plan with consumers: members of the SDK, the sessions of the tier, and the upkeep of Streams, as they ship. */
+
 import { must, unreachable } from '../../../src/core/primitives/assert.ts';
 import { consumerGroupName, siteName, topicName } from '../../../src/core/primitives/identifiers.ts';
 import { refused } from '../../../src/core/primitives/refusal.ts';
 import type { Command } from '../../../src/core/state/command.ts';
+import { findTopic } from '../../../src/core/state/queries.ts';
+import type { NextPhase } from '../../../src/core/state/tier/topic-changes.ts';
 import { delayedKey, SCHEDULE_SCRIPT } from '../../../src/core/streams/delayed.ts';
 import { streamKey } from '../../../src/core/streams/keys.ts';
 import { STALE_GENERATION } from '../../../src/core/streams/ownership-scripts.ts';
@@ -13,6 +16,7 @@ import { STEERING_SECRET } from '../brokers/broker-tier.ts';
 import type { BrokerOracle } from '../oracles/brokers/broker-oracle.ts';
 import { type ConsumerOracle, type HandlerCall, isQueueKey } from '../oracles/consumers/consumer-oracle.ts';
 import { generations } from '../oracles/consumers/generations.ts';
+import { keyOrder } from '../oracles/consumers/key-order.ts';
 import { order } from '../oracles/consumers/order.ts';
 import { Outcomes } from '../oracles/consumers/outcomes.ts';
 import { Retention } from '../oracles/consumers/retention.ts';
@@ -24,7 +28,8 @@ import { type AnyReply, ErrorReply } from '../redis/reply.ts';
 import type { NodeEnvironment } from '../world/environment.ts';
 import { demand } from '../world/violation.ts';
 import { CLUSTER, ClientMachine } from './client-machine.ts';
-import type { ConsumerEvent, ConsumerPlan, Handling } from './consumer-plan.ts';
+import { type ConsumerEvent, type ConsumerPlan, changesQueues, type Handling } from './consumer-plan.ts';
+import { KeyedProducer } from './keyed-producer.ts';
 
 const TOPIC = topicName('events');
 const BODY = '(body)';
@@ -43,7 +48,7 @@ const MEMBER_TIMES = {
   sweepMs: 60_000,
   closeMs: 60_000,
 };
-const UPKEEP_TIMES = { roundMs: 2_000, sweepMs: 2_000 };
+const UPKEEP_TIMES = { roundMs: 2_000, sweepMs: 2_000, changeMs: 600 };
 
 type EventOf<Kind> = Extract<ConsumerEvent, { kind: Kind }>;
 type Outage = Extract<ConsumerEvent, { when: string }>;
@@ -64,6 +69,11 @@ export class ConsumerLife {
   /** The messages whose producer got the confirmations that its route asked for. */
   readonly #acknowledged: string[] = [];
   readonly #atNextDelivery: Outage[] = [];
+  /** For a message with a key: the one that was acknowledged before it was sent. */
+  readonly #predecessors = new Map<string, string>();
+  readonly #producers: KeyedProducer[] = [];
+  /** Conversations and commands that have not ended. */
+  readonly #unfinished = new Set<ConsumerEvent>();
   #machines = 0;
   #outagesEndMs = 0;
 
@@ -72,9 +82,10 @@ export class ConsumerLife {
     this.#plan = plan;
     this.#outcomes = new Outcomes(plan, count);
     this.#retention = new Retention(plan, count);
-    const ofOrder = plan.topic.isOrdered
-      ? [order((group, message) => this.#isOwed(group, message), count)]
-      : [];
+    const isOwed = (group: string, message: string): boolean => this.#isOwed(group, message);
+    // A producer that tries again writes a message twice, so only the order of keys can be judged there.
+    const inOrder = changesQueues(plan) ? keyOrder(this.#predecessors, isOwed, count) : order(isOwed, count);
+    const ofOrder = plan.topic.isOrdered ? [inOrder] : [];
     this.#oracles = [generations(count), this.#outcomes, this.#retention, ...ofOrder];
     const oracle: BrokerOracle = {
       server: {
@@ -106,6 +117,10 @@ export class ConsumerLife {
       if (![...this.#members].some(({ joined }) => joined.consumerGroup === name))
         this.#join({ kind: 'join', atMs: 0, consumerGroup: name, name: 'pod-0', idc: 'idc-a', clockRate: 1 });
     await world.run(Math.max(0, this.#outagesEndMs - world.nowMs) + LOOK_MS);
+    await this.#awaitNone('every send and every change of queues ends', () => [
+      ...[...this.#unfinished].map(({ kind }) => kind),
+      ...world.nodes.flatMap((node) => findTopic(node.loop().state(), CLUSTER, TOPIC)?.change?.phase ?? []),
+    ]);
     await this.#awaitNone('every acknowledged message is handled or put aside', () => this.#owed());
     await this.#awaitNone('what all groups have acknowledged is trimmed', () => [
       ...this.#kept(),
@@ -209,11 +224,13 @@ export class ConsumerLife {
             status: () => loop.status(clock.now()),
             isCurrent: () => loop.isCurrent(clock.now()),
             submit: (request) =>
-              new Promise((resolve) =>
+              new Promise((resolve) => {
+                if (request.type === 'propose' && request.command.type === 'queueChange.advance')
+                  this.#reached(request.command.to);
                 node.request(request, (reply) =>
                   timers.arrive(() => resolve(reply ?? refused('noLeader', 'It has ended.'))),
-                ),
-              ),
+                );
+              }),
           },
           clock,
           timers,
@@ -226,6 +243,9 @@ export class ConsumerLife {
 
   #perform(event: ConsumerEvent): void {
     if (event.kind === 'send') this.#send(event).catch((error) => this.#life.world.fail(error));
+    else if (event.kind === 'converse') this.#converse(event).catch((error) => this.#life.world.fail(error));
+    else if (event.kind === 'cutProducerFromTier') this.#producer(0).machine.cutOff(event.forMs, false);
+    else if (event.kind === 'changeQueues' || event.kind === 'abortChange') this.#changeQueues(event);
     else if (event.kind === 'join') this.#join(event);
     else if ('when' in event && event.when === 'atDelivery') this.#atNextDelivery.push(event);
     else {
@@ -284,6 +304,63 @@ export class ConsumerLife {
   #newMachine(role: string, idc: string, clockRate: number): ClientMachine {
     this.#machines += 1;
     return new ClientMachine(this.#life, `${role}-${this.#machines}`, siteName(idc), clockRate);
+  }
+
+  /** Faults that wait for this step of a change strike now, or a little later. */
+  #reached(step: NextPhase): void {
+    const { world, strikes, tier } = this.#life;
+    world.count(`queues.${step}`);
+    world.note(`the change of queues goes on: ${step}`);
+    const group = must(tier.groups[Math.floor(world.nowMs) % tier.groups.length], 'a broker group');
+    if (step !== 'reversed') strikes.happened(`queues.${step}`, group.key);
+  }
+
+  #changeQueues(event: EventOf<'changeQueues' | 'abortChange'>): void {
+    const named = { cluster: CLUSTER, name: TOPIC, ...AUTHOR };
+    if (event.kind === 'abortChange') {
+      const command = { type: 'queueChange.abort', ...named } as const;
+      this.#life.insist(
+        { type: 'propose', command },
+        () => this.#life.world.count('abortChange'),
+        () => true,
+      );
+      return;
+    }
+    const to = this.#life.tier.groups
+      .map(({ key }, at) => ({
+        group: key,
+        readQueues: event.counts[at] ?? 0,
+        writeQueues: event.counts[at] ?? 0,
+      }))
+      .filter(({ readQueues }) => readQueues > 0);
+    this.#unfinished.add(event);
+    this.#propose({ type: 'queueChange.begin', ...named, to }, () => {
+      this.#unfinished.delete(event);
+      this.#reached('preparing');
+    });
+  }
+
+  #producer(number: number): KeyedProducer {
+    const idc = this.#plan.size > 1 && number > 0 ? 'idc-b' : 'idc-a';
+    this.#producers[number] ??= new KeyedProducer(this.#newMachine('producer', idc, 1), TOPIC, (what) =>
+      this.#life.world.count(what),
+    );
+    return this.#producers[number];
+  }
+
+  async #converse(event: EventOf<'converse'>): Promise<void> {
+    const { key } = event;
+    this.#unfinished.add(event);
+    for (const [at, { producer: number, pauseMs, delayMs, ...handling }] of event.messages.entries()) {
+      const [id, producer] = [`${key}${at + 1}`, this.#producer(number)];
+      await producer.pause(pauseMs);
+      this.#handlings.set(id, handling);
+      if (at > 0) this.#predecessors.set(id, `${key}${at}`);
+      await producer.send({ key, delayMs, fields: ['id', id, 'born', '0', 'body', BODY, 'key', key] });
+      this.#acknowledged.push(id);
+      this.#life.world.count(delayMs === 0 ? 'sent' : 'sentDelayed');
+    }
+    this.#unfinished.delete(event);
   }
 
   /** Writes and waits as a producer does, once. */

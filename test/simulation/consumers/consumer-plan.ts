@@ -26,6 +26,18 @@ const eventSchema = z.discriminatedUnion('kind', [
     messages: z.array(handlingSchema),
   }),
   timed.extend({
+    /** Each message is sent a pause after the one before it was acknowledged, by one of two producers. */
+    kind: z.literal('converse'),
+    key: z.string(),
+    messages: z.array(
+      handlingSchema.extend({ producer: z.int().min(0), pauseMs: durationMs, delayMs: durationMs }),
+    ),
+  }),
+  timed.extend({ kind: z.literal('cutProducerFromTier'), forMs: durationMs }),
+  /** `counts`: the queues on each broker group. The change begins as soon as no other is under way. */
+  timed.extend({ kind: z.literal('changeQueues'), counts: z.array(z.int().min(0)) }),
+  timed.extend({ kind: z.literal('abortChange') }),
+  timed.extend({
     kind: z.literal('join'),
     consumerGroup: z.string(),
     name: z.string(),
@@ -65,6 +77,8 @@ export const consumerPlanSchema = failoverPlanSchema.extend({
 
 export type ConsumerPlan = z.infer<typeof consumerPlanSchema>;
 export type ConsumerEvent = z.infer<typeof eventSchema>;
+export const changesQueues = ({ events }: ConsumerPlan): boolean =>
+  events.some(({ kind }) => kind === 'changeQueues');
 export type Handling = z.infer<typeof handlingSchema>;
 
 /** One in so many runs has three nodes and slaves. Such a run costs several times as much as the others. */
@@ -74,7 +88,7 @@ const EVENTS_MS = 6_000;
 /** Mostly longer than it takes to end a session and then a lease. */
 const OUTAGE_MS = { shortest: 7_500, longest: 10_500 } as const;
 
-const within = (dice: Dice, low: number, high: number): number => dice.random.integer(low, high + 1);
+export const within = (dice: Dice, low: number, high: number): number => dice.random.integer(low, high + 1);
 const some = <Item>(count: number, draw: () => Item): Item[] => Array.from({ length: count }, draw);
 const lasting = (dice: Dice): number =>
   dice.chance(0.6)
@@ -151,7 +165,7 @@ function drawTierFaults(dice: Dice, isFull: boolean): PlannedStrike[] {
   return [...faults, ...(dice.chance(0.6) ? lags : []), at(atMs, { brokers: ofMaster })];
 }
 
-function drawBrokerGroup(dice: Dice, name: string, sites: readonly string[]): GroupPlan {
+export function drawBrokerGroup(dice: Dice, name: string, sites: readonly string[]): GroupPlan {
   return {
     name,
     servers: sites.map((site, at) => ({ id: `${name}-${at + 1}`, site })),
@@ -166,7 +180,7 @@ function drawBrokerGroup(dice: Dice, name: string, sites: readonly string[]): Gr
   };
 }
 
-function drawTier(dice: Dice, seed: number, isFull: boolean) {
+export function drawTier(dice: Dice, seed: number, isFull: boolean) {
   const { timing, weather, brokers } = drawFailoverPlan(seed);
   const sites = isFull
     ? dice.pick([

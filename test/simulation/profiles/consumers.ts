@@ -1,5 +1,7 @@
 /** Runs with consumers; `../consumers/README.md` says what happens in them and what is judged. */
+
 import { type ConsumerPlan, consumerPlanSchema, drawConsumerPlan } from '../consumers/consumer-plan.ts';
+import { drawQueueChangePlan } from '../consumers/queue-change-plan.ts';
 import type { PreparedLife, Profile } from './profile.ts';
 
 const prepared = (plan: ConsumerPlan): PreparedLife => ({
@@ -40,4 +42,21 @@ export const consumers: Profile = {
   },
   prepare: (seed) => prepared(drawConsumerPlan(seed)),
   resume: (written) => prepared(consumerPlanSchema.parse(written)),
+};
+
+export const queueChanges: Profile = {
+  name: 'queue-changes',
+  mustHappen: {
+    sent: 15,
+    sentDelayed: 0.3,
+    keyOrderJudged: 6,
+    outdatedRoutesRefused: 1,
+    'queues.sealing': 0.4,
+    'queues.finished': 0.8,
+    'queues.reversed': 0.02,
+    crash: 0.08,
+    failovers: 0.04,
+  },
+  prepare: (seed) => prepared(drawQueueChangePlan(seed)),
+  resume: consumers.resume,
 };

@@ -91,6 +91,10 @@ const strikeSchema = z.strictObject({
         'group.changeSyncSet',
         'server.resyncs',
         'server.resynced',
+        'queues.preparing',
+        'queues.sealing',
+        'queues.draining',
+        'queues.finished',
       ]),
       delayMs: durationMs,
     })

@@ -3,7 +3,7 @@
 import { must } from '../../../src/core/primitives/assert.ts';
 import { streamsOf } from '../world/streams.ts';
 import { consensus } from './consensus.ts';
-import { consumers } from './consumers.ts';
+import { consumers, queueChanges } from './consumers.ts';
 import { detection } from './detection.ts';
 import { failover } from './failover.ts';
 import type { Profile } from './profile.ts';
@@ -14,7 +14,8 @@ import { serverClocks } from './server-clocks.ts';
 import { unlikeNodes } from './unlike-nodes.ts';
 
 const PROFILES: readonly { readonly profile: Profile; readonly weight: number }[] = [
-  { profile: consensus, weight: 2.71875 },
+  { profile: consensus, weight: 2.65625 },
+  { profile: queueChanges, weight: 0.0625 },
   { profile: rotations, weight: 0.03125 },
   { profile: consumers, weight: 0.25 },
   { profile: failover, weight: 0.625 },

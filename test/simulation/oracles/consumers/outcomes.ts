@@ -1,5 +1,5 @@
 /** What has become of each message in each consumer group. Only what was handled or put aside may be acknowledged. */
-import type { ConsumerPlan } from '../../consumers/consumer-plan.ts';
+import { type ConsumerPlan, changesQueues } from '../../consumers/consumer-plan.ts';
 import { demand } from '../../world/violation.ts';
 import {
   type Change,
@@ -22,6 +22,7 @@ export class Outcomes implements ConsumerOracle {
     this.#plan = plan;
     this.#count = count;
     this.#isCalm =
+      !changesQueues(plan) &&
       plan.faults.every(({ strike }) => 'world' in strike && strike.world.kind !== 'cut') &&
       plan.events.every(({ kind }) => !kind.endsWith('Member'));
   }

@@ -71,6 +71,8 @@ export const KEY_COMMANDS: DataCommands = {
   zrem: { words: 3, isWrite: true, run: remove('ZREM', scoresOf) },
   zcard: { words: 2, run: (run, [key]) => scoresOf(run, key).size },
   zcount: { words: 4, run: (run, words) => membersByScore(run, words).length },
+  /** One page has all members. */
+  zscan: { words: 3, run: (run, [key]) => ['0', [...scoresOf(run, key)].flat().map(String)] },
   zrangebyscore: { words: 4, run: membersByScore },
   del: { words: 2, isWrite: true, run: deleteKeys },
   'memory|usage': { words: 3, run: bytesOf },
