@@ -76,7 +76,7 @@ const DATE_FORMS = [
 ];
 
 /** Null where the text has no form of a date. */
-function dateOf(text: string): string | null {
+export function dateOf(text: string): string | null {
   const parts = DATE_FORMS.map((form) => form.exec(text)?.groups).find((groups) => groups !== undefined);
   if (parts === undefined) return null;
   const { year = '', month = '', day = '' } = parts;
@@ -132,16 +132,22 @@ const NAMED_TIMES = new Map([
   ['noon', '12:00'],
 ]);
 
-function timeOf(text: string): string {
+/** As HH:MM; null where the text is no time of day. */
+export function timeOf(text: string): string | null {
   const named = NAMED_TIMES.get(text);
   if (named !== undefined) return named;
   const [, hours, minutes = '00', half] =
     /^(\d\d?)(?:[:.h]?([0-5]\d)|h)? ?(?:([ap])\.?m\.?)?$/.exec(text) ?? [];
   const hour = Number(hours);
-  if (!(half === undefined ? hour < 24 : hour >= 1 && hour <= 12))
-    throw new InvalidArgumentError(`'${text}' is no time of day. ${WINDOW_FORM}`);
+  if (!(half === undefined ? hour < 24 : hour >= 1 && hour <= 12)) return null;
   const ofDay = half === undefined ? hour : (hour % 12) + (half === 'p' ? 12 : 0);
   return `${String(ofDay).padStart(2, '0')}:${minutes}`;
+}
+
+function windowEndOf(text: string): string {
+  const time = timeOf(text);
+  if (time === null) throw new InvalidArgumentError(`'${text}' is no time of day. ${WINDOW_FORM}`);
+  return time;
 }
 
 /** `02:00-05:00`, `22-2`, `10pm to 2:30am`. */
@@ -155,7 +161,7 @@ export function readWindow(text: string): { readonly from: string; readonly unti
   const [from = '', until = ''] = ends;
   if (ends.length !== 2)
     throw new InvalidArgumentError(`A window has a beginning and an end. ${WINDOW_FORM}`);
-  const window = { from: timeOf(from), until: timeOf(until) };
+  const window = { from: windowEndOf(from), until: windowEndOf(until) };
   const hasHalf = (end: string): boolean => /[ap]\.?m\.?$/.test(end);
   const unclear = ends.find((end) => !hasHalf(end) && /^([1-9]|1[0-2])(?!\d)/.test(end));
   if (unclear !== undefined && ends.some(hasHalf))

@@ -9,11 +9,16 @@ import {
   countSchema,
   knownNameSchema,
   labelsSchema,
+  millisecondsSchema,
   nameSchema,
   noteSchema,
+  rocketmqTopicSchema,
   wallMsSchema,
 } from './scalars.ts';
 import { labelsChangeSchema } from './topics.ts';
+
+/** The last moment that a `Date` can hold. */
+const LATEST_DATE_MS = 8.64e15;
 
 const delayMsSchema = z.int().min(1).max(LIMITS.longestRetryDelayMs);
 
@@ -108,6 +113,45 @@ const ofConsumerGroup = {
   path: '/v1/consumer-groups/:consumerGroup',
 } as const;
 
+const queueRepositionSchema = z.object({
+  topic: knownNameSchema,
+  group: knownNameSchema.meta({ description: 'the broker group or broker set' }),
+  queue: countSchema,
+  messages: countSchema.meta({
+    description: 'delivered again or skipped, as counted just before the change',
+  }),
+  isLowerBound: z.boolean().meta({ description: 'there were too many messages to count in time' }),
+  isStartRemoved: z
+    .boolean()
+    .meta({
+      description: 'of a rewind: retention has removed messages, and none from before the time is left',
+    }),
+  oldestWallMs: wallMsSchema
+    .nullable()
+    .meta({ description: 'of the oldest stored message; on RocketMQ only with `isStartRemoved`' }),
+});
+
+const repositioning = {
+  ...write,
+  ...ofConsumerGroup,
+  body: z.strictObject({
+    to: z.union([
+      z.enum(['earliest', 'now']),
+      z.strictObject({ wallMs: z.int().min(0).max(LATEST_DATE_MS) }),
+      z.strictObject({ agoMs: millisecondsSchema.int() }),
+    ]),
+    /** Without it: all topics that the group reads. */
+    topics: z.array(rocketmqTopicSchema).min(1).max(LIMITS.topicsPerConsumerGroup).optional(),
+    plan: z.boolean().default(false),
+  }),
+  answer: z.object({
+    isPlan: z.boolean(),
+    toWallMs: wallMsSchema.nullable().meta({ description: 'null for `earliest` and `now`' }),
+    queues: z.array(queueRepositionSchema),
+    notes: z.array(z.string()),
+  }),
+} as const;
+
 export const consumerGroupEndpoints = {
   consumerGroupList: {
     ...read,
@@ -156,6 +200,16 @@ export const consumerGroupEndpoints = {
     summary: 'Lift the pause of exactly this scope; with "scope": null, all pauses of the group',
     body: z.strictObject({ scope: scopeSchema.nullable() }),
     answer: committedSchema,
+  },
+  consumerGroupRewind: {
+    ...repositioning,
+    path: '/v1/consumer-groups/:consumerGroup/rewind',
+    summary: 'Deliver the messages since a time again; no queue moves forward',
+  },
+  consumerGroupSkip: {
+    ...repositioning,
+    path: '/v1/consumer-groups/:consumerGroup/skip',
+    summary: 'Leave out the messages before a time; no queue moves back',
   },
   consumerGroupPolicySet: {
     ...write,

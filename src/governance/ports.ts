@@ -1,4 +1,5 @@
 /** What the governance worker and its node call of each other. All arguments and answers are copied between the threads. */
+import type { Reposition, Repositioned } from '../core/context/reposition.ts';
 import type { BrokerAnswer } from '../core/context/rocketmq-port.ts';
 import type { SampledAlert } from '../core/context/session-requests.ts';
 import type { Declaration } from '../core/governance/consumer-groups.ts';
@@ -67,6 +68,13 @@ export type CopyOrder = {
   readonly masterAddress: string;
 };
 
+/** One topic on one broker set. `isDeclared`: the consumer group in question is declared with the topic. */
+export type TopicAtSet = Pick<SetTask, 'cluster' | 'set' | 'masterAddress' | 'slaveAddresses'> & {
+  readonly topic: string;
+  readonly writeQueues: number;
+  readonly isDeclared: boolean;
+};
+
 /** The worker, as its node calls it. */
 export type WorkerCalls = {
   backlogs(order: BacklogOrder): Promise<Result<BacklogPage>>;
@@ -76,6 +84,7 @@ export type WorkerCalls = {
     declarations: readonly Declaration[],
   ): Promise<Result<SampledClients>>;
   reconcile(sets: readonly SetPlace[]): Promise<Result<null>>;
+  reposition(places: readonly TopicAtSet[], order: Reposition): Promise<Result<Repositioned>>;
   awaitCopy(order: CopyOrder): Promise<BrokerAnswer>;
   receive(from: NodeName, bytes: Uint8Array): void;
   /** Shows that the thread still takes calls. */

@@ -12,6 +12,7 @@ import { accepted, type Refusal, type Result, refused } from '../core/primitives
 import { type BrokerPorts, connectorOf, runJob } from './jobs.ts';
 import { PeerWorkers } from './peer-workers.ts';
 import type { JobRunner, NodeCalls, Order, SetPlace, WorkerCalls } from './ports.ts';
+import { reposition } from './rocketmq/reposition.ts';
 import { awaitCopy } from './rocketmq/slave-copy.ts';
 import { Schedule } from './schedule.ts';
 import { SharedResults } from './shared-results.ts';
@@ -83,6 +84,7 @@ const callsOf = (brokers: BrokerPorts, results: SharedResults, peers: PeerWorker
     return accepted({ ...sampledClients(samples, declarations, query), problems });
   },
   reconcile: (sets) => reconcile(results, sets),
+  reposition: (places, order) => reposition((cluster) => connectorOf(brokers, cluster), places, order),
   awaitCopy: (order) => awaitCopy(connectorOf(brokers, order.cluster), order),
   receive: (from, bytes) => peers.receive(from, bytes),
   ping: () => undefined,

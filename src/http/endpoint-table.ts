@@ -42,6 +42,7 @@ import { passwordChange, passwordFinish, passwordList } from './endpoints/passwo
 import { queueChangeHandlers } from './endpoints/queue-changes.ts';
 import { readerAdd, readerList, readerRemove } from './endpoints/readers.ts';
 import { releaseForget, releaseGet, releaseRetry } from './endpoints/releases.ts';
+import { repositionHandlers } from './endpoints/reposition.ts';
 import { rocketmqTopicHandlers } from './endpoints/rocketmq-topics.ts';
 import { rotationHandlers } from './endpoints/rotations.ts';
 import { replicaAdd, replicaOrder } from './endpoints/server-changes.ts';
@@ -127,6 +128,7 @@ export const SERVED_ENDPOINTS: Readonly<
   ...queueChangeHandlers,
   ...sessionHandlers,
   ...consumerGroupHandlers,
+  ...repositionHandlers,
   ...streamHandlers,
   allocation,
   allocate: allocateMany,

@@ -101,6 +101,8 @@ export const REQUEST_LINES: {
   consumerGroupRemove: 'change DELETE /v1/consumer-groups/:consumerGroup',
   consumerGroupPause: 'change POST /v1/consumer-groups/:consumerGroup/pause',
   consumerGroupResume: 'change POST /v1/consumer-groups/:consumerGroup/resume',
+  consumerGroupRewind: 'change POST /v1/consumer-groups/:consumerGroup/rewind',
+  consumerGroupSkip: 'change POST /v1/consumer-groups/:consumerGroup/skip',
   consumerGroupPolicySet: 'change POST /v1/consumer-group-policy',
   route: 'read GET /v1/routes/:topic',
   allocation: 'read GET /v1/allocation/:topic',

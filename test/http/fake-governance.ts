@@ -6,5 +6,6 @@ export const IDLE_GOVERNANCE: GovernancePort = {
   backlogs: async () => accepted({ backlogs: [], next: null, problems: [] }),
   clients: async () => accepted({ clients: [], leftOff: 0, undeclared: [], problems: [] }),
   reconcile: async () => accepted(null),
+  reposition: async () => accepted({ queues: [], notes: [], problems: [] }),
   awaitCopy: async () => ({ kind: 'silent', waitedMs: 0 }),
 };

@@ -27,6 +27,7 @@ import {
 import { facts, lineList, NO_PROGRESS, type Paint, section, table } from '../terminal.ts';
 import { askForBacklogs } from './backlog.ts';
 import { pause, pauseTable, resume } from './consumer-group-pauses.ts';
+import { rewind, skip } from './consumer-group-reposition.ts';
 
 const nameOf = ({ positionals: [name] }: CommandLine): string =>
   must(name, 'commander requires the consumer group');
@@ -394,4 +395,16 @@ const undeclared = (register: Register): Command =>
     },
   );
 
-export const consumerGroup = subcommands(list, show, add, set, remove, pause, resume, adopt, undeclared);
+export const consumerGroup = subcommands(
+  list,
+  show,
+  add,
+  set,
+  remove,
+  pause,
+  resume,
+  rewind,
+  skip,
+  adopt,
+  undeclared,
+);

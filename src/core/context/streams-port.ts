@@ -1,6 +1,7 @@
 /** What a listener may ask of the Streams on Redis masters. No call rejects. */
 import type { Refusal, Result } from '../primitives/refusal.ts';
 import type { Topic } from '../state/state.ts';
+import type { Reposition, Repositioned } from './reposition.ts';
 
 export type DeadLetter = {
   /** `<broker group>:<entry id>`. */
@@ -30,6 +31,7 @@ export type StreamsPort = {
   changeObstacles(topic: Topic): Promise<Result<readonly string[]>>;
   /** Answers on how many queues the group was. */
   forget(of: Subscription): Promise<Result<{ readonly queues: number }>>;
+  reposition(topics: readonly Topic[], order: Reposition): Promise<Result<Repositioned>>;
   deadLetters(of: Subscription, query: DeadLetterQuery): Promise<Result<DeadLetterPage>>;
   deadLetter(of: Subscription, id: string): Promise<Result<DeadLetter>>;
   settle(

@@ -1,4 +1,5 @@
 /** What a listener may ask of the governance worker. No call rejects. */
+import type { Reposition, Repositioned } from '../context/reposition.ts';
 import type { BrokerAnswer } from '../context/rocketmq-port.ts';
 import type { ClientList } from '../context/session-requests.ts';
 import type { Refusal, Result } from '../primitives/refusal.ts';
@@ -47,6 +48,8 @@ export type GovernancePort = {
   clients(query: ClientQuery): Promise<Result<SampledClients>>;
   /** Gives the masters of these broker sets what the tier keeps now. Refuses unless each of them has taken it. */
   reconcile(sets: readonly string[]): Promise<Result<null>>;
+  /** Rewinds or skips a consumer group in topics of RocketMQ. */
+  reposition(topics: readonly string[], order: Reposition): Promise<Result<Repositioned>>;
   /** As `awaitCopy` of `context/rocketmq-port.ts`. */
   awaitCopy(slaveAddress: string, masterAddress: string): Promise<BrokerAnswer>;
 };

@@ -97,17 +97,27 @@ function electionOf(state: MetadataState, name: GroupName, wallMs: number): SetT
 const topicsListing = (lists: ReadonlyMap<string, readonly GroupName[]>, name: GroupName): string[] =>
   [...lists].flatMap(([topic, sets]) => (sets.includes(name) ? topic : []));
 
-export function* setTaskOf(state: MetadataState, name: GroupName, wallMs: number): Steps<Result<SetTask>> {
-  // The scan pauses, so all that must be of one moment is read after it.
-  const routed = yield* topicsOfSet(state, name);
+export function brokersOf(
+  state: MetadataState,
+  name: GroupName,
+): Result<Pick<SetTask, 'cluster' | 'set' | 'masterAddress' | 'slaveAddresses'>> {
   const set = state.namedSets.get(name);
   const masterAddress = set?.addresses.get(0);
   if (set === undefined || masterAddress === undefined)
     return refused('notActive', `Broker set ${name} has no master at the moment.`);
+  const slaveAddresses = [...set.addresses.values()].filter((address) => address !== masterAddress);
+  return accepted({ cluster: set.cluster, set: name, masterAddress, slaveAddresses });
+}
+
+export function* setTaskOf(state: MetadataState, name: GroupName, wallMs: number): Steps<Result<SetTask>> {
+  // The scan pauses, so all that must be of one moment is read after it.
+  const routed = yield* topicsOfSet(state, name);
+  const brokers = brokersOf(state, name);
+  if (!brokers.ok) return brokers;
+  const set = brokers.value;
   return accepted({
-    ...{ cluster: set.cluster, set: name, idc: idcOfSet(state, name), masterAddress, ...routed },
-    slaveAddresses: [...set.addresses.values()].filter((address) => address !== masterAddress),
-    otherSets: setsOfCluster(state, set.cluster).flatMap((other) => (other === set ? [] : other.name)),
+    ...{ ...set, idc: idcOfSet(state, name), ...routed },
+    otherSets: setsOfCluster(state, set.cluster).flatMap((other) => (other.name === name ? [] : other.name)),
     setCount: state.namedSets.size,
     election: electionOf(state, name, wallMs),
     declaredTopics: [...state.declaredTopics.values()]

@@ -482,6 +482,8 @@ const historyChangeSchema = z.strictObject({
     'consumerGroupRemoved',
     'consumersPaused',
     'consumersResumed',
+    'consumersRewound',
+    'consumersSkipped',
   ]),
   by: textSchema,
   detail: detailSchema,

@@ -2,6 +2,7 @@
 
 import type { Worker } from 'node:worker_threads';
 import { isNamed } from '../../core/alerts/board.ts';
+import type { Reposition, Repositioned } from '../../core/context/reposition.ts';
 import type { BrokerAnswer } from '../../core/context/rocketmq-port.ts';
 import { SAMPLED_ALERTS } from '../../core/context/session-requests.ts';
 import { GOVERNANCE_LIMITS } from '../../core/governance/limits.ts';
@@ -22,7 +23,7 @@ import { setsMeantBy } from '../../core/state/rocketmq/broker-set-queries.ts';
 import { CONSUMERS_LEVEL, GOVERNANCE_LEVEL } from '../../core/state/state-parts.ts';
 import { type Catalog, catalogOf } from '../../redis/streams/catalog.ts';
 import type { AlertContext, NodeCalls, StreamsTask, WatchedSet } from '../ports.ts';
-import { backlogOrderOf, declarationsFor, type NodesFor, placesOf } from './orders.ts';
+import { backlogOrderOf, declarationsFor, type NodesFor, placesOf, topicsAtSets } from './orders.ts';
 import { type RemoteWorker, WorkerThread } from './worker-thread.ts';
 
 /** How often a leader looks whether its worker has to run. */
@@ -100,6 +101,11 @@ export class Governance implements GovernancePort {
     return gone === undefined || !done.ok
       ? done
       : refused('notActive', `No broker of ${gone} is registered.`);
+  }
+
+  async reposition(topics: readonly string[], order: Reposition): Promise<Result<Repositioned>> {
+    const places = topicsAtSets(this.#ports.face.state(), topics, order.consumerGroup);
+    return places.ok ? this.#forReader((worker) => worker.reposition(places.value, order)) : places;
   }
 
   async awaitCopy(slaveAddress: string, masterAddress: string): Promise<BrokerAnswer> {

@@ -2,13 +2,15 @@
 import type { Declaration } from '../../core/governance/consumer-groups.ts';
 import { GOVERNANCE_LIMITS } from '../../core/governance/limits.ts';
 import type { BacklogQuery } from '../../core/governance/port.ts';
+import { brokersOf } from '../../core/governance/tasks.ts';
 import type { GroupKey, GroupName, NodeName, SiteName } from '../../core/primitives/identifiers.ts';
+import { accepted, type Result } from '../../core/primitives/refusal.ts';
 import { standsIn } from '../../core/routing/route.ts';
 import { idcOfSet, setsMeantBy } from '../../core/state/rocketmq/broker-set-queries.ts';
 import type { NamedSet } from '../../core/state/rocketmq/broker-set-state.ts';
 import type { MetadataState, Topic } from '../../core/state/state.ts';
 import { type Catalog, managedGroupsOf, queueCountOn, sum } from '../../redis/streams/catalog.ts';
-import type { BacklogOrder, SetPlace } from '../ports.ts';
+import type { BacklogOrder, SetPlace, TopicAtSet } from '../ports.ts';
 
 /** The nodes that can be asked to run a job at a master in this IDC. */
 export type NodesFor = (idc: SiteName | null) => readonly NodeName[];
@@ -24,6 +26,25 @@ export function declarationsFor(
   return clusters.size === 0
     ? []
     : [...consumerGroups.values()].filter(({ cluster }) => clusters.has(cluster));
+}
+
+/** Refuses while any of the sets has no master. */
+export function topicsAtSets(
+  state: MetadataState,
+  topics: readonly string[],
+  consumerGroup: string,
+): Result<TopicAtSet[]> {
+  const places: TopicAtSet[] = [];
+  for (const topic of topics) {
+    for (const { name, writeQueues } of state.topicQueues.get(topic) ?? []) {
+      const brokers = brokersOf(state, name);
+      if (!brokers.ok) return brokers;
+      const declared = state.consumerGroups.get(`${brokers.value.cluster}/${consumerGroup}`)?.topics;
+      const isDeclared = declared?.some((one) => one === topic) ?? false;
+      places.push({ ...brokers.value, topic, writeQueues, isDeclared });
+    }
+  }
+  return accepted(places);
 }
 
 const byName = (one: Topic, other: Topic): number => (one.name < other.name ? -1 : 1);

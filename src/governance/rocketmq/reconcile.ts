@@ -14,7 +14,7 @@ import type { AdminConnection, AdminRequest } from '../../rocketmq/client/admin-
 import { ADMIN_REQUEST } from '../../rocketmq/wire/codes.ts';
 import type { GroupConfig, TopicConfig } from '../../rocketmq/wire/messages/admin.ts';
 import { jsonBody } from '../../rocketmq/wire/parse.ts';
-import { type Connect, readGroups, readTopics } from './requests.ts';
+import { askEach, type Connect, readGroups, readTopics } from './requests.ts';
 import { copyOffsetsForSlaves } from './slave-copy.ts';
 
 export type ReconcilePorts = {
@@ -141,13 +141,7 @@ class Reconciler {
   /** Slaves copy from their master only every 12 s, and may be elected before. One that fails here still copies then. */
   async #tellSlaves(requests: readonly AdminRequest[]): Promise<void> {
     if (requests.length === 0) return;
-    const tell = async (slave: AdminConnection): Promise<Result<unknown>> => {
-      for (const request of requests) {
-        const done = await slave.ask(request);
-        if (!done.ok) return done;
-      }
-      return accepted(null);
-    };
+    const tell = (slave: AdminConnection): Promise<Result<unknown>> => askEach(slave, requests);
     await Promise.all(this.#task.slaveAddresses.map((address) => this.#ports.connect(address, tell)));
   }
 

@@ -2,13 +2,15 @@
 import pLimit from 'p-limit';
 import { GOVERNANCE_LIMITS } from '../../core/governance/limits.ts';
 import { accepted, type Result } from '../../core/primitives/refusal.ts';
-import type { AdminConnection } from '../../rocketmq/client/admin-connection.ts';
-import { ADMIN_REQUEST } from '../../rocketmq/wire/codes.ts';
+import type { AdminConnection, AdminRequest } from '../../rocketmq/client/admin-connection.ts';
+import { ADMIN_REQUEST, RESPONSE } from '../../rocketmq/wire/codes.ts';
 import {
   allGroupsSchema,
   allTopicsSchema,
+  consumerConnectionsSchema,
   type GroupConfig,
   type TopicConfig,
+  topicStatsSchema,
 } from '../../rocketmq/wire/messages/admin.ts';
 
 /** Runs `work` on a new connection to a broker of the job's cluster. */
@@ -30,6 +32,28 @@ export async function askForEach<Item, Value>(
     return [];
   });
   return failure ?? accepted(values.flat(1));
+}
+
+export const askEach = (
+  broker: AdminConnection,
+  requests: readonly AdminRequest[],
+): Promise<Result<unknown>> => askForEach(requests, (request) => broker.ask(request));
+
+/** Empty where no member is connected to this broker. */
+export const readMembers = (broker: AdminConnection, consumerGroup: string) =>
+  broker.read(consumerConnectionsSchema, {
+    code: ADMIN_REQUEST.getConsumerConnections,
+    fields: { consumerGroup },
+    emptyCode: RESPONSE.consumerNotOnline,
+  });
+
+/** The offsets that each queue stores, by its number. Empty where the broker lacks the topic. */
+export async function readExtents(broker: AdminConnection, topic: string) {
+  const request = { code: ADMIN_REQUEST.getTopicStats, fields: { topic }, emptyCode: RESPONSE.topicNotExist };
+  const stats = await broker.read(topicStatsSchema, request);
+  return stats.ok
+    ? accepted(new Map(stats.value.offsetTable.map(([{ queueId }, extent]) => [queueId, extent])))
+    : stats;
 }
 
 export async function readTopics(broker: AdminConnection): Promise<Result<ReadonlyMap<string, TopicConfig>>> {

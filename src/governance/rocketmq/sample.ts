@@ -19,13 +19,11 @@ import {
   allOffsetsSchema,
   allProducersSchema,
   clientVersionText,
-  consumerConnectionsSchema,
   consumeStatsSchema,
   runningInfoSchema,
   timeSpansSchema,
-  topicStatsSchema,
 } from '../../rocketmq/wire/messages/admin.ts';
-import { askForEach, readGroups } from './requests.ts';
+import { askForEach, readExtents, readGroups, readMembers } from './requests.ts';
 
 /** Brokers make these groups for themselves and for their tools. */
 const SYSTEM_GROUP =
@@ -43,8 +41,8 @@ export type SamplePorts = {
   readonly others: readonly SetSample[];
 };
 
-/** For each queue of a topic, the offset of its oldest message and the number of its messages. */
-type Extents = ReadonlyMap<number, { readonly first: number; readonly messages: number }>;
+/** For each queue of a topic, the offsets of its oldest message and of the next one that is written. */
+type Extents = ReadonlyMap<number, { readonly minOffset: number; readonly maxOffset: number }>;
 
 class SetSampler {
   readonly #broker: AdminConnection;
@@ -109,21 +107,7 @@ class SetSampler {
   }
 
   #extentsOf(topic: string): Promise<Result<Extents>> {
-    const ask = async (): Promise<Result<Extents>> => {
-      const request = {
-        code: ADMIN_REQUEST.getTopicStats,
-        fields: { topic },
-        emptyCode: RESPONSE.topicNotExist,
-      };
-      const stats = await this.#broker.read(topicStatsSchema, request);
-      if (!stats.ok) return stats;
-      const extents = stats.value.offsetTable.map(
-        ([{ queueId }, { minOffset, maxOffset }]) =>
-          [queueId, { first: minOffset, messages: maxOffset - minOffset }] as const,
-      );
-      return accepted(new Map(extents));
-    };
-    const extents = this.#extents.get(topic) ?? ask();
+    const extents = this.#extents.get(topic) ?? readExtents(this.#broker, topic);
     this.#extents.set(topic, extents);
     return extents;
   }
@@ -132,7 +116,12 @@ class SetSampler {
     if (!this.#task.topics.has(topic)) return accepted(0);
     const extents = await this.#extentsOf(topic);
     return extents.ok
-      ? accepted([...extents.value.values()].reduce((sum, { messages }) => sum + messages, 0))
+      ? accepted(
+          [...extents.value.values()].reduce(
+            (sum, { minOffset, maxOffset }) => sum + maxOffset - minOffset,
+            0,
+          ),
+        )
       : extents;
   }
 
@@ -141,10 +130,7 @@ class SetSampler {
     mayConsume: boolean,
     declaredTopics: readonly string[],
   ): Promise<Result<SampledGroup>> {
-    const online = await this.#broker.read(consumerConnectionsSchema, {
-      ...{ code: ADMIN_REQUEST.getConsumerConnections, fields: { consumerGroup: name } },
-      emptyCode: RESPONSE.consumerNotOnline,
-    });
+    const online = await readMembers(this.#broker, name);
     if (!online.ok) return online;
     const { connectionSet, subscriptionTable, messageModel, consumeType } = online.value;
     const subscribed = [...subscriptionTable.keys()];
@@ -230,7 +216,7 @@ class SetSampler {
     return accepted(
       offsets.map(({ queue, brokerOffset: end, consumerOffset: committed, pullOffset }) => {
         // Messages that the broker has deleted for their age are no backlog.
-        const from = Math.max(committed, extents.value?.get(queue)?.first ?? 0);
+        const from = Math.max(committed, extents.value?.get(queue)?.minOffset ?? 0);
         const behind = Math.max(0, end - from);
         const span = behind === 0 ? undefined : spanOf.get(queue);
         // The broker dates a message that it cannot find to 1970. The oldest one of the queue is the next one then.

@@ -40,6 +40,7 @@ import {
   integerReply,
   MasterSession,
 } from './master-session.ts';
+import { reposition } from './reposition.ts';
 
 type Work<Value> = (session: MasterSession) => Promise<Result<Value>>;
 
@@ -269,6 +270,7 @@ export function createStreamsPort(settings: AccessSettings, ports: AccessPorts):
   return {
     changeObstacles: (topic) => forOperator((visit) => changeObstacles(visit, topic)),
     forget: (of) => forOperator((visit) => forget(visit, of)),
+    reposition: (topics, order) => forOperator((visit) => reposition(visit, topics, order)),
     deadLetters: (of, query) => forOperator((visit) => deadLetters(visit, of, query)),
     deadLetter: (of, id) =>
       forOperator((visit) =>

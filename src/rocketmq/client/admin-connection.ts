@@ -6,7 +6,7 @@ import { type AdminRequestCode, RESPONSE } from '../wire/codes.ts';
 import { IDLE_MS, RemotingConnection } from '../wire/connection.ts';
 import { REMOTING_LIMITS } from '../wire/limits.ts';
 import { type BodySchema, parseBody } from '../wire/parse.ts';
-import { type FieldValue, fieldsOf } from '../wire/remoting-command.ts';
+import { type FieldValue, fieldsOf, type RemotingCommand } from '../wire/remoting-command.ts';
 import { accountAdvice, type BrokerAccess, LACKS_A_RIGHT, signed } from './broker-access.ts';
 import { dial, endpointOf } from './dial.ts';
 
@@ -73,7 +73,40 @@ export class AdminConnection {
   }
 
   /** The body of a successful answer. */
-  async ask({ code, fields = {}, body, timeoutMs, emptyCode }: AdminRequest): Promise<Result<Buffer>> {
+  async ask(request: AdminRequest): Promise<Result<Buffer>> {
+    const answer = await this.#answerTo(request);
+    return answer.ok ? accepted(answer.value.body) : answer;
+  }
+
+  async read<Value>(schema: BodySchema<Value>, request: AdminRequest): Promise<Result<Value>> {
+    const body = await this.ask(request);
+    if (!body.ok) return body;
+    const parsed = parseBody(schema, body.value);
+    return parsed.kind === 'damaged' ? this.#unknownForm(request) : accepted(parsed.value);
+  }
+
+  /** A field in the header of a successful answer. */
+  async readNumber(field: string, request: AdminRequest): Promise<Result<number>> {
+    const answer = await this.#answerTo(request);
+    if (!answer.ok) return answer;
+    const digits = answer.value.fields.get(field) ?? '';
+    return /^-?\d{1,15}$/.test(digits) ? accepted(Number(digits)) : this.#unknownForm(request);
+  }
+
+  #unknownForm({ code }: AdminRequest): Result<never> {
+    return refused(
+      'brokerRefused',
+      `The broker at ${this.#target.address} answers request ${code} in an unknown form.`,
+    );
+  }
+
+  async #answerTo({
+    code,
+    fields = {},
+    body,
+    timeoutMs,
+    emptyCode,
+  }: AdminRequest): Promise<Result<RemotingCommand>> {
     const { address, access } = this.#target;
     const request = signed({ code, fields: fieldsOf(fields), ...(body && { body }) }, access.account);
     this.requests += 1;
@@ -81,8 +114,8 @@ export class AdminConnection {
     if (outcome.kind !== 'answered') return noAnswer(address);
     const { answer } = outcome;
     this.answerBytes += answer.body.length;
-    if (answer.code === RESPONSE.success) return accepted(answer.body);
-    if (answer.code === emptyCode) return accepted(Buffer.from('{}'));
+    if (answer.code === RESPONSE.success) return accepted(answer);
+    if (answer.code === emptyCode) return accepted({ ...answer, body: Buffer.from('{}') });
     const advice = accountAdvice(answer, access);
     const remark = visibleText((answer.remark ?? `code ${answer.code}`).slice(0, REMARK_CHARACTERS));
     // The advice on rights is about elections; the broker's own remark names the right that this request needs.
@@ -91,17 +124,5 @@ export class AdminConnection {
       'brokerRefused',
       `The broker at ${address} refuses request ${code}: ${why.replace(/\.$/, '')}.`,
     );
-  }
-
-  async read<Value>(schema: BodySchema<Value>, request: AdminRequest): Promise<Result<Value>> {
-    const body = await this.ask(request);
-    if (!body.ok) return body;
-    const parsed = parseBody(schema, body.value);
-    return parsed.kind === 'damaged'
-      ? refused(
-          'brokerRefused',
-          `The broker at ${this.#target.address} answers request ${request.code} in an unknown form.`,
-        )
-      : accepted(parsed.value);
   }
 }

@@ -52,6 +52,8 @@ export const ADMIN_REQUEST = {
   updateTopic: 17,
   getAllTopics: 21,
   getBrokerConfig: 26,
+  searchOffset: 29,
+  getOldestStoreTime: 32,
   getAllConsumerOffsets: 43,
   updateGroup: 200,
   getAllGroups: 201,
@@ -59,6 +61,7 @@ export const ADMIN_REQUEST = {
   getConsumerConnections: 203,
   getConsumeStats: 208,
   deleteTopic: 215,
+  resetOffset: 222,
   getConsumeTimeSpans: 303,
   /** The broker passes it on to one consumer. */
   getConsumerRunningInfo: 307,

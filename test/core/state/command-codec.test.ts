@@ -360,6 +360,13 @@ const everyCommand: { readonly [Type in Command['type']]: Extract<Command, { typ
   'consumerGroup.remove': { type: 'consumerGroup.remove', ...ofBilling },
   'consumerGroup.pause': { type: 'consumerGroup.pause', ...ofBilling, scope: { kind: 'group' }, reason: '' },
   'consumerGroup.resume': { type: 'consumerGroup.resume', ...ofBilling, scope: null },
+  'consumerGroup.noteReposition': {
+    type: 'consumerGroup.noteReposition',
+    direction: 'skip',
+    detail: 'default/billing: to now, 3 messages of paid',
+    by: 'ann',
+    wallMs: 1,
+  },
   'consumerGroup.setUndeclared': {
     type: 'consumerGroup.setUndeclared',
     refusesUndeclared: true,

@@ -1,7 +1,11 @@
-/** A RocketMQ broker at a real socket that answers the governance worker. Each topic has its messages in queue 0. */
+/** A RocketMQ broker at a real socket that answers the governance worker. It shows only queue 0 of a topic, unless `showsAllQueues`. */
 import type { TestContext } from 'node:test';
 import { ADMIN_REQUEST, RESPONSE } from '../../../src/rocketmq/wire/codes.ts';
-import type { RemotingCommand, ResponseParts } from '../../../src/rocketmq/wire/remoting-command.ts';
+import {
+  fieldsOf,
+  type RemotingCommand,
+  type ResponseParts,
+} from '../../../src/rocketmq/wire/remoting-command.ts';
 import { bytesOf, ScriptedBroker } from '../../rocketmq/client/scripted-broker.ts';
 
 type Topic = {
@@ -28,22 +32,34 @@ const ok = (body: unknown = ''): ResponseParts => ({
   body: Buffer.from(typeof body === 'string' ? body : JSON.stringify(body)),
 });
 
+const okWith = (fields: Record<string, number>): ResponseParts => ({
+  code: RESPONSE.success,
+  fields: fieldsOf(fields),
+});
+
 /** As fastjson writes a map whose keys are objects. */
 const byQueue = (rows: readonly (readonly [queue: object, value: object])[]): string =>
   `{${rows.map((row) => row.map((part) => JSON.stringify(part)).join(':')).join()}}`;
+
+const ofQueue = (key: string, queueId: number | string): string =>
+  Number(queueId) === 0 ? key : `${key}/${queueId}`;
 
 export class AdminBroker {
   readonly name: string;
   readonly server: ScriptedBroker;
   readonly topics = new Map<string, Topic>([['orders', PLAIN]]);
   readonly groups = new Map<string, Record<string, unknown>>();
-  /** By topic. */
+  /** By topic; `topic/N` for a queue other than 0. The message at offset N was stored at N seconds after 1970. */
   readonly extents = new Map<string, { minOffset: number; maxOffset: number }>();
-  /** By `topic@group`. */
+  /** By `topic@group`; `topic@group/N` for a queue other than 0. */
   readonly offsets = new Map<string, number>();
   /** By group. */
   readonly consumers = new Map<string, readonly Consumer[]>();
   readonly refusedCodes = new Set<number>();
+  showsAllQueues = false;
+  /** Of all members, as a broker words them. */
+  memberTraits: { readonly consumeType?: string; readonly messageModel?: string } = {};
+  useServerSideResetOffset = true;
   minInSyncReplicas = 1;
   /** As release 5.5.0 has. */
   hasPullOffsets = false;
@@ -75,14 +91,32 @@ export class AdminBroker {
         return ok({ subscriptionGroupTable: Object.fromEntries(this.groups) });
       case ADMIN_REQUEST.getAllConsumerOffsets:
         return ok(
-          `{"offsetTable":{${[...this.offsets].map(([key, offset]) => `"${key}":{0:${offset}}`).join()}}` +
+          `{"offsetTable":{${this.#offsetTable()}}` +
             `${this.hasPullOffsets ? ',"pullOffsetTable":{"orders@billing":{0:0}}' : ''}}`,
         );
       case ADMIN_REQUEST.updateConsumerOffset:
-        this.offsets.set(`${field('topic')}@${field('consumerGroup')}`, Number(field('commitOffset')));
+        this.offsets.set(
+          ofQueue(`${field('topic')}@${field('consumerGroup')}`, field('queueId')),
+          Number(field('commitOffset')),
+        );
         return ok();
+      case ADMIN_REQUEST.resetOffset:
+        if (this.useServerSideResetOffset)
+          this.offsets.set(
+            ofQueue(`${field('topic')}@${field('group')}`, field('queueId')),
+            Number(field('offset')),
+          );
+        return ok();
+      case ADMIN_REQUEST.searchOffset:
+        return okWith({ offset: Math.ceil(Number(field('timestamp')) / 1_000) });
+      case ADMIN_REQUEST.getOldestStoreTime:
+        return okWith({
+          timestamp: 1_000 * (this.extents.get(ofQueue(field('topic'), field('queueId')))?.minOffset ?? 0),
+        });
       case ADMIN_REQUEST.getBrokerConfig:
-        return ok(`brokerName=${this.name}\nminInSyncReplicas=${this.minInSyncReplicas}\n`);
+        return ok(
+          `brokerName=${this.name}\nminInSyncReplicas=${this.minInSyncReplicas}\nuseServerSideResetOffset=${this.useServerSideResetOffset}\n`,
+        );
       case ADMIN_REQUEST.updateTopic:
         this.topics.set(field('topic'), {
           readQueueNums: Number(field('readQueueNums')),
@@ -107,23 +141,38 @@ export class AdminBroker {
     }
   }
 
+  #offsetTable(): string {
+    const queues = new Map<string, string[]>();
+    for (const [key, offset] of this.offsets) {
+      const [subscription = '', queueId = 0] = key.split('/');
+      queues.set(subscription, [...(queues.get(subscription) ?? []), `${queueId}:${offset}`]);
+    }
+    return [...queues].map(([subscription, offsets]) => `"${subscription}":{${offsets.join()}}`).join();
+  }
+
   #figures(code: number, group: string, topic: string, clientId: string): ResponseParts {
     const queueOf = (name: string, brokerName = this.name) => ({ brokerName, queueId: 0, topic: name });
-    const extentOf = (name: string) => this.extents.get(name) ?? { minOffset: 0, maxOffset: 0 };
+    const extentOf = (name: string, queueId: number) =>
+      this.extents.get(ofQueue(name, queueId)) ?? { minOffset: 0, maxOffset: 0 };
+    const eachQueue = (name: string, figuresOf: (name: string, queueId: number) => object) =>
+      Array.from(
+        { length: this.showsAllQueues ? (this.topics.get(name)?.readQueueNums ?? 0) : 1 },
+        (_, queueId) => [{ ...queueOf(name), queueId }, figuresOf(name, queueId)] as const,
+      );
     const consumers = this.consumers.get(group) ?? [];
     const till = [{ ...CLIENT, clientId: 'till' }];
     switch (code) {
       case ADMIN_REQUEST.getTopicStats:
-        return ok(`{"offsetTable":${byQueue([[queueOf(topic), extentOf(topic)]])}}`);
+        return ok(`{"offsetTable":${byQueue(eachQueue(topic, extentOf))}}`);
       case ADMIN_REQUEST.getConsumeStats: {
         const topics = topic
           ? [topic]
           : [...this.topics.keys()].filter((name) => this.offsets.has(`${name}@${group}`));
-        const offsetsOf = (name: string) => ({
-          brokerOffset: extentOf(name).maxOffset,
-          consumerOffset: this.offsets.get(`${name}@${group}`) ?? 0,
+        const offsetsOf = (name: string, queueId: number) => ({
+          brokerOffset: extentOf(name, queueId).maxOffset,
+          consumerOffset: this.offsets.get(ofQueue(`${name}@${group}`, queueId)) ?? 0,
         });
-        return ok(`{"offsetTable":${byQueue(topics.map((name) => [queueOf(name), offsetsOf(name)]))}}`);
+        return ok(`{"offsetTable":${byQueue(topics.flatMap((name) => eachQueue(name, offsetsOf)))}}`);
       }
       case ADMIN_REQUEST.getConsumeTimeSpans:
         return ok({
@@ -133,7 +182,7 @@ export class AdminBroker {
         const connectionSet = consumers.map((one) => ({ ...CLIENT, clientId: one.clientId }));
         return consumers.length === 0
           ? { code: RESPONSE.consumerNotOnline }
-          : ok({ connectionSet, subscriptionTable: { orders: {} } });
+          : ok({ connectionSet, subscriptionTable: { orders: {} }, ...this.memberTraits });
       }
       case ADMIN_REQUEST.getConsumerRunningInfo: {
         const holds = consumers.find((one) => one.clientId === clientId)?.holds;

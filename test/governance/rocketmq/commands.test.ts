@@ -1,14 +1,11 @@
 /** The commands about RocketMQ's topics and consumers, from the command line through HTTP and the worker to scripted brokers. */
 import assert from 'node:assert/strict';
 import { afterEach, type TestContext, test } from 'node:test';
-import { GOVERNANCE_LIMITS } from '../../../src/core/governance/limits.ts';
 import { accepted } from '../../../src/core/primitives/refusal.ts';
 import { ADMIN_REQUEST } from '../../../src/rocketmq/wire/codes.ts';
-import { runLine } from '../../cli/run-against.ts';
 import { BROKER_A, CLUSTER } from '../../core/state/broker-set-fixture.ts';
-import { TOKEN } from '../../http/fake-node.ts';
-import { closeListeners, openListener } from '../../http/listener-fixture.ts';
-import { twoSets } from './two-sets.ts';
+import { closeListeners } from '../../http/listener-fixture.ts';
+import { commandsAt, twoSets } from './two-sets.ts';
 
 afterEach(closeListeners);
 
@@ -18,7 +15,7 @@ const STOCK = '127.0.0.1@old';
 /** `billing` has two members and is 6 messages behind on broker-a. It has never read the 5 that broker-b still stores. */
 async function operated(t: TestContext) {
   const world = await twoSets(t);
-  const { master, other, node, port, time } = world;
+  const { master, other, node } = world;
   master.extents.set('orders', { minOffset: 0, maxOffset: 10 });
   master.offsets.set('orders@billing', 4);
   other.extents.set('orders', { minOffset: 20, maxOffset: 25 });
@@ -34,17 +31,7 @@ async function operated(t: TestContext) {
     request.type === 'clientList'
       ? accepted({ kind: 'clientList', list: noSessions })
       : assert.fail(request.type);
-  const { url, bugs } = await openListener(node, undefined, undefined, undefined, { governance: port });
-  /** Checks the exit code, and returns the output with single spaces. */
-  const pollux = async (line: string, exit = 0): Promise<string> => {
-    time.nowMs += GOVERNANCE_LIMITS.longestBackoffMs;
-    const said = await runLine(['--node', url, '--cluster', CLUSTER, ...line.split(' ')], {
-      env: { POLLUX_TOKEN: TOKEN },
-    });
-    assert.deepEqual([said.exit, bugs], [exit, []], `${line}: ${said.stdout}${said.stderr}`);
-    return (said.stdout + said.stderr).replace(/ +/g, ' ');
-  };
-  return { ...world, pollux };
+  return { ...world, pollux: await commandsAt(world) };
 }
 
 test('backlog counts what each master still stores, and names the queues without a reader', async (t) => {

@@ -1,20 +1,24 @@
 /** A node with its worker before scripted brokers. The tier elects for broker-a, which has a slave; broker-b has a fixed master. */
 import assert from 'node:assert/strict';
 import type { TestContext } from 'node:test';
+import { GOVERNANCE_LIMITS } from '../../../src/core/governance/limits.ts';
 import type { Command } from '../../../src/core/state/command.ts';
 import { GOVERNANCE_LEVEL } from '../../../src/core/state/state-parts.ts';
+import { runLine } from '../../cli/run-against.ts';
 import {
   alike,
   alterSyncStateSet,
   applyId,
   BROKER_A,
   BROKER_B,
+  CLUSTER,
   elect,
   IDC_B,
   registration,
   version,
 } from '../../core/state/broker-set-fixture.ts';
-import { must } from '../../http/fake-node.ts';
+import { must, TOKEN } from '../../http/fake-node.ts';
+import { openListener } from '../../http/listener-fixture.ts';
 import { checkingNode } from '../../rocketmq/listener/open-listener.ts';
 import { governanceFor } from '../fixture.ts';
 import { AdminBroker } from './admin-broker.ts';
@@ -62,4 +66,17 @@ export async function twoSets(t: TestContext) {
     openConnection: () => assert.fail('no Redis is asked'),
   });
   return { master, slave, other, node, port, time, clock, commit, register };
+}
+
+/** Runs a command line against that node, checks its exit code, and returns the output with single spaces. */
+export async function commandsAt({ node, port, time }: Awaited<ReturnType<typeof twoSets>>) {
+  const { url, bugs } = await openListener(node, undefined, undefined, undefined, { governance: port });
+  return async (line: string, exit = 0): Promise<string> => {
+    time.nowMs += GOVERNANCE_LIMITS.longestBackoffMs;
+    const said = await runLine(['--node', url, '--cluster', CLUSTER, ...line.split(' ')], {
+      env: { POLLUX_TOKEN: TOKEN },
+    });
+    assert.deepEqual([said.exit, bugs], [exit, []], `${line}: ${said.stdout}${said.stderr}`);
+    return (said.stdout + said.stderr).replace(/ +/g, ' ');
+  };
 }

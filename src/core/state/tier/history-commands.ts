@@ -13,14 +13,17 @@ import {
 import {
   detailSchema,
   epochSchema,
+  GOVERNANCE_LEVEL,
   groupKeySchema,
   historyEvidenceSchema,
   offsetSchema,
   type Replicated,
   recordIdSchema,
+  textSchema,
   wallMsSchema,
 } from '../state-parts.ts';
 import {
+  addChange,
   addNote,
   boundedEvidence,
   changeRecord,
@@ -152,7 +155,26 @@ function historyKeepTail(store: MutableMetadata, command: HistoryKeepTail): Resu
   return accepted(null);
 }
 
+/** An operator has rewound or skipped a consumer group. Its position is kept by the brokers, so only the history changes. */
+const noteRepositionSchema = z.strictObject({
+  type: z.literal('consumerGroup.noteReposition'),
+  direction: z.enum(['rewind', 'skip']),
+  detail: detailSchema,
+  by: textSchema,
+  wallMs: wallMsSchema,
+});
+
+function noteReposition(
+  store: MutableMetadata,
+  { direction, detail, by, wallMs }: Replicated<typeof noteRepositionSchema>,
+): Result<null> {
+  const change = direction === 'rewind' ? 'consumersRewound' : 'consumersSkipped';
+  addChange(store, { scope: { kind: 'all' }, change, by, detail, wallMs });
+  return accepted(null);
+}
+
 export const HISTORY_COMMANDS = [
+  commandRule(noteRepositionSchema, noteReposition, 'nothing', { command: GOVERNANCE_LEVEL }),
   commandRule(historyNoteSchema, historyNote, 'nothing'),
   commandRule(historyAddStepSchema, historyAddStep, 'nothing'),
   commandRule(historyKeepTailSchema, historyKeepTail, 'nothing'),

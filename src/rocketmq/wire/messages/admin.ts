@@ -47,7 +47,9 @@ export const allOffsetsSchema = z.object({
 });
 
 export const topicStatsSchema = z.object({
-  offsetTable: queueTableOf(z.object({ minOffset: count, maxOffset: count })),
+  offsetTable: queueTableOf(
+    z.object({ minOffset: count, maxOffset: count, lastUpdateTimestamp: count.optional() }),
+  ),
 });
 
 /** A queue that the group never read has the `consumerOffset` 0. Release 4 has no `pullOffset`. */

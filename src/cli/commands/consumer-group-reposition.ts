@@ -1,0 +1,100 @@
+/** `pollux consumer-group rewind` and `skip`: move a group's position in its queues to a time. */
+import { Command } from 'commander';
+import type { AnswerOf } from '../../contract/endpoints.ts';
+import { must } from '../../core/primitives/assert.ts';
+import { commandFor } from '../../core/primitives/command-line.ts';
+import { counted } from '../../core/primitives/figure-text.ts';
+import { type Moment, readMoment } from '../moment-values.ts';
+import { done, failureOutcome } from '../outcome.ts';
+import type { Register } from '../register.ts';
+import { lineList, type Paint, table } from '../terminal.ts';
+import { timeText } from '../words.ts';
+
+type Options = { readonly to: Moment; readonly topic?: string[]; readonly plan?: boolean };
+type Queues = AnswerOf<'consumerGroupRewind'>['queues'];
+
+const DIRECTIONS = {
+  rewind: {
+    endpoint: 'consumerGroupRewind',
+    description: 'deliver the messages since a time again; no queue moves forward',
+    column: 'DELIVERED AGAIN',
+    planned: 'would be delivered again',
+    done: 'to be delivered again',
+    nothing: 'has read no stored message since',
+  },
+  skip: {
+    endpoint: 'consumerGroupSkip',
+    description: 'leave out the messages before a time; no queue moves back',
+    column: 'SKIPPED',
+    planned: 'would be skipped',
+    done: 'skipped',
+    nothing: 'has no unacknowledged message before',
+  },
+} as const;
+
+const TIME_HELP = `
+A time is 'earliest', 'now', a duration ago (2h, "90 min ago"), a time of day (14:30, "yesterday 9pm"),
+a date with or without one (2027-03-01T14:30:00Z, "1 Mar 2027 14:30 Europe/Berlin"), or Unix time.
+Without a zone, that of this machine counts.`;
+
+function queueTable(paint: Paint, column: string, queues: Queues): string {
+  const hasRemoved = queues.some(({ isStartRemoved }) => isStartRemoved);
+  const rows = queues.map(({ topic, group, queue, messages, isLowerBound, isStartRemoved, oldestWallMs }) => {
+    const removed = oldestWallMs === null ? 'all messages' : `messages before ${timeText(oldestWallMs)}`;
+    const row = [topic, group, String(queue), `${isLowerBound ? 'at least ' : ''}${messages}`];
+    return hasRemoved ? [...row, isStartRemoved ? removed : ''] : row;
+  });
+  const headings = ['TOPIC', 'GROUP', 'QUEUE', column, ...(hasRemoved ? ['REMOVED BY RETENTION'] : [])];
+  return rows.length === 0 ? '' : `${table(paint, headings, rows)}\n\n`;
+}
+
+const commandOf =
+  (direction: keyof typeof DIRECTIONS) =>
+  (register: Register): Command =>
+    register<Options>(
+      new Command(direction)
+        .description(DIRECTIONS[direction].description)
+        .argument('<consumer-group>')
+        .requiredOption('--to <time>', 'the group goes on with the first message from this time', (text) =>
+          readMoment(text),
+        )
+        .option(
+          '--topic <topic>',
+          'only this topic, not all that the group reads; repeatable',
+          (text, earlier: string[] = []) => [...earlier, ...text.split(/\s*,\s*/)],
+        )
+        .option('--plan', 'count the messages of each queue, and change nothing')
+        .addHelpText('after', TIME_HELP),
+      async ({ client, cluster, paint, progress }, { positionals, options }) => {
+        const words = DIRECTIONS[direction];
+        const name = must(positionals[0], 'commander requires the consumer group');
+        const { to, topic: topics, plan = false } = options;
+        const answer = await progress.during(
+          `reading the queues of ${name}`,
+          client.call(words.endpoint, {
+            parameters: { consumerGroup: name },
+            query: { cluster },
+            body: { to, topics, plan },
+          }),
+        );
+        if (!answer.ok) return failureOutcome(answer.failure);
+        const { queues, notes, toWallMs } = answer.value;
+        const time = toWallMs === null ? String(to) : new Date(toWallMs).toISOString();
+        const total = queues.reduce((sum, { messages }) => sum + messages, 0);
+        const count = `${queues.some(({ isLowerBound }) => isLowerBound) ? 'at least ' : ''}${counted(total, 'message')}`;
+        const command = commandFor({ cluster, name }, `consumer-group ${direction}`, {
+          to: time,
+          topic: topics ?? [],
+        });
+        const summary =
+          total === 0
+            ? `nothing to ${direction}: ${cluster}/${name} ${words.nothing} ${time}`
+            : plan
+              ? `${count} ${words.planned}; nothing was changed, and '${command}' does it`
+              : `consumer group ${cluster}/${name} is moved to ${time}: ${count} ${words.done}`;
+        return done(answer.value, queueTable(paint, words.column, queues) + lineList([...notes, summary]));
+      },
+    );
+
+export const rewind = commandOf('rewind');
+export const skip = commandOf('skip');

@@ -1,0 +1,35 @@
+/** Rewinding and skipping a consumer group: what a listener asks of Streams and of RocketMQ alike, and what it hears back. */
+import { type Refusal, type Result, refused } from '../primitives/refusal.ts';
+
+export type Reposition = {
+  /** A rewind never moves a queue's position forward, and a skip never moves it back. */
+  readonly direction: 'rewind' | 'skip';
+  readonly consumerGroup: string;
+  /** The group goes on with the first message that was stored at this wall time or later. */
+  readonly to: number | 'earliest' | 'now';
+  readonly isPlan: boolean;
+};
+
+/** `contract/consumer-groups.ts` explains the fields. */
+export type QueueReposition = {
+  readonly topic: string;
+  readonly group: string;
+  readonly queue: number;
+  readonly messages: number;
+  readonly isLowerBound: boolean;
+  readonly isStartRemoved: boolean;
+  readonly oldestWallMs: number | null;
+};
+
+export type Repositioned = {
+  readonly queues: readonly QueueReposition[];
+  readonly notes: readonly string[];
+  /** What failed once changes had begun. A failure before that refuses the whole request. */
+  readonly problems: readonly Refusal[];
+};
+
+export const refuseUnreadTopic = (consumerGroup: string, topic: string): Result<never> =>
+  refused(
+    'unknownConsumerGroup',
+    `Consumer group ${consumerGroup} has no position in topic ${topic}, and is not declared with it.`,
+  );

@@ -1,0 +1,156 @@
+/** Rewinds or skips a consumer group, on Streams and on RocketMQ, and writes that into the history. */
+import type { z } from 'zod';
+import { type AnswerOf, ENDPOINTS } from '../../contract/endpoints.ts';
+import type { Reposition, Repositioned } from '../../core/context/reposition.ts';
+import { optionsText } from '../../core/primitives/command-line.ts';
+import { counted } from '../../core/primitives/figure-text.ts';
+import { LIMITS } from '../../core/primitives/limits.ts';
+import { accepted, type Result, refused } from '../../core/primitives/refusal.ts';
+import { setsMeantBy } from '../../core/state/rocketmq/broker-set-queries.ts';
+import { RETRY_PREFIX } from '../../core/state/rocketmq/topic-queries.ts';
+import type { MetadataState, Topic } from '../../core/state/state.ts';
+import { GOVERNANCE_LEVEL } from '../../core/state/state-parts.ts';
+import { type HttpListenerPorts, propose, readBarrier, requireTopic, serveBody } from '../endpoint.ts';
+import { currentStreams } from './streams.ts';
+
+type Body = z.output<typeof ENDPOINTS.consumerGroupRewind.body>;
+type Call = {
+  readonly parameters: { readonly consumerGroup: string };
+  readonly query: { readonly cluster: string };
+  readonly body: Body;
+  readonly by: string;
+  readonly ports: HttpListenerPorts;
+};
+
+/** A duration counts back from this node's clock, which is checked against those of the other nodes. */
+function timeOf(to: Body['to'], nowMs: number): Result<Reposition['to']> {
+  if (typeof to === 'string') return accepted(to);
+  if ('agoMs' in to) return accepted(Math.max(0, nowMs - to.agoMs));
+  const why = `${new Date(to.wallMs).toISOString()} lies in the future: this node's clock shows ${new Date(nowMs).toISOString()}. Check the time zone, or use 'now'.`;
+  return to.wallMs > nowMs ? refused('invalidRequest', why, { field: 'to' }) : accepted(to.wallMs);
+}
+
+/** The topics in which the group has a position or a declaration. A master that is down may hide one. */
+async function topicsReadBy({ ports, query, parameters }: Call): Promise<Result<readonly string[]>> {
+  const { consumerGroup } = parameters;
+  const topics = new Set<string>();
+  const nameThem = `Name the topics with ${optionsText({ topic: 'TOPIC' })}.`;
+  for (let after: string | null | undefined; after !== null; ) {
+    const page = await ports.governance.backlogs({ cluster: query.cluster, consumerGroup, after });
+    if (!page.ok) return page;
+    const [problem] = page.value.problems;
+    if (problem !== undefined)
+      return refused(
+        'brokerUnreachable',
+        `It is not known which topics ${consumerGroup} reads. ${problem.message} ${nameThem}`,
+      );
+    for (const { topic } of page.value.backlogs) if (!topic.startsWith(RETRY_PREFIX)) topics.add(topic);
+    if (topics.size > LIMITS.topicsPerConsumerGroup)
+      return refused(
+        'limitReached',
+        `${consumerGroup} reads more than ${LIMITS.topicsPerConsumerGroup} topics. ${nameThem}`,
+      );
+    after = page.value.next;
+  }
+  return topics.size > 0
+    ? accepted([...topics])
+    : refused(
+        'unknownConsumerGroup',
+        `No topic of cluster ${query.cluster} has a consumer group ${consumerGroup}.`,
+      );
+}
+
+type ByKind = { readonly streams: Topic[]; readonly rocketmq: string[] };
+
+function byKind(state: MetadataState, cluster: string, names: readonly string[]): Result<ByKind> {
+  const sets = new Set(setsMeantBy(state, cluster).map(({ name }) => name));
+  const topics: ByKind = { streams: [], rocketmq: [] };
+  for (const name of new Set(names)) {
+    const topic = requireTopic(state, cluster, name);
+    if (topic.ok) topics.streams.push(topic.value);
+    else if (!state.topicQueues.get(name)?.some((place) => sets.has(place.name))) return topic;
+    else if (state.staticTopics.has(name))
+      return refused('invalidRequest', `${name} is a static topic; use mqadmin resetOffsetByTime for it.`);
+    else topics.rocketmq.push(name);
+  }
+  return accepted(topics);
+}
+
+async function atBrokers(
+  ports: HttpListenerPorts,
+  { streams, rocketmq }: ByKind,
+  order: Reposition,
+): Promise<Result<Repositioned>> {
+  if (streams.length === 0) return ports.governance.reposition(rocketmq, order);
+  if (rocketmq.length > 0) {
+    const why = `${order.consumerGroup} reads topics of Streams and of RocketMQ. Name those of one kind at a time, with ${optionsText({ topic: 'TOPIC' })}.`;
+    return refused('invalidRequest', why, { field: 'topics' });
+  }
+  const port = await currentStreams(ports);
+  return port.ok ? port.value.reposition(streams, order) : port;
+}
+
+/** Returns a note if the history could not be written. */
+async function record(
+  { ports, query, by }: Call,
+  { direction, consumerGroup, to }: Reposition,
+  { queues, problems }: Repositioned,
+): Promise<string[]> {
+  const moved = queues.filter(({ messages }) => messages > 0);
+  if (moved.length === 0) return [];
+  const count = counted(
+    moved.reduce((sum, { messages }) => sum + messages, 0),
+    'message',
+  );
+  const extent =
+    problems.length > 0
+      ? 'an unconfirmed part of '
+      : moved.some((one) => one.isLowerBound)
+        ? 'at least '
+        : '';
+  const topics = [...new Set(moved.map(({ topic }) => topic))].join(', ');
+  const detail = `${query.cluster}/${consumerGroup}: to ${typeof to === 'number' ? new Date(to).toISOString() : to}, ${extent}${count} of ${topics}`;
+  const noted = await propose(ports, {
+    type: 'consumerGroup.noteReposition',
+    direction,
+    detail: detail.slice(0, LIMITS.textCharacters),
+    by,
+    wallMs: ports.clock.now().wallMs,
+  });
+  return noted.ok ? [] : [`The history may lack this change: ${noted.refusal.message}`];
+}
+
+async function reposition(
+  direction: Reposition['direction'],
+  call: Call,
+): Promise<Result<AnswerOf<'consumerGroupRewind'>>> {
+  const { ports, body, query, parameters } = call;
+  const to = timeOf(body.to, ports.clock.now().wallMs);
+  if (!to.ok) return to;
+  const current = await readBarrier(ports);
+  if (!current.ok) return current;
+  if (ports.face.state().featureLevel < GOVERNANCE_LEVEL)
+    return refused('upgradeUnfinished', 'Nodes rewind and skip only after `pollux upgrade finish`.');
+  const names = body.topics === undefined ? await topicsReadBy(call) : accepted(body.topics);
+  const topics = names.ok ? byKind(ports.face.state(), query.cluster, names.value) : names;
+  if (!topics.ok) return topics;
+  const order = { direction, consumerGroup: parameters.consumerGroup, to: to.value, isPlan: body.plan };
+  const done = await atBrokers(ports, topics.value, order);
+  if (!done.ok) return done;
+  const { queues, notes, problems } = done.value;
+  const unrecorded = body.plan ? [] : await record(call, order, done.value);
+  if (problems.length > 0) {
+    const messages = new Set(problems.map(({ message }) => message));
+    return refused(
+      'timedOut',
+      `${[...messages].join(' ')} A part may be done. The same command does it for all queues.`,
+    );
+  }
+  const toWallMs = typeof to.value === 'number' ? to.value : null;
+  return accepted({ isPlan: body.plan, toWallMs, queues: [...queues], notes: [...notes, ...unrecorded] });
+}
+
+export const repositionHandlers = {
+  consumerGroupRewind: serveBody(ENDPOINTS.consumerGroupRewind, (call) => reposition('rewind', call)),
+  consumerGroupSkip: serveBody(ENDPOINTS.consumerGroupSkip, (call) => reposition('skip', call)),
+};
