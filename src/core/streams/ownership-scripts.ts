@@ -16,6 +16,12 @@ const GENERATIONS_PER_EPOCH = 1_000_000;
 /** A new master may lack the last claims, so each reign begins above all generations of the one before. */
 export const firstGenerationOf = (epoch: number): number => epoch * GENERATIONS_PER_EPOCH + 1;
 
+/** A message has at most 1 MiB, so a take reads at most 15 MiB beyond its bytes. */
+const ENTRIES_PER_CHUNK = { first: 4, most: 16 } as const;
+
+/** Lua unpacks at most 8,000 values. Beyond this many fields, a dead letter keeps only those of a message. */
+const FIELDS_PER_DEAD_LETTER = 1_000;
+
 /** ARGV begins with the consumer group and the session. */
 const COMMON = `#!lua flags=allow-oom
 local call, unpack = redis.call, unpack or table.unpack
@@ -136,7 +142,7 @@ return call('XPENDING', stream, group, '(' .. ARGV[4], '+', ARGV[5], reader)`;
  * born, key and properties. A length ends with a colon. A text is its length and its bytes, or `-` if it is missing.
  */
 const PACK = `
-local heads, bodies, packed, bytes, rest = {}, {}, 0, 0, {}
+local heads, bodies, packed, bytes, largest, rest = {}, {}, 0, 0, 1, {}
 local lengths = setmetatable({}, {__index = function(known, length)
   known[length] = decimal(length) .. ':'
   return known[length]
@@ -161,18 +167,47 @@ local function pack(entry)
     head = entry[1] .. ' ' .. lengths[#body] .. lengths[#id] .. id .. lengths[#born] .. born
       .. (key and lengths[#key] or '-') .. (key or '') .. (properties and lengths[#properties] or '-') .. (properties or '')
   end
-  packed, bytes = packed + 1, bytes + #head + #body
+  local size = #head + #body
+  if size > largest then largest = size end
+  packed, bytes = packed + 1, bytes + size
   heads[packed], bodies[packed] = head, body
 end
 `;
 
-/** Counts how many entries the group has passed, because Redis 7.0 does not replicate its own count. */
-const TAKE_NEW = `
+/**
+ * Counts how many entries the group has passed, because Redis 7.0 does not replicate its own count. XINFO STREAM copies the
+ * whole first and last entry, so it is called only where the count is unknown or unread entries may be gone. Trimming begins
+ * with the oldest entry: while the last one that the group had read is there, it has missed none.
+ */
+const COUNT_PASSED = `
+local function countPassed(before, first, last, read)
+  local noted = call('HMGET', owner, 'position', 'positionId')
+  local position = noted[2] == before and tonumber(noted[1])
+  local mayHaveMissed
+  if first then mayHaveMissed = not call('XRANGE', stream, before, before)[1]
+  else mayHaveMissed = call('XLEN', stream) == 0 end
+  if mayHaveMissed or (state == 'drained' and not position) then
+    local about = call('XINFO', 'STREAM', stream)
+    local added, oldest = field(about, 'entries-added'), field(about, 'first-entry')
+    if not oldest or oldest[1] == first then
+      local removed = added - field(about, 'length')
+      trimmed, position = math.max(removed - (position or removed), 0), removed
+    end
+    if state == 'drained' then position = added - read end
+  end
+  if position and (decimal(position + read) ~= noted[1] or last ~= noted[2]) then
+    call('HSET', owner, 'position', decimal(position + read), 'positionId', last)
+  end
+end
+`;
+
+/** The size of an entry shows only once it is read. So a take reads in small chunks, sized by its largest entry so far. */
+const TAKE_NEW = `${COUNT_PASSED}
 local function takeNew(cut)
   local before = field(groupOf(stream) or {}, 'last-delivered-id')
-  local first, last, read = nil, before, 0
+  local first, last, read, chunk = nil, before, 0, ${ENTRIES_PER_CHUNK.first}
   repeat
-    local wanted = math.min(count - read, 64)
+    local wanted = math.min(count - read, chunk)
     -- XREADGROUP takes no upper bound, so the entries up to the cut are counted first.
     local allowed = cut and last and #call('XRANGE', stream, '(' .. last, cut, 'COUNT', decimal(wanted)) or wanted
     local found = allowed > 0 and call('XREADGROUP', 'GROUP', group, reader, 'COUNT', decimal(allowed), 'STREAMS', stream, '>')
@@ -180,28 +215,21 @@ local function takeNew(cut)
     for index = 1, #entries do pack(entries[index]) end
     if entries[1] then first, last, read = first or entries[1][1], entries[#entries][1], read + #entries end
     state = allowed < wanted and 'blocked' or #entries < wanted and 'drained' or 'more'
+    chunk = math.min(math.ceil((maxBytes - bytes) / largest), ${ENTRIES_PER_CHUNK.most})
   until state ~= 'more' or read >= count or bytes >= maxBytes
-  local about = call('XINFO', 'STREAM', stream)
-  local added, oldest = field(about, 'entries-added'), field(about, 'first-entry')
-  newest = field(about, 'last-generated-id')
-  if last == newest then state = 'drained' end
-  local noted = call('HMGET', owner, 'position', 'positionId')
-  local position = noted[2] == before and tonumber(noted[1])
-  if not oldest or oldest[1] == first then
-    local removed = added - field(about, 'length')
-    trimmed, position = math.max(removed - (position or removed), 0), removed
+  newest = last
+  if state ~= 'drained' and ARGV[9] == 'newest' then
+    local entry = call('XREVRANGE', stream, '+', '-', 'COUNT', '1')[1]
+    if entry and entry[1] ~= last then newest = entry[1] else state = 'drained' end
   end
-  position = state == 'drained' and added or position and position + read
-  if position and (decimal(position) ~= noted[1] or last ~= noted[2]) then
-    call('HSET', owner, 'position', decimal(position), 'positionId', last)
-  end
+  countPassed(before, first, last, read)
 end
 `;
 
 /**
  * Acknowledges, then takes. KEYS[3]: the cut. ARGV: the entries to acknowledge, a count, a number of bytes, the pending
- * entries to take again (none: new ones), and `ordered`. Answers heads, bodies, the pending entries beyond the bytes, how
- * many entries were trimmed unhandled, `drained|more|blocked`, and the newest id of the Stream.
+ * entries to take again (none: new ones), `ordered`, and `newest` to look at the end of the Stream. Answers heads, bodies, the
+ * pending entries beyond the bytes, how many entries were trimmed unhandled, `drained|more|blocked`, and the newest id seen.
  */
 export const TAKE = `${AS_OWNER}
 if ARGV[4] ~= '' then call('XACK', stream, group, unpack(words(ARGV[4]))) end
@@ -259,8 +287,14 @@ local bytes = redis.pcall('MEMORY', 'USAGE', KEYS[3], 'SAMPLES', '0')
 if type(bytes) == 'number' and bytes >= tonumber(ARGV[10]) then return 'full' end
 local fields = {}
 local function add(name, value) fields[#fields + 1] = name; fields[#fields + 1] = value end
+local beyond = {}
 for index = 1, #entry[2], 2 do
-  if entry[2][index] ~= '${ONLY_FOR_FIELD}' then add(entry[2][index], entry[2][index + 1]) end
+  local name, value = entry[2][index], entry[2][index + 1]
+  if index > ${2 * FIELDS_PER_DEAD_LETTER} then beyond[name] = value
+  elseif name ~= '${ONLY_FOR_FIELD}' then add(name, value) end
+end
+for _, name in ipairs({'id', 'born', 'body', 'key', 'properties'}) do
+  if beyond[name] then add(name, beyond[name]) end
 end
 add('${DEAD_LETTER_FIELDS.entryId}', id)
 add('${DEAD_LETTER_FIELDS.queue}', ARGV[5])

@@ -39,6 +39,7 @@ type Tenure = Hold & {
   isBlocked: boolean;
   /** An entry beyond this id is news. */
   newestId: string;
+  lastTakenId: string;
   sweepAtMs: number;
 };
 
@@ -157,6 +158,7 @@ export class QueueReader implements PooledQueue {
       hasNews: true,
       isBlocked: false,
       newestId: '0-0',
+      lastTakenId: '0-0',
       sweepAtMs: Number.NEGATIVE_INFINITY,
     };
     this.#host.onOwnerChanged();
@@ -379,6 +381,8 @@ export class QueueReader implements PooledQueue {
       again: again.map(({ entryId }) => entryId),
       ...room,
       isOrdered: this.#isOrdered,
+      // The blocking read waits beyond the newest id, so it must not fall behind a backlog.
+      wantsNewest: !isLater(tenure.newestId, tenure.lastTakenId),
     });
     this.#check(tenure);
     this.#work.handled.splice(0, handled.length);
@@ -387,7 +391,7 @@ export class QueueReader implements PooledQueue {
   }
 
   async #fetch(tenure: Tenure, again: readonly Waiting[], room: Room): Promise<void> {
-    const { pool, time, times } = this.#context;
+    const { pool, time } = this.#context;
     const wasNew = again.length === 0;
     if (wasNew) tenure.hasNews = false;
     let taken: Taken;
@@ -417,7 +421,12 @@ export class QueueReader implements PooledQueue {
         (entryId) => known.get(entryId) ?? { entryId, attempts: 0, isOpen: false, dueMs: nowMs },
       ),
     );
-    if (!wasNew) return;
+    if (wasNew) this.#noteProgress(tenure, taken, nowMs);
+  }
+
+  #noteProgress(tenure: Tenure, taken: Taken, nowMs: number): void {
+    const { times } = this.#context;
+    tenure.lastTakenId = taken.rest.at(-1) ?? taken.entries.at(-1)?.entryId ?? tenure.lastTakenId;
     if (taken.newestId !== null && isLater(taken.newestId, tenure.newestId)) tenure.newestId = taken.newestId;
     if (taken.state === 'more') tenure.hasNews = true;
     else if (taken.state === 'blocked') {
@@ -512,6 +521,7 @@ export class QueueReader implements PooledQueue {
         count: 0,
         bytes: CONSUMER_LIMITS.bytesPerTake.most,
         isOrdered: false,
+        wantsNewest: false,
       };
       const { entries, rest } = await tenure.store.take(tenure, take);
       this.#check(tenure);

@@ -52,6 +52,8 @@ export type Take = {
   /** The entry that reaches this is the last. */
   readonly bytes: number;
   readonly isOrdered: boolean;
+  /** Finding the end of the Stream costs a copy of its last entry. */
+  readonly wantsNewest: boolean;
 };
 
 export type Entry = {
@@ -132,8 +134,9 @@ export function scriptStore(work: TimedLink, leases: TimedLink, claimant: Claima
     },
     pending: async (hold, afterId) =>
       listOf(await asOwner(LIST_PENDING, hold, [afterId, idsPerCall])).map(pendingOf),
-    take: async (hold, { acknowledged, again, count, bytes, isOrdered }) => {
-      const values = [acknowledged.join(' '), count, bytes, again.join(' '), isOrdered ? 'ordered' : ''];
+    take: async (hold, { acknowledged, again, count, bytes, isOrdered, wantsNewest }) => {
+      const flags = [isOrdered ? 'ordered' : '', wantsNewest ? 'newest' : ''];
+      const values = [acknowledged.join(' '), count, bytes, again.join(' '), ...flags];
       return takenOf(await asOwner(TAKE, hold, values, [cutKey(hold.stream)]));
     },
     note: async (hold, notes) => {

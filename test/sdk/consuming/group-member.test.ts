@@ -155,15 +155,13 @@ test('an ordered queue waits for what an earlier release still handles, whose na
 
 for (const username of [undefined, 'plain']) {
   test(`an ordered queue stops at its cut until the group has passed (user: ${username})`, async (t) => {
-    const { client, join, write, pending } = await startStage(t, { order: true });
+    const { client, join, write, pending, calls } = await startStage(t, { order: true });
     await client.acl('SETUSER', 'plain', 'on', 'nopass', '~*', '+@stream', '+@hash');
     const ids = await write(...numbers(100));
     const cutAt = (id: string) => client.hset(cutKey(STREAM), CUT_FIELDS.id, id);
-    const polls = async (): Promise<number> =>
-      Number(/cmdstat_xrange:calls=(\d+)/.exec(await client.info('commandstats'))?.[1] ?? 0);
     const polled = async (): Promise<void> => {
-      const before = await polls();
-      await eventually('it has looked again', async () => (await polls()) >= before + 3);
+      const before = await calls('xrange');
+      await eventually('it has looked again', async () => (await calls('xrange')) >= before + 3);
     };
     await cutAt('0-0');
     await client.hset(cutKey(STREAM), `${CUT_FIELDS.passedPrefix}shipping`, 1);
@@ -183,14 +181,14 @@ for (const username of [undefined, 'plain']) {
 }
 
 test('new entries behind a cut cause no takes, and a queue without order has no cut', async (t) => {
-  const { client, join, write, renewed, reroute } = await startStage(t, { order: true });
+  const { client, join, write, renewed, reroute, calls } = await startStage(t, { order: true });
   await client.hset(cutKey(STREAM), CUT_FIELDS.id, '0-0');
   await write('first');
   const member = join({ times: { pollMs: 3_600_000 } });
-  await eventually('it has looked', async () => /cmdstat_xrange/.test(await client.info('commandstats')));
+  await eventually('it has looked', async () => (await calls('xrange')) > 0);
   for (const body of numbers(20)) await write(body);
   await renewed();
-  assert.match(await client.info('commandstats'), /cmdstat_xrange:calls=1,/);
+  assert.equal(await calls('xrange'), 1);
   await member.member.close(60_000);
   reroute({}, { order: false });
   await join().sees(21);
@@ -431,6 +429,45 @@ test('a slow consumer leaves its backlog at the broker, by count and by bytes', 
   assert.deepEqual(
     byBytes.bodies.map((body) => body.trim()),
     numbers(40),
+  );
+});
+
+test('takes do not copy the oldest entry of the Stream', async (t) => {
+  const { join, write, settled, calls } = await startStage(t);
+  await write('x'.repeat(1_000_000), 'a');
+  const member = join();
+  await member.sees(2);
+  await write('b');
+  await member.sees(3);
+  await settled();
+  const before = await calls('xinfo|stream');
+  for (const body of numbers(10)) {
+    await write(body);
+    await eventually(`${body} is handled`, () => member.bodies.includes(body));
+  }
+  assert.equal(await calls('xinfo|stream'), before);
+});
+
+test('a take reads few entries beyond its bytes, also where large messages follow small ones', async (t) => {
+  const { client, write, pending } = await startStage(t);
+  await write(...numbers(4), ...numbers(64).map((number) => number.padEnd(10_000)));
+  await client.xgroup('CREATE', STREAM, GROUP, '0');
+  await client.hset(OWNER, { session: 'one', generation: 1 });
+  const take = () => client.eval(TAKE, 3, STREAM, OWNER, 'cut', GROUP, 'one', 1, '', 256, 55_000, '', '');
+  await take();
+  assert.equal(await pending(), 4 + 16);
+  await take();
+  assert.equal(await pending(), 4 + 16 + 6);
+});
+
+test('an entry with thousands of fields is put aside with its message', async (t) => {
+  const { client, join, settled, deadLetters } = await startStage(t);
+  await client.xadd(STREAM, '*', ...numbers(10_000), ...fieldsOf('bad'));
+  await join({ handler: failBad }).sees(3);
+  await settled();
+  assert.deepEqual(
+    (await deadLetters()).map(({ id, body, 0: foreign }) => [id, body, foreign]),
+    [['id-bad', 'bad', '1']],
   );
 });
 

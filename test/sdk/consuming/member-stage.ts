@@ -183,6 +183,9 @@ export async function startStage(t: TestContext, { order = false } = {}) {
     server,
     client,
     pending,
+    /** How often the server has run a command, also within scripts. */
+    calls: async (command: string): Promise<number> =>
+      Number((await client.info('commandstats')).split(`cmdstat_${command}:calls=`)[1]?.split(',')[0] ?? 0),
     reroute: (group: Parameters<typeof routeGroup>[2], changes: Partial<RouteAnswer> = {}): void => {
       route = routeAnswer(route.revision.index + 1, [routeGroup('a', server.address, group)], {
         order,

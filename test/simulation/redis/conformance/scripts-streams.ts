@@ -63,7 +63,7 @@ function byChance(seed: number): Step[] {
     dice.pick<() => readonly Line[]>([
       () => Array.from({ length: count() }, () => add(++newestMs)),
       () => [owned(TAKE, `${id()} ${id()}`, count(), dice.pick([1, 1_000]), '', dice.pick(['', 'ordered']))],
-      () => [owned(TAKE, '', count(), 1_000, dice.pick(['', `${id()} ${id()}`]), '')],
+      () => [owned(TAKE, '', count(), 1_000, dice.pick(['', `${id()} ${id()}`]), '', 'newest')],
       () => [dice.pick([`HSET cut id ${id()}`, 'HSET cut passed:g 1', 'DEL cut'])],
       () => [owned(NOTE_ATTEMPTS, id(), count()), owned(LIST_PENDING, id(), count())],
       () => [owned(PUT_ASIDE, id(), 0, 3, 'why', 'pod', 3, 1_000_000)],
