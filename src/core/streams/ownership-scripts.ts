@@ -19,6 +19,9 @@ export const firstGenerationOf = (epoch: number): number => epoch * GENERATIONS_
 /** A message has at most 1 MiB, so a take reads at most 15 MiB beyond its bytes. */
 const ENTRIES_PER_CHUNK = { first: 4, most: 16 } as const;
 
+/** What one script may read in search of a starting point. Each entry counts with its body and a fixed size. */
+const START_SEARCH = { bytes: 8 * 1024 * 1024, bytesPerEntry: 1024 } as const;
+
 /** Lua unpacks at most 8,000 values. Beyond this many fields, a dead letter keeps only those of a message. */
 const FIELDS_PER_DEAD_LETTER = 1_000;
 
@@ -53,34 +56,68 @@ if not owns(owner, ARGV[3]) then return {err = '${STALE_GENERATION} the queue ha
 `;
 
 /**
+ * Finds the id after which a new group reads. A start is `first`, `at MS WALL` or `ago MS WALL`, where WALL is the same moment
+ * by the member's clock. The answer is the id of an entry, because an id beyond the end would hide later messages.
+ *
+ * Ids never go back, so after one id from the future they tell no time. The newest entries are then judged by their field
+ * `born`. Once that search has spent its budget, the id decides, which repeats messages and skips none.
+ */
+const START_ID = `
+local budget = ${START_SEARCH.bytes}
+local function msOf(entry) return tonumber(string.match(entry[1], '^%d+')) end
+local function newestUpTo(stream, id) return call('XREVRANGE', stream, id, '-', 'COUNT', '1')[1] end
+local function startId(stream, text)
+  local start = words(text)
+  if start[1] == 'first' then return '0' end
+  local time = call('TIME')
+  local nowMs = tonumber(time[1]) * 1000.0 + math.floor(tonumber(time[2]) / 1000)
+  local lastMs = math.max(start[1] == 'ago' and nowMs - tonumber(start[2]) or tonumber(start[2]) - 1, 0)
+  local entry = newestUpTo(stream, '+')
+  local isAhead = entry and msOf(entry) > nowMs
+  while isAhead and entry and msOf(entry) > lastMs do
+    if (tonumber(field(entry[2], 'born') or '0') or 0) < tonumber(start[3]) then return entry[1] end
+    budget = budget - ${START_SEARCH.bytesPerEntry} - #(field(entry[2], 'body') or '')
+    if budget <= 0 then break end
+    entry = newestUpTo(stream, '(' .. entry[1])
+  end
+  if entry and msOf(entry) > lastMs then entry = newestUpTo(stream, decimal(lastMs)) end
+  return entry and entry[1] or '0'
+end
+`;
+
+/** KEYS: Stream and owner key of each queue. Answers 1 if the group reads, or has read, any of them. */
+export const FIND_GROUP = `${COMMON}
+for index = 1, #KEYS, 2 do
+  if call('HGET', KEYS[index + 1], 'generation') or (call('EXISTS', KEYS[index]) == 1 and groupOf(KEYS[index])) then return 1 end
+end
+return 0`;
+
+/** KEYS: Stream and owner key of each queue. ARGV[3]: the start. The first member that records a point decides. */
+export const RECORD_START = `${COMMON}${START_ID}
+for index = 1, #KEYS, 2 do
+  if not call('HGET', KEYS[index + 1], 'start') then call('HSET', KEYS[index + 1], 'start', startId(KEYS[index], ARGV[3])) end
+end
+return 1`;
+
+/**
  * KEYS: Stream and owner key of each queue. ARGV: the member, then for each queue the lowest generation, the mark that
- * stood still for a lease, and where a new group starts (`first`, `at MS` or `ago MS`).
+ * has not changed for a lease, and the start for a queue without a recorded one.
  * Answers for each queue `held, mark`, or `free|own|expired, generation, the id at which the group was made`.
  */
-export const CLAIM = `${COMMON}
-local function makeGroup(stream, start)
+export const CLAIM = `${COMMON}${START_ID}
+local function makeGroup(stream, recorded, start)
   if call('EXISTS', stream) == 1 and groupOf(stream) then return '' end
-  local id = '0'
-  if start[1] ~= 'first' then
-    local lastMs = tonumber(start[2]) - 1
-    if start[1] == 'ago' then
-      local time = call('TIME')
-      lastMs = tonumber(time[1]) * 1000.0 + math.floor(tonumber(time[2]) / 1000) - tonumber(start[2])
-    end
-    -- The id of an entry, because an id beyond the end would hide later messages.
-    local last = call('XREVRANGE', stream, decimal(math.max(lastMs, 0)), '-', 'COUNT', '1')[1]
-    if last then id = last[1] end
-  end
+  local id = recorded or startId(stream, start)
   call('XGROUP', 'CREATE', stream, group, id, 'MKSTREAM')
   return id
 end
 local function claim(stream, owner, lowest, expired, start)
-  local found = call('HMGET', owner, 'session', 'generation', 'renewals')
+  local found = call('HMGET', owner, 'session', 'generation', 'renewals', 'start')
   local mark = (found[2] or '') .. '/' .. (found[3] or '')
   local was = not found[1] and 'free' or found[1] == session and 'own' or mark == expired and 'expired'
   if not was then return {'held', mark} end
   -- A group that existed once may have been anywhere.
-  local madeAt = makeGroup(stream, words(found[2] and 'first' or start))
+  local madeAt = makeGroup(stream, found[2] and '0' or found[4], start)
   local generation = decimal(math.max(tonumber(found[2] or '0') + (was == 'own' and 0.0 or 1.0), lowest))
   call('HSET', owner, 'session', session, 'member', ARGV[3], 'generation', generation)
   call('HINCRBY', owner, 'renewals', '1')

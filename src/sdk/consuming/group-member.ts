@@ -18,10 +18,11 @@ import {
 import type { OpenBrokerLink, TierPort, TimePort } from '../ports.ts';
 import { Session } from '../session.ts';
 import type { MemberSettings } from './delivery.ts';
+import { GroupStart } from './group-start.ts';
 import { HandlerPool } from './handler-pool.ts';
 import { CONSUMER_TIMES } from './limits.ts';
-import { type Master, MasterReader, type WantedQueue } from './master-reader.ts';
-import type { Start } from './queue-store.ts';
+import { masterOf } from './master-access.ts';
+import { MasterReader, type WantedQueue } from './master-reader.ts';
 import type { MemberContext } from './queue-work.ts';
 import { Sleeper } from './waiting.ts';
 
@@ -32,11 +33,6 @@ type MemberPorts = {
   /** This member's queues of a topic, from a tier that is too old for sessions. */
   readonly allocate?: (topic: string) => Promise<Result<readonly Queue[]>>;
 };
-
-const masterOf = ({ epoch, master, write }: RouteGroup): Master | null =>
-  master === null || write === null
-    ? null
-    : { epoch, address: master.address, user: write.user, waitCount: write.waitCount };
 
 const isNewer = (one: RouteAnswer, other: RouteAnswer): boolean =>
   ((one.revision.restoredEpoch ?? 0) - (other.revision.restoredEpoch ?? 0) ||
@@ -53,11 +49,12 @@ export class GroupMember {
   /** One for each topic, so that a missing topic does not slow the others. */
   readonly #routeSleepers: ReadonlyMap<string, Sleeper>;
   readonly #closeSleeper: Sleeper;
+  readonly #groupStart: GroupStart;
   #orders: ConsumerOrders = { queues: [], isPaused: false, retry: DEFAULT_RETRY_POLICY, maxInFlight: null };
   #toldQueues: string | null = null;
   #routesIndex: number | null = null;
   #hasSessions = true;
-  #startedAtMs: number | null = null;
+  #isStarted = false;
   #isAdjustmentPlanned = false;
   #closing: Promise<void> | null = null;
   /** Routes are followed until then, so that the last handlers keep their messages over a failover. */
@@ -92,17 +89,19 @@ export class GroupMember {
       settings,
       times,
       time,
+      openLink: ports.openLink,
       pool,
       meter: this.#session.meter,
       retry: () => this.#orders.retry,
       tell,
     };
+    this.#groupStart = new GroupStart(this.#context, () => this.#planAdjustment());
   }
 
   /** Further calls do nothing. */
   start(): void {
-    if (this.#startedAtMs !== null || this.#closing !== null) return;
-    this.#startedAtMs = this.#ports.time.now().monotonicMs;
+    if (this.#isStarted || this.#closing !== null) return;
+    this.#isStarted = true;
     this.#session.start();
     for (const [topic, sleeper] of this.#routeSleepers) void this.#followRoute(topic, sleeper);
   }
@@ -114,6 +113,7 @@ export class GroupMember {
   }
 
   async #close(timeoutMs: number): Promise<void> {
+    this.#groupStart.close();
     const readers = [...this.#readers.values()];
     for (const reader of readers) reader.assign([], 'stopping');
     if (readers.some(({ isEmpty }) => !isEmpty)) await this.#closeSleeper.sleep(timeoutMs);
@@ -245,7 +245,9 @@ export class GroupMember {
 
   #adjustReaders(): void {
     const groups = new Map<string, { route: RouteAnswer; shown: RouteGroup; wanted: WantedQueue[] }>();
+    const readable = new Set<string>();
     for (const route of this.#routes.values()) {
+      if (this.#mayRead(route)) readable.add(route.topic);
       for (const shown of route.groups) {
         const known = groups.get(shown.group);
         if (known === undefined || isNewer(route, known.route))
@@ -255,7 +257,7 @@ export class GroupMember {
     for (const place of queuesIn(this.#orders.queues)) {
       const route = this.#routes.get(place.topic);
       // The route of a strict topic leaves out the groups of other IDCs.
-      if (route?.groups.some(({ group }) => group === place.group) && route.permission !== 'write')
+      if (route?.groups.some(({ group }) => group === place.group) && readable.has(route.topic))
         groups.get(place.group)?.wanted.push({ ...place, isOrdered: route.order });
     }
     for (const group of new Set([...groups.keys(), ...this.#readers.keys()])) {
@@ -266,6 +268,12 @@ export class GroupMember {
     }
   }
 
+  /** A group that the tier has not accepted leaves nothing on the masters. */
+  #mayRead(route: RouteAnswer): boolean {
+    const isAtWork = this.#toldQueues !== null && this.#closing === null;
+    return isAtWork && route.permission !== 'write' && this.#groupStart.admits(route);
+  }
+
   #readerOf(group: string): MasterReader {
     const { consumerGroup, member } = this.#settings;
     const reader =
@@ -273,8 +281,7 @@ export class GroupMember {
       new MasterReader(group, this.#context, {
         cluster: this.#settings.cluster,
         claimant: { consumerGroup, member, session: this.#session.id },
-        openLink: this.#ports.openLink,
-        start: () => this.#start(),
+        start: (topic) => this.#groupStart.of(topic),
         onDoubt: () => this.#refreshRoutes(),
         onHeldChanged: () => {
           if (this.#closing === null) this.#session.reportNow();
@@ -283,13 +290,5 @@ export class GroupMember {
       });
     this.#readers.set(group, reader);
     return reader;
-  }
-
-  /** `latest` is the moment of `start`, so a queue that is claimed late skips nothing that was sent since. */
-  #start(): Start {
-    const { startFrom } = this.#settings;
-    if (typeof startFrom === 'object') return { kind: 'at', ms: startFrom.getTime() };
-    if (startFrom !== 'latest') return { kind: 'first', ms: 0 };
-    return { kind: 'ago', ms: Math.floor(this.#ports.time.now().monotonicMs - (this.#startedAtMs ?? 0)) };
   }
 }

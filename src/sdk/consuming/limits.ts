@@ -53,6 +53,8 @@ export const CONSUMER_TIMES = {
   /** While a master is missing, and while nodes refuse. */
   masterPauseMs: { first: 20, longest: 500 },
   refusedPauseMs: { first: 100, longest: 5_000 },
+  /** A member waits this long for a master that it cannot reach, before it takes its consumer group for new. */
+  startWaitMs: 30_000,
   closeMs: 5_000,
 };
 

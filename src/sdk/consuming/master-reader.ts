@@ -8,30 +8,28 @@ import { type Instant, pauseMs } from '../../core/primitives/instant.ts';
 import type { Refusal } from '../../core/primitives/refusal.ts';
 import { firstGenerationOf } from '../../core/streams/ownership-scripts.ts';
 import { type Queue, queueKey } from '../../core/streams/session-messages.ts';
-import type { OpenBrokerLink } from '../ports.ts';
 import { describeError } from '../sdk-event.ts';
 import { CONSUMER_LIMITS } from './limits.ts';
+import { deniesScripts, type Master, openMaster, problemOf, RIGHTS } from './master-access.ts';
 import { PlainStore } from './plain-store.ts';
 import { type QueueHost, QueueReader } from './queue-reader.ts';
-import { type Claim, type Claimant, type QueueStore, type Start, scriptStore } from './queue-store.ts';
+import {
+  type Claim,
+  type Claimant,
+  FROM_THE_BEGINNING,
+  type QueueStore,
+  type Start,
+  scriptStore,
+} from './queue-store.ts';
 import type { MemberContext } from './queue-work.ts';
-import { answerOf, BrokerError, isRefusal, listOf, Sleeper, TimedLink } from './waiting.ts';
-
-/** The tier deletes `user` before `waitCount` stops being right. */
-export type Master = {
-  readonly epoch: number;
-  readonly address: string;
-  readonly user: string;
-  readonly waitCount: number;
-};
+import { BrokerError, listOf, Sleeper, type TimedLink } from './waiting.ts';
 
 export type WantedQueue = Queue & { readonly isOrdered: boolean };
 
 type MasterHost = {
   readonly cluster: string;
   readonly claimant: Claimant;
-  readonly openLink: OpenBrokerLink;
-  start(): Start;
+  start(topic: string): Start;
   onHeldChanged(): void;
   /** The route may be out of date. */
   onDoubt(): void;
@@ -47,9 +45,6 @@ type Connections = {
   blocked: TimedLink | null;
   renewedAtMs: number;
 };
-
-const DENIED = /NOPERM|ACL failure|user executing the script|unknown command/i;
-const RIGHTS = '+@stream +@hash +eval +evalsha +exists +time +wait +memory|usage ~pollux:*';
 
 function* batchesOf<Item>(items: readonly Item[]): Generator<readonly Item[]> {
   const size = CONSUMER_LIMITS.queuesPerCall;
@@ -150,16 +145,12 @@ export class MasterReader implements QueueHost {
   }
 
   onFailure(error: unknown): void {
-    const { time, times, settings, tell } = this.#context;
+    const { time, times, tell } = this.#context;
     const detail = error instanceof BrokerError ? error.message : describeError(error);
     this.#disconnect(detail);
     this.#failures += 1;
     if (!(error instanceof BrokerError)) tell({ code: 'internalError', message: detail });
-    else if (
-      this.#mayRunScripts &&
-      isRefusal(error, DENIED) &&
-      (settings.username !== undefined || /unknown/.test(detail))
-    ) {
+    else if (this.#mayRunScripts && deniesScripts(this.#context, error)) {
       this.#mayRunScripts = false;
       const message = `The Redis user may not run the consumer's scripts on ${this.#group}. Reading goes on without generations and dead letters. Grant \`${RIGHTS}\`, and restart. Redis said: ${detail}`;
       tell({ code: 'notPermitted', message });
@@ -230,12 +221,7 @@ export class MasterReader implements QueueHost {
   }
 
   async #open(connections: Connections, purpose: string): Promise<TimedLink> {
-    const { time, times, settings } = this.#context;
-    const { address, user } = connections.master;
-    // `RIGHTS` lack CLIENT SETNAME, and the server would count each denial as an error of the application.
-    const name = settings.username === undefined ? `pollux-consumer-${purpose}-${this.#group}` : null;
-    const opened = await this.#host.openLink({ address, username: settings.username ?? user, name });
-    const link = new TimedLink(answerOf(opened), time, times.answerMs);
+    const link = await openMaster(this.#context, connections.master, purpose);
     connections.links.add(link);
     if (connections !== this.#connections) link.close();
     return link;
@@ -336,7 +322,7 @@ export class MasterReader implements QueueHost {
       stream: queue.stream,
       lowestGeneration: Math.max(firstGenerationOf(epoch), queue.generation ?? 0),
       expiredMark: hasExpired ? seen.mark : null,
-      start: this.#knownStreams.has(queue.stream) ? { kind: 'first', ms: 0 } : this.#host.start(),
+      start: this.#knownStreams.has(queue.stream) ? FROM_THE_BEGINNING : this.#host.start(queue.place.topic),
     };
   }
 
@@ -413,23 +399,4 @@ export class MasterReader implements QueueHost {
     }
     return isUseful;
   }
-}
-
-function problemOf(group: string, { kind, message: detail }: BrokerError): Refusal {
-  const master = `The master of ${group}`;
-  if (kind === 'lost') return { code: 'brokerUnreachable', message: `${master} does not answer: ${detail}` };
-  if (/WRONGPASS|NOAUTH/.test(detail))
-    return {
-      code: 'notPermitted',
-      message: `${master} refuses the login. Check the options \`username\` and \`password\`. Redis said: ${detail}`,
-    };
-  if (DENIED.test(detail))
-    return {
-      code: 'notPermitted',
-      message: `${master} refuses to be read. The Redis user needs \`${RIGHTS}\`. Redis said: ${detail}`,
-    };
-  return {
-    code: /^OOM/.test(detail) ? 'brokerFull' : 'brokerRefused',
-    message: `${master} answers: ${detail}`,
-  };
 }

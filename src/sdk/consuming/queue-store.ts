@@ -18,8 +18,12 @@ import { listOf, type TimedLink, type Words } from './waiting.ts';
 
 export type Claimant = { readonly consumerGroup: string; readonly session: string; readonly member: string };
 
-/** `at`: a wall time. `ago`: so long before now, by the server's clock. */
-export type Start = { readonly kind: 'first' | 'at' | 'ago'; readonly ms: number };
+/** `at`: a wall time. `ago`: so long before now, by the server's clock. `wallMs`: that moment by the member's clock. */
+export type Start = { readonly kind: 'first' | 'at' | 'ago'; readonly ms: number; readonly wallMs: number };
+
+export const FROM_THE_BEGINNING: Start = { kind: 'first', ms: 0, wallMs: 0 };
+
+export const startWords = ({ kind, ms, wallMs }: Start): string => `${kind} ${ms} ${wallMs}`;
 
 export type Claim = {
   readonly stream: string;
@@ -111,7 +115,7 @@ export function scriptStore(work: TimedLink, leases: TimedLink, claimant: Claima
       const values = claims.flatMap(({ lowestGeneration, expiredMark, start }) => [
         lowestGeneration,
         expiredMark ?? '',
-        `${start.kind} ${start.ms}`,
+        startWords(start),
       ]);
       const reply = await leases.run(CLAIM, claims.flatMap(keysOf), [
         consumerGroup,

@@ -8,7 +8,7 @@ import type { Instant } from '../../core/primitives/instant.ts';
 import type { Refusal, Result } from '../../core/primitives/refusal.ts';
 import type { Queue, RetryPolicy } from '../../core/streams/session-messages.ts';
 import { parseBody } from '../message-schema.ts';
-import type { TimePort } from '../ports.ts';
+import type { OpenBrokerLink, TimePort } from '../ports.ts';
 import { describeError } from '../sdk-event.ts';
 import type { Meter } from '../session.ts';
 import { type ReceivedMessage, traceOf } from '../stream-message.ts';
@@ -21,6 +21,7 @@ export type MemberContext = {
   readonly settings: MemberSettings;
   readonly times: ConsumerTimes;
   readonly time: TimePort;
+  readonly openLink: OpenBrokerLink;
   readonly pool: HandlerPool;
   readonly meter: Meter;
   retry(): RetryPolicy;

@@ -166,8 +166,10 @@ export class TestMember {
   }
 }
 
+export const startMaster = () => startRedis({ config: ['user w-1 on nopass ~* +@all'] });
+
 export async function startStage(t: TestContext, { order = false } = {}) {
-  const server = await startRedis({ config: ['user w-1 on nopass ~* +@all'] });
+  const server = await startMaster();
   const client = server.client({ protocol: 2 });
   const members: TestMember[] = [];
   let route = routeAnswer(1, [routeGroup('a', server.address)], { order });

@@ -1,0 +1,58 @@
+/** How a member connects to a master, and what it tells its application when that fails. */
+import type { RouteGroup } from '../../contract/routes.ts';
+import type { Refusal } from '../../core/primitives/refusal.ts';
+import type { MemberContext } from './queue-work.ts';
+import { answerOf, type BrokerError, isRefusal, TimedLink } from './waiting.ts';
+
+/** The tier deletes `user` before `waitCount` stops being right. */
+export type Master = {
+  readonly group: string;
+  readonly epoch: number;
+  readonly address: string;
+  readonly user: string;
+  readonly waitCount: number;
+};
+
+const DENIED = /NOPERM|ACL failure|user executing the script|unknown command/i;
+export const RIGHTS = '+@stream +@hash +eval +evalsha +exists +time +wait +memory|usage ~pollux:*';
+
+export const masterOf = ({ group, epoch, master, write }: RouteGroup): Master | null =>
+  master === null || write === null
+    ? null
+    : { group, epoch, address: master.address, user: write.user, waitCount: write.waitCount };
+
+/** Rejects with BrokerError. */
+export async function openMaster(
+  { openLink, settings, time, times }: MemberContext,
+  { group, address, user }: Master,
+  purpose: string,
+): Promise<TimedLink> {
+  // `RIGHTS` lack CLIENT SETNAME, and the server would count each denial as an error of the application.
+  const name = settings.username === undefined ? `pollux-consumer-${purpose}-${group}` : null;
+  const opened = await openLink({ address, username: settings.username ?? user, name });
+  return new TimedLink(answerOf(opened), time, times.answerMs);
+}
+
+/** The tier's own users are denied only by a deposed master, which is no reason to do without scripts. */
+export const deniesScripts = ({ settings }: MemberContext, error: BrokerError): boolean =>
+  isRefusal(error, DENIED) && (settings.username !== undefined || /unknown/.test(error.message));
+
+export function problemOf(group: string, { kind, message: detail }: BrokerError): Refusal {
+  const master = `The master of ${group}`;
+  if (kind === 'lost')
+    return { code: 'brokerUnreachable', message: `A connection to the master of ${group} failed: ${detail}` };
+  if (/WRONGPASS|NOAUTH/.test(detail))
+    return {
+      code: 'notPermitted',
+      message: `${master} refuses the login: ${detail} A server answers so to a wrong \`username\` or \`password\`, and also once it is no longer the master.`,
+    };
+  if (DENIED.test(detail))
+    return {
+      code: 'notPermitted',
+      message: `${master} denies a command: ${detail} A Redis user of your own needs \`${RIGHTS}\`.`,
+    };
+  return {
+    code: /^OOM/.test(detail) ? 'brokerFull' : 'brokerRefused',
+    message: `${master} answers: ${detail}`,
+  };
+}
