@@ -42,7 +42,7 @@ export function readReplica(text: string): ReplicaDeclaration {
   };
 }
 
-/** `orders-a=8` (8 queues) or `orders-a=8/4` (8 to read, 4 to write: how a topic is shrunk). */
+/** `orders-a=8` (8 queues) or `orders-a=8/4` (8 to read, 4 to write). */
 export function readTopicQueues(text: string): TopicDeclaration['queues'][number] {
   const match = /^([^=]+)=(\d{1,6})(?:\/(\d{1,6}))?$/.exec(text);
   if (match === null) throw wrong(text, QUEUES_FORM);

@@ -10,7 +10,7 @@ import { SDK_LIMITS } from './limits.ts';
 export type OutgoingMessage<Body = string | Uint8Array> = {
   /** A text or bytes; on a topic with a schema, a value that the schema takes. */
   readonly body: Body;
-  /** Messages of one key go to the same queue while the set of queues stays the same. */
+  /** Messages of one key go to the same queue while the queues stay the same. An ordered topic keeps their order over a change. */
   readonly key?: string;
   /** Short texts beside the body, such as a trace id; at most 64. */
   readonly properties?: Readonly<Record<string, string>>;

@@ -105,7 +105,7 @@ const topicAdd = (register: Register): Command =>
         .argument('<topic>')
         .requiredOption(
           '--queues <group=count>',
-          'GROUP=QUEUES, or GROUP=READ/WRITE to shrink a topic, repeatable',
+          'GROUP=QUEUES or GROUP=READ/WRITE, repeatable',
           collect(readTopicQueues),
         )
         .addOption(

@@ -1,5 +1,5 @@
 /**
- * The scripts by which a topic's queues change. The README of this folder says why they keep the order of keys.
+ * The scripts by which a topic's queues change. `redis/streams/changes/README.md` says why they keep the order of keys.
  *
  * KEYS[1] is the topic's route fence: a hash whose `index` is the oldest revision of a route of the tier `tier` that may still
  * write. ARGV begins with the caller's tier and a log index. Indexes only grow, so a late script of a former leader does nothing.

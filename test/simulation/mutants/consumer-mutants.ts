@@ -8,7 +8,7 @@ const QUEUE_READER = 'src/sdk/consuming/queue-reader.ts';
 
 const GENERATION_CHECK = 'if not owns(owner, ARGV[3]) then';
 
-export const CONSUMER_MUTANTS: readonly Mutant[] = [
+const OF_CONSUMERS: readonly Mutant[] = [
   {
     name: 'measure-a-lease-by-a-clock-that-sleeps',
     file: MASTER_READER,
@@ -108,3 +108,41 @@ export const CONSUMER_MUTANTS: readonly Mutant[] = [
     scenario: 'consumers-with-failing-and-long-handlers',
   },
 ].map((mutant) => ({ ...mutant, profile: 'consumers' }));
+
+const PHASES = 'src/redis/streams/changes/phases.ts';
+const WRITE_COMMAND = 'src/sdk/write-command.ts';
+
+const OF_QUEUE_CHANGES: readonly Mutant[] = [
+  {
+    name: 'retire-a-queue-that-is-not-read',
+    file: PHASES,
+    find: 'if (retiringOf(survey).length === 0) return',
+    replace: 'if (survey) return',
+  },
+  {
+    name: 'pass-a-cut-before-the-old-queue-is-finished',
+    file: 'src/redis/streams/changes/cuts.ts',
+    find: "!held.has(classOf('to', queue))",
+    replace: 'true',
+  },
+  {
+    name: 'write-an-ordered-topic-past-the-fence',
+    file: WRITE_COMMAND,
+    find: 'order || ',
+    replace: '',
+  },
+  {
+    name: 'trust-an-unconfirmed-route-for-ever',
+    file: WRITE_COMMAND,
+    find: 'Math.abs(confirmedMsAgo) > ROUTE_TRUSTED_MS',
+    replace: 'false',
+  },
+  {
+    name: 'drop-the-delayed-messages-of-a-retiring-queue',
+    file: 'src/redis/streams/changes/delayed-transfer.ts',
+    find: 'allOf(found.map(copy))',
+    replace: 'allOf([])',
+  },
+].map((mutant) => ({ ...mutant, profile: 'queue-changes', seeds: 60 }));
+
+export const CONSUMER_MUTANTS: readonly Mutant[] = [...OF_CONSUMERS, ...OF_QUEUE_CHANGES];
