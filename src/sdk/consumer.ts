@@ -1,10 +1,11 @@
 /** The public consumer: it checks the options, and runs a member of `consuming/` on real clocks and sockets. */
 import { accepted, type Refusal, type Result, refused } from '../core/primitives/refusal.ts';
 import type { Queue } from '../core/streams/session-messages.ts';
-import type { Handler, MemberSettings } from './consuming/delivery.ts';
+import type { MemberSettings } from './consuming/delivery.ts';
 import { GroupMember } from './consuming/group-member.ts';
 import { type LoopDelivery, MessageLoop } from './consuming/message-loop.ts';
 import { type ConsumerInit, checkOptions } from './consuming/options.ts';
+import { systemStandbys } from './lease-standby.ts';
 import { RouteClient } from './route-client.ts';
 import { type SdkListener, shielded } from './sdk-event.ts';
 import { onAbort } from './signals.ts';
@@ -59,7 +60,7 @@ export class Consumer<Value = unknown> {
         message: 'A consumer has either a handler or one `for await` loop.',
       });
     const loop = new MessageLoop();
-    const started = this.#start({ handler: loop.handler, maxInFlight: 1 });
+    const started = this.#start({ handler: loop.handler, maxInFlight: 1, isLoop: true });
     if (!started.ok) throw errorOf(started.refusal);
     if (this.#member === null) return;
     this.#loop = loop;
@@ -81,7 +82,7 @@ export class Consumer<Value = unknown> {
     await this.close();
   }
 
-  #start(reading: { readonly handler: Handler; readonly maxInFlight?: number }): Result<null> {
+  #start(reading: Pick<MemberSettings, 'handler' | 'maxInFlight' | 'isLoop'>): Result<null> {
     const options = this.#options;
     const { idc, cluster } = this.#routes;
     if (!idc.ok) return idc;
@@ -93,6 +94,7 @@ export class Consumer<Value = unknown> {
       time: systemTime(),
       tier: systemTier(options.nodes, this.#routes),
       openLink: systemLinks(options),
+      openStandby: systemStandbys(options),
       allocate: (topic) => this.#allocate(topic, settings),
     });
     if (options.signal != null) this.#leaveSignal = onAbort(options.signal, () => void this.close());

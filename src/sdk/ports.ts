@@ -31,13 +31,38 @@ export type BrokerAnswer<Value> =
 /** One connection, which is never opened again. Commands are pipelined in the order of the calls. No call rejects. */
 export type BrokerLink = {
   call(command: readonly (string | number)[]): Promise<BrokerAnswer<BrokerReply>>;
+  /** Grows while a long answer arrives. Left out where answers arrive whole. */
+  receivedBytes?(): number;
   /** Open calls end as `lost`. */
   close(): void;
 };
 
-export type OpenBrokerLink = (target: {
+export type BrokerTarget = {
   readonly address: string;
   readonly username: string;
   /** Null leaves the connection unnamed. */
   readonly name: string | null;
-}) => Promise<BrokerAnswer<BrokerLink>>;
+};
+
+export type OpenBrokerLink = (target: BrokerTarget) => Promise<BrokerAnswer<BrokerLink>>;
+
+/** Unless another plan comes within `afterMs`, the script RENEW is run with these words until `forMs` have passed. */
+export type StandbyPlan = {
+  readonly target: BrokerTarget;
+  readonly keys: readonly (string | number)[];
+  readonly values: readonly (string | number)[];
+  readonly waitCount: number;
+  readonly waitMs: number;
+  readonly afterMs: number;
+  readonly everyMs: number;
+  readonly forMs: number;
+};
+
+/** Renews the lease at one master from another thread. No method throws. */
+export type LeaseStandby = {
+  plan(plan: StandbyPlan | null): void;
+  /** Since it sent its last renewal that the slaves confirmed; infinite without one. */
+  renewedMsAgo(): number;
+  /** Why it cannot renew at all. */
+  failure(): string | null;
+};

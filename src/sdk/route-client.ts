@@ -323,7 +323,7 @@ export class RouteClient {
     });
     if (best !== null) return { ok: true, value: best };
     if (refusal !== null) return { ok: false, refusal, unanimous: failure === null };
-    const message = `No node gave a current answer: ${failure}. Check the list of nodes, and that they run.`;
+    const message = `No node gave a current answer: ${failure}. \`pollux status\` shows the tier's nodes.`;
     return { ...refused('noLeader', message), unanimous: false };
   }
 }

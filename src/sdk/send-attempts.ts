@@ -251,7 +251,7 @@ export class SendAttempts {
       // A deposed master denies its users too, so a denial is believed only when the time is over.
       const message =
         attempt.code === 'notPermitted'
-          ? `${detail} Check \`password\`, and \`${commandLine('group show', [group], { cluster: this.#routes.cluster })}\`.`
+          ? `${detail} A server answers so to a wrong \`password\`, and also once it is no longer the master: see \`${commandLine('group show', [group], { cluster: this.#routes.cluster })}\`.`
           : detail;
       refuse(send, { code: attempt.code, message }, attempt.code !== 'brokerRefused');
     }

@@ -198,6 +198,6 @@ function clockSkew(sent: Instant, tierWallMs: number, answered: Instant): readon
   if (skewMs <= SDK_LIMITS.clockSkewMs) return [];
   const message =
     `This machine's clock is ${Math.round(skewMs / 1_000)} s ${aheadMs > 0 ? 'ahead of' : 'behind'} that of the tier. ` +
-    'Delivery goes on, but message ids and times from this machine are off. Check its time service.';
+    "Delivery goes on. Message ids and times follow this machine's clock. Compare both with a time server.";
   return [{ code: 'clockSkew', message }];
 }

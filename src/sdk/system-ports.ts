@@ -90,7 +90,7 @@ export function systemTier(
       });
       return (
         result ??
-        refused('noLeader', `No node answered: ${failure}. Check the list of nodes, and that they run.`)
+        refused('noLeader', `No node answered: ${failure}. \`pollux status\` shows the tier's nodes.`)
       );
     },
   };
@@ -118,6 +118,7 @@ function linkOver({ redis, close }: Connection): BrokerLink {
   });
   return {
     close,
+    receivedBytes: () => redis.stream.bytesRead,
     call: ([name = '', ...words]) => {
       // Calls of one moment leave in one packet.
       if (redis.stream.writableCorked === 0) {

@@ -165,7 +165,7 @@ export class Roster {
   problemsOf({ report, isShareCut, passedOverUntilMs }: Enrolled): Refusal[] {
     const problems: Refusal[] = [];
     if (passedOverUntilMs !== null) {
-      const message = `Member ${report.member} claimed none of its queues, so others read them for ${SESSION_LIMITS.passedOverMs / 1_000} s. Check its Redis password, and that it reaches the masters.`;
+      const message = `Member ${report.member} claimed none of its queues within ${SESSION_LIMITS.unclaimedMs / 1_000} s, so they go to others for ${SESSION_LIMITS.passedOverMs / 1_000} s. The tier does not see why. If a master refuses the member or does not answer, the member reports that as a problem of its own.`;
       problems.push({ code: 'brokerUnreachable', message });
     }
     if (this.#unsharedTopic !== undefined) {

@@ -75,7 +75,7 @@ local function startId(stream, text)
   local entry = newestUpTo(stream, '+')
   local isAhead = entry and msOf(entry) > nowMs
   while isAhead and entry and msOf(entry) > lastMs do
-    if (tonumber(field(entry[2], 'born') or '0') or 0) < tonumber(start[3]) then return entry[1] end
+    if (tonumber(field(entry[2], 'born') or '') or 0) < tonumber(start[3]) then return entry[1] end
     budget = budget - ${START_SEARCH.bytesPerEntry} - #(field(entry[2], 'body') or '')
     if budget <= 0 then break end
     entry = newestUpTo(stream, '(' .. entry[1])
@@ -341,6 +341,23 @@ add('${DEAD_LETTER_FIELDS.member}', ARGV[8])
 call('XADD', KEYS[3], '*', unpack(fields))
 call('XACK', stream, group, id)
 return 'putAside'`;
+
+/**
+ * The one script that needs no ownership, because a message that was handled is done whoever owns its queue. KEYS: Stream and
+ * owner key. ARGV[3]: `ordered`; then entry id, message id and `born` of each message, since a new master may have given the
+ * entry id to another. An ordered queue that repeats a message repeats all that follow, so only its oldest entry may go.
+ */
+export const ACKNOWLEDGE_LATE = `${COMMON}
+local oldest, count = call('XPENDING', KEYS[1], group)[2], 0
+for index = 4, #ARGV, 3 do
+  local id = ARGV[index]
+  local entry = (ARGV[3] ~= 'ordered' or id == oldest) and call('XRANGE', KEYS[1], id, id)[1]
+  if entry and field(entry[2], 'id') == ARGV[index + 1] and tonumber(field(entry[2], 'born') or '') == tonumber(ARGV[index + 2]) then
+    count = count + call('XACK', KEYS[1], group, id)
+  end
+end
+if count > 0 then call('HINCRBY', KEYS[2], 'lateSuccesses', decimal(count)) end
+return count`;
 
 /** The generation stays, so that the next one is higher. */
 export const RELEASE = `${AS_OWNER}

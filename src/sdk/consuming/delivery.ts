@@ -16,7 +16,7 @@ export type Delivery<Value = unknown> = ReceivedMessage & {
   readonly attempt: number;
   /** Rises with each owner of the queue. A database can refuse writes that carry a lower one than it has seen. */
   readonly generation: number;
-  /** Aborted when another member may get the message: the lease has ended, or `close` has given up waiting. */
+  /** Aborted when the message may be handled again: the lease or `handlerTimeoutMs` is over, or a hand-over or `close` waits no longer. */
   readonly signal: AbortSignal;
   /** The W3C trace context among the properties, if there is a valid one. */
   readonly trace: TraceContext | null;
@@ -46,6 +46,9 @@ export type MemberSettings = {
   readonly username?: string | undefined;
   readonly startFrom?: StartFrom | undefined;
   readonly maxInFlight?: number | undefined;
+  /** A `for await` loop takes no message before it has finished the last, even one that was given up. */
+  readonly isLoop?: boolean;
+  readonly handlerTimeoutMs?: number | undefined;
   readonly maxPrefetch?: number | undefined;
   readonly maxBufferedBytes?: number | undefined;
   readonly times?: Partial<ConsumerTimes>;

@@ -15,7 +15,7 @@ import {
   type SessionOrders,
   setsOf,
 } from '../../core/streams/session-messages.ts';
-import type { OpenBrokerLink, TierPort, TimePort } from '../ports.ts';
+import type { LeaseStandby, OpenBrokerLink, TierPort, TimePort } from '../ports.ts';
 import { Session } from '../session.ts';
 import type { MemberSettings } from './delivery.ts';
 import { GroupStart } from './group-start.ts';
@@ -30,6 +30,8 @@ type MemberPorts = {
   readonly time: TimePort;
   readonly tier: TierPort;
   readonly openLink: OpenBrokerLink;
+  /** Left out: a blocked event loop renews no lease. */
+  readonly openStandby?: () => LeaseStandby;
   /** This member's queues of a topic, from a tier that is too old for sessions. */
   readonly allocate?: (topic: string) => Promise<Result<readonly Queue[]>>;
 };
@@ -90,9 +92,11 @@ export class GroupMember {
       times,
       time,
       openLink: ports.openLink,
+      openStandby: ports.openStandby,
       pool,
       meter: this.#session.meter,
       retry: () => this.#orders.retry,
+      isClosing: () => this.#closing !== null,
       tell,
     };
     this.#groupStart = new GroupStart(this.#context, () => this.#planAdjustment());
@@ -117,11 +121,15 @@ export class GroupMember {
     const readers = [...this.#readers.values()];
     for (const reader of readers) reader.assign([], 'stopping');
     if (readers.some(({ isEmpty }) => !isEmpty)) await this.#closeSleeper.sleep(timeoutMs);
+    if (this.#context.pool.running > 0) {
+      const message = 'The consumer was closed before the handler ended, so the message comes again.';
+      this.#context.tell({ code: 'timedOut', message });
+      for (const reader of readers) reader.giveUpHandlers({ code: 'timedOut', message });
+      await this.#closeSleeper.sleep(this.#context.times.closeGraceMs);
+    }
     this.#isClosed = true;
     this.#refreshRoutes();
-    const message = 'The consumer was closed before the handler ended, so the message comes again.';
-    if (this.#context.pool.running > 0) this.#context.tell({ code: 'timedOut', message });
-    for (const reader of readers) reader.abandon({ code: 'timedOut', message });
+    for (const reader of readers) reader.abandon();
     await this.#session.leave();
   }
 
@@ -132,7 +140,7 @@ export class GroupMember {
       allocationRule: ALLOCATION_RULE,
       assigned: this.#orders.queues,
       held: setsOf([...this.#readers.values()].flatMap((reader) => reader.held())),
-      runningHandlers: this.#context.pool.running,
+      runningHandlers: this.#context.pool.running + this.#context.pool.givenUp,
     };
   }
 

@@ -33,6 +33,8 @@ export class Pace {
   }
 }
 
+type Wish = Readonly<Record<'wanted' | 'usableAtOnce' | 'bytesEach' | 'mostBytes', number>>;
+
 export type Room = { readonly count: number; readonly bytes: number };
 
 /** A handler's place, kept for a message that may have ended a process. */
@@ -57,6 +59,7 @@ export class HandlerPool {
   readonly #ownLimit: number;
   readonly #maxPrefetch: number;
   readonly #maxBytes: number;
+  readonly #isLoop: boolean;
   readonly #pace: Pace;
   readonly #changed = new Set<PooledQueue>();
   readonly #awaitingRoom = new Set<PooledQueue>();
@@ -64,6 +67,8 @@ export class HandlerPool {
   readonly #awaitingTrial = new Set<PooledQueue>();
   #limit: number;
   #running = 0;
+  /** Handlers that were given up and have not ended. Only that of a loop keeps its place. */
+  #givenUp = 0;
   /** Messages in memory, and room that takes under way may fill. */
   #held = 0;
   #reserved = 0;
@@ -84,7 +89,12 @@ export class HandlerPool {
     this.#limit = this.#ownLimit;
     this.#maxPrefetch = settings.maxPrefetch ?? CONSUMER_LIMITS.defaultPrefetch;
     this.#maxBytes = settings.maxBufferedBytes ?? CONSUMER_LIMITS.defaultBufferedBytes;
+    this.#isLoop = settings.isLoop ?? false;
     this.#pace = new Pace(paceMs);
+  }
+
+  get givenUp(): number {
+    return this.#givenUp;
   }
 
   get running(): number {
@@ -109,7 +119,7 @@ export class HandlerPool {
   }
 
   /** Room for a take. Without any, the queue is advanced when its turn has come. */
-  reserve(queue: PooledQueue, wanted: number, usableAtOnce: number, bytesEach: number): Room | null {
+  reserve(queue: PooledQueue, { wanted, usableAtOnce, bytesEach, mostBytes }: Wish): Room | null {
     const [first = queue] = this.#awaitingRoom;
     const freeBytes = this.#maxBytes - this.#bytes;
     const count = Math.min(this.#countFor(wanted, usableAtOnce), Math.ceil(freeBytes / bytesEach));
@@ -118,8 +128,8 @@ export class HandlerPool {
       return null;
     }
     this.#awaitingRoom.delete(queue);
-    const { fewest, most } = CONSUMER_LIMITS.bytesPerTake;
-    const bytes = Math.min(freeBytes, most, Math.max(fewest, 2 * count * bytesEach));
+    const { fewest } = CONSUMER_LIMITS.bytesPerTake;
+    const bytes = Math.min(freeBytes, mostBytes, Math.max(fewest, 2 * count * bytesEach));
     const room = { count: Math.min(count, Math.ceil(bytes / bytesEach)), bytes };
     this.#reserved += room.count;
     this.#bytes += bytes;
@@ -175,6 +185,11 @@ export class HandlerPool {
     this.#pace.add(nowMs);
   }
 
+  countGivenUp(change: 1 | -1): void {
+    this.#givenUp += change;
+    this.#planTurn();
+  }
+
   /** Begins handlers while there are places. */
   fill(): void {
     if (this.#isFilling) return;
@@ -196,7 +211,8 @@ export class HandlerPool {
   }
 
   #freePlaces(): number {
-    return this.#limit - this.#running - (this.#preparedTrial === null ? 0 : 1);
+    const taken = this.#running + (this.#isLoop ? this.#givenUp : 0);
+    return this.#limit - taken - (this.#preparedTrial === null ? 0 : 1);
   }
 
   #countFor(wanted: number, usableAtOnce: number): number {

@@ -8,7 +8,7 @@ export const CONSUMER_LIMITS = {
   defaultBufferedBytes: 32 * 1024 * 1024,
   /** A take asks for a few entries after a quiet time, and for more each time that it gets them. */
   entriesPerTake: { fewest: 8, growth: 4, most: 256 },
-  bytesPerTake: { fewest: 64 * 1024, most: 4 * 1024 * 1024 },
+  bytesPerTake: { fewest: 64 * 1024, growth: 4, most: 4 * 1024 * 1024 },
   /** Ids in one call. Lua unpacks at most 8,000 values. */
   idsPerCall: 1_024,
   queuesPerCall: 256,
@@ -23,6 +23,12 @@ export const CONSUMER_LIMITS = {
   deadLetterBytes: 64 * 1024 * 1024,
   /** An owner uses this part of its lease. The rest allows for clocks that run at different rates. */
   usedPartOfLease: 0.9,
+  /** Another thread renews the lease once the member's own has been silent for this part of it. */
+  standbyPartOfLease: 3 / 8,
+  /** Acknowledgements of late successes that wait for one master. */
+  lateCalls: 1_024,
+  /** So many working connections to one master that fail within this time are a problem. */
+  repeatedFailures: { count: 3, withinMs: 120_000 },
 } as const;
 
 /** The simulator and tests replace some of these. All members of a group need the same lease. */
@@ -31,8 +37,10 @@ export const CONSUMER_TIMES = {
   renewMs: 1_000,
   /** Longest WAIT behind a claim or renewal. */
   waitMs: 500,
-  /** A broker has this long to answer, beyond the time that it was asked to block. */
+  /** A broker may send nothing for this long, beyond the time that it was asked to block. */
   answerMs: 5_000,
+  /** A take should last no longer than this. */
+  takeMs: 1_000,
   blockMs: 1_000,
   refreshMs: 2_000,
   claimIdleMs: 30_000,
@@ -42,8 +50,8 @@ export const CONSUMER_TIMES = {
   paceMs: 100,
   /** In a hand-over, fetched messages still begin for this long. An earlier release would find them only late. */
   drainMs: 300,
-  /** A hand-over that handlers delay for this long is reported. */
-  slowHandOverMs: 120_000,
+  /** Without `handlerTimeoutMs`: how long a hand-over waits for a handler, and a lease outlasts a blocked event loop. */
+  handlerWaitMs: 60_000,
   /** Between two looks at a queue for which no blocking read can wake the reader. */
   pollMs: 100,
   /** After a blocking read that only busy queues ended. */
@@ -56,6 +64,8 @@ export const CONSUMER_TIMES = {
   /** A member waits this long for a master that it cannot reach, before it takes its consumer group for new. */
   startWaitMs: 30_000,
   closeMs: 5_000,
+  /** After that, for taking back the attempts of the handlers that still run. */
+  closeGraceMs: 500,
 };
 
 export type ConsumerTimes = Readonly<typeof CONSUMER_TIMES>;

@@ -1,6 +1,7 @@
 /** How a member connects to a master, and what it tells its application when that fails. */
 import type { RouteGroup } from '../../contract/routes.ts';
 import type { Refusal } from '../../core/primitives/refusal.ts';
+import type { BrokerTarget } from '../ports.ts';
 import type { MemberContext } from './queue-work.ts';
 import { answerOf, type BrokerError, isRefusal, TimedLink } from './waiting.ts';
 
@@ -21,16 +22,21 @@ export const masterOf = ({ group, epoch, master, write }: RouteGroup): Master | 
     ? null
     : { group, epoch, address: master.address, user: write.user, waitCount: write.waitCount };
 
-/** Rejects with BrokerError. */
-export async function openMaster(
-  { openLink, settings, time, times }: MemberContext,
+export const targetOf = (
+  { settings: { username } }: MemberContext,
   { group, address, user }: Master,
   purpose: string,
-): Promise<TimedLink> {
+): BrokerTarget => ({
+  address,
+  username: username ?? user,
   // `RIGHTS` lack CLIENT SETNAME, and the server would count each denial as an error of the application.
-  const name = settings.username === undefined ? `pollux-consumer-${purpose}-${group}` : null;
-  const opened = await openLink({ address, username: settings.username ?? user, name });
-  return new TimedLink(answerOf(opened), time, times.answerMs);
+  name: username === undefined ? `pollux-consumer-${purpose}-${group}` : null,
+});
+
+/** Rejects with BrokerError. */
+export async function openMaster(context: MemberContext, master: Master, purpose: string): Promise<TimedLink> {
+  const opened = await context.openLink(targetOf(context, master, purpose));
+  return new TimedLink(answerOf(opened), context.time, context.times.answerMs);
 }
 
 /** The tier's own users are denied only by a deposed master, which is no reason to do without scripts. */

@@ -4,11 +4,14 @@
  * queue is claimed again.
  */
 import { commandLine } from '../../core/primitives/command-line.ts';
-import { type Instant, pauseMs } from '../../core/primitives/instant.ts';
+import { durationText } from '../../core/primitives/figure-text.ts';
+import { pauseMs } from '../../core/primitives/instant.ts';
 import type { Refusal } from '../../core/primitives/refusal.ts';
 import { firstGenerationOf } from '../../core/streams/ownership-scripts.ts';
 import { type Queue, queueKey } from '../../core/streams/session-messages.ts';
 import { describeError } from '../sdk-event.ts';
+import { LateSuccesses } from './late-successes.ts';
+import { Lease } from './lease.ts';
 import { CONSUMER_LIMITS } from './limits.ts';
 import { deniesScripts, type Master, openMaster, problemOf, RIGHTS } from './master-access.ts';
 import { PlainStore } from './plain-store.ts';
@@ -21,7 +24,8 @@ import {
   type Start,
   scriptStore,
 } from './queue-store.ts';
-import type { MemberContext } from './queue-work.ts';
+import type { Job, MemberContext } from './queue-work.ts';
+import { TakeSize } from './take-size.ts';
 import { BrokerError, listOf, Sleeper, type TimedLink } from './waiting.ts';
 
 export type WantedQueue = Queue & { readonly isOrdered: boolean };
@@ -52,6 +56,9 @@ function* batchesOf<Item>(items: readonly Item[]): Generator<readonly Item[]> {
 }
 
 export class MasterReader implements QueueHost {
+  readonly lease: Lease;
+  readonly takeSize: TakeSize;
+  readonly #lateSuccesses: LateSuccesses;
   readonly #group: string;
   readonly #context: MemberContext;
   readonly #host: MasterHost;
@@ -63,12 +70,11 @@ export class MasterReader implements QueueHost {
   #wanted: ReadonlyMap<string, WantedQueue> = new Map();
   #master: Master | null = null;
   #connections: Connections | null = null;
-  /** When the last renewal that the slaves confirmed was sent. */
-  #leasedAt: Instant | null = null;
-  #cancelExpiry: (() => void) | null = null;
   #cancelReconnect: (() => void) | null = null;
   #failures = 0;
   #failingSinceMs: number | null = null;
+  /** When connections failed that had worked before. */
+  #brokenAtMs: number[] = [];
   #claimRounds = 0;
   #mayRunScripts = true;
 
@@ -76,6 +82,11 @@ export class MasterReader implements QueueHost {
     this.#group = group;
     this.#context = context;
     this.#host = host;
+    this.lease = new Lease(context, (reason) => {
+      for (const queue of this.#queues.values()) queue.abortHandlers(reason);
+    });
+    this.takeSize = new TakeSize(context.times.takeMs);
+    this.#lateSuccesses = new LateSuccesses(context);
   }
 
   get isEmpty(): boolean {
@@ -98,6 +109,7 @@ export class MasterReader implements QueueHost {
     this.#master = master;
     this.#failures = 0;
     this.#failingSinceMs = null;
+    this.#brokenAtMs = [];
     this.#connect();
   }
 
@@ -108,20 +120,20 @@ export class MasterReader implements QueueHost {
     this.#connect();
   }
 
-  /** Releases nothing, so that handlers which still run have a lease's time to end. */
-  abandon(reason: Refusal): void {
-    this.#wanted = new Map();
-    for (const queue of [...this.#queues.values()]) {
-      queue.abortHandlers(reason);
-      queue.end();
-    }
+  giveUpHandlers(reason: Refusal): void {
+    for (const queue of [...this.#queues.values()]) queue.giveUpHandlers(reason);
   }
 
-  /** The monotonic clock stands still while a machine sleeps, so the wall clock has to agree. */
-  hasLease(now: Instant): boolean {
-    const since = this.#leasedAt;
-    if (since === null) return false;
-    return Math.max(now.monotonicMs - since.monotonicMs, now.wallMs - since.wallMs) < this.#usedLeaseMs();
+  /** Closes all connections at once, and releases nothing. */
+  abandon(): void {
+    this.#wanted = new Map();
+    this.#lateSuccesses.close();
+    for (const queue of [...this.#queues.values()]) queue.end();
+  }
+
+  onLateSuccesses(stream: string, isOrdered: boolean, jobs: readonly Job[]): void {
+    if (this.#master !== null && this.#mayRunScripts)
+      this.#lateSuccesses.add(this.#master, stream, isOrdered, jobs);
   }
 
   onDrained(): void {
@@ -139,7 +151,7 @@ export class MasterReader implements QueueHost {
     if (wantedAgain !== undefined) this.#read(wantedAgain);
     if (this.isEmpty) {
       this.#disconnect(null);
-      this.#cancelExpiry?.();
+      this.lease.close();
     }
     this.#host.onHeldChanged();
   }
@@ -147,14 +159,18 @@ export class MasterReader implements QueueHost {
   onFailure(error: unknown): void {
     const { time, times, tell } = this.#context;
     const detail = error instanceof BrokerError ? error.message : describeError(error);
+    const hadWorked = Number.isFinite(this.#connections?.renewedAtMs);
     this.#disconnect(detail);
     this.#failures += 1;
     if (!(error instanceof BrokerError)) tell({ code: 'internalError', message: detail });
     else if (this.#mayRunScripts && deniesScripts(this.#context, error)) {
       this.#mayRunScripts = false;
-      const message = `The Redis user may not run the consumer's scripts on ${this.#group}. Reading goes on without generations and dead letters. Grant \`${RIGHTS}\`, and restart. Redis said: ${detail}`;
+      const message = `The master of ${this.#group} denies the consumer's scripts. Reading goes on without generations and dead letters until the consumer restarts. The scripts need \`${RIGHTS}\`. Redis said: ${detail}`;
       tell({ code: 'notPermitted', message });
-    } else this.#tellIfLasting(problemOf(this.#group, error));
+    } else {
+      this.#tellIfLasting(problemOf(this.#group, error));
+      if (hadWorked) this.#tellIfRepeated(problemOf(this.#group, error));
+    }
     this.#host.onDoubt();
     if (this.isEmpty) return;
     const delayMs = pauseMs(times.connectPauseMs, this.#failures) * (1 - time.random() / 2);
@@ -171,8 +187,25 @@ export class MasterReader implements QueueHost {
     if (nowMs - this.#failingSinceMs >= this.#context.times.leaseMs / 2) this.#context.tell(problem);
   }
 
-  #usedLeaseMs(): number {
-    return this.#context.times.leaseMs * CONSUMER_LIMITS.usedPartOfLease;
+  /** Each of these connections has worked, so none of the failures lasts. Reading may still get nowhere. */
+  #tellIfRepeated({ code, message }: Refusal): void {
+    const { count, withinMs } = CONSUMER_LIMITS.repeatedFailures;
+    const nowMs = this.#context.time.now().monotonicMs;
+    this.#brokenAtMs = [...this.#brokenAtMs.filter((atMs) => nowMs - atMs < withinMs), nowMs];
+    if (this.#brokenAtMs.length < count) return;
+    const spanMs = nowMs - Math.min(...this.#brokenAtMs.splice(0));
+    this.#context.tell({
+      code,
+      message: `Reading from ${this.#group} was interrupted ${count} times in ${durationText(spanMs)}. ${message}`,
+    });
+  }
+
+  /** Comes before `confirm`, because the first handler of a new queue may already block the event loop. */
+  #coverLease(): void {
+    const master = this.#connections?.master;
+    if (master === undefined || !this.#mayRunScripts) return;
+    const claims = [...this.#queues.values()].flatMap((queue) => queue.renewal(Number.NEGATIVE_INFINITY) ?? []);
+    this.lease.cover(master, this.#host.claimant, claims);
   }
 
   #read({ isOrdered, ...place }: WantedQueue): void {
@@ -207,6 +240,8 @@ export class MasterReader implements QueueHost {
     this.#cancelReconnect?.();
     this.#cancelReconnect = null;
     if (connections === null) return;
+    this.lease.uncover();
+    this.takeSize.reset();
     for (const link of connections.links) link.close();
     connections.leaseSleeper.wake();
     connections.wakeSleeper.wake();
@@ -252,7 +287,11 @@ export class MasterReader implements QueueHost {
         this.#check(connections);
         if (!isConfirmed) connections.renewedAtMs = Number.NEGATIVE_INFINITY;
         else {
-          if (isRenewal) this.#extendLease(connections, sent);
+          if (isRenewal) {
+            connections.renewedAtMs = sent.monotonicMs;
+            this.lease.extend(sent);
+          }
+          this.#coverLease();
           for (const queue of this.#queues.values()) queue.confirm();
           // Takes may still fail after the first round.
           if (sent.monotonicMs - openedMs >= renewMs) [this.#failures, this.#failingSinceMs] = [0, null];
@@ -339,18 +378,6 @@ export class MasterReader implements QueueHost {
       message: `Only ${count} of ${waitCount} slaves confirm writes on ${this.#group}, so reading waits. \`${commandLine('group show', [this.#group], { cluster: this.#host.cluster })}\` says why.`,
     });
     return false;
-  }
-
-  #extendLease(connections: Connections, sent: Instant): void {
-    const { time } = this.#context;
-    connections.renewedAtMs = sent.monotonicMs;
-    this.#leasedAt = sent;
-    this.#cancelExpiry?.();
-    const leftMs = Math.max(0, sent.monotonicMs + this.#usedLeaseMs() - time.now().monotonicMs);
-    this.#cancelExpiry = time.after(leftMs, () => {
-      const message = `The lease on ${this.#group} has ended, so another member may get this message.`;
-      for (const queue of this.#queues.values()) queue.abortHandlers({ code: 'staleGeneration', message });
-    });
   }
 
   /** The read covers busy queues too, because they may run dry while it blocks. */

@@ -44,6 +44,11 @@ export type ConsumerInit<Value = unknown> = RouteClientOptions & {
   readonly startFrom?: StartFrom;
   /** Handlers that run at once; default 64. Messages of an ordered topic run one after the other for each queue. */
   readonly maxInFlight?: number;
+  /**
+   * After this time a handler's signal is aborted, and its attempt has failed. A hand-over waits this long for a handler, and a
+   * lease outlasts a blocked event loop for as long. Default: no limit for a handler, and 60 s for the other two.
+   */
+  readonly handlerTimeoutMs?: number;
   /** Most messages that are fetched ahead of the handlers; default 4,096. */
   readonly maxPrefetch?: number;
   /** Nothing is fetched while running and fetched messages have this size; default 32 MiB. */
@@ -114,6 +119,7 @@ const RULES: Readonly<Record<Exclude<keyof ConsumerInit, keyof RouteClientOption
         : value === 'earliest' || value === 'first' || value === 'latest',
   ],
   maxInFlight: numberFrom(1),
+  handlerTimeoutMs: numberFrom(1),
   maxPrefetch: numberFrom(0),
   maxBufferedBytes: numberFrom(1),
   blockMs: numberFrom(0),
@@ -163,6 +169,7 @@ export function checkOptions(
     username: username && username !== 'default' ? username : undefined,
     startFrom: options.startFrom ?? undefined,
     maxInFlight: whole(options.maxInFlight),
+    handlerTimeoutMs: whole(options.handlerTimeoutMs),
     maxPrefetch: whole(options.maxPrefetch),
     maxBufferedBytes: whole(options.maxBufferedBytes),
     times: {

@@ -2,21 +2,27 @@
  * One queue, from its claim to its release. It has one step under way at its broker at a time, so the steps need no
  * locks. `#nextStep` gives their order. The reader of its master claims, renews and wakes it.
  */
+import { commandLine } from '../../core/primitives/command-line.ts';
+import { durationText } from '../../core/primitives/figure-text.ts';
 import type { Instant } from '../../core/primitives/instant.ts';
 import type { Refusal } from '../../core/primitives/refusal.ts';
 import { deadLettersKey, streamKey } from '../../core/streams/keys.ts';
 import { STALE_GENERATION } from '../../core/streams/ownership-scripts.ts';
 import type { Queue } from '../../core/streams/session-messages.ts';
 import type { PooledQueue, Room, Trial } from './handler-pool.ts';
+import type { Lease } from './lease.ts';
 import { CONSUMER_LIMITS } from './limits.ts';
 import { Postponed, retryDelayMs, type Waiting } from './postponed.ts';
 import type { Claimed, Hold, Pending, QueueStore, Renewal, Taken } from './queue-store.ts';
 import { type Job, type MemberContext, QueueWork } from './queue-work.ts';
+import type { TakeSize } from './take-size.ts';
 import { BrokerError, isRefusal } from './waiting.ts';
 
 /** What a queue needs of the reader of its master. */
 export type QueueHost = {
-  hasLease(now: Instant): boolean;
+  readonly lease: Pick<Lease, 'holdsAt' | 'describe'>;
+  readonly takeSize: TakeSize;
+  onLateSuccesses(stream: string, isOrdered: boolean, jobs: readonly Job[]): void;
   onDrained(): void;
   onOwnerChanged(): void;
   onEnded(queue: QueueReader): void;
@@ -45,7 +51,7 @@ type Tenure = Hold & {
 
 const STALE = new RegExp(STALE_GENERATION);
 const NO_ROOM: Room = { count: 0, bytes: 0 };
-const CRASH_REASON = 'The process ended, or lost its queue, while the handler ran.';
+const CRASH_REASON = 'The last attempt began, and no result was recorded before the queue was claimed again.';
 
 function isLater(entryId: string, otherId: string): boolean {
   const [ms = 0n, sequence = 0n, otherMs = 0n, otherSequence = 0n] = `${entryId}-${otherId}`
@@ -69,6 +75,7 @@ export class QueueReader implements PooledQueue {
   #generation: number | null = null;
   #isClaiming = false;
   #wasAbandoned = false;
+  #keepsClaim = false;
   #trial: Trial | null = null;
   #lastTake = { count: 0, bytesEach: 1, wasNew: true };
   #alarm: { readonly atMs: number; readonly cancel: () => void } | null = null;
@@ -81,6 +88,8 @@ export class QueueReader implements PooledQueue {
     this.#host = host;
     this.#work = new QueueWork(place, context, {
       generationAt: (now) => this.#generationAt(now),
+      isOwner: () => this.#generation !== null,
+      onLateSuccesses: (jobs) => host.onLateSuccesses(this.stream, this.#isOrdered, jobs),
       onJobEnded: (wasSkipped) => {
         if (wasSkipped && this.#tenure !== null) this.#tenure.needsListing = true;
         if (this.#isOrdered) context.pool.offer(this);
@@ -117,16 +126,16 @@ export class QueueReader implements PooledQueue {
     return true;
   }
 
-  /** Takes no more, lets handlers end, and releases the queue. */
+  /** Takes no more, gives handlers a bounded time to end, and releases the queue. */
   leave(how: 'draining' | 'stopping'): void {
     if (this.#stage === how || this.#stage === 'stopping' || this.#stage === 'ended') return;
-    const { time, times, tell } = this.#context;
+    const { time, times, settings } = this.#context;
     this.#enter(how);
-    const message = `The hand-over of ${this.#name()} has waited ${times.slowHandOverMs / 1_000} s for a handler. Nobody reads the queue until it ends.`;
+    const waitMs = settings.handlerTimeoutMs ?? times.handlerWaitMs;
     this.#cancelStageTimer =
       how === 'draining'
         ? time.after(times.drainMs, () => this.leave('stopping'))
-        : time.after(times.slowHandOverMs, () => tell({ code: 'timedOut', message }));
+        : time.after(waitMs, () => this.#endHandOver(waitMs));
   }
 
   /** The queue does not end before the answer, or nobody would release it. */
@@ -209,10 +218,11 @@ export class QueueReader implements PooledQueue {
     if (this.#generation === null || this.#tenure?.isReleasing === true) return;
     const problem: Refusal = {
       code: 'staleGeneration',
-      message: `This member lost ${this.#name()}, which it read under generation ${this.#generation}. It was suspended or cut off for too long. The next owner repeats what was not acknowledged.`,
+      message: `This member lost ${this.#name()}: the master no longer has its claim of generation ${this.#generation}. ${this.#host.lease.describe()} The next owner repeats what was not acknowledged.`,
     };
     this.#generation = null;
     this.disconnect();
+    this.#work.reportCarried();
     this.abortHandlers(problem);
     this.#context.tell(problem);
     this.#host.onOwnerChanged();
@@ -222,11 +232,18 @@ export class QueueReader implements PooledQueue {
     this.#work.abortRunning(reason);
   }
 
+  /** The queue is not released, so that the handlers have a lease's time to end before the next owner begins. */
+  giveUpHandlers(reason: Refusal): void {
+    this.#keepsClaim = this.#work.running.size > 0;
+    this.#work.giveUpRunning(reason);
+  }
+
   end(): void {
     if (this.#stage === 'ended') return;
     this.#generation = null;
     this.#enter('ended');
     this.disconnect();
+    this.#work.reportCarried();
     this.#host.onEnded(this);
   }
 
@@ -265,6 +282,18 @@ export class QueueReader implements PooledQueue {
     this.#context.pool.advanceSoon(this);
   }
 
+  #endHandOver(waitedMs: number): void {
+    const [first] = this.#work.running.keys();
+    // `close` has a time limit of its own.
+    if (first === undefined || this.#context.isClosing()) return;
+    const problem: Refusal = {
+      code: 'timedOut',
+      message: `The hand-over of ${this.#name()} has waited ${durationText(waitedMs)} for the handler of message ${first.message.id}, and goes on without it. The message comes again. Set \`handlerTimeoutMs\` if handlers need longer.`,
+    };
+    this.#context.tell(problem);
+    this.#work.giveUpRunning(problem);
+  }
+
   #enter(stage: 'reading' | 'draining' | 'stopping' | 'ended'): void {
     this.#cancelStageTimer();
     this.#stage = stage;
@@ -279,7 +308,7 @@ export class QueueReader implements PooledQueue {
   #generationAt(now: Instant): number | null {
     const tenure = this.#tenure;
     if (tenure === null || tenure.isReleasing || this.#stage === 'stopping') return null;
-    return tenure.isConfirmed && this.#host.hasLease(now) ? tenure.generation : null;
+    return tenure.isConfirmed && this.#host.lease.holdsAt(now) ? tenure.generation : null;
   }
 
   #mayTake(now: Instant): boolean {
@@ -297,6 +326,8 @@ export class QueueReader implements PooledQueue {
     if (this.#stage === 'stopping') work.dropReady();
     if (tenure.isListingCut && this.#postponed.size === 0) tenure.needsListing = true;
     if (work.failed.length > 0) return () => this.#reportFailures(tenure);
+    if (work.uncounted.length > 0)
+      return async () => void (await tenure.store.note(tenure, work.uncounted.splice(0)));
     const trial = this.#trial;
     if (trial !== null) return () => this.#runTrial(tenure, trial);
     if (this.#mayTake(now) && now.monotonicMs >= tenure.sweepAtMs) return () => this.#sweep(tenure);
@@ -369,7 +400,12 @@ export class QueueReader implements PooledQueue {
     }
     // Retries and new messages take turns. What was fetched before, and never attempted, stays ahead.
     const isNew = hasNew && (due === 0 || (postponed.isRetryNext && !this.#lastTake.wasNew));
-    const room = pool.reserve(this, isNew ? wanted : due, atOnce, this.#lastTake.bytesEach);
+    const room = pool.reserve(this, {
+      wanted: isNew ? wanted : due,
+      usableAtOnce: atOnce,
+      bytesEach: this.#lastTake.bytesEach,
+      mostBytes: this.#host.takeSize.bytes,
+    });
     return room === null ? null : () => this.#fetch(tenure, isNew ? [] : postponed.remove(room.count), room);
   }
 
@@ -394,6 +430,7 @@ export class QueueReader implements PooledQueue {
     const { pool, time } = this.#context;
     const wasNew = again.length === 0;
     if (wasNew) tenure.hasNews = false;
+    const sentMs = time.now().monotonicMs;
     let taken: Taken;
     try {
       taken = await this.#take(tenure, again, room);
@@ -409,6 +446,7 @@ export class QueueReader implements PooledQueue {
       pool.hold(job.bytes);
       this.#work.ready.push(job);
     }
+    this.#host.takeSize.note(bytes, nowMs - sentMs);
     const count = taken.entries.length;
     this.#lastTake = {
       count,
@@ -519,7 +557,7 @@ export class QueueReader implements PooledQueue {
         acknowledged: [],
         again,
         count: 0,
-        bytes: CONSUMER_LIMITS.bytesPerTake.most,
+        bytes: this.#host.takeSize.bytes,
         isOrdered: false,
         wantsNewest: false,
       };
@@ -615,16 +653,17 @@ export class QueueReader implements PooledQueue {
 
   async #release(tenure: Tenure): Promise<void> {
     tenure.isReleasing = true;
-    await tenure.store.release(tenure);
+    if (!this.#keepsClaim) await tenure.store.release(tenure);
     this.#check(tenure);
     this.end();
   }
 
   #tellTrimmed(count: number): void {
     if (count === 0) return;
+    const backlog = commandLine('backlog', [this.place.topic], { cluster: this.#context.settings.cluster });
     this.#context.tell({
       code: 'messagesTrimmed',
-      message: `${count === 1 ? '1 message was' : `${count} messages were`} removed from ${this.#name()} before ${this.#context.settings.consumerGroup} had handled all. Reading goes on. Check the retention of the topic.`,
+      message: `${count === 1 ? '1 message was' : `${count} messages were`} removed from ${this.#name()} before ${this.#context.settings.consumerGroup} had handled all. Reading goes on. \`${backlog}\` shows whether a retention limit has dropped any.`,
     });
   }
 

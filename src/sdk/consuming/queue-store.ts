@@ -103,6 +103,14 @@ export type QueueStore = {
   release(hold: Hold): Promise<void>;
 };
 
+export const renewalWords = (
+  { consumerGroup, session }: Claimant,
+  renewals: readonly Renewal[],
+): { readonly keys: Words; readonly values: Words } => ({
+  keys: renewals.flatMap(({ stream }) => [stream, ownerKey(stream, consumerGroup)]),
+  values: [consumerGroup, session, ...renewals.flatMap((one) => [one.generation, one.entryIds.join(' ')])],
+});
+
 /** A WAIT blocks its connection, so claims and renewals have one of their own. */
 export function scriptStore(work: TimedLink, leases: TimedLink, claimant: Claimant): QueueStore {
   const { consumerGroup, session, member } = claimant;
@@ -126,8 +134,8 @@ export function scriptStore(work: TimedLink, leases: TimedLink, claimant: Claima
       return listOf(reply).map(claimAnswerOf);
     },
     renew: async (renewals) => {
-      const values = renewals.flatMap(({ generation, entryIds }) => [generation, entryIds.join(' ')]);
-      const reply = await leases.run(RENEW, renewals.flatMap(keysOf), [consumerGroup, session, ...values]);
+      const { keys, values } = renewalWords(claimant, renewals);
+      const reply = await leases.run(RENEW, keys, values);
       return listOf(reply).map((answer) => answer === 1);
     },
     adopt: async (hold, idleMs, ownIdleMs) => {

@@ -4,17 +4,19 @@
  * whose acknowledgement alone was lost.
  */
 import { setMaxListeners } from 'node:events';
+import { durationText } from '../../core/primitives/figure-text.ts';
 import type { Instant } from '../../core/primitives/instant.ts';
 import type { Refusal, Result } from '../../core/primitives/refusal.ts';
 import type { Queue, RetryPolicy } from '../../core/streams/session-messages.ts';
 import { parseBody } from '../message-schema.ts';
-import type { OpenBrokerLink, TimePort } from '../ports.ts';
+import type { LeaseStandby, OpenBrokerLink, TimePort } from '../ports.ts';
 import { describeError } from '../sdk-event.ts';
 import type { Meter } from '../session.ts';
 import { type ReceivedMessage, traceOf } from '../stream-message.ts';
 import type { MemberSettings } from './delivery.ts';
 import { type HandlerPool, Pace, type Trial } from './handler-pool.ts';
 import type { ConsumerTimes } from './limits.ts';
+import type { Attempts } from './queue-store.ts';
 
 /** What all queues of a member share. */
 export type MemberContext = {
@@ -22,9 +24,11 @@ export type MemberContext = {
   readonly times: ConsumerTimes;
   readonly time: TimePort;
   readonly openLink: OpenBrokerLink;
+  readonly openStandby: (() => LeaseStandby) | undefined;
   readonly pool: HandlerPool;
   readonly meter: Meter;
   retry(): RetryPolicy;
+  isClosing(): boolean;
   tell(problem: Refusal): void;
 };
 
@@ -43,19 +47,30 @@ export type Job = {
   abort: AbortController | null;
 };
 
+/** A job whose schema or handler is under way. */
+type Run = { readonly beganMs: number; readonly trial: Trial | null; readonly cancelLimit: (() => void) | null };
+
 type Owner = {
   /** Null while no handler may begin. */
   generationAt(now: Instant): number | null;
-  /** `wasSkipped`: the handler was not called, and the entry has to be fetched again. */
+  /** False once the queue is lost or released. */
+  isOwner(): boolean;
+  /** `wasSkipped`: the job has no outcome, and the entry has to be fetched again. */
   onJobEnded(wasSkipped: boolean): void;
+  /** No take of this member will acknowledge them. */
+  onLateSuccesses(jobs: readonly Job[]): void;
 };
+
+const errorOf = ({ code, message }: Refusal): Error => Object.assign(new Error(message), { code });
 
 export class QueueWork {
   readonly pace: Pace;
   readonly ready: Job[] = [];
   readonly handled: Job[] = [];
   readonly failed: (Job & { readonly outcome: Failure })[] = [];
-  readonly running = new Set<Job>();
+  readonly running = new Map<Job, Run>();
+  /** Attempts that were recorded in advance and do not count, with what the broker has to record instead. */
+  readonly uncounted: Attempts[] = [];
   /** Jobs of an earlier claim, by entry id, until the broker shows their entries again. */
   readonly carried = new Map<string, Job>();
   readonly #place: Queue;
@@ -71,7 +86,8 @@ export class QueueWork {
   }
 
   currentJobs(): readonly Job[] {
-    return [...this.ready, ...this.running, ...this.handled, ...this.failed].filter((job) => job.isCurrent);
+    const jobs = [...this.ready, ...this.running.keys(), ...this.handled, ...this.failed];
+    return jobs.filter((job) => job.isCurrent);
   }
 
   /** The claim has ended. */
@@ -83,6 +99,13 @@ export class QueueWork {
     }
     this.handled.length = 0;
     this.failed.length = 0;
+    this.uncounted.length = 0;
+  }
+
+  /** The queue is no longer this member's. */
+  reportCarried(): void {
+    const handled = [...this.carried.values()].filter(({ outcome }) => outcome === 'handled');
+    if (handled.length > 0) this.#owner.onLateSuccesses(handled);
   }
 
   /** True if the entry is that of a carried job, which is current again. */
@@ -105,9 +128,15 @@ export class QueueWork {
     this.#abort = null;
   }
 
-  abortRunning({ code, message }: Refusal): void {
+  abortRunning(reason: Refusal): void {
     this.nextBatch();
-    for (const { abort } of this.running) abort?.abort(Object.assign(new Error(message), { code }));
+    for (const { abort } of this.running.keys()) abort?.abort(errorOf(reason));
+  }
+
+  /** Aborts the handlers, and waits no longer for them. They have not failed, so their messages lose no attempt. */
+  giveUpRunning(reason: Refusal): void {
+    this.abortRunning(reason);
+    for (const job of [...this.running.keys()]) this.#giveUp(job, null);
   }
 
   file(job: Job, outcome: 'handled' | Failure): void {
@@ -119,11 +148,13 @@ export class QueueWork {
 
   /** Runs a job that the pool holds. */
   run(job: Job, generation: number, nowMs: number, trial: Trial | null): void {
-    const { pool, settings } = this.#context;
-    this.running.add(job);
+    const { pool, settings, time } = this.#context;
+    const limitMs = settings.handlerTimeoutMs;
+    const cancelLimit = limitMs === undefined ? null : time.after(limitMs, () => this.#timeOut(job, limitMs));
+    this.running.set(job, { beganMs: nowMs, trial, cancelLimit });
     pool.handlerBegan(nowMs);
     if (settings.schema === undefined) {
-      this.#callHandler(job, undefined, generation, nowMs, trial);
+      this.#callHandler(job, undefined, generation, trial);
       return;
     }
     const parsed = parseBody(settings.schema, job.message.body);
@@ -133,35 +164,34 @@ export class QueueWork {
 
   /** The schema may have taken longer than the lease. */
   #runParsed(job: Job, parsed: Result<unknown>, trial: Trial | null): void {
-    const now = this.#context.time.now();
-    const generation = job.isCurrent ? this.#owner.generationAt(now) : null;
+    const isWanted = job.isCurrent && this.running.has(job);
+    const generation = isWanted ? this.#owner.generationAt(this.#context.time.now()) : null;
     if (!parsed.ok) {
       const { code, message } = parsed.refusal;
       this.#context.tell({
         code,
         message: `Message ${job.message.id} of topic ${this.#place.topic}: ${message}`,
       });
-      this.#end(job, { reason: describeError(`${code}: ${message}`), isFinal: true }, now.monotonicMs, trial);
-    } else if (generation === null) this.#end(job, null, now.monotonicMs, trial);
-    else this.#callHandler(job, parsed.value, generation, now.monotonicMs, trial);
+      this.#end(job, { reason: describeError(`${code}: ${message}`), isFinal: true });
+    } else if (generation === null) this.#end(job, null);
+    else this.#callHandler(job, parsed.value, generation, trial);
   }
 
-  #callHandler(job: Job, value: unknown, generation: number, beganMs: number, trial: Trial | null): void {
+  #callHandler(job: Job, value: unknown, generation: number, trial: Trial | null): void {
     const { topic, group, queue } = this.#place;
     const { id, key, body, properties, bornWallMs } = job.message;
     const { entryId, attempt } = job;
-    const { handler, onEvent } = this.#context.settings;
-    if (this.#abort === null) {
+    const { handler, handlerTimeoutMs } = this.#context.settings;
+    // A time limit aborts one handler alone.
+    if (this.#abort === null || handlerTimeoutMs !== undefined) {
       this.#abort = new AbortController();
       setMaxListeners(0, this.#abort.signal);
     }
     job.abort = this.#abort;
     const { signal } = job.abort;
     const trace = traceOf(properties);
-    const fail = (error: unknown): void => {
-      onEvent({ type: 'handlerFailed', id, group, queue, error, attempt });
-      this.#end(job, { reason: describeError(error), isFinal: false }, beganMs, trial);
-    };
+    const fail = (error: unknown): void =>
+      this.#end(job, this.running.has(job) && !this.#isShutdown(error) ? this.#failure(job, error) : null);
     if (attempt > 1) this.#context.meter.count('retried');
     trial?.begun();
     let ended: void | Promise<void>;
@@ -187,22 +217,59 @@ export class QueueWork {
       return;
     }
     if (typeof ended?.then === 'function')
-      Promise.resolve(ended).then(() => this.#end(job, 'handled', beganMs, trial), fail);
-    else this.#end(job, 'handled', beganMs, trial);
+      Promise.resolve(ended).then(() => this.#end(job, 'handled'), fail);
+    else this.#end(job, 'handled');
   }
 
-  #end(job: Job, outcome: Job['outcome'], beganMs: number, trial: Trial | null): void {
+  /** An application that closes its consumer often aborts its own requests at the same moment. */
+  #isShutdown(error: unknown): boolean {
+    return this.#context.isClosing() && error instanceof Error && error.name === 'AbortError';
+  }
+
+  #failure({ message: { id }, attempt }: Job, error: unknown): Failure {
+    const { group, queue } = this.#place;
+    this.#context.settings.onEvent({ type: 'handlerFailed', id, group, queue, error, attempt });
+    return { reason: describeError(error), isFinal: false };
+  }
+
+  #timeOut(job: Job, limitMs: number): void {
+    const message = `The handler did not end within ${durationText(limitMs)} (\`handlerTimeoutMs\`).`;
+    const error = errorOf({ code: 'timedOut', message });
+    job.abort?.abort(error);
+    this.#giveUp(job, this.#failure(job, error));
+  }
+
+  /** Nothing can stop a handler, so the pool counts it until it ends. */
+  #giveUp(job: Job, outcome: Failure | null): void {
+    this.#context.pool.countGivenUp(1);
+    this.#end(job, outcome);
+  }
+
+  /** A job that was given up comes here twice. */
+  #end(job: Job, outcome: Job['outcome']): void {
     const { pool, meter, time } = this.#context;
+    const run = this.running.get(job);
+    if (run === undefined) {
+      pool.countGivenUp(-1);
+      if (outcome === 'handled') this.#owner.onLateSuccesses([job]);
+      return;
+    }
+    const { beganMs, trial, cancelLimit } = run;
     const nowMs = time.now().monotonicMs;
+    cancelLimit?.();
     this.running.delete(job);
     this.pace.add(nowMs);
     pool.handlerEnded(nowMs);
     pool.drop(job.bytes);
     trial?.end();
-    if (outcome === null) this.carried.delete(job.entryId);
-    else {
+    if (outcome === null) {
+      this.carried.delete(job.entryId);
+      if (trial !== null && job.isCurrent)
+        this.uncounted.push({ entryId: job.entryId, attempts: job.attempt - 1, isOpen: false });
+    } else {
       meter.record(outcome === 'handled' ? 'succeeded' : 'failed', nowMs - beganMs, job.message.body.length);
       this.file(job, outcome);
+      if (outcome === 'handled' && !job.isCurrent && !this.#owner.isOwner()) this.#owner.onLateSuccesses([job]);
     }
     this.#owner.onJobEnded(outcome === null);
   }

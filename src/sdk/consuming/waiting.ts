@@ -55,6 +55,8 @@ export const listOf = (reply: BrokerReply | undefined): readonly BrokerReply[] =
 
 export type Words = readonly (string | number)[];
 
+const LATE_TIMER_MS = 100;
+
 /** A link that is cut when its server stays silent. Its calls reject with BrokerError. */
 export class TimedLink {
   readonly #link: BrokerLink;
@@ -72,8 +74,7 @@ export class TimedLink {
 
   async call(command: Words, blockMs = 0): Promise<BrokerReply> {
     this.#throwIfClosed();
-    const limitMs = blockMs + this.#answerMs;
-    const cancel = this.#time.after(limitMs, () => this.close(`no answer within ${limitMs} ms`));
+    const cancel = this.#closeIfSilent(blockMs + this.#answerMs);
     const answer = await this.#link.call(command);
     cancel();
     this.#throwIfClosed();
@@ -97,6 +98,25 @@ export class TimedLink {
     if (this.#closedBecause !== null) return;
     this.#closedBecause = because;
     this.#link.close();
+  }
+
+  /**
+   * An answer may take any time while its bytes arrive. A timer that runs late shows that this process was busy, and may not
+   * have sent the command or read the answer yet, so the server gets one more period.
+   */
+  #closeIfSilent(limitMs: number): () => void {
+    let cancel: () => void;
+    const watch = (forMs: number, mayBeLate: boolean): void => {
+      const dueMs = this.#time.now().monotonicMs + forMs;
+      const received = this.#link.receivedBytes?.();
+      cancel = this.#time.after(forMs, () => {
+        if (this.#link.receivedBytes?.() !== received) watch(limitMs, true);
+        else if (mayBeLate && this.#time.now().monotonicMs - dueMs > LATE_TIMER_MS) watch(this.#answerMs, false);
+        else this.close(`nothing was received for ${limitMs} ms`);
+      });
+    };
+    watch(limitMs, true);
+    return () => cancel();
   }
 
   #throwIfClosed(): void {

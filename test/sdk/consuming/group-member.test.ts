@@ -62,8 +62,8 @@ test('a hand-over waits for the running handler, and the next owner goes on in o
   assert.deepEqual([first.seen[0]?.generation, second.seen[0]?.generation], [1_000_001, 1_000_002]);
 });
 
-test('a member that comes back under an old generation begins and acknowledges nothing', async (t) => {
-  const { join, write, renewed, pending } = await startStage(t, { order: true });
+test('a member that comes back under an old generation begins nothing, and only its success counts', async (t) => {
+  const { client, join, write, renewed, pending } = await startStage(t, { order: true });
   const slow = gate();
   await write(...numbers(100));
   const first = join({ ...SHORT_LEASE, handler: holdAt('40', slow.opened) });
@@ -76,9 +76,10 @@ test('a member that comes back under an old generation begins and acknowledges n
   const before = await pending();
   first.resume();
   slow.open();
-  await first.hears('staleGeneration');
+  assert.match(await first.hears('staleGeneration'), /last renewed the lease of 400 ms [\d.]+ m?s ago/);
+  await eventually('the success counts', async () => (await client.hget(OWNER, 'lateSuccesses')) === '1');
   assert.equal(first.seen.length, 41);
-  assert.equal(await pending(), before);
+  assert.equal(await pending(), before - 1);
 });
 
 test('every script refuses an old generation, and another session', async (t) => {

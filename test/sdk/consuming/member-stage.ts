@@ -11,7 +11,7 @@ import type {
 } from '../../../src/core/streams/session-messages.ts';
 import type { Delivery, MemberSettings } from '../../../src/sdk/consuming/delivery.ts';
 import { GroupMember } from '../../../src/sdk/consuming/group-member.ts';
-import type { OpenBrokerLink, TierPort } from '../../../src/sdk/ports.ts';
+import type { LeaseStandby, OpenBrokerLink, TierPort } from '../../../src/sdk/ports.ts';
 import type { SdkEvent } from '../../../src/sdk/sdk-event.ts';
 import { systemLinks, systemTime } from '../../../src/sdk/system-ports.ts';
 import { eventually, PATIENCE_MS } from '../../support/eventually.ts';
@@ -58,7 +58,7 @@ export class TestMember {
   skewMs = 0;
   #suspension: ReturnType<typeof gate> | null = null;
 
-  constructor(route: () => RouteAnswer, settings: Partial<MemberSettings>, orders: Partial<ConsumerOrders>) {
+  constructor(route: () => RouteAnswer, settings: Partial<MemberSettings>, orders: Partial<ConsumerOrders>, openStandby?: () => LeaseStandby) {
     this.orders = { queues: [QUEUE], isPaused: false, retry: RETRY, maxInFlight: null, ...orders };
     const system = systemTime();
     const tier: TierPort = {
@@ -81,11 +81,11 @@ export class TestMember {
     const openLink: OpenBrokerLink = async (target) => {
       const opened = await systemLinks({})(target);
       if (opened.kind !== 'answered') return opened;
-      const { call, close } = opened.value;
+      const { call } = opened.value;
       return {
         ...opened,
         value: {
-          close,
+          ...opened.value,
           call: (command) =>
             this.#awake()
               .then(() => call(command))
@@ -121,6 +121,7 @@ export class TestMember {
       {
         tier,
         openLink,
+        ...(openStandby && { openStandby }),
         time: { ...system, now: () => ({ ...system.now(), wallMs: Date.now() + this.skewMs }) },
       },
     );
@@ -194,8 +195,8 @@ export async function startStage(t: TestContext, { order = false } = {}) {
         ...changes,
       });
     },
-    join: (settings: Partial<MemberSettings> = {}, orders: Partial<ConsumerOrders> = {}): TestMember => {
-      const member = new TestMember(() => route, settings, orders);
+    join: (settings: Partial<MemberSettings> = {}, orders: Partial<ConsumerOrders> = {}, openStandby?: () => LeaseStandby): TestMember => {
+      const member = new TestMember(() => route, settings, orders, openStandby);
       members.push(member);
       return member;
     },

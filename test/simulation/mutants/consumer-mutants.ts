@@ -11,7 +11,7 @@ const GENERATION_CHECK = 'if not owns(owner, ARGV[3]) then';
 const OF_CONSUMERS: readonly Mutant[] = [
   {
     name: 'measure-a-lease-by-a-clock-that-sleeps',
-    file: MASTER_READER,
+    file: 'src/sdk/consuming/lease.ts',
     find: 'now.wallMs - since.wallMs',
     replace: '0',
     scenario: 'consumer-on-a-suspended-machine',

@@ -1,4 +1,7 @@
-/** Once a generation of a queue has begun, nobody reads, acknowledges or begins a handler under an older one. */
+/**
+ * Once a generation of a queue has begun, nobody reads, acknowledges or begins a handler under an older one. The exception is a
+ * success that is counted as late; `outcomes.ts` holds that its message was handled.
+ */
 import { demand } from '../../world/violation.ts';
 import { type Change, type ConsumerOracle, queueOfCall } from './consumer-oracle.ts';
 
@@ -37,6 +40,8 @@ export function generations(count: (what: string) => void): ConsumerOracle {
   return {
     changed(change) {
       const { client, effects } = change;
+      const isLate = effects.some(([kind, , name]) => kind === 'HSET' && name === 'lateSuccesses');
+      if (isLate) count('lateSuccesses');
       for (const effect of effects) {
         const [kind, key, name, value] = effect;
         if (kind === 'HSET' && name === 'generation') {
@@ -44,7 +49,7 @@ export function generations(count: (what: string) => void): ConsumerOracle {
           noteClaim(change, key, owner);
           claims.set(effect, owner);
         }
-        if (kind !== 'XCLAIM' && kind !== 'XACK') continue;
+        if (kind !== 'XCLAIM' && (kind !== 'XACK' || isLate)) continue;
         const owner = ownerBefore(change, `${key}:owner:${name}`);
         demand(
           owner?.client === client,

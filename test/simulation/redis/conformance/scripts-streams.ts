@@ -2,6 +2,7 @@
 import { seededRandom } from '../../../../src/core/primitives/seeded-random.ts';
 import { COUNT_DUE_SCRIPT, MOVE_DUE_SCRIPT, SCHEDULE_SCRIPT } from '../../../../src/core/streams/delayed.ts';
 import {
+  ACKNOWLEDGE_LATE,
   ADOPT,
   CLAIM,
   FIND_GROUP,
@@ -44,6 +45,9 @@ const asOwner = (source: string, session: string, generation: number, ...values:
   lua(source, ['q', 'owner', source === PUT_ASIDE ? 'dead' : 'cut'], 'g', session, generation, ...values);
 const take = (acknowledged: string): Line => asOwner(TAKE, 'a', GENERATION, acknowledged, 2, 1_000, '', '');
 
+const late = (order: string, ...ids: readonly string[]): Line =>
+  lua(ACKNOWLEDGE_LATE, ['q', 'owner'], 'g', '', order, ...ids.flatMap((id) => [id, `m${id.split('-')[0]}`, 0]));
+
 const STATE: readonly Line[] = [
   'XRANGE q - +',
   'XPENDING q g - + 100',
@@ -69,6 +73,7 @@ function byChance(seed: number): Step[] {
       () => [dice.pick([`HSET cut id ${id()}`, 'HSET cut passed:g 1', 'DEL cut'])],
       () => [owned(NOTE_ATTEMPTS, id(), count()), owned(LIST_PENDING, id(), count())],
       () => [owned(PUT_ASIDE, id(), 0, 3, 'why', 'pod', 3, 1_000_000)],
+      () => [late(dice.pick(['', 'ordered']), id(), id())],
       () => [owned(RENEW, `${id()} ${id()}`), claim('b')],
       () => [asOwner(RELEASE, 'a', generation++), claim('a')],
       () => [`XREADGROUP GROUP g ${dice.pick(['pod', 'old'])} COUNT 1 STREAMS q >`],

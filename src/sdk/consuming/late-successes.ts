@@ -1,0 +1,52 @@
+/**
+ * Acknowledges messages whose handlers succeeded after their queue or their attempt was given up. The member may read nothing
+ * more at that master, so this has a short connection of its own. It tries once: without it, a message only comes again.
+ */
+import { ownerKey } from '../../core/streams/keys.ts';
+import { ACKNOWLEDGE_LATE } from '../../core/streams/ownership-scripts.ts';
+import { CONSUMER_LIMITS } from './limits.ts';
+import { type Master, openMaster } from './master-access.ts';
+import type { Job, MemberContext } from './queue-work.ts';
+import type { TimedLink, Words } from './waiting.ts';
+
+export class LateSuccesses {
+  readonly #context: MemberContext;
+  readonly #calls: { readonly keys: Words; readonly values: Words }[] = [];
+  #link: TimedLink | null = null;
+  #state: 'idle' | 'sending' | 'closed' = 'idle';
+
+  constructor(context: MemberContext) {
+    this.#context = context;
+  }
+
+  add(master: Master, stream: string, isOrdered: boolean, jobs: readonly Job[]): void {
+    if (this.#state === 'closed' || this.#calls.length >= CONSUMER_LIMITS.lateCalls) return;
+    const { consumerGroup } = this.#context.settings;
+    const messages = jobs
+      .slice(0, CONSUMER_LIMITS.idsPerCall)
+      .flatMap(({ entryId, message }) => [entryId, message.id, message.bornWallMs]);
+    this.#calls.push({
+      keys: [stream, ownerKey(stream, consumerGroup)],
+      values: [consumerGroup, '', isOrdered ? 'ordered' : '', ...messages],
+    });
+    if (this.#state === 'idle') void this.#send(master);
+  }
+
+  close(): void {
+    this.#state = 'closed';
+    this.#calls.length = 0;
+    this.#link?.close();
+  }
+
+  async #send(master: Master): Promise<void> {
+    this.#state = 'sending';
+    const link = await openMaster(this.#context, master, 'late').catch(() => null);
+    this.#link = link;
+    while (this.#calls.length > 0)
+      await Promise.allSettled(
+        this.#calls.splice(0).map(({ keys, values }) => link?.run(ACKNOWLEDGE_LATE, keys, values)),
+      );
+    link?.close();
+    if (this.#state === 'sending') this.#state = 'idle';
+  }
+}

@@ -1,0 +1,61 @@
+/** The standbys of all consumers in this process share one thread. It does not keep the process alive. */
+import type { ConnectionOptions } from 'node:tls';
+import { Worker } from 'node:worker_threads';
+import { messageOf } from '../core/primitives/error-message.ts';
+import type { LeaseStandby, StandbyPlan } from './ports.ts';
+
+/** Replaces the last message with the same `id`. */
+export type StandbyMessage = {
+  readonly id: number;
+  readonly plan: StandbyPlan | null;
+  readonly password: string;
+  readonly tls: ConnectionOptions | null;
+  /** Shared memory: the `process.hrtime` at which the last confirmed renewal was sent, or 0. */
+  readonly renewedAt: BigInt64Array;
+};
+
+const NANOSECONDS_PER_MS = 1e6;
+
+let thread: Worker | null = null;
+/** A thread that fails is not started again: in a bundled application its file is missing. */
+let threadFailure: string | null = null;
+let lastId = 0;
+
+function startedThread(): Worker | null {
+  if (thread !== null || threadFailure !== null) return thread;
+  const fail = (error: unknown): void => {
+    thread = null;
+    threadFailure = messageOf(error);
+  };
+  try {
+    // The application's flags and preloaded modules are not meant for this thread.
+    const options = { execArgv: [], env: { ...process.env, NODE_OPTIONS: '' } };
+    thread = new Worker(new URL('./lease-worker.js', import.meta.url), options).on('error', fail);
+    thread.unref();
+  } catch (error) {
+    fail(error);
+  }
+  return thread;
+}
+
+export const systemStandbys =
+  (options: { readonly password?: string; readonly tls?: ConnectionOptions }) => (): LeaseStandby => {
+    lastId += 1;
+    const renewedAt = new BigInt64Array(new SharedArrayBuffer(BigInt64Array.BYTES_PER_ELEMENT));
+    const fixed = { id: lastId, password: String(options.password ?? ''), tls: options.tls ?? null, renewedAt };
+    let failure: string | null = null;
+    return {
+      plan: (plan) => {
+        try {
+          (plan === null ? thread : startedThread())?.postMessage({ ...fixed, plan } satisfies StandbyMessage);
+        } catch {
+          failure = 'the option `tls` holds a function or a context, which cannot be copied to a thread';
+        }
+      },
+      renewedMsAgo: () => {
+        const at = Atomics.load(renewedAt, 0);
+        return at === 0n ? Number.POSITIVE_INFINITY : Number(process.hrtime.bigint() - at) / NANOSECONDS_PER_MS;
+      },
+      failure: () => failure ?? threadFailure,
+    };
+  };
