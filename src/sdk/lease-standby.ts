@@ -42,19 +42,29 @@ export const systemStandbys =
   (options: { readonly password?: string; readonly tls?: ConnectionOptions }) => (): LeaseStandby => {
     lastId += 1;
     const renewedAt = new BigInt64Array(new SharedArrayBuffer(BigInt64Array.BYTES_PER_ELEMENT));
-    const fixed = { id: lastId, password: String(options.password ?? ''), tls: options.tls ?? null, renewedAt };
+    const fixed = {
+      id: lastId,
+      password: String(options.password ?? ''),
+      tls: options.tls ?? null,
+      renewedAt,
+    };
     let failure: string | null = null;
     return {
       plan: (plan) => {
         try {
-          (plan === null ? thread : startedThread())?.postMessage({ ...fixed, plan } satisfies StandbyMessage);
+          (plan === null ? thread : startedThread())?.postMessage({
+            ...fixed,
+            plan,
+          } satisfies StandbyMessage);
         } catch {
           failure = 'the option `tls` holds a function or a context, which cannot be copied to a thread';
         }
       },
       renewedMsAgo: () => {
         const at = Atomics.load(renewedAt, 0);
-        return at === 0n ? Number.POSITIVE_INFINITY : Number(process.hrtime.bigint() - at) / NANOSECONDS_PER_MS;
+        return at === 0n
+          ? Number.POSITIVE_INFINITY
+          : Number(process.hrtime.bigint() - at) / NANOSECONDS_PER_MS;
       },
       failure: () => failure ?? threadFailure,
     };

@@ -7,7 +7,10 @@ import type { StandbyPlan } from './ports.ts';
 import type { Connection } from './redis-connection.ts';
 
 /** True if all queues are still the member's, and the slaves have the renewal. */
-async function renew({ redis }: Connection, { keys, values, waitCount, waitMs }: StandbyPlan): Promise<boolean> {
+async function renew(
+  { redis }: Connection,
+  { keys, values, waitCount, waitMs }: StandbyPlan,
+): Promise<boolean> {
   const answers = await redis.call('EVAL', [RENEW, keys.length, ...keys, ...values]);
   const slaves = waitCount === 0 ? 0 : await redis.wait(waitCount, waitMs);
   return slaves >= waitCount && Array.isArray(answers) && answers.every((answer) => answer === 1);

@@ -585,6 +585,14 @@ export const ALERTS = {
     page: 'retention.md',
     recheckMs: STREAMS_CHECK_MS,
   },
+  queueStalled: {
+    severity: 'warning',
+    subjects: ['consumerGroup'],
+    meaning: 'A queue has an owner and waiting messages, and has not advanced for 2 minutes',
+    remedy: 'Look for a handler that hangs or keeps failing in the member that the alert names.',
+    page: 'consumer-groups.md#a-queue-that-does-not-advance',
+    recheckMs: STREAMS_CHECK_MS,
+  },
   retentionHeld: {
     severity: 'warning',
     subjects: ['consumerGroup'],

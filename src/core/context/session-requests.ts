@@ -44,6 +44,7 @@ export type QueueSeen = {
 export const STREAM_ALERTS = [
   'memoryNearLimit',
   'evictsQueues',
+  'queueStalled',
   'retentionHeld',
   'retentionNearLimit',
   'messagesDropped',

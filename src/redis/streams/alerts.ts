@@ -8,6 +8,7 @@ import type { InfoFields } from '../info-report.ts';
 import { ownerOf, sum } from './catalog.ts';
 import { STREAM_LIMITS } from './limits.ts';
 import { type Hold, limitsOf, type Retained } from './retention.ts';
+import type { Stall } from './stalls.ts';
 
 /** What the last look found of a topic that has Streams on this master. */
 export type TopicFindings = Pick<Retained, 'hold' | 'nearLimit'> & {
@@ -36,6 +37,7 @@ type Findings = {
   readonly dropped: readonly { readonly topic: Topic; readonly messages: number }[];
   readonly memory: ShortMemory | null;
   readonly delayedBytes: number;
+  readonly stalls: readonly Stall[];
   readonly heldMs: number;
   readonly failure: string | null;
 };
@@ -176,6 +178,11 @@ export function alertsOf(findings: Findings): StreamAlert[] {
       name: 'messagesDropped',
       subject: aboutTopic(topic),
       message: `The retention limit of topic ${topic.name} has dropped ${count} of its unacknowledged messages. See who lags: ${commandFor(topic, 'backlog')}`,
+    })),
+    ...limited(findings.stalls, ({ topic, consumerGroup, message }) => ({
+      name: 'queueStalled',
+      subject: aboutConsumerGroup(topic, consumerGroup),
+      message,
     })),
     ...limited(piles, ({ topic, consumerGroup, count }) => ({
       name: 'deadLettersPileUp',

@@ -16,6 +16,9 @@ export const UPKEEP_TIMING = {
   failingMs: 30_000,
   /** A consumer group may hold trimming back for this long without an alert. */
   heldMs: 3_600_000,
+  /** A queue that has an owner may make no progress for this long while messages wait, and while none waits behind the pending ones. */
+  stalledMs: 120_000,
+  stalledAloneMs: 900_000,
   /** Between two looks at a topic whose queues change. Consumers of an ordered one wait for the next look. */
   changeMs: 100,
   /** No queue retires sooner after the change-over. The second half covers a late answer of a node, and a late write. */

@@ -34,6 +34,7 @@ import {
   textReply,
 } from './master-session.ts';
 import { applyRetention, NOTHING_RETAINED, type Retained } from './retention.ts';
+import { followProgress, type Progress, stallsOf } from './stalls.ts';
 
 export type UpkeepPorts = AccessPorts & {
   readonly face: Pick<NodeFace, 'submit'>;
@@ -57,6 +58,7 @@ type TopicRun = {
   messages: number;
   size: Retained['size'];
   findings: TopicFindings | null;
+  progress: readonly Progress[];
   failure: Refusal | null;
   /** Since when the leader shows that the topic is near a limit. */
   warnedSinceMs: number | null;
@@ -68,6 +70,7 @@ const NEW_RUN: Readonly<TopicRun> = {
   messages: 0,
   size: null,
   findings: null,
+  progress: [],
   failure: null,
   warnedSinceMs: null,
   dropped: null,
@@ -274,6 +277,10 @@ export class MasterUpkeep {
       this.#markBusy(topic);
     run.messages = messages;
     this.#tellPositions(topic, streams, lastIds);
+    const look = { session, topic, streams, lastIds, timing, nowMs: this.#nowMs() };
+    const progress = await followProgress(look, run.progress);
+    if (!progress.ok) return progress;
+    run.progress = progress.value;
     return found.ok ? retained : found;
   }
 
@@ -365,6 +372,7 @@ export class MasterUpkeep {
         dropped !== null && nowMs - dropped.atMs < timing.droppedShownMs ? { topic, ...dropped } : [],
       ),
       memory: this.#memory,
+      stalls: runs.flatMap(([topic, { progress }]) => stallsOf(topic, progress, timing)),
       delayedBytes: this.#delayedBytes,
       heldMs: timing.heldMs,
       failure: nowMs - (this.#failingSinceMs ?? nowMs) >= timing.failingMs ? failure : null,

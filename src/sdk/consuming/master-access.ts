@@ -34,7 +34,11 @@ export const targetOf = (
 });
 
 /** Rejects with BrokerError. */
-export async function openMaster(context: MemberContext, master: Master, purpose: string): Promise<TimedLink> {
+export async function openMaster(
+  context: MemberContext,
+  master: Master,
+  purpose: string,
+): Promise<TimedLink> {
   const opened = await context.openLink(targetOf(context, master, purpose));
   return new TimedLink(answerOf(opened), context.time, context.times.answerMs);
 }

@@ -204,7 +204,9 @@ export class MasterReader implements QueueHost {
   #coverLease(): void {
     const master = this.#connections?.master;
     if (master === undefined || !this.#mayRunScripts) return;
-    const claims = [...this.#queues.values()].flatMap((queue) => queue.renewal(Number.NEGATIVE_INFINITY) ?? []);
+    const claims = [...this.#queues.values()].flatMap(
+      (queue) => queue.renewal(Number.NEGATIVE_INFINITY) ?? [],
+    );
     this.lease.cover(master, this.#host.claimant, claims);
   }
 

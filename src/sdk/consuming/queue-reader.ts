@@ -6,6 +6,7 @@ import { commandLine } from '../../core/primitives/command-line.ts';
 import { durationText } from '../../core/primitives/figure-text.ts';
 import type { Instant } from '../../core/primitives/instant.ts';
 import type { Refusal } from '../../core/primitives/refusal.ts';
+import { isLater } from '../../core/streams/entry-ids.ts';
 import { deadLettersKey, streamKey } from '../../core/streams/keys.ts';
 import { STALE_GENERATION } from '../../core/streams/ownership-scripts.ts';
 import type { Queue } from '../../core/streams/session-messages.ts';
@@ -52,13 +53,6 @@ type Tenure = Hold & {
 const STALE = new RegExp(STALE_GENERATION);
 const NO_ROOM: Room = { count: 0, bytes: 0 };
 const CRASH_REASON = 'The last attempt began, and no result was recorded before the queue was claimed again.';
-
-function isLater(entryId: string, otherId: string): boolean {
-  const [ms = 0n, sequence = 0n, otherMs = 0n, otherSequence = 0n] = `${entryId}-${otherId}`
-    .split('-')
-    .map(BigInt);
-  return ms === otherMs ? sequence > otherSequence : ms > otherMs;
-}
 
 export class QueueReader implements PooledQueue {
   readonly place: Queue;

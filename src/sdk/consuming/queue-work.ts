@@ -48,7 +48,11 @@ export type Job = {
 };
 
 /** A job whose schema or handler is under way. */
-type Run = { readonly beganMs: number; readonly trial: Trial | null; readonly cancelLimit: (() => void) | null };
+type Run = {
+  readonly beganMs: number;
+  readonly trial: Trial | null;
+  readonly cancelLimit: (() => void) | null;
+};
 
 type Owner = {
   /** Null while no handler may begin. */
@@ -216,8 +220,7 @@ export class QueueWork {
       fail(error);
       return;
     }
-    if (typeof ended?.then === 'function')
-      Promise.resolve(ended).then(() => this.#end(job, 'handled'), fail);
+    if (typeof ended?.then === 'function') Promise.resolve(ended).then(() => this.#end(job, 'handled'), fail);
     else this.#end(job, 'handled');
   }
 
@@ -269,7 +272,8 @@ export class QueueWork {
     } else {
       meter.record(outcome === 'handled' ? 'succeeded' : 'failed', nowMs - beganMs, job.message.body.length);
       this.file(job, outcome);
-      if (outcome === 'handled' && !job.isCurrent && !this.#owner.isOwner()) this.#owner.onLateSuccesses([job]);
+      if (outcome === 'handled' && !job.isCurrent && !this.#owner.isOwner())
+        this.#owner.onLateSuccesses([job]);
     }
     this.#owner.onJobEnded(outcome === null);
   }

@@ -111,7 +111,8 @@ export class TimedLink {
       const received = this.#link.receivedBytes?.();
       cancel = this.#time.after(forMs, () => {
         if (this.#link.receivedBytes?.() !== received) watch(limitMs, true);
-        else if (mayBeLate && this.#time.now().monotonicMs - dueMs > LATE_TIMER_MS) watch(this.#answerMs, false);
+        else if (mayBeLate && this.#time.now().monotonicMs - dueMs > LATE_TIMER_MS)
+          watch(this.#answerMs, false);
         else this.close(`nothing was received for ${limitMs} ms`);
       });
     };

@@ -58,7 +58,12 @@ export class TestMember {
   skewMs = 0;
   #suspension: ReturnType<typeof gate> | null = null;
 
-  constructor(route: () => RouteAnswer, settings: Partial<MemberSettings>, orders: Partial<ConsumerOrders>, openStandby?: () => LeaseStandby) {
+  constructor(
+    route: () => RouteAnswer,
+    settings: Partial<MemberSettings>,
+    orders: Partial<ConsumerOrders>,
+    openStandby?: () => LeaseStandby,
+  ) {
     this.orders = { queues: [QUEUE], isPaused: false, retry: RETRY, maxInFlight: null, ...orders };
     const system = systemTime();
     const tier: TierPort = {
@@ -195,7 +200,11 @@ export async function startStage(t: TestContext, { order = false } = {}) {
         ...changes,
       });
     },
-    join: (settings: Partial<MemberSettings> = {}, orders: Partial<ConsumerOrders> = {}, openStandby?: () => LeaseStandby): TestMember => {
+    join: (
+      settings: Partial<MemberSettings> = {},
+      orders: Partial<ConsumerOrders> = {},
+      openStandby?: () => LeaseStandby,
+    ): TestMember => {
       const member = new TestMember(() => route, settings, orders, openStandby);
       members.push(member);
       return member;

@@ -31,7 +31,10 @@ test('a hand-over gives up on a hung handler, which loses no attempt and whose l
   assert.match(await first.hears('timedOut'), /hand-over .* message id-hung/);
   await write('next');
   await second.sees(2);
-  assert.deepEqual([attemptsOf(second), first.seen[0]?.signal.reason.code], [['hung 1', 'next 1'], 'timedOut']);
+  assert.deepEqual(
+    [attemptsOf(second), first.seen[0]?.signal.reason.code],
+    [['hung 1', 'next 1'], 'timedOut'],
+  );
   await eventually('it holds nothing', () => first.report?.consumer?.held.length === 0);
   assert.equal(first.report?.consumer?.runningHandlers, 1);
   slow.open();
@@ -86,7 +89,8 @@ test('a late success acknowledges no other message, and of an ordered queue only
   const [a = '', b = ''] = (await write('a', 'b')).map(String);
   await client.xgroup('CREATE', STREAM, GROUP, '0');
   await client.xreadgroup('GROUP', GROUP, OWNER_CONSUMER, 'STREAMS', STREAM, '>');
-  const late = (...words: readonly string[]) => client.eval(ACKNOWLEDGE_LATE, 2, STREAM, OWNER, GROUP, '', ...words);
+  const late = (...words: readonly string[]) =>
+    client.eval(ACKNOWLEDGE_LATE, 2, STREAM, OWNER, GROUP, '', ...words);
   assert.equal(await late('', a, 'id-other', '1', a, 'id-a', '2'), 0);
   assert.equal(await late('ordered', a, 'id-a', '1', b, 'id-b', '1'), 1);
   assert.equal(await pending(), 1);

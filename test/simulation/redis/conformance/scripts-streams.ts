@@ -46,7 +46,14 @@ const asOwner = (source: string, session: string, generation: number, ...values:
 const take = (acknowledged: string): Line => asOwner(TAKE, 'a', GENERATION, acknowledged, 2, 1_000, '', '');
 
 const late = (order: string, ...ids: readonly string[]): Line =>
-  lua(ACKNOWLEDGE_LATE, ['q', 'owner'], 'g', '', order, ...ids.flatMap((id) => [id, `m${id.split('-')[0]}`, 0]));
+  lua(
+    ACKNOWLEDGE_LATE,
+    ['q', 'owner'],
+    'g',
+    '',
+    order,
+    ...ids.flatMap((id) => [id, `m${id.split('-')[0]}`, 0]),
+  );
 
 const STATE: readonly Line[] = [
   'XRANGE q - +',
