@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { z } from 'zod';
-import { CUT_FIELDS, cutKey, ownerKey, streamKey } from '../../../src/core/streams/keys.ts';
+import { CUT_FIELDS, cutKey, streamKey } from '../../../src/core/streams/keys.ts';
 import {
   ADOPT,
   LIST_PENDING,
@@ -18,22 +18,22 @@ import { retryDelayMs } from '../../../src/sdk/consuming/postponed.ts';
 import { eventually } from '../../support/eventually.ts';
 import { writeTerms } from '../fake-node.ts';
 import {
+  AN_HOUR,
+  attemptsOf,
   DEAD,
   fieldsOf,
   GROUP,
   gate,
+  OWNER,
   QUEUE,
   RETRY,
+  SHORT_LEASE,
   STREAM,
   startStage,
   type TestMember,
 } from './member-stage.ts';
 
-const OWNER = ownerKey(STREAM, GROUP);
-const SHORT_LEASE = { times: { leaseMs: 400, claimPauseMs: { first: 20, longest: 20 } } };
-const AN_HOUR = { ...RETRY, firstRetryMs: 3_600_000, longestRetryMs: 3_600_000 };
 const numbers = (count: number): string[] => Array.from({ length: count }, (_, number) => `${number}`);
-const attemptsOf = ({ seen }: TestMember): string[] => seen.map(({ body, attempt }) => `${body} ${attempt}`);
 const failBad: Handler = ({ body }) => {
   if (String(body).startsWith('bad')) throw new Error('no such customer');
 };

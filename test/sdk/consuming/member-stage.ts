@@ -2,7 +2,7 @@
 import type { TestContext } from 'node:test';
 import type { RouteAnswer } from '../../../src/contract/routes.ts';
 import { accepted, type Refusal } from '../../../src/core/primitives/refusal.ts';
-import { deadLettersKey, streamKey } from '../../../src/core/streams/keys.ts';
+import { deadLettersKey, ownerKey, streamKey } from '../../../src/core/streams/keys.ts';
 import type {
   ConsumerOrders,
   QueueSet,
@@ -28,6 +28,13 @@ export const RETRY: RetryPolicy = {
   longestRetryMs: 1_000,
   whenOrdered: 'wait',
 };
+
+export const OWNER = ownerKey(STREAM, GROUP);
+export const SHORT_LEASE = { times: { leaseMs: 400, claimPauseMs: { first: 20, longest: 20 } } };
+export const AN_HOUR = { ...RETRY, firstRetryMs: 3_600_000, longestRetryMs: 3_600_000 };
+export const attemptsOf = ({ seen }: TestMember): string[] =>
+  seen.map(({ body, attempt }) => `${body} ${attempt}`);
+export const hang = (): Promise<void> => gate().opened;
 
 export function gate(): { readonly opened: Promise<void>; open(): void } {
   let open = (): void => undefined;
@@ -185,8 +192,7 @@ export async function startStage(t: TestContext, { order = false } = {}) {
     await server.stop();
   });
   const pending = async (): Promise<number> => Number((await client.xpending(STREAM, GROUP))[0]);
-  const renewals = async (): Promise<number> =>
-    Number(await client.hget(`${STREAM}:owner:${GROUP}`, 'renewals'));
+  const renewals = async (): Promise<number> => Number(await client.hget(OWNER, 'renewals'));
   return {
     server,
     client,
