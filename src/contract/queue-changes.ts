@@ -2,7 +2,7 @@
 import { z } from 'zod';
 import { LIMITS } from '../core/primitives/limits.ts';
 import { type EndpointShape, read, remove, write } from './endpoint-shapes.ts';
-import { clusterQuerySchema, countSchema, knownNameSchema, nameSchema } from './scalars.ts';
+import { brokerNameSchema, clusterQuerySchema, countSchema, knownNameSchema } from './scalars.ts';
 
 const queueCountSchema = countSchema.max(LIMITS.queuesPerTopic);
 const listOf = <Item extends z.ZodType>(item: Item) => z.array(item).min(1).max(LIMITS.groupsPerTopic);
@@ -10,12 +10,16 @@ const listOf = <Item extends z.ZodType>(item: Item) => z.array(item).min(1).max(
 const requestSchema = z
   .strictObject({
     queues: listOf(
-      z.strictObject({ group: nameSchema, readQueues: queueCountSchema, writeQueues: queueCountSchema }),
+      z.strictObject({
+        group: brokerNameSchema,
+        readQueues: queueCountSchema,
+        writeQueues: queueCountSchema,
+      }),
     )
       .optional()
       .meta({ description: 'only the named groups change; the topic leaves a group with 0 queues' }),
     move: z
-      .strictObject({ from: nameSchema.optional(), to: listOf(nameSchema) })
+      .strictObject({ from: brokerNameSchema.optional(), to: listOf(brokerNameSchema) })
       .optional()
       .meta({ description: 'divides all queues, or those on `from`, among the groups `to`' }),
     plan: z.boolean().default(false).meta({ description: 'answer, and change nothing' }),
@@ -49,7 +53,7 @@ const progressSchema = z.object({
     .object({
       from: layoutSchema,
       to: layoutSchema,
-      phase: z.string().meta({ description: 'on Streams: preparing, sealing or draining' }),
+      phase: z.string().meta({ description: 'preparing, sealing (Streams), draining or closing (RocketMQ)' }),
       isAborted: z.boolean(),
       waitsFor: z.array(z.string()),
     })
@@ -59,7 +63,7 @@ export type QueueChangeProgress = z.infer<typeof progressSchema>;
 
 const ofTopic = {
   path: '/v1/topics/:topic/queue-change',
-  parameters: z.strictObject({ topic: nameSchema }),
+  parameters: z.strictObject({ topic: brokerNameSchema }),
   query: clusterQuerySchema,
 } as const;
 

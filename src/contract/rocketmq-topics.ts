@@ -42,6 +42,7 @@ const topicSchema = z.object({
   order: z.boolean(),
   near: topicNearRuleSchema,
   attributes: z.record(z.string(), z.string()),
+  isChanging: z.boolean().optional().meta({ description: 'its queues are being changed' }),
   source: z.enum(['declared', 'reported']),
   owner: z.string(),
   labels: z.record(z.string(), z.string()),
@@ -141,8 +142,6 @@ export const rocketmqTopicEndpoints = {
     method: 'PATCH',
     summary: 'Change a RocketMQ topic on its masters; one that only brokers knew becomes declared',
     body: z.strictObject({
-      /** Sets that are left out keep their queues. */
-      queues: declaredQueuesSchema.optional(),
       permission: permissionSchema.optional(),
       owner: noteSchema.optional(),
       labels: labelsChangeSchema.optional(),

@@ -12,6 +12,7 @@ import type { AccessSettings } from '../redis/streams/master-session.ts';
 import { AdminConnection } from '../rocketmq/client/admin-connection.ts';
 import type { BrokerAccess } from '../rocketmq/client/broker-access.ts';
 import type { JobOutcome, NodeCalls } from './ports.ts';
+import { runQueueChange } from './rocketmq/queue-change.ts';
 import { reconcileSet } from './rocketmq/reconcile.ts';
 import type { Connect } from './rocketmq/requests.ts';
 import { type SamplePorts, sampleSet } from './rocketmq/sample.ts';
@@ -27,6 +28,8 @@ export type BrokerPorts = StreamsPorts &
     readonly redis: AccessSettings | null;
     readonly accessOfCluster: (cluster: string | null) => BrokerAccess;
     readonly mayDial: AddressFilter;
+    /** The longest period in which RocketMQ's clients poll for routes. */
+    readonly clientPollMs: number;
   };
 
 export type JobPorts = BrokerPorts & { readonly node: RemoteNode; readonly results: () => SharedResults };
@@ -51,6 +54,9 @@ function topicsElsewhere(others: readonly SetSample[]): SamplePorts['topicsElsew
   return topics;
 }
 
+const costOf = ({ requests, answerBytes }: AdminConnection): number =>
+  requests + answerBytes / GOVERNANCE_LIMITS.requestBytes;
+
 async function atSet(
   ports: JobPorts,
   set: GroupName,
@@ -60,17 +66,42 @@ async function atSet(
   const task = await ports.node.setTask(set, writes);
   if (!task.ok) return { finding: task, restMs: 0 };
   const { cluster, masterAddress, setCount } = task.value;
-  const { requestsPerSecond, requestBytes } = GOVERNANCE_LIMITS;
+  const { requestsPerSecond } = GOVERNANCE_LIMITS;
   const connect = connectorOf(ports, cluster);
   let cost = 0;
   const finding = await connect(masterAddress, (master) =>
     work(master, task.value, connect).finally(() => {
-      cost = master.requests + master.answerBytes / requestBytes;
+      cost = costOf(master);
     }),
   );
   return {
     finding,
     restMs: (cost * 1_000) / Math.min(requestsPerSecond.master, requestsPerSecond.all / setCount),
+  };
+}
+
+/** All changes of queues together have the budget of one master. */
+async function changeQueues(
+  ports: JobPorts,
+  job: Extract<Job, { kind: 'queueChange' }>,
+): Promise<JobOutcome> {
+  const { node, results, clock, clientPollMs } = ports;
+  const task = await node.queueChangeTask(job.topic);
+  if (!task.ok) return { finding: task, restMs: 0 };
+  let cost = 0;
+  const finding = await runQueueChange(task.value, {
+    connectTo: (cluster) => (address, work) =>
+      connectorOf(ports, cluster)(address, (broker) =>
+        work(broker).finally(() => {
+          cost += costOf(broker);
+        }),
+      ),
+    propose: (command) => node.propose(command),
+    ...{ before: results().lastFinding(job), clientPollMs, wallMs: clock.now().wallMs },
+  });
+  return {
+    finding,
+    restMs: (cost * task.value.changeCount * 1_000) / GOVERNANCE_LIMITS.requestsPerSecond.master,
   };
 }
 
@@ -112,6 +143,8 @@ export async function runJob(ports: JobPorts, job: Job): Promise<JobOutcome> {
           wallMs: clock.now().wallMs,
         });
       });
+    case 'queueChange':
+      return changeQueues(ports, job);
     default:
       return unreachable(job);
   }

@@ -5,7 +5,7 @@ import type { SampledAlert } from '../core/context/session-requests.ts';
 import type { Declaration } from '../core/governance/consumer-groups.ts';
 import type { BacklogPage, BacklogQuery, ClientQuery, SampledClients } from '../core/governance/port.ts';
 import type { Finding, Job } from '../core/governance/samples.ts';
-import type { SetTask } from '../core/governance/tasks.ts';
+import type { QueueChangeTask, SetTask } from '../core/governance/tasks.ts';
 import type { ClusterName, GroupKey, GroupName, NodeName } from '../core/primitives/identifiers.ts';
 import type { Result } from '../core/primitives/refusal.ts';
 import type { Command } from '../core/state/command.ts';
@@ -13,6 +13,8 @@ import type { MetadataState, Topic } from '../core/state/state.ts';
 
 /** A job, and the nodes that may run it, the most suitable first. */
 export type Order<Of extends Job = Job> = { readonly job: Of; readonly nodes: readonly NodeName[] };
+
+export type QueueChangeOrder = Order<Extract<Job, { kind: 'queueChange' }>>;
 
 export type SetPlace = {
   readonly cluster: ClusterName;
@@ -43,6 +45,9 @@ export type NodeCalls = {
   watchedSets(): readonly WatchedSet[] | null;
   /** `mustBeCurrent`: the job writes, so the state has to be at least as new as now. */
   setTask(set: GroupName, mustBeCurrent: boolean): Promise<Result<SetTask>>;
+  /** Empty unless this node leads. */
+  queueChanges(): readonly QueueChangeOrder[];
+  queueChangeTask(topic: string): Promise<Result<QueueChangeTask>>;
   streamsTask(group: GroupKey, topics: readonly string[]): Promise<Result<StreamsTask>>;
   alertContext(): AlertContext;
   setAlerts(alerts: readonly SampledAlert[]): Promise<void>;
@@ -84,6 +89,7 @@ export type WorkerCalls = {
     declarations: readonly Declaration[],
   ): Promise<Result<SampledClients>>;
   reconcile(sets: readonly SetPlace[]): Promise<Result<null>>;
+  queueChangeObstacles(order: QueueChangeOrder): Promise<Result<readonly string[]>>;
   reposition(places: readonly TopicAtSet[], order: Reposition): Promise<Result<Repositioned>>;
   awaitCopy(order: CopyOrder): Promise<BrokerAnswer>;
   receive(from: NodeName, bytes: Uint8Array): void;

@@ -1,4 +1,4 @@
-/** What the leader's worker does unasked: it has each RocketMQ master sampled and reconciled, and raises the alerts. */
+/** What the leader's worker does unasked: it has each RocketMQ master sampled and reconciled, drives changes of queues, and raises the alerts. */
 import { alertId } from '../core/alerts/board.ts';
 import { aboutBrokerSet } from '../core/alerts/subject.ts';
 import type { SampledAlert } from '../core/context/session-requests.ts';
@@ -37,6 +37,7 @@ export class Schedule {
     const sets = await this.#node.watchedSets();
     this.#seen = new Map(sets?.map((set) => [set.set, this.#order(set)]));
     if (sets === null) return;
+    for (const order of await this.#node.queueChanges()) void this.#results.refresh(order);
     const { atMs, revision, sets: judgedSets } = this.#judged;
     const isNews = revision !== this.#results.revision || judgedSets !== sets.length;
     // Before the first results, a new worker would clear alerts that still hold.

@@ -4,7 +4,14 @@
  */
 import pLimit, { type LimitFunction } from 'p-limit';
 import { GOVERNANCE_LIMITS } from '../core/governance/limits.ts';
-import { type Aged, type Finding, type FindingOf, type Job, jobKey } from '../core/governance/samples.ts';
+import {
+  type Aged,
+  type Finding,
+  type FindingOf,
+  type Job,
+  jobKey,
+  subjectOf,
+} from '../core/governance/samples.ts';
 import type { NodeName } from '../core/primitives/identifiers.ts';
 import { accepted, type Result, refused } from '../core/primitives/refusal.ts';
 import type { JobOutcome, JobRunner, Order } from './ports.ts';
@@ -59,6 +66,7 @@ export class SharedResults {
     streams: pLimit(GOVERNANCE_LIMITS.jobsAtOnce),
     rocketmq: pLimit(GOVERNANCE_LIMITS.jobsAtOnce),
     reconcile: pLimit(GOVERNANCE_LIMITS.jobsAtOnce),
+    queueChange: pLimit(GOVERNANCE_LIMITS.jobsAtOnce),
   };
 
   constructor(ports: Ports) {
@@ -85,9 +93,8 @@ export class SharedResults {
   read<Of extends Job>(job: Of): Result<Aged<FindingOf<Of['kind']>>> {
     const [outcome, found] = [this.outcomeOf(job), this.lastFinding(job)];
     if (outcome?.finding.ok === false) return outcome.finding;
-    const where = job.kind === 'streams' ? job.group : job.set;
     return found === null
-      ? refused('timedOut', `No node has read ${where} yet. Try again shortly.`)
+      ? refused('timedOut', `No node has read ${subjectOf(job)} yet. Try again shortly.`)
       : accepted(found);
   }
 

@@ -84,6 +84,13 @@ const callsOf = (brokers: BrokerPorts, results: SharedResults, peers: PeerWorker
     return accepted({ ...sampledClients(samples, declarations, query), problems });
   },
   reconcile: (sets) => reconcile(results, sets),
+  async queueChangeObstacles(order) {
+    const { samples, problems } = await samplesOf(results, [order]);
+    return accepted([
+      ...samples.flatMap(({ value }) => value.waitsFor),
+      ...problems.map(({ message }) => message),
+    ]);
+  },
   reposition: (places, order) => reposition((cluster) => connectorOf(brokers, cluster), places, order),
   awaitCopy: (order) => awaitCopy(connectorOf(brokers, order.cluster), order),
   receive: (from, bytes) => peers.receive(from, bytes),

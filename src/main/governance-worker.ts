@@ -14,7 +14,7 @@ import type { Configuration } from './config.ts';
 import type { WorkerSetup } from './governance.ts';
 import type { SecretReader } from './operator-token.ts';
 import { clusterAccessOf } from './rocketmq-access.ts';
-import { addressTableOf, redisSettingsOf } from './settings.ts';
+import { addressTableOf, clientPollMsOf, redisSettingsOf } from './settings.ts';
 
 const { configuration: settings, secrets }: WorkerSetup = workerData;
 const configuration: Configuration = { ...settings, placeOf: (path) => path.join('.') };
@@ -38,6 +38,7 @@ serveNode(
   must(parentPort, 'this file runs in a worker thread'),
   {
     ...{ self: nodeName(configuration.node), clock: systemClock(), openConnection, idcOfClient },
+    clientPollMs: clientPollMsOf(configuration),
     redis: redisSettingsOf(configuration, secret),
     accessOfCluster: clusterAccessOf(configuration, secret),
     mayDial: (address) => filter === undefined || (filter.ok && filter.value(address)),

@@ -46,7 +46,7 @@ import { type SecretReader, secretOf, type TokenCandidate, tokenCandidate } from
 import { accessFindings, brokerAccessOf } from './rocketmq-access.ts';
 import { askBrokersInTurn, measuredRocketmq } from './rocketmq-answers.ts';
 import { Runtime, type RuntimePorts } from './runtime.ts';
-import { redisSettingsOf } from './settings.ts';
+import { clientPollMsOf, redisSettingsOf } from './settings.ts';
 import { sharedSettingsOf } from './shared-settings.ts';
 import { type TakingPartPorts, takePart } from './taking-part.ts';
 import { tieToTier } from './tier-ties.ts';
@@ -57,8 +57,6 @@ const REQUEST_TIMEOUT_MS = 10_000;
 /** How often a leader that stops looks whether somebody else has taken over. */
 const HAND_OVER_POLL_MS = 20;
 const HAND_OVER_TIMEOUT_MS = 1_500;
-/** The default `pollNameServerInterval` of RocketMQ's clients. */
-const STOCK_POLL_MS = 30_000;
 
 export type RunningNode = {
   readonly httpUrl: string;
@@ -458,7 +456,7 @@ function coordinatorOptions(
     },
     idPrefix: randomBytes(4).toString('hex'),
     probeIntervalMs: configuration.redis?.probeIntervalMs ?? 100,
-    clientPollMs: configuration.rocketmq?.clientPollMs ?? STOCK_POLL_MS,
+    clientPollMs: clientPollMsOf(configuration),
   };
 }
 

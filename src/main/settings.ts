@@ -154,3 +154,9 @@ export function addressTableOf(configuration: Configuration): AddressTable {
   if (!table.ok) throw new ConfigurationError(`addressRanges: ${table.refusal.message}`);
   return table.value;
 }
+
+/** The default `pollNameServerInterval` of RocketMQ's clients. */
+const STOCK_POLL_MS = 30_000;
+
+export const clientPollMsOf = ({ rocketmq }: Configuration): number =>
+  rocketmq?.clientPollMs ?? STOCK_POLL_MS;

@@ -18,6 +18,7 @@ export function governanceFor(t: TestContext, node: FakeNode, brokers: Brokers):
     const ports = {
       ...brokers,
       idcOfClient: () => null,
+      clientPollMs: 30_000,
       accessOfCluster: () => ({ account: null, tls: null, settings: { account: 'account', tls: 'tls' } }),
     };
     serveNode(port2, { ...ports, self: node.status().node, mayDial: () => true }, []);

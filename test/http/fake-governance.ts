@@ -7,5 +7,6 @@ export const IDLE_GOVERNANCE: GovernancePort = {
   clients: async () => accepted({ clients: [], leftOff: 0, undeclared: [], problems: [] }),
   reconcile: async () => accepted(null),
   reposition: async () => accepted({ queues: [], notes: [], problems: [] }),
+  queueChangeObstacles: async () => accepted([]),
   awaitCopy: async () => ({ kind: 'silent', waitedMs: 0 }),
 };

@@ -75,6 +75,7 @@ const NOT_SHOWN: readonly RegExp[] = [
   /\.query\.search$|^pulseGroups\.query\.idc$|^whatIf\.query\.|^scheduleSet\.body\.timeZone$/,
   // The name of a topic that has to be known already, and where a page begins.
   /^backlogList\.query\.(topic|after)$/,
+  /^consumerGroup(Rewind|Skip)\.body\.topics\.0$/,
   // These succeed only where a real master takes the change, and need names that brokers have registered.
   /^rocketmq(Topic(Get|Add|Change|Remove)|ClusterTopics)\./,
   // These need a rotation that runs, and have a test of their own.

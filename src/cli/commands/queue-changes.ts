@@ -12,7 +12,7 @@ import { done, EXIT, failed, failureOutcome, type Outcome } from '../outcome.ts'
 import type { Invocation, Register } from '../register.ts';
 import { facts, lineList, NO_PROGRESS, type Paint, section, table } from '../terminal.ts';
 import { askForBacklogs } from './backlog.ts';
-import { isRefusedWith } from './rocketmq-topic.ts';
+import { isRefusedWith, orOnRocketmq } from './rocketmq-topic.ts';
 
 const POLL_MS = 500;
 /** A line of progress is repeated this often, with a fresh count of messages. */
@@ -177,10 +177,31 @@ export const topicMove = (register: Register): Command =>
       changeQueues(invocation, positionals, { move: { from: options.from, to: options.to } }, options),
   );
 
+async function drainSet(invocation: Invocation, from: string, options: MoveOptions): Promise<Outcome> {
+  const { client, cluster, progress } = invocation;
+  const list = await client.call('rocketmqClusterTopics', { parameters: { cluster } });
+  if (!list.ok) return failureOutcome(list.failure);
+  if (list.value.leftOff > 0)
+    return failed(
+      'usage',
+      `cluster ${cluster} has too many topics to list; move them with 'pollux topic move'`,
+    );
+  const topics = list.value.topics.filter(({ queues }) => queues.some(({ set }) => set === from));
+  progress.note(
+    `retry and dead-letter topics stay on ${from}; check their backlog before you stop its brokers`,
+  );
+  return changeQueues(
+    invocation,
+    topics.map(({ name }) => name),
+    { move: { from, to: options.to } },
+    options,
+  );
+}
+
 export const groupDrain = (register: Register): Command =>
   register<MoveOptions>(
     withTargets(new Command('drain'))
-      .description('move the queues of all topics off a broker group')
+      .description('move the queues of all topics off a broker group or a RocketMQ broker set')
       .argument('<group>'),
     async (invocation, { positionals: [name], options }) => {
       const { client, cluster, progress } = invocation;
@@ -192,7 +213,12 @@ export const groupDrain = (register: Register): Command =>
           client.call('topicList', { query: { cluster } }),
         ]),
       );
-      if (!group.ok) return failureOutcome(group.failure);
+      if (!group.ok)
+        return orOnRocketmq(
+          group.failure,
+          () => client.call('brokerSetGet', { parameters: { brokerSet: from } }),
+          (set) => drainSet({ ...invocation, cluster: set.cluster }, from, options),
+        );
       if (!list.ok) return failureOutcome(list.failure);
       const topics = list.value.topics.filter(({ queues, changingGroups = [] }) =>
         [...groupsOf(queues), ...changingGroups].includes(from),

@@ -196,16 +196,11 @@ const topicSet = (register: Register): Command =>
 
 /** Settings change at once. A change of queues takes its time, and has a plan of its own. */
 async function changeTopic(invocation: Invocation, topic: string, options: SetOptions): Promise<Outcome> {
-  const { client, cluster, progress } = invocation;
   const { queues, permission, plan } = options;
-  const during = <Value>(work: Promise<Value>) => progress.during(`changing ${topic}`, work);
-  const isOnStreams =
-    queues !== undefined &&
-    (await during(client.call('topicGet', { parameters: { topic }, query: { cluster } }))).ok;
-  if (!isOnStreams)
+  if (queues === undefined)
     return plan
-      ? failed('usage', '--plan needs --queues, and a topic on Streams')
-      : during(changeSettings(invocation, topic, options));
+      ? failed('usage', '--plan needs --queues')
+      : invocation.progress.during(`changing ${topic}`, changeSettings(invocation, topic, options));
   if (
     ifAnySet({ ...ownerChangeOf(options), retention: retentionFrom(options, inChange), permission }) !==
     undefined
@@ -220,10 +215,7 @@ async function changeSettings(
   options: SetOptions,
 ): Promise<Outcome> {
   const [owned, retention] = [ownerChangeOf(options), retentionFrom(options, inChange)];
-  const ofBrokers = ifAnySet({
-    queues: options.queues && onSets(options.queues),
-    permission: options.permission,
-  });
+  const ofBrokers = ifAnySet({ permission: options.permission });
   if (ifAnySet({ ...owned, retention, ofBrokers }) === undefined)
     return failed('usage', 'say what is to change; --help lists the settings');
   const request = { parameters: { topic }, query: { cluster } };
@@ -383,19 +375,26 @@ const topicShow = (register: Register): Command =>
         `asking for ${topic}`,
         client.call('topicGet', { parameters: { topic }, query: { cluster } }),
       );
-      if (answer.ok && answer.value.changingGroups !== undefined) {
+      const withChange = async (shown: object, text: string): Promise<Outcome> => {
         const asked = client.call('queueChangeGet', { parameters: { topic }, query: { cluster } });
         const found = await progress.during('asking for the change of its queues', asked);
         if (!found.ok) return failureOutcome(found.failure);
         const { change } = found.value;
-        const ofChange = change === null ? '' : `\n${changeSection(paint, change)}`;
-        return done({ ...answer.value, change }, topicText(paint, answer.value) + ofChange);
-      }
+        return done(
+          { ...shown, change },
+          change === null ? text : `${text}\n${changeSection(paint, change)}`,
+        );
+      };
+      if (answer.ok && answer.value.changingGroups !== undefined)
+        return withChange(answer.value, topicText(paint, answer.value));
       if (answer.ok) return done(answer.value, topicText(paint, answer.value));
       return orOnRocketmq(
         answer.failure,
         () => client.call('rocketmqTopicGet', { parameters: { topic } }),
-        (found) => rocketmqTopicOutcome(paint, found),
+        (found) => {
+          const outcome = rocketmqTopicOutcome(paint, found);
+          return found.isChanging ? withChange(found, outcome.text) : outcome;
+        },
       );
     },
   );

@@ -33,6 +33,8 @@ export const GOVERNANCE_LIMITS = {
   reportsWithinMs: 10_000,
   /** A rebalance period, a first pull and a commit: after it, each queue that has a reader has an offset. */
   firstOffsetsWithinMs: 45_000,
+  /** A stock consumer looks this often which queues of its route are its own. */
+  rebalancePeriodMs: 20_000,
   /** Of Streams in one job. */
   queuesPerJob: 500,
   backlogPage: { queues: 2_000, masters: 64 },

@@ -48,6 +48,8 @@ export type GovernancePort = {
   clients(query: ClientQuery): Promise<Result<SampledClients>>;
   /** Gives the masters of these broker sets what the tier keeps now. Refuses unless each of them has taken it. */
   reconcile(sets: readonly string[]): Promise<Result<null>>;
+  /** What the change of a RocketMQ topic's queues waits for. */
+  queueChangeObstacles(topic: string): Promise<Result<readonly string[]>>;
   /** Rewinds or skips a consumer group in topics of RocketMQ. */
   reposition(topics: readonly string[], order: Reposition): Promise<Result<Repositioned>>;
   /** As `awaitCopy` of `context/rocketmq-port.ts`. */

@@ -15,11 +15,16 @@ export const jobSchema = z.discriminatedUnion('kind', [
   z.object({ kind: z.literal('rocketmq'), set: groupNameSchema }),
   /** Gives that master the topics, groups and pauses that the tier keeps. */
   z.object({ kind: z.literal('reconcile'), set: groupNameSchema }),
+  /** Takes the change of a RocketMQ topic's queues one round further. */
+  z.object({ kind: z.literal('queueChange'), topic: z.string() }),
 ]);
 export type Job = Replicated<typeof jobSchema>;
 
+export const subjectOf = (job: Job): string =>
+  job.kind === 'streams' ? job.group : job.kind === 'queueChange' ? job.topic : job.set;
+
 export const jobKey = (job: Job): string =>
-  job.kind === 'streams' ? `streams ${job.group} ${job.topics.join()}` : `${job.kind} ${job.set}`;
+  `${job.kind} ${subjectOf(job)}${job.kind === 'streams' ? ` ${job.topics.join()}` : ''}`;
 
 /** `contract/streams.ts` explains the fields. */
 const consumerBacklogSchema = z.object({
@@ -132,10 +137,23 @@ const reconciledSchema = z.object({
 });
 export type Reconciled = Replicated<typeof reconciledSchema>;
 
+const queueChangeRoundSchema = z.object({
+  kind: z.literal('queueChange'),
+  /** The phase and the masters that the next two fields are about. */
+  key: z.string(),
+  /** For so long, masters and routes have had the counts of the phase. Null while they differ. */
+  settledMs: z.number().nullable(),
+  /** For each set that gives up queues: where its delay levels ended once producers had changed over. */
+  delayEnds: z.array(z.array(z.number())).nullable(),
+  waitsFor: z.array(z.string()),
+});
+export type QueueChangeRound = Replicated<typeof queueChangeRoundSchema>;
+
 export const findingSchema = z.discriminatedUnion('kind', [
   streamsSampleSchema,
   setSampleSchema,
   reconciledSchema,
+  queueChangeRoundSchema,
 ]);
 export type Finding = Replicated<typeof findingSchema>;
 export type FindingOf<Kind extends Job['kind']> = Extract<Finding, { readonly kind: Kind }>;

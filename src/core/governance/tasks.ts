@@ -3,11 +3,13 @@ import type { ClusterName, GroupName, NodeName, SiteName } from '../primitives/i
 import { accepted, type Result, refused } from '../primitives/refusal.ts';
 import { type Steps, VALUE_WORK_BYTES } from '../primitives/steps.ts';
 import { hasNewMaster, idcOfSet, setsOfCluster } from '../state/rocketmq/broker-set-queries.ts';
-import type { DeclaredTopic, SetQueues } from '../state/rocketmq/broker-set-state.ts';
+import type { DeclaredTopic, RocketmqQueueChange, SetQueues } from '../state/rocketmq/broker-set-state.ts';
+import { declarationInForce } from '../state/rocketmq/queue-changes.ts';
 import { placeOf, topicHash } from '../state/rocketmq/topic-places.ts';
 import { DEAD_LETTER_PREFIX, isSystemTopic, RETRY_PREFIX } from '../state/rocketmq/topic-queries.ts';
 import type { MetadataState } from '../state/state.ts';
 import { isWhollyPaused } from '../state/tier/consumer-groups.ts';
+import { countsOn, groupsOf } from '../state/tier/queue-counts.ts';
 import { GOVERNANCE_LIMITS } from './limits.ts';
 
 /** The nodes in the order in which they are asked to run a job: those in the master's IDC first, the witness last. */
@@ -109,6 +111,17 @@ export function brokersOf(
   return accepted({ cluster: set.cluster, set: name, masterAddress, slaveAddresses });
 }
 
+function declarationAt(state: MetadataState, declared: DeclaredTopic, name: GroupName): DeclaredTopic {
+  const topic = declarationInForce(state, declared, name);
+  return { ...topic, queues: topic.queues.filter(({ set }) => set === name) };
+}
+
+/** The change of queues creates the topic there, because it also copies what only the other masters know of it. */
+function isJoining({ rocketmqQueueChanges }: MetadataState, topic: string, name: GroupName): boolean {
+  const change = rocketmqQueueChanges.get(topic);
+  return change?.phase === 'preparing' && countsOn(change.from, name).readQueues === 0;
+}
+
 export function* setTaskOf(state: MetadataState, name: GroupName, wallMs: number): Steps<Result<SetTask>> {
   // The scan pauses, so all that must be of one moment is read after it.
   const routed = yield* topicsOfSet(state, name);
@@ -121,7 +134,8 @@ export function* setTaskOf(state: MetadataState, name: GroupName, wallMs: number
     setCount: state.namedSets.size,
     election: electionOf(state, name, wallMs),
     declaredTopics: [...state.declaredTopics.values()]
-      .map((topic) => ({ ...topic, queues: topic.queues.filter((queues) => queues.set === name) }))
+      .filter((topic) => !isJoining(state, topic.name, name))
+      .map((topic) => declarationAt(state, topic, name))
       .filter(({ queues }) => queues.length > 0),
     removedTopics: topicsListing(state.topicRemovals, name),
     orderedTopics: new Set(topicsListing(state.orderedTopics, name)),
@@ -133,4 +147,46 @@ export function* setTaskOf(state: MetadataState, name: GroupName, wallMs: number
         mayConsume: isWhollyPaused(group) ? false : (group.wasResumed ?? null),
       })),
   });
+}
+
+export type QueueChangeTask = {
+  readonly change: RocketmqQueueChange;
+  readonly sets: readonly (Pick<SetTask, 'cluster' | 'set' | 'masterAddress' | 'slaveAddresses'> & {
+    /** Changes with each election. */
+    readonly master: string;
+    /** With the queues that this set has in the current phase. */
+    readonly declared: DeclaredTopic;
+    /** The routes show those queues. */
+    readonly isRouted: boolean;
+  })[];
+  readonly declaredGroups: readonly string[];
+  /** How many changes share the budget of requests. */
+  readonly changeCount: number;
+};
+
+export function queueChangeTaskOf(state: MetadataState, name: string): Result<QueueChangeTask> {
+  const [change, topic] = [state.rocketmqQueueChanges.get(name), state.declaredTopics.get(name)];
+  if (change === undefined || topic === undefined)
+    return refused('stale', `The change of the queues of ${name} has ended.`);
+  const sets: QueueChangeTask['sets'][number][] = [];
+  for (const set of groupsOf(change.from, change.to)) {
+    const brokers = brokersOf(state, set);
+    if (!brokers.ok) return brokers;
+    const declared = declarationAt(state, topic, set);
+    const routed = placeOf(state.topicQueues.get(name), set);
+    sets.push({
+      ...{ ...brokers.value, declared },
+      master: `${brokers.value.masterAddress} ${state.brokerSets.get(set)?.masterEpoch}`,
+      isRouted: declared.queues.every(
+        (one) => one.readQueues === routed?.readQueues && one.writeQueues === routed.writeQueues,
+      ),
+    });
+  }
+  const declaredGroups = [...state.consumerGroups.values()]
+    .filter(
+      ({ cluster, topics = [] }) =>
+        topics.some((one) => one === name) && sets.some((set) => set.cluster === cluster),
+    )
+    .map((group) => group.name);
+  return accepted({ change, sets, declaredGroups, changeCount: state.rocketmqQueueChanges.size });
 }

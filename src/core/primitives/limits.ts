@@ -182,6 +182,10 @@ export const LIMITS = {
   routeEntriesPerAllocationPlan: 131_072,
   /** Removed RocketMQ topics that a broker set has yet to delete. */
   topicRemovals: 1_000,
+  /** RocketMQ topics whose queues are being changed. */
+  rocketmqQueueChanges: 1_000,
+  /** Beyond a client's period, for its poll of the routes to be answered and for sends under way to end. */
+  rocketmqPollSlackMs: 2_000,
   /** In one command of the governance worker about RocketMQ topics. */
   topicsPerNote: 100,
   /** A planned election waits this long for a slave to copy topics, groups and offsets. Slaves copy every 12 s. */

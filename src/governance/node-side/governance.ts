@@ -13,16 +13,16 @@ import type {
   GovernancePort,
   SampledClients,
 } from '../../core/governance/port.ts';
-import { nodesFor, setTaskOf } from '../../core/governance/tasks.ts';
+import { nodesFor, queueChangeTaskOf, setTaskOf } from '../../core/governance/tasks.ts';
 import type { NodeFace } from '../../core/node/face.ts';
 import type { ClockPort } from '../../core/node/ports.ts';
 import { type GroupKey, groupName, type NodeName } from '../../core/primitives/identifiers.ts';
 import { accepted, type Result, refused } from '../../core/primitives/refusal.ts';
 import type { Steps } from '../../core/primitives/steps.ts';
-import { setsMeantBy } from '../../core/state/rocketmq/broker-set-queries.ts';
+import { idcOfSet, setsMeantBy } from '../../core/state/rocketmq/broker-set-queries.ts';
 import { CONSUMERS_LEVEL, GOVERNANCE_LEVEL } from '../../core/state/state-parts.ts';
 import { type Catalog, catalogOf } from '../../redis/streams/catalog.ts';
-import type { AlertContext, NodeCalls, StreamsTask, WatchedSet } from '../ports.ts';
+import type { AlertContext, NodeCalls, QueueChangeOrder, StreamsTask, WatchedSet } from '../ports.ts';
 import { backlogOrderOf, declarationsFor, type NodesFor, placesOf, topicsAtSets } from './orders.ts';
 import { type RemoteWorker, WorkerThread } from './worker-thread.ts';
 
@@ -56,6 +56,14 @@ export class Governance implements GovernancePort {
       setTask: async (set, mustBeCurrent) => {
         const current = mustBeCurrent ? await this.#current(GOVERNANCE_LEVEL) : accepted(null);
         return current.ok ? inSlices(setTaskOf(face.state(), set, clock.now().wallMs)) : current;
+      },
+      queueChanges: () =>
+        this.#leads()
+          ? [...face.state().rocketmqQueueChanges.keys()].map((topic) => this.#queueChangeOrder(topic))
+          : [],
+      queueChangeTask: async (topic) => {
+        const current = await this.#current(GOVERNANCE_LEVEL);
+        return current.ok ? queueChangeTaskOf(face.state(), topic) : current;
       },
       streamsTask: async (group, topics) => {
         const current = await this.#current(CONSUMERS_LEVEL);
@@ -101,6 +109,10 @@ export class Governance implements GovernancePort {
     return gone === undefined || !done.ok
       ? done
       : refused('notActive', `No broker of ${gone} is registered.`);
+  }
+
+  queueChangeObstacles(topic: string): Promise<Result<readonly string[]>> {
+    return this.#forReader((worker) => worker.queueChangeObstacles(this.#queueChangeOrder(topic)));
   }
 
   async reposition(topics: readonly string[], order: Reposition): Promise<Result<Repositioned>> {
@@ -163,6 +175,15 @@ export class Governance implements GovernancePort {
     return current.ok && face.state().featureLevel < level
       ? refused('upgradeUnfinished', 'Nodes do this only after `pollux upgrade finish`.')
       : current;
+  }
+
+  #queueChangeOrder(topic: string): QueueChangeOrder {
+    const state = this.#ports.face.state();
+    const [first] = state.rocketmqQueueChanges.get(topic)?.from ?? [];
+    return {
+      job: { kind: 'queueChange', topic },
+      nodes: this.#nodesFor(first ? idcOfSet(state, first.group) : null),
+    };
   }
 
   #watchedSets(): WatchedSet[] {

@@ -13,8 +13,7 @@ import { RETRY_PREFIX } from '../../core/state/rocketmq/topic-queries.ts';
 import type { AdminConnection, AdminRequest } from '../../rocketmq/client/admin-connection.ts';
 import { ADMIN_REQUEST } from '../../rocketmq/wire/codes.ts';
 import type { GroupConfig, TopicConfig } from '../../rocketmq/wire/messages/admin.ts';
-import { jsonBody } from '../../rocketmq/wire/parse.ts';
-import { askEach, type Connect, readGroups, readTopics } from './requests.ts';
+import { askEach, type Connect, readGroups, readTopics, updateGroup, updateTopic } from './requests.ts';
 import { copyOffsetsForSlaves } from './slave-copy.ts';
 
 export type ReconcilePorts = {
@@ -27,18 +26,10 @@ export type ReconcilePorts = {
 
 type Topics = ReadonlyMap<string, TopicConfig>;
 
-function updateTopic(topic: string, { attributes, ...config }: TopicConfig): AdminRequest {
-  const added = Object.entries(attributes ?? {}).map(([name, value]) => `+${name}=${value}`);
-  return {
-    code: ADMIN_REQUEST.updateTopic,
-    fields: { topic, defaultTopic: 'TBW102', ...config, attributes: added.join() || null },
-  };
-}
-
 const PLAIN_TOPIC = { topicSysFlag: 0, topicFilterType: 'SINGLE_TAG', order: false } as const;
 
-/** Null where the master has it as declared. Read queues never become fewer: the others may hold messages. */
-function declaredChange(declared: DeclaredTopic, held: TopicConfig | undefined): TopicConfig | null {
+/** Null where the master has it as declared. Only a change of queues lowers the read queues: the others may hold messages. */
+export function declaredChange(declared: DeclaredTopic, held: TopicConfig | undefined): TopicConfig | null {
   const { readQueues = 0, writeQueues = 0 } = declared.queues[0] ?? {};
   const wanted = Object.entries(declared.attributes).map(
     ([name, value]) => [name.replace(/^\+/, ''), value] as const,
@@ -155,9 +146,7 @@ class Reconciler {
       const config = held.value.get(name);
       const consumeEnable = mayConsume ?? config?.consumeEnable ?? true;
       if (config?.consumeEnable === consumeEnable) continue;
-      // The request replaces the whole record, but for the attributes, of which it lists the changes.
-      const body = jsonBody({ ...config, groupName: name, consumeEnable, attributes: {} });
-      const request = { code: ADMIN_REQUEST.updateGroup, body };
+      const request = updateGroup(name, { ...config, consumeEnable });
       if (await this.#change(`Consumer group ${name}`, request)) taken.push(request);
     }
     await this.#tellSlaves(taken);

@@ -13,6 +13,12 @@ import {
   topicStatsSchema,
 } from '../../rocketmq/wire/messages/admin.ts';
 
+import { jsonBody } from '../../rocketmq/wire/parse.ts';
+
+/** Brokers make these groups for themselves and for their tools. */
+export const SYSTEM_GROUP =
+  /^(CID_RMQ_SYS_|CID_ONS|CID_DefaultHeartBeatSyncerTopic|(TOOLS_CONSUMER|FILTERSRV_CONSUMER|SELF_TEST_C_GROUP)$)/;
+
 /** Runs `work` on a new connection to a broker of the job's cluster. */
 export type Connect = <Value>(
   address: string,
@@ -66,3 +72,17 @@ export async function readGroups(broker: AdminConnection): Promise<Result<Readon
   const all = await broker.read(allGroupsSchema, { code: ADMIN_REQUEST.getAllGroups });
   return all.ok ? accepted(all.value.subscriptionGroupTable) : all;
 }
+
+export function updateTopic(topic: string, { attributes, ...config }: TopicConfig): AdminRequest {
+  const added = Object.entries(attributes ?? {}).map(([name, value]) => `+${name}=${value}`);
+  return {
+    code: ADMIN_REQUEST.updateTopic,
+    fields: { topic, defaultTopic: 'TBW102', ...config, attributes: added.join() || null },
+  };
+}
+
+/** The request replaces the whole record, but for the attributes, of which it lists the changes. */
+export const updateGroup = (groupName: string, config: GroupConfig | undefined): AdminRequest => ({
+  code: ADMIN_REQUEST.updateGroup,
+  body: jsonBody({ ...config, groupName, attributes: {} }),
+});

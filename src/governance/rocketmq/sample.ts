@@ -23,11 +23,8 @@ import {
   runningInfoSchema,
   timeSpansSchema,
 } from '../../rocketmq/wire/messages/admin.ts';
-import { askForEach, readExtents, readGroups, readMembers } from './requests.ts';
+import { askForEach, readExtents, readGroups, readMembers, SYSTEM_GROUP } from './requests.ts';
 
-/** Brokers make these groups for themselves and for their tools. */
-const SYSTEM_GROUP =
-  /^(CID_RMQ_SYS_|CID_ONS|CID_DefaultHeartBeatSyncerTopic|(TOOLS_CONSUMER|FILTERSRV_CONSUMER|SELF_TEST_C_GROUP)$)/;
 /** Every client has this producer, a consumer too. */
 const INNER_PRODUCER = 'CLIENT_INNER_PRODUCER';
 

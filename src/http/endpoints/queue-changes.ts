@@ -1,8 +1,11 @@
 /** Plans, begins, shows and aborts a change of a topic's queues. */
+import type { z } from 'zod';
 import { ENDPOINTS } from '../../contract/endpoints.ts';
-import type { GroupKey } from '../../core/primitives/identifiers.ts';
+import { groupName } from '../../core/primitives/identifiers.ts';
 import { accepted, type Result } from '../../core/primitives/refusal.ts';
 import { checkLevel } from '../../core/state/command.ts';
+import type { DeclaredTopic } from '../../core/state/rocketmq/broker-set-state.ts';
+import { requireRocketmqTopic } from '../../core/state/rocketmq/topic-queries.ts';
 import type { Topic } from '../../core/state/state.ts';
 import {
   countsOn,
@@ -21,6 +24,7 @@ import {
   serve,
   serveBody,
 } from '../endpoint.ts';
+import { abortOnRocketmq, beginOnRocketmq, progressOnRocketmq } from './rocketmq-queue-changes.ts';
 import { listClients } from './sessions.ts';
 import { currentStreams } from './streams.ts';
 import { queuesView } from './topics.ts';
@@ -33,9 +37,24 @@ type Call = {
   readonly ports: HttpListenerPorts;
 };
 
-async function currentTopic({ parameters, query, ports }: Call): Promise<Result<Topic>> {
+/** A topic on Streams, or else one of RocketMQ, whose topics have one name in all clusters. */
+async function currentTopic({ parameters, query, ports }: Call): Promise<Result<Topic | DeclaredTopic>> {
   const current = await readBarrier(ports);
-  return current.ok ? requireTopic(ports.face.state(), query.cluster, parameters.topic) : current;
+  if (!current.ok) return current;
+  const ofStreams = requireTopic(ports.face.state(), query.cluster, parameters.topic);
+  const ofRocketmq = requireRocketmqTopic(ports.face.state(), parameters.topic);
+  return !ofStreams.ok && ofRocketmq.ok ? ofRocketmq : ofStreams;
+}
+
+const isOnStreams = (topic: Topic | DeclaredTopic): topic is Topic => 'cluster' in topic;
+
+function requestOf<Name extends string>(
+  { queues = [], move }: z.output<typeof ENDPOINTS.queueChangeBegin.body>,
+  nameOf: (name: string) => Name,
+): QueueRequest<Name> {
+  return move === undefined
+    ? { kind: 'set', queues: queues.map((one) => ({ ...one, group: nameOf(one.group) })) }
+    : { kind: 'move', from: move.from === undefined ? null : nameOf(move.from), to: move.to.map(nameOf) };
 }
 
 const retiresQueues = (from: Topic['queues'], to: Topic['queues']): boolean =>
@@ -91,15 +110,8 @@ const queueChangeBegin = serveBody(ENDPOINTS.queueChangeBegin, async (call) => {
   const found = await currentTopic(call);
   if (!found.ok) return found;
   const topic = found.value;
-  const { queues = [], move } = body;
-  const request: QueueRequest<GroupKey> =
-    move === undefined
-      ? { kind: 'set', queues: queues.map((one) => ({ ...one, group: keyOf(query, one.group) })) }
-      : {
-          kind: 'move',
-          from: move.from === undefined ? null : keyOf(query, move.from),
-          to: move.to.map((name) => keyOf(query, name)),
-        };
+  if (!isOnStreams(topic)) return beginOnRocketmq(call, topic, requestOf(body, groupName), body.plan);
+  const request = requestOf(body, (name) => keyOf(query, name));
   const after = layoutAfter(declaredQueuesOf(topic), request);
   if (!after.ok) return after;
   const to = after.value;
@@ -133,6 +145,7 @@ const queueChangeGet = serve(ENDPOINTS.queueChangeGet, async (call) => {
   const found = await currentTopic(call);
   if (!found.ok) return found;
   const topic = found.value;
+  if (!isOnStreams(topic)) return progressOnRocketmq(call, topic);
   const { change } = topic;
   const queues = queuesView(declaredQueuesOf(topic));
   if (change === undefined) return accepted({ queues, change: null });
@@ -154,6 +167,7 @@ const queueChangeGet = serve(ENDPOINTS.queueChangeGet, async (call) => {
 const queueChangeAbort = serve(ENDPOINTS.queueChangeAbort, async (call) => {
   const found = await currentTopic(call);
   if (!found.ok) return found;
+  if (!isOnStreams(found.value)) return abortOnRocketmq(call, found.value);
   const { cluster, name, change } = found.value;
   const { by, ports } = call;
   const committed = await propose(ports, {

@@ -76,6 +76,10 @@ function byKind(state: MetadataState, cluster: string, names: readonly string[])
   return accepted(topics);
 }
 
+const changingTopic = (state: MetadataState, { streams, rocketmq }: ByKind): string | undefined =>
+  streams.find(({ change }) => change !== undefined)?.name ??
+  rocketmq.find((name) => state.rocketmqQueueChanges.has(name));
+
 async function atBrokers(
   ports: HttpListenerPorts,
   { streams, rocketmq }: ByKind,
@@ -134,6 +138,12 @@ async function reposition(
   const names = body.topics === undefined ? await topicsReadBy(call) : accepted(body.topics);
   const topics = names.ok ? byKind(ports.face.state(), query.cluster, names.value) : names;
   if (!topics.ok) return topics;
+  const changing = direction === 'rewind' ? changingTopic(ports.face.state(), topics.value) : undefined;
+  if (changing !== undefined)
+    return refused(
+      'busy',
+      `The queues of ${changing} are being changed, and its old ones may go at any moment. Rewind once that is over.`,
+    );
   const order = { direction, consumerGroup: parameters.consumerGroup, to: to.value, isPlan: body.plan };
   const done = await atBrokers(ports, topics.value, order);
   if (!done.ok) return done;

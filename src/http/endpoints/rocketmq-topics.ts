@@ -9,6 +9,7 @@ import { type Steps, VALUE_WORK_BYTES } from '../../core/primitives/steps.ts';
 import { isWritable, routeOfTopic } from '../../core/routing/topic-route.ts';
 import { setsMeantBy } from '../../core/state/rocketmq/broker-set-queries.ts';
 import { type DeclaredTopic, EVERY_TOPIC } from '../../core/state/rocketmq/broker-set-state.ts';
+import { declarationInForce } from '../../core/state/rocketmq/queue-changes.ts';
 import {
   isOrderedTopic,
   isSystemTopic,
@@ -78,10 +79,11 @@ const MOST_LISTED = 10_000;
 
 const topicView = (state: MetadataState, topic: DeclaredTopic): RocketmqTopicAnswer => ({
   ...topic,
-  queues: topic.queues.map((queues) => ({
+  queues: declarationInForce(state, topic).queues.map((queues) => ({
     ...queues,
     cluster: state.namedSets.get(queues.set)?.cluster ?? null,
   })),
+  ...(state.rocketmqQueueChanges.has(topic.name) && { isChanging: true }),
   order: isOrderedTopic(state, topic.name),
   near: ruleOfTopic(state, topic.name),
   source: state.declaredTopics.has(topic.name) ? 'declared' : 'reported',
@@ -171,21 +173,13 @@ async function setsOfTopic(ports: HttpListenerPorts, name: string): Promise<Resu
 const rocketmqTopicChange = serveBody(
   ENDPOINTS.rocketmqTopicChange,
   async ({ parameters: { topic: name }, body, by, ports }) => {
-    const { queues: named = [], ...settings } = body;
     const sets = await setsOfTopic(ports, name);
     if (!sets.ok) return sets;
-    const queues = knownQueues(ports.face.state(), named);
-    if (!queues.ok) return queues;
-    const change = {
-      name,
-      ...settings,
-      ...(named.length > 0 && { queues: queues.value }),
-      by,
-      wallMs: ports.clock.now().wallMs,
-    };
-    return proposeForSets(ports, { type: 'rocketmqTopic.set', ...change }, [
-      ...new Set([...sets.value, ...named.map(({ set }) => set)]),
-    ]);
+    return proposeForSets(
+      ports,
+      { type: 'rocketmqTopic.set', name, ...body, by, wallMs: ports.clock.now().wallMs },
+      sets.value,
+    );
   },
 );
 

@@ -198,6 +198,20 @@ export const everyBrokerSetCommand: {
     ...AUTHOR,
   },
   'rocketmqTopic.remove': { type: 'rocketmqTopic.remove', name: 'TopicA', ...AUTHOR },
+  'rocketmqQueueChange.begin': {
+    type: 'rocketmqQueueChange.begin',
+    name: 'orders',
+    to: [{ group: BROKER_A, readQueues: 8, writeQueues: 8 }],
+    ...AUTHOR,
+  },
+  'rocketmqQueueChange.abort': { type: 'rocketmqQueueChange.abort', name: 'orders', ...AUTHOR },
+  'rocketmqQueueChange.advance': {
+    type: 'rocketmqQueueChange.advance',
+    name: 'orders',
+    sinceIndex: 1,
+    to: 'closing',
+    wallMs: 1,
+  },
   'rocketmqTopic.noteRemoved': { type: 'rocketmqTopic.noteRemoved', set: BROKER_A, topics: ['TopicA'] },
   'rocketmqTopic.noteOrdered': {
     type: 'rocketmqTopic.noteOrdered',

@@ -56,6 +56,10 @@ export class AdminBroker {
   /** By group. */
   readonly consumers = new Map<string, readonly Consumer[]>();
   readonly refusedCodes = new Set<number>();
+  /** Of the first delay level. */
+  readonly delayed = { written: 0, delivered: 0 };
+  /** Null: it has no timer wheel. */
+  timers: number | null = null;
   showsAllQueues = false;
   /** Of all members, as a broker words them. */
   memberTraits: { readonly consumeType?: string; readonly messageModel?: string } = {};
@@ -107,6 +111,19 @@ export class AdminBroker {
             Number(field('offset')),
           );
         return ok();
+      case ADMIN_REQUEST.getMinOffset:
+      case ADMIN_REQUEST.getMaxOffset: {
+        const extent = this.extents.get(ofQueue(field('topic'), field('queueId')));
+        return okWith({
+          offset: extent?.[request.code === ADMIN_REQUEST.getMinOffset ? 'minOffset' : 'maxOffset'] ?? 0,
+        });
+      }
+      case ADMIN_REQUEST.getAllDelayOffsets:
+        return ok(`{"offsetTable":{1:${this.delayed.delivered}}}`);
+      case ADMIN_REQUEST.getTimerMetrics:
+        return this.timers === null
+          ? { code: RESPONSE.systemError, remark: 'The timer message store is null' }
+          : ok({ timingCount: { orders: { count: this.timers } } });
       case ADMIN_REQUEST.searchOffset:
         return okWith({ offset: Math.ceil(Number(field('timestamp')) / 1_000) });
       case ADMIN_REQUEST.getOldestStoreTime:
@@ -162,7 +179,17 @@ export class AdminBroker {
     const consumers = this.consumers.get(group) ?? [];
     const till = [{ ...CLIENT, clientId: 'till' }];
     switch (code) {
+      case ADMIN_REQUEST.getGroupsOfTopic: {
+        const isReader = (name: string): boolean =>
+          this.consumers.has(name) ||
+          [...this.offsets.keys()].some((key) => key.split('/')[0] === `${topic}@${name}`);
+        return ok({ groupList: [...this.groups.keys()].filter(isReader) });
+      }
       case ADMIN_REQUEST.getTopicStats:
+        if (topic === 'SCHEDULE_TOPIC_XXXX')
+          return ok(
+            `{"offsetTable":${byQueue([[queueOf(topic), { minOffset: 0, maxOffset: this.delayed.written }]])}}`,
+          );
         return ok(`{"offsetTable":${byQueue(eachQueue(topic, extentOf))}}`);
       case ADMIN_REQUEST.getConsumeStats: {
         const topics = topic

@@ -92,15 +92,15 @@ test('a topic is added, changed, shown and routed', async (t) => {
     await pollux('route paid --idc idc-b'),
     /broker-b idc-b yes yes .*\n ?broker-a idc-a no withheld /,
   );
-  await pollux('topic set paid --queues broker-b=6/2 --owner sales');
+  await pollux('topic set paid --permission read --owner sales');
   assert.deepEqual(
-    [master, other].map(({ topics }) => topics.get('paid')?.writeQueueNums),
-    [4, 2],
+    [master, other].map(({ topics }) => topics.get('paid')?.perm),
+    [4, 4],
   );
   assert.match(await pollux('topic show paid'), /near:? prefer\nsource:? declared\nowner:? sales/);
   assert.match(
     await pollux('topic list'),
-    /DefaultCluster\/orders .* client reported -\nDefaultCluster\/paid broker-a=4 broker-b=6 /,
+    /DefaultCluster\/orders .* client reported -\nDefaultCluster\/paid broker-a=4 broker-b=4 /,
   );
 });
 

@@ -44,7 +44,15 @@ export async function twoSets(t: TestContext) {
           address,
           haAddress: address,
           brokerId,
-          topics: [alike(['TBW102', ...topics.keys()])],
+          topics: [
+            alike(['TBW102']),
+            ...[...topics].map(
+              ([topic, { readQueueNums: readQueues, writeQueueNums: writeQueues, perm }]) => ({
+                ...alike([topic], { writeQueues, permission: perm }),
+                readQueues,
+              }),
+            ),
+          ],
           topicCount: topics.size + 1,
         },
         dataVersion: version(node.store.appliedIndex, node.store.brokerSets.get(BROKER_A)?.masterEpoch),

@@ -11,6 +11,7 @@ import type { DrillPlanRow, PolicyOutlook } from '../../context/requests.ts';
 import { must } from '../../primitives/assert.ts';
 import { epoch, type GroupKey, replicaId, type SiteName } from '../../primitives/identifiers.ts';
 import type { Instant } from '../../primitives/instant.ts';
+import { LIMITS } from '../../primitives/limits.ts';
 import type { Result } from '../../primitives/refusal.ts';
 import type { Command } from '../../state/command.ts';
 import { widestStop } from '../../state/queries.ts';
@@ -25,8 +26,6 @@ import { hasTopicElsewhere } from './set-redirects.ts';
 /** The brokers of a set follow its new master by then, or it is left to itself. They try every five seconds. */
 const SETTLE_MS = 30_000;
 
-/** For the route request itself, and for sends that are under way. */
-const POLL_SLACK_MS = 2_000;
 /** A set that has to wait for the move of another one is looked at again after this time. */
 const TURN_MS = 1_000;
 
@@ -190,7 +189,7 @@ export class SetMoves {
     const { clientPollMs = 0 } = this.#context.options;
     const waits =
       clientPollMs > 0 && state.featureLevel >= GOVERNANCE_LEVEL && hasTopicElsewhere(state, set.name);
-    const untilMs = now.monotonicMs + (waits ? clientPollMs + POLL_SLACK_MS : 0);
+    const untilMs = now.monotonicMs + (waits ? clientPollMs + LIMITS.rocketmqPollSlackMs : 0);
     this.#drains.set(set.key, { attempt: attempts, untilMs });
     return untilMs;
   }

@@ -5,6 +5,7 @@ import { BROKER_COMMANDS } from './brokers.ts';
 import { DECLARED_TOPIC_COMMANDS } from './declared-topics.ts';
 import { MASTER_COMMANDS } from './masters.ts';
 import { NAMING_COMMANDS } from './names.ts';
+import { ROCKETMQ_QUEUE_CHANGE_COMMANDS } from './queue-changes.ts';
 import { REGISTRATION_COMMANDS } from './registrations.ts';
 
 export const BROKER_SET_COMMANDS = [
@@ -13,6 +14,7 @@ export const BROKER_SET_COMMANDS = [
   ...BROKER_COMMANDS,
   ...MASTER_COMMANDS,
   ...DECLARED_TOPIC_COMMANDS,
+  ...ROCKETMQ_QUEUE_CHANGE_COMMANDS,
 ] as const;
 
 export type BrokerSetCommand = Replicated<(typeof BROKER_SET_COMMANDS)[number]['schema']>;

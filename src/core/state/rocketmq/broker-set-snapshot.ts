@@ -33,6 +33,7 @@ import {
   kindKey,
   namedSetSchema,
   registrationSchema,
+  rocketmqQueueChangeSchema,
   type SetQueues,
   setQueuesSchema,
   staticQueuesSchema,
@@ -148,6 +149,10 @@ export const BROKER_SET_FIELDS = {
   declaredTopics: fromLevel(
     GOVERNANCE_LEVEL,
     valuesBy(declaredTopicSchema, ({ name }) => name),
+  ),
+  rocketmqQueueChanges: fromLevel(
+    GOVERNANCE_LEVEL,
+    valuesBy(rocketmqQueueChangeSchema, ({ name }) => name),
   ),
   /** By topic: the sets whose brokers have yet to delete it. */
   topicRemovals: fromLevel(GOVERNANCE_LEVEL, pairs(z.string(), z.array(groupNameSchema))),

@@ -321,3 +321,21 @@ export type DeclaredTopic = Replicated<typeof declaredTopicSchema>;
 
 /** Bits of a topic's `permission` at brokers and in routes. */
 export const PERMISSION_BITS = { read: 4, write: 2, readWrite: 6 } as const;
+
+const setLayoutSchema = z
+  .array(z.strictObject({ group: groupNameSchema, readQueues: countSchema, writeQueues: countSchema }))
+  .min(1)
+  .max(LIMITS.groupsPerTopic);
+
+export const rocketmqQueueChangeSchema = z.strictObject({
+  name: rocketmqTopicSchema,
+  from: setLayoutSchema,
+  to: setLayoutSchema,
+  /** Producers write to `from` while it prepares, and then to `to`. While it closes, brokers refuse writes to the old queues. */
+  phase: z.enum(['preparing', 'draining', 'closing']),
+  /** The log index at which the phase began. */
+  sinceIndex: countSchema,
+  /** It was aborted, and `to` is what the topic had before. */
+  isReturning: z.boolean(),
+});
+export type RocketmqQueueChange = Replicated<typeof rocketmqQueueChangeSchema>;

@@ -1,5 +1,6 @@
 /** RocketMQ topics that operators declare, change and remove through the tier, and what its worker notes of them. */
 import { z } from 'zod';
+import { commandLine } from '../../primitives/command-line.ts';
 import type { GroupName } from '../../primitives/identifiers.ts';
 import { LIMITS } from '../../primitives/limits.ts';
 import { accepted, type Result, refused } from '../../primitives/refusal.ts';
@@ -26,16 +27,22 @@ import { markBrokersChanged } from './registration-rules.ts';
 import { placeOf, removePlace } from './topic-places.ts';
 import { isSystemTopic, requireRocketmqTopic } from './topic-queries.ts';
 
-const authorShape = { by: textSchema, wallMs: wallMsSchema };
+export const authorShape = { by: textSchema, wallMs: wallMsSchema };
 type Author = { readonly by: string; readonly wallMs: number };
 
-function record(store: MutableMetadata, { by, wallMs }: Author, topic: string, what: string): void {
+export function record(store: MutableMetadata, { by, wallMs }: Author, topic: string, what: string): void {
   const detail = `RocketMQ topic ${topic}: ${what}`;
   addChange(store, { scope: { kind: 'all' }, change: 'topicSet', by, detail, wallMs });
 }
 
 const refuseSystemTopic = (topic: string): Result<never> =>
   refused('invalidRequest', `RocketMQ manages the topic ${topic} itself.`, { field: 'name' });
+
+export const refuseWhileChanging = (name: string): Result<never> =>
+  refused(
+    'busy',
+    `The queues of ${name} are being changed. \`${commandLine('topic show', [name])}\` says what that waits for, and \`${commandLine('topic abort', [name])}\` takes it back.`,
+  );
 
 function checkQueues(state: MetadataState, { name, queues }: DeclaredTopic): Result<null> {
   if (new Set(queues.map(({ set }) => set)).size < queues.length)
@@ -55,7 +62,7 @@ function checkQueues(state: MetadataState, { name, queues }: DeclaredTopic): Res
   return accepted(null);
 }
 
-function checkTopic(state: MetadataState, topic: DeclaredTopic): Result<null> {
+export function checkTopic(state: MetadataState, topic: DeclaredTopic): Result<null> {
   if (isSystemTopic(state, topic.name)) return refuseSystemTopic(topic.name);
   if (state.staticTopics.has(topic.name))
     return refused(
@@ -87,7 +94,7 @@ function add(store: MutableMetadata, { topic, near, ...author }: Replicated<type
   return accepted(null);
 }
 
-/** Changes what it names; `queues` names only the sets that change. A topic that only brokers knew becomes declared. */
+/** Changes what it names; A restore names `queues`, for the sets that change. A topic that only brokers knew becomes declared. */
 const setSchema = z.strictObject({
   type: z.literal('rocketmqTopic.set'),
   name: rocketmqTopicSchema,
@@ -110,13 +117,14 @@ function set(store: MutableMetadata, command: Replicated<typeof setSchema>): Res
   if (!found.ok) return found;
   const topic = found.value;
   const { queues = [], permission, owner } = command;
+  if (queues.length > 0 && store.rocketmqQueueChanges.has(topic.name)) return refuseWhileChanging(topic.name);
   const changed = patched(topic, {
     queues: [...topic.queues.filter((kept) => queues.every((named) => named.set !== kept.set)), ...queues],
     labels: patched(topic.labels, command.labels),
     ...{ permission, owner },
   });
   if (!declaredTopicSchema.safeParse(changed).success) {
-    const why = `A declared topic has 1 to ${LIMITS.queuesPerTopic} queues on each of its sets; name them with --queues.`;
+    const why = `A declared topic has 1 to ${LIMITS.queuesPerTopic} queues on each of its sets; change them with --queues first.`;
     return refused('invalidRequest', why, { field: 'queues' });
   }
   const checked = checkTopic(store, changed);
@@ -158,7 +166,7 @@ function remove(store: MutableMetadata, command: Replicated<typeof removeSchema>
 
 const topicsSchema = z.array(rocketmqTopicSchema).max(LIMITS.topicsPerNote);
 
-function setListed(
+export function setListed(
   lists: Map<string, readonly GroupName[]>,
   topic: string,
   name: GroupName,

@@ -72,6 +72,7 @@ function undeclare(store: MutableMetadata, topic: string, cluster: string | null
   const queues = declared.queues.filter(
     ({ set }) => cluster !== null && store.namedSets.get(set)?.cluster !== cluster,
   );
+  if (queues.length < declared.queues.length) store.rocketmqQueueChanges.delete(topic);
   if (queues.length === 0) store.declaredTopics.delete(topic);
   else store.declaredTopics.set(topic, { ...declared, queues });
 }

@@ -46,6 +46,14 @@ export const allOffsetsSchema = z.object({
   pullOffsetTable: z.unknown().optional(),
 });
 
+export const groupListSchema = z.object({ groupList: listOf(z.string()) });
+
+/** By delay level: the offset of the next message that the broker delivers. */
+export const delayOffsetsSchema = z.object({ offsetTable: tableOf(count) });
+
+/** By topic: the messages that wait in the timer wheel. Release 4 has none. */
+export const timerMetricsSchema = z.object({ timingCount: tableOf(z.object({ count })) });
+
 export const topicStatsSchema = z.object({
   offsetTable: queueTableOf(
     z.object({ minOffset: count, maxOffset: count, lastUpdateTimestamp: count.optional() }),

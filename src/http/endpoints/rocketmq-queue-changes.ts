@@ -1,0 +1,140 @@
+/** What the endpoints of `queue-changes.ts` do for a topic of RocketMQ. The caller has passed a read barrier. */
+import type { QueueChangePlan, QueueChangeProgress } from '../../contract/queue-changes.ts';
+import type { GroupName } from '../../core/primitives/identifiers.ts';
+import { accepted, type Result, refused } from '../../core/primitives/refusal.ts';
+import { checkLevel } from '../../core/state/command.ts';
+import type { DeclaredTopic, RocketmqQueueChange } from '../../core/state/rocketmq/broker-set-state.ts';
+import { beginningOf, currentLayout, layoutAfterAbort } from '../../core/state/rocketmq/queue-changes.ts';
+import { isOrderedTopic, ruleOfTopic } from '../../core/state/rocketmq/topic-queries.ts';
+import type { MetadataState } from '../../core/state/state.ts';
+import {
+  countsOn,
+  groupsOf,
+  haveSame,
+  isSameLayout,
+  layoutAfter,
+  type QueueRequest,
+} from '../../core/state/tier/queue-counts.ts';
+import { type HttpListenerPorts, type Outcome, propose } from '../endpoint.ts';
+
+type Call = { readonly by: string; readonly ports: HttpListenerPorts };
+
+function checkSets({ namedSets }: MetadataState, { to }: RocketmqQueueChange): Result<null> {
+  const unknown = groupsOf(to).find((set) => !namedSets.has(set));
+  if (unknown !== undefined)
+    return refused('unknownBrokerSet', `No broker of ${unknown} is registered.`, { field: 'queues' });
+  return groupsOf(to).every((set) => namedSets.get(set)?.writePermission === 'wiped')
+    ? refused(
+        'invalidRequest',
+        `Producers would have no queue: the write permission of ${groupsOf(to).join(', ')} is wiped. Run mqadmin addWritePerm first.`,
+      )
+    : accepted(null);
+}
+
+function consequencesOf(
+  state: MetadataState,
+  { name, from, to }: RocketmqQueueChange,
+): Pick<QueueChangePlan, 'notes' | 'warnings'> {
+  const retiresQueues = from.some(({ group, readQueues }) => readQueues > countsOn(to, group).readQueues);
+  const leavesSets = groupsOf(from).some((set) => !groupsOf(to).includes(set));
+  const movesKeys = !haveSame('writeQueues', from, to);
+  const where = (isSo: boolean, text: string): string[] => (isSo ? [text] : []);
+  return {
+    notes: [
+      'Consumers get new queues first. Producers then change over with their next poll of the routes.',
+      ...where(
+        movesKeys,
+        "RocketMQ keeps order within each queue only. A key's message in its new queue can overtake one in its old queue.",
+      ),
+      ...where(
+        retiresQueues,
+        'An old queue goes when every consumer group has read it, and its delayed messages too. The tier does not see open transactions, unacknowledged POP messages or broadcasting consumers.',
+      ),
+      ...where(
+        leavesSets,
+        'A broker set that the topic leaves deletes its messages and offsets, so no rewind reaches them afterwards.',
+      ),
+    ],
+    warnings: [
+      ...where(
+        movesKeys && isOrderedTopic(state, name),
+        'The topic is ordered. To keep the order of keys, stop its producers until the backlog is 0 and the change is over.',
+      ),
+      ...where(
+        ruleOfTopic(state, name) === 'strict',
+        'The topic is `near: strict`: each IDC with queues needs consumers of its own.',
+      ),
+    ],
+  };
+}
+
+export async function beginOnRocketmq(
+  { by, ports }: Call,
+  topic: DeclaredTopic,
+  request: QueueRequest<GroupName>,
+  isPlan: boolean,
+): Promise<Outcome<QueueChangePlan>> {
+  const state = ports.face.state();
+  const after = layoutAfter(currentLayout(state, topic), request);
+  const change = after.ok ? beginningOf(state, topic, after.value) : after;
+  if (!change.ok) return change;
+  const { name, from, to } = change.value;
+  const command = {
+    type: 'rocketmqQueueChange.begin',
+    name,
+    to,
+    by,
+    wallMs: ports.clock.now().wallMs,
+  } as const;
+  for (const checked of [checkLevel(command, state.featureLevel), checkSets(state, change.value)])
+    if (!checked.ok) return checked;
+  const layouts = { topic: name, from: [...from], to: [...to] };
+  if (isSameLayout(from, to))
+    return { ok: true, value: { ...layouts, isBegun: false, notes: [], warnings: [] }, lookedOnly: true };
+  const plan = { ...layouts, ...consequencesOf(state, change.value), isBegun: !isPlan };
+  if (isPlan) return { ok: true, value: plan, lookedOnly: true };
+  const committed = await propose(ports, command);
+  return committed.ok ? accepted(plan) : committed;
+}
+
+export async function progressOnRocketmq(
+  { ports }: Call,
+  topic: DeclaredTopic,
+): Promise<Result<QueueChangeProgress>> {
+  const state = ports.face.state();
+  const change = state.rocketmqQueueChanges.get(topic.name);
+  if (change === undefined) {
+    // The routes may still show the counts of the last phase, so the declaration says what the change came to.
+    const queues = topic.queues.map(({ set, ...counts }) => ({ group: set, ...counts }));
+    return accepted({ queues, change: null });
+  }
+  const { from, to, phase, isReturning } = change;
+  const found = await ports.governance.queueChangeObstacles(topic.name);
+  const obstacles = found.ok ? found.value : [found.refusal.message];
+  return accepted({
+    queues: [...(phase === 'preparing' ? from : to)],
+    change: {
+      ...{ from: [...from], to: [...to], phase, isAborted: isReturning },
+      waitsFor: obstacles.length > 0 ? [...obstacles] : ['the next phase begins'],
+    },
+  });
+}
+
+export async function abortOnRocketmq(
+  { by, ports }: Call,
+  { name }: DeclaredTopic,
+): Promise<Result<Pick<QueueChangePlan, 'to'>>> {
+  const change = ports.face.state().rocketmqQueueChanges.get(name);
+  const committed = await propose(ports, {
+    type: 'rocketmqQueueChange.abort',
+    name,
+    by,
+    wallMs: ports.clock.now().wallMs,
+  });
+  const to =
+    change === undefined ? [] : layoutAfterAbort(change).filter(({ writeQueues }) => writeQueues > 0);
+  if (!committed.ok) return committed;
+  // The change needs all masters for its next round, and a new one that is down may be the reason for the abort.
+  void ports.governance.reconcile(groupsOf(to));
+  return accepted({ to });
+}
