@@ -28,6 +28,9 @@ local delivered = false
 for _, found in ipairs(call('XINFO', 'GROUPS', stream)) do
   if field(found, 'name') == group then delivered = field(found, 'last-delivered-id') end
 end
+-- Until the first claim, a new group stands at the start that was recorded for it.
+local noted = call('HMGET', owner, 'generation', 'start')
+local current = delivered or not noted[1] and noted[2] ~= '0' and noted[2]
 local about = call('XINFO', 'STREAM', stream)
 local removed = field(about, 'entries-added') - field(about, 'length')
 local first, last = idOf(field(about, 'first-entry')), idOf(field(about, 'last-entry'))
@@ -35,13 +38,13 @@ local first, last = idOf(field(about, 'first-entry')), idOf(field(about, 'last-e
 
 /**
  * Only reads. ARGV[2] is the highest id that lies before the time, or `+`; ARGV[3] is `rewind` or `skip`. Answers the target,
- * the group's last delivered id, the pending entries that a skip would settle, how many entries the Stream has and has had
+ * the group's position, the pending entries that a skip would settle, how many entries the Stream has and has had
  * removed, its first and last entry, and the last id that it has given out.
  */
 export const FIND_TARGET_SCRIPT = `${COMMON}
 local target, settled = idOf(call('XREVRANGE', stream, ARGV[2], '-', 'COUNT', '1')[1]) or '0-0', 0
 if delivered and ARGV[3] == 'skip' then eachPending('-', target, function(ids) settled = settled + #ids end) end
-return {target, delivered, settled, field(about, 'length'), removed, first, last, field(about, 'last-generated-id')}`;
+return {target, current, settled, field(about, 'length'), removed, first, last, field(about, 'last-generated-id')}`;
 
 /**
  * ARGV[2] is the target, and ARGV[3] is `rewind` or `skip`. Answers 1 if it changed anything.
@@ -56,10 +59,10 @@ local function settle(ids) isSettled = true; call('XACK', stream, group, unpack(
 local function firstBetween(after, upTo) return idOf(call('XRANGE', stream, '(' .. after, upTo, 'COUNT', '1')[1]) end
 local passed
 if ARGV[3] == 'rewind' then
-  passed = delivered and firstBetween(target, delivered)
-  if passed then eachPending(passed, '+', settle) end
+  passed = current and firstBetween(target, current)
+  if passed and delivered then eachPending(passed, '+', settle) end
 else
-  passed = firstBetween(delivered or '0-0', target)
+  passed = firstBetween(current or '0-0', target)
   if delivered then eachPending('-', target, settle) end
 end
 if passed then

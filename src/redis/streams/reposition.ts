@@ -116,7 +116,7 @@ async function plan(queue: Queue, order: Reposition, hasTime: () => boolean): Pr
   const found = await queue.session.ask(find, targetReply);
   if (!found.ok) return found;
   const [target, deliveredId, settled, length, removed, first, last, lastId] = found.value;
-  // A group that a Stream lacks has read nothing of it.
+  // A group without a position in a Stream has read nothing of it.
   const delivered = deliveredId ?? '0-0';
   const range = direction === 'rewind' ? ([target, delivered] as const) : ([delivered, target] as const);
   const isWholeStream = range[0] === '0-0' && range[1] === last;

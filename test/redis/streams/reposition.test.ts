@@ -68,6 +68,19 @@ test('a rewind moves no queue forward, a skip none back, and a plan none at all'
   assert.deepEqual(await positions(...keys), ['5000', '5000', '5000']);
 });
 
+test('a queue that no member has claimed yet moves from the start that was noted for the group', async (t) => {
+  const { a, move, positions } = await billing(t);
+  await readUpTo(a, queue(0), 'billing', 0);
+  await fill(a, queue(1), 50);
+  await a.hset(`${queue(1)}:owner:billing`, 'start', '40-0');
+  await fill(a, queue(2), 50);
+  await a.hset(`${queue(2)}:owner:billing`, 'start', '0');
+  assert.deepEqual(await move('skip', 21), [0, 0, 20]);
+  assert.deepEqual(await positions(queue(1)), [undefined]);
+  assert.deepEqual(await move('rewind', 21), [0, 20, 0]);
+  assert.deepEqual(await positions(queue(1)), ['20']);
+});
+
 test('an unknown group or a master that is down changes nothing, and missing slaves are reported', async (t) => {
   const { a, node, serverB, ask, positions } = await billing(t);
   await fill(a, queue(0), 10);
