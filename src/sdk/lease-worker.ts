@@ -1,10 +1,13 @@
-/** The thread that renews leases while the application's thread computes. Until then it has no connection. */
+/**
+ * The thread that renews leases while the application's thread computes. Until then it has no connection. It loads its Redis
+ * client in advance, because a process that computes may have too little processor time left to do that within a lease.
+ */
 import { parentPort } from 'node:worker_threads';
 import { RENEW } from '../core/streams/ownership-scripts.ts';
 import type { StandbyMessage } from './lease-standby.ts';
 import { pause } from './limits.ts';
 import type { StandbyPlan } from './ports.ts';
-import type { Connection } from './redis-connection.ts';
+import { type Connection, openConnection } from './redis-connection.ts';
 
 /** True if all queues are still the member's, and the slaves have the renewal. */
 async function renew(
@@ -24,8 +27,6 @@ async function standBy({ plan, password, tls, renewedAt }: StandbyMessage, over:
   await pause(plan.afterMs, over);
   while (!over.aborted && performance.now() < untilMs) {
     if (connection?.isOpen() !== true) {
-      // Most processes never get here, and save the memory of a second Redis client.
-      const { openConnection } = await import('./redis-connection.ts');
       const opened = await openConnection({ ...plan.target, password, tls });
       connection = opened.kind === 'opened' ? opened.connection : undefined;
     }
