@@ -59,6 +59,16 @@ const backlogSchema = z.object({
   messages: countSchema,
   bytes: countSchema.meta({ description: '0 on RocketMQ, whose brokers do not say' }),
   dropped: countSchema.meta({ description: 'unacknowledged messages that a retention limit has removed' }),
+  vanished: countSchema
+    .optional()
+    .meta({ description: 'only on Streams: messages that FLUSHALL, DEL or eviction took with their queue' }),
+  undeclaredQueues: z
+    .array(countSchema)
+    .optional()
+    .meta({
+      description:
+        'only on Streams: queues with unread messages that no topic declares; the other figures include them',
+    }),
   consumerGroups: z.array(consumerBacklogSchema),
 });
 

@@ -4,11 +4,14 @@ import { ABSENT_GROUP, type FindingOf, type StreamsBacklog } from '../core/gover
 import type { ClockPort } from '../core/node/ports.ts';
 import type { GroupKey, NodeName } from '../core/primitives/identifiers.ts';
 import { accepted, type Result } from '../core/primitives/refusal.ts';
+import type { MasterTime } from '../core/streams/master-clock.ts';
 import type { OpenConnection } from '../redis/connections.ts';
 import { readBacklog } from '../redis/streams/backlogs.ts';
-import { consumerGroupsOn, findStreams } from '../redis/streams/catalog.ts';
+import { consumerGroupsOn, findQueues, queueCountOn } from '../redis/streams/catalog.ts';
+import { recordedTime } from '../redis/streams/clock-watch.ts';
 import { STREAM_LIMITS } from '../redis/streams/limits.ts';
 import { type AccessSettings, allOf, MasterSession } from '../redis/streams/master-session.ts';
+import { placeholderTopic, readUndeclared, type UndeclaredQueues } from '../redis/streams/undeclared.ts';
 import type { StreamsTask } from './ports.ts';
 
 export type StreamsPorts = {
@@ -32,23 +35,38 @@ export async function sampleStreams(
   const lanes = pLimit(STREAM_LIMITS.countsAtOnce);
   const inTurn = <Value>(count: () => Promise<Value>): Promise<Value | null> =>
     lanes(async () => (clock.now().monotonicMs < untilMs ? count() : null));
-  const sample = async ({
-    topic,
-    declaredGroups,
-  }: StreamsTask['topics'][number]): Promise<Result<StreamsBacklog>> => {
-    const streams = await findStreams(session, topic);
+  const sample = async (
+    { topic, declaredGroups }: StreamsTask['topics'][number],
+    time: MasterTime,
+    undeclared: readonly UndeclaredQueues[],
+  ): Promise<Result<StreamsBacklog>> => {
+    const further = undeclared.find((one) => one.topic === topic.name)?.queues ?? [];
+    const queues = new Set([
+      ...Array(queueCountOn(topic, group)).keys(),
+      ...further.toSorted((one, other) => one - other),
+    ]);
+    const streams = await findQueues(session, topic, [...queues]);
     if (!streams.ok) return streams;
     const names = new Set([...consumerGroupsOn(streams.value), ...declaredGroups]);
-    if (topic.queues.length > 1) names.add(ABSENT_GROUP);
+    if (topic.queues.length !== 1) names.add(ABSENT_GROUP);
     const consumerGroups = [...names].map((consumerGroup) => ({
       consumerGroup,
       owner: owners.get(consumerGroup) ?? null,
     }));
-    return readBacklog({ session, topic, streams: streams.value, consumerGroups, inTurn });
+    return readBacklog({ session, time, topic, streams: streams.value, consumerGroups, inTurn });
   };
   try {
     const looked = await session.look();
-    const backlogs = looked.ok ? await allOf(topics.map(sample)) : looked;
+    const time = looked.ok ? await recordedTime(session) : looked;
+    if (!time.ok) return time;
+    const undeclared = await readUndeclared(session);
+    if (!undeclared.ok) return undeclared;
+    const placeholders = undeclared.value.map(({ topic, declaredGroups }) => ({
+      topic: placeholderTopic(session.group.cluster, topic),
+      declaredGroups,
+    }));
+    const wanted = topics.length === 0 ? placeholders : topics;
+    const backlogs = await allOf(wanted.map((one) => sample(one, time.value, undeclared.value)));
     return backlogs.ok ? accepted({ kind: 'streams', backlogs: backlogs.value }) : backlogs;
   } finally {
     session.close();

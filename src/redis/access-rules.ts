@@ -232,7 +232,7 @@ export const streamsRules = (password: string): readonly string[] =>
   fresh(
     password,
     '~pollux:*',
-    ...['+info', '+time', '+wait', '+eval', '+exists', '+del', '+memory|usage'],
+    ...['+info', '+time', '+wait', '+eval', '+exists', '+del', '+rename', '+scan', '+memory|usage'],
     ...['+@stream', '+@hash', '+@sortedset'],
   );
 

@@ -4,6 +4,7 @@ import { describe, it, type TestContext } from 'node:test';
 import { GOVERNANCE_LIMITS } from '../../src/core/governance/limits.ts';
 import { topicName } from '../../src/core/primitives/identifiers.ts';
 import type { Result } from '../../src/core/primitives/refusal.ts';
+import { undeclaredNote } from '../../src/core/streams/keys.ts';
 import { fill, queue, readUpTo, streamsFixture } from '../redis/streams/fixture.ts';
 import { governanceFor } from './fixture.ts';
 
@@ -47,6 +48,17 @@ describe('backlogs', () => {
       (await groups()).map(({ unread, isEstimate }) => `${isEstimate ? '~' : ''}${Math.round(unread / 100)}`),
       ['0', '~59', '~45', '100'],
     );
+  });
+
+  it('count the undeclared queues that the leader has noted with their topic', async (t) => {
+    const { a, port, declare } = await sampled(t);
+    declare('billing', 'finance');
+    await fill(a, queue(0), 2);
+    await fill(a, queue(9), 3);
+    const { key, field } = undeclaredNote('default');
+    await a.hset(key, field, JSON.stringify([{ topic: 'orders', queues: [0, 9], declaredGroups: [] }]));
+    const [row] = given(await port.backlogs(ALL)).backlogs;
+    assert.deepEqual([row?.messages, row?.consumerGroups[0]?.unread, row?.undeclaredQueues], [5, 5, [9]]);
   });
 
   it('come in pages, and name the master that cannot be reached', async (t) => {

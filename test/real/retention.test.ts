@@ -6,7 +6,7 @@ import { deadLettersKey, streamKey } from '../../src/core/streams/keys.ts';
 import { BUCKETS } from '../../src/core/streams/session-messages.ts';
 import { runLine } from '../cli/run-against.ts';
 import { fill, readUpTo } from '../redis/streams/fixture.ts';
-import { eventually } from '../support/eventually.ts';
+import { eventually, PATIENCE_MS } from '../support/eventually.ts';
 import { type Ground, prepareGround, TOPIC } from '../support/ground.ts';
 import { OBSERVER, pictureOf } from '../support/server-picture.ts';
 
@@ -25,7 +25,7 @@ const hasUser = async (number: number): Promise<boolean> =>
 async function pollux(line: string, exit = 0, token = ground.tier.token): Promise<string> {
   const leader = await ground.tier.leader();
   const env = { POLLUX_NODES: ground.tier.urls.find((url) => url !== leader.httpUrl), POLLUX_TOKEN: token };
-  const said = await runLine(line.split(' '), { env });
+  const said = await runLine(['--timeout', String(PATIENCE_MS / 1_000), ...line.split(' ')], { env });
   assert.equal(said.exit, exit, `${line}: ${said.stdout}${said.stderr}`);
   return exit === 0 ? said.stdout : said.stderr;
 }
@@ -134,9 +134,29 @@ it('lists, shows, drops and resends the dead letters that pile up', async () => 
   await eventually('the alert ends', async () => (await alertOf('deadLettersPileUp')) === null);
 });
 
+it('shows what a removed topic leaves unread, until the command of the alert takes it back', async () => {
+  assert.match(await pollux(`topic remove ${TOPIC}`), /leaves \d+ unread messages of billing on orders-a/);
+  const line = await commandIn('undeclaredStreams');
+  await eventually('the alerts end with the topic', async () => (await alertOf('retentionHeld')) === null);
+  await eventually('the backlog', async () =>
+    assert.match(await pollux(`backlog ${TOPIC}`), /billing +850 +10 .*not declared \(0\)/s),
+  );
+  assert.match(await pollux('backlog nowhere', 1), /unknownTopic/);
+  await pollux(line);
+  await eventually('the alert ends', async () => (await alertOf('undeclaredStreams')) === null);
+  await eventually('the leader has looked at the topic', () => alertOf('retentionHeld'));
+});
+
+it('counts what FLUSHALL takes, apart from retention', async () => {
+  await master.flushall();
+  assert.match(await eventually('the alert', () => alertOf('messagesVanished')), /with 860 messages/);
+  await eventually('the backlog', async () =>
+    assert.match(await pollux('backlog'), /orders-a +0 +0 \w+ +0\b.*860 messages of \w+ vanished/s),
+  );
+});
+
 it('gives the servers back without its user', async () => {
   await pollux(`topic remove ${TOPIC}`);
-  await eventually('the alerts end with the topic', async () => (await alertOf('retentionHeld')) === null);
   await pollux('group release orders-a');
   assert.deepEqual(await Promise.all([1, 2, 3].map(hasUser)), [false, false, false]);
 });

@@ -81,6 +81,7 @@ const LONG = {
     'brakes',
     'break-glass',
     'clean-stop',
+    'clock-jumps',
     'console-actions',
     'declared-groups',
     'evacuation',

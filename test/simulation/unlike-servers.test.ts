@@ -3,6 +3,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { Life } from './profiles/failover.ts';
 import { drawFailoverPlan } from './profiles/failover-plan.ts';
+import { WALL_ORIGIN_MS } from './world/node-clock.ts';
 
 function quietLife(upgrade: 'first' | undefined) {
   const plan = drawFailoverPlan(1);
@@ -50,6 +51,28 @@ test('a fast clock and a server that could never join are refused; nothing is al
   master.version = '7.4.7';
   assert.match(await refusalOfAdding(false), /s2: its clock is 60 s ahead.*s3: it could never join/);
   assert.match(await refusalOfAdding(true), /pollux upgrade finish/);
+});
+
+test('the alert about clocks names the server that is off, be it the master', async () => {
+  const { life, group, master, near } = quietLife(undefined);
+  const rightMs =
+    WALL_ORIGIN_MS + life.world.nowMs - (master.process?.timeOfDayMs() ?? assert.fail('no master'));
+  for (const server of group.servers) server.clockAheadMs = rightMs;
+  await life.adoptAll();
+  life.producers.stop();
+  const namedWith = async (odd: typeof master, aheadMs: number): Promise<string> => {
+    for (const server of group.servers) server.clockAheadMs = rightMs + (server === odd ? aheadMs : 0);
+    await life.world.run(6_000);
+    const alerts = life.world.leader()?.loop().alerts() ?? [];
+    return alerts.flatMap(({ name, message }) => (name === 'clockDiffers' ? message : [])).join('\n');
+  };
+  assert.match(
+    await namedWith(master, 60_000),
+    /^s1 .*master's clock is 60 s ahead of the nodes' time.*2 slaves.*$/,
+  );
+  assert.match(await namedWith(master, -60_000), /^s1 .*60 s behind.*not promoted.*$/);
+  assert.match(await namedWith(near, -60_000), /^s2 .*60 s behind the master's.*$/);
+  assert.equal(await namedWith(master, 0), '');
 });
 
 test('in a rolling upgrade the oldest is promoted, and a server that cannot follow it is named', async () => {

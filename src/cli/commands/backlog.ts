@@ -92,8 +92,18 @@ function backlogText(paint: Paint, backlogs: readonly BacklogAnswer[]): string {
   ];
   const ageMs = Math.max(...backlogs.map(({ sampledMsAgo = 0 }) => sampledMsAgo));
   const age = ageMs < OLD_SAMPLE_MS ? '' : `\nthe oldest figures were sampled ${durationText(ageMs)} ago`;
-  if (rows.length === 0) return topics + age;
-  return `${topics}\n${section(paint, 'CONSUMER GROUPS', table(paint, headings, rows))}${unreadQueuesText(paint, backlogs)}${age}`;
+  const warnings = backlogs
+    .flatMap(warningsOf)
+    .map((text) => `\n${paint.warning('warning:')} ${text}`)
+    .join('');
+  if (rows.length === 0) return topics + warnings + age;
+  return `${topics}\n${section(paint, 'CONSUMER GROUPS', table(paint, headings, rows))}${unreadQueuesText(paint, backlogs)}${warnings}${age}`;
+}
+
+function warningsOf({ topic, group, undeclaredQueues = [], vanished = 0 }: BacklogAnswer): string[] {
+  const undeclared = `${topic} has unread messages on ${group} in queues that are not declared (${runsText(undeclaredQueues)}); 'pollux status' shows the command that takes them back`;
+  const deleted = `${counted(vanished, 'message')} of ${topic} vanished from ${group}, by FLUSHALL, DEL or eviction`;
+  return [...(undeclaredQueues.length > 0 ? [undeclared] : []), ...(vanished > 0 ? [deleted] : [])];
 }
 
 /** RocketMQ's queues that hold unread messages, and that no member holds. */

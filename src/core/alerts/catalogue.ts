@@ -312,7 +312,7 @@ export const ALERTS = {
   clockDiffers: {
     severity: 'warning',
     subjects: ['server'],
-    meaning: "The slave's clock differs from its master's",
+    meaning: "The clocks of a master and a slave differ, and this server's is further from the nodes' time",
     remedy: 'Synchronise the clocks of the hosts.',
     page: 'server-settings.md',
   },
@@ -577,6 +577,32 @@ export const ALERTS = {
     page: 'retention.md',
     recheckMs: 600_000,
   },
+  messagesVanished: {
+    severity: 'critical',
+    subjects: ['topic'],
+    meaning:
+      'Something other than pollux has deleted a queue with unacknowledged messages in the last 10 minutes',
+    remedy:
+      'Find who ran `FLUSHALL` or `DEL`, or whether the master evicts keys. Tell the owners of the consumer groups.',
+    page: 'retention.md',
+    recheckMs: 600_000,
+  },
+  undeclaredStreams: {
+    severity: 'warning',
+    subjects: ['topic'],
+    meaning: 'Streams that no topic declares hold unread messages',
+    remedy: 'Declare their queues with the command in the alert, or delete the Streams.',
+    page: 'retention.md',
+    recheckMs: STREAMS_CHECK_MS,
+  },
+  writeOnlyQueues: {
+    severity: 'warning',
+    subjects: ['topic'],
+    meaning: 'The topic has more write queues than read queues, so messages stay unread',
+    remedy: 'Run `pollux topic set TOPIC --queues GROUP=COUNT`.',
+    page: 'retention.md',
+    recheckMs: STREAMS_CHECK_MS,
+  },
   retentionNearLimit: {
     severity: 'warning',
     subjects: ['topic'],
@@ -628,7 +654,7 @@ export const ALERTS = {
   upkeepFails: {
     severity: 'warning',
     subjects: ['group'],
-    meaning: 'Trimming or delayed delivery has failed for 30 s',
+    meaning: 'Trimming, delayed delivery or the scan for undeclared Streams has failed for 30 s',
     remedy: 'Fix what the alert names, such as a renamed `EVAL`.',
     page: 'retention.md',
     recheckMs: STREAMS_CHECK_MS,

@@ -48,6 +48,9 @@ export const STREAM_ALERTS = [
   'retentionHeld',
   'retentionNearLimit',
   'messagesDropped',
+  'messagesVanished',
+  'undeclaredStreams',
+  'writeOnlyQueues',
   'deadLettersPileUp',
   'upkeepFails',
 ] as const;

@@ -1,6 +1,9 @@
 /** Makes the rows of `GET /v1/backlogs` from samples. */
+import { type Alert, isNamed } from '../alerts/board.ts';
+import type { GroupKey } from '../primitives/identifiers.ts';
 import { pushTo } from '../routing/allocate.ts';
 import { RETRY_PREFIX } from '../state/rocketmq/topic-queries.ts';
+import type { MetadataState } from '../state/state.ts';
 import { type Declaration, type GroupPart, type JoinedGroup, joinGroups } from './consumer-groups.ts';
 import { GOVERNANCE_LIMITS } from './limits.ts';
 import type { Backlog, BacklogQuery } from './port.ts';
@@ -17,6 +20,20 @@ const byName = (
 const isOnPage = ({ topic, after = '' }: BacklogQuery, last: string | null, name: string): boolean =>
   (topic ?? name) === name && name > after && name <= (last ?? name);
 
+/** Every node has the leader's alerts. So a backlog asks only the masters on which the leader's scan has found something. */
+export function groupsWithUndeclaredStreams(
+  { groups }: MetadataState,
+  alerts: readonly Alert[],
+  cluster: string,
+): GroupKey[] {
+  const keys = alerts.flatMap((alert) =>
+    isNamed(alert, 'undeclaredStreams') ? (alert.subject.group ?? []) : [],
+  );
+  return [...new Set(keys)]
+    .filter((key) => groups.get(key)?.cluster === cluster)
+    .slice(0, GOVERNANCE_LIMITS.backlogPage.masters);
+}
+
 /** A consumer group that is on one master of a topic has not read anything on the others, so it is listed there too. */
 export function streamsRows(
   samples: readonly Aged<FindingOf<'streams'>>[],
@@ -24,11 +41,13 @@ export function streamsRows(
   query: BacklogQuery,
   last: string | null,
 ): Backlog[] {
-  const rows = samples.flatMap(({ value, ageMs }) =>
+  const sampledRows = samples.flatMap(({ value, ageMs }) =>
     value.backlogs.flatMap((row) =>
       isOnPage(query, last, row.topic) ? { ...row, sampledMsAgo: ageMs } : [],
     ),
   );
+  // The samples of undeclared Streams come first. A later row of the same topic and master includes their queues.
+  const rows = [...new Map(sampledRows.map((row) => [`${row.group}/${row.topic}`, row])).values()];
   // A sample may be older than a declaration, and a command that follows one has to see it.
   const { cluster } = query;
   const declared = new Map<string, string>(
@@ -49,7 +68,8 @@ export function streamsRows(
       return group === undefined ? [] : { ...group, consumerGroup, owner, readers: [...group.readers] };
     });
     if (query.consumerGroup !== undefined && consumerGroups.length === 0) return [];
-    return [{ ...row, kind: 'streams', consumerGroups: consumerGroups.sort(byName) }];
+    const undeclaredQueues = [...(row.undeclaredQueues ?? [])];
+    return [{ ...row, kind: 'streams', undeclaredQueues, consumerGroups: consumerGroups.sort(byName) }];
   });
 }
 

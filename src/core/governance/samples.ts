@@ -9,7 +9,7 @@ import {
 } from '../state/state-parts.ts';
 
 export const jobSchema = z.discriminatedUnion('kind', [
-  /** Samples these topics at the master of a Redis group. */
+  /** Samples these topics at the master of a Redis group. Without topics, it samples the undeclared Streams. */
   z.object({ kind: z.literal('streams'), group: groupKeySchema, topics: z.array(z.string()) }),
   /** Samples the master of a RocketMQ broker set. */
   z.object({ kind: z.literal('rocketmq'), set: groupNameSchema }),
@@ -46,6 +46,8 @@ const streamsBacklogSchema = z.object({
   messages: z.number(),
   bytes: z.number(),
   dropped: z.number(),
+  vanished: z.number().optional(),
+  undeclaredQueues: z.array(z.number()).optional(),
   consumerGroups: z.array(consumerBacklogSchema),
 });
 export type StreamsBacklog = z.output<typeof streamsBacklogSchema>;

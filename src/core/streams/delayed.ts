@@ -2,7 +2,12 @@
  * Delayed messages. They wait in one sorted set on the servers of their broker group, and are replicated like any write. The
  * score is the due time in microseconds of the server's clock. The member is the key of the queue and the fields of the
  * entry, each as `<bytes>:<text>`. So a send that is repeated while its message waits replaces it.
+ *
+ * When the server's clock jumps against the nodes' time, nothing is due until the leader has recorded the jump. That sets all
+ * waiting messages aside, and they come back in batches with scores by the new clock.
  */
+import { clockNote } from './keys.ts';
+import { type ClockRecord, MASTER_CLOCK_LIMITS } from './master-clock.ts';
 
 export const DELAYED_LIMITS = {
   longestDelayMs: 366 * 24 * 3_600_000,
@@ -13,8 +18,15 @@ export const DELAYED_LIMITS = {
   postponeMs: 10_000,
 } as const;
 
-/** KEYS[1] of every script here. */
+/** The waiting messages. */
 export const delayedKey = (cluster: string): string => `pollux:${cluster}:delayed`;
+
+/** KEYS of the leader's scripts: the waiting messages, those that a jump has set aside, and the record of the clock. */
+export const delayedKeys = (cluster: string) =>
+  [delayedKey(cluster), `${delayedKey(cluster)}:set-aside`, clockNote(cluster).key] as const;
+
+/** Twice the leader's tolerance, so that the leader records a drifting clock before it stops any delivery. */
+const JUMP_MS = 2 * MASTER_CLOCK_LIMITS.toleranceMs;
 
 const CLOCK = `local time = redis.call('TIME')
 local function after(ms) return string.format('%.0f', time[1] * 1e6 + time[2] + ms * 1e3) end`;
@@ -29,9 +41,25 @@ for i = 2, #ARGV do parts[i - 1] = #ARGV[i] .. ':' .. ARGV[i] end
 redis.call('ZADD', KEYS[1], after(ARGV[1]), table.concat(parts))
 return ''`;
 
-/** Only reads. Answers how many messages are due, and how many wait in all. */
-export const COUNT_DUE_SCRIPT = `${CLOCK}
-return {redis.call('ZCOUNT', KEYS[1], '-inf', after(0)), redis.call('ZCARD', KEYS[1])}`;
+/** ARGV[1] is the nodes' time. Where it is empty, the server's clock decides alone. */
+const DUE = `${CLOCK}
+local offsetMs = tonumber(redis.call('HGET', KEYS[3], 'offsetMs') or '0')
+local hasJumped = ARGV[1] ~= '' and math.abs(after(0) / 1e3 - offsetMs - ARGV[1]) > ${JUMP_MS}
+local due = hasJumped and '-inf' or after(0)`;
+
+const PARTS = `local function partsOf(member)
+  local parts, at = {}, 1
+  while true do
+    local _, colon, length = string.find(member, '^(%d+):', at)
+    if not colon then return parts end
+    at = colon + tonumber(length) + 1
+    parts[#parts + 1] = string.sub(member, colon + 1, at - 1)
+  end
+end`;
+
+/** Only reads. Answers how many messages are due, and how many are set aside. */
+export const COUNT_DUE_SCRIPT = `${DUE}
+return {redis.call('ZCOUNT', KEYS[1], '-inf', due), redis.call('ZCARD', KEYS[2])}`;
 
 /**
  * Moves due messages into their queues, oldest first. Answers how many it moved, how many are still due, and the error of a
@@ -39,20 +67,15 @@ return {redis.call('ZCOUNT', KEYS[1], '-inf', after(0)), redis.call('ZCARD', KEY
  *
  * A full server lets a script go on once it has begun to write, so the first ZREM removes nothing and only opens the way.
  */
-export const MOVE_DUE_SCRIPT = `${CLOCK}
+export const MOVE_DUE_SCRIPT = `${DUE}
+${PARTS}
 local spread = table.unpack or unpack
 local moved, bytes, failure = 0, 0, ''
 redis.call('ZREM', KEYS[1], '')
 for _ = 1, ${DELAYED_LIMITS.messagesPerMove} do
-  local member = redis.call('ZRANGEBYSCORE', KEYS[1], '-inf', after(0), 'LIMIT', '0', '1')[1]
+  local member = redis.call('ZRANGEBYSCORE', KEYS[1], '-inf', due, 'LIMIT', '0', '1')[1]
   if not member then break end
-  local parts, at = {}, 1
-  while true do
-    local _, colon, length = string.find(member, '^(%d+):', at)
-    if not colon then break end
-    at = colon + tonumber(length) + 1
-    parts[#parts + 1] = string.sub(member, colon + 1, at - 1)
-  end
+  local parts = partsOf(member)
   local added = redis.pcall('XADD', parts[1] or '', '*', spread(parts, 2))
   if type(added) == 'table' then
     failure = (parts[1] or '') .. ': ' .. added.err
@@ -64,4 +87,50 @@ for _ = 1, ${DELAYED_LIMITS.messagesPerMove} do
   bytes = bytes + #member
   if bytes >= ${DELAYED_LIMITS.bytesPerMove} then break end
 end
-return {moved, redis.call('ZCOUNT', KEYS[1], '-inf', after(0)), failure}`;
+return {moved, redis.call('ZCOUNT', KEYS[1], '-inf', due), failure}`;
+
+/**
+ * The arguments of {@link CLOCK_JUMPED_SCRIPT}, for a jump between `fromMs` and `untilMs` of the nodes' time. Messages that were
+ * sent after the jump have the right score already. They are known by what the clock showed at their send, which is their
+ * score less their delay. Where that fits both clocks, the later due time holds.
+ */
+export function jumpValues(
+  before: ClockRecord,
+  after: ClockRecord,
+  { fromMs, untilMs }: { readonly fromMs: number; readonly untilMs: number },
+): string[] {
+  const shiftMs = after.offsetMs - before.offsetMs;
+  const sentAfterJump =
+    shiftMs > 0
+      ? [untilMs + before.offsetMs + JUMP_MS, Number.MAX_SAFE_INTEGER]
+      : [fromMs + after.offsetMs - JUMP_MS, untilMs + after.offsetMs + JUMP_MS];
+  const offsets = [before.offsetMs, after.offsetMs];
+  return [...[...offsets, shiftMs, ...sentAfterJump].map(String), clockNote('').field, JSON.stringify(after)];
+}
+
+/** Records a jump and answers 1. It answers 0 while the jump before is not worked off, or if another leader was faster. */
+export const CLOCK_JUMPED_SCRIPT = `#!lua flags=allow-oom
+if redis.call('ZCARD', KEYS[2]) > 0 or (redis.call('HGET', KEYS[3], 'offsetMs') or '0') ~= ARGV[1] then return 0 end
+if redis.call('ZCARD', KEYS[1]) > 0 then redis.call('RENAME', KEYS[1], KEYS[2]) end
+redis.call('HSET', KEYS[3], 'offsetMs', ARGV[2], 'shiftMs', ARGV[3], 'fromMs', ARGV[4], 'untilMs', ARGV[5], ARGV[6], ARGV[7])
+return 1`;
+
+/** Brings back the earliest of the messages that are set aside. Answers how many are left. */
+export const RESCHEDULE_SCRIPT = `#!lua flags=allow-oom
+${PARTS}
+local jump, bytes = redis.call('HMGET', KEYS[3], 'shiftMs', 'fromMs', 'untilMs'), 0
+for _ = 1, ${DELAYED_LIMITS.messagesPerMove} do
+  local member = redis.call('ZRANGEBYSCORE', KEYS[2], '-inf', '+inf', 'LIMIT', '0', '1')[1]
+  if not member then break end
+  local parts, score = partsOf(member), tonumber(redis.call('ZSCORE', KEYS[2], member))
+  local sentMs = score / 1e3
+  for at = 2, #parts, 2 do
+    if parts[at] == 'delay' then sentMs = sentMs - (tonumber(parts[at + 1]) or 0) end
+  end
+  if jump[1] and (sentMs < tonumber(jump[2]) or sentMs > tonumber(jump[3])) then score = score + jump[1] * 1e3 end
+  redis.call('ZADD', KEYS[1], string.format('%.0f', score), member)
+  redis.call('ZREM', KEYS[2], member)
+  bytes = bytes + #member
+  if bytes >= ${DELAYED_LIMITS.bytesPerMove} then break end
+end
+return redis.call('ZCARD', KEYS[2])`;

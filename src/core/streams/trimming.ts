@@ -138,3 +138,14 @@ return {redis.call('XLEN', stream), first, lastId(), rows}`;
 export const COUNT_SCRIPT = `${WALKING}
 local count, _, following = walk(ARGV[1], ARGV[2], math.huge)
 return {count, following, redis.call('XLEN', KEYS[1])}`;
+
+/** Answers nil for a missing Stream. Else its length, the count of all entries ever added, its first id and its last ever. */
+export const EXTENT_SCRIPT = `
+if redis.call('EXISTS', KEYS[1]) == 0 then return false end
+local about, fields = {}, redis.call('XINFO', 'STREAM', KEYS[1])
+for at = 1, #fields, 2 do about[fields[at]] = fields[at + 1] end
+return {about.length, about['entries-added'], about['first-entry'] and about['first-entry'][1], about['last-generated-id']}`;
+
+/** Runs HSET or HINCRBY, also at `maxmemory`. ARGV: the command, the field and the value. */
+export const WRITE_FIELD_SCRIPT = `#!lua flags=allow-oom
+return redis.call(ARGV[1], KEYS[1], ARGV[2], ARGV[3])`;

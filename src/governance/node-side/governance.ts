@@ -82,8 +82,9 @@ export class Governance implements GovernancePort {
   }
 
   backlogs(query: BacklogQuery): Promise<Result<BacklogPage>> {
+    const { face } = this.#ports;
     return this.#forReader((worker) =>
-      worker.backlogs(backlogOrderOf(this.#ports.face.state(), this.#catalog, query, this.#nodesFor)),
+      worker.backlogs(backlogOrderOf(face.state(), this.#catalog, query, this.#nodesFor, face.alerts())),
     );
   }
 

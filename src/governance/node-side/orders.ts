@@ -1,4 +1,6 @@
 /** Finds in the replicated state which masters a reader's question is about. */
+import type { Alert } from '../../core/alerts/board.ts';
+import { groupsWithUndeclaredStreams } from '../../core/governance/backlogs.ts';
 import type { Declaration } from '../../core/governance/consumer-groups.ts';
 import { GOVERNANCE_LIMITS } from '../../core/governance/limits.ts';
 import type { BacklogQuery } from '../../core/governance/port.ts';
@@ -103,16 +105,24 @@ export function backlogOrderOf(
   catalog: Catalog,
   query: BacklogQuery,
   nodesFor: NodesFor,
+  alerts: readonly Alert[],
 ): BacklogOrder {
   const { topics, masters, last } = pageOfTopics(state, query);
   const names = new Set<string>(topics.map(({ name }) => name));
-  const streams = [...masters].flatMap((group) => {
+  const orderOf = (group: GroupKey, job: readonly string[]) => {
     const declared = state.groups.get(group);
     const nodes = nodesFor(declared === undefined ? null : standsIn(declared));
-    return jobsOf(group, catalog.topicsByGroup().get(group) ?? [])
-      .filter((job) => job.some((name) => names.has(name)))
-      .map((job) => ({ job: { kind: 'streams', group, topics: job } as const, nodes }));
-  });
+    return { job: { kind: 'streams', group, topics: job } as const, nodes };
+  };
+  const withUndeclared = groupsWithUndeclaredStreams(state, alerts, query.cluster);
+  const streams = [
+    ...withUndeclared.map((group) => orderOf(group, [])),
+    ...[...masters].flatMap((group) =>
+      jobsOf(group, catalog.topicsByGroup().get(group) ?? [])
+        .filter((job) => job.some((name) => names.has(name)))
+        .map((job) => orderOf(group, job)),
+    ),
+  ];
   const sets = setsOfQuery(state, query, topics.length > 0);
   return {
     query,
@@ -121,7 +131,7 @@ export function backlogOrderOf(
     sets: placesOf(state, sets, nodesFor),
     declarations: declarationsFor(state, [
       ...sets,
-      ...[...masters].flatMap((key) => state.groups.get(key) ?? []),
+      ...[...masters, ...withUndeclared].flatMap((key) => state.groups.get(key) ?? []),
     ]),
   };
 }

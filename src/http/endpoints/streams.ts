@@ -2,6 +2,7 @@
 
 import { ENDPOINTS } from '../../contract/endpoints.ts';
 import type { StreamsPort, Subscription } from '../../core/context/streams-port.ts';
+import { groupsWithUndeclaredStreams } from '../../core/governance/backlogs.ts';
 import { accepted, type Result, refused } from '../../core/primitives/refusal.ts';
 import { setsMeantBy } from '../../core/state/rocketmq/broker-set-queries.ts';
 import type { MetadataState } from '../../core/state/state.ts';
@@ -86,11 +87,15 @@ export const streamHandlers = {
       topic === undefined ? setsMeantBy(state, cluster).length > 0 : isRocketmqTopic(state, cluster, topic);
     if (isOfRocketmq) return ports.governance.backlogs(query);
     const checked = current.ok ? checkStreamsLevel(ports) : current;
-    const known = checked.ok && topic !== undefined ? requireTopic(state, cluster, topic) : checked;
-    if (!known.ok) return known;
-    return state.topics.size === 0
-      ? accepted({ backlogs: [], next: null, problems: [] })
-      : ports.governance.backlogs(query);
+    if (!checked.ok) return checked;
+    const known = topic === undefined ? checked : requireTopic(state, cluster, topic);
+    if (groupsWithUndeclaredStreams(state, ports.face.alerts(), cluster).length === 0) {
+      if (!known.ok) return known;
+      if (state.topics.size === 0) return accepted({ backlogs: [], next: null, problems: [] });
+    }
+    const page = await ports.governance.backlogs(query);
+    // A topic that is not declared is known while Streams hold unread messages of it.
+    return !known.ok && page.ok && page.value.backlogs.length === 0 ? known : page;
   }),
   backlogForget: serve(ENDPOINTS.backlogForget, (call) =>
     withSubscription(call, async (streams, of) => {

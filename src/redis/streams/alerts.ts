@@ -2,13 +2,17 @@
 import { aboutGroup } from '../../core/alerts/subject.ts';
 import type { UpkeepRequest } from '../../core/context/session-requests.ts';
 import { commandFor } from '../../core/primitives/command-line.ts';
+import { counted, runsText } from '../../core/primitives/figure-text.ts';
+import type { TopicName } from '../../core/primitives/identifiers.ts';
 import { sizeText } from '../../core/primitives/size-text.ts';
+import { findTopic } from '../../core/state/queries.ts';
 import type { BrokerGroup, MetadataState, Topic } from '../../core/state/state.ts';
 import type { InfoFields } from '../info-report.ts';
 import { ownerOf, sum } from './catalog.ts';
 import { STREAM_LIMITS } from './limits.ts';
 import { type Hold, limitsOf, type Retained } from './retention.ts';
 import type { Stall } from './stalls.ts';
+import type { UndeclaredQueues } from './undeclared.ts';
 
 /** What the last look found of a topic that has Streams on this master. */
 export type TopicFindings = Pick<Retained, 'hold' | 'nearLimit'> & {
@@ -30,11 +34,17 @@ export type ShortMemory = {
   readonly policy: string | null;
 };
 
+export type Loss = { readonly topic: Topic; readonly messages: number };
+
 type Findings = {
   readonly state: MetadataState;
   readonly group: BrokerGroup;
   readonly topics: readonly TopicFindings[];
-  readonly dropped: readonly { readonly topic: Topic; readonly messages: number }[];
+  /** All topics of this master, with Streams or without. */
+  readonly declared: readonly Topic[];
+  readonly undeclared: readonly UndeclaredQueues[];
+  readonly dropped: readonly Loss[];
+  readonly vanished: readonly Loss[];
   readonly memory: ShortMemory | null;
   readonly delayedBytes: number;
   readonly stalls: readonly Stall[];
@@ -142,6 +152,37 @@ function masterAlerts(findings: Findings): StreamAlert[] {
   return messages.flatMap(([name, message]) => (message === null ? [] : { name, subject, message }));
 }
 
+/** Where the declarations and the master's Streams disagree. */
+function mismatchAlerts({ state, group, declared, undeclared, vanished }: Findings): StreamAlert[] {
+  const about = (topic: string) => ({ kind: 'topic', group: group.key, topic }) as const;
+  const declare = (name: TopicName, count: number): string => {
+    const verb = findTopic(state, group.cluster, name) === null ? 'topic add' : 'topic set';
+    return commandFor({ name, cluster: group.cluster }, verb, { queues: `${group.name}=${count}` });
+  };
+  const writeOnly = declared.flatMap(({ name, queues }) =>
+    queues.flatMap((one) =>
+      one.group === group.key && one.writeQueues > one.readQueues ? { name, ...one } : [],
+    ),
+  );
+  return [
+    ...limited(undeclared, ({ topic, queues }) => ({
+      name: 'undeclaredStreams',
+      subject: about(topic),
+      message: `${group.name} holds unread messages of topic ${topic} in queues that are not declared (${runsText(queues)}), so no consumer gets them. Take them back: ${declare(topic, Math.max(...queues) + 1)}`,
+    })),
+    ...limited(writeOnly, ({ name, readQueues, writeQueues }) => ({
+      name: 'writeOnlyQueues',
+      subject: about(name),
+      message: `Producers write to ${writeQueues} queues of topic ${name} on ${group.name}, and consumers read only ${readQueues}. Have all queues read: ${declare(name, writeQueues)}`,
+    })),
+    ...limited(vanished, ({ topic, messages }) => ({
+      name: 'messagesVanished',
+      subject: about(topic.name),
+      message: `Queues of topic ${topic.name} have vanished from ${group.name} with ${counted(messages, 'message')}, unacknowledged ones among them. pollux did not delete them. Look for a FLUSHALL, FLUSHDB or DEL by another client, and for evicted_keys in the master's INFO.`,
+    })),
+  ];
+}
+
 export function alertsOf(findings: Findings): StreamAlert[] {
   const { state, topics } = findings;
   const aboutTopic = ({ name }: Topic) =>
@@ -161,6 +202,7 @@ export function alertsOf(findings: Findings): StreamAlert[] {
   );
   return [
     ...masterAlerts(findings),
+    ...mismatchAlerts(findings),
     ...limited(held, ({ topic, hold, consumerGroup }) => ({
       name: 'retentionHeld',
       subject: aboutConsumerGroup(topic, consumerGroup),

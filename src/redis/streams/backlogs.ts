@@ -6,9 +6,10 @@ import { z } from 'zod';
 import type { ConsumerBacklog, StreamsBacklog } from '../../core/governance/samples.ts';
 import { accepted, type Result } from '../../core/primitives/refusal.ts';
 import type { Topic } from '../../core/state/state.ts';
-import { deadLettersKey, droppedKey, ownerKey } from '../../core/streams/keys.ts';
+import { deadLettersKey, droppedKey, ownerKey, vanishedNote } from '../../core/streams/keys.ts';
+import { ageOf, type MasterTime } from '../../core/streams/master-clock.ts';
 import { COUNT_SCRIPT, POSITIONS_SCRIPT } from '../../core/streams/trimming.ts';
-import { countReply, type FoundStream, measure, sum } from './catalog.ts';
+import { countReply, type FoundStream, measure, queueCountOn, sum } from './catalog.ts';
 import { STREAM_LIMITS } from './limits.ts';
 import {
   allOf,
@@ -19,10 +20,12 @@ import {
   textReply,
   wallMsOf,
 } from './master-session.ts';
-import { limitsOf } from './retention.ts';
+import { readNote } from './notes.ts';
+import { limitsOf, readSightings } from './retention.ts';
 
 type BacklogTask = {
   readonly session: MasterSession;
+  readonly time: MasterTime;
   readonly topic: Topic;
   readonly streams: readonly FoundStream[];
   readonly consumerGroups: readonly Pick<ConsumerBacklog, 'consumerGroup' | 'owner'>[];
@@ -37,10 +40,12 @@ type Extent = {
   readonly last: string;
 };
 type Unread = Pick<ConsumerBacklog, 'unread' | 'isEstimate'>;
-type Position = Unread & { readonly name: string; readonly pending: number; readonly oldest: string | null };
+type Position = Unread & { readonly name: string; readonly pending: number; readonly ageMs: number | null };
 
 const groupRow = z.tuple([textReply, integerReply, entryIdReply.nullable(), entryIdReply.nullable()]);
-const positionsReply = z.tuple([integerReply, entryIdReply, entryIdReply, z.array(groupRow)]).nullable();
+export const positionsReply = z
+  .tuple([integerReply, entryIdReply, entryIdReply, z.array(groupRow)])
+  .nullable();
 const ownerReply = z.tuple([textReply.nullable(), textReply.nullable(), countReply]);
 const countedReply = z.tuple([integerReply, entryIdReply.nullable(), integerReply]);
 
@@ -87,12 +92,15 @@ async function positionsOn(task: BacklogTask, key: string): Promise<Result<Posit
   if (!answer.ok) return answer;
   if (answer.value === null) return accepted([]);
   const [length, first, last, rows] = answer.value;
+  const sightings = await readSightings(task.session, task.time, key, last);
+  if (!sightings.ok) return sightings;
   return allOf(
     rows
       .filter(([name]) => names.includes(name))
       .map(async ([name, pending, firstUnread, oldest]) => {
         const unread = await countUnread(task, { key, length, first, last }, firstUnread);
-        return unread.ok ? accepted({ name, pending, oldest, ...unread.value }) : unread;
+        const ageMs = oldest === null ? null : ageOf(task.time, sightings.value, oldest);
+        return unread.ok ? accepted({ name, pending, ageMs, ...unread.value }) : unread;
       }),
   );
 }
@@ -128,16 +136,16 @@ async function readersOf(
 export async function readBacklog(task: BacklogTask): Promise<Result<StreamsBacklog>> {
   const { session, topic, streams } = task;
   const keys = streams.map(({ key }) => key);
-  const [now, sizes, dropped, deadLetters, readers, positions] = await Promise.all([
-    keys.length === 0 ? accepted(0) : session.wallMs(),
+  const [sizes, vanished, dropped, deadLetters, readers, positions] = await Promise.all([
     measure(session, keys, STREAM_LIMITS.sizeSamples.estimate),
+    readNote(session, vanishedNote(topic.cluster, topic.name), countReply, 0),
     allOf(keys.map((key) => session.ask(['HGET', droppedKey(key), 'messages'], countReply))),
     allOf(task.consumerGroups.map(({ consumerGroup }) => countDeadLetters(session, topic, consumerGroup))),
     allOf(task.consumerGroups.map(({ consumerGroup }) => readersOf(task, consumerGroup))),
     allOf(keys.map((key) => positionsOn(task, key))),
   ]);
-  if (!now.ok) return now;
   if (!sizes.ok) return sizes;
+  if (!vanished.ok) return vanished;
   if (!dropped.ok) return dropped;
   if (!deadLetters.ok) return deadLetters;
   if (!readers.ok) return readers;
@@ -145,13 +153,13 @@ export async function readBacklog(task: BacklogTask): Promise<Result<StreamsBack
   const all = positions.value.flat();
   const consumerGroups = task.consumerGroups.map((group, at): ConsumerBacklog => {
     const own = all.filter(({ name }) => name === group.consumerGroup);
-    const ages = own.flatMap(({ oldest }) => (oldest === null ? [] : now.value - wallMsOf(oldest)));
+    const ages = own.flatMap(({ ageMs }) => ageMs ?? []);
     return {
       ...group,
       unread: sum(own.map(({ unread }) => unread)),
       isEstimate: own.some(({ isEstimate }) => isEstimate),
       pending: sum(own.map(({ pending }) => pending)),
-      oldestAgeMs: ages.length === 0 ? null : Math.max(0, ...ages),
+      oldestAgeMs: ages.length === 0 ? null : Math.max(...ages),
       deadLetters: deadLetters.value[at] ?? 0,
       readers: readers.value[at] ?? [],
       holdsRetention: ages.some((ageMs) => ageMs >= limitsOf(topic).keepMs),
@@ -163,6 +171,10 @@ export async function readBacklog(task: BacklogTask): Promise<Result<StreamsBack
     messages: sum(streams.map(({ length }) => length)),
     bytes: sum(sizes.value),
     dropped: sum(dropped.value),
+    vanished: vanished.value,
+    undeclaredQueues: streams.flatMap(({ queue }) =>
+      queue < queueCountOn(topic, session.group.key) ? [] : queue,
+    ),
     consumerGroups,
   });
 }

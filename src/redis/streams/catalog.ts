@@ -94,16 +94,23 @@ const groupsReply = z.array(
 );
 
 /** The Streams that a topic has on one master. It provokes no error there, and an unused topic costs one command. */
-export async function findStreams(session: MasterSession, topic: Topic): Promise<Result<FoundStream[]>> {
-  const keys = Array.from({ length: queueCountOn(topic, session.group.key) }, (_, queue) =>
-    streamKey(topic.cluster, topic.name, queue),
-  );
+export const findStreams = (session: MasterSession, topic: Topic): Promise<Result<FoundStream[]>> =>
+  findQueues(session, topic, [...Array(queueCountOn(topic, session.group.key)).keys()]);
+
+/** The same for any queues of a topic, declared or not. */
+export async function findQueues(
+  session: MasterSession,
+  topic: Topic,
+  queues: readonly number[],
+): Promise<Result<FoundStream[]>> {
+  const keys = queues.map((queue) => streamKey(topic.cluster, topic.name, queue));
   if (!session.hasKeys || keys.length === 0) return accepted([]);
   const existing = await session.ask(['EXISTS', ...keys], integerReply);
   if (!existing.ok) return existing;
   if (existing.value === 0) return accepted([]);
   const found = await allOf(
-    keys.map(async (key, queue): Promise<Result<FoundStream[]>> => {
+    queues.map(async (queue): Promise<Result<FoundStream[]>> => {
+      const key = streamKey(topic.cluster, topic.name, queue);
       const exists =
         existing.value === keys.length ? existing : await session.ask(['EXISTS', key], integerReply);
       if (!exists.ok) return exists;

@@ -6,6 +6,10 @@ export const UPKEEP_TIMING = {
   roundMs: 1_000,
   /** A quiet topic is looked at no more often than this. */
   sweepMs: 5_000,
+  /** The shortest rest between two scans for undeclared Streams, and the time between two looks at those that were found. */
+  scanMs: 15_000,
+  /** The shortest time between two connections to a master on which there is nothing to do. */
+  idleMs: 60_000,
   /** Between two looks at delayed messages, while any wait. */
   delayedMs: 100,
   /** A topic's alert stands for this long before an unacknowledged message is dropped. */
@@ -40,6 +44,20 @@ export const STREAM_LIMITS = {
   scriptsPerQueue: 100,
   movesAtOnce: 8,
   countsAtOnce: 4,
+  /** Of the whole tier in one round. With more masters without topics, each is visited less often. */
+  idleMastersPerRound: 4,
+  scan: {
+    /** One step blocks the master for about a millisecond at most. */
+    keysPerStep: 1_000,
+    stepsPerRound: 4,
+    /** Ten times what a step takes of its round, so a large master is scanned for a tenth of the time. */
+    restPerStepMs: 2_500,
+    /** A server whose `SCAN` is renamed gets one error in this time. */
+    restAfterRefusalMs: 600_000,
+    /** Undeclared Streams of one master that are shown, and that are looked at in one round. */
+    streams: 2_000,
+    checksPerRound: 200,
+  },
   commandTimeoutMs: 5_000,
   /** Time for slaves to confirm an operator's change. */
   confirmTimeoutMs: 3_000,

@@ -162,7 +162,7 @@ export class MasterSession {
       : refused('brokerRefused', `${this.#reign.master.id} answers ${command[0]} in an unknown form.`);
   }
 
-  /** Ages are measured on the clock that made the entry ids. */
+  /** By the master's own clock, which makes the entry ids. */
   wallMs(): Promise<Result<number>> {
     return this.ask(['TIME'], timeReply);
   }

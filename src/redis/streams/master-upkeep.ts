@@ -1,13 +1,12 @@
 /** The leader's work on the Streams of one broker group. Each group has its own rounds, so a silent master delays no other. */
-
-import { z } from 'zod';
 import type { NodeFace } from '../../core/node/face.ts';
 import type { TimerPort } from '../../core/node/ports.ts';
 import type { GroupKey } from '../../core/primitives/identifiers.ts';
 import { accepted, type Refusal, type Result, refused } from '../../core/primitives/refusal.ts';
 import { findTopic } from '../../core/state/queries.ts';
-import type { Topic } from '../../core/state/state.ts';
-import { COUNT_DUE_SCRIPT, DELAYED_LIMITS, delayedKey, MOVE_DUE_SCRIPT } from '../../core/streams/delayed.ts';
+import type { BrokerGroup, Topic } from '../../core/state/state.ts';
+import { GOVERNANCE_LEVEL } from '../../core/state/state-parts.ts';
+import { delayedKey } from '../../core/streams/delayed.ts';
 import { deadLettersKey } from '../../core/streams/keys.ts';
 import type { DriverLogger } from '../redis-driver.ts';
 import { alertsOf, type ShortMemory, shortMemoryOf, type TopicFindings } from './alerts.ts';
@@ -23,18 +22,14 @@ import {
   sum,
 } from './catalog.ts';
 import { clearLeftoverCuts } from './changes/cuts.ts';
+import { ClockWatch } from './clock-watch.ts';
+import { hasDelayedMessages, moveDueMessages } from './delayed-delivery.ts';
 import { STREAM_LIMITS, type UpkeepTiming } from './limits.ts';
-import {
-  type AccessPorts,
-  type AccessSettings,
-  allOf,
-  integerReply,
-  MasterSession,
-  script,
-  textReply,
-} from './master-session.ts';
-import { applyRetention, NOTHING_RETAINED, type Retained } from './retention.ts';
+import { type AccessPorts, type AccessSettings, allOf, MasterSession } from './master-session.ts';
+import { applyRetention, NOTHING_RETAINED, type Retained, type RetentionTask } from './retention.ts';
 import { followProgress, type Progress, stallsOf } from './stalls.ts';
+import { UndeclaredScan } from './undeclared.ts';
+import { VanishWatch } from './vanished.ts';
 
 export type UpkeepPorts = AccessPorts & {
   readonly face: Pick<NodeFace, 'submit'>;
@@ -50,6 +45,8 @@ type Shared = UpkeepPorts & {
   readonly masters: ReadonlyMap<GroupKey, MasterUpkeep>;
   /** A master's part of the tier's budget, from 0 to 1. */
   shareOf(key: GroupKey): number;
+  /** How many masters carry topics. */
+  carriers(): number;
 };
 
 /** Kept for each topic that has Streams here. */
@@ -76,11 +73,14 @@ const NEW_RUN: Readonly<TopicRun> = {
   dropped: null,
 };
 
-const movedReply = z.tuple([integerReply, integerReply, textReply]);
+type Place = Pick<RetentionTask, 'session' | 'topic' | 'time' | 'elapsedMs'>;
 
 export class MasterUpkeep {
   readonly #key: GroupKey;
   readonly #shared: Shared;
+  readonly #clock: ClockWatch;
+  readonly #scan: UndeclaredScan;
+  readonly #vanishWatch: VanishWatch;
   /** A topic whose settings change is a new value, so it starts afresh and gets a new notice. */
   readonly #runs = new Map<Topic, TopicRun>();
   /** Topics that were seen to have no Stream here. */
@@ -95,13 +95,20 @@ export class MasterUpkeep {
   #delayedBytes = 0;
   #failure: Refusal | null = null;
   #delayedFailure: { readonly text: string; readonly atMs: number } | null = null;
+  #scanFailure: Refusal | null = null;
   #failingSinceMs: number | null = null;
+  /** Counts only while the master carries no topic. */
+  #idleUntilMs = -Infinity;
   #hasAlerts = false;
   #isClosed = false;
 
-  constructor(key: GroupKey, shared: Shared) {
-    this.#key = key;
+  constructor(group: BrokerGroup, shared: Shared) {
+    this.#key = group.key;
     this.#shared = shared;
+    this.#clock = new ClockWatch(shared.clock);
+    const ports = { ...shared, nowMs: () => this.#nowMs() };
+    this.#scan = new UndeclaredScan(group, ports);
+    this.#vanishWatch = new VanishWatch(ports);
     this.#repeat(() => this.#round(), 0);
     this.#repeat(() => this.#deliverDelayed(), shared.timing.delayedMs);
   }
@@ -122,11 +129,19 @@ export class MasterUpkeep {
   }
 
   #stretch(): number {
-    return Math.max(1, this.#shared.masters.size / STREAM_LIMITS.mastersPerRound);
+    return Math.max(1, this.#shared.carriers() / STREAM_LIMITS.mastersPerRound);
   }
 
   #nowMs(): number {
     return this.#shared.clock.now().monotonicMs;
+  }
+
+  #areAllNodesUpgraded(): boolean {
+    return this.#shared.face.state().featureLevel >= GOVERNANCE_LEVEL;
+  }
+
+  #topics(): readonly Topic[] {
+    return this.#shared.catalog.topicsByGroup().get(this.#key) ?? [];
   }
 
   #isInForce(topic: Topic): boolean {
@@ -136,13 +151,31 @@ export class MasterUpkeep {
   async #round(): Promise<number> {
     for (const topic of this.#runs.keys()) if (!this.#isInForce(topic)) this.#runs.delete(topic);
     for (const topic of this.#busy) if (!this.#isInForce(topic)) this.#busy.delete(topic);
+    const { roundMs, sweepMs } = this.#shared.timing;
+    if (this.#scan.followDeclarations() && this.#failure === null) this.#idleUntilMs = -Infinity;
+    if (this.#topics().length === 0 && this.#nowMs() < this.#idleUntilMs) return roundMs;
     const tended = await this.#tendMaster();
     this.#failure = tended.ok ? null : tended.refusal;
     if (!tended.ok) this.#memory = null;
     if (this.#isClosed) this.#session?.close();
     else await this.#showAlerts();
-    const { roundMs, sweepMs } = this.#shared.timing;
+    if (this.#topics().length > 0) this.#idleUntilMs = -Infinity;
+    else if (!tended.ok || !tended.value) this.#rest();
     return this.#failure?.code === 'brokerRefused' ? sweepMs : roundMs;
+  }
+
+  /** A master without topics keeps no connection while there is nothing to do on it. */
+  #rest(): void {
+    const { masters, timing } = this.#shared;
+    const idleMs = Math.max(
+      timing.idleMs,
+      (masters.size / STREAM_LIMITS.idleMastersPerRound) * timing.roundMs,
+    );
+    // Asking for a group without a master costs nothing, and a group that is being adopted is scanned as soon as it has one.
+    const hasNoMaster = this.#session === null && this.#failure?.code === 'notActive';
+    this.#idleUntilMs = this.#nowMs() + (hasNoMaster ? 0 : this.#hasAlerts ? timing.scanMs : idleMs);
+    this.#isEmpty = false;
+    this.#session?.close();
   }
 
   async #connect(): Promise<Result<MasterSession>> {
@@ -154,33 +187,48 @@ export class MasterUpkeep {
     return opened;
   }
 
-  async #tendMaster(): Promise<Result<unknown>> {
+  /** Answers whether work is left for the next round, apart from that on topics. */
+  async #tendMaster(): Promise<Result<boolean>> {
     const opened = await this.#connect();
     if (!opened.ok) return opened;
     const session = opened.value;
     const info = await session.look();
     if (!info.ok) return info;
-    const memory = shortMemoryOf(info.value);
+    const hasTopics = this.#topics().length > 0;
+    const memory = hasTopics ? shortMemoryOf(info.value) : null;
     // The alert about memory needs the sizes of quiet topics too.
     if (memory !== null && this.#memory === null) this.#sweep.beganMs = -Infinity;
     this.#memory = memory;
     this.#isEmpty = !session.hasKeys;
-    if (this.#isEmpty) return info;
+    if (this.#areAllNodesUpgraded()) await this.#scanFor(session);
+    if (this.#isEmpty) return accepted(false);
+    const hasWork = hasTopics ? accepted(true) : await hasDelayedMessages(session);
+    if (!hasWork.ok) return hasWork;
+    if (!hasWork.value) return accepted(this.#scan.isUnderWay);
     this.#delayedBytes =
       memory === null ? 0 : await this.#bytesOf(session, [delayedKey(session.group.cluster)]);
     const topics = this.#dueTopics();
-    for (let at = 0; at < topics.length; at += STREAM_LIMITS.topicsAtOnce) {
-      const now = await session.wallMs();
-      if (!now.ok) return now;
+    // Delayed messages need the clock's record in a round without topics too.
+    for (let at = 0; at === 0 || at < topics.length; at += STREAM_LIMITS.topicsAtOnce) {
+      const askedMs = this.#nowMs();
+      const time = await this.#clock.read(session, this.#areAllNodesUpgraded());
+      if (!time.ok) return time;
+      const place = { session, time: time.value, elapsedMs: () => this.#nowMs() - askedMs };
       const batch = topics.slice(at, at + STREAM_LIMITS.topicsAtOnce);
-      await Promise.all(batch.map((topic) => this.#tendTopic(session, topic, now.value)));
+      await Promise.all(batch.map((topic) => this.#tendTopic({ ...place, topic })));
     }
-    return info;
+    return hasWork;
+  }
+
+  /** A scan that fails holds no trimming back. */
+  async #scanFor(session: MasterSession): Promise<void> {
+    const advanced = await this.#scan.advance(session);
+    this.#scanFailure = advanced.ok ? this.#scan.refusal : advanced.refusal;
   }
 
   /** Busy topics, and the next part of the sweep over all. Each has this master's share of the tier's budget. */
   #dueTopics(): readonly Topic[] {
-    const { shareOf, catalog, timing } = this.#shared;
+    const { shareOf, timing } = this.#shared;
     const budget = STREAM_LIMITS.queuesPerRound * this.#stretch() * shareOf(this.#key);
     const withinBudget = (topics: Iterable<Topic>): Topic[] => {
       const taken: Topic[] = [];
@@ -192,7 +240,7 @@ export class MasterUpkeep {
       }
       return taken;
     };
-    const all = catalog.topicsByGroup().get(this.#key) ?? [];
+    const all = this.#topics();
     if (this.#sweep.position >= all.length && this.#nowMs() - this.#sweep.beganMs >= timing.sweepMs)
       this.#sweep = { position: 0, beganMs: this.#nowMs() };
     const swept = withinBudget(all.slice(this.#sweep.position, this.#sweep.position + Math.ceil(budget)));
@@ -202,8 +250,11 @@ export class MasterUpkeep {
     return [...new Set([...busy, ...swept])];
   }
 
-  async #tendTopic(session: MasterSession, topic: Topic, serverWallMs: number): Promise<void> {
-    const streams = await findStreams(session, topic);
+  async #tendTopic(place: Place): Promise<void> {
+    const { session, topic } = place;
+    const found = await findStreams(session, topic);
+    const compared = found.ok ? await this.#vanishWatch.look(session, topic, found.value) : found;
+    const streams = compared.ok ? found : compared;
     if (streams.ok && streams.value.length === 0) {
       this.#runs.delete(topic);
       this.#unused.add(topic);
@@ -213,9 +264,7 @@ export class MasterUpkeep {
     this.#runs.set(topic, run);
     this.#unused.delete(topic);
     run.consumerGroups = streams.ok ? consumerGroupsOn(streams.value) : null;
-    const tended = streams.ok
-      ? await this.#tendStreams({ session, topic, serverWallMs }, run, streams.value)
-      : streams;
+    const tended = streams.ok ? await this.#tendStreams(place, run, streams.value) : streams;
     run.failure = tended.ok ? null : tended.refusal;
   }
 
@@ -236,11 +285,7 @@ export class MasterUpkeep {
     return accepted(found.includes(null) ? null : found.flatMap((names) => names ?? []));
   }
 
-  async #tendStreams(
-    place: { readonly session: MasterSession; readonly topic: Topic; readonly serverWallMs: number },
-    run: TopicRun,
-    streams: readonly FoundStream[],
-  ): Promise<Result<unknown>> {
+  async #tendStreams(place: Place, run: TopicRun, streams: readonly FoundStream[]): Promise<Result<unknown>> {
     const { session, topic } = place;
     const { catalog, timing } = this.#shared;
     const cleared = await clearLeftoverCuts(session, this.#shared.face.state(), topic);
@@ -333,7 +378,9 @@ export class MasterUpkeep {
     const session = this.#session;
     const { roundMs, delayedMs } = this.#shared.timing;
     if (session === null || !session.hasKeys || !session.isOpen()) return roundMs;
-    const moved = await moveDueMessages(session);
+    const moved = await moveDueMessages(session, () =>
+      this.#areAllNodesUpgraded() ? this.#shared.clock.now().wallMs : null,
+    );
     if (!moved.ok) {
       const text = `Delayed messages are not delivered. ${moved.refusal.message}`;
       this.#delayedFailure = { text, atMs: this.#nowMs() };
@@ -344,11 +391,13 @@ export class MasterUpkeep {
 
   #failureText(): string | null {
     if (this.#failure !== null)
-      return this.#failure.code === 'notActive'
+      return this.#failure.code === 'notActive' || this.#topics().length === 0
         ? null
         : `Queues are not trimmed, and delayed messages are not delivered. ${this.#failure.message}`;
     for (const [{ name }, { failure }] of this.#runs)
       if (failure !== null) return `Topic ${name} is not trimmed. ${failure.message}`;
+    if (this.#scanFailure !== null && this.#topics().length > 0)
+      return `Undeclared Streams may be missed. ${this.#scanFailure.message}`;
     // A refused message is tried again only after a pause, so its failure has to outlast that.
     const delayed = this.#delayedFailure;
     return delayed !== null && this.#nowMs() - delayed.atMs < this.#shared.timing.failingMs / 2
@@ -371,6 +420,9 @@ export class MasterUpkeep {
       dropped: runs.flatMap(([topic, { dropped }]) =>
         dropped !== null && nowMs - dropped.atMs < timing.droppedShownMs ? { topic, ...dropped } : [],
       ),
+      declared: this.#topics(),
+      undeclared: this.#scan.found,
+      vanished: this.#vanishWatch.recentLosses(),
       memory: this.#memory,
       stalls: runs.flatMap(([topic, { progress }]) => stallsOf(topic, progress, timing)),
       delayedBytes: this.#delayedBytes,
@@ -393,25 +445,4 @@ export class MasterUpkeep {
     const fields = { event: 'retention.nearLimit', group: this.#key, topic: topic.name, limit };
     this.#shared.logger.warn(fields, 'a retention limit is about to drop unacknowledged messages');
   }
-}
-
-/** Answers what is left. It only reads while nothing is due. */
-async function moveDueMessages(session: MasterSession): Promise<Result<'none' | 'waiting' | 'due'>> {
-  const key = delayedKey(session.group.cluster);
-  const exists = await session.ask(['EXISTS', key], integerReply);
-  if (!exists.ok) return exists;
-  if (exists.value === 0) return accepted('none');
-  const counts = await session.ask(script(COUNT_DUE_SCRIPT, [key], []), z.array(integerReply));
-  if (!counts.ok) return counts;
-  const [due = 0] = counts.value;
-  if (due === 0) return accepted('waiting');
-  // Several moves travel together, because the master may stand in the other IDC.
-  const length = Math.min(Math.ceil(due / DELAYED_LIMITS.messagesPerMove), STREAM_LIMITS.movesAtOnce);
-  const moves = await allOf(
-    Array.from({ length }, () => session.ask(script(MOVE_DUE_SCRIPT, [key], []), movedReply)),
-  );
-  if (!moves.ok) return moves;
-  const error = moves.value.find(([, , text]) => text !== '')?.[2];
-  if (error !== undefined) return refused('brokerRefused', `A queue refuses them: ${error}`);
-  return accepted(moves.value.at(-1)?.[1] === 0 ? 'waiting' : 'due');
 }

@@ -3,7 +3,16 @@ import { z } from 'zod';
 import { accepted, type Result } from '../../core/primitives/refusal.ts';
 import type { Topic } from '../../core/state/state.ts';
 import { retentionOf } from '../../core/state/tier/topics.ts';
-import { droppedKey } from '../../core/streams/keys.ts';
+import { droppedKey, sightingsNote } from '../../core/streams/keys.ts';
+import {
+  ageOf,
+  idAtAge,
+  isFromFuture,
+  type MasterTime,
+  type Sightings,
+  sightingsSchema,
+  withSighting,
+} from '../../core/streams/master-clock.ts';
 import { DROP_SCRIPT, TRIM_SCRIPT } from '../../core/streams/trimming.ts';
 import { measure, sum } from './catalog.ts';
 import { STREAM_LIMITS } from './limits.ts';
@@ -14,18 +23,20 @@ import {
   type MasterSession,
   script,
   textReply,
-  wallMsOf,
 } from './master-session.ts';
+import { readNote, writeNote } from './notes.ts';
 
 /** A topic's measured size on this master, and when the next measurement is due. */
 type Size = { readonly bytes: number; readonly dueMs: number };
 
-type RetentionTask = {
+export type RetentionTask = {
   readonly session: MasterSession;
   readonly topic: Topic;
   /** Those that hold messages. */
   readonly streams: readonly string[];
-  readonly serverWallMs: number;
+  readonly time: MasterTime;
+  /** Since `time` was asked for. */
+  elapsedMs(): number;
   readonly nowMs: number;
   readonly lastSize: Size | null;
   /** Asked before each script, so that a new declaration holds at once. */
@@ -43,6 +54,7 @@ type Trimmed = {
   readonly hold: Hold | null;
   /** By Stream. */
   readonly lastIds: ReadonlyMap<string, string>;
+  readonly sightings: ReadonlyMap<string, Sightings>;
 };
 export type Retained = Trimmed & { readonly nearLimit: 'age' | 'size' | null; readonly size: Size | null };
 
@@ -50,6 +62,7 @@ export const NOTHING_RETAINED: Retained = {
   removed: 0,
   hold: null,
   lastIds: new Map(),
+  sightings: new Map(),
   nearLimit: null,
   size: null,
 };
@@ -63,22 +76,66 @@ const trimReply = z.tuple([
 ]);
 const dropReply = z.tuple([integerReply, integerReply, integerReply]);
 
-/** Entries below this id have at least that age. */
-const idAtAge = ({ serverWallMs }: RetentionTask, ageMs: number): string =>
-  `${Math.max(0, serverWallMs - ageMs + 1)}-0`;
-
-async function trimStream(task: RetentionTask, stream: string, keepMs: number): Promise<Result<Trimmed>> {
+async function trimBelow(task: RetentionTask, stream: string, id: string) {
   let removed = 0;
   for (let scripts = 1; ; scripts += 1) {
-    const values = [idAtAge(task, keepMs), ...task.knownGroups()];
-    const answer = await task.session.ask(script(TRIM_SCRIPT, [stream], values), trimReply);
+    const answer = await task.session.ask(
+      script(TRIM_SCRIPT, [stream], [id, ...task.knownGroups()]),
+      trimReply,
+    );
     if (!answer.ok) return answer;
     const [count, more, oldest, consumerGroup, lastId] = answer.value;
     removed += count;
-    if (more === 1 && scripts < STREAM_LIMITS.scriptsPerQueue) continue;
-    const hold = oldest === null ? null : { consumerGroup, ageMs: task.serverWallMs - wallMsOf(oldest) };
-    return accepted({ removed, hold, lastIds: new Map([[stream, lastId]]) });
+    if (more === 0 || scripts >= STREAM_LIMITS.scriptsPerQueue)
+      return accepted({ removed, oldest, consumerGroup, lastId });
   }
+}
+
+/** Empty unless the Stream ends with an id from the future. */
+export const readSightings = async (
+  session: MasterSession,
+  time: MasterTime,
+  stream: string,
+  lastId: string,
+): Promise<Result<Sightings>> =>
+  isFromFuture(time, lastId)
+    ? readNote<Sightings>(session, sightingsNote(stream), sightingsSchema, [])
+    : accepted([]);
+
+async function updateSightings(
+  task: RetentionTask,
+  stream: string,
+  lastId: string,
+): Promise<Result<Sightings>> {
+  const { session, time } = task;
+  const before = await readSightings(session, time, stream, lastId);
+  if (!before.ok || !isFromFuture(time, lastId)) return before;
+  const seen = { id: lastId, atMs: time.nowMs + Math.ceil(task.elapsedMs()) };
+  const sightings = withSighting(before.value, seen, limitsOf(task.topic).keepMs);
+  const written =
+    sightings === before.value ? before : await writeNote(session, sightingsNote(stream), sightings);
+  return written.ok ? accepted(sightings) : written;
+}
+
+async function trimStream(task: RetentionTask, stream: string, keepMs: number): Promise<Result<Trimmed>> {
+  const byId = idAtAge(task.time, [], keepMs);
+  const first = await trimBelow(task, stream, byId);
+  if (!first.ok) return first;
+  const sightings = await updateSightings(task, stream, first.value.lastId);
+  if (!sightings.ok) return sightings;
+  const bySighting = idAtAge(task.time, sightings.value, keepMs);
+  const second =
+    bySighting === byId
+      ? accepted({ ...first.value, removed: 0 })
+      : await trimBelow(task, stream, bySighting);
+  if (!second.ok) return second;
+  const { removed, oldest, consumerGroup, lastId } = second.value;
+  return accepted({
+    removed: first.value.removed + removed,
+    hold: oldest === null ? null : { consumerGroup, ageMs: ageOf(task.time, sightings.value, oldest) },
+    lastIds: new Map([[stream, lastId]]),
+    sightings: new Map([[stream, sightings.value]]),
+  });
 }
 
 async function trim(task: RetentionTask, keepMs: number): Promise<Result<Trimmed>> {
@@ -89,18 +146,19 @@ async function trim(task: RetentionTask, keepMs: number): Promise<Result<Trimmed
     removed: sum(all.value.map(({ removed }) => removed)),
     hold: holds[0] ?? null,
     lastIds: new Map(all.value.flatMap(({ lastIds }) => [...lastIds])),
+    sightings: new Map(all.value.flatMap(({ sightings }) => [...sightings])),
   });
 }
 
 async function drop(
   task: RetentionTask,
   stream: string,
-  maxAgeMs: number,
+  belowId: string,
   bytes: number,
 ): Promise<Result<null>> {
   let bytesLeft = bytes;
   for (let scripts = 0; scripts < STREAM_LIMITS.scriptsPerQueue && task.mayDrop(); scripts += 1) {
-    const values = [idAtAge(task, maxAgeMs), String(bytesLeft), ...task.knownGroups()];
+    const values = [belowId, String(bytesLeft), ...task.knownGroups()];
     const answer = await task.session.ask(
       script(DROP_SCRIPT, [stream, droppedKey(stream)], values),
       dropReply,
@@ -165,7 +223,7 @@ export async function applyRetention(task: RetentionTask): Promise<Result<Retain
   const sizes = recent === null ? await makeRoom(task, maxBytes) : accepted([]);
   if (!sizes.ok) return sizes;
   const size = recent ?? sizeOf(sizes.value, task.nowMs);
-  const { hold } = trimmed.value;
+  const { hold, sightings } = trimmed.value;
   const used = { age: (hold?.ageMs ?? 0) / maxAgeMs, size: size.bytes / maxBytes };
   const nearLimit = used.age > used.size ? 'age' : 'size';
   if (hold === null || used[nearLimit] < STREAM_LIMITS.warningShare)
@@ -173,7 +231,10 @@ export async function applyRetention(task: RetentionTask): Promise<Result<Retain
   if (used[nearLimit] >= 1) {
     const allowance = queueAllowance(sizes.value, maxBytes);
     const excessAt = (at: number): number => Math.max(0, (sizes.value[at] ?? 0) - allowance);
-    const dropped = await allOf(task.streams.map((stream, at) => drop(task, stream, maxAgeMs, excessAt(at))));
+    const tooOld = (stream: string): string => idAtAge(task.time, sightings.get(stream) ?? [], maxAgeMs);
+    const dropped = await allOf(
+      task.streams.map((stream, at) => drop(task, stream, tooOld(stream), excessAt(at))),
+    );
     if (!dropped.ok) return dropped;
   }
   return accepted({ ...trimmed.value, nearLimit, size });

@@ -2,10 +2,10 @@
 
 import type { GroupKey } from '../../core/primitives/identifiers.ts';
 import { isManagedRedis } from '../../core/state/queries.ts';
-import { CONSUMERS_LEVEL } from '../../core/state/state-parts.ts';
+import { CONSUMERS_LEVEL, GOVERNANCE_LEVEL } from '../../core/state/state-parts.ts';
 import { catalogOf, sum } from './catalog.ts';
 import { QueueChangeDriver } from './changes/driver.ts';
-import { UPKEEP_TIMING, type UpkeepTiming } from './limits.ts';
+import { STREAM_LIMITS, UPKEEP_TIMING, type UpkeepTiming } from './limits.ts';
 import type { AccessSettings } from './master-session.ts';
 import { MasterUpkeep, type UpkeepPorts } from './master-upkeep.ts';
 
@@ -19,20 +19,28 @@ export function startStreamUpkeep(
   const masters = new Map<GroupKey, MasterUpkeep>();
   const topicsOn = (key: GroupKey): number => catalog.topicsByGroup().get(key)?.length ?? 0;
   let topicsOnAll = 1;
+  let carrierCount = 1;
+  const carriers = (): number => carrierCount;
   // One half is shared equally, so that a master with many topics starves no other.
   const shareOf = (key: GroupKey): number =>
-    (1 / masters.size + Math.min(1, topicsOn(key) / topicsOnAll)) / 2;
+    (1 / carrierCount + Math.min(1, topicsOn(key) / topicsOnAll)) / 2;
   const keepOnly = (keys: readonly GroupKey[]): void => {
     topicsOnAll = Math.max(1, sum(keys.map(topicsOn)));
+    carrierCount = Math.max(1, keys.filter((key) => topicsOn(key) > 0).length);
     const wanted = new Set(keys);
     for (const [key, master] of masters)
       if (!wanted.has(key)) {
         master.close();
         masters.delete(key);
       }
-    for (const key of wanted)
-      if (!masters.has(key))
-        masters.set(key, new MasterUpkeep(key, { ...ports, settings, timing, catalog, masters, shareOf }));
+    const added = keys.flatMap((key) => (masters.has(key) ? [] : (face.state().groups.get(key) ?? [])));
+    // Masters without topics begin a few at a time, which spreads their later visits too.
+    const idle = added.filter(({ key }) => topicsOn(key) === 0).slice(0, STREAM_LIMITS.idleMastersPerRound);
+    for (const group of [...added.filter(({ key }) => topicsOn(key) > 0), ...idle])
+      masters.set(
+        group.key,
+        new MasterUpkeep(group, { ...ports, settings, timing, catalog, masters, shareOf, carriers }),
+      );
   };
   let lastTerm = 0;
   let changes: QueueChangeDriver | null = null;
@@ -43,7 +51,10 @@ export function startStreamUpkeep(
     lastTerm = term;
     // Nodes of lower levels would take the user of the upkeep for one of the operator's.
     const isInCharge = role === 'leader' && face.state().featureLevel >= CONSUMERS_LEVEL;
-    const keys = isInCharge ? [...catalog.topicsByGroup().keys()] : [];
+    const { groups, featureLevel } = face.state();
+    const keys = isInCharge
+      ? [...(featureLevel >= GOVERNANCE_LEVEL ? groups : catalog.topicsByGroup()).keys()]
+      : [];
     keepOnly(keys.filter((key) => isManagedRedis(face.state(), key)));
     if (isInCharge) changes ??= new QueueChangeDriver({ ...ports, settings, timing, catalog });
     else {

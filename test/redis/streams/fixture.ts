@@ -1,11 +1,11 @@
-/** Real servers as the masters of a fake node's two groups, with a clock that only the test moves. */
+/** Real servers as the masters of a fake node's two groups, with a monotonic clock that only the test moves. */
 import assert from 'node:assert/strict';
 import type { TestContext } from 'node:test';
 import type { Redis } from 'ioredis';
 import { consumerGroupName, incarnation, replicaId } from '../../../src/core/primitives/identifiers.ts';
 import { accepted } from '../../../src/core/primitives/refusal.ts';
 import type { BrokerGroup, Topic } from '../../../src/core/state/state.ts';
-import { CONSUMERS_LEVEL } from '../../../src/core/state/state-parts.ts';
+import { GOVERNANCE_LEVEL } from '../../../src/core/state/state-parts.ts';
 import { systemTimers } from '../../../src/platform/clock.ts';
 import { derivePassword, KEEPER_USER, keeperRules } from '../../../src/redis/access-rules.ts';
 import { type Command, type OpenConnection, openConnection } from '../../../src/redis/connections.ts';
@@ -13,7 +13,9 @@ import { createStreamsPort } from '../../../src/redis/streams/requests.ts';
 import { startStreamUpkeep } from '../../../src/redis/streams/upkeep.ts';
 import { type FakeNode, fakeNode, keyOf, must } from '../../http/fake-node.ts';
 import { ANSWER_TIMEOUT_MS, eventually } from '../../support/eventually.ts';
+import type { Machine } from '../../support/machine.ts';
 import { STEERING_SECRET, serverFor } from '../../support/redis-group.ts';
+import type { RedisServerOptions } from '../../support/redis-server.ts';
 
 export const queue = (number: number): string => `pollux:default:{orders}:${number}`;
 
@@ -41,8 +43,8 @@ export function changeGroup(
   node.store.groups.set(group.key, { ...group, ...change(group) });
 }
 
-async function masterFor(t: TestContext, node: FakeNode, name: string, config: readonly string[]) {
-  const server = await serverFor(t, { config });
+async function masterFor(t: TestContext, node: FakeNode, name: string, options: RedisServerOptions) {
+  const server = await serverFor(t, options);
   const client = server.client();
   const scope = { group: keyOf(name), replica: replicaId(`${name}-1`), version: 2 } as const;
   await client.acl(
@@ -75,12 +77,12 @@ const recording =
     return { ok: true, value: { ...opened.value, call } };
   };
 
-export async function streamsFixture(t: TestContext, config: readonly string[] = []) {
+export async function streamsFixture(t: TestContext, config: readonly string[] = [], machine?: Machine) {
   const node = fakeNode();
-  node.store.featureLevel = CONSUMERS_LEVEL;
+  node.store.featureLevel = GOVERNANCE_LEVEL;
   const [a, b] = await Promise.all([
-    masterFor(t, node, 'orders-a', config),
-    masterFor(t, node, 'orders-b', []),
+    masterFor(t, node, 'orders-a', { config, ...(machine && { machine }) }),
+    masterFor(t, node, 'orders-b', {}),
   ]);
   let alerts: Readonly<Record<string, string>> = {};
   node.answer = (request) => {
@@ -92,7 +94,7 @@ export async function streamsFixture(t: TestContext, config: readonly string[] =
   const time = { nowMs: 0, perReadingMs: 0 };
   const now = () => {
     time.nowMs += time.perReadingMs;
-    return { monotonicMs: time.nowMs, wallMs: 0 };
+    return { monotonicMs: time.nowMs, wallMs: Date.now() };
   };
   const settings = { steeringSecret: STEERING_SECRET, tls: null };
   const ports = { face: node, clock: { now }, openConnection: recording(a.server.address, sent) };
@@ -106,10 +108,16 @@ export async function streamsFixture(t: TestContext, config: readonly string[] =
       eventually(cause, () => assert.match(alerts[cause] ?? JSON.stringify(Object.keys(alerts)), text)),
     port: createStreamsPort(settings, ports),
     brokerPorts: { redis: settings, clock: ports.clock, openConnection: ports.openConnection },
-    start: (): void => {
+    /** Returns the function that ends this leader's term. */
+    start: (): (() => Promise<void>) => {
       const timing = { roundMs: 10, sweepMs: 0, delayedMs: 10 };
       const logger = { warn: () => undefined };
-      t.after(startStreamUpkeep({ ...settings, timing }, { ...ports, timers: systemTimers, logger }).close);
+      const { close } = startStreamUpkeep(
+        { ...settings, timing },
+        { ...ports, timers: systemTimers, logger },
+      );
+      t.after(close);
+      return close;
     },
     rounds: async (count = 4): Promise<void> => {
       const before = roundsSoFar();

@@ -27,7 +27,7 @@ const DATA_FACTS = Object.entries(DATA_COMMANDS).map(
       words,
       isWrite,
       categories: [isWrite ? 'write' : 'read', TYPE_BY_INITIAL[name.charAt(0)] ?? 'keyspace'],
-      readsKeys: name !== 'time',
+      readsKeys: name !== 'time' && name !== 'scan',
     },
   ],
 );

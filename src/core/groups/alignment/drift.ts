@@ -7,6 +7,7 @@ import { aboutServer } from '../../alerts/subject.ts';
 import type { Context } from '../../context/context.ts';
 import type { GroupRun } from '../../context/group-run.ts';
 import { commandFor } from '../../primitives/command-line.ts';
+import { counted } from '../../primitives/figure-text.ts';
 import type { ReplicaId } from '../../primitives/identifiers.ts';
 import type { Instant } from '../../primitives/instant.ts';
 import { LIMITS } from '../../primitives/limits.ts';
@@ -163,10 +164,29 @@ function compareClock(scope: Scope, { id }: Replica, noted: ServerNotes['clock']
   return Math.abs(aheadMs) < CLOCK_NAMED_MS ? undefined : { aheadMs, aheadOfNodeMs };
 }
 
-function clockAlertText({ master }: Scope, clock: ServerNotes['clock']): string | null {
-  if (clock === undefined) return null;
+type ClockNote = NonNullable<ServerNotes['clock']>;
+
+/** Of two clocks that differ, the one that is further from the nodes' time is the odd one. */
+const masterAheadMs = ({ aheadMs, aheadOfNodeMs }: ClockNote): number => aheadOfNodeMs - aheadMs;
+const isMasterOdd = (clock: ClockNote): boolean =>
+  Math.abs(masterAheadMs(clock)) > Math.abs(clock.aheadOfNodeMs);
+
+function slaveClockText({ master }: Scope, clock: ServerNotes['clock']): string | null {
+  if (clock === undefined || isMasterOdd(clock)) return null;
   const bar = clock.aheadMs >= CLOCK_BARRED_MS ? ' It is not promoted while it holds keys that expire.' : '';
   return `${clockText(clock.aheadMs)}.${bar} Synchronise the clocks of its host and of ${master}'s.`;
+}
+
+function masterClockText({ group, run }: Scope): string | null {
+  const clocks = group.replicas
+    .flatMap(({ id }) => run.comparison.notes.get(id)?.clock ?? [])
+    .filter(isMasterOdd);
+  if (clocks[0] === undefined) return null;
+  const aheadMs = masterAheadMs(clocks[0]);
+  const bar = clocks.some((clock) => clock.aheadMs >= CLOCK_BARRED_MS)
+    ? ' Slaves with a later time are not promoted while they hold keys that expire.'
+    : '';
+  return `the master's clock is ${Math.round(Math.abs(aheadMs) / 1_000)} s ${aheadMs > 0 ? 'ahead of' : 'behind'} the nodes' time, and differs from that of ${counted(clocks.length, 'slave')}.${bar} Synchronise the clock of its host.`;
 }
 
 /** A server of another stream needs a full resync. One that shares the master's may get by with a partial one. */
@@ -201,7 +221,7 @@ function compareServer(scope: Scope, replica: Replica): ServerNotes {
   if (isMaster) alert(scope, replica, 'settingsDiffer', null);
   const gap = notes.gap && `${notes.gap.why}. It is not promoted. Mend that, and ${START_EMPTY}.`;
   alert(scope, replica, 'incompleteCopy', gap ?? null);
-  alert(scope, replica, 'clockDiffers', clockAlertText(scope, notes.clock));
+  if (!isMaster) alert(scope, replica, 'clockDiffers', slaveClockText(scope, notes.clock));
   alert(scope, replica, 'cannotLoadSnapshot', isMaster ? null : snapshotText(scope, replica));
   return notes;
 }
@@ -237,6 +257,8 @@ export function compareServers(context: Context, group: BrokerGroup, run: GroupR
     const present = Object.entries(notes).filter(([, value]) => value !== undefined);
     return [{ replica: replica.id, notes: Object.fromEntries(present) }];
   });
+  const master = group.replicas.find(({ id }) => id === group.master);
+  if (master !== undefined) alert(scope, master, 'clockDiffers', masterClockText(scope));
   const settings = comparison.profiles.get(group.master)?.profile.settings;
   const memoryLimit = settings === undefined ? null : memoryLimitIn(settings);
   const isLimitNew =

@@ -5,6 +5,7 @@ import { accepted, type Result } from '../../../core/primitives/refusal.ts';
 import { delayedKey } from '../../../core/streams/delayed.ts';
 import { streamKey } from '../../../core/streams/keys.ts';
 import { FIND_DELAYED_SCRIPT, WITH_BYTES_SCRIPT } from '../../../core/streams/queue-changes.ts';
+import { recordedTime } from '../clock-watch.ts';
 import { allOf, integerReply, type MasterSession, script } from '../master-session.ts';
 import { confirm } from './cuts.ts';
 import type { ChangingTopic, QueueSurvey, SessionOf } from './survey.ts';
@@ -28,14 +29,25 @@ export async function transferDelayed(
       stream: streamKey(topic.cluster, topic.name, queue),
     })),
   );
+  const times = new Map<MasterSession, ReturnType<typeof recordedTime>>();
+  const timeAt = (session: MasterSession): ReturnType<typeof recordedTime> => {
+    const time = times.get(session) ?? recordedTime(session);
+    times.set(session, time);
+    return time;
+  };
   const copy = async ([member, score]: readonly [string, string]): Promise<Result<MasterSession>> => {
     const at = prefixes.findIndex((prefix) => member.startsWith(prefix));
     const { group, stream } = must(targets[at % targets.length], 'a topic has a write queue');
     const target = await sessionOf(group);
     if (!target.ok) return target;
     const fields = member.slice(prefixes[at]?.length);
+    const [from, to] = await Promise.all([timeAt(source), timeAt(target.value)]);
+    if (!from.ok) return from;
+    if (!to.ok) return to;
+    // A score is in microseconds of its own master's clock.
+    const due = String(Number(score) + (to.value.offsetMs - from.value.offsetMs) * 1_000);
     const added = await target.value.ask(
-      script(WITH_BYTES_SCRIPT, [key], ['ZADD', score, prefixOf(stream) + fields]),
+      script(WITH_BYTES_SCRIPT, [key], ['ZADD', due, prefixOf(stream) + fields]),
       integerReply,
     );
     return added.ok ? target : added;

@@ -1,6 +1,12 @@
 /** Streams, consumer groups, hashes and sorted sets, and the Lua scripts that ship. */
 import { seededRandom } from '../../../../src/core/primitives/seeded-random.ts';
-import { COUNT_DUE_SCRIPT, MOVE_DUE_SCRIPT, SCHEDULE_SCRIPT } from '../../../../src/core/streams/delayed.ts';
+import {
+  CLOCK_JUMPED_SCRIPT,
+  COUNT_DUE_SCRIPT,
+  MOVE_DUE_SCRIPT,
+  RESCHEDULE_SCRIPT,
+  SCHEDULE_SCRIPT,
+} from '../../../../src/core/streams/delayed.ts';
 import {
   ACKNOWLEDGE_LATE,
   ADOPT,
@@ -26,6 +32,7 @@ import { type Line, linked, type Script, type Step } from './script.ts';
 type Values = readonly (string | number)[];
 
 const HOUR_MS = 3_600_000;
+const DELAYED = ['later', 'aside', 'clock'];
 /** Beyond the 32 bits of fengari's integers. */
 const GENERATION = 5_000_000_001;
 
@@ -215,8 +222,12 @@ export const STREAMS: readonly Script[] = [
     steps: [
       { launch: 'm' },
       on('m', ...[0, 0, HOUR_MS].map((ms) => lua(SCHEDULE_SCRIPT, ['later'], ms, 'q', 'id', `é:${ms}`))),
-      expect('m', lua(COUNT_DUE_SCRIPT, ['later']), [1, 2]),
-      on('m', lua(MOVE_DUE_SCRIPT, ['later']), 'ZCARD later'),
+      expect('m', lua(COUNT_DUE_SCRIPT, DELAYED, 0), [0, 0]),
+      expect('m', lua(CLOCK_JUMPED_SCRIPT, DELAYED, 0, -5, -5, 0, 0, 'record', '{}'), 1),
+      expect('m', lua(COUNT_DUE_SCRIPT, DELAYED, ''), [0, 2]),
+      expect('m', lua(RESCHEDULE_SCRIPT, DELAYED), 0),
+      expect('m', lua(COUNT_DUE_SCRIPT, DELAYED, ''), [1, 0]),
+      on('m', lua(MOVE_DUE_SCRIPT, DELAYED, ''), 'ZCARD later', 'SCAN 0 MATCH q* COUNT 100 TYPE stream'),
       expect('m', 'XRANGE q - +', [['now', ['id', 'é:0']]]),
     ],
   },

@@ -1,5 +1,5 @@
 /** Hashes, sorted sets, and what works on every key. */
-import type { AnyReply } from '../reply.ts';
+import { type AnyReply, OK } from '../reply.ts';
 import { byName, type DataCommands, hasOption, integerOf, type Run } from './data-command.ts';
 
 type Words = readonly string[];
@@ -55,6 +55,20 @@ function deleteKeys(run: Run, keys: Words): number {
   return known.length;
 }
 
+/** Of a sorted set only. */
+function rename(run: Run, [from = '', to = '']: Words): AnyReply {
+  deleteKeys(run, [to]);
+  for (const [member, score] of [...scoresOf(run, from)]) run.change(['ZADD', to, member, score]);
+  deleteKeys(run, [from]);
+  return OK;
+}
+
+/** Only `SCAN 0 MATCH PREFIX* ... TYPE stream`, which ends in one step. */
+const scanStreams = ({ keyspace }: Run, [, , pattern = '']: Words): AnyReply => [
+  '0',
+  [...keyspace.streams.keys()].filter((key) => key.startsWith(pattern.slice(0, -1))),
+];
+
 /** Only the text of a Stream's entries counts. */
 function bytesOf({ keyspace }: Run, [key = '']: Words): AnyReply {
   return keyspace.has(key) ? [...(keyspace.streams.get(key)?.entries ?? [])].join().length : null;
@@ -70,11 +84,14 @@ export const KEY_COMMANDS: DataCommands = {
   zadd: { words: 4, isWrite: true, run: addMember },
   zrem: { words: 3, isWrite: true, run: remove('ZREM', scoresOf) },
   zcard: { words: 2, run: (run, [key]) => scoresOf(run, key).size },
+  zscore: { words: 3, run: (run, [key, member = '']) => scoresOf(run, key).get(member) ?? null },
   zcount: { words: 4, run: (run, words) => membersByScore(run, words).length },
   /** One page has all members. */
   zscan: { words: 3, run: (run, [key]) => ['0', [...scoresOf(run, key)].flat().map(String)] },
   zrangebyscore: { words: 4, run: membersByScore },
   del: { words: 2, isWrite: true, run: deleteKeys },
+  rename: { words: 3, isWrite: true, run: rename },
+  scan: { words: 2, run: scanStreams },
   'memory|usage': { words: 3, run: bytesOf },
   time: {
     words: 1,

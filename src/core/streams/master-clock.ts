@@ -1,0 +1,110 @@
+/**
+ * The age of an entry by the nodes' time. An entry id holds what its master's clock showed, or more if the Stream had a higher
+ * id already. So an id understates the time while that clock is behind, and overstates it after any id from the future.
+ * Every rule here errs towards a younger entry.
+ */
+import { z } from 'zod';
+
+export const MASTER_CLOCK_LIMITS = {
+  /** A master's clock may move this far against the nodes' time before the leader records a new offset. */
+  toleranceMs: 1_000,
+  /** Past periods in the record. Beyond this, the two oldest are merged. */
+  lags: 16,
+  /** Sightings are thinned out as they age, so an age that rests on them is short by up to this share. */
+  sightingErrorShare: 1 / 16,
+  sightingPauseMs: { shortest: 1_000, longest: 60_000 },
+} as const;
+
+/** Kept on the master, so that it survives failovers and elections. A master whose clock was always right has none. */
+export const clockRecordSchema = z.object({
+  /** How far the master's clock is ahead of the nodes' time. Negative is behind. */
+  offsetMs: z.int(),
+  /** Past periods in which it was behind, oldest first. */
+  lags: z.array(z.object({ behindMs: z.int(), untilMs: z.int() })),
+});
+export type ClockRecord = z.output<typeof clockRecordSchema>;
+
+export const RIGHT_CLOCK: ClockRecord = { offsetMs: 0, lags: [] };
+
+/** `nowMs` is the master's time less its recorded offset. */
+export type MasterTime = ClockRecord & { readonly nowMs: number };
+
+/** The master showed `masterMs` at some moment between the two others, which are the nodes' time. */
+export type ClockReading = {
+  readonly masterMs: number;
+  readonly askedMs: number;
+  readonly answeredMs: number;
+};
+
+/** Returns the same record where the reading agrees with it. */
+export function recordAfter(
+  record: ClockRecord,
+  { masterMs, askedMs, answeredMs }: ClockReading,
+): ClockRecord {
+  const { toleranceMs, lags: mostLags } = MASTER_CLOCK_LIMITS;
+  const fits = (offsetMs: number): boolean =>
+    masterMs - offsetMs >= askedMs - toleranceMs && masterMs - offsetMs <= answeredMs + toleranceMs;
+  if (fits(record.offsetMs)) return record;
+  const ended = record.offsetMs < 0 ? [{ behindMs: -record.offsetMs, untilMs: answeredMs }] : [];
+  const lags = [...record.lags, ...ended];
+  const [oldest, next] = lags;
+  if (lags.length > mostLags && oldest !== undefined && next !== undefined)
+    lags.splice(0, 2, {
+      behindMs: Math.max(oldest.behindMs, next.behindMs),
+      untilMs: Math.max(oldest.untilMs, next.untilMs),
+    });
+  return { offsetMs: fits(0) ? 0 : masterMs - askedMs, lags };
+}
+
+/** The Stream had this id as its last at that time, so no entry up to it is younger. Oldest first. */
+export const sightingsSchema = z.array(z.object({ id: z.string().regex(/^\d+-\d+$/), atMs: z.number() }));
+export type Sightings = Readonly<z.output<typeof sightingsSchema>>;
+
+const PART = 2n ** 64n;
+const HIGHEST_RANK = PART * PART - 1n;
+const rankOf = (id: string): bigint => id.split('-').reduce((rank, part) => rank * PART + BigInt(part), 0n);
+const idOf = (rank: bigint): string => `${rank / PART}-${rank % PART}`;
+
+export const isIdBefore = (one: string, other: string): boolean => rankOf(one) < rankOf(other);
+
+/** Such an id says nothing about the age of its entry, or of those that follow it. */
+export const isFromFuture = ({ nowMs, offsetMs }: MasterTime, id: string): boolean =>
+  Number.parseInt(id, 10) > nowMs + Math.min(0, offsetMs) + MASTER_CLOCK_LIMITS.toleranceMs;
+
+/** `keepMs` is the shortest age that will be asked for. Returns the same list where no new sighting is due. */
+export function withSighting(sightings: Sightings, seen: Sightings[number], keepMs: number): Sightings {
+  const { sightingErrorShare: share, sightingPauseMs } = MASTER_CLOCK_LIMITS;
+  const last = sightings.at(-1);
+  // A higher id belongs to a former Stream of this name.
+  if (last === undefined || isIdBefore(seen.id, last.id)) return [seen];
+  const pauseMs = Math.min(sightingPauseMs.longest, Math.max(sightingPauseMs.shortest, keepMs * share));
+  if (last.id === seen.id || seen.atMs - last.atMs < pauseMs) return sightings;
+  const kept: Sightings[number][] = [];
+  for (const [at, one] of sightings.entries()) {
+    const nextMs = (sightings[at + 1] ?? seen).atMs;
+    if (nextMs - (kept.at(-1)?.atMs ?? -Infinity) > (seen.atMs - nextMs) * share) kept.push(one);
+  }
+  return [...kept, seen];
+}
+
+/** The entry has at least this age. */
+export function ageOf(time: MasterTime, sightings: Sightings, id: string): number {
+  const idMs = Number.parseInt(id, 10);
+  const byIdMs = Math.max(
+    idMs - Math.min(0, time.offsetMs),
+    ...time.lags.map(({ behindMs, untilMs }) => Math.min(idMs + behindMs, untilMs)),
+  );
+  const seenMs = sightings.find((one) => !isIdBefore(one.id, id))?.atMs ?? Infinity;
+  return Math.max(0, time.nowMs - Math.min(byIdMs, seenMs));
+}
+
+/** Entries below the returned id have at least this age. */
+export function idAtAge(time: MasterTime, sightings: Sightings, ageMs: number): string {
+  if (ageMs === 0) return idOf(HIGHEST_RANK);
+  const limitMs = time.nowMs - ageMs;
+  const lags = time.lags.filter(({ untilMs }) => untilMs > limitMs).map(({ behindMs }) => behindMs);
+  const byId = `${Math.max(0, limitMs - Math.max(0, -time.offsetMs, ...lags) + 1)}-0`;
+  const seen = sightings.findLast(({ atMs }) => atMs <= limitMs);
+  if (seen === undefined || isIdBefore(seen.id, byId)) return byId;
+  return rankOf(seen.id) < HIGHEST_RANK ? idOf(rankOf(seen.id) + 1n) : seen.id;
+}

@@ -1,0 +1,30 @@
+/** What the leader keeps on a master, as JSON in a field of a hash. It reaches the next master and the next leader that way. */
+import type { z } from 'zod';
+import { accepted, type Result } from '../../core/primitives/refusal.ts';
+import type { NotePlace } from '../../core/streams/keys.ts';
+import { WRITE_FIELD_SCRIPT } from '../../core/streams/trimming.ts';
+import { integerReply, type MasterSession, script, textReply } from './master-session.ts';
+
+/** A note that is missing or unreadable counts as `absent`. */
+export async function readNote<Value>(
+  session: MasterSession,
+  { key, field }: NotePlace,
+  schema: z.ZodType<Value>,
+  absent: Value,
+): Promise<Result<Value>> {
+  if (!session.hasKeys) return accepted(absent);
+  const text = await session.ask(['HGET', key, field], textReply.nullable());
+  if (!text.ok) return text;
+  try {
+    return accepted(text.value === null ? absent : schema.parse(JSON.parse(text.value)));
+  } catch {
+    return accepted(absent);
+  }
+}
+
+export const writeNote = (
+  session: MasterSession,
+  { key, field }: NotePlace,
+  value: unknown,
+): Promise<Result<unknown>> =>
+  session.ask(script(WRITE_FIELD_SCRIPT, [key], ['HSET', field, JSON.stringify(value)]), integerReply);
