@@ -15,6 +15,7 @@ import { LOOKING_ROWS, MOVING_ROWS } from './rows/mqadmin.ts';
 import { NAMING_ROW } from './rows/naming.ts';
 import { NEAR_ROWS, NEAR_SHORT_ROW } from './rows/near.ts';
 import { OUTAGE_ROWS } from './rows/outages.ts';
+import { QUEUE_CHANGE_ROW } from './rows/queue-changes.ts';
 import { REGISTRATION_ROWS } from './rows/registrations.ts';
 import { ROTATION_ROW } from './rows/rotation.ts';
 import { ROUTE_ROWS } from './rows/routes.ts';
@@ -33,6 +34,7 @@ export const ROWS: readonly Row[] = [
   NEAR_SHORT_ROW,
   ...CONSUMER_ROWS,
   ...NEAR_ROWS,
+  QUEUE_CHANGE_ROW,
   ...MOVING_IN_ROWS,
   ...SECURED_ROWS,
   ...ROUTE_ROWS,
