@@ -61,6 +61,8 @@ export const SDK_LIMITS = {
   nodesAskedForNews: 3,
   /** Time that a broker has to answer beyond the time that it was asked to block. */
   answerGraceMs: 1_000,
+  /** A batch of writes may travel this slowly before its connection counts as silent. */
+  slowestBytesPerMs: 32,
   connectMs: 1_000,
   /** Node runs a longer timer at once. */
   longestTimerMs: 2 ** 31 - 1,

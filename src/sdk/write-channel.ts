@@ -217,7 +217,10 @@ export class WriteChannel {
     // From here on the batch may be on the master, whatever becomes of the replies.
     for (const write of batch) write.mayBeWritten = true;
     this.#written.push(...batch);
-    const replies = (await this.#answerWithin(waitMs, sendTogether(connection, [...batch, wait]))) ?? [];
+    // The kernel hides how far a write has come, so a large batch gets the time that a slow line needs, up to its deadline.
+    const transferMs = batch.reduce((sum, { bytes }) => sum + bytes, 0) / SDK_LIMITS.slowestBytesPerMs;
+    const blockMs = waitMs + Math.floor(Math.max(0, Math.min(transferMs, latestMs - nowMs - waitMs)));
+    const replies = (await this.#answerWithin(blockMs, sendTogether(connection, [...batch, wait]))) ?? [];
     if (connection.sessions() !== session) this.#fail('connectionLost', 'the connection changed');
     this.#takeReplies(batch, replies);
   }

@@ -212,7 +212,7 @@ export class QueueReader implements PooledQueue {
     if (this.#generation === null || this.#tenure?.isReleasing === true) return;
     const problem: Refusal = {
       code: 'staleGeneration',
-      message: `This member lost ${this.#name()}: the master no longer has its claim of generation ${this.#generation}. ${this.#host.lease.describe()} The next owner repeats what was not acknowledged.`,
+      message: `This member lost ${this.#name()}: the master no longer has its claim of generation ${this.#generation}. ${this.#host.lease.describe()} Another member took the queue, or an operator rewound or skipped the group. What was not acknowledged comes again.`,
     };
     this.#generation = null;
     this.disconnect();
