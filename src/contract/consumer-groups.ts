@@ -121,11 +121,9 @@ const queueRepositionSchema = z.object({
     description: 'delivered again or skipped, as counted just before the change',
   }),
   isLowerBound: z.boolean().meta({ description: 'there were too many messages to count in time' }),
-  isStartRemoved: z
-    .boolean()
-    .meta({
-      description: 'of a rewind: retention has removed messages, and none from before the time is left',
-    }),
+  isStartRemoved: z.boolean().meta({
+    description: 'of a rewind: retention has removed messages, and none from before the time is left',
+  }),
   oldestWallMs: wallMsSchema
     .nullable()
     .meta({ description: 'of the oldest stored message; on RocketMQ only with `isStartRemoved`' }),

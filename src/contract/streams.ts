@@ -62,13 +62,10 @@ const backlogSchema = z.object({
   vanished: countSchema
     .optional()
     .meta({ description: 'only on Streams: messages that FLUSHALL, DEL or eviction took with their queue' }),
-  undeclaredQueues: z
-    .array(countSchema)
-    .optional()
-    .meta({
-      description:
-        'only on Streams: queues with unread messages that no topic declares; the other figures include them',
-    }),
+  undeclaredQueues: z.array(countSchema).optional().meta({
+    description:
+      'only on Streams: queues with unread messages that no topic declares; the other figures include them',
+  }),
   consumerGroups: z.array(consumerBacklogSchema),
 });
 

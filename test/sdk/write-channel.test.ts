@@ -70,9 +70,22 @@ describe('a master without its slaves', () => {
 
 it('gives a large write the time that a slow line needs', async (t) => {
   const master = await startRedis({ config: ['user w-1 on nopass ~* &* +@all -@admin'] });
-  const terms = { group: 'a', epoch: 1, syncSetVersion: 1, address: master.address, username: 'w-1', waitCount: 0 };
+  const terms = {
+    group: 'a',
+    epoch: 1,
+    syncSetVersion: 1,
+    address: master.address,
+    username: 'w-1',
+    waitCount: 0,
+  };
   const ignore = (): void => undefined;
-  const channel = new WriteChannel(terms, { password: '', tls: null, waitRoundMs: 20, onOpen: ignore, onClose: ignore });
+  const channel = new WriteChannel(terms, {
+    password: '',
+    tls: null,
+    waitRoundMs: 20,
+    onOpen: ignore,
+    onClose: ignore,
+  });
   t.after(async () => {
     channel.close('the test is over');
     await master.stop();
@@ -81,6 +94,11 @@ it('gives a large write the time that a slow line needs', async (t) => {
   await master.client().call('CLIENT', 'PAUSE', 1.5 * SDK_LIMITS.answerGraceMs, 'WRITE');
   const body = Buffer.alloc(1_000_000);
   const call = { deadlineMs: performance.now() + 60_000 };
-  const attempt = await channel.write({ command: 'xadd', words: ['s', '*', 'body', body], bytes: body.length, call });
+  const attempt = await channel.write({
+    command: 'xadd',
+    words: ['s', '*', 'body', body],
+    bytes: body.length,
+    call,
+  });
   assert.equal(attempt.kind, 'acknowledged');
 });

@@ -29,7 +29,10 @@ export const isSameLayout = (one: Layout, other: Layout): boolean =>
 /** As `--queues` takes it. */
 export const layoutText = (layout: Layout): string =>
   layout
-    .map(({ group, readQueues: read, writeQueues: write }) => `${group}=${read}${read === write ? '' : `/${write}`}`)
+    .map(
+      ({ group, readQueues: read, writeQueues: write }) =>
+        `${group}=${read}${read === write ? '' : `/${write}`}`,
+    )
     .join(' ');
 
 /** The queues that leave are divided evenly among the targets, in addition to those that a target has. */
@@ -74,7 +77,9 @@ export function layoutAfter<Name extends string>(
   }
   return after.length > 0
     ? accepted(after)
-    : refused('invalidRequest', 'The topic would have no queue left; `pollux topic remove` removes it.', { field });
+    : refused('invalidRequest', 'The topic would have no queue left; `pollux topic remove` removes it.', {
+        field,
+      });
 }
 
 const greatestCommonDivisor = (one: number, other: number): number =>
