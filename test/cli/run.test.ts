@@ -7,13 +7,13 @@ import { describe, it } from 'node:test';
 import { Command } from 'commander';
 import { runCli } from '../../src/cli/run.ts';
 import { json, refusal, startFakeNode } from '../sdk/fake-node.ts';
-import { backlogsOf } from './consumer-answers.ts';
 import { summary } from './fixtures.ts';
-import { inTurn, runAgainst, runLine } from './run-against.ts';
+import { runAgainst, runLine } from './run-against.ts';
 
 const noGroups = json({ groups: [], stale: false });
 const committed = json({ kind: 'committed', index: 9 });
 const remove = ['group', 'remove', 'orders-a'];
+/** One question, and that is a change. */
 const change = ['topic', 'remove', 'orders'];
 
 /** An address on which nothing listens. */
@@ -25,9 +25,9 @@ async function deadAddress(): Promise<string> {
 
 describe('exit codes', () => {
   it('0 when it was done', async () => {
-    const said = await runAgainst(inTurn(json(backlogsOf()), committed), change);
+    const said = await runAgainst(() => committed, change);
     assert.equal(said.exit, 0, said.stderr);
-    assert.equal(said.stdout, 'topic default/orders is removed; its data on the brokers stays\n');
+    assert.match(said.stdout, /^topic default\/orders is removed; its data on the brokers stays\n.+\n$/);
     assert.equal(said.stderr, '');
   });
 

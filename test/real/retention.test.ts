@@ -6,7 +6,7 @@ import { deadLettersKey, streamKey } from '../../src/core/streams/keys.ts';
 import { BUCKETS } from '../../src/core/streams/session-messages.ts';
 import { runLine } from '../cli/run-against.ts';
 import { fill, readUpTo } from '../redis/streams/fixture.ts';
-import { eventually, PATIENCE_MS } from '../support/eventually.ts';
+import { eventually } from '../support/eventually.ts';
 import { type Ground, prepareGround, TOPIC } from '../support/ground.ts';
 import { OBSERVER, pictureOf } from '../support/server-picture.ts';
 
@@ -25,7 +25,7 @@ const hasUser = async (number: number): Promise<boolean> =>
 async function pollux(line: string, exit = 0, token = ground.tier.token): Promise<string> {
   const leader = await ground.tier.leader();
   const env = { POLLUX_NODES: ground.tier.urls.find((url) => url !== leader.httpUrl), POLLUX_TOKEN: token };
-  const said = await runLine(['--timeout', String(PATIENCE_MS / 1_000), ...line.split(' ')], { env });
+  const said = await runLine(line.split(' '), { env });
   assert.equal(said.exit, exit, `${line}: ${said.stdout}${said.stderr}`);
   return exit === 0 ? said.stdout : said.stderr;
 }
@@ -135,7 +135,7 @@ it('lists, shows, drops and resends the dead letters that pile up', async () => 
 });
 
 it('shows what a removed topic leaves unread, until the command of the alert takes it back', async () => {
-  assert.match(await pollux(`topic remove ${TOPIC}`), /leaves \d+ unread messages of billing on orders-a/);
+  assert.match(await pollux(`topic remove ${TOPIC}`), /no consumer gets its unread messages/);
   const line = await commandIn('undeclaredStreams');
   await eventually('the alerts end with the topic', async () => (await alertOf('retentionHeld')) === null);
   await eventually('the backlog', async () =>

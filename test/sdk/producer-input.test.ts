@@ -1,6 +1,7 @@
 /** What a producer makes of its input, on real servers. `producer.test.ts` is about failures on the way. */
 import assert from 'node:assert/strict';
 import { getEventListeners } from 'node:events';
+import { basename } from 'node:path';
 import { after, afterEach, before, beforeEach, test } from 'node:test';
 import { inspect } from 'node:util';
 import type { Redis } from 'ioredis';
@@ -11,6 +12,7 @@ import {
   COUNT_DUE_SCRIPT,
   DELAYED_LIMITS,
   delayedKey,
+  delayedKeys,
   MOVE_DUE_SCRIPT,
 } from '../../src/core/streams/delayed.ts';
 import { streamKey } from '../../src/core/streams/keys.ts';
@@ -75,9 +77,8 @@ afterEach(async () => {
 });
 
 function serve(group: Partial<RouteGroup> = {}, route: Partial<RouteAnswer> = {}): void {
-  node.answerWith(() =>
-    json(routeAnswer(1, [routeGroup('a', master.address, { writeQueues: 1, ...group })], route)),
-  );
+  const groups = [routeGroup('a', master.address, { writeQueues: 1, ...group })];
+  node.answerWith(({ url }) => json(routeAnswer(1, groups, { topic: basename(url.pathname), ...route })));
 }
 
 function producer<Schemas extends TopicSchemas = Record<never, never>>(
@@ -107,7 +108,7 @@ const figure = async (name: string): Promise<number> =>
   Number(new RegExp(`^${name}(\\d+)`, 'm').exec(await client.info('all'))?.[1]);
 const times = <Value>(length: number, make: (nth: number) => Value): Value[] =>
   Array.from({ length }, (_, nth) => make(nth));
-const run = (script: string) => client.eval(script, 1, delayedKey('default'));
+const run = (script: string) => client.eval(script, 3, ...delayedKeys('default'), '');
 const isDue = (count: number) =>
   eventually('messages are due', async () => `${await run(COUNT_DUE_SCRIPT)}`.startsWith(`${count},`));
 
@@ -333,7 +334,8 @@ test('a delayed message reaches its queue unchanged once it is due, also on a fu
   assert.deepEqual(await stored(), []);
   await client.config('SET', 'maxmemory', 1);
   assert.deepEqual(await run(MOVE_DUE_SCRIPT), [1, 0, '']);
-  assert.deepEqual(await run(COUNT_DUE_SCRIPT), [0, 1]);
+  await isDue(0);
+  assert.equal(await client.zcard(delayedKey('default')), 1);
   assert.deepEqual(
     (await stored()).map((one) => ({ ...one, bornWallMs: 0 })),
     [{ ...message, bornWallMs: 0 }],

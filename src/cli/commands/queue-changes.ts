@@ -5,7 +5,7 @@ import type { QueueChangePlan, QueueChangeProgress } from '../../contract/queue-
 import { must } from '../../core/primitives/assert.ts';
 import { commandLine } from '../../core/primitives/command-line.ts';
 import { counted } from '../../core/primitives/figure-text.ts';
-import { countsOn, groupsOf, isSameLayout, layoutText } from '../../core/state/tier/queue-counts.ts';
+import { countsOn, groupsOf, isSameLayout, layoutText } from '../../core/primitives/queue-counts.ts';
 import type { AdminRequest } from '../../sdk/admin-client.ts';
 import { collect, readCount } from '../option-values.ts';
 import { done, EXIT, failed, failureOutcome, type Outcome } from '../outcome.ts';

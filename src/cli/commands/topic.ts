@@ -4,7 +4,7 @@ import { Argument, Command, Option } from 'commander';
 import { NEAR_RULES, PERMISSIONS, TOPIC_NEAR_RULES } from '../../contract/choices.ts';
 import type { TopicAnswer, TopicDeclaration } from '../../contract/topics.ts';
 import { must } from '../../core/primitives/assert.ts';
-import { commandLine } from '../../core/primitives/command-line.ts';
+import { commandFor, commandLine } from '../../core/primitives/command-line.ts';
 import { LIMITS } from '../../core/primitives/limits.ts';
 import { sizeText } from '../../core/primitives/size-text.ts';
 import { collect, type Pair, readDuration, readPair, readSize, readTopicQueues } from '../option-values.ts';
@@ -36,7 +36,6 @@ import {
   withChangeOptions,
 } from './queue-changes.ts';
 import { isRefusedWith, orOnRocketmq, rocketmqTopicOutcome, rocketmqTopicRow } from './rocketmq-topic.ts';
-import { removalWarning, writeOnlyQueuesWarning } from './topic-warnings.ts';
 
 type RetentionOptions = {
   readonly keepAcknowledged?: Setting;
@@ -136,6 +135,21 @@ const NO_RETENTION =
 
 const onSets = (queues: TopicDeclaration['queues']) =>
   queues.map(({ group, ...counts }) => ({ set: group, ...counts }));
+
+/** Empty unless producers write to more queues than consumers read. */
+function writeOnlyQueuesWarning(
+  { cluster, paint }: Pick<Invocation, 'cluster' | 'paint'>,
+  name: string,
+  queues: TopicDeclaration['queues'],
+): string {
+  const uneven = queues.filter(({ readQueues, writeQueues }) => writeQueues > readQueues);
+  if (uneven.length === 0) return '';
+  const groups = uneven.map(({ group }) => group).join(', ');
+  const fix = commandFor({ name, cluster }, 'topic set', {
+    queues: uneven.map(({ group, writeQueues }) => `${group}=${writeQueues}`),
+  });
+  return `\n${paint.warning('warning:')} on ${groups}, producers write to more queues than consumers read, so messages stay unread. Have all queues read: ${fix}`;
+}
 
 async function addTopic(
   { client, cluster, paint }: Invocation,
@@ -335,22 +349,23 @@ async function listRules({ client, paint, progress }: Invocation) {
   );
 }
 
+const UNREAD_AFTER_REMOVAL =
+  "no consumer gets its unread messages; if it has any, 'pollux alerts' soon shows the command that takes them back";
+
 const topicRemove = (register: Register): Command =>
   register<{ readonly force?: true }>(
     new Command('remove')
       .description('remove a topic; its Streams stay, and RocketMQ brokers delete its messages')
       .argument('<topic>')
       .option('--force', 'RocketMQ: also if messages are unread'),
-    async (invocation, { positionals: [name], options: { force = false } }) => {
-      const { client, cluster, progress } = invocation;
+    async ({ client, cluster, progress }, { positionals: [name], options: { force = false } }) => {
       const topic = must(name, 'commander requires the topic');
       const during = <Value>(work: Promise<Value>) => progress.during(`removing ${topic}`, work);
-      const warning = await removalWarning(invocation, topic);
       const answer = await during(client.call('topicRemove', { parameters: { topic }, query: { cluster } }));
       if (answer.ok)
         return done(
           answer.value,
-          `topic ${cluster}/${topic} is removed; its data on the brokers stays${warning}`,
+          `topic ${cluster}/${topic} is removed; its data on the brokers stays\n${UNREAD_AFTER_REMOVAL}`,
         );
       return orOnRocketmq(
         answer.failure,

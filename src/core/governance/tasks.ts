@@ -1,5 +1,6 @@
 /** The parts of the replicated state that the governance worker gets. It never sees the whole. */
 import type { ClusterName, GroupName, NodeName, SiteName } from '../primitives/identifiers.ts';
+import { countsOn, groupsOf } from '../primitives/queue-counts.ts';
 import { accepted, type Result, refused } from '../primitives/refusal.ts';
 import { type Steps, VALUE_WORK_BYTES } from '../primitives/steps.ts';
 import { hasNewMaster, idcOfSet, setsOfCluster } from '../state/rocketmq/broker-set-queries.ts';
@@ -9,7 +10,6 @@ import { placeOf, topicHash } from '../state/rocketmq/topic-places.ts';
 import { DEAD_LETTER_PREFIX, isSystemTopic, RETRY_PREFIX } from '../state/rocketmq/topic-queries.ts';
 import type { MetadataState } from '../state/state.ts';
 import { isWhollyPaused } from '../state/tier/consumer-groups.ts';
-import { countsOn, groupsOf } from '../state/tier/queue-counts.ts';
 import { GOVERNANCE_LIMITS } from './limits.ts';
 
 /** The nodes in the order in which they are asked to run a job: those in the master's IDC first, the witness last. */

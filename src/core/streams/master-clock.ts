@@ -3,7 +3,9 @@
  * id already. So an id understates the time while that clock is behind, and overstates it after any id from the future.
  * Every rule here errs towards a younger entry.
  */
+
 import { z } from 'zod';
+import { entryIdAfter, HIGHEST_ENTRY_ID, isLater } from './entry-ids.ts';
 
 export const MASTER_CLOCK_LIMITS = {
   /** A master's clock may move this far against the nodes' time before the leader records a new offset. */
@@ -60,13 +62,6 @@ export function recordAfter(
 export const sightingsSchema = z.array(z.object({ id: z.string().regex(/^\d+-\d+$/), atMs: z.number() }));
 export type Sightings = Readonly<z.output<typeof sightingsSchema>>;
 
-const PART = 2n ** 64n;
-const HIGHEST_RANK = PART * PART - 1n;
-const rankOf = (id: string): bigint => id.split('-').reduce((rank, part) => rank * PART + BigInt(part), 0n);
-const idOf = (rank: bigint): string => `${rank / PART}-${rank % PART}`;
-
-export const isIdBefore = (one: string, other: string): boolean => rankOf(one) < rankOf(other);
-
 /** Such an id says nothing about the age of its entry, or of those that follow it. */
 export const isFromFuture = ({ nowMs, offsetMs }: MasterTime, id: string): boolean =>
   Number.parseInt(id, 10) > nowMs + Math.min(0, offsetMs) + MASTER_CLOCK_LIMITS.toleranceMs;
@@ -76,7 +71,7 @@ export function withSighting(sightings: Sightings, seen: Sightings[number], keep
   const { sightingErrorShare: share, sightingPauseMs } = MASTER_CLOCK_LIMITS;
   const last = sightings.at(-1);
   // A higher id belongs to a former Stream of this name.
-  if (last === undefined || isIdBefore(seen.id, last.id)) return [seen];
+  if (last === undefined || isLater(last.id, seen.id)) return [seen];
   const pauseMs = Math.min(sightingPauseMs.longest, Math.max(sightingPauseMs.shortest, keepMs * share));
   if (last.id === seen.id || seen.atMs - last.atMs < pauseMs) return sightings;
   const kept: Sightings[number][] = [];
@@ -94,17 +89,16 @@ export function ageOf(time: MasterTime, sightings: Sightings, id: string): numbe
     idMs - Math.min(0, time.offsetMs),
     ...time.lags.map(({ behindMs, untilMs }) => Math.min(idMs + behindMs, untilMs)),
   );
-  const seenMs = sightings.find((one) => !isIdBefore(one.id, id))?.atMs ?? Infinity;
+  const seenMs = sightings.find((one) => !isLater(id, one.id))?.atMs ?? Infinity;
   return Math.max(0, time.nowMs - Math.min(byIdMs, seenMs));
 }
 
 /** Entries below the returned id have at least this age. */
 export function idAtAge(time: MasterTime, sightings: Sightings, ageMs: number): string {
-  if (ageMs === 0) return idOf(HIGHEST_RANK);
+  if (ageMs === 0) return HIGHEST_ENTRY_ID;
   const limitMs = time.nowMs - ageMs;
   const lags = time.lags.filter(({ untilMs }) => untilMs > limitMs).map(({ behindMs }) => behindMs);
   const byId = `${Math.max(0, limitMs - Math.max(0, -time.offsetMs, ...lags) + 1)}-0`;
   const seen = sightings.findLast(({ atMs }) => atMs <= limitMs);
-  if (seen === undefined || isIdBefore(seen.id, byId)) return byId;
-  return rankOf(seen.id) < HIGHEST_RANK ? idOf(rankOf(seen.id) + 1n) : seen.id;
+  return seen === undefined || isLater(byId, seen.id) ? byId : entryIdAfter(seen.id);
 }

@@ -8,10 +8,10 @@ import type { Aged, QueueChangeRound } from '../../core/governance/samples.ts';
 import type { QueueChangeTask } from '../../core/governance/tasks.ts';
 import { unreachable } from '../../core/primitives/assert.ts';
 import { LIMITS } from '../../core/primitives/limits.ts';
+import { countsOn } from '../../core/primitives/queue-counts.ts';
 import { accepted, type Result } from '../../core/primitives/refusal.ts';
 import type { Command } from '../../core/state/command.ts';
 import type { NextPhase } from '../../core/state/rocketmq/queue-changes.ts';
-import { countsOn } from '../../core/state/tier/queue-counts.ts';
 import type { AdminConnection, AdminRequest } from '../../rocketmq/client/admin-connection.ts';
 import { ADMIN_REQUEST } from '../../rocketmq/wire/codes.ts';
 import {

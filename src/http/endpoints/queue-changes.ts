@@ -2,18 +2,18 @@
 import type { z } from 'zod';
 import { ENDPOINTS } from '../../contract/endpoints.ts';
 import { groupName } from '../../core/primitives/identifiers.ts';
-import { accepted, type Result } from '../../core/primitives/refusal.ts';
-import { checkLevel } from '../../core/state/command.ts';
-import type { DeclaredTopic } from '../../core/state/rocketmq/broker-set-state.ts';
-import { requireRocketmqTopic } from '../../core/state/rocketmq/topic-queries.ts';
-import type { Topic } from '../../core/state/state.ts';
 import {
   countsOn,
   groupsOf,
   isSameLayout,
   layoutAfter,
   type QueueRequest,
-} from '../../core/state/tier/queue-counts.ts';
+} from '../../core/primitives/queue-counts.ts';
+import { accepted, type Result } from '../../core/primitives/refusal.ts';
+import { checkLevel } from '../../core/state/command.ts';
+import type { DeclaredTopic } from '../../core/state/rocketmq/broker-set-state.ts';
+import { requireRocketmqTopic } from '../../core/state/rocketmq/topic-queries.ts';
+import type { Topic } from '../../core/state/state.ts';
 import { beginningOf, declaredQueuesOf, needsCut } from '../../core/state/tier/topic-changes.ts';
 import {
   type HttpListenerPorts,

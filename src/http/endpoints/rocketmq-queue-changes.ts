@@ -1,12 +1,6 @@
 /** What the endpoints of `queue-changes.ts` do for a topic of RocketMQ. The caller has passed a read barrier. */
 import type { QueueChangePlan, QueueChangeProgress } from '../../contract/queue-changes.ts';
 import type { GroupName } from '../../core/primitives/identifiers.ts';
-import { accepted, type Result, refused } from '../../core/primitives/refusal.ts';
-import { checkLevel } from '../../core/state/command.ts';
-import type { DeclaredTopic, RocketmqQueueChange } from '../../core/state/rocketmq/broker-set-state.ts';
-import { beginningOf, currentLayout, layoutAfterAbort } from '../../core/state/rocketmq/queue-changes.ts';
-import { isOrderedTopic, ruleOfTopic } from '../../core/state/rocketmq/topic-queries.ts';
-import type { MetadataState } from '../../core/state/state.ts';
 import {
   countsOn,
   groupsOf,
@@ -14,7 +8,13 @@ import {
   isSameLayout,
   layoutAfter,
   type QueueRequest,
-} from '../../core/state/tier/queue-counts.ts';
+} from '../../core/primitives/queue-counts.ts';
+import { accepted, type Result, refused } from '../../core/primitives/refusal.ts';
+import { checkLevel } from '../../core/state/command.ts';
+import type { DeclaredTopic, RocketmqQueueChange } from '../../core/state/rocketmq/broker-set-state.ts';
+import { beginningOf, currentLayout, layoutAfterAbort } from '../../core/state/rocketmq/queue-changes.ts';
+import { isOrderedTopic, ruleOfTopic } from '../../core/state/rocketmq/topic-queries.ts';
+import type { MetadataState } from '../../core/state/state.ts';
 import { type HttpListenerPorts, type Outcome, propose } from '../endpoint.ts';
 
 type Call = { readonly by: string; readonly ports: HttpListenerPorts };

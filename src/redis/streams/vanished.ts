@@ -6,8 +6,8 @@
 import { z } from 'zod';
 import { accepted, type Result } from '../../core/primitives/refusal.ts';
 import type { Topic } from '../../core/state/state.ts';
+import { isLater } from '../../core/streams/entry-ids.ts';
 import { vanishedNote } from '../../core/streams/keys.ts';
-import { isIdBefore } from '../../core/streams/master-clock.ts';
 import { EXTENT_SCRIPT, WRITE_FIELD_SCRIPT } from '../../core/streams/trimming.ts';
 import type { DriverLogger } from '../redis-driver.ts';
 import type { Loss } from './alerts.ts';
@@ -33,7 +33,7 @@ const extentReply = z
 function isGone(before: Extent, now: Extent | undefined): boolean {
   if (now === undefined || now.added < before.added) return true;
   const hasNoFormerEntry =
-    before.lastId !== null && now.firstId !== null && isIdBefore(before.lastId, now.firstId);
+    before.lastId !== null && now.firstId !== null && isLater(now.firstId, before.lastId);
   return hasNoFormerEntry && now.added - now.length < before.added;
 }
 
@@ -54,7 +54,7 @@ async function lookAt(
   if (extent.value === null) return accepted(null);
   const { lastId } = extent.value;
   const done = consumerGroups.filter(
-    (one) => one.pending === 0 && lastId !== null && !isIdBefore(one.lastDeliveredId, lastId),
+    (one) => one.pending === 0 && lastId !== null && !isLater(lastId, one.lastDeliveredId),
   );
   return accepted({
     ...extent.value,
@@ -98,7 +98,7 @@ export class VanishWatch {
     topic: Topic,
     streams: readonly FoundStream[],
   ): Promise<Result<unknown>> {
-    // A change of queues deletes the Streams that it retires.
+    // A change of queues empties the Streams that it retires.
     if (topic.change !== undefined) return accepted(null);
     const { epoch } = session.group;
     const last = this.#seen.get(topic);

@@ -1,9 +1,8 @@
-/** `pollux topic add` and `remove`: the declaration that is sent, and the warnings. */
+/** `pollux topic add`: the declaration that is sent, and its warning. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { json, refusal } from '../../sdk/fake-node.ts';
-import { backlogsOf } from '../consumer-answers.ts';
-import { inTurn, runAgainst } from '../run-against.ts';
+import { json } from '../../sdk/fake-node.ts';
+import { runAgainst } from '../run-against.ts';
 
 test('pollux topic add sends the declaration as it was typed', async () => {
   const line = ['topic', 'add', 'orders', '--queues', 'orders-a=8', '--queues', 'orders-b=8/4'];
@@ -35,15 +34,4 @@ test('pollux topic add warns of queues that are written and not read', async () 
   const line = ['topic', 'add', 'orders', '--queues', 'orders-a=2/4', '--queues', 'orders-b=4/2'];
   const said = await runAgainst(() => json({ kind: 'committed', index: 1 }, 201), line);
   assert.match(said.stdout, /\nwarning: on orders-a, .*: pollux topic set orders --queues orders-a=4\n$/);
-});
-
-test('pollux topic remove says what it leaves unread, or that it cannot tell', async () => {
-  for (const [backlog, text] of [
-    [json(backlogsOf({ unread: 3, pending: 2 })), /leaves 5 unread messages of billing on orders-a\./],
-    [json(backlogsOf({})), /stays\n$/],
-    [refusal('upgradeUnfinished', 409), /backlog could not be read/],
-  ] as const) {
-    const answers = inTurn(backlog, json({ kind: 'committed', index: 1 }));
-    assert.match((await runAgainst(answers, ['topic', 'remove', 'orders'])).stdout, text);
-  }
 });

@@ -43,7 +43,13 @@ test('a queue is stalled while its owner makes no progress, and later if nothing
 
 test('an ordered queue is stalled behind its first message, and not while it waits at its cut', async (t) => {
   const { a, node, topic, start, take, alertAfter } = await ownedQueue(t);
-  node.store.topics.set('default/orders', { ...topic(), order: true });
+  const { queues } = topic();
+  // The leader keeps a cut only while the topic changes, and while another queue is unfinished.
+  await fill(a, queue(1), 1);
+  await a.hset(cutKey(queue(1)), CUT_FIELDS.id, '1-0');
+  const to = queues.map((one, at) => (at === 0 ? { ...one, writeQueues: one.writeQueues - 1 } : one));
+  const change = { from: queues, to, phase: 'draining', sinceIndex: 1 } as const;
+  node.store.topics.set('default/orders', { ...topic(), order: true, change });
   start();
   await a.hset(cutKey(queue(0)), CUT_FIELDS.id, '0-0');
   assert.equal(await alertAfter(UPKEEP_TIMING.stalledMs), 'none');

@@ -94,7 +94,7 @@ function add(store: MutableMetadata, { topic, near, ...author }: Replicated<type
   return accepted(null);
 }
 
-/** Changes what it names; A restore names `queues`, for the sets that change. A topic that only brokers knew becomes declared. */
+/** Changes what it names. Only a restore names `queues`, for the sets that change. A topic that only brokers knew becomes declared. */
 const setSchema = z.strictObject({
   type: z.literal('rocketmqTopic.set'),
   name: rocketmqTopicSchema,

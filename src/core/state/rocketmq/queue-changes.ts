@@ -5,11 +5,11 @@
 import { z } from 'zod';
 import type { GroupName } from '../../primitives/identifiers.ts';
 import { LIMITS } from '../../primitives/limits.ts';
+import { countsOn, groupsOf, layoutText, type QueueCounts } from '../../primitives/queue-counts.ts';
 import { accepted, type Result, refused } from '../../primitives/refusal.ts';
 import { commandRule } from '../command-rule.ts';
 import type { MetadataState, MutableMetadata } from '../state.ts';
 import { countSchema, GOVERNANCE_LEVEL, type Replicated, wallMsSchema } from '../state-parts.ts';
-import { countsOn, groupsOf, layoutText, type QueueCounts } from '../tier/queue-counts.ts';
 import {
   type DeclaredTopic,
   declaredTopicSchema,

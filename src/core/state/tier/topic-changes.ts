@@ -5,6 +5,7 @@
 import { z } from 'zod';
 import { unreachable } from '../../primitives/assert.ts';
 import { commandFor } from '../../primitives/command-line.ts';
+import { countsOn, groupsOf, haveSame, layoutText } from '../../primitives/queue-counts.ts';
 import { accepted, type Result, refused } from '../../primitives/refusal.ts';
 import { commandRule } from '../command-rule.ts';
 import { isManagedRedis, topicKey } from '../queries.ts';
@@ -25,7 +26,6 @@ import {
   wallMsSchema,
 } from '../state-parts.ts';
 import { addChange } from './history.ts';
-import { countsOn, groupsOf, haveSame, layoutText } from './queue-counts.ts';
 import { checkQueues } from './topics.ts';
 
 /** The keys of an ordered topic get other queues, so consumers have to finish the old ones first. */

@@ -1,10 +1,10 @@
 /** Route fences and cuts on the masters of a topic. `core/streams/queue-changes.ts` has the scripts. */
 import type { GroupKey } from '../../../core/primitives/identifiers.ts';
+import { keyClassOf } from '../../../core/primitives/queue-counts.ts';
 import { accepted, type Result, refused } from '../../../core/primitives/refusal.ts';
 import { findTopic } from '../../../core/state/queries.ts';
 import type { MetadataState, Topic } from '../../../core/state/state.ts';
 import { GOVERNANCE_LEVEL } from '../../../core/state/state-parts.ts';
-import { keyClassOf } from '../../../core/state/tier/queue-counts.ts';
 import { CUT_FIELDS, cutKey } from '../../../core/streams/keys.ts';
 import {
   CLEAR_CUTS_SCRIPT,

@@ -1,9 +1,11 @@
 /** The work of each phase of a queue change. All of it can be repeated, so a new leader or master needs no memory. */
+
 import { z } from 'zod';
 import { unreachable } from '../../../core/primitives/assert.ts';
+import { countsOn } from '../../../core/primitives/queue-counts.ts';
 import { accepted, type Result } from '../../../core/primitives/refusal.ts';
-import { countsOn } from '../../../core/state/tier/queue-counts.ts';
 import { type NextPhase, needsCut } from '../../../core/state/tier/topic-changes.ts';
+import { HIGHEST_ENTRY_ID } from '../../../core/streams/entry-ids.ts';
 import { TRIM_SCRIPT } from '../../../core/streams/trimming.ts';
 import { consumerGroupsOn } from '../catalog.ts';
 import { allOf, type MasterSession, script, textReply } from '../master-session.ts';
@@ -31,8 +33,6 @@ export type Step = {
 
 /** Null: the phase goes on. */
 type Progress = Promise<Result<NextPhase | null>>;
-
-const LAST_ID = '18446744073709551615-18446744073709551615';
 
 /** Existing consumer groups get the new queues from their first message, whatever `startFrom` their code has. */
 async function prepare({ topic, sessionOf }: Step): Progress {
@@ -89,7 +89,7 @@ async function retire(step: Step, before: Survey): Progress {
       const transferred = sealed.ok ? await transferDelayed(topic, session, own, sessionOf) : sealed;
       if (!transferred.ok) return transferred;
       const trim = ({ key }: QueueSurvey) =>
-        session.ask(script(TRIM_SCRIPT, [key], [LAST_ID, ...before.consumerGroups]), z.unknown());
+        session.ask(script(TRIM_SCRIPT, [key], [HIGHEST_ENTRY_ID, ...before.consumerGroups]), z.unknown());
       return allOf(own.filter(({ length }) => length > 0).map(trim));
     }),
   );

@@ -1,24 +1,19 @@
 /** Reads how far the consumer groups are with the old queues of a topic that changes. The driver and operators ask this. */
+
 import { z } from 'zod';
 import { commandFor } from '../../../core/primitives/command-line.ts';
 import { counted } from '../../../core/primitives/figure-text.ts';
 import type { GroupKey } from '../../../core/primitives/identifiers.ts';
+import { countsOn } from '../../../core/primitives/queue-counts.ts';
 import { accepted, type Result } from '../../../core/primitives/refusal.ts';
 import type { QueueChange, Topic } from '../../../core/state/state.ts';
-import { countsOn } from '../../../core/state/tier/queue-counts.ts';
 import { needsCut } from '../../../core/state/tier/topic-changes.ts';
+import { isLater } from '../../../core/streams/entry-ids.ts';
 import { CUT_FIELDS, cutKey, streamKey } from '../../../core/streams/keys.ts';
 import { POSITIONS_SCRIPT } from '../../../core/streams/trimming.ts';
-import { countDeadLetters } from '../backlogs.ts';
+import { countDeadLetters, positionsReply } from '../backlogs.ts';
 import { consumerGroupsOn, type FoundStream, findStreams, queueCountOn, sum } from '../catalog.ts';
-import {
-  allOf,
-  entryIdReply,
-  integerReply,
-  type MasterSession,
-  script,
-  textReply,
-} from '../master-session.ts';
+import { allOf, type MasterSession, script, textReply } from '../master-session.ts';
 
 export type ChangingTopic = Topic & { readonly change: QueueChange };
 export type SessionOf = (key: GroupKey) => Promise<Result<MasterSession>>;
@@ -60,10 +55,6 @@ export const streamKeysOn = (topic: Topic, group: GroupKey): string[] =>
     streamKey(topic.cluster, topic.name, queue),
   );
 
-const groupRow = z.tuple([textReply, integerReply, entryIdReply.nullable(), entryIdReply.nullable()]);
-const positionsReply = z.tuple([integerReply, entryIdReply, entryIdReply, z.array(groupRow)]).nullable();
-const padded = (entryId: string): string => entryId.replace(/\d+/g, (digits) => digits.padStart(20, '0'));
-
 async function surveyQueue(
   topic: ChangingTopic,
   consumerGroups: readonly string[],
@@ -88,9 +79,7 @@ async function surveyQueue(
     : accepted(null);
   if (!positions.ok) return positions;
   const [length = 0, , , rows = []] = positions.value ?? [];
-  const open = rows.flatMap(([name, , , oldest]) =>
-    oldest === null ? [] : { name, oldest: padded(oldest) },
-  );
+  const open = rows.flatMap(([name, , , oldest]) => (oldest === null ? [] : { name, oldest }));
   return accepted({
     ...{ session, group, queue, key, length, isRetiring },
     unfinished: open.map(({ name }) => name),
@@ -98,7 +87,7 @@ async function surveyQueue(
       cutId === undefined
         ? null
         : {
-            unfinished: open.filter(({ oldest }) => oldest <= padded(cutId)).map(({ name }) => name),
+            unfinished: open.filter(({ oldest }) => !isLater(oldest, cutId)).map(({ name }) => name),
             passed: consumerGroups.filter((name) => cut.has(CUT_FIELDS.passedPrefix + name)),
           },
   });

@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import fc from 'fast-check';
 import { must } from '../../../../src/core/primitives/assert.ts';
 import { groupKey, groupName, topicName } from '../../../../src/core/primitives/identifiers.ts';
-import { keyClassOf, layoutAfter, layoutText } from '../../../../src/core/state/tier/queue-counts.ts';
+import { keyClassOf, layoutAfter, layoutText } from '../../../../src/core/primitives/queue-counts.ts';
 import { type NextPhase, withChangeBegunAnew } from '../../../../src/core/state/tier/topic-changes.ts';
 import { addGroup, addTopic, declared, type Ledger, MAIN } from '../ledger.ts';
 

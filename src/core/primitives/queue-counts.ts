@@ -1,5 +1,5 @@
 /** Arithmetic on a topic's queue counts, for broker groups and for RocketMQ's broker sets alike. */
-import { accepted, type Result, refused } from '../../primitives/refusal.ts';
+import { accepted, type Result, refused } from './refusal.ts';
 
 export type QueueCounts<Name extends string = string> = {
   readonly group: Name;
