@@ -8,7 +8,7 @@ import { open, rename, rm, stat, writeFile } from 'node:fs/promises';
 import { dirname } from 'node:path';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { z } from 'zod';
-import type { NodeFace } from '../core/node/face.ts';
+import type { NodeApi } from '../core/node/node-api.ts';
 import { must } from '../core/primitives/assert.ts';
 import { messageOf } from '../core/primitives/error-message.ts';
 import { LIMITS } from '../core/primitives/limits.ts';
@@ -44,14 +44,14 @@ type Taking = { readonly release: string; readonly wallMs: number; readonly stal
 
 /** The backup of a node that knows its tier. The node's loop gets a turn after each slice. */
 export async function* backupChunks(
-  face: Pick<NodeFace, 'state' | 'status'>,
+  nodeApi: Pick<NodeApi, 'state' | 'status'>,
   { release, wallMs, stale }: Taking,
 ): AsyncGenerator<Uint8Array> {
   const hash = createHash('sha256');
-  const state = face.state();
+  const state = nodeApi.state();
   const header: BackupHeader = {
     tierId: must(state.tierId, 'only a founded tier is backed up'),
-    node: face.status().node,
+    node: nodeApi.status().node,
     release,
     takenAt: new Date(wallMs).toISOString(),
     index: state.appliedIndex,

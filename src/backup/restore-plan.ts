@@ -22,7 +22,7 @@ import type {
   BrokerGroup,
   MetadataState,
   MutableMetadata,
-  RestoredReigns,
+  RestoredEpochs,
   StopScope,
   Topic,
 } from '../core/state/state.ts';
@@ -83,8 +83,8 @@ type Sides = {
   readonly author: { readonly by: string; readonly wallMs: number };
 };
 
-/** What lets `findRestoredMaster` recognise servers that stayed behind in a reign which the backup knows. */
-export function reignsOf(group: BrokerGroup): RestoredReigns {
+/** What lets `findRestoredMaster` recognise servers that stayed behind in an epoch which the backup knows. */
+export function epochRecordsOf(group: BrokerGroup): RestoredEpochs {
   if (group.reigns.length === 0 && group.restored !== undefined) return group.restored;
   const rank = group.kind === 'http' ? group.epoch : (group.syncSets.at(-1)?.version ?? 0);
   const withSharedAccounts = group.replicas
@@ -115,7 +115,7 @@ function* groups(sides: Sides): Generator<Item> {
       })),
       preferredMaster: null,
       recordId: `restore-${randomUUID().slice(0, 13)}`,
-      ...(watchOnly ? {} : { restored: reignsOf(group) }),
+      ...(watchOnly ? {} : { restored: epochRecordsOf(group) }),
       ...(group.asFound === undefined ? {} : { asFound: group.asFound }),
       ...(group.fromSentinels && { fromSentinels: group.fromSentinels }),
       ...(group.includes === undefined ? {} : { includes: group.includes }),

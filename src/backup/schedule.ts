@@ -6,7 +6,7 @@
 import { mkdir, readdir, rm, stat } from 'node:fs/promises';
 import { join } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
-import type { NodeFace } from '../core/node/face.ts';
+import type { NodeApi } from '../core/node/node-api.ts';
 import { messageOf } from '../core/primitives/error-message.ts';
 import { backupChunks, storeBackup, UNFINISHED } from './backup-file.ts';
 
@@ -18,7 +18,7 @@ const STAMPED = /^\d{8}T\d{6}Z\.backup/;
 type Schedule = { readonly directory: string; readonly intervalSeconds: number; readonly keep: number };
 
 type SchedulePorts = {
-  readonly face: Pick<NodeFace, 'state' | 'status' | 'isCurrent'>;
+  readonly nodeApi: Pick<NodeApi, 'state' | 'status' | 'isCurrent'>;
   readonly release: string;
   readonly wallMs: () => number;
   /** The time of the newest backup, also of one from before this start; 0 while there is none. */
@@ -63,11 +63,11 @@ export class BackupSchedule {
   }
 
   async #takeWhenDue(): Promise<void> {
-    const { face, release, onNewest, logger } = this.#ports;
+    const { nodeApi, release, onNewest, logger } = this.#ports;
     const { directory, intervalSeconds, keep } = this.#schedule;
-    const { tierId } = face.state();
+    const { tierId } = nodeApi.state();
     if (tierId === null) return;
-    const prefix = `pollux-${tierId.slice(0, TIER_ID_CHARACTERS)}-${face.status().node}-`;
+    const prefix = `pollux-${tierId.slice(0, TIER_ID_CHARACTERS)}-${nodeApi.status().node}-`;
     if (this.#newestWallMs === null) {
       const [newest] = await this.#tidiedFiles(prefix);
       this.#newestWallMs = newest === undefined ? 0 : (await stat(newest)).mtimeMs;
@@ -75,11 +75,11 @@ export class BackupSchedule {
     }
     const wallMs = this.#ports.wallMs();
     // A clock that was set back must not suspend backups. A node that is cut off would only repeat its last one.
-    if (Math.abs(wallMs - this.#newestWallMs) < intervalSeconds * 1_000 || !face.isCurrent()) return;
+    if (Math.abs(wallMs - this.#newestWallMs) < intervalSeconds * 1_000 || !nodeApi.isCurrent()) return;
     const stamp = new Date(wallMs).toISOString().replaceAll(/[-:]|\.\d+/g, '');
     const path = join(directory, `${prefix}${stamp}.backup`);
     const earlier = (await this.#tidiedFiles(prefix)).filter((file) => file !== path);
-    const stored = await storeBackup(path, backupChunks(face, { release, wallMs, stale: false }));
+    const stored = await storeBackup(path, backupChunks(nodeApi, { release, wallMs, stale: false }));
     if (!stored.ok) throw new Error(stored.refusal.message);
     this.#newestWallMs = wallMs;
     onNewest(wallMs);

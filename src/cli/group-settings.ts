@@ -6,7 +6,7 @@ import { type Command, Option } from 'commander';
 import { ON_SHORTAGE, USERS_IN, WRITE_POLICIES } from '../contract/choices.ts';
 import type { GroupSettings } from '../contract/groups.ts';
 import { durationText } from '../core/primitives/figure-text.ts';
-import { DEFAULT_PATIENCE_MS, GROUP_DEFAULTS } from '../core/primitives/limits.ts';
+import { DEFAULT_BUSY_TIMEOUT_MS, GROUP_DEFAULTS } from '../core/primitives/limits.ts';
 import { readCount, readTimeFence } from './option-values.ts';
 import { timeFenceText } from './words.ts';
 
@@ -59,7 +59,7 @@ const SETTINGS: { readonly [Name in keyof Values]: Setting<Values[Name]> } = {
     option: () =>
       new Option(
         '--patience-ms <ms>',
-        `how long a master may be busy or unable to serve; unset: ${DEFAULT_PATIENCE_MS}, or a chosen detection time`,
+        `how long a master may be busy or unable to serve; unset: ${DEFAULT_BUSY_TIMEOUT_MS}, or a chosen detection time`,
       ).argParser(readCount(1)),
     text: durationText,
   },

@@ -21,7 +21,7 @@ export type CliIo = {
  * Says on standard error what is being waited for, once that takes longer than a second. A terminal gets one line
  * that is rewritten; a file gets a line now and then.
  */
-const PATIENCE_MS = 1_000;
+const WAIT_LIMIT_MS = 1_000;
 const TERMINAL_INTERVAL_MS = 1_000;
 const FILE_INTERVAL_MS = 10_000;
 
@@ -52,7 +52,7 @@ export function progressOn(io: Pick<CliIo, 'stderr' | 'isTTY'>): Progress {
         const next = io.isTTY ? TERMINAL_INTERVAL_MS : FILE_INTERVAL_MS;
         timer = setTimeout(() => say(next), next);
       };
-      timer = setTimeout(() => say(PATIENCE_MS), PATIENCE_MS);
+      timer = setTimeout(() => say(WAIT_LIMIT_MS), WAIT_LIMIT_MS);
       try {
         return await work;
       } finally {

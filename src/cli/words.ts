@@ -35,7 +35,7 @@ export function phaseText(phase: GroupPhaseAnswer): string {
 /** A group that was declared and has had no master yet. */
 export const NO_MASTER_YET = 'waiting for its first master';
 
-/** A group before its first reign has an active phase and no master: nothing can be written to it. */
+/** A group before its first epoch has an active phase and no master: nothing can be written to it. */
 export const isServing = (group: Pick<GroupSummary, 'phase' | 'master'>): boolean =>
   group.phase.kind === 'active' && group.master !== null;
 

@@ -7,7 +7,7 @@ import { LIMITS } from '../core/primitives/limits.ts';
 
 /** For Node itself, the disk log, tails and the peer port; half of a limit that is too low for that. */
 const OWN_DESCRIPTORS = 512;
-/** One connection probes a Redis server, and one steers it. */
+/** One connection probes a Redis server, and one controls it. */
 const DESCRIPTORS_PER_SERVER = 2;
 /** Shares of what is left: the most for requests to RocketMQ brokers, and the least for clients. */
 const BROKER_REQUESTS_SHARE = 1 / 8;

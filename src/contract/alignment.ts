@@ -32,7 +32,7 @@ const alignmentPlanSchema = z.object({
       z.object({
         replica: knownNameSchema,
         changes: z.array(z.string()).readonly(),
-        /** Differences that aligning does not mend, each with its remedy. */
+        /** Differences that aligning does not repair, each with its remedy. */
         left: z.array(z.string()).readonly(),
         /** Why it could not be read. It gets the changed settings when it is back. */
         error: z.string().nullable(),

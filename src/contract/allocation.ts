@@ -32,7 +32,7 @@ export const allocationQuerySchema = clusterQuerySchema.extend({
 export const allocatedQueueSchema = z.object({
   group: knownNameSchema,
   queue: countSchema,
-  /** IDC of the group's master; null before the group's first reign. */
+  /** IDC of the group's master; null before the group's first epoch. */
   idc: knownNameSchema.nullable(),
 });
 

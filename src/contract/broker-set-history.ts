@@ -43,7 +43,7 @@ export const brokerSetRecordSchema = z.object({
   ),
   /** Null where nobody can say. */
   predictedLossBytes: decimalSchema.nullable(),
-  /** Role changes that were acknowledged, and suspicions of this reign that moved nothing, are steps too. */
+  /** Role changes that were acknowledged, and suspicions of this epoch that moved nothing, are steps too. */
   steps: z.array(recordStepSchema),
   wallMs: wallMsSchema,
 });

@@ -108,7 +108,7 @@ const drillMoveSchema = z.object({
   to: knownNameSchema.nullable(),
   /** Tries so far, the one under way included. */
   attempts: countSchema,
-  /** Epoch of the reign that the last try was to end. */
+  /** Epoch of the epoch that the last try was to end. */
   epoch: epochSchema,
   detail: z.string(),
   changedWallMs: wallMsSchema,

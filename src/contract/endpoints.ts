@@ -280,7 +280,7 @@ const groupEndpoints = {
     ...read,
     ...ofGroup,
     path: '/v1/groups/:group',
-    summary: 'A broker group with the evidence of every vantage',
+    summary: 'A broker group with the evidence of every observer',
     answer: groupDetailSchema,
   },
   groupChange: {

@@ -50,7 +50,7 @@ const settingsShape = {
   /** Silence that raises suspicion. */
   detectionMs: detectionMsSchema,
   /** How long a master may be busy: its host accepts connections, and the server does not answer. */
-  patienceMs: z.int().min(LIMITS.shortestDetectionMs).max(LIMITS.longestPatienceMs).optional(),
+  patienceMs: z.int().min(LIMITS.shortestDetectionMs).max(LIMITS.longestBusyTimeoutMs).optional(),
   /** How long the group is left alone after an automatic failover, unless that is acknowledged; 0: not at all. */
   cooldownMs: z.int().min(0).max(LIMITS.longestCooldownMs),
   /** Where the servers' users are declared. Without it pollux writes files that are valid either way. */
@@ -60,7 +60,7 @@ const settingsShape = {
 export const groupDeclarationSchema = z.strictObject({
   name: nameSchema,
   kind: brokerKindSchema.default('redis'),
-  /** Judge the group and write down what would have been done, beside whoever steers it now; touch nothing. */
+  /** Judge the group and write down what would have been done, beside whoever controls it now; touch nothing. */
   watchOnly: z.boolean().default(false),
   replicas: z.array(replicaDeclarationSchema).min(1).max(LIMITS.replicasPerGroup),
   /** First master; null: the replica that is a master now, or holds the data. */
@@ -139,7 +139,7 @@ export const groupChangeSchema = z
   });
 
 export const takeRequestSchema = z.strictObject({
-  /** First master; null: the one that is seen to reign. */
+  /** First master; null: the one that is seen to epoch. */
   preferredMaster: nameSchema.nullable().default(null),
   /** Give the other servers the first master's settings, in memory and in their files. */
   alignSettings: z.boolean().optional(),
@@ -185,14 +185,14 @@ export const groupSummarySchema = z.object({
   cluster: knownNameSchema,
   name: knownNameSchema,
   kind: brokerKindSchema,
-  /** Somebody else steers it; pollux judges it and touches nothing. */
+  /** Somebody else controls it; pollux judges it and touches nothing. */
   watchOnly: z.boolean(),
   policy: settingsShape.policy,
   onShortage: settingsShape.onShortage,
   timeFenceSeconds: settingsShape.timeFenceSeconds,
-  /** Reign that is active, or was last; 0 before the first. */
+  /** Epoch that is active, or was last; 0 before the first. */
   epoch: epochSchema,
-  /** Null before the first reign; while the phase is not active it is the master of the reign that ends. */
+  /** Null before the first epoch; while the phase is not active it is the master of the epoch that ends. */
   master: z.object({ replica: knownNameSchema, site: knownNameSchema, address: addressSchema }).nullable(),
   phase: groupPhaseSchema,
   replicas: countSchema,
@@ -260,7 +260,7 @@ export const groupDetailSchema = groupSummarySchema.extend({
       cut: decimalSchema,
     }),
   ),
-  /** Promotions aborted since the newest reign. Each candidate may have been made a master all the same. */
+  /** Promotions aborted since the newest epoch. Each candidate may have been made a master all the same. */
   givenUp: z.array(
     z.object({
       epoch: epochSchema,

@@ -75,11 +75,11 @@ const pulseGroupSchema = z.object({
   level: levelSchema,
   /** What is amiss, worst first, a few words each; empty where the level is `ok`. */
   troubles: z.array(z.string()),
-  /** Only broker sets are `masterless`. While a group is fencing or promoting, its `master` is that of the reign that ends. */
+  /** Only broker sets are `masterless`. While a group is fencing or promoting, its `master` is that of the epoch that ends. */
   phase: z.enum(['active', 'fencing', 'promoting', 'masterless']),
   /** The failover or move that runs, with its history record. */
   move: z.object({ recordId: z.string(), reason: z.string() }).nullable(),
-  /** `watchOnly`: somebody else steers it. `routesOnly`: a broker set that only registers here. */
+  /** `watchOnly`: somebody else controls it. `routesOnly`: a broker set that only registers here. */
   steering: z.enum(['managed', 'watchOnly', 'routesOnly']),
   /** These two are null for `routesOnly`. */
   epoch: countSchema.nullable(),
@@ -93,7 +93,7 @@ const pulseGroupSchema = z.object({
   servers: z.array(pulseServerSchema),
   /** Growth of the master's stream in the last second. A Redis master pings its slaves, so it is never quite 0. */
   writtenBytesPerSecond: rateSchema,
-  /** Null while it has no master that works, and where pollux does not steer it. */
+  /** Null while it has no master that works, and where pollux does not control it. */
   nextFailure: nextFailureSchema.nullable(),
   alerts: countSchema,
 });

@@ -47,7 +47,7 @@ export const routeWriteSchema = z.object({
 export const routeGroupSchema = z.object({
   group: knownNameSchema,
   epoch: epochSchema,
-  /** IDC of the master, or of the last one while the group has none; null before the first reign. */
+  /** IDC of the master, or of the last one while the group has none; null before the first epoch. */
   idc: knownNameSchema.nullable(),
   /** The master stands in the IDC that was asked for. */
   near: z.boolean(),

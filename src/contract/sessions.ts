@@ -4,7 +4,7 @@ import { LIMITS } from '../core/primitives/limits.ts';
 import {
   BUCKETS,
   REPORT_LIMITS,
-  type SessionOrders,
+  type SessionAssignment,
   type SessionReport,
 } from '../core/streams/session-messages.ts';
 import { allocatedQueueSchema, memberSchema } from './allocation.ts';
@@ -93,7 +93,7 @@ const queuesSchema = listOf(
 );
 const problemsSchema = listOf(z.object({ code: refusalCodeSchema, message: z.string() }));
 
-export const sessionOrdersSchema = z.object({
+export const sessionAssignmentSchema = z.object({
   orders: z.string(),
   consumer: z
     .object({
@@ -112,7 +112,7 @@ export const sessionOrdersSchema = z.object({
   problems: problemsSchema,
   wantsGaps: z.boolean().optional(),
   wallMs: wallMsSchema,
-}) satisfies z.ZodType<SessionOrders>;
+}) satisfies z.ZodType<SessionAssignment>;
 
 const clientSchema = z.object({
   /** Left out for a client of Streams. On RocketMQ `session` is the client id, and `application` a producer's group. */
@@ -226,7 +226,7 @@ export const sessionEndpoints = {
     path: '/v1/sessions',
     summary: 'A producer or consumer reports and gets its orders; held open while there is nothing new',
     body: sessionReportSchema,
-    answer: sessionOrdersSchema,
+    answer: sessionAssignmentSchema,
   },
   clientList: {
     ...read,

@@ -16,7 +16,7 @@ export const keptTailSchema = z.object({
   file: z.string(),
   sha256: z.string(),
   lineage: z.string(),
-  /** Where the reign that cut it off began, and where it ended itself. */
+  /** Where the epoch that cut it off began, and where it ended itself. */
   cut: decimalSchema,
   offset: decimalSchema,
   bytes: countSchema,
@@ -28,7 +28,7 @@ export const keptTailSchema = z.object({
 });
 
 export const tailQuerySchema = clusterQuerySchema.extend({
-  /** The reign that cut it off; the newest that is kept where it is left out. */
+  /** The epoch that cut it off; the newest that is kept where it is left out. */
   epoch: countText(1, 999_999_999).optional(),
   limit: countText(1, LIMITS.tailCommandsShown).default(100),
 });

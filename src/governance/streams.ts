@@ -27,8 +27,8 @@ export async function sampleStreams(
   { state, topics, owners }: StreamsTask,
 ): Promise<Result<FindingOf<'streams'>>> {
   // The node has just confirmed that this state is current. A fence or a release ends the connection at the server.
-  const face = { state: () => state, status: () => ({ node: self }), isCurrent: () => true };
-  const opened = await MasterSession.open(settings, { face, clock, openConnection }, group);
+  const nodeApi = { state: () => state, status: () => ({ node: self }), isCurrent: () => true };
+  const opened = await MasterSession.open(settings, { nodeApi, clock, openConnection }, group);
   if (!opened.ok) return opened;
   const session = opened.value;
   const untilMs = clock.now().monotonicMs + STREAM_LIMITS.countingMs;

@@ -4,7 +4,7 @@
  */
 import { createHash, timingSafeEqual } from 'node:crypto';
 import { ENDPOINTS, type Endpoint } from '../contract/endpoints.ts';
-import type { NodeFace } from '../core/node/face.ts';
+import type { NodeApi } from '../core/node/node-api.ts';
 import { TokenBarrier } from '../core/node/token-barrier.ts';
 import { LIMITS } from '../core/primitives/limits.ts';
 import { accepted, type Result, refused } from '../core/primitives/refusal.ts';
@@ -49,20 +49,20 @@ export function authorize(
 }
 
 export class Authorization {
-  readonly #face: NodeFace;
+  readonly #nodeApi: NodeApi;
   readonly #barrier: TokenBarrier;
 
-  constructor(face: NodeFace) {
-    this.#face = face;
-    this.#barrier = new TokenBarrier(face);
+  constructor(nodeApi: NodeApi) {
+    this.#nodeApi = nodeApi;
+    this.#barrier = new TokenBarrier(nodeApi);
   }
 
   /** Whether the body may be read. A token that this node does not know may have been added a moment ago. */
   async admit(header: string | undefined): Promise<Result<unknown>> {
-    const known = authorize(this.#face.state().tokens, header);
+    const known = authorize(this.#nodeApi.state().tokens, header);
     if (known.ok || !BEARER.test(header ?? '')) return known;
     const passed = await this.#barrier.passForLogin();
-    return passed.ok ? authorize(this.#face.state().tokens, header) : passed;
+    return passed.ok ? authorize(this.#nodeApi.state().tokens, header) : passed;
   }
 
   /** Calls `work` with the id of the token, in the turn that found it valid. The id is empty where no token is needed. */
@@ -76,7 +76,7 @@ export class Authorization {
     const passed = endpoint === ENDPOINTS.heartbeat ? accepted(null) : await this.#barrier.pass();
     // The last node of a lost tier has to give its backup, by the tokens that it knows.
     if (!passed.ok && endpoint !== ENDPOINTS.backup) return passed;
-    const operator = authorize(this.#face.state().tokens, header);
+    const operator = authorize(this.#nodeApi.state().tokens, header);
     return operator.ok ? work(operator.value.by) : operator;
   }
 }

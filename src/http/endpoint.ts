@@ -13,7 +13,7 @@ import type { Alert } from '../core/alerts/board.ts';
 import type { ClientRequest, ReplyValue } from '../core/context/requests.ts';
 import type { StreamsPort } from '../core/context/streams-port.ts';
 import type { GovernancePort } from '../core/governance/port.ts';
-import type { NodeFace } from '../core/node/face.ts';
+import type { NodeApi } from '../core/node/node-api.ts';
 import type { NodeFinding } from '../core/node/node-health.ts';
 import type { ClockPort, TimerPort } from '../core/node/ports.ts';
 import { InvariantError } from '../core/primitives/assert.ts';
@@ -39,7 +39,7 @@ import { refusalOfIssues } from './refusals.ts';
 export type HttpListenerPorts = {
   /** Of this node; shown in `/v1/status` and `/openapi.json`. */
   readonly version: string;
-  readonly face: NodeFace;
+  readonly nodeApi: NodeApi;
   readonly nodeFindings?: () => readonly NodeFinding[];
   /** Where the configuration file of this node says that the others answer. */
   readonly httpUrls: ReadonlyMap<NodeName, string>;
@@ -200,7 +200,7 @@ export async function propose(
   command: Command,
   wrapper: string | null = null,
 ): Promise<Result<Committed>> {
-  const reply = await ports.face.submit({ type: 'propose', command });
+  const reply = await ports.nodeApi.submit({ type: 'propose', command });
   if (!reply.ok) return { ok: false, refusal: unwrapField(reply.refusal, wrapper) };
   if (reply.value.kind !== 'committed') return unexpectedReply('propose', reply.value);
   return accepted({ kind: 'committed', index: reply.value.index });
@@ -242,7 +242,7 @@ export function withFieldNamed<Value>(
 
 /** Waits until this node's state is at least as new as now. */
 export async function readBarrier(ports: HttpListenerPorts): Promise<Result<null>> {
-  const reply = await ports.face.submit({ type: 'readBarrier' });
+  const reply = await ports.nodeApi.submit({ type: 'readBarrier' });
   if (!reply.ok) return reply;
   return reply.value.kind === 'current' ? accepted(null) : unexpectedReply('readBarrier', reply.value);
 }
@@ -289,9 +289,9 @@ export function requireIdc(state: MetadataState, idc: string, field: string): Re
 }
 
 /** What this node seals with a steering secret of its own, no other node could open. */
-export function checkSteeringSecret({ face, nodeFindings }: HttpListenerPorts): Result<null> {
+export function checkSteeringSecret({ nodeApi, nodeFindings }: HttpListenerPorts): Result<null> {
   const own = nodeFindings?.().find(
-    ({ node, name }) => name === 'steeringSecretDiffers' && node === face.status().node,
+    ({ node, name }) => name === 'steeringSecretDiffers' && node === nodeApi.status().node,
   );
   return own === undefined
     ? accepted(null)

@@ -7,7 +7,7 @@ import type { ServerResponse } from 'node:http';
 import type { AlertEventAnswer } from '../contract/alerts.ts';
 import type { TierEventAnswer } from '../contract/events.ts';
 import type { TierEvent } from '../core/context/effects.ts';
-import type { NodeFace } from '../core/node/face.ts';
+import type { NodeApi } from '../core/node/node-api.ts';
 import { LIMITS } from '../core/primitives/limits.ts';
 import { accepted, type Result, refused } from '../core/primitives/refusal.ts';
 import { visibleJson } from '../core/primitives/visible-text.ts';
@@ -95,7 +95,7 @@ export type EventStream = 'events' | 'alertEvents';
 /** What each stream says of an event. Released clients know only the types that `/v1/events` had, so it gets no others. */
 function viewsOf(
   event: TierEvent,
-  face: NodeFace,
+  nodeApi: NodeApi,
 ): { events?: TierEventAnswer; alertEvents?: AlertEventAnswer } {
   switch (event.type) {
     case 'leadership':
@@ -107,7 +107,7 @@ function viewsOf(
     case 'alertCleared': {
       const alertEvents = { ...event, alert: alertAnswer(event.alert) };
       const { subject, message } = event.alert;
-      if (event.type === 'alertCleared' || subject.group === undefined || face.status().role !== 'leader')
+      if (event.type === 'alertCleared' || subject.group === undefined || nodeApi.status().role !== 'leader')
         return { alertEvents };
       return {
         alertEvents,
@@ -126,12 +126,12 @@ const frameOf = (event: TierEventAnswer | AlertEventAnswer): string =>
 /** The readers of `/v1/events` and `/v1/alerts/events`. */
 export class EventStreams {
   readonly #readers: StreamReaders<EventStream>;
-  readonly #face: NodeFace;
+  readonly #nodeApi: NodeApi;
   #unsubscribe: (() => void) | null = null;
   #keepAlive: NodeJS.Timeout | null = null;
 
-  constructor(face: NodeFace, bytesPerReader: number = LIMITS.eventStreamBytes) {
-    this.#face = face;
+  constructor(nodeApi: NodeApi, bytesPerReader: number = LIMITS.eventStreamBytes) {
+    this.#nodeApi = nodeApi;
     const limits = { of: 'events', readers: LIMITS.eventStreams, bytesPerReader };
     this.#readers = new StreamReaders(limits, () => this.#stop());
   }
@@ -146,7 +146,7 @@ export class EventStreams {
 
   add(response: ServerResponse, stream: EventStream): void {
     if (!this.#readers.add(response, stream)) return;
-    this.#unsubscribe ??= this.#face.subscribe((event) => this.#send(event));
+    this.#unsubscribe ??= this.#nodeApi.subscribe((event) => this.#send(event));
     this.#keepAlive ??= setInterval(() => this.#readers.sendAll(': still here\n\n'), KEEP_ALIVE_MS).unref();
   }
 
@@ -155,7 +155,7 @@ export class EventStreams {
   }
 
   #send(event: TierEvent): void {
-    for (const [stream, view] of Object.entries(viewsOf(event, this.#face))) {
+    for (const [stream, view] of Object.entries(viewsOf(event, this.#nodeApi))) {
       const frame = frameOf(view);
       for (const [reader, asked] of this.#readers.entries())
         if (asked === stream) this.#readers.send(reader, frame);

@@ -50,8 +50,8 @@ export function createHttpListener(given: HttpListenerPorts): HttpListener {
   const pulse = new Pulse(given);
   const ports: HttpListenerPorts = { provenRate: (idc) => pulse.provenRate(idc), ...given };
   const server = createServer(ports);
-  const streams = new EventStreams(ports.face);
-  const news = new RouteNews(ports.face);
+  const streams = new EventStreams(ports.nodeApi);
+  const news = new RouteNews(ports.nodeApi);
   registerRoutes(server, new RouteAnswers(ports, news));
   registerEvents(server, streams, 'events');
   registerEvents(server, streams, 'alertEvents');
@@ -205,7 +205,7 @@ function registerEndpoints(server: FastifyInstance, ports: HttpListenerPorts, pu
   const tails = new InFlight(LIMITS.tailsReadAtOnce, 'readings of kept tails');
   const reports = new InFlight(SESSION_LIMITS.forwards, 'reports of clients');
   const lists = new InFlight(SESSION_LIMITS.listsAtOnce, 'lists of clients');
-  const authorization = new Authorization(ports.face);
+  const authorization = new Authorization(ports.nodeApi);
   const ofTheirOwn = new Map([
     ['heartbeat', heartbeats],
     ['tailGet', tails],
@@ -348,9 +348,9 @@ function registerOperationalPages(server: FastifyInstance, ports: HttpListenerPo
   // Ready: its state is current, a leader is known, and the tier has recorded this node's data directory. From then on
   // the tier would notice a lost disk.
   registerHealthPage(server, '/readyz', (reply) => {
-    const current = ports.face.isCurrent();
-    const { leader, node } = ports.face.status();
-    const joined = ports.face.state().joined.has(node);
+    const current = ports.nodeApi.isCurrent();
+    const { leader, node } = ports.nodeApi.status();
+    const joined = ports.nodeApi.state().joined.has(node);
     const ready = current && leader !== null && joined;
     return reply.code(ready ? 200 : 503).send({ ready, current, leader, joined });
   });

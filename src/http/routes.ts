@@ -7,7 +7,7 @@
 import { ENDPOINTS } from '../contract/endpoints.ts';
 import type { RouteAnswer } from '../contract/routes.ts';
 import type { TierEvent } from '../core/context/effects.ts';
-import type { NodeFace } from '../core/node/face.ts';
+import type { NodeApi } from '../core/node/node-api.ts';
 import {
   type ClusterName,
   clusterName,
@@ -20,7 +20,7 @@ import {
 } from '../core/primitives/identifiers.ts';
 import { LIMITS } from '../core/primitives/limits.ts';
 import { accepted, type Result, refused } from '../core/primitives/refusal.ts';
-import { type Route, type RouteQuery, reigningMaster, routeOf } from '../core/routing/route.ts';
+import { type Route, type RouteQuery, masterOfCurrentEpoch, routeOf } from '../core/routing/route.ts';
 import { findTopic } from '../core/state/queries.ts';
 import { type HttpListenerPorts, parsePart, readBarrier } from './endpoint.ts';
 
@@ -54,17 +54,17 @@ type Waiting = {
  */
 
 export class RouteNews {
-  readonly #face: NodeFace;
+  readonly #nodeApi: NodeApi;
   readonly #limit: number;
   readonly #waiting = new Set<Waiting>();
   /** When each group last changed, as far as this listener has seen it. */
   readonly #changedAt = new Map<GroupKey, number>();
   readonly #unsubscribe: () => void;
 
-  constructor(face: NodeFace, limit: number = LIMITS.routesHeld) {
-    this.#face = face;
+  constructor(nodeApi: NodeApi, limit: number = LIMITS.routesHeld) {
+    this.#nodeApi = nodeApi;
     this.#limit = limit;
-    this.#unsubscribe = face.subscribe((event) => this.#note(event));
+    this.#unsubscribe = nodeApi.subscribe((event) => this.#note(event));
   }
 
   /** Number of held answers; never above the limit. */
@@ -80,10 +80,10 @@ export class RouteNews {
     topic: { readonly cluster: ClusterName; readonly topic: TopicName },
     { after, holdMs }: { readonly after: number; readonly holdMs: number },
   ): Promise<void> {
-    const found = findTopic(this.#face.state(), topic.cluster, topic.topic);
+    const found = findTopic(this.#nodeApi.state(), topic.cluster, topic.topic);
     const groups = new Set(found?.queues.map(({ group }) => group) ?? []);
     // A group may have changed before this listener opened. Then the last change of any route counts.
-    const revision = this.#face.routesRevision();
+    const revision = this.#nodeApi.routesRevision();
     const isNews = [...groups].some((group) => (this.#changedAt.get(group) ?? revision) > after);
     if ((isNews && this.#canBeWritten(groups)) || groups.size === 0 || this.#waiting.size >= this.#limit)
       return Promise.resolve();
@@ -124,10 +124,10 @@ export class RouteNews {
   }
 
   #canBeWritten(groups: ReadonlySet<GroupKey>): boolean {
-    const declared = this.#face.state().groups;
+    const declared = this.#nodeApi.state().groups;
     return [...groups].some((key) => {
       const group = declared.get(key);
-      return group !== undefined && reigningMaster(group) !== null;
+      return group !== undefined && masterOfCurrentEpoch(group) !== null;
     });
   }
 
@@ -139,19 +139,19 @@ export class RouteNews {
 }
 
 function isMasterProven(
-  face: NodeFace,
+  nodeApi: NodeApi,
   { cluster }: Route,
   { group, master }: Route['groups'][number],
 ): boolean {
-  const standing = face.masterStanding(groupKey(cluster, group));
+  const standing = nodeApi.masterStanding(groupKey(cluster, group));
   return standing.kind === 'proven' && standing.master === master?.replica;
 }
 
-const routeView = (face: NodeFace, route: Route): RouteAnswer => ({
+const routeView = (nodeApi: NodeApi, route: Route): RouteAnswer => ({
   ...route,
   groups: route.groups.map((group) => ({
     ...group,
-    ...(route.stale ? { masterProven: isMasterProven(face, route, group) } : {}),
+    ...(route.stale ? { masterProven: isMasterProven(nodeApi, route, group) } : {}),
     slaves: [...group.slaves],
     write: group.write === null ? null : { ...group.write, user: `w-${group.write.syncSetVersion}` },
   })),
@@ -185,7 +185,7 @@ const placedKey = (url: string, idc: SiteName | null): string => `${url} ${idc ?
 /** IDC of a client that named none. The witness site is no IDC, so its clients are near to nothing. */
 export function idcOfClient(ports: HttpListenerPorts, address: string | undefined): SiteName | null {
   const idc = address === undefined ? null : ports.idcOfAddress(address);
-  return idc !== null && ports.face.state().sites.get(idc)?.kind === 'idc' ? idc : null;
+  return idc !== null && ports.nodeApi.state().sites.get(idc)?.kind === 'idc' ? idc : null;
 }
 
 export class RouteAnswers {
@@ -213,8 +213,8 @@ export class RouteAnswers {
       ? this.#entries.get(placedKey(url, idcOfClient(this.#ports, address)))
       : entry;
     if (placed === undefined || placed.body === null) return null;
-    const { face } = this.#ports;
-    return placed.revision === face.routesRevision() && face.isCurrent() ? placed.body : null;
+    const { nodeApi } = this.#ports;
+    return placed.revision === nodeApi.routesRevision() && nodeApi.isCurrent() ? placed.body : null;
   }
 
   /** Makes the answer. Refusals: invalidRequest, those of `routeOf`, those of a read barrier. */
@@ -231,16 +231,16 @@ export class RouteAnswers {
       const barrier = await readBarrier(this.#ports);
       if (!barrier.ok) return barrier;
     }
-    const { face } = this.#ports;
+    const { nodeApi } = this.#ports;
     const query = byAddress
       ? { ...asked.value.query, idc: idcOfClient(this.#ports, address) }
       : asked.value.query;
-    const revision = face.routesRevision();
-    const current = face.isCurrent();
+    const revision = nodeApi.routesRevision();
+    const current = nodeApi.isCurrent();
     // After a read barrier the answer is current, whatever happens to the leader from then on.
-    const route = routeOf(face.state(), query, { index: revision, stale: !current && !linearizable });
+    const route = routeOf(nodeApi.state(), query, { index: revision, stale: !current && !linearizable });
     if (!route.ok) return route;
-    const text = JSON.stringify(routeView(face, route.value));
+    const text = JSON.stringify(routeView(nodeApi, route.value));
     const body = { text, byteLength: Buffer.byteLength(text) };
     if (current && !linearizable && hold === null && url.length <= REMEMBERED_URL_CHARACTERS) {
       const entry = { query, byAddress, revision, body };

@@ -31,7 +31,7 @@ function measured(driver: DriverPort, observed: (observation: Observation) => vo
         handler(observation);
       }),
     probeFresh: (target, timeoutMs) => driver.probeFresh(target, timeoutMs),
-    steer: (request) => driver.steer(request),
+    control: (request) => driver.control(request),
     close: () => driver.close(),
   };
 }

@@ -3,7 +3,7 @@
 import { Worker } from 'node:worker_threads';
 import type { RocketmqPort } from '../core/context/rocketmq-port.ts';
 import { GOVERNANCE_LIMITS } from '../core/governance/limits.ts';
-import type { NodeFace } from '../core/node/face.ts';
+import type { NodeApi } from '../core/node/node-api.ts';
 import type { ClockPort } from '../core/node/ports.ts';
 import { Governance } from '../governance/node-side/governance.ts';
 import { inSlices } from '../http/pulse/turns.ts';
@@ -22,7 +22,7 @@ export type WorkerSetup = {
 };
 
 type Parts = {
-  readonly face: NodeFace;
+  readonly nodeApi: NodeApi;
   readonly clock: ClockPort;
   readonly logger: Logger;
   readonly transport: TcpTransport;
@@ -31,7 +31,7 @@ type Parts = {
 
 export function openGovernance(
   configuration: Configuration,
-  { face, clock, logger, transport, secret }: Parts,
+  { nodeApi, clock, logger, transport, secret }: Parts,
 ): Governance {
   const secrets = new Map<string, string>();
   const keep: SecretReader = (source, what) => {
@@ -45,7 +45,7 @@ export function openGovernance(
   const workerData: WorkerSetup = { configuration: settings, secrets };
   const resourceLimits = { maxOldGenerationSizeMb: GOVERNANCE_LIMITS.workerHeapMb };
   const governance = new Governance({
-    ...{ face, clock, inSlices },
+    ...{ nodeApi, clock, inSlices },
     spawn: () =>
       new Worker(new URL('./governance-worker.js', import.meta.url), { workerData, resourceLimits }),
     isConnected: (node) => transport.peers().get(node)?.connected ?? false,

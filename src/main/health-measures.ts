@@ -2,7 +2,7 @@
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { type Alert, isNamed, isTrouble, mostSevere } from '../core/alerts/board.ts';
 import { ALERT_CODES } from '../core/alerts/released.ts';
-import type { NodeFace } from '../core/node/face.ts';
+import type { NodeApi } from '../core/node/node-api.ts';
 import { SERVER_STATES, type ServerHealth } from '../core/node/server-health.ts';
 import { tierHealth } from '../core/node/tier-health.ts';
 import { groupKey } from '../core/primitives/identifiers.ts';
@@ -22,19 +22,19 @@ const WRITE_GAUGES = [
 /** The loop has a turn between the stages, each of which walks through all servers. */
 export async function setHealth(
   measures: Measures,
-  face: NodeFace,
+  nodeApi: NodeApi,
   nodeAlerts: readonly Alert[],
 ): Promise<void> {
-  const servers = face.serverHealth();
+  const servers = nodeApi.serverHealth();
   await nextTurn();
-  const alerts = [...nodeAlerts, ...face.alerts()];
+  const alerts = [...nodeAlerts, ...nodeApi.alerts()];
   for (const state of SERVER_STATES)
     measures.set('pollux_servers', { state }, servers.filter((server) => server.state === state).length);
-  measures.set('pollux_health', {}, HEALTH_VALUES[tierHealth(face, servers, nodeAlerts).level]);
+  measures.set('pollux_health', {}, HEALTH_VALUES[tierHealth(nodeApi, servers, nodeAlerts).level]);
   setAlerts(measures, alerts);
-  setReleasedAlerts(measures, face, alerts);
+  setReleasedAlerts(measures, nodeApi, alerts);
   await nextTurn();
-  setWrites(measures, face, servers, alerts);
+  setWrites(measures, nodeApi, servers, alerts);
 }
 
 function setAlerts(measures: Measures, alerts: readonly Alert[]): void {
@@ -66,13 +66,13 @@ function setAlerts(measures: Measures, alerts: readonly Alert[]): void {
 }
 
 /** The two metrics that showed alerts before they had names. */
-function setReleasedAlerts(measures: Measures, face: NodeFace, alerts: readonly Alert[]): void {
+function setReleasedAlerts(measures: Measures, nodeApi: NodeApi, alerts: readonly Alert[]): void {
   // Only the leader counts, so that a sum over the nodes is right.
-  const counted = face.status().role === 'leader' ? alerts.filter(isTrouble) : [];
+  const counted = nodeApi.status().role === 'leader' ? alerts.filter(isTrouble) : [];
   for (const code of ALERT_CODES)
     measures.set('pollux_alerts', { code }, counted.filter((alert) => alert.code === code).length);
   measures.clear('pollux_node_alerts');
-  for (const { node } of face.nodeHealth().nodes)
+  for (const { node } of nodeApi.nodeHealth().nodes)
     measures.set('pollux_node_alerts', { peer: node, cause: 'nodeSilent' }, 0);
   for (const { name, subject } of alerts)
     if (subject.kind === 'node') measures.set('pollux_node_alerts', { peer: subject.node, cause: name }, 1);
@@ -100,11 +100,11 @@ function isBlocked(group: BrokerGroup, servers: readonly ServerHealth[]): boolea
 /** The node's own probes count beside the replicated state, because the state does not change without a majority. */
 function setWrites(
   measures: Measures,
-  face: NodeFace,
+  nodeApi: NodeApi,
   servers: readonly ServerHealth[],
   alerts: readonly Alert[],
 ): void {
-  const { groups, brokerSets, namedSets } = face.state();
+  const { groups, brokerSets, namedSets } = nodeApi.state();
   const byGroup = new Map<string, ServerHealth[]>();
   for (const server of servers) {
     const key = groupKey(server.cluster, server.group);

@@ -11,7 +11,7 @@ import type { Command } from '../core/state/command.ts';
 
 export const LOOK_INTERVAL_MS = 20;
 /** How long the majority that founds a tier waits for the nodes that it has not heard yet. */
-const FOUNDING_PATIENCE_MS = 1_000;
+const FOUNDING_TIMEOUT_MS = 1_000;
 const ASK_INTERVAL_MS = 300;
 
 /** What a node has seen of a peer; `tierId` is what that one said of itself when they connected. */
@@ -53,7 +53,7 @@ export function judgeFirstStart(
   if (seen.some(({ tierId }) => tierId !== null)) return 'askToJoin';
   if (majorityForMs === null || isReplacement) return 'wait';
   const areAllHere = seen.every(({ connected }) => connected);
-  return areAllHere || majorityForMs >= FOUNDING_PATIENCE_MS ? 'found' : 'wait';
+  return areAllHere || majorityForMs >= FOUNDING_TIMEOUT_MS ? 'found' : 'wait';
 }
 
 export const lostDiskMessage = (node: NodeName, dataDirectory: string): string =>

@@ -139,10 +139,10 @@ function httpListenerOf(
   settings: RedisDriverOptions | null,
 ): HttpListener {
   const { runtime, clock, logger, metrics, tails, transport, guards } = ports;
-  const face = runtime.face();
+  const nodeApi = runtime.nodeApi();
   return createHttpListener({
     version: VERSION,
-    face,
+    nodeApi,
     clock,
     timers: systemTimers,
     ...undeclared,
@@ -151,7 +151,7 @@ function httpListenerOf(
     rocketmqAccess: guards.rocketmqAccess(),
     nodeFindings: () => runtime.nodeFindings(),
     sealPassword: settings && ((group, password) => sealPassword({ settings, target: { group } }, password)),
-    streams: settings === null ? undefined : createStreamsPort(settings, { face, clock, openConnection }),
+    streams: settings === null ? undefined : createStreamsPort(settings, { nodeApi, clock, openConnection }),
     governance: ports.governance,
     nodeAlerts: ports.alerts.list,
     peers: () => transport.peers(),
@@ -173,7 +173,7 @@ function sentinelListenerOf(
   return createSentinelListener(
     { ...settings, nodes: voters, isConnected, version: VERSION },
     {
-      face: runtime.face(),
+      nodeApi: runtime.nodeApi(),
       clock,
       ...undeclared,
       guard: guards.ofListener('sentinel'),
@@ -197,7 +197,7 @@ function rocketmqListenerOf(
   return createRocketmqListener(
     { ...settings, version: VERSION },
     {
-      face: runtime.face(),
+      nodeApi: runtime.nodeApi(),
       clock,
       timers: systemTimers,
       idcOfAddress,

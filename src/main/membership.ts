@@ -58,8 +58,8 @@ export function membershipOf(restored: RestoredLog, configured: ConfiguredNodes)
     return { ok: true, value: { decidedBy: 'file', voters: nodes, differences: [] } };
   }
   const sites = new Map(members.map(({ node, site }) => [node, site]));
-  const strangers = nodes.filter(({ node }) => !sites.has(node));
-  if (strangers.length * 2 > nodes.length || !sites.has(self))
+  const unknownPeers = nodes.filter(({ node }) => !sites.has(node));
+  if (unknownPeers.length * 2 > nodes.length || !sites.has(self))
     return { ok: false, refusal: { code: 'tierOfOtherNodes', members: [...sites.keys()] } };
   const value = { decidedBy: 'tier', voters: members, differences: differencesOf(members, nodes) } as const;
   return { ok: true, value };
@@ -73,8 +73,8 @@ function differencesOf(members: readonly Voter[], nodes: readonly Voter[]): Memb
     if (configured === undefined) return [{ kind: 'noAddress', node }];
     return configured === site ? [] : [{ kind: 'otherSite', node, configured, replicated: site }];
   });
-  const strangers = nodes.filter(({ node }) => !names.has(node));
-  return [...ofMembers, ...strangers.map(({ node }) => ({ kind: 'noMember', node }) as const)];
+  const unknownPeers = nodes.filter(({ node }) => !names.has(node));
+  return [...ofMembers, ...unknownPeers.map(({ node }) => ({ kind: 'noMember', node }) as const)];
 }
 
 /** Null where the directory holds no founding. The first one in the log is the one that counts. */

@@ -8,7 +8,7 @@ import type { TierEvent } from '../core/context/effects.ts';
 import type { BrokerAnswer } from '../core/context/rocketmq-port.ts';
 import type { ClientFigures } from '../core/context/session-requests.ts';
 import type { Observation } from '../core/detection/evidence.ts';
-import type { NodeFace } from '../core/node/face.ts';
+import type { NodeApi } from '../core/node/node-api.ts';
 import type { ClockPort } from '../core/node/ports.ts';
 import { LIMITS, STATE_SHARES } from '../core/primitives/limits.ts';
 import type { ShareBytes } from '../core/state/budget.ts';
@@ -73,12 +73,12 @@ export function setBrokerSets(measures: Measures, state: MetadataState): void {
 }
 
 /** By this node, and on every node by what the others told it. */
-function setBrokerEvidence(measures: Measures, face: Pick<NodeFace, 'state' | 'brokerEvidence'>): void {
+function setBrokerEvidence(measures: Measures, nodeApi: Pick<NodeApi, 'state' | 'brokerEvidence'>): void {
   measures.clear('pollux_broker_evidence_age_seconds');
-  for (const { key, cluster, name, brokers } of face.state().brokerSets.values()) {
+  for (const { key, cluster, name, brokers } of nodeApi.state().brokerSets.values()) {
     const ids = new Map([...brokers.values()].map(({ id, address }) => [address, id]));
     const refs = [...ids.keys()].map((address) => ({ cluster, name, address }));
-    for (const { ref, vantage, ageMs } of face.brokerEvidence(refs)) {
+    for (const { ref, observer: vantage, ageMs } of nodeApi.brokerEvidence(refs)) {
       const labels = { broker_set: key, broker: ids.get(ref.address) ?? 0, vantage };
       measures.set('pollux_broker_evidence_age_seconds', labels, ageMs / 1_000);
     }
@@ -186,15 +186,15 @@ function phasesOf({ evidence, steps }: HistoryRecord): [phase: string, ms: numbe
 
 function moveMeasures(
   measures: Measures,
-  face: Pick<NodeFace, 'state' | 'status'>,
+  nodeApi: Pick<NodeApi, 'state' | 'status'>,
   startedWallMs: number,
 ): MoveMeasures {
   let counted = new Set<string>();
   return {
     published(event) {
       if (event.type !== 'groupPhase') return;
-      const leads = face.status().role === 'leader';
-      const { history } = face.state();
+      const leads = nodeApi.status().role === 'leader';
+      const { history } = nodeApi.state();
       const kept = new Set(history.map(({ id }) => id));
       counted = new Set([...counted].filter((id) => kept.has(id)));
       for (const record of history) {
@@ -242,7 +242,7 @@ export type NodeMetrics = {
 };
 
 type MetricSources = {
-  readonly face: NodeFace;
+  readonly nodeApi: NodeApi;
   readonly peers: () => ReadonlyMap<string, PeerFigures>;
   readonly answerTimes?: () => ReadonlyMap<string, AnswerTimes>;
   readonly clock: ClockPort;
@@ -265,24 +265,24 @@ function showRareEvents(measures: Measures): void {
 }
 
 export function nodeMetrics(sources: MetricSources): NodeMetrics {
-  const { face, peers, clock, guards, logger, stateBytes } = sources;
+  const { nodeApi, peers, clock, guards, logger, stateBytes } = sources;
   const measures = createMetrics();
   showRareEvents(measures);
-  const brokers = brokerMeasures(measures, () => face.status().node);
-  const moves = moveMeasures(measures, face, clock.now().wallMs);
-  const answers = rocketmqAnswers(measures, face);
+  const brokers = brokerMeasures(measures, () => nodeApi.status().node);
+  const moves = moveMeasures(measures, nodeApi, clock.now().wallMs);
+  const answers = rocketmqAnswers(measures, nodeApi);
   const sets = brokerSetMeasures(
     measures,
-    () => face.state().brokerSetHistory,
+    () => nodeApi.state().brokerSetHistory,
     () => clock.now().wallMs,
   );
   return {
     text: async () => {
       await setLargeGauges(measures, sources, [brokers, answers]);
-      setConsensus(measures, face);
+      setConsensus(measures, nodeApi);
       setPeers(measures, peers());
-      setAnswerTimes(measures, sources.answerTimes?.().get(face.status().node));
-      if (face.clientFigures !== undefined) setClients(measures, face.clientFigures());
+      setAnswerTimes(measures, sources.answerTimes?.().get(nodeApi.status().node));
+      if (nodeApi.clientFigures !== undefined) setClients(measures, nodeApi.clientFigures());
       guards?.show(measures);
       if (logger !== undefined) setLogger(measures, logger.figures());
       if (stateBytes !== undefined) setBudget(measures, stateBytes());
@@ -307,18 +307,18 @@ export function nodeMetrics(sources: MetricSources): NodeMetrics {
 /** These grow with the state, and share the thread of consensus: the loop has a turn after each stage. */
 async function setLargeGauges(
   measures: Measures,
-  { face, clock, alerts }: MetricSources,
+  { nodeApi, clock, alerts }: MetricSources,
   ofServers: readonly { keepOnly(state: MetadataState): void }[],
 ): Promise<void> {
   const stages = [
-    ...ofServers.map((series) => () => series.keepOnly(face.state())),
-    () => setState(measures, face),
-    () => setGroups(measures, face.state(), clock.now().wallMs),
-    () => setBrokerSets(measures, face.state()),
-    () => setBrokerEvidence(measures, face),
-    () => setHealth(measures, face, alerts?.list() ?? []),
-    () => setEvidence(measures, face),
-    () => setTraffic(measures, face),
+    ...ofServers.map((series) => () => series.keepOnly(nodeApi.state())),
+    () => setState(measures, nodeApi),
+    () => setGroups(measures, nodeApi.state(), clock.now().wallMs),
+    () => setBrokerSets(measures, nodeApi.state()),
+    () => setBrokerEvidence(measures, nodeApi),
+    () => setHealth(measures, nodeApi, alerts?.list() ?? []),
+    () => setEvidence(measures, nodeApi),
+    () => setTraffic(measures, nodeApi),
   ];
   for (const stage of stages) {
     await stage();
@@ -344,10 +344,10 @@ function setLogger(measures: Measures, { waitingBytes, droppedLines }: OutputFig
   measures.setTotal('pollux_logger_dropped_lines_total', {}, droppedLines);
 }
 
-function setConsensus(measures: Measures, face: NodeFace): void {
-  const { role, term, commitIndex, appliedIndex, lastIndex, snapshotIndex } = face.status();
+function setConsensus(measures: Measures, nodeApi: NodeApi): void {
+  const { role, term, commitIndex, appliedIndex, lastIndex, snapshotIndex } = nodeApi.status();
   measures.set('pollux_node_leader', {}, role === 'leader' ? 1 : 0);
-  measures.set('pollux_node_current', {}, face.isCurrent() ? 1 : 0);
+  measures.set('pollux_node_current', {}, nodeApi.isCurrent() ? 1 : 0);
   measures.set('pollux_node_term', {}, term);
   measures.set('pollux_node_commit_index', {}, commitIndex);
   measures.set('pollux_node_applied_index', {}, appliedIndex);
@@ -368,8 +368,8 @@ function countsOf<Kind extends string>(
   return Object.entries<number>(counts);
 }
 
-function setState(measures: Measures, face: NodeFace): void {
-  const { groups, topics, joined, stops, history } = face.state();
+function setState(measures: Measures, nodeApi: NodeApi): void {
+  const { groups, topics, joined, stops, history } = nodeApi.state();
   measures.set('pollux_topics', {}, topics.size);
   measures.set('pollux_members_joined', {}, joined.size);
   const phases = [...groups.values()].map(({ phase }) => phase.kind);
@@ -429,23 +429,23 @@ function setGroups(measures: Measures, state: MetadataState, wallMs: number): vo
 
 const EVIDENCE_ROWS_PER_TURN = 5_000;
 
-async function setEvidence(measures: Measures, face: NodeFace): Promise<void> {
-  const rows = face.evidence();
-  const { node } = face.status();
-  const standings = rows.filter(({ vantage }) => vantage === node).map(({ standing }) => standing);
+async function setEvidence(measures: Measures, nodeApi: NodeApi): Promise<void> {
+  const rows = nodeApi.evidence();
+  const { node } = nodeApi.status();
+  const standings = rows.filter(({ observer }) => observer === node).map(({ standing }) => standing);
   const none = { alive: 0, suspect: 0, unknown: 0 };
   for (const [standing, count] of countsOf(none, standings))
     measures.set('pollux_replicas', { standing }, count);
 
   const syncing = rows.filter(
-    ({ vantage, outcome }) =>
-      vantage === node && outcome.kind === 'answered' && outcome.report.follows?.syncing === true,
+    ({ observer, outcome }) =>
+      observer === node && outcome.kind === 'answered' && outcome.report.follows?.syncing === true,
   );
   measures.set('pollux_replicas_syncing', {}, syncing.length);
 
   measures.clear('pollux_replica_answer_seconds');
   measures.clear('pollux_replica_evidence_age_seconds');
-  for (const [at, { group, replica, vantage, answerMs, ageMs }] of rows.entries()) {
+  for (const [at, { group, replica, observer: vantage, answerMs, ageMs }] of rows.entries()) {
     if (at % EVIDENCE_ROWS_PER_TURN === 0) await nextTurn();
     const labels = { group, replica, vantage };
     measures.set('pollux_replica_evidence_age_seconds', labels, ageMs / 1_000);

@@ -4,7 +4,7 @@
  */
 
 import { type Alert, AlertBoard, type AlertChange } from '../core/alerts/board.ts';
-import type { NodeFace } from '../core/node/face.ts';
+import type { NodeApi } from '../core/node/node-api.ts';
 import { type NodeFinding, nodeFindings } from '../core/node/node-health.ts';
 import type { ClockPort } from '../core/node/ports.ts';
 import type { NodeName } from '../core/primitives/identifiers.ts';
@@ -14,7 +14,7 @@ import type { Logger } from '../platform/logger.ts';
 const REFRESH_EVERY_MS = 500;
 
 type NodeAlertPorts = {
-  readonly face: Pick<NodeFace, 'nodeHealth'>;
+  readonly nodeApi: Pick<NodeApi, 'nodeHealth'>;
   readonly peers: () => ReadonlyMap<NodeName, { readonly problem: string | null }>;
   readonly clock: ClockPort;
   readonly logger: Pick<Logger, 'warn' | 'info'>;
@@ -25,7 +25,7 @@ export type NodeAlerts = { list(): readonly Alert[]; close(): Promise<void> };
 
 /** `further`: findings of other parts of the process. Each is an alert for as long as it is listed. */
 export function watchNodeAlerts(
-  { face, peers, clock, logger, publish }: NodeAlertPorts,
+  { nodeApi, peers, clock, logger, publish }: NodeAlertPorts,
   further: () => readonly NodeFinding[],
 ): NodeAlerts {
   const board = new AlertBoard((change) => {
@@ -36,7 +36,7 @@ export function watchNodeAlerts(
     publish(change);
   });
   const list = (): readonly Alert[] => {
-    const own = nodeFindings(face.nodeHealth(), (node) => peers().get(node)?.problem ?? null);
+    const own = nodeFindings(nodeApi.nodeHealth(), (node) => peers().get(node)?.problem ?? null);
     const findings = [...own, ...further()].map(({ node, name, message }) => ({
       name,
       subject: { kind: 'node', node } as const,

@@ -25,7 +25,7 @@ import { createLogger, type Logger, type NodeLogger } from '../platform/logger.t
 import { type TcpTransport, type TcpTransportOptions, tcpTransport } from '../platform/peers/transport.ts';
 import { openConnection } from '../redis/connections.ts';
 import { createRedisDriver } from '../redis/redis-driver.ts';
-import { startStreamUpkeep } from '../redis/streams/upkeep.ts';
+import { startStreamMaintenance } from '../redis/streams/maintenance.ts';
 import { BrokerClient } from '../rocketmq/client/broker-client.ts';
 import { measuredDrivers } from './broker-measures.ts';
 import { type Configuration, ConfigurationError, hostAndPort } from './config.ts';
@@ -135,7 +135,7 @@ async function openNode(
   const candidate = tokenCandidate(configuredToken(configuration, secret), clock.now().wallMs);
   const peerSecret = secret(configuration.peerSecret, 'peerSecret');
   const tails = openTailArchive({ dataDirectory, node: self }, () => clock.now().wallMs);
-  const state = (): MetadataState => runtime.face().state();
+  const state = (): MetadataState => runtime.nodeApi().state();
   const guards = new Guards(configuration, { clock, logger, state });
   const shared = { clock, logger, tails, guards };
   const { drivers, heartbeats, rocketmq } = openBrokers(configuration, secret, shared, state);
@@ -150,8 +150,8 @@ async function openNode(
   const ownTierId = randomUUID();
   const makeLoop = loopMaker(configuration, { candidate, ownTierId }, { ...shared, secret });
   // Before the log is applied, the directory knows better than the state.
-  const tierId = (): string | null => runtime.face().state().tierId ?? log.identity().tierId;
-  const tierLevel = (): number => runtime.face().state().featureLevel;
+  const tierId = (): string | null => runtime.nodeApi().state().tierId ?? log.identity().tierId;
+  const tierLevel = (): number => runtime.nodeApi().state().featureLevel;
   const transport = transportOf(configuration, peerSecret, { tierId, tierLevel }, shared);
   opened.push(transport);
   const fatal = loggedFatal(logger, ports);
@@ -168,7 +168,7 @@ async function openNode(
   clock.follow(runtime);
   const findings = () => [...runtime.nodeFindings(), ...accessFindings(self, rocketmq, state())];
   const { alerts, metrics } = watchNode(transport, runtime, findings, shared);
-  const governance = openGovernance(configuration, { ...shared, face: runtime.face(), transport, secret });
+  const governance = openGovernance(configuration, { ...shared, nodeApi: runtime.nodeApi(), transport, secret });
   const voters = membership.voters.length;
   const parts = { ...shared, runtime, metrics, alerts, transport, secret, governance, voters };
   const listeners = openListeners(configuration, parts);
@@ -187,7 +187,7 @@ async function openNode(
   const chores = [...scheduleBackups(configuration, parts), ...keepStreams(configuration, parts)];
   const bindTier = (tierId: string): Promise<void> => taking.settled().then(() => log.bindTier(tierId));
   const founding = { ownTierId, autoDeclare: ports.autoDeclare, peers: () => transport.peers() };
-  const ties = { ...identity, ...founding, face: runtime.face(), bindTier, candidate, print, isTerminal };
+  const ties = { ...identity, ...founding, nodeApi: runtime.nodeApi(), bindTier, candidate, print, isTerminal };
   const untie = tieToTier({ ...ties, onFatal: fatal });
   return {
     httpUrl,
@@ -214,7 +214,7 @@ function watchNode(
   }: { readonly clock: ClockPort; readonly logger: NodeLogger; readonly guards: Guards },
 ) {
   const ports = {
-    ...{ face: runtime.face(), clock, logger },
+    ...{ nodeApi: runtime.nodeApi(), clock, logger },
     peers: () => transport.peers(),
     answerTimes: () => transport.answerTimes(),
     stateBytes: () => runtime.stateBytes(),
@@ -222,7 +222,7 @@ function watchNode(
   };
   const alerts = watchNodeAlerts(ports, findings);
   const metrics = nodeMetrics({ ...ports, guards, alerts });
-  runtime.face().subscribe((event) => metrics.published(event));
+  runtime.nodeApi().subscribe((event) => metrics.published(event));
   return { alerts, metrics };
 }
 
@@ -233,7 +233,7 @@ function scheduleBackups(
 ): readonly BackupSchedule[] {
   if (backups === undefined) return [];
   const ports = {
-    face: runtime.face(),
+    nodeApi: runtime.nodeApi(),
     release: polluxVersion(),
     wallMs: () => clock.now().wallMs,
     onNewest: metrics.backedUp,
@@ -246,10 +246,10 @@ function scheduleBackups(
 function keepStreams(
   configuration: Configuration,
   { runtime, clock, logger, secret }: Parameters<typeof openListeners>[1],
-): readonly ReturnType<typeof startStreamUpkeep>[] {
+): readonly ReturnType<typeof startStreamMaintenance>[] {
   const settings = redisSettingsOf(configuration, secret);
-  const ports = { face: runtime.face(), clock, logger, timers: systemTimers, openConnection };
-  return settings === null ? [] : [startStreamUpkeep(settings, ports)];
+  const ports = { nodeApi: runtime.nodeApi(), clock, logger, timers: systemTimers, openConnection };
+  return settings === null ? [] : [startStreamMaintenance(settings, ports)];
 }
 
 /** How this node reaches brokers, by their kind. */
@@ -285,7 +285,7 @@ function measureAlong(runtime: Runtime, metrics: NodeMetrics, rocketmq: Rocketmq
       runtime.input({ kind: 'stalled', stalledMs });
     },
   });
-  const asking = askBrokersInTurn(rocketmq, runtime.face(), systemTimers);
+  const asking = askBrokersInTurn(rocketmq, runtime.nodeApi(), systemTimers);
   return {
     stop: () => {
       stallWatch.stop();
@@ -462,11 +462,11 @@ function coordinatorOptions(
 
 /** Writes go on under another leader before this one leaves; without one in time it leaves all the same. */
 async function handOver(runtime: Runtime): Promise<void> {
-  const face = runtime.face();
-  if (face.status().role !== 'leader') return;
+  const nodeApi = runtime.nodeApi();
+  if (nodeApi.status().role !== 'leader') return;
   runtime.input({ kind: 'handOver' });
   const deadline = performance.now() + HAND_OVER_TIMEOUT_MS;
-  while (face.status().role === 'leader' && performance.now() < deadline) {
+  while (nodeApi.status().role === 'leader' && performance.now() < deadline) {
     await new Promise((done) => setTimeout(done, HAND_OVER_POLL_MS));
   }
 }

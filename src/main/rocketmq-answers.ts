@@ -8,7 +8,7 @@
  */
 
 import { type BrokerAnswer, hasAnswered, type RocketmqPort } from '../core/context/rocketmq-port.ts';
-import type { NodeFace } from '../core/node/face.ts';
+import type { NodeApi } from '../core/node/node-api.ts';
 import type { TimerPort } from '../core/node/ports.ts';
 import { LIMITS } from '../core/primitives/limits.ts';
 import type { MetadataState } from '../core/state/state.ts';
@@ -49,7 +49,7 @@ export const measuredRocketmq = (
 
 export function rocketmqAnswers(
   measures: Measures,
-  face: Pick<NodeFace, 'state' | 'status'>,
+  nodeApi: Pick<NodeApi, 'state' | 'status'>,
 ): RocketmqAnswers {
   /** By address. */
   const seen = new Map<string, Labels>();
@@ -66,9 +66,9 @@ export function rocketmqAnswers(
     const known = seen.get(address);
     if (known !== undefined) return known;
     if (seen.size >= LIMITS.replicasMeasured) return null;
-    const found = brokerAt(face.state(), address);
+    const found = brokerAt(nodeApi.state(), address);
     if (found === null) return null;
-    const labels = { ...found, vantage: face.status().node };
+    const labels = { ...found, vantage: nodeApi.status().node };
     seen.set(address, labels);
     return labels;
   };
@@ -85,7 +85,7 @@ export function rocketmqAnswers(
       else measures.add('pollux_broker_answer_failures_total', { ...labels, outcome }, 1);
     },
     keepOnly() {
-      const known = knownBrokers(face.state());
+      const known = knownBrokers(nodeApi.state());
       for (const [address, labels] of seen) {
         const found = known.get(address);
         if (found?.broker_set !== labels.broker_set || found.broker !== labels.broker)
@@ -131,7 +131,7 @@ const isDue = (turn: Turn): boolean =>
 /** Asks the brokers of all sets in turn until it is stopped. */
 export function askBrokersInTurn(
   port: RocketmqPort,
-  face: Pick<NodeFace, 'state'>,
+  nodeApi: Pick<NodeApi, 'state'>,
   timers: TimerPort,
 ): { stop(): void } {
   let turns = new Map<string, Turn>();
@@ -140,7 +140,7 @@ export function askBrokersInTurn(
   let cancel: () => void;
   const next = (): void => {
     if (waiting.length === 0 && round <= 0) {
-      const addresses = [...knownBrokers(face.state()).keys()];
+      const addresses = [...knownBrokers(nodeApi.state()).keys()];
       turns = new Map(addresses.map((one) => [one, turns.get(one) ?? { rounds: 0, hasAnswered: false }]));
       for (const turn of turns.values()) turn.rounds += 1;
       waiting = [...turns].filter(([, turn]) => isDue(turn));

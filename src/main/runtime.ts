@@ -7,7 +7,7 @@ import type { AlertChange } from '../core/alerts/board.ts';
 import type { LogLevel, TierEvent } from '../core/context/effects.ts';
 import type { ClientReply, ClientRequest, Heartbeat, HeartbeatOrders } from '../core/context/requests.ts';
 import type { BrokerAnswer, RocketmqPort } from '../core/context/rocketmq-port.ts';
-import type { NodeFace } from '../core/node/face.ts';
+import type { NodeApi } from '../core/node/node-api.ts';
 import type { NodeFinding } from '../core/node/node-health.ts';
 import type { NodeLoop } from '../core/node/node-loop.ts';
 import type {
@@ -181,7 +181,7 @@ export class Runtime {
     return this.#loop.stateBytes();
   }
 
-  face(): NodeFace {
+  nodeApi(): NodeApi {
     const now = () => this.#ports.clock.now();
     return {
       state: () => this.#loop.state(),
@@ -271,7 +271,7 @@ export class Runtime {
         this.#probe(effect);
         return;
       case 'steer':
-        this.#steer(effect);
+        this.#control(effect);
         return;
       case 'heartbeat':
         this.#heartbeat(effect);
@@ -315,7 +315,7 @@ export class Runtime {
     );
   }
 
-  #steer({ broker, request }: Extract<NodeEffect, { kind: 'steer' }>): void {
+  #control({ broker, request }: Extract<NodeEffect, { kind: 'steer' }>): void {
     const driver = this.#ports.drivers.get(broker);
     if (driver === undefined) {
       const { steerId, term, target } = request;
@@ -325,7 +325,7 @@ export class Runtime {
       queueMicrotask(() => this.input({ kind: 'steered', result: { steerId, term, ref, outcome } }));
       return;
     }
-    driver.steer(request).then(
+    driver.control(request).then(
       (result) => this.input({ kind: 'steered', result }),
       (error: unknown) => this.#fail(error),
     );

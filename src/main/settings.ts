@@ -12,7 +12,7 @@ import { type AddressTable, buildAddressTable } from '../core/routing/idc-of-add
 import { type CertificateSet, type RenewalLog, withRenewedCertificates } from '../dialing/certificates.ts';
 import type { RedisDriverOptions } from '../redis/redis-driver.ts';
 import type { SentinelClientOptions } from '../redis/sentinel-client.ts';
-import { subscriberPatienceMs } from '../sentinel/events/stale-watch.ts';
+import { subscriberTimeoutMs } from '../sentinel/events/stale-watch.ts';
 import type { SentinelListenerOptions, SentinelPeer, SentinelUserSettings } from '../sentinel/ports.ts';
 import {
   type CertificateFiles,
@@ -111,7 +111,7 @@ export function clientTlsOf(
 /** The Sentinel listener's options out of a node's configuration; null where this node has no such listener. */
 export type SentinelSettings = Pick<
   SentinelListenerOptions,
-  'self' | 'peers' | 'defaultCluster' | 'users' | 'subscriberPatienceMs'
+  'self' | 'peers' | 'defaultCluster' | 'users' | 'subscriberTimeoutMs'
 > & {
   readonly listen: { readonly host: string; readonly port: number };
 };
@@ -140,7 +140,7 @@ export function sentinelSettingsOf(
     peers,
     defaultCluster: clusterName(DEFAULT_CLUSTER),
     users,
-    subscriberPatienceMs: subscriberPatienceMs(consensus.electionTimeoutMs),
+    subscriberTimeoutMs: subscriberTimeoutMs(consensus.electionTimeoutMs),
   };
 }
 

@@ -3,7 +3,7 @@
  * lost disk, and says whether the tier has this node's operator token. The founder raises the tier's feature level.
  */
 import type { ClientReply, ClientRequest } from '../core/context/requests.ts';
-import type { NodeFace } from '../core/node/face.ts';
+import type { NodeApi } from '../core/node/node-api.ts';
 import type { NodeName } from '../core/primitives/identifiers.ts';
 import type { MetadataState } from '../core/state/state.ts';
 import { CONSUMERS_LEVEL, FEATURE_LEVEL } from '../core/state/state-parts.ts';
@@ -107,24 +107,24 @@ class AutoDeclare {
     return this.#isDone;
   }
 
-  async look(face: NodeFace, nowMs: number): Promise<void> {
-    if (this.#isDone || face.state().featureLevel < CONSUMERS_LEVEL || nowMs < this.#retryMs) return;
+  async look(nodeApi: NodeApi, nowMs: number): Promise<void> {
+    if (this.#isDone || nodeApi.state().featureLevel < CONSUMERS_LEVEL || nowMs < this.#retryMs) return;
     this.#retryMs = nowMs + RETRY_INTERVAL_MS;
     // A node that still replays its log knows the policy of the past.
-    const current = await face.submit({ type: 'readBarrier' });
+    const current = await nodeApi.submit({ type: 'readBarrier' });
     if (!current.ok) return;
-    this.#isDone ||= !face.state().refusesUndeclared;
+    this.#isDone ||= !nodeApi.state().refusesUndeclared;
     if (this.#isDone) return;
-    const author = { by: `--auto-declare of ${face.status().node}`, wallMs: Date.now() };
+    const author = { by: `--auto-declare of ${nodeApi.status().node}`, wallMs: Date.now() };
     const command = { type: 'consumerGroup.setUndeclared', refusesUndeclared: false, ...author } as const;
-    if ((await face.submit({ type: 'propose', command })).ok) this.#isDone = true;
+    if ((await nodeApi.submit({ type: 'propose', command })).ok) this.#isDone = true;
   }
 }
 
 type TierTiesPorts = JoiningNode &
   Founding &
   StandardOutput & {
-    readonly face: NodeFace;
+    readonly nodeApi: NodeApi;
     readonly bindTier: (tierId: string) => Promise<void>;
     readonly candidate: TokenCandidate;
     readonly dataDirectory: string;
@@ -135,7 +135,7 @@ type TierTiesPorts = JoiningNode &
 
 /** Returns what ends it early; it ends by itself when everything is done. */
 export function tieToTier(ports: TierTiesPorts): () => void {
-  const { face, bindTier, candidate, dataDirectory, print, onFatal, logger } = ports;
+  const { nodeApi, bindTier, candidate, dataDirectory, print, onFatal, logger } = ports;
   const mark = new TierMark(ports);
   const firstRaise = new FirstRaise(ports.node, ports);
   const autoDeclare = new AutoDeclare(ports.autoDeclare === true);
@@ -143,7 +143,7 @@ export function tieToTier(ports: TierTiesPorts): () => void {
   let isTokenJudged = candidate.isMade;
   const end = (): void => clearInterval(timer);
   const look = (): void => {
-    const state = face.state();
+    const state = nodeApi.state();
     if (state.tierId === null) return;
     if (boundTo === null) {
       boundTo = state.tierId;
@@ -151,7 +151,7 @@ export function tieToTier(ports: TierTiesPorts): () => void {
       announceWhenValid(state, candidate, dataDirectory, ports);
     }
     // A node that still replays its log knows the tokens of the past.
-    if (!isTokenJudged && face.isCurrent()) {
+    if (!isTokenJudged && nodeApi.isCurrent()) {
       isTokenJudged = true;
       const warning = configuredTokenWarning(state, candidate);
       if (warning !== null) {
@@ -162,13 +162,13 @@ export function tieToTier(ports: TierTiesPorts): () => void {
     // The level goes first: whoever waits for this node's readiness then finds a tier that has all its features.
     const raising = firstRaise.look(state, performance.now());
     const next =
-      typeof raising === 'string' ? mark.look(state, face.isCurrent(), performance.now()) : raising;
-    autoDeclare.look(face, performance.now()).catch((error: unknown) => onFatal(String(error)));
+      typeof raising === 'string' ? mark.look(state, nodeApi.isCurrent(), performance.now()) : raising;
+    autoDeclare.look(nodeApi, performance.now()).catch((error: unknown) => onFatal(String(error)));
     if (next === 'done' && raising === 'done' && isTokenJudged && autoDeclare.isDone()) end();
     if (typeof next === 'string') return;
-    face.submit(next).then(
+    nodeApi.submit(next).then(
       (reply) => {
-        if (mark.isOfAnother(next, reply, face.state())) {
+        if (mark.isOfAnother(next, reply, nodeApi.state())) {
           end();
           onFatal(lostDiskMessage(ports.node, dataDirectory));
         } else if (!reply.ok) logger.debug({ refusal: reply.refusal }, 'the tier is looked at again');

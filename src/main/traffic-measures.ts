@@ -1,6 +1,6 @@
 /** The metrics of traffic: what is written to groups and IDCs, how far slaves lag, and how fast the other nodes answer. */
 import { trafficOfIdcs } from '../core/detection/write-rates.ts';
-import type { NodeFace } from '../core/node/face.ts';
+import type { NodeApi } from '../core/node/node-api.ts';
 import type { GroupKey } from '../core/primitives/identifiers.ts';
 import type { NodeMetrics as Measures } from '../platform/metrics.ts';
 import type { AnswerTimes } from '../platform/peers/answer-times.ts';
@@ -16,10 +16,10 @@ const GAUGES = [
 ] as const;
 
 /** What this node does not know is left out: a 0 would say that nothing is written. */
-export function setTraffic(measures: Measures, face: Pick<NodeFace, 'state' | 'figures'>): void {
+export function setTraffic(measures: Measures, nodeApi: Pick<NodeApi, 'state' | 'figures'>): void {
   for (const name of GAUGES) measures.clear(name);
-  const state = face.state();
-  const figures = face.figures();
+  const state = nodeApi.state();
+  const figures = nodeApi.figures();
   const rateOf = (key: GroupKey): number | null => figures.bytesPerSecond(key, RATE_OVER_MS);
   for (const group of state.groups.values()) {
     const rate = rateOf(group.key);

@@ -66,7 +66,7 @@ export const METRICS = {
   },
   pollux_group_watch_only: {
     kind: 'gauge',
-    help: '1 while somebody else steers the group and pollux only watches it.',
+    help: '1 while somebody else controls the group and pollux only watches it.',
     labels: ['group'],
   },
   pollux_group_written_bytes_per_second: {

@@ -31,7 +31,7 @@ export function derivePassword(
 export const passwordHashRule = (password: string): string =>
   `#${createHash('sha256').update(password).digest('hex')}`;
 
-/** Standing user: creates the steering user of a term, and probes while the probe user is missing. */
+/** Standing user: creates the control user of a term, and probes while the probe user is missing. */
 export const KEEPER_USER = 'pollux-keeper';
 /** Standing user: runs PING and INFO. Its presence also shows that the server's file was written safely. */
 export const PROBE_USER = 'pollux-probe';
@@ -43,7 +43,7 @@ export const WRITER_USER = 'pollux-writer';
 /** Begins the name under which a file holds a user that an included file may declare too (`server-file.ts`). */
 export const SAVED_USER_PREFIX = 'pollux-saved:';
 export const isSavedUser = (userName: string): boolean => userName.startsWith(SAVED_USER_PREFIX);
-/** Looks at a server for a moment, beside the session that steers it. */
+/** Looks at a server for a moment, beside the session that controls it. */
 export const VISITOR_USER = 'pollux-visitor';
 /** Trims and reads the Streams on a master (`streams/`). */
 export const STREAMS_USER = 'pollux-streams';
@@ -52,15 +52,15 @@ export const TIER_MARK_PREFIX = 'pollux-tier-';
 /** Begins the name of the disabled user that marks a raised `maxclients` (`actions/room.ts`). */
 export const ROOM_MARK_PREFIX = 'pollux-room-';
 
-/** Orders sessions: the later term steers, and within a term the session on the path that the leader used last. */
+/** Orders sessions: the later term controls, and within a term the session on the path that the leader used last. */
 export type SessionOrder = { readonly term: Term; readonly path: number };
 
-export const steeringUser = ({ term, path }: SessionOrder): string =>
+export const controlUser = ({ term, path }: SessionOrder): string =>
   path === 0 ? `ns-${term}` : `ns-${term}-${path}`;
 export const replicationUser = (replica: ReplicaId): string => `repl-${replica}`;
 export const producerUser = (syncSetVersion: number): string => `w-${syncSetVersion}`;
 
-/** The session that a steering user's name stands for; null for any other name. */
+/** The session that a control user's name stands for; null for any other name. */
 export function sessionOrderOf(userName: string): SessionOrder | null {
   const match = /^ns-(\d{1,15})(?:-(\d{1,15}))?$/.exec(userName);
   return match === null ? null : { term: term(Number(match[1])), path: Number(match[2] ?? 0) };
@@ -179,7 +179,7 @@ export const keeperRules = (password: string, version: AccountsVersion): readonl
 
 export const probeRules = (password: string): readonly string[] => fresh(password, '+ping', '+info');
 
-export const steeringRules = (password: string): readonly string[] =>
+export const controlRules = (password: string): readonly string[] =>
   fresh(
     password,
     '+acl|setuser',

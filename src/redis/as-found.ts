@@ -1,5 +1,5 @@
 /** Adds to an inspection what a release will need of the server, and what its operator has to know about its files. */
-import type { Inspection } from '../core/promotion/steering.ts';
+import type { Inspection } from '../core/promotion/control.ts';
 import { AS_FOUND_BYTES, type ServerAsFound, serverAsFoundSchema } from '../core/state/groups/as-found.ts';
 import {
   type AccessEntry,
@@ -16,7 +16,7 @@ import { type Step, taken } from './outcome.ts';
 import { readSettings } from './prepare.ts';
 import { sealLogin } from './replication-login.ts';
 import { isNamedUser, namesOf, readUsers } from './server-file.ts';
-import type { SteeringSession } from './steering-session.ts';
+import type { ControlConnection } from './control-connection.ts';
 
 type Finding = Inspection['problems'][number];
 type Server = { readonly users: readonly AccessEntry[]; readonly settings: ReadonlyMap<string, string> };
@@ -113,7 +113,7 @@ function recordWarnings(record: ServerAsFound | null, { users }: Server): Findin
 
 export async function withAsFound(
   context: ActionContext,
-  session: SteeringSession,
+  session: ControlConnection,
   inspection: Inspection,
 ): Promise<Step<Inspection>> {
   if (inspection.problems.some(({ code }) => code === 'versionTooOld')) return taken(inspection);

@@ -1,7 +1,7 @@
 /** The connections of a server, as `CLIENT LIST` and `INFO replication` show them. */
 import type { InfoFields } from './info-report.ts';
 import { type Step, taken } from './outcome.ts';
-import type { SteeringSession } from './steering-session.ts';
+import type { ControlConnection } from './control-connection.ts';
 
 export type ClientEntry = {
   /** A later connection has a greater id. */
@@ -26,7 +26,7 @@ const valueIn = (line: string, separator: string, name: string): string =>
 
 /** All connections, or those of replicas. */
 export async function listClients(
-  session: SteeringSession,
+  session: ControlConnection,
   type?: 'replica',
 ): Promise<Step<readonly ClientEntry[]>> {
   const list = await session.ask(['CLIENT', 'LIST', ...(type === undefined ? [] : ['TYPE', type])]);

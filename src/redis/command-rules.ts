@@ -10,7 +10,7 @@ import {
   restrictedRules,
 } from './access-rules.ts';
 import { type Step, taken } from './outcome.ts';
-import type { SteeringSession } from './steering-session.ts';
+import type { ControlConnection } from './control-connection.ts';
 
 /** Rules such as `+@all` and `-config|set`. The last one that covers a command decides. */
 export type CommandRules = readonly string[];
@@ -50,7 +50,7 @@ export const concernReplication = (rules: CommandRules): boolean =>
 
 /** Reads the categories that the rules name. Every command is either fast or slow. */
 export async function readCategories(
-  session: SteeringSession,
+  session: ControlConnection,
   rules: CommandRules,
 ): Promise<Step<Categories>> {
   const named = rules.map(subjectOf).filter((subject) => subject.startsWith('@') && subject !== '@all');

@@ -1,10 +1,10 @@
 /**
  * Reads which sync set a master lets its producers write under, for a node that cannot ask a leader. It logs in as the
- * keeper and only lists the users. A steering session would end that of the leader.
+ * keeper and only lists the users. A control connection would end that of the leader.
  */
 
 import type { Observation } from '../core/detection/evidence.ts';
-import type { SteerTarget } from '../core/promotion/steering.ts';
+import type { ControlTarget } from '../core/promotion/control.ts';
 import { OWN_ACCOUNTS } from '../core/state/groups/accounts.ts';
 import { derivePassword, KEEPER_USER, syncSetVersionOf } from './access-rules.ts';
 import type { OpenConnection } from './connections.ts';
@@ -14,7 +14,7 @@ import type { ProberSettings } from './prober.ts';
 export async function probeGrant(
   { steeringSecret, tls }: Pick<ProberSettings, 'steeringSecret' | 'tls'>,
   openConnection: OpenConnection,
-  target: SteerTarget,
+  target: ControlTarget,
   timeoutMs: number,
 ): Promise<Observation> {
   const { group, replica, address } = target;

@@ -1,11 +1,11 @@
 /** Bounds that only this folder uses. Shared bounds are in core/primitives/limits.ts. */
 export const REDIS_LIMITS = {
   /** Actions that may wait for one server. Further ones are refused, and the leader repeats them. */
-  steersWaitingPerServer: 64,
-  /** Time to connect a steering or administrative connection and log in. */
-  steerConnectTimeoutMs: 1_000,
-  /** Time for the answer to one command or transaction of a steering connection. */
-  steerCommandTimeoutMs: 2_000,
+  controlActionsWaitingPerServer: 64,
+  /** Time to connect a control or administrative connection and log in. */
+  controlConnectTimeoutMs: 1_000,
+  /** Time for the answer to one command or transaction of a control connection. */
+  controlCommandTimeoutMs: 2_000,
   /** One answer. An `INFO` has some kilobytes, and 60 bytes more for each database that holds keys. */
   answer: { bytes: 1024 * 1024, values: 20_000 },
   /** The answers to `ACL LIST` and `SENTINEL MASTERS`. A master takes about a kilobyte and 40 values. */

@@ -1,4 +1,4 @@
-import type { TimeFence } from '../core/promotion/steering.ts';
+import type { TimeFence } from '../core/promotion/control.ts';
 import type { Command } from './connections.ts';
 import { MIN_REPLICAS_OUT_OF_REACH } from './limits.ts';
 

@@ -3,12 +3,12 @@
  * `rename-command` takes a command with all its subcommands, and holds for the life of a process.
  */
 import { LIMITS } from '../core/primitives/limits.ts';
-import type { Inspection, SteerOutcome } from '../core/promotion/steering.ts';
+import type { Inspection, ControlOutcome } from '../core/promotion/control.ts';
 import type { ActionContext } from './actions/context.ts';
 import type { Command } from './connections.ts';
 import { failed, RENAME_ADVICE, type Step, stop, taken } from './outcome.ts';
 import { mayRun } from './prepare.ts';
-import type { SteeringSession } from './steering-session.ts';
+import type { ControlConnection } from './control-connection.ts';
 
 type Finding = Inspection['problems'][number];
 
@@ -54,7 +54,7 @@ export const unknownCommandIn = (error: string): string | null =>
   /ERR (?:unknown command|Command) ['`](\w{1,32})['`]/.exec(error)?.[1]?.toUpperCase() ?? null;
 
 /** The names of those that the server does not know. None of them is run. */
-async function unknownAmong(session: SteeringSession, commands: readonly Command[]): Promise<Step<string[]>> {
+async function unknownAmong(session: ControlConnection, commands: readonly Command[]): Promise<Step<string[]>> {
   const answers = await Promise.all(commands.map((one) => session.ask(['ACL', 'DRYRUN', 'default', ...one])));
   const errors = answers.filter((answer) => !answer.ok);
   const unknown = [...new Set(errors.flatMap(({ detail }) => unknownCommandIn(detail) ?? []))];
@@ -72,7 +72,7 @@ async function unknownAmong(session: SteeringSession, commands: readonly Command
 
 /** Undefined where the server does not say. */
 async function unlistedAmong(
-  session: SteeringSession,
+  session: ControlConnection,
   names: readonly string[],
 ): Promise<string[] | undefined> {
   const listed = await session.ask(['COMMAND', 'INFO', ...names]);
@@ -81,10 +81,10 @@ async function unlistedAmong(
 }
 
 /** The answer is long, and stays true for as long as its connection lasts. */
-const renamedWrites = new WeakMap<SteeringSession, readonly string[] | undefined>();
+const renamedWrites = new WeakMap<ControlConnection, readonly string[] | undefined>();
 
 /** The renamed commands among those that a master sends its slaves. `ACL CAT` still has their standard names. */
-export async function readRenamedWrites(session: SteeringSession): Promise<readonly string[] | undefined> {
+export async function readRenamedWrites(session: ControlConnection): Promise<readonly string[] | undefined> {
   if (renamedWrites.has(session)) return renamedWrites.get(session);
   const writes = await session.askForStrings(['ACL', 'CAT', 'write']);
   if (!writes.ok) return undefined;
@@ -107,7 +107,7 @@ export const lackProblem = (names: readonly string[]): Finding =>
     : { code: 'commandMissing', message: `${lackText(names)}. ${RENAME_ADVICE}. ${WATCH_ADVICE}` };
 
 /** The users of pollux get their rights from pollux, so only those of the operator's account matter. */
-async function ownerProblems(session: SteeringSession, owner: string): Promise<Step<Finding[]>> {
+async function ownerProblems(session: ControlConnection, owner: string): Promise<Step<Finding[]>> {
   const answers = await Promise.all(OWNER_COMMANDS.map((command) => mayRun(session, owner, command)));
   const error = answers.find((answer) => !answer.ok);
   if (error !== undefined && error.code !== 'missingPermission') return error;
@@ -123,7 +123,7 @@ async function ownerProblems(session: SteeringSession, owner: string): Promise<S
 
 /** For preflight. `owner` is the operator's account, if `session` is logged in with it. */
 export async function tryCommands(
-  session: SteeringSession,
+  session: ControlConnection,
   owner: string | null,
 ): Promise<Step<{ readonly problems: readonly Finding[]; readonly warnings: readonly Finding[] }>> {
   const all = [...NEEDED_COMMANDS, ...OPTIONAL_COMMANDS.map(({ command }) => command)];
@@ -147,8 +147,8 @@ export async function tryCommands(
  */
 export async function withCommandsTried(
   context: ActionContext,
-  revoke: (context: ActionContext) => Promise<SteerOutcome>,
-): Promise<SteerOutcome> {
+  revoke: (context: ActionContext) => Promise<ControlOutcome>,
+): Promise<ControlOutcome> {
   let asked: Promise<Step<string[]>> | undefined;
   const outcome = await revoke({
     ...context,

@@ -4,7 +4,7 @@
  */
 
 import type { Obstacle, ServerReport } from '../core/detection/evidence.ts';
-import type { SteerOutcome } from '../core/promotion/steering.ts';
+import type { ControlOutcome } from '../core/promotion/control.ts';
 
 /** Where a connection or a command failed. */
 export type CallFailure = {
@@ -92,10 +92,10 @@ export function stopFrom(failure: CallFailure): Stop {
   return stop('refused', 'answeredError', failure.detail);
 }
 
-export const failed = (stopped: Stop): SteerOutcome => ({
+export const failed = (stopped: Stop): ControlOutcome => ({
   kind: 'failed',
   reason: stopped.reason,
   detail: `${stopped.code}: ${stopped.detail}`,
 });
 
-export const done = (report: ServerReport | null): SteerOutcome => ({ kind: 'done', report });
+export const done = (report: ServerReport | null): ControlOutcome => ({ kind: 'done', report });

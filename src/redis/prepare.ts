@@ -32,13 +32,13 @@ import {
   savesUsers,
   writeServerFile,
 } from './server-file.ts';
-import { createKeeper, openOwner, openSession, type SteeringSession } from './steering-session.ts';
+import { createKeeper, openOwner, openSession, type ControlConnection } from './control-connection.ts';
 
 const configSchema = z.array(z.string());
 
 /** `CONFIG GET` as a map. The server answers names and values in turn. */
 export async function readSettings(
-  session: SteeringSession,
+  session: ControlConnection,
   names: readonly string[],
 ): Promise<Step<ReadonlyMap<string, string>>> {
   const answer = await session.ask(['CONFIG', 'GET', ...names]);
@@ -54,7 +54,7 @@ export async function readSettings(
 
 /** True if the user could run the command. The server answers OK, a sentence, or that the command is renamed. */
 export const mayRun = async (
-  session: SteeringSession,
+  session: ControlConnection,
   user: string,
   command: Command,
 ): Promise<Step<boolean>> => {
@@ -77,7 +77,7 @@ async function allowedAmong<Item>(
 }
 
 /** Which harmless administrative commands `default` has now, so that restricting it grants nothing new. */
-export const keptCommands = (session: SteeringSession): Promise<Step<readonly Command[]>> =>
+export const keptCommands = (session: ControlConnection): Promise<Step<readonly Command[]>> =>
   allowedAmong(HARMLESS_ADMIN_COMMANDS, (command) => mayRun(session, 'default', dryRunForm(command)));
 
 /** A dry run also checks the number of arguments. */
@@ -94,7 +94,7 @@ function dryRunForm(command: Command): Command {
 
 /** Users outside of pollux that would lose rights on a managed server, each with the reason. */
 async function openAccounts(
-  session: SteeringSession,
+  session: ControlConnection,
   users: readonly string[],
 ): Promise<Step<readonly string[]>> {
   const replicating = await allowedAmong(
@@ -113,7 +113,7 @@ async function openAccounts(
  * Has an unprepared server write its file as it runs now. That proves that the file is writable before anything is
  * changed.
  */
-export async function proveWritable(context: ActionContext, owner: SteeringSession): Promise<Step<null>> {
+export async function proveWritable(context: ActionContext, owner: ControlConnection): Promise<Step<null>> {
   const users = await owner.askForStrings(['ACL', 'USERS']);
   if (!users.ok) return users;
   // A managed server may be a running master. This would remove its fence from the file.
@@ -136,7 +136,7 @@ export async function proveWritable(context: ActionContext, owner: SteeringSessi
 /** A user that deletes itself cannot finish its transaction. */
 async function writeInOwnersPlace(
   { settings, target }: ActionContext,
-  owner: SteeringSession,
+  owner: ControlConnection,
   commands: readonly Command[],
 ): Promise<Step<null>> {
   const password = derivePassword(settings.steeringSecret, target, WRITER_USER);
@@ -203,7 +203,7 @@ export function foreignUsers(users: readonly string[]) {
 }
 
 /** Writes the first file of a fenced server, and checks the result. Closes `session`. */
-export async function makeFileSafe(context: ActionContext, session: SteeringSession): Promise<Step<null>> {
+export async function makeFileSafe(context: ActionContext, session: ControlConnection): Promise<Step<null>> {
   const written = await writeServerFile(context, session, { first: true });
   return written.ok ? verifyPrepared(context) : written;
 }
@@ -238,7 +238,7 @@ export type Preparation = {
 
 /** What preparing would still change, a line each. Empty for a prepared server. */
 export async function readPreparation(
-  session: SteeringSession,
+  session: ControlConnection,
   context: ActionContext,
 ): Promise<Step<Preparation>> {
   const { steeringSecret } = context.settings;
@@ -255,7 +255,7 @@ export async function readPreparation(
   };
   const knowsKeeper = knows(KEEPER_USER) || knows(KEEPER_USER, SHARED_ACCOUNTS);
   if (!knows(KEEPER_USER))
-    missing.push(`create user ${KEEPER_USER}: it may create the steering user of a term, no more`);
+    missing.push(`create user ${KEEPER_USER}: it may create the control user of a term, no more`);
   if (!knows(PROBE_USER)) missing.push(`create user ${PROBE_USER}: PING and INFO, no more`);
   const open = await openAccounts(
     session,

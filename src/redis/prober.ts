@@ -18,14 +18,14 @@ import {
 } from '../core/detection/evidence.ts';
 import type { ClockPort, TimerPort } from '../core/node/ports.ts';
 import type { GroupKey, ReplicaId } from '../core/primitives/identifiers.ts';
-import type { SteerTarget } from '../core/promotion/steering.ts';
+import type { ControlTarget } from '../core/promotion/control.ts';
 import { type AccountsVersion, OWN_ACCOUNTS, SHARED_ACCOUNTS } from '../core/state/groups/accounts.ts';
 import { derivePassword, KEEPER_USER, PROBE_USER } from './access-rules.ts';
 import type { Connection, ConnectionSettings, Credentials, OpenConnection } from './connections.ts';
 import { HostChecks, type HostWatch } from './host-check.ts';
 import { failedFile, parseInfo, REPORT_COMMAND, serverReport } from './info-report.ts';
 import { type CallFailure, isAuthenticationError } from './outcome.ts';
-import { ownerLogin } from './steering-session.ts';
+import { ownerLogin } from './control-connection.ts';
 import { nameProbe } from './tier-mark.ts';
 
 export type ProberSettings = {
@@ -40,7 +40,7 @@ export type ProberSettings = {
 export type Prober = {
   watch(targets: readonly WatchTarget[]): void;
   onObservation(handler: (observation: Observation) => void): void;
-  probeFresh(target: SteerTarget, timeoutMs: number): Promise<Observation>;
+  probeFresh(target: ControlTarget, timeoutMs: number): Promise<Observation>;
   /** The path of the file that the replica's last process was started from; null if this node never saw one. */
   lastConfigFile(ref: ReplicaRef): string | null;
   close(): void;
@@ -131,7 +131,7 @@ function movingToProbeUser(connection: Connection, { username, password }: Login
 }
 
 /** Once a group is adopted, only a server that knows this replica's passwords gives evidence. */
-const needsOwnLogin = ({ accounts }: SteerTarget): boolean =>
+const needsOwnLogin = ({ accounts }: ControlTarget): boolean =>
   accounts?.tier !== undefined && accounts.tier.claim !== 'adoption';
 
 /** A server of the group answers a login with no other error than that it is full. Other programs and old servers do. */
@@ -145,7 +145,7 @@ const isStrangeLoginError = (error: string): boolean =>
  */
 function loginsFor(
   settings: ProberSettings,
-  target: SteerTarget,
+  target: ControlTarget,
   wallMs: number,
 ): readonly [Login, ...Credentials[]] {
   const {
@@ -174,7 +174,7 @@ function loginsFor(
 async function probeOnNewConnection(
   ports: ProberPorts,
   settings: ProberSettings,
-  target: SteerTarget & { readonly watchOnly?: boolean },
+  target: ControlTarget & { readonly watchOnly?: boolean },
   timeoutMs: number,
 ): Promise<Probed> {
   const { address } = target;
@@ -209,7 +209,7 @@ async function probeOnNewConnection(
 const namedConnections = new WeakSet<Connection>();
 
 /** The name goes out before the first question, so that a tier never mistakes its own probe for that of another. */
-function nameAfterTier(connection: Connection, { accounts }: SteerTarget): void {
+function nameAfterTier(connection: Connection, { accounts }: ControlTarget): void {
   if (accounts?.tier === undefined || namedConnections.has(connection)) return;
   namedConnections.add(connection);
   void connection.call(nameProbe(accounts.tier.id), NAMING_TIMEOUT_MS);
@@ -218,7 +218,7 @@ function nameAfterTier(connection: Connection, { accounts }: SteerTarget): void 
 async function probeAs(
   ports: ProberPorts,
   settings: ConnectionSettings,
-  managed?: SteerTarget,
+  managed?: ControlTarget,
 ): Promise<Probed> {
   const { timeoutMs } = settings;
   const { clock } = ports;
@@ -339,7 +339,7 @@ export function createProber(settings: ProberSettings, ports: ProberPorts): Prob
   let handler: (observation: Observation) => void = () => undefined;
   const keyOf = ({ group, replica }: ReplicaRef): string => `${group} ${replica}`;
 
-  const lookAround = (lost: SteerTarget): void => {
+  const lookAround = (lost: ControlTarget): void => {
     for (const delayMs of LOOKS_AFTER_MS) {
       ports.timers.after(delayMs, () => {
         for (const watcher of groups.get(lost.group) ?? [])

@@ -1,5 +1,5 @@
 /**
- * Watches and steers Redis servers without an agent beside them. One queue for each server keeps actions in order.
+ * Watches and controls Redis servers without an agent beside them. One queue for each server keeps actions in order.
  * The newest known term ends the actions of all older ones, also those that are under way.
  */
 
@@ -9,11 +9,11 @@ import { unreachable } from '../core/primitives/assert.ts';
 import type { ReplicaId } from '../core/primitives/identifiers.ts';
 import {
   BLACKHOLE,
-  type SteerAction,
-  type SteerOutcome,
-  type SteerRequest,
-  type SteerResult,
-} from '../core/promotion/steering.ts';
+  type ControlAction,
+  type ControlOutcome,
+  type ControlRequest,
+  type ControlResult,
+} from '../core/promotion/control.ts';
 import { SHARED_ACCOUNTS } from '../core/state/groups/accounts.ts';
 import { restoreUsers, withUsersRestored } from './actions/after-restart.ts';
 import { align } from './actions/align.ts';
@@ -28,7 +28,7 @@ import { promote } from './actions/promote.ts';
 import { chooseLogins, release } from './actions/release.ts';
 import { withPlacesFreed } from './actions/room.ts';
 import { take } from './actions/take.ts';
-import { upkeep } from './actions/upkeep.ts';
+import { maintenance } from './actions/maintenance.ts';
 import { type Credentials, type OpenConnection, openConnection } from './connections.ts';
 import { markData, unmarkData } from './data-mark.ts';
 import { probeGrant } from './grant-probe.ts';
@@ -38,7 +38,7 @@ import { failed, type Step, stop } from './outcome.ts';
 import { createProber, type Prober } from './prober.ts';
 import { type ReadStream, readStream } from './replication-stream.ts';
 import { ServerAccess } from './server-access.ts';
-import { openSession, type SessionTarget, type SteeringSession } from './steering-session.ts';
+import { openSession, type SessionTarget, type ControlConnection } from './control-connection.ts';
 import { withChangedLogins } from './users/changed-logins.ts';
 
 export type RedisDriverOptions = {
@@ -82,12 +82,12 @@ const DEFAULTS = {
 
 type HeldSession = {
   readonly identity: string;
-  readonly session: SteeringSession;
+  readonly session: ControlConnection;
   stopIdling: () => void;
 };
 type Lane = { waiting: number; tail: Promise<unknown> };
 
-function perform(context: ActionContext, action: SteerAction, prober: Prober): Promise<SteerOutcome> {
+function perform(context: ActionContext, action: ControlAction, prober: Prober): Promise<ControlOutcome> {
   switch (action.kind) {
     case 'identify':
       return identify(context, prober.lastConfigFile(context));
@@ -104,7 +104,7 @@ function perform(context: ActionContext, action: SteerAction, prober: Prober): P
     case 'attach':
       return attach(context, action);
     case 'upkeep':
-      return upkeep(context, action.task);
+      return maintenance(context, action.task);
     case 'pauseWrites':
       return pauseWrites(context, action.forMs);
     case 'resumeWrites':
@@ -129,14 +129,14 @@ function perform(context: ActionContext, action: SteerAction, prober: Prober): P
   }
 }
 
-const isPreflight = (action: SteerAction): boolean => action.kind === 'inspect' && action.readGrant !== true;
+const isPreflight = (action: ControlAction): boolean => action.kind === 'inspect' && action.readGrant !== true;
 
 /** Performs an action together with what it has to do about the server's address and the mark in its data. */
 async function performWithIdentity(
   context: ActionContext,
-  action: SteerAction,
+  action: ControlAction,
   prober: Prober,
-): Promise<SteerOutcome> {
+): Promise<ControlOutcome> {
   const act = () => evenIfFull(context, (acting) => perform(acting, action, prober));
   if (isPreflight(action)) return vetAddress(context, await act());
   if (action.kind === 'release') await unmarkData(context);
@@ -152,10 +152,10 @@ async function performWithIdentity(
 /** A visitor's session is opened when it is first needed, and ends with its action. */
 async function performAsVisitor(
   context: ActionContext,
-  action: SteerAction,
+  action: ControlAction,
   prober: Prober,
-): Promise<SteerOutcome> {
-  const visit: { opening?: Promise<Step<SteeringSession>> } = {};
+): Promise<ControlOutcome> {
+  const visit: { opening?: Promise<Step<ControlConnection>> } = {};
   const session = () => {
     visit.opening ??= openSession(context.settings, context.target);
     return visit.opening;
@@ -166,7 +166,7 @@ async function performAsVisitor(
   return outcome;
 }
 
-/** Open steering connections, one for each server. A session of another term, path, replica or version is never reused. */
+/** Open control connections, one for each server. A session of another term, path, replica or version is never reused. */
 function createSessionHolder(settings: DriverSettings, timers: TimerPort) {
   const held = new Map<string, HeldSession>();
   const drop = (key: string): void => {
@@ -222,7 +222,7 @@ function settingsFrom(options: RedisDriverOptions): DriverSettings & { readonly 
 }
 
 /** A request without accounts does not say when its adoption began, so all of the adoption counts as requested. */
-function serverOf({ target: { accounts, ...server }, action }: SteerRequest, wallMs: number) {
+function serverOf({ target: { accounts, ...server }, action }: ControlRequest, wallMs: number) {
   const { version = SHARED_ACCOUNTS, fileVersion = SHARED_ACCOUNTS, upstreams = [] } = accounts ?? {};
   const isRequested =
     action.kind === 'inspect' ||
@@ -246,8 +246,8 @@ function serverOf({ target: { accounts, ...server }, action }: SteerRequest, wal
 
 function logOutcome(
   logger: DriverLogger,
-  request: SteerRequest,
-  outcome: SteerOutcome,
+  request: ControlRequest,
+  outcome: ControlOutcome,
   tookMs: number,
 ): void {
   const { group, replica, address } = request.target;
@@ -255,18 +255,18 @@ function logOutcome(
   // A stranger is asked again and again for as long as it stays. Its alert is logged once.
   if (request.action.kind === 'identify') return;
   if (outcome.kind === 'failed')
-    logger.warn({ ...fields, reason: outcome.reason, detail: outcome.detail }, 'steering failed');
+    logger.warn({ ...fields, reason: outcome.reason, detail: outcome.detail }, 'control failed');
   else logger.info(fields, 'steered');
 }
 
 /** Runs the actions on one server in their order. */
-function queuedByServer(run: (request: SteerRequest) => Promise<SteerOutcome>): typeof run {
+function queuedByServer(run: (request: ControlRequest) => Promise<ControlOutcome>): typeof run {
   const lanes = new Map<string, Lane>();
-  return (request: SteerRequest): Promise<SteerOutcome> => {
+  return (request: ControlRequest): Promise<ControlOutcome> => {
     // The key is the address, because a server may be released from one group while another one declares it.
     const key = request.target.address;
     const lane = lanes.get(key) ?? { waiting: 0, tail: Promise.resolve() };
-    if (lane.waiting >= REDIS_LIMITS.steersWaitingPerServer) {
+    if (lane.waiting >= REDIS_LIMITS.controlActionsWaitingPerServer) {
       return Promise.resolve(
         failed(stop('refused', 'overloaded', `${lane.waiting} actions wait for this server`)),
       );
@@ -284,7 +284,7 @@ function queuedByServer(run: (request: SteerRequest) => Promise<SteerOutcome>): 
   };
 }
 
-/** `steer` never rejects. The detail of every outcome starts with a stable code. */
+/** `control` never rejects. The detail of every outcome starts with a stable code. */
 export function createRedisDriver(options: RedisDriverOptions, ports: RedisDriverPorts): DriverPort {
   const settings = settingsFrom(options);
   const { clock, timers } = ports;
@@ -302,7 +302,7 @@ export function createRedisDriver(options: RedisDriverOptions, ports: RedisDrive
     { clock, timers, openConnection: access.openForProbe, onReconnected: sessions.test },
   );
 
-  const run = async (request: SteerRequest): Promise<SteerOutcome> => {
+  const run = async (request: ControlRequest): Promise<ControlOutcome> => {
     const target = {
       ...serverOf(request, clock.now().wallMs),
       term: request.term,
@@ -313,7 +313,7 @@ export function createRedisDriver(options: RedisDriverOptions, ports: RedisDrive
     };
     if (!target.isCurrent()) {
       return failed(
-        stop('superseded', 'superseded', `term ${newestTerm} steers, this is of term ${request.term}`),
+        stop('superseded', 'superseded', `term ${newestTerm} controls, this is of term ${request.term}`),
       );
     }
     const replica: ReplicaId = request.target.replica;
@@ -341,7 +341,7 @@ export function createRedisDriver(options: RedisDriverOptions, ports: RedisDrive
       target.readsGrant
         ? probeGrant(settings, access.openNew, target, timeoutMs)
         : access.observed(await prober.probeFresh(target, timeoutMs)),
-    steer: async (request): Promise<SteerResult> => {
+    control: async (request): Promise<ControlResult> => {
       newestTerm = Math.max(newestTerm, request.term);
       const { group, replica } = request.target;
       const outcome = await enqueue(request);

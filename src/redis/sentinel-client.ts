@@ -68,11 +68,11 @@ async function ask<Value>(
   command: Command,
   read: (text: string) => Result<Value>,
 ): Promise<Result<Value>> {
-  const timeoutMs = REDIS_LIMITS.steerConnectTimeoutMs;
+  const timeoutMs = REDIS_LIMITS.controlConnectTimeoutMs;
   const opened = await open({ address, tls, timeoutMs, credentials: owner });
   if (!opened.ok) return undeclaredRefusal(address, opened);
   try {
-    const answer = await opened.value.call(command, REDIS_LIMITS.steerCommandTimeoutMs);
+    const answer = await opened.value.call(command, REDIS_LIMITS.controlCommandTimeoutMs);
     return answer.ok ? read(String(answer.value)) : undeclaredRefusal(address, answer);
   } finally {
     opened.value.close();
@@ -229,7 +229,7 @@ export function createSentinelClient(
   ): Promise<Result<z.output<Schema>>> => {
     const [name, master = null] = command;
     const words = ['SENTINEL', name, ...(master === null ? [] : [master])];
-    const answer = await connection.call(words, REDIS_LIMITS.steerCommandTimeoutMs);
+    const answer = await connection.call(words, REDIS_LIMITS.controlCommandTimeoutMs);
     if (!answer.ok) return refusalOf(sentinel, master, answer);
     const parsed = schema.safeParse(answer.value);
     return parsed.success ? accepted(parsed.data) : unreadable(sentinel, `SENTINEL ${name}`);
@@ -239,7 +239,7 @@ export function createSentinelClient(
     sentinel: string,
     work: (connection: Connection) => Promise<Result<Value>>,
   ): Promise<Result<Value>> => {
-    const timeoutMs = REDIS_LIMITS.steerConnectTimeoutMs;
+    const timeoutMs = REDIS_LIMITS.controlConnectTimeoutMs;
     const opened = await open({ address: sentinel, tls: options.tls, timeoutMs, credentials: options.login });
     if (!opened.ok) return refusalOf(sentinel, null, opened);
     try {

@@ -1,5 +1,5 @@
 /**
- * This node's access to the servers that it watches. Any node may have to steer next, just when a server takes no new
+ * This node's access to the servers that it watches. Any node may have to control next, just when a server takes no new
  * connection. So every node keeps one standing beside that of its probes, and reports what keeps it from connecting.
  */
 import type { ConnectionOptions } from 'node:tls';
@@ -34,7 +34,7 @@ type Server = {
 
 const SERVER_FULL: Obstacle = {
   cause: 'serverFull',
-  cannotSteer: true,
+  cannotControl: true,
   detail:
     'the server turns new connections away, as it does at maxclients. Move clients away from it, or raise maxclients and its limit of open files',
 };
@@ -142,12 +142,12 @@ export class ServerAccess {
     if (isLockedOut(outcome)) giveUpPlace(server);
     if (outcome.kind === 'answered') this.#tend(server, outcome.report.incarnation);
     if (server.failed === null) return observation;
-    const cannotSteer = this.#needsPlace(server) && server.standing?.isOpen() !== true;
+    const cannotControl = this.#needsPlace(server) && server.standing?.isOpen() !== true;
     if (server.failed.obstacle === undefined) {
-      const isShutOut = cannotSteer && outcome.kind !== 'silent' && isTurnedAway(server.failed.detail);
+      const isShutOut = cannotControl && outcome.kind !== 'silent' && isTurnedAway(server.failed.detail);
       return isShutOut ? { ...observation, outcome: { ...outcome, obstacle: SERVER_FULL } } : observation;
     }
-    const obstacle = { ...server.failed.obstacle, cannotSteer };
+    const obstacle = { ...server.failed.obstacle, cannotControl };
     const applies = outcome.kind === 'answered' || (outcome.kind === 'silent' && fresh);
     return applies ? { ...observation, outcome: { ...outcome, obstacle } } : observation;
   }
@@ -173,7 +173,7 @@ export class ServerAccess {
       address: server.target.address,
       credentials: this.#probeLogin(server),
       tls: this.#settings.tls,
-      timeoutMs: REDIS_LIMITS.steerConnectTimeoutMs,
+      timeoutMs: REDIS_LIMITS.controlConnectTimeoutMs,
     };
     const hadFailed = server.failed !== null;
     let opened = await this.openNew(settings);

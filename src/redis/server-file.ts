@@ -24,7 +24,7 @@ import { type Command, parseAddress } from './connections.ts';
 import { MIN_REPLICAS_OUT_OF_REACH } from './limits.ts';
 import { MANAGED_SETTINGS, setCommand } from './managed-settings.ts';
 import { type Step, stop, taken } from './outcome.ts';
-import { accountCommands, type SteeringSession, upstreamLogin, withWriter } from './steering-session.ts';
+import { accountCommands, type ControlConnection, upstreamLogin, withWriter } from './control-connection.ts';
 
 /** The line that the writer leaves in the file opens nothing. */
 export const DISABLE_WRITER: Command = ['ACL', 'SETUSER', WRITER_USER, 'off', 'resetpass'];
@@ -45,13 +45,13 @@ const savedCopyOf = ({ name, rules }: AccessEntry): AccessEntry => ({
   rules,
 });
 
-export async function readUsers(session: SteeringSession): Promise<Step<readonly AccessEntry[]>> {
+export async function readUsers(session: ControlConnection): Promise<Step<readonly AccessEntry[]>> {
   const lines = await session.askForStrings(['ACL', 'LIST']);
   return lines.ok ? taken(lines.value.flatMap((line) => parseAccessEntry(line) ?? [])) : lines;
 }
 
 /** Replaces the saved copies by their users. Returns the users that existed already; null if there was no copy. */
-export async function restoreSavedUsers(session: SteeringSession): Promise<Step<IncludedUsers | null>> {
+export async function restoreSavedUsers(session: ControlConnection): Promise<Step<IncludedUsers | null>> {
   const users = await readUsers(session);
   if (!users.ok) return users;
   const copies = users.value.filter(({ name }) => isSavedUser(name));
@@ -78,7 +78,7 @@ export type FileWrite = {
 
 /** The commands that write the server's files without the users for which `isIncluded` holds. */
 export async function planFileWrite(
-  session: SteeringSession,
+  session: ControlConnection,
   isIncluded: (name: string) => boolean,
 ): Promise<Step<FileWrite>> {
   const [setting, users] = await Promise.all([
@@ -125,7 +125,7 @@ export function explainWrite(written: Step<unknown>): Step<null> {
  */
 export async function writeServerFile(
   { settings, target }: ActionContext,
-  session: SteeringSession,
+  session: ControlConnection,
   { followed, first = false }: { readonly followed?: string; readonly first?: boolean },
 ): Promise<Step<null>> {
   const followAgain: Command[] = [];

@@ -1,5 +1,5 @@
 /**
- * A connection that keeps this node's place at a server. It rests as the probe user, which can steer nothing and which no
+ * A connection that keeps this node's place at a server. It rests as the probe user, which can control nothing and which no
  * new term deletes. A session borrows it and logs in as it would on a new connection, so the order of terms holds.
  */
 import type { Command, Connection, Credentials, Reply } from './connections.ts';
@@ -46,7 +46,7 @@ export class StandingConnection {
   keepAlive(nowMs: number): void {
     if (this.#ping !== null) {
       this.#ping.overtakenMs ??= nowMs;
-      if (nowMs - this.#ping.overtakenMs >= REDIS_LIMITS.steerCommandTimeoutMs) this.#connection.close();
+      if (nowMs - this.#ping.overtakenMs >= REDIS_LIMITS.controlCommandTimeoutMs) this.#connection.close();
     } else if (nowMs >= this.#pingDueMs) {
       this.#pingDueMs = nowMs + REDIS_LIMITS.standingPingEveryMs;
       this.#ping = { overtakenMs: null };
@@ -85,7 +85,7 @@ export class StandingConnection {
 
   async #rest(): Promise<void> {
     const { username, password } = this.#restingLogin();
-    const login = await this.#call(['AUTH', username, password], REDIS_LIMITS.steerConnectTimeoutMs);
+    const login = await this.#call(['AUTH', username, password], REDIS_LIMITS.controlConnectTimeoutMs);
     if (!login.ok) this.closeIfFree();
   }
 

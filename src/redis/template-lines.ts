@@ -1,6 +1,6 @@
 /** Lines for a redis.conf that a tool writes. With them a server boots fenced, and knows pollux without any other login. */
 import type { ReplicaRef } from '../core/detection/evidence.ts';
-import { BLACKHOLE } from '../core/promotion/steering.ts';
+import { BLACKHOLE } from '../core/promotion/control.ts';
 import { OWN_ACCOUNTS } from '../core/state/groups/accounts.ts';
 import {
   derivePassword,

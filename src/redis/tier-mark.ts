@@ -1,6 +1,6 @@
 /**
  * Tells tiers apart that have the same steering secret, as after a copied configuration. A server carries the mark of the
- * tier that steers it: a disabled user. A tier's probes carry the same name, which shows whether that tier still lives.
+ * tier that controls it: a disabled user. A tier's probes carry the same name, which shows whether that tier still lives.
  */
 import { PROBE_USER, TIER_MARK_PREFIX } from './access-rules.ts';
 import type { Command } from './connections.ts';

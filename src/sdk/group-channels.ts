@@ -52,7 +52,7 @@ export class GroupChannels {
   }
 
   /**
-   * Cuts the connections to masters whose reign is over by this route: what they have not acknowledged by now they never
+   * Cuts the connections to masters whose epoch is over by this route: what they have not acknowledged by now they never
    * will, and may be silent for ever.
    */
   learn(route: RouteAnswer): void {
@@ -60,7 +60,7 @@ export class GroupChannels {
       const slot = this.#slots.get(group.group);
       if (slot === undefined || !group.writable || group.write === null || group.master === null) continue;
       const terms = termsOf(group);
-      if (isLaterReign(slot, route.revision.incarnation, terms)) this.#depose(slot, terms);
+      if (isLaterEpoch(slot, route.revision.incarnation, terms)) this.#depose(slot, terms);
     }
   }
 
@@ -89,7 +89,7 @@ export class GroupChannels {
     const known = this.#slots.get(terms.group);
     if (known !== undefined) {
       if (known.incarnation === incarnation && !newerTerms(terms, known.terms)) return known;
-      if (isLaterReign(known, incarnation, terms)) this.#depose(known, terms);
+      if (isLaterEpoch(known, incarnation, terms)) this.#depose(known, terms);
       else for (const channel of known.channels.values()) this.#retire(channel);
     }
     const slot = { incarnation, terms, channels: new Map<number, WriteChannel>() };
@@ -142,7 +142,7 @@ function termsOf(group: RouteGroup): ChannelTerms {
 }
 
 /** Of another incarnation of the tier nothing is known; its channels settle by themselves. */
-const isLaterReign = (slot: Slot, incarnation: string, terms: ChannelTerms): boolean =>
+const isLaterEpoch = (slot: Slot, incarnation: string, terms: ChannelTerms): boolean =>
   slot.incarnation === incarnation && terms.epoch > slot.terms.epoch;
 
 const newerTerms = (left: ChannelTerms, right: ChannelTerms): boolean =>

@@ -67,7 +67,7 @@ export const SDK_LIMITS = {
   /** Node runs a longer timer at once. */
   longestTimerMs: 2 ** 31 - 1,
   /** The next node is asked too once this share of `requestTimeoutMs` has passed. */
-  patienceShare: 1 / 6,
+  timeoutShare: 1 / 6,
   /** Longest that a node which is down is left alone. */
   downNodeLongestMs: 1_000,
   /** It counts as up again when nobody has asked it for this long after its pause. */
@@ -75,7 +75,7 @@ export const SDK_LIMITS = {
   /** The tier holds the answer to a report for this long. Two holds and the patience for three nodes fit into a session. */
   reportHoldMs: 1_500,
   /** Beyond the hold: when the next node gets the report too, and when a node is given up. */
-  reportPatienceMs: 250,
+  reportHedgeMs: 250,
   reportTimeoutMs: 2_000,
   /** Least time between two reports while nothing changes. */
   reportGapMs: 500,

@@ -2,7 +2,7 @@
 import type { RouteAnswer } from '../contract/routes.ts';
 import type { Instant } from '../core/primitives/instant.ts';
 import type { Result } from '../core/primitives/refusal.ts';
-import type { SessionOrders, SessionReport } from '../core/streams/session-messages.ts';
+import type { SessionAssignment, SessionReport } from '../core/streams/session-messages.ts';
 
 export type TimePort = {
   now(): Instant;
@@ -15,7 +15,7 @@ export type TimePort = {
 /** No method rejects. */
 export type TierPort = {
   /** Asks one node. After a failure, the next call asks another. */
-  report(report: SessionReport, signal: AbortSignal): Promise<Result<SessionOrders>>;
+  report(report: SessionReport, signal: AbortSignal): Promise<Result<SessionAssignment>>;
   route(topic: string): Promise<Result<RouteAnswer>>;
 };
 

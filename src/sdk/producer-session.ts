@@ -39,7 +39,7 @@ export class ProducerSession {
         idc: routes.idc.ok ? routes.idc.value : null,
         describe: () => ({ topics: [...this.#topics], consumer: null, ...this.#wantedGaps() }),
         onProblem,
-        onOrders: ({ wantsGaps = false }) => {
+        onAssignment: ({ wantsGaps = false }) => {
           this.delayRefusal = null;
           this.#watchGaps(wantsGaps);
         },

@@ -308,7 +308,7 @@ export class RouteClient {
     let best: Answer | null = null;
     let refusal: Refusal | null = null;
     let failure: string | null = null;
-    const patienceMs = question.timeoutMs * SDK_LIMITS.patienceShare;
+    const patienceMs = question.timeoutMs * SDK_LIMITS.timeoutShare;
     await this.#nodes.search<Answer>({
       ask: (node, _turn, signal) => this.#nodes.ask(node, { ...question, signal }),
       patienceMs: () => (best !== null && isEnough(best) ? SDK_LIMITS.betterRouteMs : patienceMs),

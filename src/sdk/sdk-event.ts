@@ -70,7 +70,7 @@ export const describeError = (error: unknown): string =>
       : inspect(error, { breakLength: Number.POSITIVE_INFINITY })
   ).slice(0, ERROR_CHARACTERS);
 
-/** Null for what is no failure, or is mended without anybody's help. */
+/** Null for what is no failure, or is repaired without anybody's help. */
 function failureOf(event: SdkEvent): string | null {
   switch (event.type) {
     case 'problem':

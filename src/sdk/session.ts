@@ -7,7 +7,7 @@ import type { Refusal } from '../core/primitives/refusal.ts';
 import {
   BUCKETS,
   type Measures,
-  type SessionOrders,
+  type SessionAssignment,
   type SessionReport,
 } from '../core/streams/session-messages.ts';
 import { SDK_LIMITS } from './limits.ts';
@@ -49,7 +49,7 @@ export type SessionSettings = Pick<SessionReport, 'application' | 'idc'> & {
   /** Called for each report. */
   readonly describe: () => Pick<SessionReport, 'topics' | 'consumer' | 'gaps'>;
   /** Hears every answer, also an unchanged one. */
-  readonly onOrders: (orders: SessionOrders) => void;
+  readonly onAssignment: (orders: SessionAssignment) => void;
   /** Hears every report that failed. The session goes on after a growing pause. */
   readonly onRefusal: (refusal: Refusal) => void;
   /** Hears a problem of the orders, or `clockSkew`, once when it appears. */
@@ -154,7 +154,7 @@ export class Session {
     else this.#refused(answer.refusal);
   }
 
-  #answered(orders: SessionOrders, sent: Instant, wasHeld: boolean): void {
+  #answered(orders: SessionAssignment, sent: Instant, wasHeld: boolean): void {
     const now = this.#ports.time.now();
     // A busy tier may answer at once although nothing has changed.
     const isEarly = wasHeld && orders.orders === this.#ordersSeen;
@@ -163,7 +163,7 @@ export class Session {
     this.#ordersSeen = orders.orders;
     this.#reportAfter(isEarly ? Math.max(0, sent.monotonicMs + SDK_LIMITS.reportGapMs - now.monotonicMs) : 0);
     this.#isIdle = isEarly;
-    this.#settings.onOrders(orders);
+    this.#settings.onAssignment(orders);
     this.#tellProblems([...orders.problems, ...clockSkew(sent, orders.wallMs, now)]);
   }
 

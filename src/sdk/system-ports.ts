@@ -2,11 +2,11 @@
 
 import { basename } from 'node:path';
 import type { ConnectionOptions } from 'node:tls';
-import { sessionOrdersSchema } from '../contract/sessions.ts';
+import { sessionAssignmentSchema } from '../contract/sessions.ts';
 import { messageOf } from '../core/primitives/error-message.ts';
 import { LIMITS } from '../core/primitives/limits.ts';
 import { accepted, type Result, refused } from '../core/primitives/refusal.ts';
-import type { SessionOrders } from '../core/streams/session-messages.ts';
+import type { SessionAssignment } from '../core/streams/session-messages.ts';
 import { fetchThrough } from '../dialing/fetch.ts';
 import { resolver } from '../dialing/resolver.ts';
 import { SDK_LIMITS } from './limits.ts';
@@ -57,14 +57,14 @@ export function systemTier(
   const question = {
     method: 'POST',
     path: `/v1/sessions?${new URLSearchParams({ cluster: routes.cluster })}`,
-    schema: async () => sessionOrdersSchema,
+    schema: async () => sessionAssignmentSchema,
     ...(isBackground ? { fetch: backgroundFetch } : {}),
   };
   return {
     route: (topic) => routes.refresh(topic),
     report: async (report, signal) => {
       const holdMs = (turn: number): number => (turn === 0 ? report.holdMs : 0);
-      let result: Result<SessionOrders> | null = null;
+      let result: Result<SessionAssignment> | null = null;
       let failure = 'the report was cancelled';
       await list.search({
         signal,
@@ -76,7 +76,7 @@ export function systemTier(
             timeoutMs: holdMs(turn) + SDK_LIMITS.reportTimeoutMs,
             signal: over,
           }),
-        patienceMs: (turn) => holdMs(turn) + SDK_LIMITS.reportPatienceMs,
+        patienceMs: (turn) => holdMs(turn) + SDK_LIMITS.reportHedgeMs,
         // Without a leader, it is better to ask again soon than to wait for silent nodes.
         isEnough: () => result !== null,
         isFinal: (asked) => {

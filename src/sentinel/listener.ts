@@ -4,7 +4,7 @@
  */
 
 import { createServer, type Server, type Socket } from 'node:net';
-import type { NodeFace } from '../core/node/face.ts';
+import type { NodeApi } from '../core/node/node-api.ts';
 import { TokenBarrier } from '../core/node/token-barrier.ts';
 import { LIMITS } from '../core/primitives/limits.ts';
 import type { ListenerView } from './commands/command.ts';
@@ -33,19 +33,19 @@ const KEEP_ALIVE_MS = 60_000;
 
 function viewOf(
   options: SentinelListenerOptions,
-  { face, clock, sentinels, idcOfAddress, guard }: SentinelListenerPorts,
+  { nodeApi, clock, sentinels, idcOfAddress, guard }: SentinelListenerPorts,
   connections: ReadonlyMap<number, Connection>,
 ): ListenerView {
   return {
     options,
-    face,
+    nodeApi,
     clock,
     sentinels,
     idcOfAddress,
     users: new UserRegistry(options.users),
-    tokenBarrier: new TokenBarrier(face),
+    tokenBarrier: new TokenBarrier(nodeApi),
     directory: new GroupDirectory(options.defaultCluster),
-    sightings: new Sightings(face, clock, options.self),
+    sightings: new Sightings(nodeApi, clock, options.self),
     held: new HeldReplies(clock),
     startedMs: clock.now().monotonicMs,
     totals: { connections: 0, rejected: 0, commands: 0, errors: 0, bytesIn: 0, bytesOut: 0 },
@@ -64,7 +64,7 @@ export function createSentinelListener(
   options: SentinelListenerOptions,
   ports: SentinelListenerPorts,
 ): SentinelListener {
-  const { face, clock, onBug, guard } = ports;
+  const { nodeApi, clock, onBug, guard } = ports;
   const connections = new Map<number, Connection>();
   const listener = viewOf(options, ports, connections);
   const { directory, sightings, totals } = listener;
@@ -83,12 +83,12 @@ export function createSentinelListener(
     publishTo(connections.values(), publications);
   const quorum = quorumOf(options.nodes);
   const hasSubscribers = (): boolean => [...connections.values()].some((one) => one.subscriber() !== null);
-  const watch = new GroupWatch({ face, directory, sightings, quorum, hasSubscribers, publish, onBug });
+  const watch = new GroupWatch({ nodeApi, directory, sightings, quorum, hasSubscribers, publish, onBug });
   const staleWatch = new StaleWatch({
-    face,
+    nodeApi,
     clock,
-    patienceMs: options.subscriberPatienceMs,
-    provenMasters: () => provenMasters(face),
+    patienceMs: options.subscriberTimeoutMs,
+    provenMasters: () => provenMasters(nodeApi),
     endSubscribers: () => endSubscribers(connections.values()),
     onEnded: ports.onSubscribersEnded,
   });
@@ -114,10 +114,10 @@ export function createSentinelListener(
   };
 }
 
-function provenMasters(face: NodeFace): ReadonlySet<string> {
+function provenMasters(nodeApi: NodeApi): ReadonlySet<string> {
   const proven = new Set<string>();
-  for (const key of face.state().groups.keys()) {
-    const standing = face.masterStanding(key);
+  for (const key of nodeApi.state().groups.keys()) {
+    const standing = nodeApi.masterStanding(key);
     if (standing.kind === 'proven') proven.add(`${key} ${standing.master}`);
   }
   return proven;

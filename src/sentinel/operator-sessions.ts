@@ -11,8 +11,8 @@ import type { SentinelUser } from './users.ts';
 const REVOKED = error('NOAUTH the operator token of this connection was revoked or rotated');
 
 /** By the state of this node as it is. */
-export const isRevoked = ({ face }: ListenerView, { operator, tokenSha256 = '' }: SentinelUser): boolean =>
-  operator !== null && !isTokenValid(face.state(), { id: operator, sha256: tokenSha256 });
+export const isRevoked = ({ nodeApi }: ListenerView, { operator, tokenSha256 = '' }: SentinelUser): boolean =>
+  operator !== null && !isTokenValid(nodeApi.state(), { id: operator, sha256: tokenSha256 });
 
 /** Applications log in with the passwords of the configuration, and never wait for the leader. */
 const mayPresentToken = ({ listener, words }: Call): boolean =>
@@ -21,9 +21,9 @@ const mayPresentToken = ({ listener, words }: Call): boolean =>
 /** Runs a command. Where a token matters, the node first learns of all changes of tokens. */
 export function runWithCurrentTokens(command: Command, call: Call): Reply | Promise<Reply> {
   const { listener, user } = call;
-  const { tokenBarrier, face } = listener;
+  const { tokenBarrier, nodeApi } = listener;
   if (command.needsLogin === false) {
-    const waits = face.isCurrent() && tokenBarrier.isNeeded() && mayPresentToken(call);
+    const waits = nodeApi.isCurrent() && tokenBarrier.isNeeded() && mayPresentToken(call);
     return waits ? tokenBarrier.passForLogin().then(() => command.run(call)) : command.run(call);
   }
   if (user.operator === null) return command.run(call);
@@ -31,6 +31,6 @@ export function runWithCurrentTokens(command: Command, call: Call): Reply | Prom
     isRevoked(listener, user) ? sendAway(call, REVOKED) : command.run(call);
   // PING tells nothing, and a health check should outlast an election.
   if (command.name === 'ping' || !tokenBarrier.isNeeded()) return run();
-  if (!face.isCurrent()) return sendAway(call, NOT_CURRENT);
+  if (!nodeApi.isCurrent()) return sendAway(call, NOT_CURRENT);
   return tokenBarrier.pass().then((passed) => (passed.ok ? run() : sendAway(call, NOT_CURRENT)));
 }

@@ -4,7 +4,7 @@ import { createHash } from 'node:crypto';
 import type { ListenerGuard } from '../connections/budget.ts';
 import type { SentinelPort } from '../core/adoption/sentinel-port.ts';
 import type { EvidenceRow, ServerReport } from '../core/detection/evidence.ts';
-import type { NodeFace } from '../core/node/face.ts';
+import type { NodeApi } from '../core/node/node-api.ts';
 import type { ClockPort } from '../core/node/ports.ts';
 import type { ClusterName, GroupKey, NodeName, ReplicaId, SiteName } from '../core/primitives/identifiers.ts';
 
@@ -17,7 +17,7 @@ export type SentinelPeer = {
 };
 
 export type SentinelListenerPorts = {
-  readonly face: NodeFace;
+  readonly nodeApi: NodeApi;
   readonly clock: ClockPort;
   readonly guard: ListenerGuard;
   /** Asks servers of groups that are not declared yet. */
@@ -45,7 +45,7 @@ export type SentinelListenerOptions = {
   readonly defaultCluster: ClusterName;
   readonly users: readonly SentinelUserSettings[];
   /** How long subscribers stay at a node that cannot confirm that it is current. */
-  readonly subscriberPatienceMs: number;
+  readonly subscriberTimeoutMs: number;
   /** Shown by INFO. */
   readonly version: string;
 };
@@ -83,14 +83,14 @@ type OfGroup = Map<ReplicaId, { readonly row: EvidenceRow; readonly isOwn: boole
  * Otherwise, as at a witness without access to the brokers, the newest evidence of another node counts.
  */
 export class Sightings {
-  readonly #face: NodeFace;
+  readonly #nodeApi: NodeApi;
   readonly #clock: ClockPort;
   readonly #self: NodeName;
   #groups = new Map<GroupKey, OfGroup>();
   #readAtMs = Number.NEGATIVE_INFINITY;
 
-  constructor(face: NodeFace, clock: ClockPort, self: NodeName) {
-    this.#face = face;
+  constructor(nodeApi: NodeApi, clock: ClockPort, self: NodeName) {
+    this.#nodeApi = nodeApi;
     this.#clock = clock;
     this.#self = self;
   }
@@ -109,10 +109,10 @@ export class Sightings {
     if (nowMs - this.#readAtMs < SIGHTINGS_AGE_MS) return;
     this.#readAtMs = nowMs;
     this.#groups = new Map();
-    for (const row of this.#face.evidence()) {
+    for (const row of this.#nodeApi.evidence()) {
       const group: OfGroup = this.#groups.get(row.group) ?? new Map();
       this.#groups.set(row.group, group);
-      const isOwn = row.vantage === this.#self && row.standing !== 'unknown';
+      const isOwn = row.observer === this.#self && row.standing !== 'unknown';
       const kept = group.get(row.replica);
       if (kept === undefined || isOwn || (!kept.isOwn && row.ageMs < kept.row.ageMs)) {
         group.set(row.replica, { row, isOwn });

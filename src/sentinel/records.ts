@@ -6,7 +6,7 @@
 import { splitAddress } from '../core/primitives/address.ts';
 import { InvariantError, unreachable } from '../core/primitives/assert.ts';
 import { waitCountForAnyMaster } from '../core/promotion/write-rule.ts';
-import { patienceOf } from '../core/state/groups/settings.ts';
+import { busyTimeoutOf } from '../core/state/groups/settings.ts';
 import { isCaughtUp, isMasterHidden, masterOf } from '../core/state/queries.ts';
 import type { BrokerGroup, GroupPhase, Replica } from '../core/state/state.ts';
 import { addressOf } from './group-directory.ts';
@@ -64,7 +64,7 @@ const PARALLEL_SYNCS = 1;
 const FAILOVER_TIMEOUT_MS = 180_000;
 
 /** What a Sentinel calls `down-after-milliseconds`. */
-export const downAfterMsOf = (group: BrokerGroup): number => group.patienceMs ?? patienceOf(group).busyMs;
+export const downAfterMsOf = (group: BrokerGroup): number => group.patienceMs ?? busyTimeoutOf(group).busyMs;
 
 /** A verdict takes a majority of all nodes. */
 export const quorumOf = (nodes: number): number => Math.floor(nodes / 2) + 1;
@@ -106,7 +106,7 @@ function failoverState(phase: GroupPhase): string | null {
 }
 
 /**
- * While a reign ends or begins the address stays that of the last master, and the flags say not to use it. Clients
+ * While an epoch ends or begins the address stays that of the last master, and the flags say not to use it. Clients
  * that read flags wait, the others find a fenced server. The flags disappear once the new master takes writes.
  */
 export function masterRecord(seen: MasterSeen): Fields {
@@ -162,7 +162,7 @@ function promises(group: BrokerGroup, master: Replica): Fields {
 }
 
 /**
- * The record of a slave. One that has not caught up with its master's reign serves old data. It is listed as
+ * The record of a slave. One that has not caught up with its master's epoch serves old data. It is listed as
  * disconnected, and every client that reads flags skips it.
  */
 const UNKNOWN_MASTER = { host: '?', port: '0' } as const;

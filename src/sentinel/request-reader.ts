@@ -105,7 +105,7 @@ const LINE_END_BYTES = 2;
 /** Longer numbers are rare and go through a regular expression. */
 const MOST_PLAIN_DIGITS = 6;
 /** The limits of a Redis server for clients that have not logged in. */
-const STRANGER = { words: 10, wordBytes: 16 * 1024 } as const;
+const UNAUTHENTICATED_CLIENT = { words: 10, wordBytes: 16 * 1024 } as const;
 const COUNT = /^[+-]?\d{1,19}$/;
 
 const brokenBy = (what: string): ReadOutcome => ({ kind: 'broken', text: `ERR Protocol error: ${what}` });
@@ -163,7 +163,7 @@ export class RequestReader {
     if (count === 'tooLong') return brokenBy('too big mbulk count string');
     if (count === null) return INCOMPLETE;
     if (!(count <= LIMITS.sentinelRequestWords)) return brokenBy('invalid multibulk length');
-    if (!this.#isTrusted && count > STRANGER.words) return brokenBy('unauthenticated multibulk length');
+    if (!this.#isTrusted && count > UNAUTHENTICATED_CLIENT.words) return brokenBy('unauthenticated multibulk length');
     if (count <= 0) return null;
     this.#missing = count;
     this.#words = [];
@@ -196,7 +196,7 @@ export class RequestReader {
     if (length === 'tooLong') return brokenBy('too big bulk count string');
     if (length === null) return INCOMPLETE;
     if (!(length >= 0)) return brokenBy('invalid bulk length');
-    if (!this.#isTrusted && length > STRANGER.wordBytes) return brokenBy('unauthenticated bulk length');
+    if (!this.#isTrusted && length > UNAUTHENTICATED_CLIENT.wordBytes) return brokenBy('unauthenticated bulk length');
     this.#requestBytes += length + LINE_END_BYTES;
     if (this.#requestBytes > LIMITS.sentinelRequestBytes) return brokenBy('invalid bulk length');
     this.#wordBytes = length;

@@ -15,7 +15,7 @@ import {
   registerBroker,
 } from '../core/state/broker-set-fixture.ts';
 import { encodeSnapshot } from '../core/state/encoded-state.ts';
-import { addGroup, addTopic, bootstrap, Ledger, MAIN, ORDERS, reigning } from '../core/state/ledger.ts';
+import { addGroup, addTopic, bootstrap, Ledger, MAIN, ORDERS, currentMaster } from '../core/state/ledger.ts';
 import { command, NIGHTLY } from '../core/state/rotations/rotation-fixture.ts';
 
 const [NIGHT, DAY] = ['2026-01-01T00:00:00.000Z', '2026-01-01T12:00:00.000Z'];
@@ -44,7 +44,7 @@ function restore(backup: Backup, tier: Ledger, options: Partial<RestoreOptions> 
 }
 
 test('a new tier gets what operators declared, and no token; a second run finds nothing to do', () => {
-  const lost = reigning().accept(
+  const lost = currentMaster().accept(
     addTopic('paid'),
     { type: 'tier.raiseLevel', level: 2 },
     { type: 'token.add', token: { ...bootstrap.token, id: 'leaked', sha256: 'ab' } },
@@ -104,7 +104,7 @@ test('a group that is newer than the backup is declared above its former epochs 
 });
 
 test('the same tier keeps what differs unless told otherwise, and leaves a released group alone', () => {
-  const tier = reigning().accept({ type: 'keyValue.set', key: 'k', value: 'old' });
+  const tier = currentMaster().accept({ type: 'keyValue.set', key: 'k', value: 'old' });
   const night = backupOf(tier);
   tier.accept({ type: 'keyValue.set', key: 'k', value: 'new' }, { type: 'group.remove', key: ORDERS });
   assert.deepEqual(restore(night, tier), ['skip group', 'keep key-value']);
@@ -113,15 +113,15 @@ test('the same tier keeps what differs unless told otherwise, and leaves a relea
 });
 
 test('one topic comes back alone, and the plan shows where the tier would refuse it', () => {
-  const night = backupOf(reigning().accept(addTopic('paid'), addTopic('sent')));
-  assert.deepEqual(restore(night, reigning(), { topics: ['main/paid'] }), ['add topic']);
+  const night = backupOf(currentMaster().accept(addTopic('paid'), addTopic('sent')));
+  assert.deepEqual(restore(night, currentMaster(), { topics: ['main/paid'] }), ['add topic']);
   assert.deepEqual(restore(night, newTier(), { topics: ['main/paid'] }), ['refused topic']);
-  assert.equal(restore(night, reigning(), { topics: ['main/typo'] }), 'invalidRequest');
+  assert.equal(restore(night, currentMaster(), { topics: ['main/typo'] }), 'invalidRequest');
 });
 
 test('a takeover is refused with a wrong clock, a wrong epoch or an unfinished upgrade', () => {
-  const night = backupOf(reigning());
-  assert.equal(restore(backupOf(reigning(), '2026-02-01T00:00:00.000Z'), newTier()), 'staleEpoch');
+  const night = backupOf(currentMaster());
+  assert.equal(restore(backupOf(currentMaster(), '2026-02-01T00:00:00.000Z'), newTier()), 'staleEpoch');
   assert.equal(restore(night, newTier(), { epoch: 1 }), 'staleEpoch');
   assert.equal(restore(night, newTier(), { epoch: 2 ** 31 }), 'limitReached');
   assert.equal(restore(night, founded()), 'upgradeUnfinished');
@@ -176,7 +176,7 @@ test('a new tier gets the readers back; the same tier revives none that was remo
     sealedPassword: 'v1.a',
     sealedOrigin: null,
   } as const;
-  const tier = reigning().accept(level, { type: 'reader.set', key: ORDERS, reader, ...author });
+  const tier = currentMaster().accept(level, { type: 'reader.set', key: ORDERS, reader, ...author });
   const backup = backupOf(tier);
   assert.deepEqual(restore(backup, founded().accept(level)), ['add group', 'add reader']);
   tier.accept({ type: 'reader.remove', key: ORDERS, name: 'backup', ...author });
@@ -187,7 +187,7 @@ const strict = { type: 'tier.raiseLevel', level: 5, refusesUndeclared: true } as
 const billing = { cluster: MAIN, name: consumerGroupName('billing') };
 
 const withConsumers = (): Ledger =>
-  reigning().accept(
+  currentMaster().accept(
     strict,
     addTopic('paid', { retention: { maxAgeMs: 5 } }),
     {
@@ -233,7 +233,7 @@ test('overwriting takes back settings of topics and consumer groups, and pauses 
 });
 
 test('after the restore of an older backup, no consumer is refused and no message is trimmed', () => {
-  const night = backupOf(reigning().accept(addTopic('paid')));
+  const night = backupOf(currentMaster().accept(addTopic('paid')));
   const tier = founded().accept(strict);
   restore(night, tier);
   assert.equal(tier.store.refusesUndeclared, false);
@@ -245,7 +245,7 @@ test('after the restore of an older backup, no consumer is refused and no messag
 
 test('a schedule comes back with the windows that it used, and a rotation leaves no IDC closed', () => {
   const level = { type: 'tier.raiseLevel', level: ROTATIONS_LEVEL } as const;
-  const lost = reigning().accept(
+  const lost = currentMaster().accept(
     level,
     command('schedule.set'),
     command('schedule.run'),

@@ -14,7 +14,7 @@ test('a backup that a wrong clock dated ahead displaces no later one', async (t)
   const schedule = new BackupSchedule(
     { directory, intervalSeconds: 60, keep: 2 },
     {
-      face: fakeNode(),
+      nodeApi: fakeNode(),
       release: '1',
       wallMs: () => Date.UTC(years[0] ?? 2031),
       onNewest: (wallMs) => wallMs > 0 && years.shift(),

@@ -35,12 +35,12 @@ const membersOf = (count: number): AllocationMember[] =>
   }));
 
 /** Members and queues of an IDC in the order of their names, dealt out in turn. */
-function dealInTurn(queues: readonly AllocatableQueue[], members: readonly AllocationMember[]) {
+function rebalanceInTurn(queues: readonly AllocatableQueue[], members: readonly AllocationMember[]) {
   const sortedQueues = [...queues].sort((left, right) =>
     left.group < right.group ? -1 : left.group > right.group ? 1 : left.queue - right.queue,
   );
   const sortedMembers = [...members].sort((left, right) => (left.member < right.member ? -1 : 1));
-  const dealt = new Map<string, { group: string; queue: number }[]>(
+  const assigned = new Map<string, { group: string; queue: number }[]>(
     sortedMembers.map(({ member }) => [member, []]),
   );
   for (const idc of IDCS) {
@@ -49,10 +49,10 @@ function dealInTurn(queues: readonly AllocatableQueue[], members: readonly Alloc
     const takers = own.length === 0 ? sortedMembers : own;
     local.forEach(({ group, queue }, position) => {
       const taker = takers[position % takers.length];
-      if (taker !== undefined) dealt.get(taker.member)?.push({ group, queue });
+      if (taker !== undefined) assigned.get(taker.member)?.push({ group, queue });
     });
   }
-  return dealt;
+  return assigned;
 }
 
 function timedMs(work: () => unknown): number {
@@ -93,7 +93,7 @@ async function measure(size: Size): Promise<Outcome> {
   const naiveMs: number[] = [];
   for (let round = -warmups; round < rounds; round += 1) {
     const fresh = timedMs(() => allocateByIdc(fromNothing));
-    const naive = timedMs(() => dealInTurn(queues, members));
+    const naive = timedMs(() => rebalanceInTurn(queues, members));
     const leaving = timedMs(() => allocateByIdc(afterLeaving));
     if (round < 0) continue;
     freshMs.push(fresh);

@@ -27,7 +27,7 @@ const SIZES = {
   tiny: { rounds: 1, warmup: 64, many: { inFlight: 64, puts: 640 }, one: { inFlight: 1, puts: 10 } },
 } as const satisfies Record<Size, unknown>;
 
-const ROUTES = ['peerPort', 'face', 'http', 'etcd'] as const;
+const ROUTES = ['peerPort', 'nodeApi', 'http', 'etcd'] as const;
 type Route = (typeof ROUTES)[number];
 type Load = { readonly inFlight: number; readonly puts: number };
 type Run = {
@@ -85,7 +85,7 @@ const inside =
     };
   };
 
-const noRuns = (): Runs => ({ peerPort: [], face: [], http: [], etcd: [] });
+const noRuns = (): Runs => ({ peerPort: [], nodeApi: [], http: [], etcd: [] });
 
 /** Whoever comes first finds another machine than whoever comes last, so the order moves on with every round. */
 const orderOf = (round: number): readonly Route[] =>
@@ -184,7 +184,7 @@ async function measure(size: Size, progress: Progress): Promise<Outcome> {
     closings.push(() => tier.close());
     const drivers = {
       peerPort: driverOf({ servers: nodes.pids }, inside(nodes, 'follower')),
-      face: driverOf({ servers: nodes.pids }, inside(nodes, 'leader')),
+      nodeApi: driverOf({ servers: nodes.pids }, inside(nodes, 'leader')),
       http: driverOf(
         { servers: tier.nodes.map((node) => node.pid()), client: client.pid },
         through(client, async () => {

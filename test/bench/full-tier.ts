@@ -6,7 +6,7 @@ import { nodeName } from '../../src/core/primitives/identifiers.ts';
 import { FEATURE_LEVEL } from '../../src/core/state/state-parts.ts';
 import { openDiskLog } from '../../src/platform/disk-log/disk-log.ts';
 import { encodeSnapshot } from '../core/state/encoded-state.ts';
-import { eventually, PATIENCE_MS } from '../support/eventually.ts';
+import { eventually, WAIT_LIMIT_MS } from '../support/eventually.ts';
 import { freePort } from '../support/ports.ts';
 import { startTier, type Tier, type TierNode, type TierOptions } from '../support/tier.ts';
 import { fullState } from './full-state.ts';
@@ -15,7 +15,7 @@ const ENTRIES_BEFORE_SNAPSHOT = 100;
 /** Beyond all that a new tier has in its log. */
 const FULL_AT = { index: 1_000_000, term: 1_000 } as const;
 /** Three nodes read or write 200 MB each, perhaps on a busy machine. */
-const LONG_PATIENCE_MS = 5 * PATIENCE_MS;
+const LONG_TIMEOUT_MS = 5 * WAIT_LIMIT_MS;
 
 export type FullTier = {
   readonly tier: Tier;
@@ -34,7 +34,7 @@ export const whenReady = (tier: Tier, node: TierNode): Promise<TierNode> =>
       const { ready, leader } = readyPage.parse((await tier.call('GET', '/readyz', undefined, node)).body);
       return ready && (tier.nodes.find(({ name }) => name === leader) ?? null);
     },
-    LONG_PATIENCE_MS,
+    LONG_TIMEOUT_MS,
   );
 
 /** Writes the full state into the directories of the stopped nodes, as a snapshot that they had taken. */
@@ -112,7 +112,7 @@ export async function takeSnapshots(tier: Tier, leader: TierNode): Promise<void>
   }
   const haveAll = (): boolean =>
     running.every((node, nth) => timesLogged(node, 'snapshot.taken') > (before[nth] ?? 0));
-  await eventually('every node has taken a snapshot', haveAll, LONG_PATIENCE_MS);
+  await eventually('every node has taken a snapshot', haveAll, LONG_TIMEOUT_MS);
 }
 
 export async function rejoinEmpty(tier: Tier, node: TierNode): Promise<void> {

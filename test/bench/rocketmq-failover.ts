@@ -63,14 +63,14 @@ async function round(ground: RocketmqGround, fault: Fault, name: string): Promis
   await eventually(
     'another master reigns',
     async () => {
-      const { master: reigning } = await ground.state(SET);
-      return reigning !== null && reigning.address !== master.address;
+      const { master: currentMaster } = await ground.state(SET);
+      return currentMaster !== null && currentMaster.address !== master.address;
     },
     AGAIN_TIMEOUT_MS,
   );
   await eventually('it sends again', sends(Date.now()), AGAIN_TIMEOUT_MS);
   const gapMs = longestGapMs(flow, fromMs, Date.now());
-  await ground.mend();
+  await ground.repair();
   await ground.settle();
   await agent.ask('halt', name);
   const held = (await agent.read(TOPIC)).get(name) ?? new Set();

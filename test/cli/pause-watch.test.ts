@@ -97,11 +97,11 @@ test('resumed members read once they hold all their queues', async () => {
   const kindWith = async (...members: ClientListAnswer['clients']) =>
     (await watching()(clientsOf(...members)).reading()).kind;
   assert.equal(await kindWith(), 'waiting');
-  const beforeTheDeal = {
+  const beforeTheRebalance = {
     ...clientsOf(memberOf('m1', { ...READING, assigned: [], held: [] })),
     isDealt: false,
   };
-  assert.equal((await watching()(beforeTheDeal).reading()).kind, 'waiting');
+  assert.equal((await watching()(beforeTheRebalance).reading()).kind, 'waiting');
   assert.equal(await kindWith(memberOf('m1', { ...READING, held: [] })), 'waiting');
   assert.equal(await kindWith(memberOf('m1')), 'overruled');
   assert.equal(await kindWith(memberOf('m1', READING), memberOf('m2')), 'done');

@@ -9,7 +9,7 @@ import { type DialOptions, Resolver, resolver as resolverOfProcess } from '../..
 import { askNode } from '../../src/sdk/node-http.ts';
 import { openConnection } from '../../src/sdk/redis-connection.ts';
 import { describeError } from '../../src/sdk/sdk-event.ts';
-import { PATIENCE_MS } from '../support/eventually.ts';
+import { WAIT_LIMIT_MS } from '../support/eventually.ts';
 import { freePort } from '../support/ports.ts';
 
 /** Servers that echo at two addresses, and a resolver whose lookups the test answers. */
@@ -72,7 +72,7 @@ test('a request to an unresolved name was never sent, and one that was cut may h
     schema: async () => z.string(),
     fetch: fetchThrough(resolver),
   };
-  const ask = (path: string, timeoutMs = PATIENCE_MS) => askNode(node, { ...question, path, timeoutMs });
+  const ask = (path: string, timeoutMs = WAIT_LIMIT_MS) => askNode(node, { ...question, path, timeoutMs });
   assert.deepEqual(await ask('/', 20), {
     kind: 'unreachable',
     detail: `${node}: the name one.test is not resolved (no answer from DNS)`,

@@ -2,7 +2,7 @@
  * One fault on one ground: traffic, the fault, traffic again, and then what was acknowledged is read back from the
  * servers. Everything that is wrong with a row is a sentence; a row without one is green.
  */
-import { eventually, PATIENCE_MS } from '../support/eventually.ts';
+import { eventually, WAIT_LIMIT_MS } from '../support/eventually.ts';
 import { IDCS } from '../support/ground.ts';
 import { readBack } from '../support/read-back.ts';
 import { monotonicMs } from './client-messages.ts';
@@ -30,7 +30,7 @@ export type Row = {
   readonly lost: number;
   readonly unhandled: number;
   readonly longestGapMs: Readonly<Record<string, number>>;
-  /** How many reigns began. */
+  /** How many epochs began. */
   readonly reigns: number;
   /** From the end of the fault until the group was whole; null where it never was. */
   readonly wholeAfterMs: number | null;
@@ -58,7 +58,7 @@ async function begin(scene: Scene): Promise<void> {
 }
 
 /** What a fault that went wrong half-way may have left. */
-async function mend(scene: Scene): Promise<void> {
+async function repair(scene: Scene): Promise<void> {
   const { sites, tier, groups } = scene.ground;
   await sites.heal();
   for (const node of tier.nodes) {
@@ -74,7 +74,7 @@ async function mend(scene: Scene): Promise<void> {
 
 export async function attempt(fault: Fault, ground: FaultGround): Promise<Row> {
   const scene = new Scene(ground);
-  const patienceMs = fault.patienceMs ?? PATIENCE_MS;
+  const patienceMs = fault.patienceMs ?? WAIT_LIMIT_MS;
   const wrong: string[] = [];
   const startedMs = monotonicMs();
   await begin(scene);
@@ -95,10 +95,10 @@ export async function attempt(fault: Fault, ground: FaultGround): Promise<Row> {
   };
 
   await step('', () => fault.run(scene));
-  await step('mending: ', () => mend(scene));
-  const mendedMs = monotonicMs();
+  await step('repairing: ', () => repair(scene));
+  const repairedMs = monotonicMs();
   const isWhole = await step('', () => scene.whole(patienceMs));
-  const wholeAfterMs = isWhole ? monotonicMs() - mendedMs : null;
+  const wholeAfterMs = isWhole ? monotonicMs() - repairedMs : null;
   await step('', () => scene.acknowledges(ENOUGH, IDCS, patienceMs));
   await pause(TRAFFIC_MS);
 

@@ -43,7 +43,7 @@ export type Fault = GroundSpec & {
   readonly name: string;
   /** One line: what is done, and what is expected of it. */
   readonly what: string;
-  /** Ends once the fault is over and was mended; throws where something else happened than is expected. */
+  /** Ends once the fault is over and was repaired; throws where something else happened than is expected. */
   readonly run: (scene: Scene) => Promise<void>;
   /** The ground is of no use to another fault afterwards. */
   readonly usesUp?: boolean;

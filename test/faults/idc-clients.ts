@@ -2,7 +2,7 @@
 import type { ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
 import { extname, resolve } from 'node:path';
-import { PATIENCE_MS } from '../support/eventually.ts';
+import { WAIT_LIMIT_MS } from '../support/eventually.ts';
 import { IDCS, type Idc, TOPIC } from '../support/ground.ts';
 import type { Host } from '../support/sites.ts';
 import { type Acknowledgement, type ClientTask, clientNewsSchema, monotonicMs } from './client-messages.ts';
@@ -49,7 +49,7 @@ export async function startClients(
         started.map(async ({ child }) => {
           if (child.exitCode !== null || child.signalCode !== null) return;
           const gone = once(child, 'exit');
-          const timer = setTimeout(() => child.kill('SIGKILL'), PATIENCE_MS);
+          const timer = setTimeout(() => child.kill('SIGKILL'), WAIT_LIMIT_MS);
           if (child.connected) child.send('stop');
           else child.kill('SIGKILL');
           await gone;

@@ -1,4 +1,4 @@
-/** Two epochs that take writes at once are seen, and a reign that changes under writes is not taken for that. */
+/** Two epochs that take writes at once are seen, and an epoch that changes under writes is not taken for that. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { Acknowledgement } from './client-messages.ts';
@@ -13,7 +13,7 @@ test('a write of an earlier epoch that began after a later one had acknowledged 
   assert.match(late[0] ?? '', /^c was acknowledged in epoch 1/);
 });
 
-test('a write that was under way while the reign changed is not', () => {
+test('a write that was under way while the epoch changed is not', () => {
   assert.deepEqual(
     lateAcknowledgements([write('a', 1, 5, 50), write('b', 2, 20, 30), write('c', 2, 60, 70)]),
     [],

@@ -6,7 +6,7 @@ import type { Acknowledgement } from './client-messages.ts';
 
 /**
  * Acknowledgements under an epoch that began after a later epoch had acknowledged: two masters took writes at once.
- * A write under way while the reign changes may be acknowledged late; one that began later may not.
+ * A write under way while the epoch changes may be acknowledged late; one that began later may not.
  */
 export function lateAcknowledgements(acknowledged: readonly Acknowledgement[]): string[] {
   const late: string[] = [];

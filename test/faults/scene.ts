@@ -1,7 +1,7 @@
 /** A ground as a fault sees it: who is who, what can be done to it, and what can be waited for. */
 import { existsSync, readFileSync } from 'node:fs';
 import { type GroupDetail, groupDetailSchema } from '../../src/contract/groups.ts';
-import { eventually, PATIENCE_MS } from '../support/eventually.ts';
+import { eventually, WAIT_LIMIT_MS } from '../support/eventually.ts';
 import { type GroundServer, type Idc, isWhole } from '../support/ground.ts';
 import type { TierNode } from '../support/tier.ts';
 import { type FaultGround, GROUP } from './fault-ground.ts';
@@ -113,7 +113,7 @@ export class Scene {
   async acknowledges(
     count = 30,
     idcs: readonly Idc[] = ['idc-a', 'idc-b'],
-    withinMs = PATIENCE_MS,
+    withinMs = WAIT_LIMIT_MS,
   ): Promise<void> {
     const clients = this.ground.clients.each.filter(({ idc }) => idcs.includes(idc));
     const before = clients.map(({ acknowledged }) => acknowledged.length);
@@ -129,13 +129,13 @@ export class Scene {
     return this.ground.clients.each.find((one) => one.idc === idc)?.acknowledged.length ?? 0;
   }
 
-  async whole(withinMs = PATIENCE_MS): Promise<void> {
+  async whole(withinMs = WAIT_LIMIT_MS): Promise<void> {
     await eventually('the group is whole', async () => isWhole(await this.group()), withinMs);
   }
 
-  /** A reign of a later epoch is active. */
+  /** An epoch of a later epoch is active. */
   async failsOver(beforeEpoch: number): Promise<GroundServer> {
-    await eventually(`a reign after epoch ${beforeEpoch} is active`, async () => {
+    await eventually(`an epoch after epoch ${beforeEpoch} is active`, async () => {
       const { phase, epoch } = await this.group();
       return phase.kind === 'active' && epoch > beforeEpoch;
     });

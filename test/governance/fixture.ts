@@ -30,7 +30,7 @@ export function governanceFor(t: TestContext, node: FakeNode, brokers: Brokers):
     return Object.assign(thread, { postMessage, terminate, unref: () => undefined }) as unknown as Worker;
   };
   const governance = new Governance({
-    ...{ face: node, clock: brokers.clock, spawn, inSlices },
+    ...{ nodeApi: node, clock: brokers.clock, spawn, inSlices },
     ...{ isConnected: () => false, send: () => undefined, log: () => undefined },
   });
   t.after(() => governance.close());

@@ -10,7 +10,7 @@ import path from 'node:path';
 import { before, describe, it } from 'node:test';
 import ts from 'typescript';
 import type { TierEvent } from '../../src/core/context/effects.ts';
-import type { NodeFace } from '../../src/core/node/face.ts';
+import type { NodeApi } from '../../src/core/node/node-api.ts';
 import { LIMITS } from '../../src/core/primitives/limits.ts';
 import { RouteAnswers, RouteNews } from '../../src/http/routes.ts';
 import { systemTimers } from '../../src/platform/clock.ts';
@@ -63,7 +63,7 @@ async function declaredIn(file: string): Promise<Set<string>> {
 }
 
 /** Passes on what nodes of the simulation publish, as a running node's listeners get it. */
-function clientAt(): { readonly oracle: Oracle; readonly face: () => NodeFace } {
+function clientAt(): { readonly oracle: Oracle; readonly nodeApi: () => NodeApi } {
   const listeners = new Set<(event: TierEvent) => void>();
   let latest: Parameters<NonNullable<Oracle['started']>>[0] | null = null;
   const node = () => latest ?? assert.fail('no node runs');
@@ -76,7 +76,7 @@ function clientAt(): { readonly oracle: Oracle; readonly face: () => NodeFace } 
         if (from === latest) for (const listener of listeners) listener(event);
       },
     },
-    face: () => ({
+    nodeApi: () => ({
       state: () => node().loop().state(),
       routesRevision: () => node().loop().routesRevision(),
       masterStanding: () => ({ kind: 'committed' }),
@@ -106,11 +106,11 @@ async function failOver(): Promise<unknown> {
   const plan = failoverPlanSchema.parse(parseScenario(await readFile(file, 'utf8')).plan);
   const life = new Life(plan, undefined, [client.oracle]);
   await life.adoptAll();
-  const face = client.face();
-  const news = new RouteNews(face);
+  const nodeApi = client.nodeApi();
+  const news = new RouteNews(nodeApi);
   const answers = new RouteAnswers(
     {
-      face,
+      nodeApi,
       clock: { now: () => ({ monotonicMs: 0, wallMs: 0 }) },
       timers: systemTimers,
       guard: roomyGuard(),
@@ -130,7 +130,7 @@ async function failOver(): Promise<unknown> {
     news,
   );
   const url = '/v1/routes/orders?cluster=main&idc=idc-b';
-  const held = `${url}&after=${face.routesRevision()}&holdMs=${LIMITS.routeHoldMs}`;
+  const held = `${url}&after=${nodeApi.routesRevision()}&holdMs=${LIMITS.routeHoldMs}`;
   const waiting = answers.answer(held, { topic: 'orders' }, undefined);
   await life.liveThroughFaults();
   await life.becomeWhole();

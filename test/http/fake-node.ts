@@ -13,7 +13,7 @@ import type { ClientReply, ClientRequest } from '../../src/core/context/requests
 import type { EvidenceRow } from '../../src/core/detection/evidence.ts';
 import type { Lag } from '../../src/core/detection/write-rates.ts';
 import type { MasterStanding } from '../../src/core/node/discovery.ts';
-import type { NodeFace, NodeFigures, NodeStatus } from '../../src/core/node/face.ts';
+import type { NodeApi, NodeFigures, NodeStatus } from '../../src/core/node/node-api.ts';
 import type { ServerHealth } from '../../src/core/node/server-health.ts';
 import {
   clusterName,
@@ -38,7 +38,7 @@ import type { PeerRelease } from '../../src/core/state/tier/upgrade.ts';
 
 export const TOKEN = 'open-sesame';
 
-export class FakeNode implements NodeFace {
+export class FakeNode implements NodeApi {
   readonly store = createMetadata();
   readonly submitted: ClientRequest[] = [];
   readonly heard: BrokerHeard[] = [];

@@ -112,7 +112,7 @@ it('lists many topics over many turns', async () => {
 it('lets the loop run between the walks through all servers that a status and a scrape make', async () => {
   const node = fakeNode();
   const clock = { now: () => ({ monotonicMs: 0, wallMs: 0 }) };
-  const metrics = nodeMetrics({ face: node, peers: () => new Map(), clock }).text;
+  const metrics = nodeMetrics({ nodeApi: node, peers: () => new Map(), clock }).text;
   const { fetch } = await openListener(node, undefined, undefined, undefined, { metrics });
   let steps: string[] = [];
   const walk = (): [] => {

@@ -65,7 +65,7 @@ export async function openListener(
   const bugs: Error[] = [];
   const listener = createHttpListener({
     version: '1.2.3',
-    face: node,
+    nodeApi: node,
     clock: { now: () => ({ monotonicMs: 5, wallMs: 1_700_000_000_000 }) },
     timers: systemTimers,
     guard: roomyGuard(),

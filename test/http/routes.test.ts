@@ -111,7 +111,7 @@ describe('route answers', () => {
       version: '1.2.3',
       nodeAlerts: () => [],
       peers: () => new Map(),
-      face: node,
+      nodeApi: node,
       clock: { now: () => ({ monotonicMs: 0, wallMs: 0 }) },
       timers: systemTimers,
       guard: roomyGuard(),

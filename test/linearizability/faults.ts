@@ -1,6 +1,6 @@
 /**
  * What is done to the nodes while clients work. A fault lasts until the others take changes again, and then for a time
- * that the seed decides; it is mended, and the next one waits until every node is current.
+ * that the seed decides; it is repaired, and the next one waits until every node is current.
  */
 import type { SeededRandom } from '../../src/core/primitives/seeded-random.ts';
 import { eventually } from '../support/eventually.ts';

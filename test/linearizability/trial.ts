@@ -1,6 +1,6 @@
 /**
  * One run: a tier with a node at each of three sites, clients that work all the time, and one fault after the other. It
- * ends when the time is over and the last fault is mended, or with the first answer that cannot be explained.
+ * ends when the time is over and the last fault is repaired, or with the first answer that cannot be explained.
  */
 import { join } from 'node:path';
 import { seededRandom } from '../../src/core/primitives/seeded-random.ts';
@@ -110,7 +110,7 @@ class Trial {
       const roles = await this.#scene.roles();
       this.#note(`${fault.name}; ${roles.leader.name} leads`);
       await fault.run(this.#scene, roles);
-      this.#note(`${fault.name}: mended`);
+      this.#note(`${fault.name}: repaired`);
       await this.#scene.isWhole();
       const past = this.#faults.get(fault.name);
       this.#faults.set(fault.name, {

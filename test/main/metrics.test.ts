@@ -45,7 +45,7 @@ describe('node metrics', () => {
   function scenery() {
     const node = fakeNode();
     const seenFrom = (vantage: string, answerMs: number | null, standing: 'alive' | 'suspect') => ({
-      vantage: nodeName(vantage),
+      observer: nodeName(vantage),
       group: keyOf('orders-a'),
       replica: replicaId('orders-a-1'),
       outcome: { kind: 'silent' as const, waitedMs: 5 },
@@ -60,7 +60,7 @@ describe('node metrics', () => {
     const guards = new Guards(configuration, { clock, logger: recordingLogger(), state: () => node.state() });
     guards.ofListener('http');
     const metrics = nodeMetrics({
-      face: node,
+      nodeApi: node,
       peers: () => PEERS,
       answerTimes,
       clock,
@@ -292,7 +292,7 @@ describe('node metrics', () => {
     for (const command of [applyId(1), applyId(2), elect(1, 0)]) must(node.apply(command));
     const ref = { cluster: CLUSTER, name: BROKER_A, address: addressOf(1) };
     node.brokerEvidenceRows = [
-      { ref, vantage: nodeName('node-b'), ageMs: 250, isClosed: false, heartbeat: null },
+      { ref, observer: nodeName('node-b'), ageMs: 250, isClosed: false, heartbeat: null },
     ];
     metrics.brokerAnswered(addressOf(1), { kind: 'refused', error: 'x' });
     metrics.brokerAnswered(addressOf(1), {

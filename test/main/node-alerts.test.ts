@@ -11,7 +11,7 @@ test('a finding of any source is an alert: dated once, logged and published once
   const now = { monotonicMs: 0, wallMs: 7 };
   const logged: string[] = [];
   const logger = { warn: () => logged.push('raised'), info: () => logged.push('lowered') };
-  const ports = { face: new FakeNode(), peers: () => new Map(), clock: { now: () => now }, logger };
+  const ports = { nodeApi: new FakeNode(), peers: () => new Map(), clock: { now: () => now }, logger };
   const alerts = watchNodeAlerts({ ...ports, publish: ({ type }) => logged.push(type) }, () => findings);
   await alerts.close();
   alerts.list();

@@ -128,7 +128,7 @@ test('until it is started, a node keeps still and says so', async () => {
   const { runtime, inputs, fromPeer } = scenery(() => [], neverDone);
   fromPeer();
   runtime.input({ kind: 'stalled', stalledMs: 5 });
-  const reply = await runtime.face().submit(READ);
+  const reply = await runtime.nodeApi().submit(READ);
   assert.ok(!reply.ok && reply.refusal.code === 'noLeader');
   assert.deepEqual(inputs, []);
   runtime.start();
@@ -147,7 +147,7 @@ test('listeners hear of each input that has applied something, until they leave'
   }, neverDone);
   loop.state = () => store;
   const heard: number[] = [];
-  const leave = runtime.face().onApplied(() => heard.push(store.appliedIndex));
+  const leave = runtime.nodeApi().onApplied(() => heard.push(store.appliedIndex));
   runtime.start();
   fromPeer();
   runtime.input({ kind: 'tick' });
@@ -162,7 +162,7 @@ test('a node that only follows takes what its leader sends, and neither the time
   runtime.follow();
   fromPeer();
   runtime.input({ kind: 'tick' });
-  const reply = await runtime.face().submit(READ);
+  const reply = await runtime.nodeApi().submit(READ);
   assert.ok(!reply.ok && reply.refusal.code === 'noLeader');
   assert.deepEqual(inputs, []);
   const message = { kind: 'raft', message: { type: 'preVote', term: 2, lastIndex: 0, lastTerm: 0 } } as const;
@@ -181,7 +181,7 @@ test('a loop that was made anew hears nothing of the batch of the former one', a
     });
   });
   runtime.start();
-  const reply = runtime.face().submit(READ);
+  const reply = runtime.nodeApi().submit(READ);
   runtime.pause();
   const answered = await reply;
   assert.ok(!answered.ok && answered.refusal.code === 'timedOut', 'whoever waits is told');
@@ -220,7 +220,7 @@ test('a batch that is on disk is reported with its number', async () => {
   const { runtime, next } = scenery(onRequest(PERSIST), async () => undefined);
   runtime.start();
   const persisted = next('persisted');
-  void runtime.face().submit(READ);
+  void runtime.nodeApi().submit(READ);
   assert.deepEqual(await persisted, { kind: 'persisted', persistId: 7 });
 });
 
@@ -232,7 +232,7 @@ test('a disk that cannot keep its promise ends the process, once, and nothing go
     },
   );
   runtime.start();
-  const reply = runtime.face().submit(READ);
+  const reply = runtime.nodeApi().submit(READ);
   assert.match(String(await end), /no space left/);
   const answered = await reply;
   assert.ok(!answered.ok && answered.refusal.code === 'timedOut', 'whoever waits is told');
@@ -273,7 +273,7 @@ test('each request gets its own reply, also within its own step', async () => {
     neverDone,
   );
   runtime.start();
-  const replies = await Promise.all([runtime.face().submit(READ), runtime.face().submit(READ)]);
+  const replies = await Promise.all([runtime.nodeApi().submit(READ), runtime.nodeApi().submit(READ)]);
   assert.deepEqual(
     replies.map((reply) => (reply.ok && reply.value.kind === 'current' ? reply.value.index : null)),
     [10, 20],
@@ -283,18 +283,18 @@ test('each request gets its own reply, also within its own step', async () => {
 test('a stop answers what waits and refuses what comes', async () => {
   const { runtime } = scenery(() => [], neverDone);
   runtime.start();
-  const face = runtime.face();
-  const waiting = face.submit(READ);
+  const nodeApi = runtime.nodeApi();
+  const waiting = nodeApi.submit(READ);
   runtime.stop();
-  const [left, late] = [await waiting, await face.submit(READ)];
+  const [left, late] = [await waiting, await nodeApi.submit(READ)];
   assert.ok(!left.ok && left.refusal.code === 'timedOut');
   assert.ok(!late.ok && late.refusal.code === 'noLeader');
   runtime.start();
-  const still = await face.submit(READ);
+  const still = await nodeApi.submit(READ);
   assert.ok(!still.ok && still.refusal.code === 'noLeader', 'a stopped node is not started again');
 });
 
-test('a kind of broker without settings: looking sees silence, steering says what is missing', async () => {
+test('a kind of broker without settings: looking sees silence, control says what is missing', async () => {
   const request = {
     steerId: 3,
     term: term(1),
@@ -314,17 +314,17 @@ test('a kind of broker without settings: looking sees silence, steering says wha
   );
   runtime.start();
   const both = Promise.all([next('freshlyProbed'), next('steered')]);
-  void runtime.face().submit(READ);
-  const [probed, steered] = await both;
+  void runtime.nodeApi().submit(READ);
+  const [probed, controlled] = await both;
   const ref = { group: TARGET.group, replica: TARGET.replica };
   assert.deepEqual(probed, {
     kind: 'freshlyProbed',
     probeId: 5,
     observation: { ref, fresh: true, outcome: { kind: 'silent', waitedMs: 0 } },
   });
-  assert.ok(steered.kind === 'steered' && steered.result.outcome.kind === 'failed');
-  assert.deepEqual([steered.result.steerId, steered.result.ref], [3, ref]);
-  assert.match(steered.result.outcome.detail, /add a section "redis"/);
+  assert.ok(controlled.kind === 'steered' && controlled.result.outcome.kind === 'failed');
+  assert.deepEqual([controlled.result.steerId, controlled.result.ref], [3, ref]);
+  assert.match(controlled.result.outcome.detail, /add a section "redis"/);
 });
 
 test('events reach everybody who listens, and nobody who has stopped', () => {
@@ -335,8 +335,8 @@ test('events reach everybody who listens, and nobody who has stopped', () => {
   );
   runtime.start();
   const heard: string[] = [];
-  const leave = runtime.face().subscribe(() => heard.push('first'));
-  runtime.face().subscribe(() => heard.push('second'));
+  const leave = runtime.nodeApi().subscribe(() => heard.push('first'));
+  runtime.nodeApi().subscribe(() => heard.push('second'));
   const message = { kind: 'raft', message: { type: 'timeoutNow', term: 1 } } as const;
   runtime.input({ kind: 'peer', from: PEER, message });
   leave();
@@ -351,10 +351,10 @@ test('a loop asks for its batch to be settled behind everything that has happene
   );
   runtime.start();
   const settled = next('settle');
-  const face = runtime.face();
-  void face.submit(READ);
+  const nodeApi = runtime.nodeApi();
+  void nodeApi.submit(READ);
   await Promise.resolve();
-  void face.submit(READ);
+  void nodeApi.submit(READ);
   await settled;
   assert.deepEqual(
     inputs.map(({ kind }) => kind),
@@ -374,7 +374,7 @@ test('a node that serves no RocketMQ brokers takes each of them for silent', asy
   const { runtime, next } = scenery(onRequest(ASK), neverDone);
   runtime.start();
   const answered = next('brokerAnswered');
-  void runtime.face().submit(READ);
+  void runtime.nodeApi().submit(READ);
   assert.deepEqual(await answered, {
     kind: 'brokerAnswered',
     askId: 3,
@@ -394,7 +394,7 @@ test('what a RocketMQ broker answers comes back with the number of the question'
   const { runtime, next } = scenery(onRequest(ASK), neverDone, port);
   runtime.start();
   const answered = next('brokerAnswered');
-  void runtime.face().submit(READ);
+  void runtime.nodeApi().submit(READ);
   assert.deepEqual(await answered, { kind: 'brokerAnswered', askId: 3, answer: { kind: 'acknowledged' } });
   assert.deepEqual(asked, ['10.0.0.1:10911 probe 300']);
 });

@@ -21,7 +21,7 @@ describe('tier ties', () => {
   afterEach(() => untie());
 
   function tie(
-    face: FakeNode,
+    nodeApi: FakeNode,
     bind: (tierId: string) => Promise<void> = async () => undefined,
     ownTierId = 'another tier',
     autoDeclare = false,
@@ -29,13 +29,13 @@ describe('tier ties', () => {
     const seen = { bound: [] as string[], printed: [] as string[], fatal: [] as string[] };
     const sha256 = createHash('sha256').update(TOKEN).digest('hex');
     untie = tieToTier({
-      face,
+      nodeApi,
       node: SELF,
       directoryId: 'directory-1',
       dataDirectory: directory,
       ownTierId,
       autoDeclare,
-      peers: () => face.peers,
+      peers: () => nodeApi.peers,
       bindTier: (tierId) => {
         seen.bound.push(tierId);
         return bind(tierId);
@@ -54,35 +54,35 @@ describe('tier ties', () => {
   }
 
   test('once the tier is known, the directory is bound, the token printed once, and the mark left', async () => {
-    const face = fakeNode();
-    face.current = false;
-    const seen = tie(face);
+    const nodeApi = fakeNode();
+    nodeApi.current = false;
+    const seen = tie(nodeApi);
     await eventually('the directory is bound', () => seen.bound.length > 0);
-    assert.deepEqual(face.submitted, [], 'a node that may be behind asks for nothing');
-    face.current = true;
-    await eventually('the mark is left', () => face.store.joined.get(SELF) === 'directory-1');
+    assert.deepEqual(nodeApi.submitted, [], 'a node that may be behind asks for nothing');
+    nodeApi.current = true;
+    await eventually('the mark is left', () => nodeApi.store.joined.get(SELF) === 'directory-1');
     assert.deepEqual(seen.bound, ['tier-1']);
     assert.equal(seen.printed.length, 1);
-    assert.equal(face.submitted.length, 1);
+    assert.equal(nodeApi.submitted.length, 1);
     assert.deepEqual(seen.fatal, []);
   });
 
   test('the founder raises the level once all members are connected and know it, and nobody else does', async () => {
     const current = { connected: true, release: '1.2.3', featureLevel: FEATURE_LEVEL };
     const [other, witness] = [nodeName('node-b'), nodeName('node-w')];
-    const face = fakeNode();
-    face.peers = new Map([[other, current]]);
-    tie(face, undefined, 'tier-1');
-    await eventually('the mark is left', () => face.store.joined.has(SELF));
+    const nodeApi = fakeNode();
+    nodeApi.peers = new Map([[other, current]]);
+    tie(nodeApi, undefined, 'tier-1');
+    await eventually('the mark is left', () => nodeApi.store.joined.has(SELF));
     await new Promise((done) => setTimeout(done, 2 * MARK_LOOK_INTERVAL_MS));
-    assert.equal(face.store.featureLevel, 0, 'one is missing');
-    face.peers = new Map([other, witness].map((name) => [name, current]));
-    await eventually('the level is raised', () => face.store.featureLevel === FEATURE_LEVEL);
-    assert.equal(face.store.refusesUndeclared, true);
+    assert.equal(nodeApi.store.featureLevel, 0, 'one is missing');
+    nodeApi.peers = new Map([other, witness].map((name) => [name, current]));
+    await eventually('the level is raised', () => nodeApi.store.featureLevel === FEATURE_LEVEL);
+    assert.equal(nodeApi.store.refusesUndeclared, true);
 
     untie();
     const joined = fakeNode();
-    joined.peers = face.peers;
+    joined.peers = nodeApi.peers;
     tie(joined, undefined, 'the tier that it would have founded');
     await eventually('the mark is left', () => joined.store.joined.has(SELF));
     await new Promise((done) => setTimeout(done, 2 * MARK_LOOK_INTERVAL_MS));
@@ -108,42 +108,42 @@ describe('tier ties', () => {
   });
 
   test('a mark that is refused is asked for again', async () => {
-    const face = fakeNode();
+    const nodeApi = fakeNode();
     let refusals = 0;
-    const take = face.submit.bind(face);
-    face.submit = async (request) => {
+    const take = nodeApi.submit.bind(nodeApi);
+    nodeApi.submit = async (request) => {
       refusals += 1;
       return refusals === 1 ? refused('noLeader', 'not yet') : take(request);
     };
-    tie(face);
-    await eventually('the mark is left', () => face.store.joined.has(SELF));
+    tie(nodeApi);
+    await eventually('the mark is left', () => nodeApi.store.joined.has(SELF));
     assert.equal(refusals, 2);
   });
 
   test('a node that finds the mark of another directory has lost its disk', async () => {
-    const face = fakeNode();
-    face.store.joined.set(SELF, 'directory-0');
-    face.answer = () => accepted({ kind: 'current', index: 1 });
-    const seen = tie(face);
+    const nodeApi = fakeNode();
+    nodeApi.store.joined.set(SELF, 'directory-0');
+    nodeApi.answer = () => accepted({ kind: 'current', index: 1 });
+    const seen = tie(nodeApi);
     await eventually('it ends', () => seen.fatal.length > 0);
     assert.match(seen.fatal.join(), /node-a has taken part in this tier before/);
     assert.deepEqual(
-      face.submitted.map(({ type }) => type),
+      nodeApi.submitted.map(({ type }) => type),
       ['readBarrier'],
     );
   });
 
   test('a node that was let in again finds the mark of its former directory until it has caught up', async () => {
-    const face = fakeNode();
-    face.store.joined.set(SELF, 'directory-0');
+    const nodeApi = fakeNode();
+    nodeApi.store.joined.set(SELF, 'directory-0');
     let looks = 0;
-    face.answer = () => {
+    nodeApi.answer = () => {
       looks += 1;
       if (looks === 1) return refused('noLeader', 'not yet');
-      face.store.joined.set(SELF, 'directory-1');
+      nodeApi.store.joined.set(SELF, 'directory-1');
       return accepted({ kind: 'current', index: 7 });
     };
-    const seen = tie(face);
+    const seen = tie(nodeApi);
     await eventually('it has asked twice', () => looks === 2);
     await new Promise((done) => setTimeout(done, 150));
     assert.deepEqual([seen.fatal, looks], [[], 2]);
@@ -159,10 +159,10 @@ describe('tier ties', () => {
 
   test('without a tier nothing is done', (context) => {
     context.mock.timers.enable({ apis: ['setInterval'] });
-    const face = new FakeNode();
-    const seen = tie(face);
+    const nodeApi = new FakeNode();
+    const seen = tie(nodeApi);
     context.mock.timers.tick(10_000);
-    assert.deepEqual([seen.bound, seen.printed, face.submitted], [[], [], []]);
+    assert.deepEqual([seen.bound, seen.printed, nodeApi.submitted], [[], [], []]);
     untie();
   });
 });

@@ -3,7 +3,7 @@ import { execFileSync } from 'node:child_process';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { pathToFileURL } from 'node:url';
-import { PATIENCE_MS } from '../support/eventually.ts';
+import { WAIT_LIMIT_MS } from '../support/eventually.ts';
 import { repositoryRoot } from '../support/repository.ts';
 
 /** Poses as a version of Node, sets a flag whose effect is visible, and prints whether it took effect. */
@@ -17,7 +17,7 @@ const PROBE = `
 function isSetOn(version: string): boolean {
   const built = pathToFileURL(join(repositoryRoot, 'dist/src/platform/engine-flags.js')).href;
   const line = ['--input-type=module', '--eval', PROBE, built, version];
-  return execFileSync(process.execPath, line, { encoding: 'utf8', timeout: PATIENCE_MS }) === 'true\n';
+  return execFileSync(process.execPath, line, { encoding: 'utf8', timeout: WAIT_LIMIT_MS }) === 'true\n';
 }
 
 test('a flag of V8 is set only on major versions of Node that were tried', () => {

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { pathToFileURL } from 'node:url';
 import { freeSoon } from '../../src/platform/garbage-collection.ts';
-import { eventually, PATIENCE_MS } from '../support/eventually.ts';
+import { eventually, WAIT_LIMIT_MS } from '../support/eventually.ts';
 import { repositoryRoot } from '../support/repository.ts';
 
 test('the memory of a large array goes although somebody still refers to it, and a small one stays', async () => {
@@ -44,6 +44,6 @@ test('the beginning of a request that is dropped does not wait for a major colle
     DROPPER,
     built,
   ];
-  const printed = execFileSync(process.execPath, line, { encoding: 'utf8', timeout: PATIENCE_MS });
+  const printed = execFileSync(process.execPath, line, { encoding: 'utf8', timeout: WAIT_LIMIT_MS });
   assert.ok(Number.parseInt(printed, 10) < 50 * 65_536, printed);
 });

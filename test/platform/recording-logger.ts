@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import type { Logger } from '../../src/platform/logger.ts';
 
-const PATIENCE_MS = 30_000;
+const WAIT_LIMIT_MS = 30_000;
 
 export type RecordingLogger = Logger & {
   readonly lines: readonly string[];
@@ -28,7 +28,7 @@ export function recordingLogger(): RecordingLogger {
         const timer = setTimeout(() => {
           waiting.delete(look);
           reject(new assert.AssertionError({ message: `no line matches ${pattern}:\n${lines.join('\n')}` }));
-        }, PATIENCE_MS);
+        }, WAIT_LIMIT_MS);
         const look = (): void => {
           if (!lines.some((line) => pattern.test(line))) return;
           clearTimeout(timer);

@@ -16,7 +16,7 @@ const [a, b, c] = [nodeName('idc-a-1'), nodeName('idc-b-1'), nodeName('witness-1
 export const contractNodes: readonly NodeName[] = [a, b, c];
 
 const RESEND_MS = 10;
-const PATIENCE_MS = 30_000;
+const WAIT_LIMIT_MS = 30_000;
 
 type Received = { readonly from: NodeName; readonly message: PeerMessage };
 
@@ -29,7 +29,7 @@ export function receiverOf(transport: TransportPort) {
     woken();
   });
   const until = async (isEnough: () => boolean, what: string): Promise<void> => {
-    const deadlineMs = performance.now() + PATIENCE_MS;
+    const deadlineMs = performance.now() + WAIT_LIMIT_MS;
     while (!isEnough()) {
       assert.ok(performance.now() < deadlineMs, `${what}: received ${received.length} messages only`);
       await new Promise<void>((resolve) => {

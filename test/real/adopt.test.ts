@@ -269,7 +269,7 @@ test('the master dies: pollux fails over, and nothing acknowledged is lost', asy
 
 test('given back, the Sentinels have it again, with every write, and fail it over by themselves', async () => {
   const { master } = await group('orders');
-  const reigning = serverAt(orders, master?.address);
+  const currentMaster = serverAt(orders, master?.address);
   const planned = await pollux('group', 'release', 'orders', '--plan');
   assert.match(planned.stdout, /need the Sentinels' addresses too before the release/);
   assert.equal((await pollux('group', 'release', 'orders')).code, 0);
@@ -279,7 +279,7 @@ test('given back, the Sentinels have it again, with every write, and fail it ove
   });
   for (const sentinel of sentinels) {
     const client = ofSentinel(sentinel);
-    await client.call('SENTINEL', 'MONITOR', 'orders', '127.0.0.1', String(reigning.port), '2');
+    await client.call('SENTINEL', 'MONITOR', 'orders', '127.0.0.1', String(currentMaster.port), '2');
     const options = ['down-after-milliseconds', '5000', 'failover-timeout', '6000'];
     await client.call('SENTINEL', 'SET', 'orders', ...options);
   }
@@ -289,10 +289,10 @@ test('given back, the Sentinels have it again, with every write, and fail it ove
   await writesGoOn('under the Sentinels again');
   assert.deepEqual(await listsThatWork(), ['sentinels', 'both']);
   await writer.stop();
-  assert.deepEqual(await missingOn(reigning), []);
-  await reigning.kill();
+  assert.deepEqual(await missingOn(currentMaster), []);
+  await currentMaster.kill();
   await eventually('the Sentinels have failed over', async () => {
-    const others = orders.filter((server) => server !== reigning);
+    const others = orders.filter((server) => server !== currentMaster);
     const texts = await Promise.all(others.map((server) => observe(server, 'replication')));
     return texts.some((text) => text.includes('role:master'));
   });

@@ -202,7 +202,7 @@ const WALKS: Readonly<Record<AlertCode, (name: string) => Promise<void>>> = {
     await addGroup(name);
     await type(`pollux stop-automatic --group ${name} --reason test`);
     await callAs(server(`${name}-1`), ADMINISTRATOR, `REPLICAOF 127.0.0.1 ${server(`${name}-2`).port}`);
-    await type(await told(name, /Stop what steers it.*: (pollux .*)$/));
+    await type(await told(name, /Stop what controls it.*: (pollux .*)$/));
     await takesWrites(name);
     await type(`pollux stop-automatic --group ${name} --resume`);
   },

@@ -9,7 +9,7 @@ import { doubtAboutDisk, leadOf } from '../../src/core/promotion/holdings.ts';
 import type { Checkpoint } from '../../src/core/state/groups/restart-state.ts';
 import { parseInfo, serverReport } from '../../src/redis/info-report.ts';
 import { B1, group, M } from '../core/promotion/group-fixture.ts';
-import { eventually, PATIENCE_MS } from '../support/eventually.ts';
+import { eventually, WAIT_LIMIT_MS } from '../support/eventually.ts';
 import { startRedis } from '../support/redis-server.ts';
 
 test('files that were rewritten under traffic tell after a restart who lacks which bytes', async (context) => {
@@ -30,7 +30,7 @@ test('files that were rewritten under traffic tell after a restart who lacks whi
   const writeUntilRewritten = () =>
     eventually('no rewrite is under way', async () => {
       await writer.multi().xadd('queue', '*', 'body', 'x'.repeat(100)).set('lease', 'x', 'EX', 600).exec();
-      await writer.wait(1, PATIENCE_MS);
+      await writer.wait(1, WAIT_LIMIT_MS);
       const reads = await readBoth();
       checkpoint = nextCheckpoint(checkpoint, { epoch: epoch(1), syncSetVersion: 1, master: M }, reads);
       return reads.every(

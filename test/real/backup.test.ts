@@ -102,7 +102,7 @@ class RocketmqBroker {
     const { model } = this.server;
     const line = ['broker-set', 'elect', ROCKETMQ, '--to', `${model.state.brokerId}`];
     await pollux(...line, '--unsafe');
-    await eventually('it was told to reign', () => model.state.isMaster);
+    await eventually('it was told to epoch', () => model.state.isMaster);
   }
 
   disconnect(): void {
@@ -122,7 +122,7 @@ const whole = (name: string) =>
     return isWhole(group) && group;
   });
 
-const reignAfter = (name: string, epoch: number) =>
+const epochRecordAfter = (name: string, epoch: number) =>
   eventually(`${name} is active above epoch ${epoch}`, async () => {
     const group = await ground.group(name);
     return group.phase.kind === 'active' && group.epoch > epoch && group;
@@ -138,7 +138,7 @@ async function switchOver(): Promise<void> {
   await eventually('the master moves', async () => {
     return (await ground.tier.call('POST', `/v1/groups/${REDIS}/switchover`, {})).status < 300;
   });
-  await acknowledgedIn((await reignAfter(REDIS, epoch)).epoch);
+  await acknowledgedIn((await epochRecordAfter(REDIS, epoch)).epoch);
 }
 
 /** Everything that may only grow. */
@@ -264,7 +264,7 @@ async function strandRedisMaster(): Promise<() => Promise<void>> {
   for (const type of ['normal', 'replica']) await owner.call('CLIENT', 'KILL', 'TYPE', type);
   await owner.config('SET', 'min-replicas-to-write', 0);
   await owner.set('never acknowledged', 'x'.repeat(4_000_000));
-  await acknowledgedIn((await reignAfter(REDIS, epoch)).epoch);
+  await acknowledgedIn((await epochRecordAfter(REDIS, epoch)).epoch);
   return async () => {
     assert.equal((await owner.role())[0], 'master');
     await owner.config('SET', 'port', redis.port);
@@ -280,12 +280,12 @@ test("a tier restored from last night's backup takes its brokers back, with the 
   const bringBack = await strandRedisMaster();
   await switchOver();
   const [staleRocketmq = assert.fail(), second = assert.fail()] = rocketmqBrokers;
-  const asItReigned = { ...staleRocketmq.server.model.state, maxOffset: 9_000n };
+  const asMaster = { ...staleRocketmq.server.model.state, maxOffset: 9_000n };
   await second.elect();
   const newcomer = await RocketmqBroker.join();
   await newcomer.elect();
   const told = newcomer.server.model.told.at(-1) ?? assert.fail();
-  await reignAfter(HTTP, staleHttp.epoch);
+  await epochRecordAfter(HTTP, staleHttp.epoch);
   httpBrokers.find((one) => one !== staleHttp && one.role === 'master')?.write(500n);
   const masters = () => Promise.all([REDIS, HTTP].map(async (name) => (await ground.group(name)).master));
   const [today, earlier] = [await masters(), await counters()];
@@ -293,7 +293,7 @@ test("a tier restored from last night's backup takes its brokers back, with the 
   await replaceTier();
   await bringBack();
   staleHttp.start();
-  staleRocketmq.server.model.state = asItReigned;
+  staleRocketmq.server.model.state = asMaster;
   await pollux('restore', fileOf('night'), '--apply');
   await Promise.all(rocketmqBrokers.map((broker) => broker.connect()));
 
@@ -354,7 +354,7 @@ longTest(
       fileOf('operator-token'),
     );
     assert.match(shown, /may be stale/);
-    await acknowledgedIn((await reignAfter(REDIS, earlier.redisEpoch)).epoch);
+    await acknowledgedIn((await epochRecordAfter(REDIS, earlier.redisEpoch)).epoch);
     assert.equal((await tier.call('DELETE', '/v1/topics/refunds')).status, 401);
   },
 );

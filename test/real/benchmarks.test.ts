@@ -9,7 +9,7 @@ import { test } from 'node:test';
 import { promisify } from 'node:util';
 import { BENCHMARKS } from '../bench/catalogue.ts';
 import { isInstalled } from '../bench/tools.ts';
-import { PATIENCE_MS } from '../support/eventually.ts';
+import { WAIT_LIMIT_MS } from '../support/eventually.ts';
 import { repositoryRoot } from '../support/repository.ts';
 
 const run = promisify(execFile);
@@ -29,7 +29,7 @@ const BY_HAND_ONLY: readonly string[] = [
 ];
 
 /** A few seconds on a quiet machine; this is for one that never ends. */
-const BENCHMARK_WITHIN_MS = 5 * PATIENCE_MS;
+const BENCHMARK_WITHIN_MS = 5 * WAIT_LIMIT_MS;
 
 const tiny = (name: string, environment = process.env) =>
   run(process.execPath, [entry, name, '--tiny', '--json'], {

@@ -13,7 +13,7 @@ import { bootstrap } from '../core/state/ledger.ts';
 import { batchOf, voted } from '../platform/log-contract.ts';
 import { temporaryDirectory } from '../platform/temporary-directory.ts';
 import { type OneNode, startOneNode } from '../released/one-node.ts';
-import { eventually, PATIENCE_MS } from '../support/eventually.ts';
+import { eventually, WAIT_LIMIT_MS } from '../support/eventually.ts';
 import { polluxEntry } from '../support/pollux-process.ts';
 import { remotingClient } from '../support/remoting-client.ts';
 import { longTest } from '../support/run-length.ts';
@@ -89,7 +89,7 @@ longTest(
     await eventually(
       'all of it is in a snapshot',
       async () => (await snapshotIndexOf(first)) > count,
-      5 * PATIENCE_MS,
+      5 * WAIT_LIMIT_MS,
     );
     assert.equal(await first.stop(), 0);
     node = await start();

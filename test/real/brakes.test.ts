@@ -30,8 +30,8 @@ async function pollux(...line: readonly string[]): Promise<string> {
 }
 
 const master = async (): Promise<GroundServer> => {
-  const { master: reigning } = await ground.group(GROUP);
-  const server = ground.groups[0]?.servers.find(({ id }) => id === reigning?.replica);
+  const { master: currentMaster } = await ground.group(GROUP);
+  const server = ground.groups[0]?.servers.find(({ id }) => id === currentMaster?.replica);
   assert.ok(server, 'the group has a master');
   return server;
 };
@@ -79,11 +79,11 @@ test('a killed master is replaced although the group cools down, a silent one on
 });
 
 test('where nothing can be proven the command line says what is missing, what it may cost, and how to force it', async () => {
-  const reigning = await master();
-  const slaves = ground.groups[0]?.servers.filter(({ id }) => id !== reigning.id) ?? [];
+  const currentMaster = await master();
+  const slaves = ground.groups[0]?.servers.filter(({ id }) => id !== currentMaster.id) ?? [];
   const [gone] = slaves;
   assert.ok(gone !== undefined);
-  await Promise.all([gone.redis.kill(), reigning.redis.kill()]);
+  await Promise.all([gone.redis.kill(), currentMaster.redis.kill()]);
   await eventually('the alert is raised', async () => /unprovable/.test(await pollux('status')));
   const refused = await run('failover', GROUP);
   assert.equal(refused.code, 1);

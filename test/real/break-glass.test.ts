@@ -10,7 +10,7 @@ import { test } from 'node:test';
 import { parseGroupKey, replicaId, term } from '../../src/core/primitives/identifiers.ts';
 import { systemTimers } from '../../src/platform/clock.ts';
 import { createRedisDriver } from '../../src/redis/redis-driver.ts';
-import { eventually, PATIENCE_MS } from '../support/eventually.ts';
+import { eventually, WAIT_LIMIT_MS } from '../support/eventually.ts';
 import { type Ground, type GroundServer, isWhole, prepareGround } from '../support/ground.ts';
 import { polluxEntry } from '../support/pollux-process.ts';
 import { repositoryRoot } from '../support/repository.ts';
@@ -50,7 +50,7 @@ function createShell({ directory, urls, token }: Ground['tier']) {
     const file = join(directory, 'block.sh');
     // What came before sets its variables, and the function, again.
     writeFileSync(file, `${script.join('\n')}\necho '<<<'\n${text}`);
-    const printed = execFileSync('bash', [file], { encoding: 'utf8', timeout: PATIENCE_MS, env });
+    const printed = execFileSync('bash', [file], { encoding: 'utf8', timeout: WAIT_LIMIT_MS, env });
     if (['settings', 'choose'].includes(name)) script.push(text);
     if (name === 'account') script.push(text.slice(text.indexOf('by_hand()')));
     const answer = printed.slice(printed.lastIndexOf('<<<') + 3);
@@ -77,7 +77,7 @@ async function fenceAll(ground: Ground, servers: readonly GroundServer[]): Promi
       accounts: { version: 2, fileVersion: 2, requestedUntilWallMs: null, upstreams: [] } as const,
     };
     const action = { kind: 'revoke', killClients: true, prepare: false } as const;
-    const { outcome } = await driver.steer({
+    const { outcome } = await driver.control({
       steerId: position,
       term: term(1_000_000),
       path: 0,
@@ -101,7 +101,7 @@ async function writeAcknowledged(server: GroundServer, prefix: string, replicas:
     await client.set(key, '1');
     keys.push(key);
   }
-  assert.ok((await client.wait(replicas, PATIENCE_MS)) >= replicas);
+  assert.ok((await client.wait(replicas, WAIT_LIMIT_MS)) >= replicas);
   client.disconnect();
   return keys;
 }
@@ -165,7 +165,7 @@ test('a fenced group is brought up by hand with pollux gone, and given back to p
     shell('release');
     for (const node of ground.tier.nodes) await node.start();
     await ground.tier.leader();
-    await eventually('the nodes say that they may not steer', async () =>
+    await eventually('the nodes say that they may not control', async () =>
       (await ground.group(GROUP)).alerts.some(
         ({ code }) => code === 'brokerRefused' || code === 'unprovable',
       ),

@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { it, type TestContext } from 'node:test';
 import { delayedKey, SCHEDULE_SCRIPT } from '../../src/core/streams/delayed.ts';
-import { UPKEEP_TIMING } from '../../src/redis/streams/limits.ts';
+import { MAINTENANCE_TIMING } from '../../src/redis/streams/limits.ts';
 import { clockLibrary } from '../faults/specials.ts';
 import { queue, readUpTo, streamsFixture } from '../redis/streams/fixture.ts';
 import { eventually } from '../support/eventually.ts';
@@ -49,7 +49,7 @@ async function withClock(t: TestContext, aheadHours: number) {
     /** Gives a limit every chance to drop messages. */
     outlastNotice: async (): Promise<void> => {
       await rounds();
-      time.nowMs += UPKEEP_TIMING.noticeMs;
+      time.nowMs += MAINTENANCE_TIMING.noticeMs;
       await rounds();
     },
   };
@@ -106,6 +106,6 @@ it('an id from the future ends neither trimming nor a limit', async (t) => {
 
   retain({ maxAgeMs: 300 });
   await alert('retentionNearLimit', /age limit/);
-  time.nowMs += UPKEEP_TIMING.noticeMs;
+  time.nowMs += MAINTENANCE_TIMING.noticeMs;
   await holds(0);
 });

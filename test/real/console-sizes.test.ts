@@ -4,7 +4,7 @@ import { after, before, describe, it } from 'node:test';
 import type { Browser, Page } from 'playwright-core';
 import { z } from 'zod';
 import { barriersOf, openTab, reads, startBrowser } from '../support/browser.ts';
-import { PATIENCE_MS } from '../support/eventually.ts';
+import { WAIT_LIMIT_MS } from '../support/eventually.ts';
 import { loneNode } from '../support/lone-node.ts';
 import { startManyGroups } from '../support/many-groups.ts';
 
@@ -22,7 +22,7 @@ const median = (values: readonly number[]): number =>
  * no help from outside meanwhile, so all work of its thread is its own. Answers the time by the clock.
  */
 const timedClick = (target: string, place: string, text: string): string => `new Promise((done, fail) => {
-  setTimeout(() => fail(new Error('the page stays at: ' + document.body.innerText.slice(0, 600))), ${PATIENCE_MS});
+  setTimeout(() => fail(new Error('the page stays at: ' + document.body.innerText.slice(0, 600))), ${WAIT_LIMIT_MS});
   const start = performance.now();
   const look = () => {
     if (!document.querySelector(${JSON.stringify(place)})?.textContent.includes(${JSON.stringify(text)})) return;

@@ -20,7 +20,7 @@ import { remotingClient } from '../support/remoting-client.ts';
 import { repositoryRoot } from '../support/repository.ts';
 import { startTier, type Tier, type TierNode } from '../support/tier.ts';
 
-const STRANGER = '127.0.0.2';
+const UNAUTHENTICATED_CLIENT = '127.0.0.2';
 const MEBIBYTE = 1024 * 1024;
 const FEW_FILES: Machine = {
   ...LOOPBACK,
@@ -137,12 +137,12 @@ it('refused logins are counted at every port, and logged once', async (t) => {
   for (const [listener, port, bytes] of logins) {
     const totalBefore = await total(listener);
     for (let nth = 0; nth < tries; nth += 1) {
-      const clients = await rawClients(t, 1, { port, from: STRANGER, bytes: bytes(nth) });
+      const clients = await rawClients(t, 1, { port, from: UNAUTHENTICATED_CLIENT, bytes: bytes(nth) });
       await eventually('it is refused', () => stillOpen(clients) === 0);
     }
     assert.equal((await total(listener)) - totalBefore, tries, listener);
     const lines = (): number =>
-      logLinesOf(plain, new RegExp(`login.refused.*"${listener}".*${STRANGER}`)).length;
+      logLinesOf(plain, new RegExp(`login.refused.*"${listener}".*${UNAUTHENTICATED_CLIENT}`)).length;
     await eventually('it is logged', () => lines() > 0);
     assert.ok(lines() < tries / 2, `${lines()} lines of ${listener}`);
   }
@@ -154,9 +154,9 @@ it('strangers do not take the places of nodes at the peer port', async (t) => {
   // Handshakes end by themselves after a while, so a try that took that long on a busy machine shows nothing.
   const { answer } = await eventually('a try within the time of a handshake', async () => {
     const startedMs = performance.now();
-    const earlier = await rawClients(t, LIMITS.peerHandshakes, { port, from: STRANGER });
+    const earlier = await rawClients(t, LIMITS.peerHandshakes, { port, from: UNAUTHENTICATED_CLIENT });
     const node = await rawClient(t, port);
-    const later = await rawClients(t, LIMITS.peerHandshakes + 1, { port, from: STRANGER });
+    const later = await rawClients(t, LIMITS.peerHandshakes + 1, { port, from: UNAUTHENTICATED_CLIENT });
     await eventually('one has to go', () => stillOpen(later) < later.length);
     node.socket.write(helloOf('pollux-b'));
     await eventually('an answer or the end', () => node.socket.destroyed || node.heard() !== '');
@@ -183,12 +183,12 @@ it('unfinished requests share a budget at the Sentinel and HTTP listeners', asyn
     const fitting = Math.floor(budgetBytes / bytes);
     const honest = await rawClient(t, port);
     honest.socket.write(begun);
-    const strangers = await rawClients(t, fitting + 50, { port, from: STRANGER, bytes: begun });
-    await eventually(`no more stay at ${listener} than fit`, () => stillOpen(strangers) <= fitting);
+    const unknownPeers = await rawClients(t, fitting + 50, { port, from: UNAUTHENTICATED_CLIENT, bytes: begun });
+    await eventually(`no more stay at ${listener} than fit`, () => stillOpen(unknownPeers) <= fitting);
     assert.ok((await cutAt(plain, listener, 'outOfMemory')) >= 50);
     honest.socket.write('\r\n');
     await eventually('the request of another host is answered', () => honest.heard() !== '');
-    for (const { socket } of strangers) socket.destroy();
+    for (const { socket } of unknownPeers) socket.destroy();
   }
 });
 
@@ -196,14 +196,14 @@ it('a full budget at the RocketMQ listener cuts off those who filled it', async 
   const bytes = remotingFrame(15 * MEBIBYTE).subarray(0, -1);
   const port = plain.rocketmqPort;
   const fitting = Math.floor(LIMITS.rocketmqIncomingBytes / bytes.length);
-  const strangers = await rawClients(t, fitting, { port, from: STRANGER, bytes });
-  await eventually('all is sent', () => strangers.every(({ socket }) => socket.writableLength === 0));
+  const unknownPeers = await rawClients(t, fitting, { port, from: UNAUTHENTICATED_CLIENT, bytes });
+  await eventually('all is sent', () => unknownPeers.every(({ socket }) => socket.writableLength === 0));
   const honest = await remotingClient({ port });
   t.after(() => honest.close());
   do {
     const { code } = await honest.ask(REQUEST.getNamesrvConfig, { body: Buffer.alloc(15.5 * MEBIBYTE) });
     assert.equal(code, RESPONSE.success);
-  } while (stillOpen(strangers) === fitting);
+  } while (stillOpen(unknownPeers) === fitting);
   assert.ok((await cutAt(plain, 'rocketmq', 'outOfMemory')) > 0);
 });
 
@@ -251,7 +251,7 @@ it('a client that reads no answers is cut off at every listener', async (t) => {
 
 it('idle clients leave file descriptors for the log, and a place for others', async (t) => {
   for (const port of [httpPort(cramped), cramped.sentinelPort, cramped.rocketmqPort])
-    await rawClients(t, 200, { port, from: STRANGER });
+    await rawClients(t, 200, { port, from: UNAUTHENTICATED_CLIENT });
   const writer = await remotingClient({ port: plain.rocketmqPort });
   t.after(() => writer.close());
   // The disk log opens a new file every 4 MB.

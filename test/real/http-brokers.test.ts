@@ -1,4 +1,4 @@
-/** Brokers of another kind, which register themselves: steered by nothing but the answers to their heartbeats. */
+/** Brokers of another kind, which register themselves: controlled by nothing but the answers to their heartbeats. */
 import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
 import type { GroupDetail } from '../../src/contract/groups.ts';
@@ -35,7 +35,7 @@ async function detail(): Promise<GroupDetail> {
 
 const masters = () => brokers.filter(({ role }) => role === 'master');
 const whole = (epoch: number) =>
-  eventually(`reign ${epoch} is whole`, async () => {
+  eventually(`epoch ${epoch} is whole`, async () => {
     const group = await detail();
     return group.epoch === epoch && isWhole(group) && group;
   });
@@ -75,7 +75,7 @@ test('the master falls silent: a slave is told to be master with the higher epoc
   );
   assert.equal(next.epoch, 2);
   assert.equal(next.offset, 1_000n);
-  await eventually('its reign is active', async () => (await detail()).phase.kind === 'active');
+  await eventually('its epoch is active', async () => (await detail()).phase.kind === 'active');
 
   // It never heard of it, and still takes itself for the master.
   assert.equal(old.role, 'master');

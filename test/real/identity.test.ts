@@ -8,7 +8,7 @@ import { after, before, describe, type TestContext, test } from 'node:test';
 import { Redis } from 'ioredis';
 import { groupDetailSchema } from '../../src/contract/groups.ts';
 import { runLine } from '../cli/run-against.ts';
-import { eventually, PATIENCE_MS } from '../support/eventually.ts';
+import { eventually, WAIT_LIMIT_MS } from '../support/eventually.ts';
 import { isWhole } from '../support/ground.ts';
 import { freePort } from '../support/ports.ts';
 import { serverFor } from '../support/redis-group.ts';
@@ -227,7 +227,7 @@ describe('one tier', { concurrency: 4 }, () => {
         .pipe(near);
     });
     await once(proxy.listen(balancer.port, '127.0.0.1'), 'listening', {
-      signal: AbortSignal.timeout(PATIENCE_MS),
+      signal: AbortSignal.timeout(WAIT_LIMIT_MS),
     });
     t.after(() => void proxy.close());
     const line = addLine('balanced', [master.address, slave.address, `127.0.0.1:${balancer.port}`]);

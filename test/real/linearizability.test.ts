@@ -25,9 +25,9 @@ const ON_THE_LEADER = MUTANTS.find(({ name }) => name === 'read-at-once-on-the-l
 const ON_A_FOLLOWER: Mutant = {
   name: 'read-at-once-on-a-follower',
   file: 'src/core/node/request-router.ts',
-  find: 'this.#passOn(asker, request, now);',
+  find: 'this.#passOn(requester, request, now);',
   replace:
-    "if (request.type === 'readBarrier') out.answer(asker, accepted({ kind: 'current', index: applied.state().appliedIndex })); else this.#passOn(asker, request, now);",
+    "if (request.type === 'readBarrier') out.answer(requester, accepted({ kind: 'current', index: applied.state().appliedIndex })); else this.#passOn(requester, request, now);",
   profile: 'consensus',
 };
 

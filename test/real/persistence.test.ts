@@ -4,7 +4,7 @@
  */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { eventually, PATIENCE_MS } from '../support/eventually.ts';
+import { eventually, WAIT_LIMIT_MS } from '../support/eventually.ts';
 import { type Ground, type GroundServer, isWhole, prepareGround, taken } from '../support/ground.ts';
 
 const GROUP = 'orders-a';
@@ -20,7 +20,7 @@ async function write(server: GroundServer, prefix: string): Promise<string[]> {
   const client = server.redis.client();
   const keys = Array.from({ length: WRITES }, (_, number) => `${prefix}-${number}`);
   for (const key of keys) await client.set(key, '1');
-  assert.equal(await client.wait(2, PATIENCE_MS), 2);
+  assert.equal(await client.wait(2, WAIT_LIMIT_MS), 2);
   client.disconnect();
   return keys;
 }
@@ -42,7 +42,7 @@ const info = async (server: GroundServer): Promise<string> => {
 async function failOver(ground: Ground, master: GroundServer): Promise<void> {
   const { epoch } = await ground.group(GROUP);
   await master.redis.kill();
-  await eventually('a new reign', async () => {
+  await eventually('a new epoch', async () => {
     const group = await ground.group(GROUP);
     return group.phase.kind === 'active' && group.epoch > epoch;
   });

@@ -131,8 +131,8 @@ describe('under the writes of both IDCs and of a Sentinel client', () => {
   test('the master dies as a slave comes back empty: the one that has every write is promoted', async () => {
     const [master, empty, full] = ground.groups[0]?.servers ?? [];
     assert.ok(master && empty && full);
-    const { epoch, master: reigning } = await ground.group(GROUP);
-    assert.equal(reigning?.replica, master.id);
+    const { epoch, master: currentMaster } = await ground.group(GROUP);
+    assert.equal(currentMaster?.replica, master.id);
     await empty.redis.kill();
     await eventually('the group goes on without it', async () => {
       const { syncSets } = await ground.group(GROUP);
@@ -149,7 +149,7 @@ describe('under the writes of both IDCs and of a Sentinel client', () => {
     } finally {
       full.redis.signal('SIGCONT');
     }
-    await eventually('a new reign is active', async () => {
+    await eventually('a new epoch is active', async () => {
       const group = await ground.group(GROUP);
       return group.phase.kind === 'active' && group.epoch > epoch;
     });

@@ -4,7 +4,7 @@ import { after, before, type TestContext, test } from 'node:test';
 import { setTimeout as pause } from 'node:timers/promises';
 import { Consumer, type ConsumerOptions, Producer } from '../../src/sdk/index.ts';
 import { runLine } from '../cli/run-against.ts';
-import { eventually, PATIENCE_MS } from '../support/eventually.ts';
+import { eventually, WAIT_LIMIT_MS } from '../support/eventually.ts';
 import { declareConsumerGroup, type Ground, prepareGround } from '../support/ground.ts';
 import { longTest } from '../support/run-length.ts';
 
@@ -42,7 +42,7 @@ function producerFor(t: TestContext, idc: string): Producer {
   const producer = new Producer({
     nodes: ground.tier.urls,
     idc,
-    sendTimeoutMs: PATIENCE_MS,
+    sendTimeoutMs: WAIT_LIMIT_MS,
     onEvent: () => undefined,
   });
   t.after(() => producer.close());

@@ -268,12 +268,12 @@ describe('two brokers and three nodes', () => {
     await eventually('every node has told that the old master is gone and hears the new one', async () => {
       const { body } = await tier.call('GET', `/v1/broker-sets/${NAME}`);
       const { brokers } = shownSchema.parse(body);
-      const [gone, reigning] = [one, two].map((broker) => brokers.find(({ id }) => id === broker.id));
+      const [gone, currentMaster] = [one, two].map((broker) => brokers.find(({ id }) => id === broker.id));
       return (
         gone?.heard.length === tier.nodes.length &&
         gone.heard.every(({ closed }) => closed) &&
-        reigning?.heard.filter(({ closed }) => !closed).length === tier.nodes.length &&
-        reigning.heartbeat?.epoch === two.server.model.epoch
+        currentMaster?.heard.filter(({ closed }) => !closed).length === tier.nodes.length &&
+        currentMaster.heartbeat?.epoch === two.server.model.epoch
       );
     });
     const { records } = recordsSchema.parse((await tier.call('GET', '/v1/broker-set-history')).body);

@@ -23,11 +23,11 @@ const LEADER_DOWN_AFTER_MS = 5_000;
 const NEVER_REACHED_QUORUM = 4;
 
 /** One who is listened to in both protocols. */
-type Vantage = { readonly name: string; readonly listeners: readonly [Listener, Listener] };
+type Observer = { readonly name: string; readonly listeners: readonly [Listener, Listener] };
 /** Ports of a group's servers: its first master and the slaves. */
 type Servers = { readonly master: number; readonly slaves: readonly number[] };
 type Side = {
-  readonly vantages: readonly Vantage[];
+  readonly observerReports: readonly Observer[];
   readonly servers: Readonly<Record<GroupName, Servers>>;
 };
 
@@ -38,7 +38,7 @@ let there: Side;
 let here: Side;
 let sentinelPort = 0;
 
-const listenedTo = async (name: string, port: number): Promise<Vantage> => ({
+const listenedTo = async (name: string, port: number): Promise<Observer> => ({
   name,
   listeners: [await listenTo({ port }, 2), await listenTo({ port }, 3)],
 });
@@ -80,9 +80,9 @@ async function startSentinels(): Promise<Side> {
   const [planned, killed] = GROUPS.map((name) => servers.get(name));
   assert.ok(planned !== undefined && killed !== undefined);
   sentinelPort = sentinels[0]?.port ?? 0;
-  const vantages = [];
-  for (const [at, { port }] of sentinels.entries()) vantages.push(await listenedTo(`Sentinel ${at}`, port));
-  return { vantages, servers: { planned, killed } };
+  const observerReports = [];
+  for (const [at, { port }] of sentinels.entries()) observerReports.push(await listenedTo(`Sentinel ${at}`, port));
+  return { observerReports, servers: { planned, killed } };
 }
 
 async function startNodes(): Promise<Side> {
@@ -102,9 +102,9 @@ async function startNodes(): Promise<Side> {
       (await ground.group(group)).replicas.every(({ caughtUp }) => caughtUp),
     );
   }
-  const vantages = [];
-  for (const node of ground.tier.nodes) vantages.push(await listenedTo(node.name, node.sentinelPort));
-  return { vantages, servers: { planned: portsOf('planned'), killed: portsOf('killed') } };
+  const observerReports = [];
+  for (const node of ground.tier.nodes) observerReports.push(await listenedTo(node.name, node.sentinelPort));
+  return { observerReports, servers: { planned: portsOf('planned'), killed: portsOf('killed') } };
 }
 
 before(async () => {
@@ -112,7 +112,7 @@ before(async () => {
 });
 
 after(async () => {
-  for (const { listeners } of [...(there?.vantages ?? []), ...(here?.vantages ?? [])])
+  for (const { listeners } of [...(there?.observerReports ?? []), ...(here?.observerReports ?? [])])
     for (const listener of listeners) listener.close();
   await Promise.all(processes.map((server) => server.stop()));
   await ground?.close();
@@ -133,8 +133,8 @@ async function answers(port: number, lines: readonly string[]): Promise<string> 
   return text;
 }
 
-/** What a vantage heard of a group since a moment, and what no group is named in. */
-const heardOf = (vantage: Vantage, group: GroupName, fromMs: number, protocol: 2 | 3): readonly Heard[] =>
+/** What an observer heard of a group since a moment, and what no group is named in. */
+const heardOf = (vantage: Observer, group: GroupName, fromMs: number, protocol: 2 | 3): readonly Heard[] =>
   (vantage.listeners[protocol - 2]?.heard ?? []).filter(
     ({ payload, atMs }) =>
       atMs >= fromMs && !GROUPS.some((name) => name !== group && payload.split(' ').includes(name)),
@@ -143,7 +143,7 @@ const heardOf = (vantage: Vantage, group: GroupName, fromMs: number, protocol: 2
 const wordsOf = ({ channel, payload }: Heard): string => `${channel} ${payload}`;
 
 /** M: the first master, N: the one after it, S: the other slave. */
-function sequence(side: Side, vantage: Vantage, group: GroupName, fromMs: number): readonly string[] {
+function sequence(side: Side, vantage: Observer, group: GroupName, fromMs: number): readonly string[] {
   const { master, slaves } = side.servers[group];
   const heard = heardOf(vantage, group, fromMs, 2);
   const all = heardOf(vantage, group, 0, 2);
@@ -307,7 +307,7 @@ async function settled(
   lastHere: readonly ((words: string) => boolean)[],
 ): Promise<void> {
   const saysAll = (side: Side, wanted: readonly ((words: string) => boolean)[]): boolean =>
-    side.vantages.every((vantage) => {
+    side.observerReports.every((vantage) => {
       const all = sequence(side, vantage, group, fromMs);
       return wanted.every((isWanted) => all.some(isWanted));
     });
@@ -316,8 +316,8 @@ async function settled(
 }
 
 function compareAll(scenario: Scenario, group: GroupName, fromMs: number): void {
-  for (const [at, sentinel] of there.vantages.entries()) {
-    for (const node of here.vantages) {
+  for (const [at, sentinel] of there.observerReports.entries()) {
+    for (const node of here.observerReports) {
       const [real, ours] = [sequence(there, sentinel, group, fromMs), sequence(here, node, group, fromMs)];
       compare(scenario, at === 0 ? 'leader' : 'others', real, ours);
     }
@@ -366,7 +366,7 @@ describe('events of a failover, compared with those of real Sentinels', () => {
   });
 
   it('is the same in both protocols', () => {
-    for (const vantage of [...there.vantages, ...here.vantages]) {
+    for (const vantage of [...there.observerReports, ...here.observerReports]) {
       for (const group of GROUPS) {
         const [two, three] = ([2, 3] as const).map((protocol) => heardOf(vantage, group, 0, protocol));
         assert.ok(two !== undefined && three !== undefined && two.length > 0);

@@ -83,7 +83,7 @@ async function groupOn(
     },
     alerts: (words: RegExp) =>
       until(String(words), ({ alerts }) => alerts.some(({ message }) => words.test(message))),
-    nextMaster: async () => (await until('another reign', ({ epoch }) => epoch > 1)).master?.address,
+    nextMaster: async () => (await until('another epoch', ({ epoch }) => epoch > 1)).master?.address,
   };
 }
 

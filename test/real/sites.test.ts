@@ -4,7 +4,7 @@ import { once } from 'node:events';
 import { readdirSync } from 'node:fs';
 import { connect } from 'node:net';
 import { after, before, test } from 'node:test';
-import { PATIENCE_MS } from '../support/eventually.ts';
+import { WAIT_LIMIT_MS } from '../support/eventually.ts';
 import { createSites, type Host, type Sites, whyNoSites } from '../support/sites.ts';
 
 const why = await whyNoSites();
@@ -54,7 +54,7 @@ async function isAnswered(from: Host, to: Host, port: number, withinMs: number):
 }
 
 const reaches = (from: Host, to: Host, port: number = PORTS[0]): Promise<boolean> =>
-  isAnswered(from, to, port, PATIENCE_MS);
+  isAnswered(from, to, port, WAIT_LIMIT_MS);
 const isCutFrom = async (from: Host, to: Host, port: number = PORTS[0]): Promise<boolean> =>
   !(await isAnswered(from, to, port, SILENT_MS));
 
@@ -62,7 +62,7 @@ const isCutFrom = async (from: Host, to: Host, port: number = PORTS[0]): Promise
 const isSeen = (host: Host): Promise<boolean> =>
   new Promise((done) => {
     const socket = connect(PORTS[0], host.address);
-    socket.setTimeout(PATIENCE_MS, () => done(false));
+    socket.setTimeout(WAIT_LIMIT_MS, () => done(false));
     socket.on('data', () => done(true)).on('error', () => done(false));
   });
 

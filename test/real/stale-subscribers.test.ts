@@ -5,7 +5,7 @@
 import assert from 'node:assert/strict';
 import { after, before, describe, it, type TestContext } from 'node:test';
 import { groupDetailSchema } from '../../src/contract/groups.ts';
-import { subscriberPatienceMs } from '../../src/sentinel/events/stale-watch.ts';
+import { subscriberTimeoutMs } from '../../src/sentinel/events/stale-watch.ts';
 import { eventually } from '../support/eventually.ts';
 import { type Ground, prepareGround } from '../support/ground.ts';
 import { type Listener, listenTo } from '../support/sentinel-listener.ts';
@@ -16,7 +16,7 @@ const GROUP = 'orders-a';
 const LAYOUT = [{ group: GROUP, sites: ['idc-a', 'idc-a', 'idc-b'] }] as const;
 const ELECTION_TIMEOUT_MS = 1_000;
 const configuration = { consensus: { electionTimeoutMs: ELECTION_TIMEOUT_MS } };
-const PATIENCE_MS = subscriberPatienceMs(ELECTION_TIMEOUT_MS);
+const WAIT_LIMIT_MS = subscriberTimeoutMs(ELECTION_TIMEOUT_MS);
 
 const listenerOf = (node: TierNode) => ({ host: new URL(node.httpUrl).hostname, port: node.sentinelPort });
 
@@ -39,7 +39,7 @@ function firstThatTakes(nodes: readonly TierNode[]): Promise<Listener> {
 async function isSentAway(t: TestContext, listener: Listener, sinceMs: number): Promise<void> {
   await eventually('the subscriber is sent away', () => listener.endedMs() !== null);
   const tookMs = Math.round((listener.endedMs() ?? 0) - sinceMs);
-  t.diagnostic(`sent away after ${tookMs} ms; the bound is ${PATIENCE_MS} ms and what it takes to notice`);
+  t.diagnostic(`sent away after ${tookMs} ms; the bound is ${WAIT_LIMIT_MS} ms and what it takes to notice`);
 }
 
 async function hearsNextSwitch(
@@ -90,7 +90,7 @@ describe('nodes that stand still', () => {
     const listeners = await Promise.all(others.map((node) => listenTo(listenerOf(node))));
     await leader.kill();
     await ground.tier.leader();
-    await new Promise((done) => setTimeout(done, PATIENCE_MS));
+    await new Promise((done) => setTimeout(done, WAIT_LIMIT_MS));
     assert.deepEqual(
       listeners.map((listener) => listener.endedMs()),
       [null, null],

@@ -2,7 +2,7 @@
 import { once } from 'node:events';
 import { createServer, type Socket } from 'node:net';
 import { openConnection } from '../../src/redis/connections.ts';
-import { PATIENCE_MS } from '../support/eventually.ts';
+import { WAIT_LIMIT_MS } from '../support/eventually.ts';
 
 export type Login = { readonly username: string; readonly password: string };
 export type StandIn = { readonly logins: readonly Login[]; close(): Promise<void> };
@@ -43,7 +43,7 @@ export async function usersLetIn(logins: readonly Login[], addresses: readonly s
   const users = new Set<string>();
   for (const credentials of new Map(logins.map((login) => [JSON.stringify(login), login])).values()) {
     for (const address of addresses) {
-      const opened = await openConnection({ address, credentials, tls: null, timeoutMs: PATIENCE_MS });
+      const opened = await openConnection({ address, credentials, tls: null, timeoutMs: WAIT_LIMIT_MS });
       if (!opened.ok) continue;
       opened.value.close();
       users.add(credentials.username);

@@ -38,8 +38,8 @@ async function alerts(): Promise<StatusAnswer['alerts']> {
 }
 
 const master = async () => {
-  const { master: reigning } = await ground.group(GROUP);
-  const server = ground.groups[0]?.servers.find(({ id }) => id === reigning?.replica);
+  const { master: currentMaster } = await ground.group(GROUP);
+  const server = ground.groups[0]?.servers.find(({ id }) => id === currentMaster?.replica);
   assert.ok(server, 'the group has a master');
   return server;
 };
@@ -71,7 +71,7 @@ for (const scope of ['group', 'idc', 'all'] as const) {
     assert.equal(held.phase.kind, 'active');
 
     await pollux('stop-automatic', ...scopeOption, '--resume');
-    await eventually('a new reign is active', async () => {
+    await eventually('a new epoch is active', async () => {
       const group = await ground.group(GROUP);
       return group.phase.kind === 'active' && group.epoch === epoch + 1;
     });

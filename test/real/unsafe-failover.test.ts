@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { after, before, describe, test } from 'node:test';
 import { setTimeout as pause } from 'node:timers/promises';
 import { AdminClient } from '../../src/sdk/admin-client.ts';
-import { ANSWER_TIMEOUT_MS, eventually as lookOften, PATIENCE_MS } from '../support/eventually.ts';
+import { ANSWER_TIMEOUT_MS, eventually as lookOften, WAIT_LIMIT_MS } from '../support/eventually.ts';
 import { isWhole, taken } from '../support/ground.ts';
 import { runPollux } from '../support/pollux-process.ts';
 import { type RedisServer, startRedis } from '../support/redis-server.ts';
@@ -58,7 +58,7 @@ async function write(group: string, master: RedisServer, prefix: string, slaves:
   const client = master.client();
   await eventually('the master takes writes', () => client.set(`${prefix}-0`, 'yes').catch(() => null));
   for (let key = 1; key < WRITES; key += 1) await client.set(`${prefix}-${key}`, 'yes');
-  assert.equal(await client.wait(slaves, PATIENCE_MS), slaves);
+  assert.equal(await client.wait(slaves, WAIT_LIMIT_MS), slaves);
   const keys = await client.dbsize();
   await eventually('the leader has seen the writes', async () => {
     const plan = await admin.call('failoverPlan', { parameters: { group }, body: {} });

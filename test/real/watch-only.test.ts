@@ -156,8 +156,8 @@ test('it can be taken over once no Sentinel watches it any more', async () => {
     return seen.epoch === 3 && seen;
   });
   assert.deepEqual([now.watchOnly, now.master?.replica], [false, master?.replica]);
-  const reigning = servers.find(({ address }) => address === now.master?.address);
-  assert.equal(await reigning?.client().get('kept'), 'as it is');
+  const currentMaster = servers.find(({ address }) => address === now.master?.address);
+  assert.equal(await currentMaster?.client().get('kept'), 'as it is');
 });
 
 const infoOf = (server: RedisServer): Promise<string> =>
@@ -184,12 +184,12 @@ test('it fails over by pollux, is given back, and Sentinels fail it over again; 
     const { phase, syncSets } = await group();
     return phase.kind === 'active' && syncSets.length === 1 && syncSets[0]?.members.length === 2;
   });
-  const reigning = async (): Promise<RedisServer> => {
+  const currentMaster = async (): Promise<RedisServer> => {
     const { master } = await group();
     assert.ok(master !== null);
     return serverAt(master.address);
   };
-  const first = await reigning();
+  const first = await currentMaster();
   // With both: whoever is in the middle of a resync when its master dies has nothing, and the failover is held.
   const kept = [await acknowledged(first, 'before the failover', 2)];
   await first.kill();
@@ -203,7 +203,7 @@ test('it fails over by pollux, is given back, and Sentinels fail it over again; 
     const { syncSets } = await group();
     return syncSets.length === 1 && syncSets[0]?.members.length === 2;
   });
-  const second = await reigning();
+  const second = await currentMaster();
   kept.push(await acknowledged(second, 'after the failover'));
 
   const planned = await pollux('group', 'release', 'orders', '--plan');

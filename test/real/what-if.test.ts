@@ -1,6 +1,6 @@
 /**
  * `pollux what-if` against what then happens. Each trial asks first, makes that very failure under traffic, watches from
- * outside, mends it, and reads every acknowledged write back. Times are printed, and judge nothing.
+ * outside, repairs it, and reads every acknowledged write back. Times are printed, and judge nothing.
  */
 import assert from 'node:assert/strict';
 import { after, before, describe, it, type TestContext } from 'node:test';
@@ -96,7 +96,7 @@ async function trial(t: TestContext, failure: Failure): Promise<void> {
     assert.equal(forecast.groups.find(({ group }) => group === name)?.outcome, outcome, name);
   const stallsBefore = await stalledSeconds(ground, []);
   const beganMs = performance.now();
-  const { struck, mend } = await failure.make(ground, leader);
+  const { struck, repair } = await failure.make(ground, leader);
   let during: Seen;
   try {
     during = await watch(forecast, { beganMs, doneMs: performance.now(), struck, waitCounts });
@@ -106,7 +106,7 @@ async function trial(t: TestContext, failure: Failure): Promise<void> {
     const [node] = stalls.find(([name, seconds]) => seconds - (stallsBefore.get(name) ?? 0) >= 1) ?? [];
     throw node === undefined ? error : new Disturbed(`${node} stood still meanwhile; ${String(error)}`);
   } finally {
-    await mend();
+    await repair();
     await ground.restore();
   }
   const lost = await Promise.all(ground.groups.map(countLost));

@@ -10,7 +10,7 @@ import {
   passwordHashRule,
   producerRules,
   sessionOrderOf,
-  steeringUser,
+  controlUser,
   takesPassword,
 } from '../../src/redis/access-rules.ts';
 import { producerPasswordRules } from '../../src/redis/users/renewal.ts';
@@ -27,15 +27,15 @@ describe('access rules', () => {
     }
   });
 
-  test('a steering user carries its term and the way to the server, and later ones are newer', () => {
+  test('a control user carries its term and the way to the server, and later ones are newer', () => {
     for (const session of [
       { term: term(42), path: 0 },
       { term: term(42), path: 7 },
     ]) {
-      assert.deepEqual(sessionOrderOf(steeringUser(session)), session);
-      assert.equal(isPolluxUser(steeringUser(session)), true);
+      assert.deepEqual(sessionOrderOf(controlUser(session)), session);
+      assert.equal(isPolluxUser(controlUser(session)), true);
     }
-    assert.equal(steeringUser({ term: term(42), path: 0 }), 'ns-42');
+    assert.equal(controlUser({ term: term(42), path: 0 }), 'ns-42');
     for (const name of ['ns-4x', 'ns-4-', 'ns-4-x', 'ns-4-1-1'])
       assert.equal(sessionOrderOf(name), null, name);
     const sessions = ['ns-4', 'ns-4-3', 'ns-4-12', 'ns-5'].flatMap((name) => sessionOrderOf(name) ?? []);

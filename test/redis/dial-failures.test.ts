@@ -8,11 +8,11 @@ import type { ConnectionOptions } from 'node:tls';
 import { replicaId } from '../../src/core/primitives/identifiers.ts';
 import { withRenewedCertificates } from '../../src/dialing/certificates.ts';
 import { openConnection } from '../../src/redis/connections.ts';
-import { ownerLogin } from '../../src/redis/steering-session.ts';
+import { ownerLogin } from '../../src/redis/control-connection.ts';
 import { certificatesOf, issue, tlsConfig } from '../support/certificates.ts';
-import { PATIENCE_MS } from '../support/eventually.ts';
+import { WAIT_LIMIT_MS } from '../support/eventually.ts';
 import { freePort } from '../support/ports.ts';
-import { createTestDriver, eventually, serverFor, steer, targetOf } from '../support/redis-group.ts';
+import { createTestDriver, eventually, serverFor, control, targetOf } from '../support/redis-group.ts';
 
 async function setUp(t: TestContext) {
   const directory = mkdtempSync(join(tmpdir(), 'pollux-certificates-'));
@@ -23,7 +23,7 @@ async function setUp(t: TestContext) {
   const server = await serverFor(t, { config: tlsConfig(directory, port) });
   const address = `127.0.0.1:${port}`;
   const dial = async (tls: ConnectionOptions): Promise<string> => {
-    const opened = await openConnection({ address, tls, credentials: null, timeoutMs: PATIENCE_MS });
+    const opened = await openConnection({ address, tls, credentials: null, timeoutMs: WAIT_LIMIT_MS });
     if (opened.ok) opened.value.close();
     return opened.ok ? 'opened' : `${opened.obstacle?.cause}: ${opened.detail}`;
   };
@@ -84,7 +84,7 @@ test('preflight asks for tls-replication where the others speak only TLS', async
   const driver = createTestDriver(t, { tls: good });
   const servers = [{ replica: replicaId('other'), client: address, replication: address }];
   const problems = async () => {
-    const outcome = await steer(driver, { ...targetOf(server, 'm'), address }, { kind: 'inspect', servers });
+    const outcome = await control(driver, { ...targetOf(server, 'm'), address }, { kind: 'inspect', servers });
     assert.ok(outcome.kind === 'inspected');
     return outcome.inspection.problems.map(({ code }) => code);
   };

@@ -9,7 +9,7 @@ import {
   openConnection,
 } from '../../src/redis/connections.ts';
 import { HostChecks } from '../../src/redis/host-check.ts';
-import { eventually, PATIENCE_MS } from '../support/eventually.ts';
+import { eventually, WAIT_LIMIT_MS } from '../support/eventually.ts';
 import { serverFor } from '../support/redis-group.ts';
 
 function check(address: string, open: OpenConnection, connection: Connection | null): Promise<HostState> {
@@ -37,12 +37,12 @@ test('a host is gone only if every attempt to connect is lost', async (t) => {
 test('behind a full listen backlog, the acknowledged probe shows that the host is there', async (t) => {
   const server = await serverFor(t, { config: ['tcp-backlog 1'] });
   const settings = { address: server.address, credentials: null, tls: null, timeoutMs: 100 };
-  const probe = await openConnection({ ...settings, timeoutMs: PATIENCE_MS });
+  const probe = await openConnection({ ...settings, timeoutMs: WAIT_LIMIT_MS });
   assert.ok(probe.ok);
   t.after(probe.value.close);
-  await probe.value.call(['PING'], PATIENCE_MS);
+  await probe.value.call(['PING'], WAIT_LIMIT_MS);
   server.signal('SIGSTOP');
-  void probe.value.call(['PING'], PATIENCE_MS);
+  void probe.value.call(['PING'], WAIT_LIMIT_MS);
   await eventually('the backlog is full', async () => {
     const opened = await openConnection(settings);
     if (opened.ok) t.after(opened.value.close);
@@ -51,6 +51,6 @@ test('behind a full listen backlog, the acknowledged probe shows that the host i
   assert.equal(await check(server.address, openConnection, null), 'gone');
   assert.equal(await check(server.address, openConnection, probe.value), 'there');
   // The server reads nothing, so most of these bytes stay unacknowledged.
-  void probe.value.call(['ECHO', 'x'.repeat(16_000_000)], PATIENCE_MS);
+  void probe.value.call(['ECHO', 'x'.repeat(16_000_000)], WAIT_LIMIT_MS);
   assert.equal(await probe.value.isDelivered?.(), false);
 });

@@ -13,8 +13,8 @@ import {
   createTestDriver,
   managedGroup,
   serverFor,
-  steer,
-  steerDone,
+  control,
+  controlDone,
   targetOf,
 } from '../support/redis-group.ts';
 import { repositoryRoot, walkFiles } from '../support/repository.ts';
@@ -34,7 +34,7 @@ async function findingsOn(
   options: Partial<RedisDriverOptions> = {},
 ): Promise<string> {
   const server = await serverFor(t, { config });
-  const outcome = await steer(createTestDriver(t, options), targetOf(server, 'a'), { kind: 'inspect' });
+  const outcome = await control(createTestDriver(t, options), targetOf(server, 'a'), { kind: 'inspect' });
   if (outcome.kind === 'failed') return outcome.detail;
   assert.ok(outcome.kind === 'inspected');
   const { problems, warnings = [] } = outcome.inspection;
@@ -43,7 +43,7 @@ async function findingsOn(
 
 test('every command that the source of the driver names is listed as needed or optional', async (t) => {
   const known = await commandsOfAServer(t);
-  // No failover depends on the upkeep of Streams, which raises an alert of its own for a missing command.
+  // No failover depends on the maintenance of Streams, which raises an alert of its own for a missing command.
   const files = (await walkFiles(repositoryRoot, 'src/redis')).filter(
     (file) => /(?<!needed-commands)\.ts$/.test(file) && !file.startsWith('src/redis/streams/'),
   );
@@ -71,25 +71,25 @@ test('servers that know only the needed commands are prepared, followed, checked
   } = await managedGroup(t, { slaves: 1, config });
   assert.ok(slave !== undefined);
   const revoke = { kind: 'revoke', killClients: true, prepare: false } as const;
-  await steerDone(driver, masterTarget, { kind: 'pauseWrites', forMs: 1_000 });
-  await steerDone(driver, masterTarget, revoke);
-  const { incarnation: expectedIncarnation, offset: minimumOffset } = await steerDone(driver, slave, revoke);
+  await controlDone(driver, masterTarget, { kind: 'pauseWrites', forMs: 1_000 });
+  await controlDone(driver, masterTarget, revoke);
+  const { incarnation: expectedIncarnation, offset: minimumOffset } = await controlDone(driver, slave, revoke);
   const master = { members: [], producer: { syncSetVersion: 2, timeFence: null } };
-  await steerDone(driver, slave, {
+  await controlDone(driver, slave, {
     kind: 'promote',
     epoch: epoch(2),
     expectedIncarnation,
     minimumOffset,
     ...master,
   });
-  const checked = await steer(driver, slave, {
+  const checked = await control(driver, slave, {
     kind: 'check',
     expectedIncarnation,
     master,
     writeFile: false,
   });
   assert.deepEqual(checked.kind === 'checked' ? checked.check.findings : checked, []);
-  assert.equal((await steer(driver, slave, { kind: 'release' })).kind, 'done');
+  assert.equal((await control(driver, slave, { kind: 'release' })).kind, 'done');
 });
 
 test('preflight names each needed command that is renamed, and repeats no password', async (t) => {
@@ -112,7 +112,7 @@ test('a managed service is named as one, whether it removes dry runs or forbids 
   );
 });
 
-test("the operator's account needs the rights to prepare a server, and not those to steer it", async (t) => {
+test("the operator's account needs the rights to prepare a server, and not those to control it", async (t) => {
   const lacking = (rules: string): Promise<string> =>
     findingsOn(t, [`user operator on nopass ~* &* +@all ${rules}`], {
       admin: { username: 'operator', password: 'any' },
@@ -132,7 +132,7 @@ test('a slave that lacks a write command of its master is named, and has a gap o
   });
   const driver = createTestDriver(t);
   const profileOf = async (server: typeof master) => {
-    const outcome = await steer(driver, targetOf(server, 'a'), { kind: 'inspect' });
+    const outcome = await control(driver, targetOf(server, 'a'), { kind: 'inspect' });
     assert.ok(outcome.kind === 'inspected' && outcome.inspection.profile !== undefined);
     return outcome.inspection.profile;
   };

@@ -3,7 +3,7 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { test } from 'node:test';
 import { MANAGED_SETTINGS } from '../../src/redis/managed-settings.ts';
-import { createTestDriver, STEERING_SECRET, serverFor, steer, targetOf } from '../support/redis-group.ts';
+import { createTestDriver, STEERING_SECRET, serverFor, control, targetOf } from '../support/redis-group.ts';
 import { repositoryRoot } from '../support/repository.ts';
 import { renderServerConfig } from './server-config.ts';
 
@@ -23,7 +23,7 @@ test('a server that starts from the rendered file is fenced and prepared', async
   writeFileSync(server.configFile, text);
   await server.start();
   const driver = createTestDriver(t, { applicationPassword: options.applicationPassword });
-  const outcome = await steer(driver, targetOf(server, 'a'), { kind: 'inspect' });
+  const outcome = await control(driver, targetOf(server, 'a'), { kind: 'inspect' });
   assert.equal(outcome.kind, 'inspected');
   if (outcome.kind !== 'inspected') return;
   assert.deepEqual(outcome.inspection.changes, []);

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
-import type { SteerOutcome } from '../../src/core/promotion/steering.ts';
+import type { ControlOutcome } from '../../src/core/promotion/control.ts';
 import type { RedisDriverOptions } from '../../src/redis/redis-driver.ts';
 import { freePort } from '../support/ports.ts';
 import {
@@ -12,8 +12,8 @@ import {
   reportOf,
   STEERING_SECRET,
   serverFor,
-  steer,
-  steerDone,
+  control,
+  controlDone,
   targetOf,
 } from '../support/redis-group.ts';
 import type { RedisServer, RedisServerOptions } from '../support/redis-server.ts';
@@ -28,13 +28,13 @@ async function prepare(
   t: TestContext,
   serverOptions: RedisServerOptions,
   driverOptions: Partial<RedisDriverOptions> = {},
-): Promise<{ server: RedisServer; outcome: SteerOutcome }> {
+): Promise<{ server: RedisServer; outcome: ControlOutcome }> {
   const server = await serverFor(t, serverOptions);
   const driver = createTestDriver(t, driverOptions);
-  return { server, outcome: await steer(driver, targetOf(server, 'a'), PREPARE) };
+  return { server, outcome: await control(driver, targetOf(server, 'a'), PREPARE) };
 }
 
-const detailOf = (outcome: SteerOutcome): string =>
+const detailOf = (outcome: ControlOutcome): string =>
   outcome.kind === 'failed' ? `${outcome.reason} ${outcome.detail}` : outcome.kind;
 
 test('the file never grants, also after grants were in memory and it was prepared again', async (t) => {
@@ -47,16 +47,16 @@ test('the file never grants, also after grants were in memory and it was prepare
     assert.doesNotMatch(server.fileText(), /^(masteruser|masterauth) /m);
   }
   const before = await reportOf(driver, masterTarget);
-  const again = await steerDone(driver, masterTarget, PREPARE);
+  const again = await controlDone(driver, masterTarget, PREPARE);
   assert.equal(again.incarnation, before.incarnation);
   assert.doesNotMatch(master.fileText(), GRANT_IN_FILE);
 });
 
-test('a steering action that grants does not touch the file', async (t) => {
+test('a control action that grants does not touch the file', async (t) => {
   const { driver, master, masterTarget, memberIds } = await managedGroup(t, { slaves: 1 });
   const text = master.fileText();
   const { incarnation } = await reportOf(driver, masterTarget);
-  await steerDone(driver, masterTarget, {
+  await controlDone(driver, masterTarget, {
     kind: 'grant',
     expectedIncarnation: incarnation,
     members: memberIds,
@@ -141,7 +141,7 @@ test('an access file takes the users, the configuration file the fence', async (
   await server.start();
   const driver = createTestDriver(t);
   const target = targetOf(server, 'a');
-  const report = await steerDone(driver, target, PREPARE);
+  const report = await controlDone(driver, target, PREPARE);
   const users = readFileSync(accessFile, 'utf8');
   assert.match(users, /^user pollux-keeper on /m);
   assert.match(users, /^user pollux-probe on /m);
@@ -153,7 +153,7 @@ test('an access file takes the users, the configuration file the fence', async (
   const restarted = await reportOf(driver, target);
   assert.notEqual(restarted.incarnation, report.incarnation);
   assert.equal(restarted.follows?.address, '127.0.0.1:1');
-  await steerDone(driver, target, { kind: 'revoke', killClients: false, prepare: false });
+  await controlDone(driver, target, { kind: 'revoke', killClients: false, prepare: false });
 });
 
 test('a server whose file cannot be written is refused before anything is changed', async (t) => {
@@ -162,32 +162,32 @@ test('a server whose file cannot be written is refused before anything is change
   const withoutFile = await serverFor(t, { withFile: false });
   await withoutFile.client().call('ACL', 'SETUSER', 'operator', 'on', 'nopass', '~*', '&*', '+@all');
   const before = await usersOf(withoutFile);
-  const outcome = await steer(createTestDriver(t, { admin }), targetOf(withoutFile, 'a'), PREPARE);
+  const outcome = await control(createTestDriver(t, { admin }), targetOf(withoutFile, 'a'), PREPARE);
   assert.match(detailOf(outcome), /^refused noConfigFile: /);
   assert.equal(await usersOf(withoutFile), before);
   assert.match(await withoutFile.client().info('replication'), /role:master/);
 
   const other = await serverFor(t, { config });
-  await steer(createTestDriver(t, { admin }), targetOf(other, 'a'), PREPARE);
+  await control(createTestDriver(t, { admin }), targetOf(other, 'a'), PREPARE);
   const foreign = createTestDriver(t, { admin, steeringSecret: `${STEERING_SECRET} of somebody else` });
-  assert.match(detailOf(await steer(foreign, targetOf(other, 'a'), PREPARE)), /^refused otherSecret: /);
+  assert.match(detailOf(await control(foreign, targetOf(other, 'a'), PREPARE)), /^refused otherSecret: /);
 });
 
 test('a fence that could not be written leaves the server fenced and not prepared', async (t) => {
   const server = await serverFor(t, { config: ['user operator on nopass ~* &* +@all'] });
   const driver = createTestDriver(t, { admin: { username: 'operator', password: 'any' } });
   const target = targetOf(server, 'a');
-  await steerDone(driver, target, PREPARE);
+  await controlDone(driver, target, PREPARE);
   rmSync(server.directory, { recursive: true });
-  assert.match(detailOf(await steer(driver, target, PREPARE)), /^refused notWritable: CONFIG REWRITE: /);
-  const looked = await steer(driver, target, { kind: 'inspect' });
+  assert.match(detailOf(await control(driver, target, PREPARE)), /^refused notWritable: CONFIG REWRITE: /);
+  const looked = await control(driver, target, { kind: 'inspect' });
   assert.equal(looked.kind === 'inspected' && looked.inspection.prepared, false);
   assert.equal(looked.kind === 'inspected' && looked.inspection.report.follows?.address, '127.0.0.1:1');
 });
 
 test('without prepare, a server that was never adopted is refused and left alone', async (t) => {
   const server = await serverFor(t);
-  const outcome = await steer(createTestDriver(t), targetOf(server, 'a'), { ...PREPARE, prepare: false });
+  const outcome = await control(createTestDriver(t), targetOf(server, 'a'), { ...PREPARE, prepare: false });
   assert.match(detailOf(outcome), /^refused notPrepared: /);
   assert.match(await server.client().info('replication'), /role:master/);
 });
@@ -199,7 +199,7 @@ test('wrong password and a closed port end in a failure with a code', async (t) 
   assert.equal(right.outcome.kind, 'done', detailOf(right.outcome));
   assert.equal(await right.server.client({ password: 'right' }).ping(), 'PONG', 'default keeps its password');
   const nowhere = { ...targetOf(right.server, 'a'), address: `127.0.0.1:${await freePort()}` };
-  assert.match(detailOf(await steer(createTestDriver(t), nowhere, PREPARE)), /^unreachable unreachable: /);
+  assert.match(detailOf(await control(createTestDriver(t), nowhere, PREPARE)), /^unreachable unreachable: /);
 });
 
 test('replicas that were attached as default are cut off when their master is adopted', async (t) => {
@@ -208,7 +208,7 @@ test('replicas that were attached as default are cut off when their master is ad
   const driver = createTestDriver(t);
   const replicaTarget = targetOf(replica, 'b');
   await reportOf(driver, replicaTarget, (report) => report.follows?.linkUp === true);
-  const report = await steerDone(driver, targetOf(master, 'a'), PREPARE);
+  const report = await controlDone(driver, targetOf(master, 'a'), PREPARE);
   assert.equal(report.connectedSlaves, 0);
   await reportOf(driver, replicaTarget, (found) => found.follows?.linkUp === false);
 });

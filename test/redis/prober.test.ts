@@ -11,7 +11,7 @@ import {
   eventually,
   managedGroup,
   serverFor,
-  steerDone,
+  controlDone,
   targetOf,
 } from '../support/redis-group.ts';
 import type { RedisServer } from '../support/redis-server.ts';
@@ -169,12 +169,12 @@ test('a managed server is probed as a user that can do nothing else', async (t) 
 
 test('a probe that began with the account of the operator outlives the fence that ends the account', async (t) => {
   const server = await serverFor(t);
-  // Another node steers than the one that probes. Preparing a server spares `default`, fencing it does not.
+  // Another node controls than the one that probes. Preparing a server spares `default`, fencing it does not.
   const steering = createTestDriver(t);
   const { stream } = await watched(t, server, { probeIntervalMs: 20, probeTimeoutMs: 10_000 });
   await stream.next(isKind('answered', false));
   const target = targetOf(server, 'a');
-  await steerDone(steering, target, { kind: 'revoke', killClients: false, prepare: true });
+  await controlDone(steering, target, { kind: 'revoke', killClients: false, prepare: true });
   const onlooker = server.client();
   await eventually(
     async () => String(await onlooker.call('CLIENT', 'LIST')),
@@ -183,7 +183,7 @@ test('a probe that began with the account of the operator outlives the fence tha
   const program = server.client({ retryStrategy: null });
   await program.ping();
   const ended = once(program, 'end', { signal: AbortSignal.timeout(10_000) });
-  await steerDone(steering, target, { kind: 'revoke', killClients: true, prepare: false });
+  await controlDone(steering, target, { kind: 'revoke', killClients: true, prepare: false });
   await ended;
   // Two more than have arrived: the second was asked after the fence.
   for (let left = stream.seen.length + 2; left > 0; left -= 1) {

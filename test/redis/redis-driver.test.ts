@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import { epoch, replicaId, term } from '../../src/core/primitives/identifiers.ts';
 import { REDIS_LIMITS } from '../../src/redis/limits.ts';
 import { freePort } from '../support/ports.ts';
-import { createTestDriver, GROUP, managedGroup, reportOf, steer, steerDone } from '../support/redis-group.ts';
+import { createTestDriver, GROUP, managedGroup, reportOf, control, controlDone } from '../support/redis-group.ts';
 
 const REVOKE = { kind: 'revoke', killClients: false, prepare: false } as const;
 
@@ -15,16 +15,16 @@ test('a master dies, the member that holds more takes over, and the old master r
   const producer = master.client({ username: 'w-1', password: 'any' });
   await producer.set('both', '1');
   assert.equal(await producer.wait(2, 5_000), 2);
-  const lagging = await steerDone(driver, behind, REVOKE);
+  const lagging = await controlDone(driver, behind, REVOKE);
   await producer.set('one', '1');
   assert.equal(await producer.wait(1, 5_000), 1);
   producer.disconnect();
   await master.kill();
 
-  const read = await steerDone(driver, ahead, REVOKE);
+  const read = await controlDone(driver, ahead, REVOKE);
   assert.ok(read.offset > lagging.offset);
   assert.equal(read.lineage, lagging.lineage);
-  const promoted = await steerDone(driver, ahead, {
+  const promoted = await controlDone(driver, ahead, {
     kind: 'promote',
     epoch: epoch(2),
     expectedIncarnation: read.incarnation,
@@ -33,11 +33,11 @@ test('a master dies, the member that holds more takes over, and the old master r
     producer: { syncSetVersion: 2, timeFence: null },
   });
   const attach = { kind: 'attach', masterAddress: ahead.address } as const;
-  await steerDone(driver, behind, { ...attach, expectedIncarnation: lagging.incarnation });
+  await controlDone(driver, behind, { ...attach, expectedIncarnation: lagging.incarnation });
   await master.start();
-  const returned = await steerDone(driver, masterTarget, REVOKE);
+  const returned = await controlDone(driver, masterTarget, REVOKE);
   assert.equal(returned.role, 'slave', 'it booted fenced');
-  await steerDone(driver, masterTarget, { ...attach, expectedIncarnation: returned.incarnation });
+  await controlDone(driver, masterTarget, { ...attach, expectedIncarnation: returned.incarnation });
   for (const target of [behind, masterTarget]) {
     await reportOf(
       driver,
@@ -55,18 +55,18 @@ test('actions on one server are done in order, and no more wait than the limit',
   const driver = createTestDriver(t);
   const target = { group: GROUP, replica: replicaId('a'), address: `127.0.0.1:${await freePort()}` };
   const order: number[] = [];
-  const asked = Array.from({ length: REDIS_LIMITS.steersWaitingPerServer + 1 }, async (_, index) => {
-    const result = await driver.steer({ steerId: index, term: term(1), path: 0, target, action: REVOKE });
+  const asked = Array.from({ length: REDIS_LIMITS.controlActionsWaitingPerServer + 1 }, async (_, index) => {
+    const result = await driver.control({ steerId: index, term: term(1), path: 0, target, action: REVOKE });
     order.push(result.steerId);
     return result.outcome;
   });
   const outcomes = await Promise.all(asked);
   const last = outcomes.at(-1);
   assert.match(last?.kind === 'failed' ? last.detail : '', /^overloaded: /);
-  const waited = order.filter((steerId) => steerId < REDIS_LIMITS.steersWaitingPerServer);
+  const waited = order.filter((steerId) => steerId < REDIS_LIMITS.controlActionsWaitingPerServer);
   assert.deepEqual(
     waited,
     waited.toSorted((left, right) => left - right),
   );
-  assert.equal((await steer(driver, target, REVOKE)).kind, 'failed', 'the queue takes actions again');
+  assert.equal((await control(driver, target, REVOKE)).kind, 'failed', 'the queue takes actions again');
 });

@@ -1,4 +1,4 @@
-/** Steering and probing at a real server that takes no new connection. */
+/** Control and probing at a real server that takes no new connection. */
 import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
 import type { ProbeOutcome } from '../../src/core/detection/evidence.ts';
@@ -7,8 +7,8 @@ import {
   createTestDriver,
   eventually,
   serverFor,
-  steer,
-  steerDone,
+  control,
+  controlDone,
   targetOf,
 } from '../support/redis-group.ts';
 
@@ -23,11 +23,11 @@ const ACCOUNTS = {
   tier: { id: 'one', claim: null },
 } as const;
 
-/** A full server, and two nodes that watch it and have never steered it. */
+/** A full server, and two nodes that watch it and have never controlled it. */
 async function fullServer(t: TestContext) {
   const server = await serverFor(t, { config: ['user admin on >secret +@all'] });
   const target = { ...targetOf(server, 'm'), accounts: ACCOUNTS };
-  const { incarnation } = await steerDone(createTestDriver(t), target, { ...REVOKE, prepare: true });
+  const { incarnation } = await controlDone(createTestDriver(t), target, { ...REVOKE, prepare: true });
   const [one, other] = [0, 1].map(() => {
     const driver = createTestDriver(t, { probeTimeoutMs: 60_000, admin: ADMIN });
     const seen: ProbeOutcome[] = [];
@@ -55,24 +55,24 @@ async function fullServer(t: TestContext) {
   return { target, incarnation, one, other, admin, clients, limit, makeRoom };
 }
 
-test('each node can steer a full server, term after term, and a deposed one gets its place back', async (t) => {
+test('each node can control a full server, term after term, and a deposed one gets its place back', async (t) => {
   const { target, incarnation, one, other, clients, limit, makeRoom } = await fullServer(t);
-  await steerDone(one.driver, target, REVOKE, 2);
-  await steerDone(one.driver, target, REVOKE, 3);
-  await steerDone(other.driver, target, REVOKE, 4);
+  await controlDone(one.driver, target, REVOKE, 2);
+  await controlDone(one.driver, target, REVOKE, 3);
+  await controlDone(other.driver, target, REVOKE, 4);
   await one.sees(({ obstacle }) => obstacle?.cause === 'serverFull');
-  await steer(other.driver, target, makeRoom, 4);
+  await control(other.driver, target, makeRoom, 4);
   await one.sees(({ obstacle }) => obstacle === undefined);
-  assert.match(JSON.stringify(await steer(one.driver, target, REVOKE, 3)), /superseded/);
+  assert.match(JSON.stringify(await control(one.driver, target, REVOKE, 3)), /superseded/);
   assert.match(await clients(), /user=default/);
   // It has no backlog, so its promotion needs a second connection.
-  const reign = {
+  const epochRecord = {
     epoch: epoch(1),
     minimumOffset: 0n,
     members: [],
     producer: { syncSetVersion: 1, timeFence: null },
   };
-  await steerDone(one.driver, target, { kind: 'promote', expectedIncarnation: incarnation, ...reign }, 5);
+  await controlDone(one.driver, target, { kind: 'promote', expectedIncarnation: incarnation, ...epochRecord }, 5);
   assert.equal(await limit(), 1);
   assert.doesNotMatch(await clients(), /user=default/, 'a reader makes way at the promotion');
 });
@@ -88,12 +88,12 @@ test('a probe that has lost its place asks over the standing connection', async 
 
 test('the next leader sets a limit back that was left raised', async (t) => {
   const { target, incarnation, one, other, admin, limit, makeRoom } = await fullServer(t);
-  const making = steer(one.driver, target, makeRoom, 2);
+  const making = control(one.driver, target, makeRoom, 2);
   await eventually(limit, (found) => found > 1);
   await one.driver.close();
   await making;
   assert.equal(await limit(), 1_001);
-  await steer(
+  await control(
     other.driver,
     target,
     { kind: 'check', expectedIncarnation: incarnation, master: null, writeFile: false },

@@ -4,7 +4,7 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import type { ServerAccounts } from '../../src/core/state/groups/accounts.ts';
-import { createTestDriver, serverFor, steer, steerDone, targetOf } from '../support/redis-group.ts';
+import { createTestDriver, serverFor, control, controlDone, targetOf } from '../support/redis-group.ts';
 import { repositoryRoot } from '../support/repository.ts';
 
 const PREPARE = { kind: 'revoke', killClients: false, prepare: true } as const;
@@ -25,7 +25,7 @@ async function serverWith(t: TestContext, usersIn: ServerAccounts['usersIn'], co
 test('users keep their own lines if the operator says so, and during an upgrade', async (t) => {
   for (const usersIn of ['main-file', undefined] as const) {
     const { server, driver, target } = await serverWith(t, usersIn, [SHOP]);
-    await steerDone(driver, target, PREPARE);
+    await controlDone(driver, target, PREPARE);
     assert.match(server.fileText(), /^user shop /m);
     assert.doesNotMatch(server.fileText(), /pollux-saved/);
   }
@@ -34,12 +34,12 @@ test('users keep their own lines if the operator says so, and during an upgrade'
 test('saved users survive a second preparation, and come back with the fence after a restart', async (t) => {
   const { server, driver, target } = await serverWith(t, 'unknown', [SHOP]);
   for (let times = 0; times < 2; times++) {
-    await steerDone(driver, target, PREPARE);
+    await controlDone(driver, target, PREPARE);
     assert.doesNotMatch(server.fileText(), /^user shop /m);
     await server.kill();
     await server.start();
   }
-  const fenced = await steer(driver, target, { ...PREPARE, prepare: false });
+  const fenced = await control(driver, target, { ...PREPARE, prepare: false });
   assert.deepEqual(fenced.kind === 'done' && [fenced.includedUsers, fenced.wasUnfenced], [[], false]);
   assert.equal(await server.client().auth('shop', 'for-tests-only'), 'OK');
   assert.match(server.fileText(), /^user shop .*\(~cart:\* .*\+set\)/m);
@@ -47,12 +47,12 @@ test('saved users survive a second preparation, and come back with the fence aft
 
 test('a deposed leader stays out after its successor has written the file', async (t) => {
   const { server, driver, target } = await serverWith(t, 'unknown', [SHOP]);
-  await steerDone(driver, target, PREPARE);
+  await controlDone(driver, target, PREPARE);
   await server.kill();
   await server.start();
-  await steerDone(createTestDriver(t), target, { kind: 'restoreUsers' }, 2);
+  await controlDone(createTestDriver(t), target, { kind: 'restoreUsers' }, 2);
   assert.match(server.fileText(), /^user shop /m);
-  const late = await steer(createTestDriver(t), target, { ...PREPARE, prepare: false }, 1);
+  const late = await control(createTestDriver(t), target, { ...PREPARE, prepare: false }, 1);
   assert.equal(late.kind === 'failed' && late.reason, 'superseded');
 });
 
@@ -70,14 +70,14 @@ test('a default that is said to be included is refused before its file is writte
     'user default on nopass ~* &* +@all -keys',
   ]);
   const text = server.fileText();
-  const looked = await steer(driver, target, { kind: 'inspect', proveWritable: true });
+  const looked = await control(driver, target, { kind: 'inspect', proveWritable: true });
   assert.equal(looked.kind === 'inspected' && looked.inspection.problems[0]?.code, 'defaultMayBeIncluded');
   assert.equal(server.fileText(), text);
 });
 
 test('a server without users of its own gets no warning about them', async (t) => {
   const { driver, target } = await serverWith(t, 'unknown', []);
-  const looked = await steer(driver, target, { kind: 'inspect' });
+  const looked = await control(driver, target, { kind: 'inspect' });
   assert.ok(looked.kind === 'inspected');
   assert.doesNotMatch(JSON.stringify(looked.inspection.warnings ?? []), /MayBeIncluded/);
 });

@@ -242,10 +242,10 @@ async function registerRocketmq(node: OneNode): Promise<void> {
   await sure('103', master.register({ topics: ['TopicA', 'TopicB'] }));
   await sure('103', slave.register({ brokerId: 2, topics: ['TopicA', 'TopicB'] }));
   await sure('103', registerStatic(plain));
-  const { fields: reign, body } = await master.replicaInfo();
+  const { fields: epochRecord, body } = await master.replicaInfo();
   const { syncStateSetEpoch } = JSON.parse(body.toString()) as { syncStateSetEpoch: number };
   const members = { syncStateSet: [1, 2], syncStateSetEpoch };
-  const masterEpoch = Number(reign.get('masterEpoch'));
+  const masterEpoch = Number(epochRecord.get('masterEpoch'));
   await sure('1001', master.alterSyncStateSet({ masterBrokerId: 1, masterEpoch }, members));
   const fields = { namespace: 'ORDER_TOPIC_CONFIG', key: 'TopicA', value: 'broker-a:4' };
   await sure('100', master.client.ask(REQUEST.putKvConfig, { fields }));

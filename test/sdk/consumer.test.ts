@@ -204,7 +204,7 @@ test('after a failover nothing is skipped, whatever was under way', async () => 
   assert.equal(await pendingCount(replica, 0), 0);
 });
 
-test('a consumer group that the new master lacks is read from the beginning, not from an id of another reign', async () => {
+test('a consumer group that the new master lacks is read from the beginning, not from an id of another epoch', async () => {
   await write(master, 0, 'old');
   const { consumer, bodies, events, until } = consume({ startFrom: 'latest' });
   await until(() => events.filter((event) => event.type === 'groupCreated').length === 2);

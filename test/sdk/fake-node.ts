@@ -4,7 +4,7 @@ import { once } from 'node:events';
 import { createServer, type IncomingMessage, type ServerResponse } from 'node:http';
 import type { AllocationAnswer } from '../../src/contract/allocation.ts';
 import type { RouteAnswer, RouteGroup } from '../../src/contract/routes.ts';
-import type { SessionOrders, SessionReport } from '../../src/core/streams/session-messages.ts';
+import type { SessionAssignment, SessionReport } from '../../src/core/streams/session-messages.ts';
 
 export type FakeAnswer =
   | { readonly kind: 'json'; readonly status: number; readonly value: unknown }
@@ -155,7 +155,7 @@ export function allocationTo(member: string, index: number, groups: readonly Rou
   };
 }
 
-export const producerOrders = (changes: Partial<SessionOrders> = {}): SessionOrders => ({
+export const producerOrders = (changes: Partial<SessionAssignment> = {}): SessionAssignment => ({
   orders: '1',
   consumer: null,
   routesIndex: 1,

@@ -25,7 +25,7 @@ import {
 } from '../../src/sdk/producer.ts';
 import type { SdkEvent } from '../../src/sdk/sdk-event.ts';
 import { decodeMessage } from '../../src/sdk/stream-message.ts';
-import { eventually, PATIENCE_MS } from '../support/eventually.ts';
+import { eventually, WAIT_LIMIT_MS } from '../support/eventually.ts';
 import { type RedisServer, startRedis } from '../support/redis-server.ts';
 import {
   type FakeNode,
@@ -87,7 +87,7 @@ function producer<Schemas extends TopicSchemas = Record<never, never>>(
   const made = new Producer<Schemas>({
     nodes: [node.url],
     idc: 'idc-a',
-    sendTimeoutMs: PATIENCE_MS,
+    sendTimeoutMs: WAIT_LIMIT_MS,
     onEvent: (event) => events.push(event),
     ...options,
   });

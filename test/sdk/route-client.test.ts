@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { after, afterEach, describe, test } from 'node:test';
 import type { RouteAnswer } from '../../src/contract/routes.ts';
 import { ownIdc, RouteClient } from '../../src/sdk/route-client.ts';
-import { PATIENCE_MS } from '../support/eventually.ts';
+import { WAIT_LIMIT_MS } from '../support/eventually.ts';
 import {
   allocationTo,
   type FakeAnswer,
@@ -64,13 +64,13 @@ describe('route client', () => {
   });
 
   test('a client that starts with a proven master does not wait for silent nodes', {
-    timeout: PATIENCE_MS,
+    timeout: WAIT_LIMIT_MS,
   }, async () => {
     const proven = routeAnswer(5, [routeGroup('a', '127.0.0.1:7101', { masterProven: true })], {
       stale: true,
     });
     assert.equal(
-      await indexOf(client([await node(proven), await node({ kind: 'silence' })], 2 * PATIENCE_MS)),
+      await indexOf(client([await node(proven), await node({ kind: 'silence' })], 2 * WAIT_LIMIT_MS)),
       5,
     );
   });

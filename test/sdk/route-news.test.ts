@@ -135,7 +135,7 @@ test('nodes that cannot say at the moment are asked again soon, and not all the 
   await write;
 });
 
-test('a producer gives up a master that says nothing as soon as a node tells of the next reign', async (t) => {
+test('a producer gives up a master that says nothing as soon as a node tells of the next epoch', async (t) => {
   const users = ['user w-1 on nopass ~* &* +@all -@admin'];
   const [silent, next] = await Promise.all([startRedis({ config: users }), startRedis({ config: users })]);
   t.after(() => Promise.all([silent.stop(), next.stop()]));

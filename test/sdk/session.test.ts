@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { setImmediate as settled } from 'node:timers/promises';
 import { accepted, type Result, refused } from '../../src/core/primitives/refusal.ts';
-import type { SessionOrders, SessionReport } from '../../src/core/streams/session-messages.ts';
+import type { SessionAssignment, SessionReport } from '../../src/core/streams/session-messages.ts';
 import { polluxVersion } from '../../src/main/version.ts';
 import { SDK_LIMITS } from '../../src/sdk/limits.ts';
 import type { TimePort } from '../../src/sdk/ports.ts';
@@ -12,7 +12,7 @@ import { producerOrders } from './fake-node.ts';
 type Asked = SessionReport & {
   readonly atMs: number;
   readonly signal: AbortSignal;
-  resolve(answer: Result<SessionOrders>): void;
+  resolve(answer: Result<SessionAssignment>): void;
 };
 
 /** A session whose first report is under way. Time moves only from timer to timer. */
@@ -34,7 +34,7 @@ function startSession() {
       application: 'shop',
       idc: null,
       describe: () => ({ topics: [], consumer: null }),
-      onOrders: () => undefined,
+      onAssignment: () => undefined,
       onRefusal: ({ code }) => heard.push(code),
       onProblem: ({ message }) => heard.push(message),
       onNoSessions: () => heard.push('no sessions'),
@@ -54,12 +54,12 @@ function startSession() {
       action();
     }
   };
-  const answer = async (result: Result<SessionOrders>): Promise<void> => {
+  const answer = async (result: Result<SessionAssignment>): Promise<void> => {
     asked.at(-1)?.resolve(result);
     await settled();
     runTimers();
   };
-  const order = (changes: Partial<SessionOrders> = {}) =>
+  const order = (changes: Partial<SessionAssignment> = {}) =>
     answer(accepted(producerOrders({ wallMs: clock.nowMs, ...changes })));
   session.start();
   runTimers();

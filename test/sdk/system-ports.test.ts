@@ -8,7 +8,7 @@ import { NodeList } from '../../src/sdk/node-list.ts';
 import { RouteClient } from '../../src/sdk/route-client.ts';
 import { Meter } from '../../src/sdk/session.ts';
 import { systemLinks, systemTier } from '../../src/sdk/system-ports.ts';
-import { PATIENCE_MS } from '../support/eventually.ts';
+import { WAIT_LIMIT_MS } from '../support/eventually.ts';
 import { serverFor } from '../support/redis-group.ts';
 import {
   type FakeAnswer,
@@ -90,7 +90,7 @@ test('the session of a producer keeps no process alive, and an awaited close sti
   const line = ['--input-type=module', '-e', program];
   const { stdout, stderr } = await promisify(execFile)(process.execPath, line, {
     cwd: import.meta.dirname,
-    timeout: PATIENCE_MS,
+    timeout: WAIT_LIMIT_MS,
   });
   assert.equal(stdout, 'closed\n');
   assert.match(stderr, /^(?:pollux: notPermitted: .*\n){2}$/, 'each producer prints its failure once');

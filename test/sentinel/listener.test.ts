@@ -3,7 +3,7 @@ import { describe, it, type TestContext } from 'node:test';
 import { epoch, nodeName, replicaId, siteName } from '../../src/core/primitives/identifiers.ts';
 import { LIMITS } from '../../src/core/primitives/limits.ts';
 import { accepted, refused } from '../../src/core/primitives/refusal.ts';
-import { PATIENCE_LEVEL } from '../../src/core/state/groups/settings.ts';
+import { BUSY_TIMEOUT_LEVEL } from '../../src/core/state/groups/settings.ts';
 import { keyOf, TOKEN } from '../http/fake-node.ts';
 import { NO_LOGIN, openListener } from './open-listener.ts';
 
@@ -83,7 +83,7 @@ describe('Sentinel listener: discovery', () => {
     assert.match(sentinels, /s_down,sentinel,disconnected/);
   });
 
-  it('says the master is down for all while its reign ends, and keeps its address', async (t) => {
+  it('says the master is down for all while its epoch ends, and keeps its address', async (t) => {
     const { client, node } = await openListener(t);
     node.apply({
       type: 'group.fence',
@@ -170,8 +170,8 @@ describe('Sentinel listener: discovery', () => {
       outcome: { kind: 'silent', waitedMs: 900 },
     } as const;
     node.evidenceRows = [
-      { ...row, vantage: nodeName('node-b'), standing: 'suspect' },
-      { ...row, vantage: nodeName('node-a'), standing: 'unknown' },
+      { ...row, observer: nodeName('node-b'), standing: 'suspect' },
+      { ...row, observer: nodeName('node-a'), standing: 'unknown' },
     ];
     assert.match(await (await client()).ask('SENTINEL', 'MASTER', 'orders-a'), /s_down,master,disconnected/);
   });
@@ -269,7 +269,7 @@ describe('Sentinel listener: SENTINEL SET', () => {
 
   it('sets the patience of the group, and shows it', async (t) => {
     const { node, set, client } = await asOperator(t);
-    node.store.featureLevel = PATIENCE_LEVEL;
+    node.store.featureLevel = BUSY_TIMEOUT_LEVEL;
     assert.equal(await set('down-after-milliseconds', '90000'), '+OK\r\n');
     const group = node.store.groups.get(keyOf('orders-a'));
     assert.deepEqual([group?.patienceMs, group?.detectionMs], [90_000, 1_000]);

@@ -30,8 +30,8 @@ export type OpenListener = {
   client(): Promise<Client>;
 };
 
-const PATIENCE_MS = 20_000;
-const SUBSCRIBER_PATIENCE_MS = 500;
+const WAIT_LIMIT_MS = 20_000;
+const SUBSCRIBER_TIMEOUT_MS = 500;
 export const NO_LOGIN = '-NOAUTH Authentication required.\r\n';
 
 const idcOf = (host: string) =>
@@ -59,11 +59,11 @@ export async function openListener(
       isConnected: (other) => other !== nodeName('node-w'),
       defaultCluster: clusterName('default'),
       users,
-      subscriberPatienceMs: SUBSCRIBER_PATIENCE_MS,
+      subscriberTimeoutMs: SUBSCRIBER_TIMEOUT_MS,
       version: '0.0.0',
     },
     {
-      face: node,
+      nodeApi: node,
       clock: systemClock,
       sentinels,
       idcOfAddress: idcOf,
@@ -91,7 +91,7 @@ async function clientOf(t: TestContext, port: number): Promise<Client> {
   socket.on('close', wake);
   socket.on('error', wake);
   const until = async (isEnough: (text: string) => boolean): Promise<string> => {
-    const deadlineMs = performance.now() + PATIENCE_MS;
+    const deadlineMs = performance.now() + WAIT_LIMIT_MS;
     while (!isEnough(received)) {
       if (performance.now() > deadlineMs) throw new Error(`received only ${JSON.stringify(received)}`);
       await new Promise<void>((resolve) => {

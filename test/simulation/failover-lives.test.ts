@@ -5,10 +5,10 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import fc from 'fast-check';
-import { reignsOf } from '../../src/backup/restore-plan.ts';
+import { epochRecordsOf } from '../../src/backup/restore-plan.ts';
 import { seededRandom } from '../../src/core/primitives/seeded-random.ts';
 import { findRestoredMaster } from '../../src/core/promotion/restored-master.ts';
-import type { RestoredReigns } from '../../src/core/state/state.ts';
+import type { RestoredEpochs } from '../../src/core/state/state.ts';
 import { M } from '../core/promotion/group-fixture.ts';
 import { cases, hasFewCases } from '../support/run-length.ts';
 import { SERVERS } from './model-servers.ts';
@@ -150,7 +150,7 @@ test('the seeds of aborted promotions that lost an acknowledged write once', () 
 });
 
 /** Restores the group as it stands from that backup. Returns how many servers ran as masters, where one was chosen. */
-function judgeRestore({ group, servers }: ModelTier, backup: RestoredReigns, isHealed: boolean): number {
+function judgeRestore({ group, servers }: ModelTier, backup: RestoredEpochs, isHealed: boolean): number {
   const all = [...servers.all.values()];
   const ranked = all
     .filter(({ up, reachable }) => up && (isHealed || reachable))
@@ -174,12 +174,12 @@ test('no restore, from a backup of any earlier moment, loses an acknowledged wri
   const total = { held: 0, found: 0, besideStaleMaster: 0 };
   for (let seed = 0; seed < cases(1_500, 150); seed += 1) {
     for (const life of [live, liveOfFailures]) {
-      const backups = new Map<string, RestoredReigns>();
+      const backups = new Map<string, RestoredEpochs>();
       life(
         seed,
         () => undefined,
         (tier) => {
-          const newest = reignsOf(tier.group);
+          const newest = epochRecordsOf(tier.group);
           backups.set(JSON.stringify(newest), newest);
           for (const backup of backups.values()) {
             const masters = judgeRestore(tier, backup, seed % 2 === 0);

@@ -10,11 +10,11 @@ import { LIMITS } from '../../src/core/primitives/limits.ts';
 import { chooseCandidate } from '../../src/core/promotion/candidates.ts';
 import type { ChangeStep, ReplicaState } from '../../src/core/promotion/change-view.ts';
 import type { ServerRead } from '../../src/core/promotion/coverage.ts';
-import { acknowledgedOffset, planReign } from '../../src/core/promotion/new-reign.ts';
+import { acknowledgedOffset, planEpoch } from '../../src/core/promotion/new-epoch.ts';
 import { planChange } from '../../src/core/promotion/sync-set-change.ts';
-import { abortedWith, reignsWith, withBranches } from '../../src/core/state/groups/failover.ts';
+import { abortedWith, epochRecordsWith, withBranches } from '../../src/core/state/groups/failover.ts';
 import type { BrokerGroup, GroupPhase, SyncSet } from '../../src/core/state/state.ts';
-import { A2, B1, B2, group, M, processOf, reign, syncSet } from '../core/promotion/group-fixture.ts';
+import { A2, B1, B2, group, M, processOf, epochRecord, syncSet } from '../core/promotion/group-fixture.ts';
 import { type ModelServer, ModelServers, offsetOf } from './model-servers.ts';
 
 export class ModelTier {
@@ -49,7 +49,7 @@ export class ModelTier {
 
   constructor(change: Partial<BrokerGroup>, firstRule: number) {
     const first = syncSet([A2, B1, B2], firstRule);
-    this.group = group({ ...change, syncSets: [first], reigns: [reign(1, M, 0n)] });
+    this.group = group({ ...change, syncSets: [first], reigns: [epochRecord(1, M, 0n)] });
     this.servers = new ModelServers(this.group.replicas, firstRule);
   }
 
@@ -94,7 +94,7 @@ export class ModelTier {
     if (this.#proven && givenUp.some((promotion) => promotion.epoch === choice.cutEpoch))
       this.counts.onBranch += 1;
     if (choice.reinstated) this.counts.reinstated += 1;
-    const plan = planReign(this.group, choice, reads);
+    const plan = planEpoch(this.group, choice, reads);
     this.#commit(
       { epoch: phase.epoch, members: plan.members, rule: plan.rule, degraded: plan.degraded },
       plan.incarnations,
@@ -167,8 +167,8 @@ export class ModelTier {
     const server = this.servers.of(phase.candidate);
     if (server.role !== 'master' || !this.servers.reaches(server)) return;
     const { epoch: number, candidate: master, incarnation, cut } = phase;
-    const reign = { epoch: number, master, incarnation, lineage: server.lineage, cut };
-    const reigns = reignsWith(this.group, phase, reign);
+    const epochRecord = { epoch: number, master, incarnation, lineage: server.lineage, cut };
+    const reigns = epochRecordsWith(this.group, phase, epochRecord);
     this.group = {
       ...this.group,
       epoch: phase.epoch,

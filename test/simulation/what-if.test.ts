@@ -190,7 +190,7 @@ function happened(
 }
 
 function judge(row: Row, seen: Happened, degraded: boolean, story: string): void {
-  const { sight: _, ...foreseen } = row;
+  const { view: _, ...foreseen } = row;
   const said = `${story}\nforeseen: ${JSON.stringify(foreseen, (key, value) => (key === 'report' ? undefined : value))}\nhappened: ${JSON.stringify(seen)}`;
   const outcomes = [row.outcome, ...(row.race?.otherOutcomes ?? [])];
   assert.ok(
@@ -233,7 +233,7 @@ async function trySeed(seed: number): Promise<readonly Row[]> {
   );
   for (const [at, group] of tier.groups.entries()) {
     const row = must(
-      forecast.rows.find(({ sight }) => namesOf(sight).key === group.key),
+      forecast.rows.find(({ view }) => namesOf(view).key === group.key),
       'a row',
     );
     const seen = happened(writes[at] ?? [], before[at] ?? null, fromMs, world.nowMs);

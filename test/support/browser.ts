@@ -5,7 +5,7 @@ import { delimiter, join } from 'node:path';
 import axe from 'axe-core';
 import { type Browser, type BrowserContextOptions, chromium, type Locator, type Page } from 'playwright-core';
 import { z } from 'zod';
-import { eventually, PATIENCE_MS } from './eventually.ts';
+import { eventually, WAIT_LIMIT_MS } from './eventually.ts';
 
 /** The browser talks to the nodes and to nobody else: no name but the machine's own resolves. */
 const FLAGS = [
@@ -31,7 +31,7 @@ export function startBrowser(): Promise<Browser> {
     executablePath !== undefined,
     'no chromium is on the PATH: install it, or name a browser in CHROMIUM',
   );
-  return chromium.launch({ executablePath, args: FLAGS, timeout: PATIENCE_MS });
+  return chromium.launch({ executablePath, args: FLAGS, timeout: WAIT_LIMIT_MS });
 }
 
 export type Tab = {
@@ -48,7 +48,7 @@ export async function openTab(
   options: BrowserContextOptions = {},
 ): Promise<Tab> {
   const page = await browser.newPage({ ...DESKTOP, ...options });
-  page.setDefaultTimeout(PATIENCE_MS);
+  page.setDefaultTimeout(WAIT_LIMIT_MS);
   const mishaps: string[] = [];
   let loads = 0;
   await page.exposeFunction('reportViolation', (text: string) => mishaps.push(`policy: ${text}`));

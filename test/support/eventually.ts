@@ -3,15 +3,15 @@
  * limit, however busy the machine is. Only a test that judges time itself names another one. `TEST_PATIENCE_MS` shortens
  * it for somebody who works on a failing test.
  */
-export const PATIENCE_MS = Number(process.env['TEST_PATIENCE_MS'] ?? 120_000);
+export const WAIT_LIMIT_MS = Number(process.env['TEST_PATIENCE_MS'] ?? 120_000);
 /** The limit of one request. It is shorter, so that a wait can repeat one that hangs. */
-export const ANSWER_TIMEOUT_MS = PATIENCE_MS / 4;
+export const ANSWER_TIMEOUT_MS = WAIT_LIMIT_MS / 4;
 
 /** Waits for something to become true, looking often; fails with what was waited for. */
 export async function eventually<Value>(
   what: string,
   look: () => Promise<Value | null | false> | Value | null | false,
-  timeoutMs = PATIENCE_MS,
+  timeoutMs = WAIT_LIMIT_MS,
 ): Promise<Exclude<Value, false | null>> {
   const deadline = performance.now() + timeoutMs;
   let lastError: unknown = null;

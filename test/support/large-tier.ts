@@ -67,8 +67,8 @@ function addGroup(position: number, settings: Settings): Command {
   };
 }
 
-/** The first reign, begun as an adoption would: the first replica is the master, the others its sync set. */
-function reignOf(position: number): Command[] {
+/** The first epoch, begun as an adoption would: the first replica is the master, the others its sync set. */
+function epochRecordOf(position: number): Command[] {
   const name = nameOfGroup(position);
   const key = groupKey(MAIN, name);
   const processOf = (replica: number) => ({
@@ -130,7 +130,7 @@ const addTopic = (position: number, groups: number): Command => ({
 export const largeTier = (groups: number, topics: number, settings: Settings = {}): readonly Command[] => [
   ...Array.from({ length: groups }, (_, position) => [
     addGroup(position, settings),
-    ...reignOf(position),
+    ...epochRecordOf(position),
   ]).flat(),
   ...Array.from({ length: topics }, (_, position) => addTopic(position, groups)),
 ];

@@ -2,7 +2,7 @@
 import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { resolve } from 'node:path';
-import { PATIENCE_MS } from './eventually.ts';
+import { WAIT_LIMIT_MS } from './eventually.ts';
 
 /** POLLUX_UNDER_TEST names the command of another build, to see that a test fails on a release with the fault. */
 export const unbundledEntry = resolve(
@@ -74,7 +74,7 @@ export async function runPollux(
   environment?: Readonly<Record<string, string>>,
 ): Promise<Ended> {
   const started = startPollux(line, environment);
-  const timer = setTimeout(() => void started.kill(), PATIENCE_MS);
+  const timer = setTimeout(() => void started.kill(), WAIT_LIMIT_MS);
   const ended = await started.ended;
   clearTimeout(timer);
   return ended;

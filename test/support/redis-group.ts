@@ -1,4 +1,4 @@
-/** Managed Redis servers and a driver that steers them, for tests that need more than one action. */
+/** Managed Redis servers and a driver that controls them, for tests that need more than one action. */
 import assert from 'node:assert/strict';
 import type { TestContext } from 'node:test';
 import { inspect } from 'node:util';
@@ -11,11 +11,11 @@ import {
   replicaId,
   term,
 } from '../../src/core/primitives/identifiers.ts';
-import type { SteerAction, SteerOutcome, SteerTarget } from '../../src/core/promotion/steering.ts';
+import type { ControlAction, ControlOutcome, ControlTarget } from '../../src/core/promotion/control.ts';
 import { systemTimers } from '../../src/platform/clock.ts';
 import { type OpenConnection, openConnection } from '../../src/redis/connections.ts';
 import { createRedisDriver, type RedisDriverOptions } from '../../src/redis/redis-driver.ts';
-import { PATIENCE_MS } from './eventually.ts';
+import { WAIT_LIMIT_MS } from './eventually.ts';
 import { type RedisServer, type RedisServerOptions, startRedis } from './redis-server.ts';
 
 export const STEERING_SECRET = 'a steering secret for tests only';
@@ -51,35 +51,35 @@ export async function serverFor(t: TestContext, options: RedisServerOptions = {}
   return server;
 }
 
-export const targetOf = (server: RedisServer, id: string): SteerTarget => ({
+export const targetOf = (server: RedisServer, id: string): ControlTarget => ({
   group: GROUP,
   replica: replicaId(id),
   address: server.address,
 });
 
-let lastSteerId = 0;
-export async function steer(
+let lastControlId = 0;
+export async function control(
   driver: DriverPort,
-  target: SteerTarget,
-  action: SteerAction,
-  steeringTerm = 1,
+  target: ControlTarget,
+  action: ControlAction,
+  controlTerm = 1,
   path = 0,
-): Promise<SteerOutcome> {
-  lastSteerId += 1;
-  const steerId = lastSteerId;
-  const result = await driver.steer({ steerId, term: term(steeringTerm), path, target, action });
+): Promise<ControlOutcome> {
+  lastControlId += 1;
+  const steerId = lastControlId;
+  const result = await driver.control({ steerId, term: term(controlTerm), path, target, action });
   assert.equal(result.steerId, steerId);
   return result.outcome;
 }
 
 /** The report of an action that has to succeed. */
-export async function steerDone(
+export async function controlDone(
   driver: DriverPort,
-  target: SteerTarget,
-  action: SteerAction,
-  steeringTerm = 1,
+  target: ControlTarget,
+  action: ControlAction,
+  controlTerm = 1,
 ): Promise<ServerReport> {
-  const outcome = await steer(driver, target, action, steeringTerm);
+  const outcome = await control(driver, target, action, controlTerm);
   assert.equal(outcome.kind, 'done', inspect(outcome));
   if (outcome.kind !== 'done' || outcome.report === null)
     throw new Error('an action that is done has a report');
@@ -90,7 +90,7 @@ export async function steerDone(
 export async function eventually<Value>(
   ask: () => Promise<Value>,
   wanted: (value: Value) => boolean,
-  withinMs = PATIENCE_MS,
+  withinMs = WAIT_LIMIT_MS,
 ): Promise<Value> {
   const deadlineMs = performance.now() + withinMs;
   for (;;) {
@@ -106,8 +106,8 @@ export type ManagedGroup = {
   readonly driver: DriverPort;
   readonly master: RedisServer;
   readonly slaves: readonly RedisServer[];
-  readonly masterTarget: SteerTarget;
-  readonly slaveTargets: readonly SteerTarget[];
+  readonly masterTarget: ControlTarget;
+  readonly slaveTargets: readonly ControlTarget[];
   readonly memberIds: readonly ReplicaId[];
   /** What the promotion reported, before any slave was attached. */
   readonly promoted: ServerReport;
@@ -136,11 +136,11 @@ export async function managedGroup(
   const memberIds = slaveTargets.map((target) => target.replica);
   const revoke = { kind: 'revoke', killClients: false, prepare: true } as const;
   const reports = await Promise.all(
-    [masterTarget, ...slaveTargets].map((target) => steerDone(driver, target, revoke)),
+    [masterTarget, ...slaveTargets].map((target) => controlDone(driver, target, revoke)),
   );
   const [masterReport, ...slaveReports] = reports;
   if (masterReport === undefined) throw new Error('every server answers with a report');
-  const promoted = await steerDone(driver, masterTarget, {
+  const promoted = await controlDone(driver, masterTarget, {
     kind: 'promote',
     epoch: epoch(1),
     expectedIncarnation: masterReport.incarnation,
@@ -152,7 +152,7 @@ export async function managedGroup(
   for (const [index, target] of slaveTargets.entries()) {
     const report = slaveReports[index];
     if (report === undefined) throw new Error('every server answers with a report');
-    await steerDone(driver, target, {
+    await controlDone(driver, target, {
       kind: 'attach',
       expectedIncarnation: report.incarnation,
       masterAddress: master.address,
@@ -165,7 +165,7 @@ export async function managedGroup(
 /** A fresh probe's report, when it is as wanted. */
 export async function reportOf(
   driver: DriverPort,
-  target: SteerTarget,
+  target: ControlTarget,
   wanted: (report: ServerReport) => boolean = () => true,
 ): Promise<ServerReport> {
   const observation = await eventually(

@@ -9,7 +9,7 @@ import {
   type RemotingCommand,
   type SerializeType,
 } from '../../src/rocketmq/wire/remoting-command.ts';
-import { PATIENCE_MS } from './eventually.ts';
+import { WAIT_LIMIT_MS } from './eventually.ts';
 
 export type Asked = {
   readonly fields?: Readonly<Record<string, FieldValue>>;
@@ -32,7 +32,7 @@ const BOUNDS = {
   outgoingBytes: 64 * 1024 * 1024,
   served: 1,
   asked: 4_096,
-  idleMs: 10 * PATIENCE_MS,
+  idleMs: 10 * WAIT_LIMIT_MS,
 };
 
 const contentOf = (code: number, { fields = {}, body, serializeType = 'json' }: Asked) => ({
@@ -66,7 +66,7 @@ export async function remotingClient(at: {
     socket,
     ended,
     async ask(code, asked = {}) {
-      const outcome = await connection.request(contentOf(code, asked), PATIENCE_MS);
+      const outcome = await connection.request(contentOf(code, asked), WAIT_LIMIT_MS);
       if (outcome.kind === 'answered') return outcome.answer;
       const why = outcome.kind === 'ended' ? endText(outcome.end) : outcome.kind;
       throw new Error(`request ${code} was not answered: ${why}`);

@@ -15,7 +15,7 @@ import { facts, type Paint, table } from '../terminal.ts';
 import { timeText } from '../words.ts';
 
 const ROWS_SHOWN_PER_KIND = 20;
-const ELECTION_PATIENCE_MS = 120_000;
+const ELECTION_TIMEOUT_MS = 120_000;
 const ELECTION_LOOK_MS = 100;
 /** Leaves room for the rest of a request's body. */
 const BATCH_BYTES = LIMITS.httpBodyBytes / 2;
@@ -100,7 +100,7 @@ async function restoreFrom(invocation: Invocation, file: string, options: Option
   const refusals = steps.filter(({ action }) => action === 'refused').length;
   const text = `${shown}\n\n${conclusion(plan, applied)}`;
   if (refusals === 0) return done(json, text);
-  const why = `pollux: the tier refuses ${counted(refusals, 'step')}; mend the cause, and restore again`;
+  const why = `pollux: the tier refuses ${counted(refusals, 'step')}; repair the cause, and restore again`;
   return { exit: EXIT.refused, json, shown: text, text: why };
 }
 
@@ -167,7 +167,7 @@ async function takeOver(
   tierId: string,
   { command, term }: NonNullable<RestorePlan['takeover']>,
 ): Promise<AdminFailure | null> {
-  const deadlineMs = performance.now() + ELECTION_PATIENCE_MS;
+  const deadlineMs = performance.now() + ELECTION_TIMEOUT_MS;
   while (performance.now() < deadlineMs) {
     const status = await client.call('status', {});
     if (!status.ok) return status.failure;

@@ -305,7 +305,7 @@ export async function addedOutcome(
     const { plan } = answer;
     const shown = planText(paint, { ...terms, name: `${cluster}/${name}` }, plan);
     if (plan.fit) return done(answer, shown);
-    const text = 'pollux: the group cannot be managed like this; mend the problems above, then plan again';
+    const text = 'pollux: the group cannot be managed like this; repair the problems above, then plan again';
     return { exit: EXIT.refused, json: answer, shown, text };
   }
   if (!wait) {

@@ -265,7 +265,7 @@ async function followPlans(
     section(invocation.paint, 'BEFORE THE TAKEOVER', first.join('\n'));
   const unfit = plans.filter(({ fit }) => !fit).map(({ adoption }) => adoption.group);
   if (unfit.length > 0) {
-    const text = `pollux: ${unfit.join(', ')} cannot be taken over like this; nothing was changed. Mend what was found, then plan again`;
+    const text = `pollux: ${unfit.join(', ')} cannot be taken over like this; nothing was changed. Repair what was found, then plan again`;
     return { exit: EXIT.refused, json: { plans }, shown, text };
   }
   if (options.plan) return done({ plans }, shown);

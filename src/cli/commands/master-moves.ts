@@ -98,8 +98,8 @@ async function lastRecord(
     if (answer.ok) {
       record = answer.value;
       for (const { step, detail } of record.steps.slice(shownSteps)) progress.note(`${step}: ${detail}`);
-      const standsStill = record.outcome === 'running' && record.steps.length === shownSteps;
-      if (standsStill && shownWait !== waitingText(record)) {
+      const isStalled = record.outcome === 'running' && record.steps.length === shownSteps;
+      if (isStalled && shownWait !== waitingText(record)) {
         shownWait = waitingText(record);
         progress.note(shownWait);
       }

@@ -89,7 +89,7 @@ const replicaConfig = (register: Register): Command =>
       if (!upgrade.value.finished)
         return failed(
           'usage',
-          "older nodes cannot steer a server with these lines: run 'pollux upgrade finish' first",
+          "older nodes cannot control a server with these lines: run 'pollux upgrade finish' first",
         );
       const status = await client.call('status', {});
       if (!status.ok) return failureOutcome(status.failure);

@@ -149,7 +149,7 @@ async function carryOut(
       exit: EXIT.refused,
       json: planned.value,
       shown,
-      text: 'pollux: nothing was changed; mend the problems above, then try again',
+      text: 'pollux: nothing was changed; repair the problems above, then try again',
     };
   if (options.plan) return done(planned.value, shown);
   for (const { message } of plan.warnings ?? []) progress.note(`warning: ${message}`);

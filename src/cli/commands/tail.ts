@@ -17,7 +17,7 @@ const tailShow = (register: Register): Command =>
     new Command('show')
       .description('what an old master wrote beyond the cut, as far as it was kept')
       .argument('<group>')
-      .option('--epoch <epoch>', 'the reign that cut it off (default: the newest that is kept)', readCount(1))
+      .option('--epoch <epoch>', 'the epoch that cut it off (default: the newest that is kept)', readCount(1))
       .option('--limit <count>', 'commands to print', readCount(1), 100),
     async ({ client, cluster, paint, progress }, { positionals: [name], options: { epoch, limit } }) => {
       const group = must(name, 'commander requires the group');

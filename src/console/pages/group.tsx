@@ -150,7 +150,7 @@ function seenText({ outcome, answerMs }: EvidenceAnswer): ComponentChildren {
   );
 }
 
-function Vantages({ detail, frame }: { readonly detail: Detail; readonly frame: PulseFrame }) {
+function ObserverReports({ detail, frame }: { readonly detail: Detail; readonly frame: PulseFrame }) {
   const nodes = frame.nodes.map(({ name }) => name);
   const rows =
     'replicas' in detail
@@ -270,7 +270,7 @@ function Known({ group, frame }: OfGroup & { readonly frame: PulseFrame }) {
       {detail !== null && (
         <>
           <Card title="What each node sees">
-            <Vantages detail={detail} frame={frame} />
+            <ObserverReports detail={detail} frame={frame} />
           </Card>
           <div class="pair">
             <Card title="Settings">

@@ -25,9 +25,9 @@ import { nameFor } from './terms.ts';
 
 /**
  * Finds Sentinels that are connected to a server and that none of the surveyed ones knows. They have another name for the
- * master, or do not hear the others. They would go on steering it, and only the servers show them.
+ * master, or do not hear the others. They would go on control it, and only the servers show them.
  */
-async function strangerFindings(
+async function unknownServerFindings(
   port: SentinelPort,
   { seen, unheard }: Survey,
   servers: readonly { readonly address: string }[],
@@ -41,9 +41,9 @@ async function strangerFindings(
       const message = `Whether other Sentinels watch ${address} is not known: ${watchers.refusal.message}`;
       return [{ code: 'watchersUnknown', message, forbids: 'nothing' }];
     }
-    const strangers = watchers.value.filter((start) => !known.some((id) => id.startsWith(start)));
-    if (strangers.length === 0) return [];
-    const message = `${address} is watched by a Sentinel that the others do not know, ${strangers.join(', ')}. CLIENT LIST there has its address; it may call the master otherwise. Tell it SENTINEL REMOVE.`;
+    const unknownPeers = watchers.value.filter((start) => !known.some((id) => id.startsWith(start)));
+    if (unknownPeers.length === 0) return [];
+    const message = `${address} is watched by a Sentinel that the others do not know, ${unknownPeers.join(', ')}. CLIENT LIST there has its address; it may call the master otherwise. Tell it SENTINEL REMOVE.`;
     return [{ code: 'strangerSentinel', message, forbids: 'takeover' }];
   });
 }
@@ -54,10 +54,10 @@ export async function adopt(order: AdoptionOrder, ports: AdoptionPorts): Promise
   if (!survey.ok) return survey;
   const name = await nameFor(order, ports);
   if (!name.ok) return name;
-  const strangers = terms.watchOnly
+  const unknownPeers = terms.watchOnly
     ? []
-    : await strangerFindings(ports.sentinels, survey.value, serversOf(survey.value));
-  const set = await courseOf(order, ports, name.value, survey.value, strangers);
+    : await unknownServerFindings(ports.sentinels, survey.value, serversOf(survey.value));
+  const set = await courseOf(order, ports, name.value, survey.value, unknownPeers);
   if (!set.ok) return set;
   const course = set.value;
   const { adoption } = course;

@@ -1,7 +1,7 @@
 /** What the steps of one adoption share, and what they ask of the tier. */
 
 import type { ClientReply, GroupDeclaration, GroupPlan } from '../context/requests.ts';
-import type { NodeFace } from '../node/face.ts';
+import type { NodeApi } from '../node/node-api.ts';
 import type { TimerPort } from '../node/ports.ts';
 import { InvariantError, must } from '../primitives/assert.ts';
 import { type ReplicaId, replicaId, type SiteName } from '../primitives/identifiers.ts';
@@ -125,7 +125,7 @@ export type AdoptionReply =
 
 export type AdoptionPorts = {
   readonly sentinels: SentinelPort;
-  readonly face: Pick<NodeFace, 'state' | 'submit'>;
+  readonly nodeApi: Pick<NodeApi, 'state' | 'submit'>;
   readonly timers: TimerPort;
   readonly idcOfAddress: Places['idcOfAddress'];
 };
@@ -163,14 +163,14 @@ export const ask = (
   how: { readonly planOnly: boolean; readonly proveWritable: boolean },
 ): Promise<ClientReply> =>
   watched === null
-    ? ports.face.submit({
+    ? ports.nodeApi.submit({
         type: 'addGroup',
         declaration,
         ...how,
         ...(alignSettings && { alignSettings }),
         by,
       })
-    : ports.face.submit({
+    : ports.nodeApi.submit({
         type: 'takeGroup',
         group: watched.key,
         ...takeoverTerms(declaration),

@@ -1,7 +1,7 @@
 /**
  * Surveys one master as every Sentinel that watches it sees it, and judges what an operator has to know before a takeover. The
  * survey begins with the Sentinel that the operator named, and goes on to all that any of them knows. A Sentinel that is
- * overlooked would go on steering the master.
+ * overlooked would go on control the master.
  */
 
 import { splitAddress } from '../primitives/address.ts';

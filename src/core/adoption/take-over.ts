@@ -128,13 +128,13 @@ async function untilLetGo(course: Course): Promise<Result<null>> {
       .filter(({ inspection }) => inspection?.watchedBySentinel === true)
       .map(({ address }) => address);
     if (reply.ok && watched.length === 0) return accepted(null);
-    refusal = reply.ok ? strangerAt(watched) : reply.refusal;
+    refusal = reply.ok ? unknownServerAt(watched) : reply.refusal;
     await pause(course, BETWEEN_TRIES_MS);
   }
   return refusal === null ? accepted(null) : { ok: false, refusal };
 }
 
-const strangerAt = (servers: readonly string[]): Refusal => ({
+const unknownServerAt = (servers: readonly string[]): Refusal => ({
   code: 'preflightFailed',
   message: `A Sentinel that none of the others knows still watches ${servers.join(', ')}. Find it and tell it SENTINEL REMOVE, or put the others back.`,
 });
@@ -153,7 +153,7 @@ async function declared(course: Course): Promise<Result<AdoptionReply>> {
     await pause(course, BETWEEN_TRIES_MS);
     const { adoption, ports } = course;
     if (isThere(course))
-      return accepted({ kind: 'committed', adoption, index: ports.face.state().appliedIndex });
+      return accepted({ kind: 'committed', adoption, index: ports.nodeApi.state().appliedIndex });
     if (PASSING.has(code)) reply = await committed(course);
   }
   return reply;
@@ -161,7 +161,7 @@ async function declared(course: Course): Promise<Result<AdoptionReply>> {
 
 /** As it was to be declared; somebody else's would have other servers, or be only watched. */
 function isThere({ declaration: { cluster, name }, ports, adoption }: Course): boolean {
-  const group = ports.face.state().groups.get(groupKey(cluster, name));
+  const group = ports.nodeApi.state().groups.get(groupKey(cluster, name));
   if (group === undefined || group.watchOnly) return false;
   const servers = group.replicas.map(({ endpoints }) => ({ address: endpoints.client }));
   return addressesOf(servers) === addressesOf(adoption.servers);
@@ -198,10 +198,10 @@ export async function courseOf(
   ports: AdoptionPorts,
   name: GroupName,
   told: Survey,
-  strangers: readonly Finding[],
+  unknownPeers: readonly Finding[],
 ): Promise<Result<Course>> {
   const { cluster, watchOnly } = order.terms;
-  const { groups, featureLevel } = ports.face.state();
+  const { groups, featureLevel } = ports.nodeApi.state();
   const existing = groups.get(groupKey(cluster, name));
   const watched = existing?.watchOnly === true && !watchOnly ? existing : null;
   const known = (watched?.replicas ?? []).map(({ site, endpoints, priority }) => ({
@@ -234,7 +234,7 @@ export async function courseOf(
     ...outlineOf(told, declaration, placed.value),
     master: must(found[0], 'the master is the first server').address,
     settings,
-    findings: [...ofServers, ...strangers, ...findings],
+    findings: [...ofServers, ...unknownPeers, ...findings],
   };
   return accepted({ order, ports, declaration, watched, adoption });
 }

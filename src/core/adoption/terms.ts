@@ -7,7 +7,7 @@ import { type GroupName, groupKey, groupName } from '../primitives/identifiers.t
 import { GROUP_DEFAULTS, LIMITS } from '../primitives/limits.ts';
 import { accepted, type Result, refused } from '../primitives/refusal.ts';
 import { checkMasterName, FROM_SENTINELS_LEVEL } from '../state/groups/from-sentinels.ts';
-import { changeOf, type GroupSettings, PATIENCE_LEVEL, settingsAfter } from '../state/groups/settings.ts';
+import { changeOf, type GroupSettings, BUSY_TIMEOUT_LEVEL, settingsAfter } from '../state/groups/settings.ts';
 import type { BrokerGroup } from '../state/state.ts';
 import type { AdoptionOrder, AdoptionPorts, AdoptionTerms, SentinelSetting } from './course.ts';
 import { type MasterSeen, SENTINEL_OPTIONS, type SentinelOption } from './sentinel-port.ts';
@@ -42,9 +42,9 @@ const checksumOf = (text: string): string =>
 /** A made-up name never takes the name of another group, or of another master of the same Sentinel. */
 async function defaultName(
   { sentinel, master, terms: { cluster } }: AdoptionOrder,
-  { face, sentinels }: AdoptionPorts,
+  { nodeApi, sentinels }: AdoptionPorts,
 ): Promise<Result<GroupName>> {
-  const { groups } = face.state();
+  const { groups } = nodeApi.state();
   for (const group of groups.values())
     if (group.cluster === cluster && group.fromSentinels?.name === master) return accepted(group.name);
   const holderOf = (name: string) => groups.get(groupKey(cluster, groupName(name)));
@@ -65,7 +65,7 @@ export async function nameFor(order: AdoptionOrder, ports: AdoptionPorts): Promi
   const { master, terms } = order;
   const found = terms.name === undefined ? await defaultName(order, ports) : accepted(terms.name);
   if (!found.ok) return found;
-  const { featureLevel, groups } = ports.face.state();
+  const { featureLevel, groups } = ports.nodeApi.state();
   if (found.value !== master && featureLevel < FROM_SENTINELS_LEVEL) {
     const why = `${master} would become group ${found.value}, and its clients would not find it. Run \`pollux upgrade finish\` first.`;
     return refused('upgradeUnfinished', why, { field: 'master' });
@@ -78,11 +78,11 @@ export async function nameFor(order: AdoptionOrder, ports: AdoptionPorts): Promi
 const DOWN_AFTER = 'down-after-milliseconds';
 
 /** The setting that takes the place of `down-after-milliseconds`. Before an upgrade is finished, that is the detection time. */
-const PATIENCE = {
+const TIME_LIMIT = {
   setting: 'patienceMs',
   title: 'patience',
   shortestMs: LIMITS.shortestDetectionMs,
-  longestMs: LIMITS.longestPatienceMs,
+  longestMs: LIMITS.longestBusyTimeoutMs,
 } as const;
 const DETECTION = {
   setting: 'detectionMs',
@@ -140,7 +140,7 @@ const longestDownAfterMs = (sentinels: readonly Pick<MasterSeen, 'settings'>[]):
 
 /** Of several values the longest is taken, so that no master is moved which one of the Sentinels would have waited for. */
 function carriedDownAfter({ order, survey, watched, featureLevel }: Sources) {
-  const { setting, title, shortestMs, longestMs } = featureLevel < PATIENCE_LEVEL ? DETECTION : PATIENCE;
+  const { setting, title, shortestMs, longestMs } = featureLevel < BUSY_TIMEOUT_LEVEL ? DETECTION : TIME_LIMIT;
   const carried = (valueMs: number, why: string) => ({
     change: { [setting]: valueMs },
     becomes: `${title} ${valueMs} ms${why}`,
@@ -172,7 +172,7 @@ function optionFindings({ order, watched, featureLevel }: Sources, terms: Adopti
   const messages: string[] = [];
   if (terms.watchOnly && order.alignSettings === true)
     messages.push('Watching changes no server. Give --align-settings when you take the group over.');
-  if (order.terms.patienceMs !== undefined && featureLevel < PATIENCE_LEVEL)
+  if (order.terms.patienceMs !== undefined && featureLevel < BUSY_TIMEOUT_LEVEL)
     messages.push('Run `pollux upgrade finish` before you give --patience-ms.');
   if (watched !== null && featureLevel < FROM_SENTINELS_LEVEL) {
     const changed = Object.entries({ ...terms, watchOnly: true })

@@ -13,7 +13,7 @@ import {
   replicaKey,
   type ServerReport,
 } from '../detection/evidence.ts';
-import { Portions, Vantages } from '../detection/vantages.ts';
+import { Portions, ObserverReports } from '../detection/observer-reports.ts';
 import { WriteRates } from '../detection/write-rates.ts';
 import type {
   GroupKey,
@@ -26,14 +26,14 @@ import type {
 import type { Instant } from '../primitives/instant.ts';
 import { LIMITS } from '../primitives/limits.ts';
 import { refused } from '../primitives/refusal.ts';
-import type { SteerAction } from '../promotion/steering.ts';
+import type { ControlAction } from '../promotion/control.ts';
 import type { Command } from '../state/command.ts';
 import { accountsOf } from '../state/groups/accounts.ts';
 import { findGroup, findReplica } from '../state/queries.ts';
 import type { BrokerGroup, MetadataState, OperatorToken, Site, TierMember } from '../state/state.ts';
-import type { Asker, CoordinatorEffect, LogLevel } from './effects.ts';
+import type { Requester, CoordinatorEffect, LogLevel } from './effects.ts';
 import { type GroupRun, newGroupRun, type PlannedMove } from './group-run.ts';
-import { createSteeringDispatcher, type SteeringDispatcher } from './steering-dispatcher.ts';
+import { createControlDispatcher, type ControlDispatcher } from './control-dispatcher.ts';
 
 export type CoordinatorOptions = {
   readonly self: NodeName;
@@ -63,12 +63,12 @@ export type Leadership = {
 };
 
 /** A command that was proposed and not seen applied within this time is proposed again by its rule. */
-const PROPOSAL_PATIENCE_MS = 2_000;
+const PROPOSAL_TIMEOUT_MS = 2_000;
 /**
  * Pauses before a server that failed an action is asked again: twice as long after every further failure, so that a
  * thousand servers that are gone cost a leader next to nothing.
  */
-const STEER_RETRY_MS = { first: 200, longest: 3_200 } as const;
+const CONTROL_RETRY_MS = { first: 200, longest: 3_200 } as const;
 
 /** Nodes speak to each other twice a second; one that says nothing for this long does not count as heard. */
 export const PEER_SILENT_MS = 1_500;
@@ -80,20 +80,20 @@ export class Context {
   readonly state: () => MetadataState;
   readonly evidenceStore = new EvidenceStore();
   /** What the other nodes see of the servers of groups. */
-  readonly vantages = new Vantages<ReplicaRef, ProbeOutcome>({
+  readonly observerReports = new ObserverReports<ReplicaRef, ProbeOutcome>({
     keyOf: replicaKey,
     reaches: ({ kind }) => kind === 'answered',
     serversKept: LIMITS.groups * LIMITS.replicasPerGroup,
   });
   readonly portions = new Portions();
   readonly writeRates = new WriteRates();
-  readonly dispatcher: SteeringDispatcher;
+  readonly dispatcher: ControlDispatcher;
   readonly alerts = new AlertBoard((change) => this.#alertChanged(change));
   readonly claims = createPreflightClaims();
   readonly resyncs = new Resyncs();
   readonly runs = new Map<GroupKey, GroupRun>();
   /** Who waits for a move's FENCING to be committed, by history record. */
-  readonly moveAskers = new Map<string, Asker>();
+  readonly moveRequesters = new Map<string, Requester>();
   leadership: Leadership;
   /** End of the last stall of this process or jump of its clocks: it must not accuse anybody soon after. */
   stalledUntilMs: number | null = null;
@@ -113,7 +113,7 @@ export class Context {
   constructor(options: CoordinatorOptions, state: () => MetadataState, leadership: Leadership) {
     this.options = options;
     this.state = state;
-    this.dispatcher = createSteeringDispatcher({
+    this.dispatcher = createControlDispatcher({
       takeId: () => this.takeId(),
       isWatchOnly: (group) => findGroup(state(), group)?.watchOnly === true,
       accountsOf: ({ group, replica }) => accountsOf(state(), findGroup(state(), group), replica),
@@ -156,21 +156,21 @@ export class Context {
   }
 
   /** Proposes a command of a group; its rules rest until it is applied, or until it must be taken for lost. */
-  propose(run: GroupRun, command: Command, now: Instant, asker: Asker | null = null): void {
+  propose(run: GroupRun, command: Command, now: Instant, requester: Requester | null = null): void {
     run.proposedAtMs = now.monotonicMs;
     run.proposedType = command.type;
-    this.emit({ kind: 'propose', command, asker });
+    this.emit({ kind: 'propose', command, requester });
   }
 
   awaitsProposal(run: GroupRun, now: Instant): boolean {
-    return run.proposedAtMs !== null && now.monotonicMs - run.proposedAtMs < PROPOSAL_PATIENCE_MS;
+    return run.proposedAtMs !== null && now.monotonicMs - run.proposedAtMs < PROPOSAL_TIMEOUT_MS;
   }
 
   /**
    * Asks for one action on one server of a group, through a node that can reach it. Returns false when nothing was
    * issued: no lease, another action is out, or a failure was too recent.
    */
-  steer(group: BrokerGroup, run: GroupRun, id: ReplicaId, action: SteerAction, now: Instant): boolean {
+  control(group: BrokerGroup, run: GroupRun, id: ReplicaId, action: ControlAction, now: Instant): boolean {
     const replica = findReplica(group, id);
     if (replica === null || !this.leads(now)) return false;
     if ((run.retryAtMs.get(id) ?? 0) > now.monotonicMs) return false;
@@ -193,23 +193,23 @@ export class Context {
   retryLater(run: GroupRun, id: ReplicaId, now: Instant): void {
     const failures = run.failures.get(id) ?? 0;
     run.failures.set(id, failures + 1);
-    const pauseMs = Math.min(STEER_RETRY_MS.longest, STEER_RETRY_MS.first * 2 ** failures);
+    const pauseMs = Math.min(CONTROL_RETRY_MS.longest, CONTROL_RETRY_MS.first * 2 ** failures);
     run.retryAtMs.set(id, now.monotonicMs + pauseMs);
   }
 
-  /** Null: from here. A server that does not answer this node is steered through one that it does answer, if any. */
+  /** Null: from here. A server that does not answer this node is controlled through one that it does answer, if any. */
   viaFor(group: BrokerGroup, id: ReplicaId, now: Instant): NodeName | null {
     const ref = { group: group.key, replica: id };
     const heardAtMs = this.evidenceStore.of(ref)?.heardAtMs ?? Number.NEGATIVE_INFINITY;
-    const isShutOut = this.evidenceStore.of(ref)?.newest.outcome.obstacle?.cannotSteer === true;
+    const isShutOut = this.evidenceStore.of(ref)?.newest.outcome.obstacle?.cannotControl === true;
     if (now.monotonicMs - heardAtMs < group.detectionMs && !isShutOut) return null;
     return this.nodesThatReach(ref, now).at(0) ?? null;
   }
 
   /** Other nodes that had an answer of this server not long ago, the newest first. */
   nodesThatReach(ref: ReplicaRef, now: Instant): NodeName[] {
-    const reaching = this.vantages.reaching(ref, now.monotonicMs - REACHED_MS);
-    const unhindered = reaching.filter(({ said }) => said.obstacle?.cannotSteer !== true);
+    const reaching = this.observerReports.reaching(ref, now.monotonicMs - REACHED_MS);
+    const unhindered = reaching.filter(({ said }) => said.obstacle?.cannotControl !== true);
     return (unhindered.length > 0 ? unhindered : reaching).map(({ node }) => node);
   }
 
@@ -219,7 +219,7 @@ export class Context {
     const sinceMs = now.monotonicMs - group.detectionMs;
     const own = this.evidenceStore.of(ref)?.answered ?? null;
     if (own !== null && own.atMs > sinceMs) return own.report;
-    const told = this.vantages.reaching(ref, sinceMs).at(0)?.said;
+    const told = this.observerReports.reaching(ref, sinceMs).at(0)?.said;
     return told?.kind === 'answered' ? told.report : null;
   }
 
@@ -235,8 +235,8 @@ export class Context {
 
   /** A planned move that ends before its FENCING was proposed: whoever asked for it is told. */
   answerMove(move: PlannedMove | null, why: string): void {
-    if (move === null || move.asker === null) return;
-    this.emit({ kind: 'reply', asker: move.asker, reply: refused('busy', `The move was aborted: ${why}.`) });
+    if (move === null || move.requester === null) return;
+    this.emit({ kind: 'reply', requester: move.requester, reply: refused('busy', `The move was aborted: ${why}.`) });
   }
 
   forgetGroup(group: GroupKey): void {
@@ -244,7 +244,7 @@ export class Context {
     this.runs.delete(group);
     this.claims.release(group);
     this.alerts.clearWhere(({ subject }) => subject.group === group && subject.kind !== 'brokerSet');
-    this.vantages.keepOnly((ref) => ref.group !== group);
+    this.observerReports.keepOnly((ref) => ref.group !== group);
     this.watchingSinceMs.delete(group);
   }
 

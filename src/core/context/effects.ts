@@ -5,14 +5,14 @@
 
 import type { AlertChange } from '../alerts/board.ts';
 import type { GroupKey, NodeName, ReplicaId } from '../primitives/identifiers.ts';
-import type { SteerRequest, SteerTarget } from '../promotion/steering.ts';
+import type { ControlRequest, ControlTarget } from '../promotion/control.ts';
 import type { Command } from '../state/command.ts';
 import type { BrokerKind } from '../state/state.ts';
 import type { CoordinatorMessage } from './messages.ts';
 import type { ClientReply, Heartbeat } from './requests.ts';
 import type { BrokerAsk } from './rocketmq-port.ts';
 
-export type WatchTarget = SteerTarget & {
+export type WatchTarget = ControlTarget & {
   readonly kind: BrokerKind;
   readonly detectionMs: number;
   /** Where its slaves follow it, so that a driver can tell whom an address belongs to; `address` where it is left out. */
@@ -22,7 +22,7 @@ export type WatchTarget = SteerTarget & {
 };
 
 /** Who waits for an answer: a client of this node, or a client of another node that forwarded its request. */
-export type Asker =
+export type Requester =
   | { readonly kind: 'local'; readonly requestId: number }
   | { readonly kind: 'peer'; readonly node: NodeName; readonly forwardId: number };
 
@@ -53,15 +53,15 @@ export type TierEvent =
 export type LogLevel = 'debug' | 'info' | 'warn' | 'error';
 
 export type CoordinatorEffect =
-  /** `asker` is answered when the command is applied; null when nobody waits. */
-  | { readonly kind: 'propose'; readonly command: Command; readonly asker: Asker | null }
+  /** `requester` is answered when the command is applied; null when nobody waits. */
+  | { readonly kind: 'propose'; readonly command: Command; readonly requester: Requester | null }
   | { readonly kind: 'send'; readonly to: NodeName; readonly message: CoordinatorMessage }
-  | { readonly kind: 'steer'; readonly broker: BrokerKind; readonly request: SteerRequest }
+  | { readonly kind: 'steer'; readonly broker: BrokerKind; readonly request: ControlRequest }
   | {
       readonly kind: 'probe';
       readonly broker: BrokerKind;
       readonly probeId: number;
-      readonly target: SteerTarget;
+      readonly target: ControlTarget;
       readonly timeoutMs: number;
     }
   /** Asks a RocketMQ broker; the answer comes back as an input with the same id. */
@@ -73,9 +73,9 @@ export type CoordinatorEffect =
       readonly timeoutMs: number;
     }
   | { readonly kind: 'watch'; readonly targets: readonly WatchTarget[] }
-  | { readonly kind: 'reply'; readonly asker: Asker; readonly reply: ClientReply }
-  /** A self-registering broker's heartbeat: noted here; answered with orders where this node leads (`asker` set). */
-  | { readonly kind: 'heartbeat'; readonly heartbeat: Heartbeat; readonly asker: Asker | null }
+  | { readonly kind: 'reply'; readonly requester: Requester; readonly reply: ClientReply }
+  /** A self-registering broker's heartbeat: noted here; answered with orders where this node leads (`requester` set). */
+  | { readonly kind: 'heartbeat'; readonly heartbeat: Heartbeat; readonly requester: Requester | null }
   | { readonly kind: 'publish'; readonly event: TierEvent }
   | {
       readonly kind: 'log';

@@ -8,18 +8,18 @@ import type { ReplicaRef, ServerReport } from '../detection/evidence.ts';
 import type { Doubt } from '../detection/notes.ts';
 import { unreachable } from '../primitives/assert.ts';
 import type { Incarnation, ReplicaId } from '../primitives/identifiers.ts';
-import type { SteeringProgress } from '../promotion/change-view.ts';
+import type { ControlProgress } from '../promotion/change-view.ts';
 import type { ServerProfile } from '../promotion/server-profile.ts';
-import type { Finding, SteerOutcome } from '../promotion/steering.ts';
+import type { Finding, ControlOutcome } from '../promotion/control.ts';
 import type { CommandType } from '../state/command.ts';
 import type { AccountsVersion } from '../state/groups/accounts.ts';
 import type { Checkpoint } from '../state/groups/restart-state.ts';
 import type { ServerNotes } from '../state/groups/server-notes-state.ts';
 import type { BrokerGroup, HistoryCandidate, PendingServer, SuspicionOutcome } from '../state/state.ts';
 import type { HistoryEvidence } from '../state/state-parts.ts';
-import type { Asker } from './effects.ts';
+import type { Requester } from './effects.ts';
 import type { ErrorWatch, MoveProgress } from './move-run.ts';
-import { newUpkeepRun, type UpkeepRun } from './upkeep-run.ts';
+import { newMaintenanceRun, type MaintenanceRun } from './maintenance-run.ts';
 import { newUsersRun, type UsersRun } from './users-run.ts';
 
 /** A server that may be dead, and the process that is asked about. */
@@ -30,7 +30,7 @@ export type PlannedMove = MoveProgress & {
   readonly to: ReplicaId;
   readonly by: string;
   /** Null: a drill made it, and reads off the group what came of it. */
-  readonly asker: Asker | null;
+  readonly requester: Requester | null;
   /** The slave was still connecting to the master when the move was asked for. */
   readonly awaitsLink?: boolean;
   readonly startedMs: number;
@@ -65,7 +65,7 @@ export type ServerWatch = {
 
 /** What a leader remembers to compare the slaves with their master. Each map has at most one entry a replica. */
 type Comparison = {
-  /** The reign whose master they were last compared with. */
+  /** The epoch whose master they were last compared with. */
   epoch: number;
   dueMs: number;
   noteDueMs: number;
@@ -101,7 +101,7 @@ export type Noted = {
   readonly predictedLossBytes: bigint | null;
 };
 
-/** What the history says of the doubt about the running reign. */
+/** What the history says of the doubt about the running epoch. */
 export type OpenNote = Doubt<SuspicionOutcome> & {
   readonly recordId: string;
   readonly answersAgain: boolean;
@@ -122,7 +122,7 @@ export type PendingRun = {
   actionsDone: number;
   failures: number;
   dueMs: number;
-  outcome: SteerOutcome | null;
+  outcome: ControlOutcome | null;
   /** The last error that the server itself answered with. */
   refusal: string | null;
 };
@@ -155,22 +155,22 @@ export type GroupRun = {
    * data may be half, unless they have left it.
    */
   readonly wasSyncing: Map<ReplicaId, Pick<ServerReport, 'lineage' | 'offset'>>;
-  /** Replicas known to be fenced in this reign, with the process that was fenced. */
+  /** Replicas known to be fenced in this epoch, with the process that was fenced. */
   readonly fenced: Map<ReplicaId, Incarnation>;
   /** The newest grant, or promotion, that the master confirmed. */
-  granted: SteeringProgress['granted'];
+  granted: ControlProgress['granted'];
   /** Inbound users that members confirmed for those that catch up below them; gone with the member's process. */
   readonly chainGrants: Map<ReplicaId, ChainGrant>;
   /** Whom a replica was told to follow not long ago: evidence needs a probe to show it. */
   readonly attached: Map<ReplicaId, { readonly address: string; readonly atMs: number }>;
-  /** Not to be steered again before then, after a failure. */
+  /** Not to be controlled again before then, after a failure. */
   readonly retryAtMs: Map<ReplicaId, number>;
   readonly identities: Map<ReplicaId, IdentityWatch>;
   /** Failures in a row, by server. */
   readonly failures: Map<ReplicaId, number>;
   /** Replicas that were let in under this leader; see `waitsForItsTurn`. */
   readonly returns: Map<ReplicaId, Return>;
-  readonly upkeep: UpkeepRun;
+  readonly maintenance: MaintenanceRun;
   readonly pendingServers: Map<ReplicaId, PendingRun>;
   /** What the running masters of a restored group were granted by the lost tier. */
   readonly grantsRead: Map<
@@ -185,21 +185,21 @@ export type GroupRun = {
   readonly watches: Map<ReplicaId, ServerWatch>;
   readonly users: UsersRun;
   readonly comparison: Comparison;
-  /** Highest offset seen to be held by an acknowledging set in this reign. */
+  /** Highest offset seen to be held by an acknowledging set in this epoch. */
   floor: bigint;
   /** The newest checkpoint, the reports that it was made of, and when one may be committed again. */
   readonly checkpoint: { seen: Checkpoint | null; reports: readonly ServerReport[]; dueMs: number };
   /** When a remedy for a master that does not serve may be tried again. */
   readonly unable: { dueMs: number };
   move: PlannedMove | null;
-  /** Why the last planned move of this reign ended before FENCING was proposed. */
+  /** Why the last planned move of this epoch ended before FENCING was proposed. */
   abortedMove: string | null;
   /** The master may hold writes that no move needs held. */
   owesResume: boolean;
   errorWatch: ErrorWatch | null;
   /** The newest epoch for which this leader has decided whether it needs an error watch. */
   errorWatchEpoch: number | null;
-  /** What the history says of the doubt about the running reign. */
+  /** What the history says of the doubt about the running epoch. */
   note: OpenNote | null;
   /** No quorum found it dead so far; written down once the doubt ends like that, or lasts. */
   undecided: { readonly noted: Noted; readonly sinceMs: number } | null;
@@ -225,7 +225,7 @@ export const newGroupRun = (nowMs: number): GroupRun => ({
   failures: new Map(),
   returns: new Map(),
   userRestores: new Map(),
-  upkeep: newUpkeepRun(),
+  maintenance: newMaintenanceRun(),
   pendingServers: new Map(),
   watches: new Map(),
   comparison: {
@@ -256,8 +256,8 @@ export const phaseKeyOf = (group: BrokerGroup): string =>
   group.phase.kind === 'active' ? `active:${group.epoch}` : `${group.phase.kind}:${group.phase.epoch}`;
 
 /**
- * Forgets what belonged to an earlier phase. What is fenced stays fenced until a new reign grants anything; the floor is
- * that of the last reign until the next one is active, for it is while fencing that it is asked for.
+ * Forgets what belonged to an earlier phase. What is fenced stays fenced until a new epoch grants anything; the floor is
+ * that of the last epoch until the next one is active, for it is while fencing that it is asked for.
  */
 export function enterPhase(run: GroupRun, group: BrokerGroup, nowMs: number): void {
   const key = phaseKeyOf(group);
@@ -277,7 +277,7 @@ export function enterPhase(run: GroupRun, group: BrokerGroup, nowMs: number): vo
       // From here on servers follow somebody again: whether one is in a resync must be noted anew.
       run.reads.clear();
       run.floor = 0n;
-      // A reign that was only seen to begin had no fencing before it.
+      // An epoch that was only seen to begin had no fencing before it.
       run.note = null;
       run.undecided = null;
       return;

@@ -3,7 +3,7 @@
 import type { Severity } from '../alerts/catalogue.ts';
 import type { ReleasedName } from '../alerts/released.ts';
 import type { AlertSubject } from '../alerts/subject.ts';
-import type { Observation, ReplicaRef, Testimony } from '../detection/evidence.ts';
+import type { Observation, ReplicaRef, ProbeResult } from '../detection/evidence.ts';
 import type {
   ClusterName,
   GroupKey,
@@ -13,7 +13,7 @@ import type {
   ReplicaId,
   Term,
 } from '../primitives/identifiers.ts';
-import type { SteerRequest, SteerResult } from '../promotion/steering.ts';
+import type { ControlRequest, ControlResult } from '../promotion/control.ts';
 import type { BrokerKind } from '../state/state.ts';
 import type { BrokerAnswer, BrokerAsk } from './rocketmq-port.ts';
 
@@ -90,7 +90,7 @@ export type BrokerSetMessage =
       readonly term: Term;
       readonly confirmId: number;
       readonly broker: BrokerRef;
-      readonly testimony: Testimony;
+      readonly testimony: ProbeResult;
     }
   /** The leader cannot reach a broker itself: this node is asked to try. */
   | {
@@ -144,9 +144,9 @@ export type CoordinatorMessage =
       readonly term: Term;
       readonly confirmId: number;
       readonly ref: ReplicaRef;
-      readonly testimony: Testimony;
+      readonly testimony: ProbeResult;
     }
-  /** Newest observations of a follower, for the leader's page of vantages. */
+  /** Newest observations of a follower, for the leader's page of observers. */
   | {
       readonly type: 'evidence';
       /** Earlier releases send none, and ignore it. */
@@ -155,5 +155,5 @@ export type CoordinatorMessage =
     }
   | AlertsMessage
   /** The leader cannot reach a server itself: this node, which can, is asked to act for it. */
-  | { readonly type: 'steer'; readonly broker: BrokerKind; readonly request: SteerRequest }
-  | { readonly type: 'steered'; readonly result: SteerResult };
+  | { readonly type: 'steer'; readonly broker: BrokerKind; readonly request: ControlRequest }
+  | { readonly type: 'steered'; readonly result: ControlResult };

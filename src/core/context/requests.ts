@@ -1,6 +1,6 @@
 /**
  * What listeners ask of a node. A listener validates and translates; the answer is a value, a refusal included.
- * Reads that any node answers from its applied state do not pass here: a listener reads them from NodeFace.state().
+ * Reads that any node answers from its applied state do not pass here: a listener reads them from NodeApi.state().
  */
 
 import type { ServerReport } from '../detection/evidence.ts';
@@ -15,14 +15,14 @@ import type {
 import { LIMITS } from '../primitives/limits.ts';
 import { accepted, type RefusalCode, type Result, refused } from '../primitives/refusal.ts';
 import type { SurvivalRow } from '../promotion/predict.ts';
-import type { Inspection } from '../promotion/steering.ts';
+import type { Inspection } from '../promotion/control.ts';
 import type { Command } from '../state/command.ts';
 import type { TakeoverTerms } from '../state/groups/from-sentinels.ts';
 import type { ReplicaAdd, ReplicaOrder } from '../state/groups/server-changes.ts';
 import { SERVER_NOTES_LEVEL, type SettingValues } from '../state/groups/server-notes-state.ts';
 import type { RotationTerms } from '../state/rotations/report-state.ts';
 import type { DrillKind } from '../state/site-moves/drill-state.ts';
-import type { SessionReply, SessionRequest, UpkeepRequest } from './session-requests.ts';
+import type { SessionReply, SessionRequest, MaintenanceRequest } from './session-requests.ts';
 
 /**
  * What brokers and operators ask of a broker set that only a leader can judge, because it takes evidence. Answered with
@@ -105,7 +105,7 @@ export type AlignmentPlan = {
   readonly servers: readonly {
     readonly replica: ReplicaId;
     readonly changes: readonly string[];
-    /** Differences that aligning does not mend, each with its remedy. */
+    /** Differences that aligning does not repair, each with its remedy. */
     readonly left: readonly string[];
     /** Why it could not be read. */
     readonly error: string | null;
@@ -266,7 +266,7 @@ export type ClientRequest =
       readonly type: 'takeGroup';
       readonly group: GroupKey;
       readonly terms?: TakeoverTerms | undefined;
-      /** Null: the master that is seen to reign. */
+      /** Null: the master that is seen to epoch. */
       readonly preferredMaster: ReplicaId | null;
       readonly planOnly: boolean;
       readonly proveWritable?: boolean | undefined;
@@ -289,7 +289,7 @@ export type ClientRequest =
   | { readonly type: 'heartbeat'; readonly heartbeat: Heartbeat }
   | { readonly type: 'brokerSet'; readonly request: BrokerSetRequest }
   | SessionRequest
-  | UpkeepRequest;
+  | MaintenanceRequest;
 
 export type ReplyValue =
   | { readonly kind: 'committed'; readonly index: number }

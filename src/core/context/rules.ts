@@ -7,7 +7,7 @@ import type { Command } from '../state/command.ts';
 import { checkCommand } from '../state/command-codec.ts';
 import type { BrokerGroup } from '../state/state.ts';
 import type { Context } from './context.ts';
-import type { Asker } from './effects.ts';
+import type { Requester } from './effects.ts';
 
 /**
  * Probes are each node's own setting, which the state does not know: the leader goes by its own. With fewer probes in
@@ -26,9 +26,9 @@ export function checkDetection(context: Context, detectionMs: number): Result<nu
 
 /**
  * Proposes a command that a client asks for. Its own rule judges it when it is applied; before that, the leader checks
- * what only it knows. False where it was refused, and the asker knows.
+ * what only it knows. False where it was refused, and the requester knows.
  */
-export function proposeForClient(context: Context, asker: Asker, command: Command): boolean {
+export function proposeForClient(context: Context, requester: Requester, command: Command): boolean {
   const checks = [
     () => checkCommand(command),
     () =>
@@ -39,10 +39,10 @@ export function proposeForClient(context: Context, asker: Asker, command: Comman
   for (const check of checks) {
     const checked = check();
     if (checked.ok) continue;
-    context.emit({ kind: 'reply', asker, reply: checked });
+    context.emit({ kind: 'reply', requester, reply: checked });
     return false;
   }
-  context.emit({ kind: 'propose', command, asker });
+  context.emit({ kind: 'propose', command, requester });
   return true;
 }
 

@@ -2,7 +2,7 @@
 import type { AlertFinding } from '../alerts/board.ts';
 import type { ClusterName, GroupKey } from '../primitives/identifiers.ts';
 import type { Refusal } from '../primitives/refusal.ts';
-import type { Measures, QueueSet, SessionOrders, SessionReport } from '../streams/session-messages.ts';
+import type { Measures, QueueSet, SessionAssignment, SessionReport } from '../streams/session-messages.ts';
 
 export type ListedMember = { readonly member: string; readonly idc: string | null };
 
@@ -67,7 +67,7 @@ export const SAMPLED_ALERTS = [
 export type SampledAlert = Extract<AlertFinding, { name: (typeof SAMPLED_ALERTS)[number] }>;
 
 /** What the maintenance of Streams and the governance worker tell their own node. A node that does not lead refuses it. */
-export type UpkeepRequest =
+export type MaintenanceRequest =
   /** All alerts about the Streams of a broker group. */
   | {
       readonly type: 'streamAlerts';
@@ -118,7 +118,7 @@ export type ClientList = {
 export type PolledShare = { readonly member: string; readonly queues: readonly QueueSet[] };
 
 export type SessionReply =
-  | { readonly kind: 'sessionOrders'; readonly orders: SessionOrders }
+  | { readonly kind: 'sessionOrders'; readonly orders: SessionAssignment }
   /** Null: the listed members share the whole topic, as in a preview. */
   | { readonly kind: 'polledShares'; readonly shares: readonly PolledShare[] | null }
   | { readonly kind: 'clientList'; readonly list: ClientList };

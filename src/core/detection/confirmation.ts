@@ -1,13 +1,13 @@
 /**
  * Confirms a death. The leader opens a round, every voter (the leader too) probes the server afresh and testifies, and
  * the quorum's verdict ends the round. Masters of Redis groups and RocketMQ brokers go through the same rounds; ports
- * say how a server is named in messages, how it is probed, and what a testimony rests on. Nothing here acts on a server.
+ * say how a server is named in messages, how it is probed, and what a probe result rests on. Nothing here acts on a server.
  */
 import { type NodeName, type SiteName, siteName, type Term } from '../primitives/identifiers.ts';
 import type { Instant } from '../primitives/instant.ts';
 import { LIMITS } from '../primitives/limits.ts';
 import type { HistoryEvidence } from '../state/state-parts.ts';
-import type { Testimony } from './evidence.ts';
+import type { ProbeResult } from './evidence.ts';
 
 type Verdict = 'dead' | 'notDead' | 'undecided';
 export type Voter = { readonly node: NodeName; readonly site: SiteName };
@@ -30,7 +30,7 @@ export type Round<Subject> = {
   readonly startedWallMs: number;
   readonly suspicion: string;
   /** Each with the time at which it came. */
-  readonly testimonies: Map<NodeName, { readonly word: Testimony; readonly wallMs: number }>;
+  readonly probeResults: Map<NodeName, { readonly word: ProbeResult; readonly wallMs: number }>;
 };
 
 export type Question<Subject> = {
@@ -68,15 +68,15 @@ export type ConfirmationPorts<Subject> = {
   /** Rounds that are open at once; further suspicions wait for their turn. */
   readonly roundsAtOnce: number;
   readonly ask: (to: NodeName, question: Question<Subject>) => void;
-  readonly reply: (to: NodeName, question: Question<Subject>, testimony: Testimony) => void;
+  readonly reply: (to: NodeName, question: Question<Subject>, testimony: ProbeResult) => void;
   /** Probes the server afresh, and says what this node makes of it. A probe that is dropped says nothing. */
-  readonly testify: (
+  readonly reportProbe: (
     subject: Subject,
     now: Instant,
-    say: (testimony: Testimony, now: Instant) => void,
+    say: (testimony: ProbeResult, now: Instant) => void,
   ) => void;
-  /** A testimony came in, and the round may be over. */
-  readonly onTestimony: (round: Round<Subject>, now: Instant) => void;
+  /** A probe result came in, and the round may be over. */
+  readonly onProbeResult: (round: Round<Subject>, now: Instant) => void;
 };
 
 export class Confirmations<Subject> {
@@ -91,7 +91,7 @@ export class Confirmations<Subject> {
   /** Null while too many rounds are open. */
   open(subject: Subject, site: SiteName | null, suspicion: string, now: Instant): Round<Subject> | null {
     this.#dropForgotten(now);
-    const { node, ask, testify, roundsAtOnce } = this.#ports;
+    const { node, ask, reportProbe, roundsAtOnce } = this.#ports;
     if (this.#open.size >= roundsAtOnce) return null;
     const { self, voters } = node.options;
     const confirmId = node.takeId();
@@ -102,26 +102,26 @@ export class Confirmations<Subject> {
       startedMs: now.monotonicMs,
       startedWallMs: now.wallMs,
       suspicion,
-      testimonies: new Map(),
+      probeResults: new Map(),
     };
     this.#open.set(confirmId, round);
     const question = { term: node.leadership.term, confirmId, subject };
     for (const { node: other } of voters) if (other !== self) ask(other, question);
-    testify(subject, now, (testimony, at) => this.#note(self, confirmId, testimony, at));
+    reportProbe(subject, now, (testimony, at) => this.#note(self, confirmId, testimony, at));
     return round;
   }
 
   /** Another node leads, and asks. */
   asked(from: NodeName, question: Question<Subject>, now: Instant): void {
-    const { node, testify, reply } = this.#ports;
+    const { node, reportProbe, reply } = this.#ports;
     // A question of an older term comes from somebody who may not act on the answer any more.
     if (question.term < node.leadership.term) return;
-    testify(question.subject, now, (testimony) => reply(from, question, testimony));
+    reportProbe(question.subject, now, (testimony) => reply(from, question, testimony));
   }
 
   replied(
     from: NodeName,
-    { term, confirmId, testimony }: Omit<Question<Subject>, 'subject'> & { readonly testimony: Testimony },
+    { term, confirmId, testimony }: Omit<Question<Subject>, 'subject'> & { readonly testimony: ProbeResult },
     now: Instant,
   ): void {
     if (term === this.#ports.node.leadership.term) this.#note(from, confirmId, testimony, now);
@@ -149,17 +149,17 @@ export class Confirmations<Subject> {
     this.#open.clear();
   }
 
-  #note(from: NodeName, confirmId: number, testimony: Testimony, now: Instant): void {
+  #note(from: NodeName, confirmId: number, testimony: ProbeResult, now: Instant): void {
     const round = this.#open.get(confirmId);
     // The site of a voter is the tier's knowledge, not the voter's claim.
     const voter = this.#ports.node.options.voters.find(({ node }) => node === from);
     if (round === undefined || voter === undefined) return;
     const detail = testimony.detail.slice(0, LIMITS.textCharacters);
-    round.testimonies.set(from, {
+    round.probeResults.set(from, {
       word: { ...testimony, detail, site: voter.site },
       wallMs: now.wallMs,
     });
-    this.#ports.onTestimony(round, now);
+    this.#ports.onProbeResult(round, now);
   }
 
   #dropForgotten(now: Instant): void {
@@ -180,8 +180,8 @@ export function loggedAs(conclusion: Conclusion): { readonly verdict: string; re
 export const isOutdated = ({ atMs }: Pick<ConfirmedDeath, 'atMs'>, now: Instant): boolean =>
   now.monotonicMs - atMs > CONFIRMATION_KEPT_MS;
 
-const wordsOf = ({ testimonies }: Round<unknown>): ReadonlyMap<NodeName, Testimony> =>
-  new Map([...testimonies].map(([node, { word }]) => [node, word]));
+const wordsOf = ({ probeResults }: Round<unknown>): ReadonlyMap<NodeName, ProbeResult> =>
+  new Map([...probeResults].map(([node, { word }]) => [node, word]));
 
 /** A round whose time is over without a verdict found nobody dead. */
 function verdictOf(round: Round<unknown>, voters: readonly Voter[], now: Instant): Verdict {
@@ -212,7 +212,7 @@ function evidenceOf(round: Round<unknown>, { self, site }: ConfirmingNode['optio
     detail: `suspected: ${round.suspicion}`,
     wallMs: round.startedWallMs,
   };
-  const heard = [...round.testimonies].map(
+  const heard = [...round.probeResults].map(
     ([node, { word, wallMs }]): HistoryEvidence => ({
       node,
       site: word.site,
@@ -232,7 +232,7 @@ const suffices = (count: Count, allVoters: number): boolean =>
   new Set(count.voters.map((voter) => voter.site)).size >= 2;
 
 /**
- * What a quorum makes of the testimonies. Dead needs a majority of all voters, at least two sites, and at least one
+ * What a quorum makes of the probe results. Dead needs a majority of all voters, at least two sites, and at least one
  * node that had reached the server and now finds it dead.
  *
  * A node that never reached the server may only add that the server's whole site is gone: its word counts when it
@@ -240,24 +240,24 @@ const suffices = (count: Count, allVoters: number): boolean =>
  * up by the other IDC and a witness without a route to broker ports. A broken line between the two IDCs, with the
  * witness still hearing both, condemns nobody.
  *
- * Judges what has come in so far; testimonies of nodes that are no voters are ignored. `undecided` while the voters
+ * Judges what has come in so far; probe results of nodes that are no voters are ignored. `undecided` while the voters
  * that have not answered could still tip it; the caller ends the round when its time is over.
  */
 export function judge(
-  testimonies: ReadonlyMap<NodeName, Testimony>,
+  probeResults: ReadonlyMap<NodeName, ProbeResult>,
   voters: readonly Voter[],
   brokerSite: SiteName,
 ): Verdict {
-  const siteTestified = voters.some((voter) => voter.site === brokerSite && testimonies.has(voter.node));
+  const hasSiteReported = voters.some((voter) => voter.site === brokerSite && probeResults.has(voter.node));
   const accusing = voters.filter((voter) => {
-    const testimony = testimonies.get(voter.node);
+    const testimony = probeResults.get(voter.node);
     if (testimony === undefined) return false;
     if (testimony.verdict === 'dead') return true;
-    return testimony.verdict === 'neverReached' && testimony.brokerSiteHeard === false && !siteTestified;
+    return testimony.verdict === 'neverReached' && testimony.brokerSiteHeard === false && !hasSiteReported;
   });
-  const witnessed = accusing.some((voter) => testimonies.get(voter.node)?.verdict === 'dead');
+  const witnessed = accusing.some((voter) => probeResults.get(voter.node)?.verdict === 'dead');
   if (suffices({ voters: accusing, witnessed }, voters.length)) return 'dead';
-  const outstanding = voters.filter((voter) => !testimonies.has(voter.node));
+  const outstanding = voters.filter((voter) => !probeResults.has(voter.node));
   const atBest: Count = {
     voters: [...accusing, ...outstanding],
     witnessed: witnessed || outstanding.length > 0,
@@ -268,7 +268,7 @@ export function judge(
 /**
  * What kind of death a quorum has confirmed. A network that flaps looks like silence: again and again, and nothing
  * shows that the process ended. Another process in its place, connections that are refused, or a whole site that
- * nobody hears are no flapping: the reign is over, whatever the network does.
+ * nobody hears are no flapping: the epoch is over, whatever the network does.
  */
 export type DeathKind = 'processEnded' | 'siteLost' | 'silence';
 
@@ -277,12 +277,12 @@ export type DeathKind = 'processEnded' | 'siteLost' | 'silence';
  * or cut off. `siteLost`: nobody at that site testified, and everybody elsewhere who did says that it hears no node there.
  */
 export function kindOfDeath(
-  testimonies: ReadonlyMap<NodeName, Testimony>,
+  probeResults: ReadonlyMap<NodeName, ProbeResult>,
   voters: readonly Voter[],
   brokerSite: SiteName,
 ): DeathKind {
   const words = voters.flatMap(({ node, site }) => {
-    const testimony = testimonies.get(node);
+    const testimony = probeResults.get(node);
     return testimony === undefined ? [] : [{ site, testimony }];
   });
   const grounds = words.flatMap(({ testimony }) => (testimony.verdict === 'dead' ? [testimony.ground] : []));

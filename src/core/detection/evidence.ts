@@ -1,5 +1,5 @@
 /**
- * What one vantage (this node, or another node whose observations were passed on) has seen of each replica.
+ * What one observer (this node, or another node whose observations were passed on) has seen of each replica.
  * Newest of each kind is kept, nothing is judged here, and nothing here is ever replicated.
  *
  * Invariant: every moment is a `monotonicMs` of the clock of the node that keeps the evidence; observations that
@@ -135,10 +135,10 @@ export type Obstacle = {
   readonly cause: string;
   readonly detail: string;
   /** The node has no standing connection either. */
-  readonly cannotSteer?: boolean | undefined;
+  readonly cannotControl?: boolean | undefined;
 };
 
-export type ProbeOutcome = ProbeResult & { readonly obstacle?: Obstacle | undefined };
+export type ProbeOutcome = ProbeAnswer & { readonly obstacle?: Obstacle | undefined };
 
 /** A silence with an obstacle is no evidence. */
 export const wasNotAsked = (
@@ -146,7 +146,7 @@ export const wasNotAsked = (
 ): outcome is ProbeOutcome & { readonly kind: 'silent'; readonly obstacle: Obstacle } =>
   outcome?.kind === 'silent' && outcome.obstacle !== undefined;
 
-type ProbeResult =
+type ProbeAnswer =
   /** Answered within the probe timeout; `report` is null where only liveness was asked. */
   | { readonly kind: 'answered'; readonly answerMs: number; readonly report: ServerReport }
   /** It answered with an error (wrong password, too many connections): alive, but no evidence of its state. */
@@ -187,13 +187,13 @@ const FLOW_SAMPLE_MS = 75;
 
 export type ReplicaEvidence = {
   readonly newest: { readonly outcome: ProbeOutcome; readonly atMs: number };
-  /** Newest answer that carried a report; null when it never answered this vantage. */
+  /** Newest answer that carried a report; null when it never answered this observer. */
   readonly answered: {
     readonly report: ServerReport;
     readonly atMs: number;
     readonly answerMs: number;
   } | null;
-  /** Newest sign of life of any kind, an error answer included. Null: this vantage never reached it. */
+  /** Newest sign of life of any kind, an error answer included. Null: this observer never reached it. */
   readonly heardAtMs: number | null;
   /** Newest sign of life on the established connection. */
   readonly establishedHeardAtMs: number | null;
@@ -294,10 +294,10 @@ function inabilityAfter(kept: Inability | null, outcome: ProbeOutcome, atMs: num
 }
 
 /** A shorter standstill makes no link look silent. */
-const STANDSTILL_MS = 1_000;
+const STALL_MS = 1_000;
 
-const stoodStill = ({ host, unable, answered }: ReplicaEvidence, atMs: number): boolean =>
-  (host === 'there' || unable?.cause === 'script') && atMs - (answered?.atMs ?? 0) >= STANDSTILL_MS;
+const wasStalled = ({ host, unable, answered }: ReplicaEvidence, atMs: number): boolean =>
+  (host === 'there' || unable?.cause === 'script') && atMs - (answered?.atMs ?? 0) >= STALL_MS;
 
 function absorbAnswer(
   evidence: ReplicaEvidence,
@@ -332,7 +332,7 @@ function absorbAnswer(
     answered: { report, atMs, answerMs: outcome.answerMs },
     receipt: newestReceipt(restarted ? null : evidence.receipt, shown),
     linkedAtMs: linked ? atMs : restarted ? null : evidence.linkedAtMs,
-    resumedAtMs: stoodStill(evidence, atMs) ? atMs : evidence.resumedAtMs,
+    resumedAtMs: wasStalled(evidence, atMs) ? atMs : evidence.resumedAtMs,
     flow: flowAfter(evidence.flow, report, atMs),
     offsetSinceMs: report.offset === evidence.answered?.report.offset ? evidence.offsetSinceMs : atMs,
   };
@@ -426,14 +426,14 @@ export const CONFIRMATION_PROBE_MS = 300;
  * What a word rests on. Alive: it answered, a slave received from it, or its slaves keep their links. Dead: another
  * process answers (or this one loads its data), connections are refused or cut, or nothing was heard.
  */
-export type TestimonyGround = 'answer' | 'receipt' | 'links' | 'otherProcess' | 'refusal' | 'silence';
+export type ProbeResultGround = 'answer' | 'receipt' | 'links' | 'otherProcess' | 'refusal' | 'silence';
 
 /** A node's answer to the leader's question whether a server is dead, from a fresh probe of its own. */
-export type Testimony = {
+export type ProbeResult = {
   readonly site: SiteName;
   readonly verdict: 'dead' | 'alive' | 'abstain' | 'neverReached';
   /** Absent where the word is neither `dead` nor `alive`. */
-  readonly ground?: TestimonyGround | undefined;
+  readonly ground?: ProbeResultGround | undefined;
   /** One line for the record: what was seen, and when. */
   readonly detail: string;
   /**
@@ -451,7 +451,7 @@ export const isLockedOut = (outcome: ProbeOutcome): boolean =>
 
 /** One row of the table of evidence that operators are shown. */
 export type EvidenceRow = {
-  readonly vantage: NodeName;
+  readonly observer: NodeName;
   readonly group: GroupKey;
   readonly replica: ReplicaId;
   /** Newest outcome and how long ago it was seen. */

@@ -1,15 +1,15 @@
 /**
- * Does a master look dead from one vantage? Suspicion costs nothing but a question to the other nodes; still, it
+ * Does a master look dead from one observer? Suspicion costs nothing but a question to the other nodes; still, it
  * abstains rather than accuse when this node's own clock or event loop is the likelier culprit.
  */
 import type { Incarnation, ReplicaId } from '../primitives/identifiers.ts';
 import type { Instant } from '../primitives/instant.ts';
-import type { Patience } from '../state/groups/settings.ts';
+import type { BusyTimeout } from '../state/groups/settings.ts';
 import { CONFIRMATION_PROBE_MS, isHostGone, type ReplicaEvidence, type ServerReport } from './evidence.ts';
 
 /*
  * What slaves testify of their master. A link that says `up` proves nothing: with the master stopped it stays up until
- * the replication timeout. Bytes received after the master last answered this vantage do.
+ * the replication timeout. Bytes received after the master last answered this observer do.
  */
 
 /** A master that lives sends its slaves at least a ping in this time; preflight sees to that setting. */
@@ -107,8 +107,8 @@ export type Suspicion =
   /** `alert` once that has lasted: nobody but an operator may know better. */
   | { readonly kind: 'abstain'; readonly alert: boolean; readonly detail: string };
 
-export type VantageInput = {
-  /** This vantage's evidence of the master; null when it never observed it. */
+export type ObserverInput = {
+  /** This observer's evidence of the master; null when it never observed it. */
   readonly master: ReplicaEvidence | null;
   /** The process that reigns by the committed state. */
   readonly incarnation: Incarnation;
@@ -117,26 +117,26 @@ export type VantageInput = {
   /** The group's other replicas. */
   readonly followers: readonly FollowerEvidence[];
   readonly detectionMs: number;
-  /** Only a reigning Redis master has it. Any other server is judged by `detectionMs` alone. */
-  readonly patience?: Patience;
+  /** Only a current Redis master has it. Any other server is judged by `detectionMs` alone. */
+  readonly timeLimit?: BusyTimeout;
   /** How often every replica is probed here. */
   readonly probeIntervalMs: number;
   readonly now: Instant;
-  /** Monotonic moment since which this vantage watches the group without a gap. */
+  /** Monotonic moment since which this observer watches the group without a gap. */
   readonly watchingSinceMs: number;
   /** Monotonic end of the last stall of the event loop or jump of the clock; null when there was none. */
   readonly stalledUntilMs: number | null;
 };
 
-/** What both a suspicion and a testimony rest on. */
-export type Evidenced = Omit<VantageInput, 'watchingSinceMs'>;
+/** What both a suspicion and a probe result rest on. */
+export type Evidenced = Omit<ObserverInput, 'watchingSinceMs'>;
 
 /** A tier that starts, and its servers, are given this time to find each other. */
 const NEVER_REACHED_MS = 5_000;
 
-/** Why this vantage must not judge at the moment, or null. */
+/** Why this observer must not judge at the moment, or null. */
 export function reasonToAbstain(
-  input: Pick<VantageInput, 'detectionMs' | 'now' | 'stalledUntilMs'>,
+  input: Pick<ObserverInput, 'detectionMs' | 'now' | 'stalledUntilMs'>,
 ): string | null {
   if (input.stalledUntilMs === null) return null;
   const sinceStallMs = input.now.monotonicMs - input.stalledUntilMs;
@@ -145,7 +145,7 @@ export function reasonToAbstain(
     : null;
 }
 
-function judgeAnswer(input: VantageInput, master: ReplicaEvidence): Suspicion | null {
+function judgeAnswer(input: ObserverInput, master: ReplicaEvidence): Suspicion | null {
   const answered = master.answered;
   if (answered === null) return null;
   const { report } = answered;
@@ -167,7 +167,7 @@ function judgeAnswer(input: VantageInput, master: ReplicaEvidence): Suspicion | 
  * since at least one slave's link is down and none is up. Each alone has an innocent cause (a closed idle
  * connection, a full client table or a changed bind address, one slave's network).
  */
-function judgeFast(input: VantageInput, master: ReplicaEvidence): Suspicion | null {
+function judgeFast(input: ObserverInput, master: ReplicaEvidence): Suspicion | null {
   const diedMs = master.disconnectedAtMs;
   if (master.link !== 'down' || diedMs === null || (master.heardAtMs ?? -Infinity) > diedMs) return null;
   if (master.refusedAtMs === null || master.refusedAtMs < diedMs) return null;
@@ -181,9 +181,9 @@ function judgeFast(input: VantageInput, master: ReplicaEvidence): Suspicion | nu
 }
 
 /** The master's host is there, and the group's patience lasts. */
-export function isBusy({ master, patience, followers, masterAddress, now }: Evidenced): boolean {
-  if (patience === undefined || master?.host !== 'there' || master.heardAtMs === null) return false;
-  if (now.monotonicMs - master.heardAtMs >= patience.busyMs) return false;
+export function isBusy({ master, timeLimit, followers, masterAddress, now }: Evidenced): boolean {
+  if (timeLimit === undefined || master?.host !== 'there' || master.heardAtMs === null) return false;
+  if (now.monotonicMs - master.heardAtMs >= timeLimit.busyMs) return false;
   // A proxy accepts connections for a dead server too. That one has ended connections, also those of its slaves.
   const endedMs = Math.max(master.refusedAtMs ?? -Infinity, master.disconnectedAtMs ?? -Infinity);
   return endedMs < master.heardAtMs || linksSince(followers, masterAddress, master.heardAtMs).up.length > 0;
@@ -206,28 +206,28 @@ export const lostByMs = ({ master, probeIntervalMs }: Evidenced): number =>
  */
 export function isGone(input: Evidenced): boolean {
   const { master, followers, masterAddress } = input;
-  if (input.patience?.hurriesWhenGone !== true || !isHostGone(master)) return false;
+  if (input.timeLimit?.hurriesWhenGone !== true || !isHostGone(master)) return false;
   if ((master?.flow?.rises ?? 0) < FLOWING_RISES) return false;
   const lostMs = lostByMs(input);
   if (stillReceiving(followers, masterAddress, lostMs, lostMs, input) !== null) return false;
-  const standstillsMs = followers.flatMap(({ evidence }) => {
+  const stallsMs = followers.flatMap(({ evidence }) => {
     if (evidence?.answered?.report.follows?.address !== masterAddress) return [];
     const { atMs, answerMs } = evidence.answered;
     return atMs > lostMs ? [atMs - answerMs - (evidence.offsetSinceMs ?? atMs)] : [];
   });
   const neededMs = Math.max(STOPPED_MS, 1.5 * input.probeIntervalMs);
-  return standstillsMs.length > 0 && Math.min(...standstillsMs) >= neededMs;
+  return stallsMs.length > 0 && Math.min(...stallsMs) >= neededMs;
 }
 
 export const GONE = 'its host accepts no connection, and the flow of writes to its slaves has stopped';
 
 /** When the patience with a master that answers and cannot serve is over; never for one that serves. */
-export function patienceEndsMs({ master, patience }: Evidenced): number {
-  if (patience === undefined || master === null || master.unable === null) return Infinity;
+export function busyTimeoutEndsMs({ master, timeLimit }: Evidenced): number {
+  if (timeLimit === undefined || master === null || master.unable === null) return Infinity;
   const { cause, sinceMs } = master.unable;
   // A script runs in silence for some seconds before the server begins to answer BUSY.
   const beganMs = cause === 'script' ? (master.answered?.atMs ?? sinceMs) : sinceMs;
-  return Math.max(sinceMs, beganMs + patience.unableMs);
+  return Math.max(sinceMs, beganMs + timeLimit.unableMs);
 }
 
 /** The leader gets this long to end a script, before the master is given up. */
@@ -237,7 +237,7 @@ const END_SCRIPT_MS = 1_000;
 export function judgeInability(input: Evidenced): Extract<Suspicion, { kind: 'suspect' }> | null {
   const path = input.master?.unable?.cause;
   if ((input.master?.answered?.report.incarnation ?? input.incarnation) !== input.incarnation) return null;
-  const overMs = input.now.monotonicMs - patienceEndsMs(input);
+  const overMs = input.now.monotonicMs - busyTimeoutEndsMs(input);
   if (path === 'script' && overMs >= END_SCRIPT_MS)
     return { kind: 'suspect', path, detail: 'it runs a script that does not end' };
   if (path !== 'readOnly' || overMs < 0) return null;
@@ -245,14 +245,14 @@ export function judgeInability(input: Evidenced): Extract<Suspicion, { kind: 'su
   if (input.master?.answered?.report.follows?.syncing === true) return null;
   // Somebody may have made another server the master on purpose. A failover would discard what that one has taken.
   const hasRival = input.followers.some(({ evidence }) => evidence?.answered?.report.role !== 'slave');
-  return hasRival ? null : { kind: 'suspect', path, detail: STEERED };
+  return hasRival ? null : { kind: 'suspect', path, detail: CONTROLLED };
 }
 
-const STEERED = 'it answers, but as a slave: somebody else has steered it';
+const CONTROLLED = 'it answers, but as a slave: somebody else has controlled it';
 
 /** The links of a master that stood still look silent until its next ping. They must not cost the slaves their place. */
 function awaitsPing(
-  { followers, probeIntervalMs, now }: VantageInput,
+  { followers, probeIntervalMs, now }: ObserverInput,
   { resumedAtMs }: ReplicaEvidence,
 ): boolean {
   if (resumedAtMs === null || now.monotonicMs - resumedAtMs >= pingShowsMs(probeIntervalMs)) return false;
@@ -261,7 +261,7 @@ function awaitsPing(
   );
 }
 
-function judgeSilence(input: VantageInput, heardAtMs: number): Suspicion {
+function judgeSilence(input: ObserverInput, heardAtMs: number): Suspicion {
   const { followers, masterAddress, probeIntervalMs, now } = input;
   const silentMs = now.monotonicMs - heardAtMs;
   if (silentMs < input.detectionMs) return { kind: 'alive' };
@@ -285,10 +285,10 @@ function judgeSilence(input: VantageInput, heardAtMs: number): Suspicion {
 }
 
 /**
- * Judges a master of an active reign by the evidence of one vantage. `reignSinceMs`: when this vantage saw the reign begin; an
+ * Judges a master of an active epoch by the evidence of one observer. `epochSinceMs`: when this observer saw the epoch begin; an
  * answer that was asked for before may show the master as the slave that it was.
  */
-export function suspect(input: VantageInput, reignSinceMs: number): Suspicion {
+export function suspect(input: ObserverInput, epochSinceMs: number): Suspicion {
   const stall = reasonToAbstain(input);
   if (stall !== null) return { kind: 'abstain', alert: false, detail: stall };
   const watchedMs = input.now.monotonicMs - input.watchingSinceMs;
@@ -306,8 +306,8 @@ export function suspect(input: VantageInput, reignSinceMs: number): Suspicion {
   if (silence.kind !== 'suspect' && isGone(input)) return { kind: 'suspect', path: 'gone', detail: GONE };
   if (silence.kind !== 'alive') return silence;
   const { answered } = master;
-  if (answered?.report.role === 'slave' && answered.atMs - answered.answerMs >= reignSinceMs) {
-    return judgeInability(input) ?? { kind: 'held', alert: true, detail: STEERED };
+  if (answered?.report.role === 'slave' && answered.atMs - answered.answerMs >= epochSinceMs) {
+    return judgeInability(input) ?? { kind: 'held', alert: true, detail: CONTROLLED };
   }
   if (master.unable?.cause === 'script')
     return judgeInability(input) ?? { kind: 'held', alert: false, detail: 'it runs a script' };

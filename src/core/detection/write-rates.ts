@@ -77,7 +77,7 @@ export class WriteRates {
   }
 
   /**
-   * The mean over the last `overMs` or somewhat more, or over the reign if that is shorter. Null: the master is not seen,
+   * The mean over the last `overMs` or somewhat more, or over the epoch if that is shorter. Null: the master is not seen,
    * or not for long enough.
    */
   bytesPerSecond(group: GroupKey, nowMs: number, overMs = 1_000): number | null {

@@ -7,7 +7,7 @@
 import { aboutGroup, aboutServer } from '../alerts/subject.ts';
 import type { Context } from '../context/context.ts';
 import type { GroupRun } from '../context/group-run.ts';
-import type { SteerDone } from '../context/steering-dispatcher.ts';
+import type { ControlDone } from '../context/control-dispatcher.ts';
 import type { ServerReport } from '../detection/evidence.ts';
 import { isReceiving } from '../detection/suspicion.ts';
 import { must, unreachable } from '../primitives/assert.ts';
@@ -29,19 +29,19 @@ import {
   removeAfterMs,
 } from './detection/dead-slave.ts';
 import { addStep, noteFencedReturn, recordOfFailover } from './detection/records.ts';
-import { noteFloor, reachableReads, reigningIncarnation, suspectMaster } from './detection/suspicion.ts';
+import { noteFloor, reachableReads, masterIncarnation, suspectMaster } from './detection/suspicion.ts';
 import { hasMissedTheFence } from './move-readiness.ts';
-import { keepsTail, tailSteered } from './old-master-tail.ts';
-import { driveMove, expireMove, moveSteered } from './planned-move.ts';
+import { keepsTail, onTailControlDone } from './old-master-tail.ts';
+import { driveMove, expireMove, onMoveControlDone } from './planned-move.ts';
 import { attachToEndedMaster } from './promoting.ts';
-import { tendRetained } from './retained.ts';
-import { tendPendingServers } from './server-changes/pending-servers.ts';
+import { superviseRetained } from './retained.ts';
+import { supervisePendingServers } from './server-changes/pending-servers.ts';
 import { advanceStages, showSetAside } from './server-changes/stages.ts';
 import { fileAttempted, noteLockedOut, serverChecked, watchServers } from './settings-watch.ts';
-import { absencesText, noteAbsences, shortageText } from './upkeep/absences.ts';
-import { repairLinks } from './upkeep/link-repair.ts';
-import { serveReaders } from './upkeep/readers.ts';
-import { hasUpkeep } from './upkeep/tasks.ts';
+import { absencesText, noteAbsences, shortageText } from './maintenance/absences.ts';
+import { repairLinks } from './maintenance/link-repair.ts';
+import { serveReaders } from './maintenance/readers.ts';
+import { hasMaintenance } from './maintenance/tasks.ts';
 
 /** Evidence shows within this time whom a replica follows after it was told. */
 const ATTACH_SHOWS_MS = 500;
@@ -59,8 +59,8 @@ export function superviseActive(
 ): void {
   noteFloor(context, group, run);
   keepCheckpoint(context, group, run, now);
-  tendRetained(context, group, run, now);
-  tendPendingServers(context, group, run, now);
+  superviseRetained(context, group, run, now);
+  supervisePendingServers(context, group, run, now);
   showSetAside(context, group, now);
   noteAbsences(context, group, run, now);
   expireMove(context, group, run, now);
@@ -127,7 +127,7 @@ function chained(
   return new Map(grants.map(([below, { inbound }]) => [below, inbound]));
 }
 
-/** Servers that are being steered, or that failed a moment ago. */
+/** Servers that are being controlled, or that failed a moment ago. */
 function notNow(context: Context, group: BrokerGroup, run: GroupRun, now: Instant): ReadonlySet<ReplicaId> {
   const ids = group.replicas.map(({ id }) => id);
   return new Set(
@@ -162,8 +162,8 @@ function awayForMs(
 ): number {
   const master = must(masterOf(group), 'an active group has a master');
   if (report?.follows?.address === master.endpoints.replication && isReceiving(report)) return 0;
-  const silence = run.upkeep.absences.get(id)?.silence ?? null;
-  const mayReconnect = silence !== null && report !== null && hasUpkeep(context, group);
+  const silence = run.maintenance.absences.get(id)?.silence ?? null;
+  const mayReconnect = silence !== null && report !== null && hasMaintenance(context, group);
   if (mayReconnect && now.monotonicMs - silence.noticedMs < RECONNECT_GRACE_MS) return 1;
   const watchingMs = context.watchingSinceMs.get(group.key) ?? now.monotonicMs;
   const seenLinkedMs = context.evidenceStore.of({ group: group.key, replica: id })?.linkedAtMs ?? 0;
@@ -196,7 +196,7 @@ function noteShortage(context: Context, group: BrokerGroup, run: GroupRun, now: 
   } else context.alerts.clear('degraded', aboutGroup(group.key));
 }
 
-/** Why no write is acknowledged. A reign may begin with too few members, and then no change of its sync set is held. */
+/** Why no write is acknowledged. An epoch may begin with too few members, and then no change of its sync set is held. */
 function shortageOf(group: BrokerGroup, run: GroupRun, step: ChangeStep, now: Instant): string | null {
   if (step.kind === 'hold') return `${step.detail}. ${shortageText(group, run, now)}`;
   const set = activeSyncSet(group);
@@ -214,7 +214,7 @@ function setShortageAlert(
   now: Instant,
 ): void {
   const set = activeSyncSet(group);
-  const isPresent = (id: ReplicaId): boolean => run.upkeep.absences.get(id)?.seenMs !== now.monotonicMs;
+  const isPresent = (id: ReplicaId): boolean => run.maintenance.absences.get(id)?.seenMs !== now.monotonicMs;
   if (message !== null) context.alerts.raise('shortage', aboutGroup(group.key), message, now);
   else if (
     set === null ||
@@ -237,13 +237,13 @@ function perform(context: Context, group: BrokerGroup, run: GroupRun, step: Chan
       else watchServers(context, group, run, now);
       return;
     case 'grant':
-      context.steer(
+      context.control(
         group,
         run,
         master.id,
         {
           kind: 'grant',
-          expectedIncarnation: reigningIncarnation(group),
+          expectedIncarnation: masterIncarnation(group),
           members: step.inbound,
           producer: { syncSetVersion: step.version, timeFence: step.timeFence },
           ...(step.awaitsJoiner && { awaitsJoiner: true }),
@@ -274,7 +274,7 @@ function perform(context: Context, group: BrokerGroup, run: GroupRun, step: Chan
       return;
     case 'fence':
       if (keepsTail(context, group, run, step.replica, now)) return;
-      context.steer(group, run, step.replica, { kind: 'revoke', killClients: true, prepare: false }, now);
+      context.control(group, run, step.replica, { kind: 'revoke', killClients: true, prepare: false }, now);
       return;
     case 'chain':
       if (mayCatchUp(context, group, step.replica, now)) chain(context, group, run, step, now);
@@ -291,12 +291,12 @@ function mayCatchUp(context: Context, group: BrokerGroup, replica: ReplicaId, no
   const ref = { group: group.key, replica };
   if (context.resyncs.admits(ref, (one) => context.evidenceStore.of(one), now.monotonicMs)) return true;
   // The others of the group wait behind this one.
-  for (const absence of context.run(group.key, now).upkeep.absences.values())
+  for (const absence of context.run(group.key, now).maintenance.absences.values())
     absence.queuedMs = now.monotonicMs;
   return false;
 }
 
-/** Step 9: a server follows the master of the reign. */
+/** Step 9: a server follows the master of the epoch. */
 function reattach(
   context: Context,
   group: BrokerGroup,
@@ -306,7 +306,7 @@ function reattach(
   now: Instant,
 ): void {
   const action = { kind: 'attach', expectedIncarnation: step.incarnation, masterAddress } as const;
-  context.steer(group, run, step.replica, action, now);
+  context.control(group, run, step.replica, action, now);
 }
 
 /** The member below which a replica catches up lets it in first; then the replica is told to follow it. */
@@ -332,7 +332,7 @@ function chain(
     members: step.inbound,
     producer: null,
   } as const;
-  context.steer(group, run, step.below, action, now);
+  context.control(group, run, step.below, action, now);
 }
 
 const leaversOf = (group: BrokerGroup, staying: readonly { readonly replica: ReplicaId }[]): ReplicaId[] =>
@@ -383,19 +383,19 @@ function commit(
   }
 }
 
-export function activeSteered(
+export function onActiveControlDone(
   context: Context,
   group: BrokerGroup,
   run: GroupRun,
-  done: SteerDone,
+  done: ControlDone,
   now: Instant,
 ): void {
   const { action, outcome } = done;
   const { replica } = done.ref;
   if (findReplica(group, replica) === null) return;
-  if (moveSteered(context, group, run, done, now)) return;
+  if (onMoveControlDone(context, group, run, done, now)) return;
   if (action.kind === 'keepTail') {
-    tailSteered(context, group, run, done, now);
+    onTailControlDone(context, group, run, done, now);
     return;
   }
   if (action.kind === 'check') {
@@ -411,7 +411,7 @@ export function activeSteered(
       context.alerts.raise(
         'brokerRefused',
         aboutServer(group.key, replica),
-        `${replica} refused to ${action.kind}: ${outcome.detail}. Mend that on the server; pollux keeps trying`,
+        `${replica} refused to ${action.kind}: ${outcome.detail}. Repair that on the server; pollux keeps trying`,
         now,
       );
     }
@@ -460,14 +460,14 @@ export function activeSteered(
  * name is not committed nothing that they hold could prove anything once the master is gone. True where it was proposed.
  */
 export function noteLineage(context: Context, group: BrokerGroup, run: GroupRun, now: Instant): boolean {
-  const reign = must(group.reigns.at(-1), 'an active group has a reign');
-  const report = context.evidenceStore.of({ group: group.key, replica: reign.master })?.answered?.report;
+  const epochRecord = must(group.reigns.at(-1), 'an active group has an epoch');
+  const report = context.evidenceStore.of({ group: group.key, replica: epochRecord.master })?.answered?.report;
   if (report?.role !== 'master') return false;
-  const continuation = continuationOf(reign, reign.master, report);
+  const continuation = continuationOf(epochRecord, epochRecord.master, report);
   if (continuation === null) return false;
   const { lineage, cut } = continuation;
-  context.log('warn', 'reign.lineageChanged', { group: group.key, replica: reign.master, lineage, cut });
-  const { incarnation, lineage: formerLineage, epoch } = reign;
+  context.log('warn', 'reign.lineageChanged', { group: group.key, replica: epochRecord.master, lineage, cut });
+  const { incarnation, lineage: formerLineage, epoch } = epochRecord;
   context.propose(
     run,
     { type: 'group.noteLineage', key: group.key, epoch, incarnation, formerLineage, lineage, cut },

@@ -37,20 +37,20 @@ const essenceOf = ({ syncSetVersion, offset, files }: Checkpoint): string =>
   ]);
 
 function look(context: Context, group: BrokerGroup, run: GroupRun, now: Instant): void {
-  const reign = group.reigns.at(-1);
+  const epochRecord = group.reigns.at(-1);
   const set = activeSyncSet(group);
-  if (reign === undefined || set === null) return;
+  if (epochRecord === undefined || set === null) return;
   const reads = group.replicas.flatMap(({ id: replica }) => {
     const report = context.freshReport(group, replica, now);
     return report === null ? [] : [{ replica, report }];
   });
-  const master = reads.find(({ replica }) => replica === reign.master)?.report;
-  if (master?.incarnation !== reign.incarnation || master.role !== 'master' || master.loading) return;
+  const master = reads.find(({ replica }) => replica === epochRecord.master)?.report;
+  if (master?.incarnation !== epochRecord.incarnation || master.role !== 'master' || master.loading) return;
   const kept = run.checkpoint;
   if (kept.seen?.syncSetVersion === set.version && reads.every(({ report }) => kept.reports.includes(report)))
     return;
   kept.reports = reads.map(({ report }) => report);
-  const running = { epoch: reign.epoch, syncSetVersion: set.version, master: reign.master };
+  const running = { epoch: epochRecord.epoch, syncSetVersion: set.version, master: epochRecord.master };
   kept.seen = nextCheckpoint(newestCheckpoint(group, run), running, reads) ?? null;
 }
 
@@ -66,6 +66,6 @@ export function keepCheckpoint(context: Context, group: BrokerGroup, run: GroupR
   context.emit({
     kind: 'propose',
     command: { type: 'group.noteCheckpoint', key: group.key, checkpoint },
-    asker: null,
+    requester: null,
   });
 }

@@ -5,10 +5,10 @@
 
 import { aboutGroup } from '../alerts/subject.ts';
 import type { Context } from '../context/context.ts';
-import type { Asker } from '../context/effects.ts';
+import type { Requester } from '../context/effects.ts';
 import type { ClientReply, ClientRequest, GroupDeclaration, GroupPlan } from '../context/requests.ts';
 import { checkDetection } from '../context/rules.ts';
-import { SERVER_IS_BUSY } from '../context/steering-dispatcher.ts';
+import { SERVER_IS_BUSY } from '../context/control-dispatcher.ts';
 import { must } from '../primitives/assert.ts';
 import { commandFor } from '../primitives/command-line.ts';
 import {
@@ -22,7 +22,7 @@ import type { Instant } from '../primitives/instant.ts';
 import { accepted, type RefusalCode, refused } from '../primitives/refusal.ts';
 import { predictSet, survives } from '../promotion/predict.ts';
 import type { Carry } from '../promotion/server-profile.ts';
-import type { SteerOutcome } from '../promotion/steering.ts';
+import type { ControlOutcome } from '../promotion/control.ts';
 import { waitCountForAnyMaster } from '../promotion/write-rule.ts';
 import { type Command, checkLevel } from '../state/command.ts';
 import { checkCommand } from '../state/command-codec.ts';
@@ -46,7 +46,7 @@ import { fence, reachableReads } from './detection/suspicion.ts';
 import { checkLoss } from './forced-failover.ts';
 import { openMove, openMovePlan, planMove } from './planned-move.ts';
 import { accountsForPreflight, leftBehind, proveFilesInTurn, withRecords } from './server-files.ts';
-import { readerCommands, withReaders } from './upkeep/reader-plan.ts';
+import { readerCommands, withReaders } from './maintenance/reader-plan.ts';
 import { withFirstUsers } from './users-watch.ts';
 
 /** A plan that is not fit as a refusal: the first finding gives the code and the field, the sentence holds all of them. */
@@ -90,7 +90,7 @@ type Problem = GroupPlan['problems'][number];
 export function planGroup(
   state: MetadataState,
   declaration: GroupDeclaration,
-  outcomes: ReadonlyMap<ReplicaId, SteerOutcome>,
+  outcomes: ReadonlyMap<ReplicaId, ControlOutcome>,
   seenIncarnation: (group: GroupKey, replica: ReplicaId) => Incarnation | null,
   terms: ComparisonTerms,
 ): GroupPlan {
@@ -149,7 +149,7 @@ export function planGroup(
 }
 
 /** A server that answers, but not to us, has to be told from one that is not there. */
-function failedLook(replica: ReplicaId, address: string, outcome: SteerOutcome | undefined): Problem[] {
+function failedLook(replica: ReplicaId, address: string, outcome: ControlOutcome | undefined): Problem[] {
   if (outcome?.kind !== 'failed') return [];
   if (outcome.reason === 'superseded')
     return [
@@ -216,7 +216,7 @@ function sameServerTwice(inspected: readonly Inspected[]): Problem[] {
 function managedElsewhere(
   state: MetadataState,
   declaration: GroupDeclaration,
-  outcomes: ReadonlyMap<ReplicaId, SteerOutcome>,
+  outcomes: ReadonlyMap<ReplicaId, ControlOutcome>,
   seenIncarnation: (group: GroupKey, replica: ReplicaId) => Incarnation | null,
 ): Problem[] {
   const answering = [...outcomes].flatMap(([replica, outcome]) => {
@@ -253,13 +253,13 @@ type Switchover = Extract<ClientRequest, { type: 'switchover' }>;
 /** Looks at every server, then answers with the plan or commits the group. */
 export function addGroup(
   context: Context,
-  asker: Asker,
+  requester: Requester,
   request: AddGroup,
   now: Instant,
   currentInstant: () => Instant,
 ): void {
   const { declaration } = request;
-  const reply = (answer: ClientReply): void => context.emit({ kind: 'reply', asker, reply: answer });
+  const reply = (answer: ClientReply): void => context.emit({ kind: 'reply', requester, reply: answer });
   const commandOf = (master: ReplicaId | null, at: Instant) => groupAddCommand(context, request, master, at);
   const command = commandOf(declaration.preferredMaster, now);
   // A command that is not fit for the log would end the leader: an id that was made of a long name may be too long.
@@ -281,13 +281,13 @@ export function addGroup(
       reply(refused('invalidRequest', NOTHING_ALIGNED, { field: 'alignSettings', expected: 'false' }));
     else if (request.planOnly)
       reply(refused('invalidRequest', PLAN_OF_NOTHING, { field: 'plan', expected: 'false' }));
-    else context.emit({ kind: 'propose', asker, command });
+    else context.emit({ kind: 'propose', requester, command });
     return;
   }
   const { planOnly, proveWritable = false, alignSettings = false } = request;
   lookAndCommit(
     context,
-    { asker, declaration, planOnly, proveWritable, alignSettings, commandOf },
+    { requester, declaration, planOnly, proveWritable, alignSettings, commandOf },
     now,
     currentInstant,
   );
@@ -301,7 +301,7 @@ const PLAN_OF_NOTHING =
 /** The ordinary adoption of a group that was only watched. */
 export function takeGroup(
   context: Context,
-  asker: Asker,
+  requester: Requester,
   request: Extract<ClientRequest, { type: 'takeGroup' }>,
   now: Instant,
   currentInstant: () => Instant,
@@ -322,7 +322,7 @@ export function takeGroup(
     terms === undefined ? [] : [checkCommand(command), checkDetection(context, terms.detectionMs)];
   const checked = ofTerms.find((one) => !one.ok) ?? checkGroupTake(context.state(), command);
   if (!checked.ok) {
-    context.emit({ kind: 'reply', asker, reply: checked });
+    context.emit({ kind: 'reply', requester, reply: checked });
     return;
   }
   const group = checked.value;
@@ -330,16 +330,16 @@ export function takeGroup(
   const declaration = { ...group, preferredMaster };
   lookAndCommit(
     context,
-    { asker, declaration, planOnly, proveWritable, alignSettings, commandOf },
+    { requester, declaration, planOnly, proveWritable, alignSettings, commandOf },
     now,
     currentInstant,
   );
 }
 
-type Outcomes = ReadonlyMap<ReplicaId, SteerOutcome>;
+type Outcomes = ReadonlyMap<ReplicaId, ControlOutcome>;
 
 type Adoption = {
-  readonly asker: Asker;
+  readonly requester: Requester;
   readonly declaration: GroupDeclaration;
   readonly planOnly: boolean;
   /** Of a plan: each file is written as its server runs, once nothing but a Sentinel stands against it. */
@@ -351,11 +351,11 @@ type Adoption = {
 
 function commitPlan(
   context: Context,
-  { asker, declaration, commandOf }: Adoption,
+  { requester, declaration, commandOf }: Adoption,
   plan: GroupPlan,
   now: Instant,
 ): void {
-  const reply = (answer: ClientReply): void => context.emit({ kind: 'reply', asker, reply: answer });
+  const reply = (answer: ClientReply): void => context.emit({ kind: 'reply', requester, reply: answer });
   if (!plan.fit) {
     reply(refusalOfPlan(declaration, plan));
     return;
@@ -368,12 +368,12 @@ function commitPlan(
     return;
   }
   const adoption = withFirstUsers(context, plan, withRecords(commandOf(plan.master, now), plan));
-  context.emit({ kind: 'propose', asker, command: adoption });
+  context.emit({ kind: 'propose', requester, command: adoption });
   // The master may die before the first look at it.
   const notes = context.state().featureLevel < SERVER_NOTES_LEVEL ? null : firstNotes(key, plan);
-  if (notes !== null) context.emit({ kind: 'propose', asker: null, command: notes });
+  if (notes !== null) context.emit({ kind: 'propose', requester: null, command: notes });
   for (const command of readerCommands(context.state(), declaration, plan, now.wallMs))
-    context.emit({ kind: 'propose', asker: null, command });
+    context.emit({ kind: 'propose', requester: null, command });
 }
 
 /** Preflight has up to three rounds: look, prove that files can be written, align. Each needs a fit plan from the one before. */
@@ -383,8 +383,8 @@ function lookAndCommit(
   now: Instant,
   currentInstant: () => Instant,
 ): void {
-  const { asker, declaration, planOnly, proveWritable, alignSettings } = adoption;
-  const reply = (answer: ClientReply): void => context.emit({ kind: 'reply', asker, reply: answer });
+  const { requester, declaration, planOnly, proveWritable, alignSettings } = adoption;
+  const reply = (answer: ClientReply): void => context.emit({ kind: 'reply', requester, reply: answer });
   if (!context.leads(now)) {
     reply(refused('noLeader', 'This leader cannot confirm its lease at the moment; try again shortly.'));
     return;
@@ -449,12 +449,12 @@ export function inspectAll(
   declaration: GroupDeclaration,
   { proveWritable, carries, among = declaration.replicas }: Round,
   currentInstant: () => Instant,
-  finish: (outcomes: ReadonlyMap<ReplicaId, SteerOutcome>) => void,
+  finish: (outcomes: ReadonlyMap<ReplicaId, ControlOutcome>) => void,
 ): void {
   const key = groupKey(declaration.cluster, declaration.name);
   const { self, voters } = context.options;
-  const outcomes = new Map<ReplicaId, SteerOutcome>();
-  const note = (id: ReplicaId, outcome: SteerOutcome): void => {
+  const outcomes = new Map<ReplicaId, ControlOutcome>();
+  const note = (id: ReplicaId, outcome: ControlOutcome): void => {
     outcomes.set(id, outcome);
     if (outcomes.size === declaration.replicas.length) finish(outcomes);
   };
@@ -471,7 +471,7 @@ export function inspectAll(
       replication,
     }));
     const action = { kind: 'inspect', proveWritable, servers, ...(carry && { carry }) } as const;
-    const next = (outcome: SteerOutcome): void => {
+    const next = (outcome: ControlOutcome): void => {
       const unreachable = outcome.kind === 'failed' && outcome.reason === 'unreachable';
       if (unreachable && further.length > 0) look(id, address, further);
       else note(id, outcome);
@@ -532,8 +532,8 @@ function refuseUnderWay(context: Context, group: BrokerGroup): ClientReply {
 }
 
 /** A forced move: refused where it could not be proven lossless, unless the operator accepts the loss. */
-export function failover(context: Context, asker: Asker, request: Failover, now: Instant): void {
-  const reply = (answer: ClientReply): void => context.emit({ kind: 'reply', asker, reply: answer });
+export function failover(context: Context, requester: Requester, request: Failover, now: Instant): void {
+  const reply = (answer: ClientReply): void => context.emit({ kind: 'reply', requester, reply: answer });
   const group = findGroup(context.state(), request.group);
   if (group === null) {
     reply(refused('unknownGroup', `No broker group ${request.group} is declared.`, { field: 'group' }));
@@ -557,7 +557,7 @@ export function failover(context: Context, asker: Asker, request: Failover, now:
     reply(refused('busy', `Another move of ${group.key} is under way.`));
     return;
   }
-  // Offsets do not order the reigns since a backup, so an operator has to name the server.
+  // Offsets do not order the epochs since a backup, so an operator has to name the server.
   const needsName = isBeingRestored(group) && request.to === null;
   if (
     group.phase.kind !== 'active' &&
@@ -585,12 +585,12 @@ export function failover(context: Context, asker: Asker, request: Failover, now:
     { reason: 'operatorFailover', preferred, unsafe, by, note, evidence: [] },
     now,
   );
-  context.moveAskers.set(recordId, asker);
+  context.moveRequesters.set(recordId, requester);
 }
 
 /** A planned move: opened here, carried on by driveMove. */
-export function switchover(context: Context, asker: Asker, request: Switchover, now: Instant): void {
-  const reply = (answer: ClientReply): void => context.emit({ kind: 'reply', asker, reply: answer });
+export function switchover(context: Context, requester: Requester, request: Switchover, now: Instant): void {
+  const reply = (answer: ClientReply): void => context.emit({ kind: 'reply', requester, reply: answer });
   const group = findGroup(context.state(), request.group);
   if (group === null) {
     reply(refused('unknownGroup', `No broker group ${request.group} is declared.`, { field: 'group' }));
@@ -629,5 +629,5 @@ export function switchover(context: Context, asker: Asker, request: Switchover, 
     reply(refused('busy', `Another move of ${group.key} is under way.`));
     return;
   }
-  run.move = openMove({ to: to.id, by: request.by, asker, awaitsLink }, now);
+  run.move = openMove({ to: to.id, by: request.by, requester, awaitsLink }, now);
 }

@@ -7,7 +7,7 @@
 import { aboutGroup, aboutServer } from '../alerts/subject.ts';
 import type { Context } from '../context/context.ts';
 import { type GroupRun, mayBeCutShort } from '../context/group-run.ts';
-import type { SteerDone } from '../context/steering-dispatcher.ts';
+import type { ControlDone } from '../context/control-dispatcher.ts';
 import { isHostGone } from '../detection/evidence.ts';
 import { unreachable } from '../primitives/assert.ts';
 import type { ReplicaId } from '../primitives/identifiers.ts';
@@ -17,7 +17,7 @@ import { nextCheckpoint } from '../promotion/checkpoint.ts';
 import type { Choice } from '../promotion/choice.ts';
 import type { ServerRead } from '../promotion/coverage.ts';
 import { chooseEligible } from '../promotion/eligibility.ts';
-import { planReign } from '../promotion/new-reign.ts';
+import { planEpoch } from '../promotion/new-epoch.ts';
 import { nextSyncSetVersion } from '../state/groups/group-changes.ts';
 import { awaitsRestoredMaster, isBeingRestored } from '../state/queries.ts';
 import { isTakenBack } from '../state/site-moves/drill-queries.ts';
@@ -39,7 +39,7 @@ const COLLECTION_MS = 1_000;
 
 /**
  * Once the proof is complete, servers that answer probes and are being revoked at this moment are waited for this long: each
- * that is read begins the new reign as a member, and with too few of them a policy would have to be degraded at once.
+ * that is read begins the new epoch as a member, and with too few of them a policy would have to be degraded at once.
  */
 const COMPANY_MS = 250;
 
@@ -68,7 +68,7 @@ function collect(context: Context, group: BrokerGroup, phase: Fencing, run: Grou
   const isRestored = isBeingRestored(group);
   const prepare = phase.reason === 'adoption' && !isRestored;
   for (const id of revocable(group, phase, run))
-    context.steer(
+    context.control(
       group,
       run,
       id,
@@ -88,11 +88,11 @@ function revocable(group: BrokerGroup, phase: Fencing, run: GroupRun): ReplicaId
   return slaves.length > 0 ? slaves : open;
 }
 
-export function fencingSteered(
+export function onFencingControlDone(
   context: Context,
   group: BrokerGroup,
   run: GroupRun,
-  done: SteerDone,
+  done: ControlDone,
   now: Instant,
 ): void {
   if (done.action.kind === 'inspect') grantRead(context, group, run, done, now);
@@ -107,7 +107,7 @@ export function fencingSteered(
   }
   context.retryLater(run, replica, now);
   if (outcome.kind === 'failed' && outcome.reason === 'refused') {
-    const why = `${replica} cannot be fenced: ${outcome.detail}. Mend that on the server; pollux keeps trying`;
+    const why = `${replica} cannot be fenced: ${outcome.detail}. Repair that on the server; pollux keeps trying`;
     context.alerts.raise('brokerRefused', aboutServer(group.key, replica), why, now);
   }
 }
@@ -231,7 +231,7 @@ function promote(
   reads: readonly ServerRead[],
   now: Instant,
 ): void {
-  const reign = planReign(group, choice, reads);
+  const epochRecord = planEpoch(group, choice, reads);
   const next = { epoch: phase.epoch, syncSetVersion: nextSyncSetVersion(group), master: choice.candidate };
   const checkpoint = knowsRestarts(context)
     ? nextCheckpoint(asLastSeen(group, run).checkpoint, next, reads)
@@ -256,16 +256,16 @@ function promote(
       cutLineage: choice.cutLineage,
       cutEpoch: choice.cutEpoch,
       branches: choice.branches,
-      members: reign.members,
-      rule: reign.rule,
-      degraded: reign.degraded,
+      members: epochRecord.members,
+      rule: epochRecord.rule,
+      degraded: epochRecord.degraded,
       candidates: choice.candidates.map((one) =>
         one.chosen && choice.ground === 'async'
           ? { ...one, detail: `${one.detail}; ${PROOF_NOTES.async}` }
           : one,
       ),
       predictedLossBytes: predictedLossBytes(context, group, run, choice),
-      incarnations: reign.incarnations,
+      incarnations: epochRecord.incarnations,
       ...(choice.ground === 'restarted' ? { restarted: true } : {}),
       ...(checkpoint === undefined ? {} : { checkpoint }),
       ...(choice.retained.length === 0 ? {} : { retained: choice.retained }),

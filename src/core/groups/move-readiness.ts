@@ -64,7 +64,7 @@ export function hasDroppedOut(context: Context, group: BrokerGroup, id: ReplicaI
   );
 }
 
-/** A slave that dropped out before this reign must not join it on its last report: writes would wait for it. */
+/** A slave that dropped out before this epoch must not join it on its last report: writes would wait for it. */
 export function hasMissedTheFence(
   context: Context,
   group: BrokerGroup,

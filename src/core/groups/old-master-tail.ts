@@ -6,23 +6,23 @@
 
 import type { Context } from '../context/context.ts';
 import type { GroupRun } from '../context/group-run.ts';
-import type { SteerDone } from '../context/steering-dispatcher.ts';
+import type { ControlDone } from '../context/control-dispatcher.ts';
 import type { ServerReport } from '../detection/evidence.ts';
 import type { ReplicaId } from '../primitives/identifiers.ts';
 import type { Instant } from '../primitives/instant.ts';
-import type { BrokerGroup, KeptTail, Reign } from '../state/state.ts';
+import type { BrokerGroup, KeptTail, EpochRecord } from '../state/state.ts';
 import { findMove } from '../state/tier/history.ts';
 import { addStep } from './detection/records.ts';
 
 const CAVEAT = 'an offset beyond the cut alone proves no loss: pings and expiry move it, too';
 
-/** The reign that cut this process's own reign off, where it holds something beyond that. */
-function cutOffBy(group: BrokerGroup, replica: ReplicaId, report: ServerReport): Reign | null {
+/** The epoch that cut this process's own epoch off, where it holds something beyond that. */
+function cutOffBy(group: BrokerGroup, replica: ReplicaId, report: ServerReport): EpochRecord | null {
   const own = group.reigns.findLastIndex(
-    (reign) =>
-      reign.master === replica &&
-      reign.incarnation === report.incarnation &&
-      reign.lineage === report.lineage,
+    (epochRecord) =>
+      epochRecord.master === replica &&
+      epochRecord.incarnation === report.incarnation &&
+      epochRecord.lineage === report.lineage,
   );
   const next = own < 0 ? undefined : group.reigns[own + 1];
   return next !== undefined && report.role === 'master' && report.offset > next.cut ? next : null;
@@ -38,17 +38,17 @@ export function keepsTail(
 ): boolean {
   const report = context.evidenceStore.of({ group: group.key, replica })?.answered?.report;
   if (group.kind !== 'redis' || report === undefined) return false;
-  const reign = cutOffBy(group, replica, report);
-  if (reign === null || run.tailsTried.get(replica) === report.incarnation) return false;
+  const epochRecord = cutOffBy(group, replica, report);
+  if (epochRecord === null || run.tailsTried.get(replica) === report.incarnation) return false;
   const { incarnation: expectedIncarnation, lineage } = report;
   const action = {
     kind: 'keepTail',
     expectedIncarnation,
     lineage,
-    cut: reign.cut,
-    epoch: reign.epoch,
+    cut: epochRecord.cut,
+    epoch: epochRecord.epoch,
   } as const;
-  context.steer(group, run, replica, action, now);
+  context.control(group, run, replica, action, now);
   return true;
 }
 
@@ -62,11 +62,11 @@ function textOf(tail: KeptTail): string {
 }
 
 /** Takes the outcome in; whatever it is, the server is not asked for its tail again. */
-export function tailSteered(
+export function onTailControlDone(
   context: Context,
   group: BrokerGroup,
   run: GroupRun,
-  { ref, action, outcome }: SteerDone,
+  { ref, action, outcome }: ControlDone,
   now: Instant,
 ): void {
   if (action.kind !== 'keepTail') return;
@@ -80,7 +80,7 @@ export function tailSteered(
     context.emit({
       kind: 'propose',
       command: { type: 'history.keepTail', recordId: record.id, tail, detail, wallMs: now.wallMs },
-      asker: null,
+      requester: null,
     });
     return;
   }

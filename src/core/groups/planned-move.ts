@@ -7,7 +7,7 @@
 import type { Context } from '../context/context.ts';
 import type { GroupRun, PlannedMove } from '../context/group-run.ts';
 import type { PolicyOutlook, ReplyValue } from '../context/requests.ts';
-import type { SteerDone } from '../context/steering-dispatcher.ts';
+import type { ControlDone } from '../context/control-dispatcher.ts';
 import type { ServerReport } from '../detection/evidence.ts';
 import { must } from '../primitives/assert.ts';
 import { commandLine } from '../primitives/command-line.ts';
@@ -21,7 +21,7 @@ import { refuseWatchOnly } from '../state/groups/group-changes.ts';
 import { activeSyncSet, findReplica, masterOf } from '../state/queries.ts';
 import type { BrokerGroup, MetadataState, Replica } from '../state/state.ts';
 import { eligibilityNow } from './alignment/succession.ts';
-import { fence, reigningIncarnation } from './detection/suspicion.ts';
+import { fence, masterIncarnation } from './detection/suspicion.ts';
 import {
   currentOffset,
   followsNow,
@@ -78,7 +78,7 @@ export function planMove(
 }
 
 export const openMove = (
-  order: Pick<PlannedMove, 'to' | 'by' | 'asker' | 'awaitsLink'>,
+  order: Pick<PlannedMove, 'to' | 'by' | 'requester' | 'awaitsLink'>,
   now: Instant,
 ): PlannedMove => ({
   ...order,
@@ -154,7 +154,7 @@ export function expireMove(context: Context, group: BrokerGroup, run: GroupRun, 
 
 /** It is asked for until the master confirms it: the order to hold may still be out, or this one may get lost. */
 function resumeIfOwed(context: Context, group: BrokerGroup, run: GroupRun, now: Instant): void {
-  if (run.owesResume) context.steer(group, run, masterIdOf(group), { kind: 'resumeWrites' }, now);
+  if (run.owesResume) context.control(group, run, masterIdOf(group), { kind: 'resumeWrites' }, now);
 }
 
 /** Carries an open move on by one step. True while writes are held for it: nothing else is changed then. */
@@ -210,7 +210,7 @@ function holdWrites(
     return;
   }
   const action = { kind: 'pauseWrites', forMs: LIMITS.writesHeldMs } as const;
-  if (run.owesResume || !context.steer(group, run, masterIdOf(group), action, now)) return;
+  if (run.owesResume || !context.control(group, run, masterIdOf(group), action, now)) return;
   move.isHoldOrdered = true;
   move.holds += 1;
   move.probedMs = null;
@@ -233,17 +233,17 @@ function fenceForMove(
     evidence: [],
   } as const;
   const recordId = fence(context, group, run, order, now);
-  if (move.asker !== null) context.moveAskers.set(recordId, move.asker);
+  if (move.requester !== null) context.moveRequesters.set(recordId, move.requester);
   if (readsPrograms(context, group)) run.errorWatch = newErrorWatch(group.epoch + 1, move.programs);
   run.move = null;
 }
 
 /** True where the outcome concerns nothing but moves. */
-export function moveSteered(
+export function onMoveControlDone(
   context: Context,
   group: BrokerGroup,
   run: GroupRun,
-  { action, outcome }: SteerDone,
+  { action, outcome }: ControlDone,
   now: Instant,
 ): boolean {
   const { move } = run;
@@ -264,14 +264,14 @@ function holdAnswered(
   group: BrokerGroup,
   run: GroupRun,
   move: PlannedMove,
-  outcome: SteerDone['outcome'],
+  outcome: ControlDone['outcome'],
   now: Instant,
 ): void {
   if (outcome.kind === 'failed') {
     const code = outcome.reason === 'unreachable' ? 'brokerUnreachable' : 'brokerRefused';
     const why = `the master did not hold writes back: ${outcome.detail}`;
     abortMove(context, group, run, { code, why }, now);
-  } else if (outcome.kind !== 'done' || outcome.report?.incarnation !== reigningIncarnation(group)) {
+  } else if (outcome.kind !== 'done' || outcome.report?.incarnation !== masterIncarnation(group)) {
     const why = 'the master runs as another process';
     abortMove(context, group, run, { code: 'brokerRefused', why }, now);
   } else move.held = { atMs: now.monotonicMs, offset: outcome.report.offset };
@@ -292,10 +292,10 @@ export function abortMove(
   run.owesResume ||= move.isHoldOrdered;
   context.log('warn', 'switchover.abandoned', { group: group.key, to: move.to, why });
   resumeIfOwed(context, group, run, now);
-  if (move.asker === null) return;
+  if (move.requester === null) return;
   context.emit({
     kind: 'reply',
-    asker: move.asker,
+    requester: move.requester,
     reply: refused(code, `The move was given up and writes go on: ${why}. Nothing was changed.`),
   });
 }

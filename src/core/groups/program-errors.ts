@@ -21,7 +21,7 @@ import {
 } from '../promotion/programs.ts';
 import type { BrokerGroup, HistoryRecord } from '../state/state.ts';
 import { addStep, recordOfFailover } from './detection/records.ts';
-import { hasUpkeep, pacedMs } from './upkeep/tasks.ts';
+import { hasMaintenance, pacedMs } from './maintenance/tasks.ts';
 
 /** An old master that has ever answered such errors is watched this long, to see whether it still does. */
 const BASELINE_MS = 500;
@@ -36,7 +36,7 @@ const QUIET_MS = 10_000;
 const LASTING_READINGS = 2;
 
 export const readsPrograms = (context: Context, group: BrokerGroup): boolean =>
-  hasUpkeep(context, group) && context.state().featureLevel >= PROGRAMS_LEVEL;
+  hasMaintenance(context, group) && context.state().featureLevel >= PROGRAMS_LEVEL;
 
 export const askForPrograms = (
   context: Context,
@@ -46,7 +46,7 @@ export const askForPrograms = (
   now: Instant,
 ): boolean =>
   group.master !== null &&
-  context.steer(
+  context.control(
     group,
     run,
     group.master,

@@ -6,12 +6,12 @@
 import { aboutServer } from '../alerts/subject.ts';
 import type { Context } from '../context/context.ts';
 import type { GroupRun } from '../context/group-run.ts';
-import type { SteerDone } from '../context/steering-dispatcher.ts';
+import type { ControlDone } from '../context/control-dispatcher.ts';
 import type { ServerReport } from '../detection/evidence.ts';
 import { must } from '../primitives/assert.ts';
 import { epoch, type ReplicaId } from '../primitives/identifiers.ts';
 import type { Instant } from '../primitives/instant.ts';
-import type { SteerAction } from '../promotion/steering.ts';
+import type { ControlAction } from '../promotion/control.ts';
 import { timeFenceOf } from '../promotion/write-rule.ts';
 import { activeSyncSet, findReplica, highestEpoch, masterOf } from '../state/queries.ts';
 import type { BrokerGroup, GroupPhase } from '../state/state.ts';
@@ -55,8 +55,8 @@ export function drivePromoting(
     abortPromotion(context, group, run, `${phase.candidate} stopped answering before it took over`, now, []);
     return;
   }
-  const syncSet = must(activeSyncSet(group), 'a group that promotes has the sync set of its new reign');
-  context.steer(
+  const syncSet = must(activeSyncSet(group), 'a group that promotes has the sync set of its new epoch');
+  context.control(
     group,
     run,
     phase.candidate,
@@ -75,7 +75,7 @@ export function drivePromoting(
 }
 
 /**
- * The candidate of a planned move needs no verdict, while the old master and all other members of the new reign answer. They
+ * The candidate of a planned move needs no verdict, while the old master and all other members of the new epoch answer. They
  * prove the next promotion, whatever has become of this one.
  */
 function hasLeftPlannedMove(context: Context, group: BrokerGroup, phase: Promoting, now: Instant): boolean {
@@ -122,12 +122,12 @@ function watchCandidate(
   confirmDeath(context, confirmations, run, server, site, suspicion, now);
 }
 
-export function promotingSteered(
+export function onPromotingControlDone(
   context: Context,
   group: BrokerGroup,
   phase: Promoting,
   run: GroupRun,
-  done: SteerDone,
+  done: ControlDone,
   now: Instant,
 ): void {
   if (
@@ -150,7 +150,7 @@ export function promotingSteered(
     context.alerts.raise(
       'brokerRefused',
       aboutServer(group.key, phase.candidate),
-      `${phase.candidate} cannot be promoted: ${outcome.detail}. Mend that on the server; pollux keeps trying`,
+      `${phase.candidate} cannot be promoted: ${outcome.detail}. Repair that on the server; pollux keeps trying`,
       now,
     );
   }
@@ -162,7 +162,7 @@ function activate(
   group: BrokerGroup,
   phase: Promoting,
   run: GroupRun,
-  action: Extract<SteerAction, { kind: 'promote' }>,
+  action: Extract<ControlAction, { kind: 'promote' }>,
   report: ServerReport,
   now: Instant,
 ): void {
@@ -201,7 +201,7 @@ export function attachToEndedMaster(context: Context, group: BrokerGroup, run: G
   const masterAddress = master.endpoints.replication;
   for (const { replica, incarnation } of activeSyncSet(group)?.members ?? []) {
     if (run.attached.has(replica) || run.fenced.get(replica) !== incarnation) continue;
-    context.steer(
+    context.control(
       group,
       run,
       replica,

@@ -10,7 +10,7 @@ import type { Context } from '../context/context.ts';
 import { commandFor } from '../primitives/command-line.ts';
 import type { GroupKey, NodeName, ReplicaId } from '../primitives/identifiers.ts';
 import type { Instant } from '../primitives/instant.ts';
-import type { SteerAction, SteerOutcome } from '../promotion/steering.ts';
+import type { ControlAction, ControlOutcome } from '../promotion/control.ts';
 import type { Command } from '../state/command.ts';
 import { accountsOf } from '../state/groups/accounts.ts';
 import { addressesOf } from '../state/groups/declare.ts';
@@ -26,7 +26,7 @@ const RETRY_MS = 2_000;
 /** Between two passes over all releases. */
 const PASS_INTERVAL_MS = 100;
 
-type Failure = Extract<SteerOutcome, { kind: 'failed' }>;
+type Failure = Extract<ControlOutcome, { kind: 'failed' }>;
 
 /** One action on one server, until its result is committed. */
 type Task = { tries: number; dueMs: number; failure: Failure | null; result: Command | null };
@@ -41,8 +41,8 @@ type Run = {
 
 type Work = {
   readonly server: Replica;
-  readonly action: SteerAction;
-  readonly resultOf: (outcome: Extract<SteerOutcome, { kind: 'done' }>) => Command;
+  readonly action: ControlAction;
+  readonly resultOf: (outcome: Extract<ControlOutcome, { kind: 'done' }>) => Command;
 };
 
 const newTask = (): Task => ({ tries: 0, dueMs: Number.NEGATIVE_INFINITY, failure: null, result: null });
@@ -153,7 +153,7 @@ export class RedisReleases {
       action: { kind: 'chooseLogins', asFound: recordFor(group, server.id), formerLogins },
       resultOf: (outcome) => ({ type: 'release.noteLogins', key, logins: outcome.logins ?? [] }),
     };
-    if (task.result === null) this.#steer(group, task, work, now);
+    if (task.result === null) this.#control(group, task, work, now);
     else this.#propose(task, task.result, now);
     return true;
   }
@@ -172,14 +172,14 @@ export class RedisReleases {
     else if (!isRequested || needsOperator(task.failure)) task.dueMs = now.monotonicMs + RETRY_MS;
     else {
       const action = { kind: 'release', order: releaseOrder(release, server.id) } as const;
-      this.#steer(group, task, { server, action, resultOf }, now);
+      this.#control(group, task, { server, action, resultOf }, now);
     }
   }
 
   #propose(task: Task, command: Command, now: Instant): void {
     if (now.monotonicMs < task.dueMs) return;
     task.dueMs = now.monotonicMs + RETRY_MS;
-    this.#context.emit({ kind: 'propose', command, asker: null });
+    this.#context.emit({ kind: 'propose', command, requester: null });
   }
 
   /** Nobody probes the servers of a removed group, so each node that is heard gets a turn at reaching them. */
@@ -189,7 +189,7 @@ export class RedisReleases {
     return [null, ...others.filter((node) => this.#context.hears(node, now))];
   }
 
-  #steer(group: BrokerGroup, task: Task, { server, action, resultOf }: Work, now: Instant): void {
+  #control(group: BrokerGroup, task: Task, { server, action, resultOf }: Work, now: Instant): void {
     const context = this.#context;
     const paths = this.#paths(now);
     const where = {

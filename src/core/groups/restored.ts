@@ -5,7 +5,7 @@
 import { aboutGroup, aboutServer } from '../alerts/subject.ts';
 import type { Context } from '../context/context.ts';
 import type { GroupRun } from '../context/group-run.ts';
-import type { SteerDone } from '../context/steering-dispatcher.ts';
+import type { ControlDone } from '../context/control-dispatcher.ts';
 import { must } from '../primitives/assert.ts';
 import { commandFor } from '../primitives/command-line.ts';
 import type { Instant } from '../primitives/instant.ts';
@@ -50,7 +50,7 @@ function rankedServers(context: Context, group: BrokerGroup, run: GroupRun, now:
     if (group.kind === 'http') return [{ replica, report, rank: report.epoch }];
     const read = run.grantsRead.get(replica);
     if (read?.lineage === report.lineage) return [{ replica, report, rank: read.syncSetVersion }];
-    context.steer(group, run, replica, { kind: 'inspect', readGrant: true }, now);
+    context.control(group, run, replica, { kind: 'inspect', readGrant: true }, now);
     return [];
   });
 }
@@ -69,7 +69,7 @@ export function grantRead(
   context: Context,
   group: BrokerGroup,
   run: GroupRun,
-  { ref: { replica }, outcome }: SteerDone,
+  { ref: { replica }, outcome }: ControlDone,
   now: Instant,
 ): void {
   context.retryLater(run, replica, now);

@@ -57,7 +57,7 @@ function tend(context: Context, group: BrokerGroup, run: GroupRun, replica: Repl
   if (report === null || report.loading) return;
   if (!isFenced(group, run, { replica, report })) {
     if (!keepsTail(context, group, run, replica, now))
-      context.steer(group, run, replica, { kind: 'revoke', killClients: true, prepare: false }, now);
+      context.control(group, run, replica, { kind: 'revoke', killClients: true, prepare: false }, now);
     return;
   }
   if (!hasNothingToLose(group, { replica, report }) || context.awaitsProposal(run, now)) return;
@@ -70,7 +70,7 @@ function tend(context: Context, group: BrokerGroup, run: GroupRun, replica: Repl
 }
 
 /** Of a running group: a retained server that returns is fenced, because it may still be a master with clients. */
-export function tendRetained(context: Context, group: BrokerGroup, run: GroupRun, now: Instant): void {
+export function superviseRetained(context: Context, group: BrokerGroup, run: GroupRun, now: Instant): void {
   showRetained(context, group, now);
   for (const replica of retainedOf(group)) tend(context, group, run, replica, now);
 }

@@ -6,12 +6,12 @@ import { aboutServer } from '../alerts/subject.ts';
 import type { Context } from '../context/context.ts';
 import type { GroupRun } from '../context/group-run.ts';
 import type { GroupDeclaration, GroupPlan, PlanFinding } from '../context/requests.ts';
-import type { SteerDone } from '../context/steering-dispatcher.ts';
+import type { ControlDone } from '../context/control-dispatcher.ts';
 import type { Observation } from '../detection/evidence.ts';
 import { commandFor } from '../primitives/command-line.ts';
 import { groupKey, type ReplicaId } from '../primitives/identifiers.ts';
 import type { Instant } from '../primitives/instant.ts';
-import type { SteerOutcome } from '../promotion/steering.ts';
+import type { ControlOutcome } from '../promotion/control.ts';
 import type { Command } from '../state/command.ts';
 import { accountsOf, type ServerAccounts } from '../state/groups/accounts.ts';
 import { AS_FOUND_LEVEL } from '../state/groups/as-found.ts';
@@ -23,7 +23,7 @@ import type { BrokerGroup, MetadataState } from '../state/state.ts';
 const RESTORE_AFTER_MS = 200;
 const RESTORE_RETRY_MS = 5_000;
 
-type Outcomes = ReadonlyMap<ReplicaId, SteerOutcome>;
+type Outcomes = ReadonlyMap<ReplicaId, ControlOutcome>;
 
 export function accountsForPreflight(
   state: MetadataState,
@@ -53,12 +53,12 @@ export function leftBehind(state: MetadataState, declaration: GroupDeclaration):
     }));
 }
 
-const hasPassed = (outcome: SteerOutcome | undefined): boolean =>
+const hasPassed = (outcome: ControlOutcome | undefined): boolean =>
   outcome?.kind === 'inspected' &&
   outcome.inspection.problems.every(({ code }) => code === 'watchedBySentinel');
 
 /** The refusal has to name the files that now declare the users, because no adoption follows to take them out. */
-function namingWritten(outcome: SteerOutcome, written: readonly ReplicaId[]): SteerOutcome {
+function namingWritten(outcome: ControlOutcome, written: readonly ReplicaId[]): ControlOutcome {
   if (written.length === 0) return outcome;
   const message = `${written.join(', ')} had passed the test with CONFIG REWRITE. If an included file declares their users, delete those users from their main files before a restart`;
   if (outcome.kind === 'failed') return { ...outcome, detail: `${outcome.detail}. ${message}` };
@@ -125,7 +125,7 @@ export function restoreUsersAfterRestart(
     const known = run.userRestores.get(id);
     if (known?.incarnation !== incarnation)
       run.userRestores.set(id, { incarnation, dueMs: now.monotonicMs + RESTORE_AFTER_MS });
-    else if (now.monotonicMs >= known.dueMs && context.steer(group, run, id, { kind: 'restoreUsers' }, now))
+    else if (now.monotonicMs >= known.dueMs && context.control(group, run, id, { kind: 'restoreUsers' }, now))
       known.dueMs = now.monotonicMs + RESTORE_RETRY_MS;
   }
 }
@@ -135,7 +135,7 @@ export function noteBoot(
   context: Context,
   group: BrokerGroup,
   run: GroupRun,
-  { ref, action, outcome }: SteerDone,
+  { ref, action, outcome }: ControlDone,
   now: Instant,
 ): void {
   const server = findReplica(group, ref.replica);
@@ -146,7 +146,7 @@ export function noteBoot(
     run.userRestores.set(server.id, { incarnation, dueMs: Number.POSITIVE_INFINITY });
   if (users !== undefined) {
     const command = { type: 'group.noteIncludes', key: group.key, replica: server.id, users } as const;
-    context.emit({ kind: 'propose', command, asker: null });
+    context.emit({ kind: 'propose', command, requester: null });
   }
   const isKnownProcess = [server.incarnation ?? incarnation, run.fenced.get(server.id)].includes(incarnation);
   if (wasUnfenced === undefined || isKnownProcess) return;

@@ -1,7 +1,7 @@
 /**
  * The slow look at what every server of a running group leans on (`src/redis/actions/check.ts`): one server at a
  * time, in turns, never while something more urgent is to be done for the group. What was found stands as an alert until
- * a later look finds it gone; what was put right is in the history of the reign.
+ * a later look finds it gone; what was put right is in the history of the epoch.
  *
  * What only a comparison over time shows, a file that somebody had written and an administrator that is new, is known as
  * far as this leader's first look at the process. A file is written again where that is safe: on a slave.
@@ -15,7 +15,7 @@ import { commandFor } from '../primitives/command-line.ts';
 import { counted } from '../primitives/figure-text.ts';
 import type { Incarnation, ReplicaId } from '../primitives/identifiers.ts';
 import type { Instant } from '../primitives/instant.ts';
-import type { Finding, ServerCheck, SteerAction } from '../promotion/steering.ts';
+import type { Finding, ServerCheck, ControlAction } from '../promotion/control.ts';
 import {
   type AccountsVersion,
   accountsVersionOf,
@@ -36,17 +36,17 @@ const LOOK_EVERY_MS = 10_000;
 const FILE_DOUBLINGS = 6;
 /** Probes show by then whether a slave that wrote its file follows its master again. */
 const NEXT_FILE_AFTER_MS = 500;
-/** A reign has settled by then. */
+/** An epoch has settled by then. */
 const FIRST_LOOK_AFTER_MS = 1_000;
 /** More servers than a leader can look at in that time are looked at less often. */
 const LOOKS_PER_SECOND = 50;
 const SERVERS_PER_GROUP = 3;
 
-type Check = Extract<SteerAction, { kind: 'check' }>;
+type Check = Extract<ControlAction, { kind: 'check' }>;
 
 /**
  * A look takes a dozen round trips, and what the server is told next stands in line behind it. So none begins during a
- * planned move, or while writers wait for the slaves of a new reign to follow.
+ * planned move, or while writers wait for the slaves of a new epoch to follow.
  */
 function areWritersWaiting(context: Context, group: BrokerGroup, run: GroupRun, now: Instant): boolean {
   if (run.move !== null) return true;
@@ -78,7 +78,7 @@ export function watchServers(context: Context, group: BrokerGroup, run: GroupRun
     const isAsked = watch.askedAccounts === version && watch.askedUsersRevision === usersRevision;
     if (now.monotonicMs < watch.dueMs && isAsked && !renewsFile) continue;
     const check = withAlignment(group, id, checkOf(group, run, id, watch, now));
-    if (!context.steer(group, run, id, renewsFile ? { ...check, writeFile: true } : check, now)) continue;
+    if (!context.control(group, run, id, renewsFile ? { ...check, writeFile: true } : check, now)) continue;
     watch.askedAccounts = version;
     watch.askedUsersRevision = usersRevision;
     // In a large tier the next turn is minutes away, and this look may fail.
@@ -213,7 +213,7 @@ export function serverChecked(
     context.propose(run, { type: 'group.noteAccounts', key: group.key, replica, version }, now);
   profileChecked({ context, group, run, now }, replica, action, check);
   usersChecked(run, replica, action.expectedIncarnation, check);
-  const isMended = check.fileWritten && watch.isFileSuspect;
+  const isRepaired = check.fileWritten && watch.isFileSuspect;
   const { administrators, fileWrites } = check;
   // Counters start anew when somebody resets them.
   if (watch.first === null || check.fileWritten || fileWrites < watch.first.fileWrites)
@@ -223,7 +223,7 @@ export function serverChecked(
   const newOnes = administrators.filter((name) => !known.includes(name));
   watch.findings = [
     ...check.findings,
-    ...(isMended ? [fileMended] : []),
+    ...(isRepaired ? [fileRepaired] : []),
     ...(watch.isFileSuspect ? [fileFinding(group, replica)] : []),
     ...newOnes.map(administratorFinding),
   ];
@@ -241,7 +241,7 @@ export function serverChecked(
   }
 }
 
-const fileMended: Finding = {
+const fileRepaired: Finding = {
   what: 'configuration file',
   expected: 'written by pollux alone',
   found: 'written by somebody else',
@@ -251,7 +251,7 @@ const fileMended: Finding = {
 
 /** A running master's file cannot be written again without writing its fence out of it. */
 const fileFinding = (group: BrokerGroup, replica: ReplicaId): Finding => ({
-  ...fileMended,
+  ...fileRepaired,
   found: 'written by somebody else, so that it may not boot fenced any more',
   mended: false,
   advice:

@@ -14,7 +14,7 @@ import type { UsersLook, UsersRun } from '../context/users-run.ts';
 import type { Incarnation, ReplicaId } from '../primitives/identifiers.ts';
 import type { Instant } from '../primitives/instant.ts';
 import { LIMITS } from '../primitives/limits.ts';
-import type { ServerCheck } from '../promotion/steering.ts';
+import type { ServerCheck } from '../promotion/control.ts';
 import type { Command } from '../state/command.ts';
 import { checkCommand } from '../state/command-codec.ts';
 import {
@@ -238,5 +238,5 @@ export function watchUsers(
   run.dueMs = isIdle ? Number.POSITIVE_INFINITY : now.monotonicMs + COUNTDOWN.shortestStepMs;
   run.proposedUntilMs = command === null ? 0 : now.monotonicMs + PROPOSE_AGAIN_MS;
   // Servers decide how large it is, and a command that is not fit for the log would end the leader.
-  if (command !== null && checkCommand(command).ok) context.emit({ kind: 'propose', command, asker: null });
+  if (command !== null && checkCommand(command).ok) context.emit({ kind: 'propose', command, requester: null });
 }

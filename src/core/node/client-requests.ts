@@ -2,14 +2,14 @@
 
 import { isNamed } from '../alerts/board.ts';
 import type { Context } from '../context/context.ts';
-import type { Asker } from '../context/effects.ts';
+import type { Requester } from '../context/effects.ts';
 import type { ClientRequest, ReplyValue } from '../context/requests.ts';
 import { proposeForClient } from '../context/rules.ts';
 import {
   SAMPLED_ALERTS,
   type SessionRequest,
   STREAM_ALERTS,
-  type UpkeepRequest,
+  type MaintenanceRequest,
 } from '../context/session-requests.ts';
 import { alignGroup } from '../groups/alignment/align.ts';
 import { addGroup, failover, switchover, takeGroup } from '../groups/declare.ts';
@@ -41,68 +41,68 @@ export type RequestParts = {
   readonly newest: () => Instant;
 };
 
-export function handleRequest(parts: RequestParts, asker: Asker, request: ClientRequest, now: Instant): void {
+export function handleRequest(parts: RequestParts, requester: Requester, request: ClientRequest, now: Instant): void {
   const { context, drills, brokerSets, reconcile, newest } = parts;
   switch (request.type) {
     case 'propose':
-      if (brokerSets.registrations.answers(asker, request.command)) return;
-      if (proposeForClient(context, asker, request.command)) brokerSets.registrations.begin(request.command);
+      if (brokerSets.registrations.answers(requester, request.command)) return;
+      if (proposeForClient(context, requester, request.command)) brokerSets.registrations.begin(request.command);
       return;
     case 'addGroup':
-      addGroup(context, asker, request, now, newest);
+      addGroup(context, requester, request, now, newest);
       return;
     case 'takeGroup':
-      takeGroup(context, asker, request, now, newest);
+      takeGroup(context, requester, request, now, newest);
       return;
     case 'alignGroup':
-      alignGroup(context, asker, request, newest);
+      alignGroup(context, requester, request, newest);
       return;
     case 'takeReplica':
-      takeReplica(context, asker, request, newest);
+      takeReplica(context, requester, request, newest);
       return;
     case 'addReplica':
-      addReplica(context, asker, request, newest);
+      addReplica(context, requester, request, newest);
       return;
     case 'orderReplica':
-      orderReplica(context, asker, request, now);
+      orderReplica(context, requester, request, now);
       return;
     case 'failover':
-      failover(context, asker, request, now);
+      failover(context, requester, request, now);
       return;
     case 'failoverPlan':
-      context.emit({ kind: 'reply', asker, reply: planFailover(context, request, now) });
+      context.emit({ kind: 'reply', requester, reply: planFailover(context, request, now) });
       return;
     case 'switchover': {
-      switchover(context, asker, request, now);
+      switchover(context, requester, request, now);
       const group = findGroup(context.state(), request.group);
       if (group !== null) reconcile(group);
       return;
     }
     case 'drillPlan':
-      drills.plan(asker, request, now);
+      drills.plan(requester, request, now);
       return;
     case 'rotationPlan':
-      context.emit({ kind: 'reply', asker, reply: accepted(planRotation(parts, request.terms, now)) });
+      context.emit({ kind: 'reply', requester, reply: accepted(planRotation(parts, request.terms, now)) });
       return;
     case 'removeGroup':
       // The declaration goes first; then the servers are given back as ordinary ones where they can be reached.
-      context.emit({ kind: 'propose', command: removalOf(context, request.group, now), asker });
+      context.emit({ kind: 'propose', command: removalOf(context, request.group, now), requester });
       return;
     case 'assess':
-      context.emit({ kind: 'reply', asker, reply: assess(context, request.group, now) });
+      context.emit({ kind: 'reply', requester, reply: assess(context, request.group, now) });
       return;
     case 'heartbeat':
-      context.emit({ kind: 'heartbeat', heartbeat: request.heartbeat, asker });
+      context.emit({ kind: 'heartbeat', heartbeat: request.heartbeat, requester });
       return;
     case 'brokerSet':
-      brokerSets.request(asker, request.request, now);
+      brokerSets.request(requester, request.request, now);
       return;
     case 'readBarrier':
       // Answered by the node's loop, which knows of read index.
-      answerCurrent(context, asker);
+      answerCurrent(context, requester);
       return;
     default:
-      handleStreamRequest(parts, asker, request, now);
+      handleStreamRequest(parts, requester, request, now);
   }
 }
 
@@ -118,41 +118,41 @@ function planRotation({ drills, rotations }: RequestParts, terms: RotationTerms,
 
 function handleStreamRequest(
   { context, sessions }: RequestParts,
-  asker: Asker,
-  request: SessionRequest | UpkeepRequest,
+  requester: Requester,
+  request: SessionRequest | MaintenanceRequest,
   now: Instant,
 ): void {
   switch (request.type) {
     case 'clientSession':
     case 'allocationPoll':
     case 'clientList':
-      sessions.request(asker, request, now);
+      sessions.request(requester, request, now);
       return;
     case 'queuesSeen':
       sessions.queuesSeen(request.group, request.queues, now);
-      answerCurrent(context, asker);
+      answerCurrent(context, requester);
       return;
     case 'sampledAlerts':
       context.alerts.setAll((alert) => isNamed(alert, ...SAMPLED_ALERTS), request.alerts, now);
-      answerCurrent(context, asker);
+      answerCurrent(context, requester);
       return;
     case 'streamAlerts':
       setStreamAlerts(context, request, now);
-      answerCurrent(context, asker);
+      answerCurrent(context, requester);
       return;
     default:
       unreachable(request);
   }
 }
 
-function answerCurrent(context: Context, asker: Asker): void {
+function answerCurrent(context: Context, requester: Requester): void {
   const { appliedIndex: index } = context.state();
-  context.emit({ kind: 'reply', asker, reply: accepted({ kind: 'current', index }) });
+  context.emit({ kind: 'reply', requester, reply: accepted({ kind: 'current', index }) });
 }
 
 function setStreamAlerts(
   context: Context,
-  { group, alerts }: Extract<UpkeepRequest, { type: 'streamAlerts' }>,
+  { group, alerts }: Extract<MaintenanceRequest, { type: 'streamAlerts' }>,
   now: Instant,
 ): void {
   if (findGroup(context.state(), group) === null) return;

@@ -6,21 +6,21 @@
 
 import type { Alert } from '../alerts/board.ts';
 import { Context, type CoordinatorOptions, type Leadership } from '../context/context.ts';
-import type { Asker, CoordinatorEffect } from '../context/effects.ts';
+import type { Requester, CoordinatorEffect } from '../context/effects.ts';
 import { enterPhase, type GroupRun, noteResync } from '../context/group-run.ts';
 import { type BrokerRef, type CoordinatorMessage, isBrokerSetMessage } from '../context/messages.ts';
 import type { ClientRequest } from '../context/requests.ts';
 import type { BrokerAnswer } from '../context/rocketmq-port.ts';
 import { GroupSweep } from '../context/rules.ts';
-import type { SteerDone } from '../context/steering-dispatcher.ts';
+import type { ControlDone } from '../context/control-dispatcher.ts';
 import type { EvidenceRow, Observation } from '../detection/evidence.ts';
-import { Relay } from '../detection/vantages.ts';
-import { activeSteered, superviseActive } from '../groups/active.ts';
+import { Relay } from '../detection/observer-reports.ts';
+import { onActiveControlDone, superviseActive } from '../groups/active.ts';
 import { ServerConfirmations } from '../groups/detection/confirmation.ts';
-import { tendUnableMaster } from '../groups/detection/unable-master.ts';
-import { driveFencing, fencingSteered } from '../groups/fencing.ts';
+import { superviseUnableMaster } from '../groups/detection/unable-master.ts';
+import { driveFencing, onFencingControlDone } from '../groups/fencing.ts';
 import { noteDispute, watchIdentities } from '../groups/identity/identity-watch.ts';
-import { drivePromoting, promotingSteered } from '../groups/promoting.ts';
+import { drivePromoting, onPromotingControlDone } from '../groups/promoting.ts';
 import { RedisReleases } from '../groups/redis-releases.ts';
 import { createReleases, type Releases } from '../groups/releases.ts';
 import { RotationDriver } from '../groups/rotations/rotation-driver.ts';
@@ -28,15 +28,15 @@ import { forgetRemoved } from '../groups/server-changes/stages.ts';
 import { noteBoot, noticeLostGrants, restoreUsersAfterRestart } from '../groups/server-files.ts';
 import { ReturnWatch } from '../groups/site-moves/return-watch.ts';
 import { DrillDriver } from '../groups/site-moves/site-moves.ts';
-import { forgetAbsences } from '../groups/upkeep/absences.ts';
-import { watchObstacles } from '../groups/upkeep/obstacles.ts';
-import { releaseReaders } from '../groups/upkeep/readers.ts';
+import { forgetAbsences } from '../groups/maintenance/absences.ts';
+import { watchObstacles } from '../groups/maintenance/obstacles.ts';
+import { releaseReaders } from '../groups/maintenance/readers.ts';
 import { superviseWatched } from '../groups/watch-only/watch-only.ts';
 import { unreachable } from '../primitives/assert.ts';
 import { type GroupKey, type NodeName, term } from '../primitives/identifiers.ts';
 import type { Instant } from '../primitives/instant.ts';
 import { accepted, type Result, refused } from '../primitives/refusal.ts';
-import type { SteerRequest, SteerResult } from '../promotion/steering.ts';
+import type { ControlRequest, ControlResult } from '../promotion/control.ts';
 import { BrokerSets } from '../rocketmq-sets/broker-sets.ts';
 import type { BrokerHeard } from '../rocketmq-sets/evidence.ts';
 import { SessionRegistry } from '../sessions/registry.ts';
@@ -64,9 +64,9 @@ import {
 } from './watching.ts';
 
 /** An action on a server that this node carries out for the leader. */
-type RelayedAction = Pick<SteerRequest, 'term'>;
+type RelayedAction = Pick<ControlRequest, 'term'>;
 
-const relayKey = ({ term, steerId }: Pick<SteerRequest, 'term' | 'steerId'>): string => `${term}#${steerId}`;
+const relayKey = ({ term, steerId }: Pick<ControlRequest, 'term' | 'steerId'>): string => `${term}#${steerId}`;
 
 /** How often groups are looked at in turns, beside the moments at which something about one is heard. */
 const SWEEP_INTERVAL_MS = 20;
@@ -167,7 +167,7 @@ export class Coordinator {
     this.#now = now;
     this.#nodes.tick(now);
     if (!this.#watched) this.#watchAll(now);
-    for (const done of this.#context.dispatcher.expire(now.monotonicMs)) this.#steeredBy(done, now);
+    for (const done of this.#context.dispatcher.expire(now.monotonicMs)) this.#onControlDone(done, now);
     this.#releases.proceed(now);
     this.#redisReleases.tick(now);
     this.#rotations.tick(now);
@@ -202,13 +202,13 @@ export class Coordinator {
     this.#expiringStops.clear();
     this.sessions.clear();
     for (const [key, { move }] of context.runs)
-      if (move?.asker != null) context.moveAskers.set(`pausing ${key}`, move.asker);
+      if (move?.requester != null) context.moveRequesters.set(`pausing ${key}`, move.requester);
     context.runs.clear();
     context.claims.clear();
     context.resyncs.clear();
     const reply = refused('notLeader', 'Leadership moved; look at pollux history.');
-    for (const asker of context.moveAskers.values()) context.emit({ kind: 'reply', asker, reply });
-    context.moveAskers.clear();
+    for (const requester of context.moveRequesters.values()) context.emit({ kind: 'reply', requester, reply });
+    context.moveRequesters.clear();
     if (next.leading) {
       context.log('info', 'leadership.taken', { term: next.term });
       context.alerts.inherit(now);
@@ -216,7 +216,7 @@ export class Coordinator {
         context.emit({
           kind: 'propose',
           command: { type: 'tier.bootstrap', ...context.options.bootstrap },
-          asker: null,
+          requester: null,
         });
       }
       for (const group of context.state().groups.values()) this.#reconcile(group, now);
@@ -302,14 +302,14 @@ export class Coordinator {
     return this.#context.takeEffects();
   }
 
-  steered(result: SteerResult, now: Instant): CoordinatorEffect[] {
+  controlled(result: ControlResult, now: Instant): CoordinatorEffect[] {
     this.#now = now;
     const relayed = this.#relay.finish(relayKey(result));
     if (relayed !== null)
       this.#context.emit({ kind: 'send', to: relayed.from, message: { type: 'steered', result } });
     else if (result.term === this.#context.leadership.term) {
       const done = this.#context.dispatcher.take(result);
-      if (done !== null) this.#steeredBy(done, now);
+      if (done !== null) this.#onControlDone(done, now);
     }
     return this.#context.takeEffects();
   }
@@ -354,7 +354,7 @@ export class Coordinator {
           ageMs,
         }));
         const declared = seen.filter(({ ref }) => isDeclared(context, ref));
-        context.vantages.record(from, declared, now);
+        context.observerReports.record(from, declared, now);
         for (const { ref, said, ageMs } of declared) this.#servers.note(ref, said, now.monotonicMs - ageMs);
         this.#nodes.receive(from, message.sender, now);
         break;
@@ -367,7 +367,7 @@ export class Coordinator {
           context.emit({ kind: 'steer', broker: message.broker, request: message.request });
         break;
       case 'steered':
-        return this.steered(message.result, now);
+        return this.controlled(message.result, now);
       default:
         unreachable(message);
     }
@@ -375,7 +375,7 @@ export class Coordinator {
   }
 
   /** A client's request, at the leader. */
-  request(asker: Asker, request: ClientRequest, now: Instant): CoordinatorEffect[] {
+  request(requester: Requester, request: ClientRequest, now: Instant): CoordinatorEffect[] {
     const context = this.#context;
     this.#now = now;
     const reconcile = (group: BrokerGroup): void => this.#reconcile(group, now);
@@ -386,11 +386,11 @@ export class Coordinator {
       brokerSets: this.#brokerSets,
       sessions: this.sessions,
     };
-    handleRequest({ ...parts, reconcile, newest: () => this.#now }, asker, request, now);
+    handleRequest({ ...parts, reconcile, newest: () => this.#now }, requester, request, now);
     return context.takeEffects();
   }
 
-  #steeredBy(done: SteerDone, now: Instant): void {
+  #onControlDone(done: ControlDone, now: Instant): void {
     const context = this.#context;
     const group = findGroup(context.state(), done.ref.group);
     if (group === null) return;
@@ -406,13 +406,13 @@ export class Coordinator {
     if (done.outcome.kind === 'done') run.failures.delete(done.ref.replica);
     switch (group.phase.kind) {
       case 'active':
-        activeSteered(context, group, run, done, now);
+        onActiveControlDone(context, group, run, done, now);
         break;
       case 'fencing':
-        fencingSteered(context, group, run, done, now);
+        onFencingControlDone(context, group, run, done, now);
         break;
       case 'promoting':
-        promotingSteered(context, group, group.phase, run, done, now);
+        onPromotingControlDone(context, group, group.phase, run, done, now);
         break;
       default:
         unreachable(group.phase);
@@ -432,7 +432,7 @@ export class Coordinator {
     restoreUsersAfterRestart(context, group, run, now);
     watchIdentities(context, group, run, now, () => this.#now);
     if (isLostToOtherTier(group)) return;
-    tendUnableMaster(context, group, run, now);
+    superviseUnableMaster(context, group, run, now);
     if (group.phase.kind !== 'active') forgetAbsences(context, group, run);
     switch (group.phase.kind) {
       case 'active':
@@ -459,12 +459,12 @@ export class Coordinator {
 
   #answerMove(command: Command, result: Result<null>): void {
     if (command.type !== 'group.fence') return;
-    const asker = this.#context.moveAskers.get(command.recordId);
-    if (asker === undefined) return;
-    this.#context.moveAskers.delete(command.recordId);
+    const requester = this.#context.moveRequesters.get(command.recordId);
+    if (requester === undefined) return;
+    this.#context.moveRequesters.delete(command.recordId);
     const { recordId, epoch } = command;
     const reply = result.ok ? accepted({ kind: 'moveStarted', recordId, epoch } as const) : result;
-    this.#context.emit({ kind: 'reply', asker, reply });
+    this.#context.emit({ kind: 'reply', requester, reply });
   }
 
   /** Tells clients and operators what a command of a group changed; drivers once a tick, however many there were. */

@@ -1,6 +1,6 @@
 /**
  * Which master of a group this node may name to clients. A current node goes by its state, once a new master takes writes.
- * Any other node goes by what the servers prove (`core/promotion/reign-proof.ts`).
+ * Any other node goes by what the servers prove (`core/promotion/epoch-proof.ts`).
  */
 
 import type { Context } from '../context/context.ts';
@@ -8,7 +8,7 @@ import { GroupSweep } from '../context/rules.ts';
 import type { Observation, ServerReport } from '../detection/evidence.ts';
 import type { GroupKey, ReplicaId } from '../primitives/identifiers.ts';
 import type { Instant } from '../primitives/instant.ts';
-import { awaitsSlaves, proveReign, type ReignProof } from '../promotion/reign-proof.ts';
+import { awaitsSlaves, proveEpoch, type EpochProof } from '../promotion/epoch-proof.ts';
 import { findGroup, findReplica } from '../state/queries.ts';
 import type { BrokerGroup } from '../state/state.ts';
 
@@ -80,16 +80,16 @@ export class Discovery {
   #isAwaiting(key: GroupKey, now: Instant): boolean {
     const sinceMs = this.#awaitingSinceMs.get(key);
     if (sinceMs === undefined || now.monotonicMs - sinceMs >= SLAVES_AWAITED_MS) return false;
-    const { state, evidenceStore, vantages } = this.#context;
+    const { state, evidenceStore, observerReports } = this.#context;
     const group = findGroup(state(), key);
     if (group?.phase.kind !== 'active' || group.master === null) return false;
     const ref = { group: key, replica: group.master };
-    const outcomes = [evidenceStore.of(ref)?.newest.outcome, ...vantages.of(ref).map(({ said }) => said)];
+    const outcomes = [evidenceStore.of(ref)?.newest.outcome, ...observerReports.of(ref).map(({ said }) => said)];
     const reports = outcomes.flatMap((outcome) => (outcome?.kind === 'answered' ? [outcome.report] : []));
     return awaitsSlaves(group, reports);
   }
 
-  #proofOf(group: BrokerGroup, now: Instant): ReignProof {
+  #proofOf(group: BrokerGroup, now: Instant): EpochProof {
     if (group.kind !== 'redis') return { kind: 'none' };
     const { evidenceStore, options } = this.#context;
     const sinceMs = now.monotonicMs - options.probeIntervalMs - REPORT_SLACK_MS;
@@ -99,10 +99,10 @@ export class Discovery {
       if (newest?.outcome.kind === 'answered' && newest.atMs - newest.outcome.answerMs > sinceMs)
         reports.set(id, newest.outcome.report);
     }
-    return proveReign(group, reports);
+    return proveEpoch(group, reports);
   }
 
-  #isGranted(key: GroupKey, proof: Extract<ReignProof, { kind: 'enoughFollow' }>, now: Instant): boolean {
+  #isGranted(key: GroupKey, proof: Extract<EpochProof, { kind: 'enoughFollow' }>, now: Instant): boolean {
     const grant = this.#grants.get(key);
     if (grant?.master !== proof.master || now.monotonicMs - grant.askedMs >= GRANT_READS.validMs)
       return false;

@@ -32,7 +32,7 @@ export class ExpiringStops {
       this.#proposedMs = now.monotonicMs;
       const command = { type: 'automatic.expire', scope, untilWallMs, wallMs: now.wallMs } as const;
       context.log('info', 'automaticStop.expired', { scope, untilWallMs });
-      context.emit({ kind: 'propose', command, asker: null });
+      context.emit({ kind: 'propose', command, requester: null });
     }
   }
 

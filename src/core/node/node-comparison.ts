@@ -41,7 +41,7 @@ const differenceText = (difference: Difference): string =>
 
 const ADVICE = {
   steeringSecretDiffers:
-    'A node with the wrong secret can neither watch nor steer Redis, so one more lost node stops all failovers. ' +
+    'A node with the wrong secret can neither watch nor control Redis, so one more lost node stops all failovers. ' +
     'Give all nodes the secret with which the groups were added, and restart those that you changed, one at a time.',
   configurationDiffers:
     'The tier behaves differently by which node leads or is asked. ' +

@@ -10,7 +10,7 @@
  *  - Committed entries are applied in order, once they are on this node's disk. Whoever waits for one is answered after that.
  */
 
-import type { Asker, CoordinatorEffect } from '../context/effects.ts';
+import type { Requester, CoordinatorEffect } from '../context/effects.ts';
 import type { BrokerRef } from '../context/messages.ts';
 import type { ClientRequest } from '../context/requests.ts';
 import type { ClientFigures } from '../context/session-requests.ts';
@@ -29,7 +29,7 @@ import { lowestTerm } from '../state/tier/restore.ts';
 import { AppliedState } from './applied-state.ts';
 import { Coordinator } from './coordinator.ts';
 import type { MasterStanding } from './discovery.ts';
-import { type NodeFigures, type NodeStatus, nodeStatus } from './face.ts';
+import { type NodeFigures, type NodeStatus, nodeStatus } from './node-api.ts';
 import { Currency, LeaderWatch, mayDecide } from './leader-watch.ts';
 import { NodeComparison } from './node-comparison.ts';
 import type { NodeFinding } from './node-health.ts';
@@ -39,7 +39,7 @@ import { RequestRouter } from './request-router.ts';
 import { Snapshots } from './snapshots.ts';
 
 /**
- * Whether this input has to wait while a batch is on its way to the disk. Only consensus has such inputs; evidence, steering
+ * Whether this input has to wait while a batch is on its way to the disk. Only consensus has such inputs; evidence, control
  * and requests never wait.
  */
 export function waitsForDisk(input: NodeInput, raft: Pick<RaftCore, 'mayStepAhead'>): boolean {
@@ -116,7 +116,7 @@ export class NodeLoop {
   #isSettleAsked = false;
   readonly #snapshots: Snapshots;
   /** Heartbeats held by the driver here, by id, for whoever asked. */
-  readonly #heartbeats = new Map<number, Asker>();
+  readonly #heartbeats = new Map<number, Requester>();
   #nextId: number;
   readonly #leaderWatch = new LeaderWatch();
   readonly #currency: Currency;
@@ -146,7 +146,7 @@ export class NodeLoop {
       checkLevel: this.#checkLevel,
       unappended: () => this.#proposals.count,
       isCurrent: (at) => this.isCurrent(at),
-      decide: (asker, request, at) => this.#decide(asker, request, at),
+      decide: (requester, request, at) => this.#decide(requester, request, at),
     });
   }
 
@@ -305,7 +305,7 @@ export class NodeLoop {
         this.#perform(this.#coordinator.freshlyProbed(input.probeId, input.observation, now));
         return;
       case 'steered':
-        this.#perform(this.#coordinator.steered(input.result, now));
+        this.#perform(this.#coordinator.controlled(input.result, now));
         return;
       case 'broker':
         this.#perform(this.#coordinator.brokerHeard(input.heard, now));
@@ -314,11 +314,11 @@ export class NodeLoop {
         this.#perform(this.#coordinator.brokerAnswered(input.askId, input.answer, now));
         return;
       case 'heartbeatAnswered': {
-        const asker = this.#heartbeats.get(input.heartbeatId);
+        const requester = this.#heartbeats.get(input.heartbeatId);
         this.#heartbeats.delete(input.heartbeatId);
-        if (asker === undefined) return;
+        if (requester === undefined) return;
         this.#out.answer(
-          asker,
+          requester,
           input.orders.ok ? accepted({ kind: 'orders', orders: input.orders.value }) : input.orders,
         );
         return;
@@ -340,7 +340,7 @@ export class NodeLoop {
   #tick(now: Instant): void {
     this.#raft.raiseTerm(lowestTerm(this.state()), now.monotonicMs);
     this.#raft.tick(now.monotonicMs);
-    for (const { asker, reply } of this.#pending.expire(now.monotonicMs)) this.#out.answer(asker, reply);
+    for (const { requester, reply } of this.#pending.expire(now.monotonicMs)) this.#out.answer(requester, reply);
     this.#clients.tick(now);
     this.#noticeLeadership(now);
     this.#giveWay(now);
@@ -351,14 +351,14 @@ export class NodeLoop {
   }
 
   /** A client's request, at the leader. */
-  #decide(asker: Asker, request: ClientRequest, now: Instant): void {
+  #decide(requester: Requester, request: ClientRequest, now: Instant): void {
     const index = this.#raft.status().lastIndex + this.#proposals.count + 1;
     const fits =
       request.type === 'propose'
         ? this.#applied.budget().checkProposal(request.command, index)
         : accepted(null);
-    if (fits.ok) this.#perform(this.#coordinator.request(asker, request, now));
-    else this.#out.answer(asker, fits);
+    if (fits.ok) this.#perform(this.#coordinator.request(requester, request, now));
+    else this.#out.answer(requester, fits);
   }
 
   #fromPeer(from: NodeName, message: PeerMessage, now: Instant): void {
@@ -403,11 +403,11 @@ export class NodeLoop {
           this.#out.coordinator(effect.to, effect.message);
           break;
         case 'reply':
-          this.#out.answer(effect.asker, effect.reply);
+          this.#out.answer(effect.requester, effect.reply);
           break;
         case 'heartbeat': {
-          const heartbeatId = effect.asker === null ? null : this.#takeId();
-          if (heartbeatId !== null && effect.asker !== null) this.#heartbeats.set(heartbeatId, effect.asker);
+          const heartbeatId = effect.requester === null ? null : this.#takeId();
+          if (heartbeatId !== null && effect.requester !== null) this.#heartbeats.set(heartbeatId, effect.requester);
           this.#out.push({ kind: 'heartbeat', heartbeatId, heartbeat: effect.heartbeat });
           break;
         }
@@ -519,7 +519,7 @@ export class NodeLoop {
       const fields = { node, meaning: OLDER_COPY };
       this.#out.push({ kind: 'log', level: 'warn', event: 'olderCopyOfDirectory', fields });
       const command = { type: 'member.join', node, directoryId, isReplacement: true } as const;
-      this.#perform([{ kind: 'propose', asker: null, command }]);
+      this.#perform([{ kind: 'propose', requester: null, command }]);
     }
   }
 

@@ -2,7 +2,7 @@
  * Requests under way: who waits for what, the commands of the next append, and the effects of one step. Everything that
  * waits has a deadline, so that a caller always gets an answer: the outcome, or that it is not known.
  */
-import type { Asker, CoordinatorEffect } from '../context/effects.ts';
+import type { Requester, CoordinatorEffect } from '../context/effects.ts';
 import type { CoordinatorMessage } from '../context/messages.ts';
 import type { ClientReply, ReplyValue } from '../context/requests.ts';
 import type { NodeName } from '../primitives/identifiers.ts';
@@ -15,15 +15,15 @@ import type { Command } from '../state/command.ts';
 import { encodeCommand } from '../state/command-codec.ts';
 import type { NodeEffect } from './ports.ts';
 
-type Waiting = { readonly asker: Asker; readonly deadlineMs: number };
+type Waiting = { readonly requester: Requester; readonly deadlineMs: number };
 type WaitingForIndex = Waiting & { readonly term: number };
 /** Of a request that the leader has: whether its client wants to see the outcome on this node. */
 type Forwarded = Waiting & { readonly untilApplied: boolean };
 
-type Answer = { readonly asker: Asker; readonly reply: ClientReply };
+type Answer = { readonly requester: Requester; readonly reply: ClientReply };
 
-const outcomeUnknown = (asker: Asker, code: 'timedOut' | 'notLeader'): Answer => ({
-  asker,
+const outcomeUnknown = (requester: Requester, code: 'timedOut' | 'notLeader'): Answer => ({
+  requester,
   reply: refused(
     code,
     code === 'timedOut'
@@ -51,50 +51,50 @@ export function createPendingRequests(requestTimeoutMs: number) {
     /** `unappended` further ones are about to be noted. */
     isFull: (unappended: number): boolean => size() + unappended >= LIMITS.requestsInFlight,
 
-    waitForCommit(index: number, term: number, asker: Asker, nowMs: number): void {
-      proposals.set(index, { asker, term, deadlineMs: nowMs + requestTimeoutMs });
+    waitForCommit(index: number, term: number, requester: Requester, nowMs: number): void {
+      proposals.set(index, { requester, term, deadlineMs: nowMs + requestTimeoutMs });
     },
 
-    /** The asker of the command applied at `index`; a different term means that its command was overwritten. */
-    committed(index: number, term: number): { readonly asker: Asker; readonly own: boolean } | null {
+    /** The requester of the command applied at `index`; a different term means that its command was overwritten. */
+    committed(index: number, term: number): { readonly requester: Requester; readonly own: boolean } | null {
       const waiting = proposals.get(index);
       if (waiting === undefined) return null;
       proposals.delete(index);
-      return { asker: waiting.asker, own: waiting.term === term };
+      return { requester: waiting.requester, own: waiting.term === term };
     },
 
-    waitForForward(forwardId: number, asker: Asker, untilApplied: boolean, nowMs: number): void {
-      forwards.set(forwardId, { asker, untilApplied, deadlineMs: nowMs + requestTimeoutMs });
+    waitForForward(forwardId: number, requester: Requester, untilApplied: boolean, nowMs: number): void {
+      forwards.set(forwardId, { requester, untilApplied, deadlineMs: nowMs + requestTimeoutMs });
     },
-    takeForward(forwardId: number): Pick<Forwarded, 'asker' | 'untilApplied'> | null {
+    takeForward(forwardId: number): Pick<Forwarded, 'requester' | 'untilApplied'> | null {
       const waiting = forwards.get(forwardId);
       forwards.delete(forwardId);
       return waiting ?? null;
     },
 
-    waitForRead(readId: number, asker: Asker, nowMs: number): void {
-      reads.set(readId, { asker, deadlineMs: nowMs + requestTimeoutMs });
+    waitForRead(readId: number, requester: Requester, nowMs: number): void {
+      reads.set(readId, { requester, deadlineMs: nowMs + requestTimeoutMs });
     },
-    takeRead(readId: number): Asker | null {
+    takeRead(readId: number): Requester | null {
       const waiting = reads.get(readId);
       reads.delete(readId);
-      return waiting?.asker ?? null;
+      return waiting?.requester ?? null;
     },
 
-    waitForApplied(value: ReplyValue & { readonly index: number }, asker: Asker, nowMs: number): void {
-      barriers.push({ value, asker, deadlineMs: nowMs + requestTimeoutMs });
+    waitForApplied(value: ReplyValue & { readonly index: number }, requester: Requester, nowMs: number): void {
+      barriers.push({ value, requester, deadlineMs: nowMs + requestTimeoutMs });
     },
     applied(appliedIndex: number): Answer[] {
       if (barriers.length === 0) return [];
       const reached = barriers.filter(({ value }) => value.index <= appliedIndex);
       if (reached.length > 0) barriers = barriers.filter(({ value }) => value.index > appliedIndex);
-      return reached.map(({ asker, value }) => ({ asker, reply: { ok: true, value } }));
+      return reached.map(({ requester, value }) => ({ requester, reply: { ok: true, value } }));
     },
 
     /** Leadership is gone: nobody here will learn what became of their proposals. */
     leadershipLost(): Answer[] {
-      const answers = [...proposals.values(), ...reads.values()].map(({ asker }) =>
-        outcomeUnknown(asker, 'notLeader'),
+      const answers = [...proposals.values(), ...reads.values()].map(({ requester }) =>
+        outcomeUnknown(requester, 'notLeader'),
       );
       proposals.clear();
       reads.clear();
@@ -106,14 +106,14 @@ export function createPendingRequests(requestTimeoutMs: number) {
       nextDeadlineCheckMs = nowMs + requestTimeoutMs / 20;
       const answers: Answer[] = [];
       for (const waiting of [proposals, forwards, reads]) {
-        for (const [key, { asker, deadlineMs }] of waiting) {
+        for (const [key, { requester, deadlineMs }] of waiting) {
           if (deadlineMs > nowMs) continue;
           waiting.delete(key);
-          answers.push(outcomeUnknown(asker, 'timedOut'));
+          answers.push(outcomeUnknown(requester, 'timedOut'));
         }
       }
       for (const barrier of barriers.filter(({ deadlineMs }) => deadlineMs <= nowMs)) {
-        answers.push(outcomeUnknown(barrier.asker, 'timedOut'));
+        answers.push(outcomeUnknown(barrier.requester, 'timedOut'));
       }
       barriers = barriers.filter(({ deadlineMs }) => deadlineMs > nowMs);
       return answers;
@@ -139,17 +139,17 @@ export class Outgoing {
   }
 
   /** To a client of this node, or to the node that passed its client's request on. */
-  answer(asker: Asker, reply: ClientReply): void {
-    if (asker.kind === 'local') {
-      this.push({ kind: 'reply', requestId: asker.requestId, reply });
+  answer(requester: Requester, reply: ClientReply): void {
+    if (requester.kind === 'local') {
+      this.push({ kind: 'reply', requestId: requester.requestId, reply });
       return;
     }
-    const message = { kind: 'forwardReply', forwardId: asker.forwardId, reply } as const;
-    this.push({ kind: 'send', to: asker.node, message });
+    const message = { kind: 'forwardReply', forwardId: requester.forwardId, reply } as const;
+    this.push({ kind: 'send', to: requester.node, message });
   }
 
-  answerAll(answers: readonly { readonly asker: Asker; readonly reply: ClientReply }[]): void {
-    for (const { asker, reply } of answers) this.answer(asker, reply);
+  answerAll(answers: readonly { readonly requester: Requester; readonly reply: ClientReply }[]): void {
+    for (const { requester, reply } of answers) this.answer(requester, reply);
   }
 
   take(): readonly NodeEffect[] {
@@ -164,7 +164,7 @@ type Proposal = Extract<CoordinatorEffect, { kind: 'propose' }>;
 const NONE: readonly Proposal[] = [];
 
 /**
- * Commands on their way into the log. Those that arrive in one turn are appended together. Each asker is then either noted
+ * Commands on their way into the log. Those that arrive in one turn are appended together. Each requester is then either noted
  * as waiting for its log index, or told at once that the command was not taken.
  */
 export class Proposals {
@@ -192,24 +192,24 @@ export class Proposals {
     if (proposals.length === 0) return NONE;
     const encoded = proposals.map(({ command }) => encodeCommand(command));
     const appended = raft.propose(encoded, now.monotonicMs);
-    proposals.forEach(({ asker }, position) => {
-      if (asker === null) return;
+    proposals.forEach(({ requester }, position) => {
+      if (requester === null) return;
       const index = appended?.indexes[position];
       if (appended === null || index === undefined) {
         const why = 'Leadership moved before the command was taken; nothing was changed.';
-        out.answer(asker, refused('notLeader', why));
-      } else pending.waitForCommit(index, appended.term, asker, now.monotonicMs);
+        out.answer(requester, refused('notLeader', why));
+      } else pending.waitForCommit(index, appended.term, requester, now.monotonicMs);
     });
     return appended === null ? proposals : NONE;
   }
 
   /** What this node proposes by itself should have asked for the level first: nobody else hears of the refusal. */
-  #isKnownToAll({ command, asker }: Proposal, out: Outgoing): boolean {
+  #isKnownToAll({ command, requester }: Proposal, out: Outgoing): boolean {
     const checked = this.#checkLevel(command);
     if (checked.ok) return true;
     const fields = { type: command.type, refusal: checked.refusal };
-    if (asker === null) out.push({ kind: 'log', level: 'error', event: 'proposal.aboveLevel', fields });
-    else out.answer(asker, checked);
+    if (requester === null) out.push({ kind: 'log', level: 'error', event: 'proposal.aboveLevel', fields });
+    else out.answer(requester, checked);
     return false;
   }
 }

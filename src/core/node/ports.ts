@@ -12,7 +12,7 @@ import type { Observation } from '../detection/evidence.ts';
 import type { Epoch, GroupKey, NodeName } from '../primitives/identifiers.ts';
 import type { Instant } from '../primitives/instant.ts';
 import type { Result } from '../primitives/refusal.ts';
-import type { SteerRequest, SteerResult, SteerTarget } from '../promotion/steering.ts';
+import type { ControlRequest, ControlResult, ControlTarget } from '../promotion/control.ts';
 import type { PersistBatch, RaftMessage, RaftOptions, RaftSnapshot, RestoredLog } from '../raft/types.ts';
 import type { BrokerHeard } from '../rocketmq-sets/evidence.ts';
 import type { KeptTail } from '../state/state.ts';
@@ -93,9 +93,9 @@ export type DriverPort = {
   /** Called for every observation of an established or fresh probe. */
   onObservation(handler: (observation: Observation) => void): void;
   /** One probe on a new connection, answered within `timeoutMs`. */
-  probeFresh(target: SteerTarget, timeoutMs: number): Promise<Observation>;
+  probeFresh(target: ControlTarget, timeoutMs: number): Promise<Observation>;
   /** Performs one action; never rejects. */
-  steer(request: SteerRequest): Promise<SteerResult>;
+  control(request: ControlRequest): Promise<ControlResult>;
   close(): Promise<void>;
 };
 
@@ -110,7 +110,7 @@ export type NodeInput =
   | { readonly kind: 'request'; readonly requestId: number; readonly request: ClientRequest }
   | { readonly kind: 'observed'; readonly observation: Observation }
   | { readonly kind: 'freshlyProbed'; readonly probeId: number; readonly observation: Observation }
-  | { readonly kind: 'steered'; readonly result: SteerResult }
+  | { readonly kind: 'steered'; readonly result: ControlResult }
   /** Orders for a broker whose heartbeat was held; `orders` is a refusal when the broker is unknown. */
   | {
       readonly kind: 'heartbeatAnswered';

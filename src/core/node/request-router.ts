@@ -3,7 +3,7 @@
  * only true once this node's state has caught up waits for that. Every request gets an answer.
  */
 
-import type { Asker } from '../context/effects.ts';
+import type { Requester } from '../context/effects.ts';
 import {
   type ClientReply,
   type ClientRequest,
@@ -65,7 +65,7 @@ type RequestRouterParts = {
   /** Whether the applied state is known to be the tier's. */
   readonly isCurrent: (now: Instant) => boolean;
   /** The leader's own answer. */
-  readonly decide: (asker: Asker, request: ClientRequest, now: Instant) => void;
+  readonly decide: (requester: Requester, request: ClientRequest, now: Instant) => void;
 };
 
 export class RequestRouter {
@@ -76,11 +76,11 @@ export class RequestRouter {
     this.#parts = parts;
   }
 
-  request(asker: Asker, request: ClientRequest, now: Instant): void {
+  request(requester: Requester, request: ClientRequest, now: Instant): void {
     const { raft, pending, applied, out, unappended, checkLevel, decide } = this.#parts;
     if (isSessionRequest(request)) {
-      const routed = this.#routeSession(asker, request, now);
-      if (!routed.ok) out.answer(asker, routed);
+      const routed = this.#routeSession(requester, request, now);
+      if (!routed.ok) out.answer(requester, routed);
       return;
     }
     const known =
@@ -88,21 +88,21 @@ export class RequestRouter {
         ? checkLevel(request.command)
         : checkAlignmentLevel(request, applied.state().featureLevel);
     if (!known.ok) {
-      out.answer(asker, known);
+      out.answer(requester, known);
       return;
     }
     if (pending.isFull(unappended())) {
       const why = 'Too many requests are under way on this node; try again shortly.';
-      out.answer(asker, refused('overloaded', why));
+      out.answer(requester, refused('overloaded', why));
       return;
     }
     if (raft.status().role === 'leader') {
-      if (request.type === 'readBarrier') this.#readBarrier(asker, request.isLeaseEnough === true, now);
-      else if (mayDecide(raft.status(), applied.state())) decide(asker, request, now);
-      else out.answer(asker, refused('noLeader', TAKING_OVER));
+      if (request.type === 'readBarrier') this.#readBarrier(requester, request.isLeaseEnough === true, now);
+      else if (mayDecide(raft.status(), applied.state())) decide(requester, request, now);
+      else out.answer(requester, refused('noLeader', TAKING_OVER));
       return;
     }
-    this.#passOn(asker, request, now);
+    this.#passOn(requester, request, now);
   }
 
   /** What the leader made of a request that was passed on. */
@@ -112,22 +112,22 @@ export class RequestRouter {
     if (client !== null) out.answer(client, reply);
     const waiting = pending.takeForward(forwardId);
     if (waiting === null) return;
-    if (reply.ok && isTrueOnceApplied(reply.value)) this.#awaitApplied(reply.value, waiting.asker, now);
+    if (reply.ok && isTrueOnceApplied(reply.value)) this.#awaitApplied(reply.value, waiting.requester, now);
     else if (reply.ok && reply.value.kind === 'committed' && waiting.untilApplied)
-      this.#awaitApplied(reply.value, waiting.asker, now);
-    else out.answer(waiting.asker, reply);
+      this.#awaitApplied(reply.value, waiting.requester, now);
+    else out.answer(waiting.requester, reply);
   }
 
   /** A read that a quorum confirmed, good from `index` on. */
   readConfirmed(readId: number, index: number, now: Instant): void {
-    const asker = this.#parts.pending.takeRead(readId);
-    if (asker !== null) this.#awaitApplied({ kind: 'current', index }, asker, now);
+    const requester = this.#parts.pending.takeRead(readId);
+    if (requester !== null) this.#awaitApplied({ kind: 'current', index }, requester, now);
   }
 
   readRefused(readId: number): void {
-    const asker = this.#parts.pending.takeRead(readId);
+    const requester = this.#parts.pending.takeRead(readId);
     const why = 'Leadership moved while the read was being confirmed; try again.';
-    if (asker !== null) this.#parts.out.answer(asker, refused('noLeader', why));
+    if (requester !== null) this.#parts.out.answer(requester, refused('noLeader', why));
   }
 
   committed(at: { readonly index: number; readonly term: number }, result: Result<null>): void {
@@ -135,7 +135,7 @@ export class RequestRouter {
     if (waiting === null) return;
     const why = 'Another leader took this place in the log; nothing was changed.';
     const answer = result.ok ? accepted({ kind: 'committed', index: at.index } as const) : result;
-    this.#parts.out.answer(waiting.asker, waiting.own ? answer : refused('notLeader', why));
+    this.#parts.out.answer(waiting.requester, waiting.own ? answer : refused('notLeader', why));
   }
 
   /** The own state has moved on. */
@@ -145,19 +145,19 @@ export class RequestRouter {
   }
 
   tick(now: Instant): void {
-    for (const asker of this.#sessionForwards.takeOverdue(now.monotonicMs))
+    for (const requester of this.#sessionForwards.takeOverdue(now.monotonicMs))
       this.#parts.out.answer(
-        asker,
+        requester,
         refused('noLeader', 'The leader did not answer in time; try again shortly.'),
       );
   }
 
   /** Clients have to report to the next leader before it deals. */
   leaderChanged(): void {
-    for (const asker of this.#sessionForwards.takeAll()) this.#parts.out.answer(asker, LEADER_CHANGED);
+    for (const requester of this.#sessionForwards.takeAll()) this.#parts.out.answer(requester, LEADER_CHANGED);
   }
 
-  #routeSession(asker: Asker, request: SessionRequest, now: Instant): Result<null> {
+  #routeSession(requester: Requester, request: SessionRequest, now: Instant): Result<null> {
     const { raft, applied, out, takeId, isCurrent, decide } = this.#parts;
     if (applied.state().featureLevel < CONSUMERS_LEVEL) {
       // A node that is behind must not send clients back to reading without a session.
@@ -168,12 +168,12 @@ export class RequestRouter {
     const status = raft.status();
     if (status.role === 'leader') {
       if (!mayDecide(status, applied.state())) return refused('noLeader', TAKING_OVER);
-      decide(asker, request, now);
+      decide(requester, request, now);
       return accepted(null);
     }
-    if (status.leader === null || asker.kind === 'peer') return refused('noLeader', NO_LEADER);
+    if (status.leader === null || requester.kind === 'peer') return refused('noLeader', NO_LEADER);
     const forwardId = takeId();
-    if (!this.#sessionForwards.add(forwardId, asker, request, now.monotonicMs))
+    if (!this.#sessionForwards.add(forwardId, requester, request, now.monotonicMs))
       return refused(
         'overloaded',
         'Too many reports of clients are under way on this node; try another one.',
@@ -182,18 +182,18 @@ export class RequestRouter {
     return accepted(null);
   }
 
-  #passOn(asker: Asker, request: ClientRequest, now: Instant): void {
+  #passOn(requester: Requester, request: ClientRequest, now: Instant): void {
     const { raft, pending, out, takeId } = this.#parts;
     if (request.type === 'heartbeat')
       out.push({ kind: 'heartbeat', heartbeatId: null, heartbeat: request.heartbeat });
     const { leader } = raft.status();
-    if (leader === null || asker.kind === 'peer') {
-      out.answer(asker, refused('noLeader', NO_LEADER));
+    if (leader === null || requester.kind === 'peer') {
+      out.answer(requester, refused('noLeader', NO_LEADER));
       return;
     }
     const fit = checkRequest(request);
     if (!fit.ok) {
-      out.answer(asker, fit);
+      out.answer(requester, fit);
       return;
     }
     const forwardId = takeId();
@@ -201,26 +201,26 @@ export class RequestRouter {
       request.type === 'alignGroup' ||
       request.type === 'brokerSet' ||
       (request.type === 'propose' && request.untilApplied === true);
-    pending.waitForForward(forwardId, asker, untilApplied, now.monotonicMs);
+    pending.waitForForward(forwardId, requester, untilApplied, now.monotonicMs);
     out.push({ kind: 'send', to: leader, message: { kind: 'forward', forwardId, request } });
   }
 
-  #readBarrier(asker: Asker, isLeaseEnough: boolean, now: Instant): void {
+  #readBarrier(requester: Requester, isLeaseEnough: boolean, now: Instant): void {
     const { raft, pending, out, takeId } = this.#parts;
     const { leaseUntilMs, hasCommittedInTerm, commitIndex } = raft.status();
     if (isLeaseEnough && hasCommittedInTerm && now.monotonicMs < leaseUntilMs) {
-      out.answer(asker, accepted({ kind: 'current', index: commitIndex }));
+      out.answer(requester, accepted({ kind: 'current', index: commitIndex }));
       return;
     }
     const readId = takeId();
-    pending.waitForRead(readId, asker, now.monotonicMs);
+    pending.waitForRead(readId, requester, now.monotonicMs);
     if (raft.requestRead(readId, now.monotonicMs)) return;
     pending.takeRead(readId);
-    out.answer(asker, refused('noLeader', 'This leader cannot confirm reads yet; try again shortly.'));
+    out.answer(requester, refused('noLeader', 'This leader cannot confirm reads yet; try again shortly.'));
   }
 
-  #awaitApplied(value: ReplyValue & { readonly index: number }, asker: Asker, now: Instant): void {
-    this.#parts.pending.waitForApplied(value, asker, now.monotonicMs);
+  #awaitApplied(value: ReplyValue & { readonly index: number }, requester: Requester, now: Instant): void {
+    this.#parts.pending.waitForApplied(value, requester, now.monotonicMs);
     this.applied();
   }
 }

@@ -124,7 +124,7 @@ function conditionOfReport(group: BrokerGroup, { id, stranger }: Replica, report
   if (stranger != null) return { state: 'failing', detail: "it is not proven to be the group's server" };
   if (report.loading) return { state: 'loading', detail: 'it reads its data in' };
   if (report.diskFailure !== undefined) return { state: 'failing', detail: 'it cannot write to its disk' };
-  // Between two reigns no server has a role or a link.
+  // Between two epochs no server has a role or a link.
   if (group.phase.kind !== 'active' || group.master === null) return UP;
   if ((id === group.master) !== (role === 'master'))
     return { state: 'wrongRole', detail: `it answers as a ${role}` };
@@ -193,7 +193,7 @@ export class ServerWatch {
         return last !== undefined && nowMs - last.seenMs < limitMs ? last.report : null;
       },
       reachedBy: (group, replica) => {
-        const others = context.vantages.reaching({ group, replica }).map(({ node }) => node);
+        const others = context.observerReports.reaching({ group, replica }).map(({ node }) => node);
         const isReached = (context.evidenceStore.of({ group, replica })?.heardAtMs ?? null) !== null;
         return (isReached ? [context.options.self, ...others] : others).sort();
       },
@@ -270,7 +270,7 @@ export class ServerWatch {
     const own =
       evidence === null ? [] : [{ node: self, said: evidence.newest.outcome, seenMs: evidence.newest.atMs }];
     const isEnough = own[0]?.said.kind === 'answered' && now.monotonicMs - ownMs < limitMs;
-    const told = isEnough ? [] : context.vantages.of(ref).filter(({ node }) => context.hears(node, now));
+    const told = isEnough ? [] : context.observerReports.of(ref).filter(({ node }) => context.hears(node, now));
     // An older word of another node counts only if that node had an answer long after this one had its last.
     const delayMs = sharingDelayMs(this.#last.size, SHARED_AT_ONCE);
     const current = [...own, ...told].filter(
@@ -295,8 +295,8 @@ export class ServerWatch {
       return { state: 'unknown', detail: unasked[0].obstacle.detail };
     const watchedMs = now.monotonicMs - (context.watchingSinceMs.get(group.key) ?? Infinity);
     // A witness may have no route to any server.
-    const hasVantage = ownMs > -Infinity || told.length > 0;
-    return hasVantage && Math.min(listenedMs, watchedMs) >= limitMs ? SILENT : UNKNOWN;
+    const hasObserver = ownMs > -Infinity || told.length > 0;
+    return hasObserver && Math.min(listenedMs, watchedMs) >= limitMs ? SILENT : UNKNOWN;
   }
 }
 
@@ -364,13 +364,13 @@ function brokerCondition(
 ): Condition {
   const { self } = context.options;
   const delayMs = sharingDelayMs(brokers, LIMITS.brokersSeenAtOnce);
-  const ownAgeMs = rows.find(({ vantage }) => vantage === self)?.ageMs ?? Infinity;
-  const current = rows.filter(({ vantage }) => vantage === self || context.hears(vantage, now));
+  const ownAgeMs = rows.find(({ observer }) => observer === self)?.ageMs ?? Infinity;
+  const current = rows.filter(({ observer }) => observer === self || context.hears(observer, now));
   const isRecent = (ageMs: number): boolean => ageMs < limitMs + (ownAgeMs - ageMs > limitMs ? delayMs : 0);
   if (current.some(({ isClosed, ageMs }) => !isClosed && isRecent(ageMs))) return UP;
   if (current.some(({ isClosed }) => isClosed)) return { state: 'down', detail: 'its connection ended' };
-  const hasVantage = current.length > 0 || context.leadership.leader !== null;
-  return hasVantage && listenedMs >= limitMs ? SILENT : UNKNOWN;
+  const hasObserver = current.length > 0 || context.leadership.leader !== null;
+  return hasObserver && listenedMs >= limitMs ? SILENT : UNKNOWN;
 }
 
 function brokerRow(

@@ -2,7 +2,7 @@
  * Requests of producers and consumers that a follower has passed on. The leader holds thousands of them open, so they are
  * counted apart from those of operators and brokers. They change nothing, so their outcome is never in doubt.
  */
-import type { Asker } from '../context/effects.ts';
+import type { Requester } from '../context/effects.ts';
 import type { SessionRequest } from '../context/session-requests.ts';
 import { SESSION_LIMITS } from '../sessions/limits.ts';
 
@@ -10,39 +10,39 @@ export class SessionForwards {
   /** In the order of their deadlines. */
   readonly #waiting = new Map<
     number,
-    { readonly asker: Asker; readonly bytes: number; readonly deadlineMs: number }
+    { readonly requester: Requester; readonly bytes: number; readonly deadlineMs: number }
   >();
   #bytes = 0;
 
   /** False where there is no room. */
-  add(forwardId: number, asker: Asker, request: SessionRequest, nowMs: number): boolean {
+  add(forwardId: number, requester: Requester, request: SessionRequest, nowMs: number): boolean {
     const bytes = JSON.stringify(request).length;
     if (this.#waiting.size >= SESSION_LIMITS.forwards || this.#bytes + bytes > SESSION_LIMITS.forwardBytes)
       return false;
     this.#bytes += bytes;
-    this.#waiting.set(forwardId, { asker, bytes, deadlineMs: nowMs + SESSION_LIMITS.forwardMs });
+    this.#waiting.set(forwardId, { requester, bytes, deadlineMs: nowMs + SESSION_LIMITS.forwardMs });
     return true;
   }
 
-  take(forwardId: number): Asker | null {
+  take(forwardId: number): Requester | null {
     const waiting = this.#waiting.get(forwardId);
     if (waiting === undefined) return null;
     this.#waiting.delete(forwardId);
     this.#bytes -= waiting.bytes;
-    return waiting.asker;
+    return waiting.requester;
   }
 
-  takeOverdue(nowMs: number): Asker[] {
-    const overdue: Asker[] = [];
-    for (const [forwardId, { asker, deadlineMs }] of this.#waiting) {
+  takeOverdue(nowMs: number): Requester[] {
+    const overdue: Requester[] = [];
+    for (const [forwardId, { requester, deadlineMs }] of this.#waiting) {
       if (deadlineMs > nowMs) break;
       this.take(forwardId);
-      overdue.push(asker);
+      overdue.push(requester);
     }
     return overdue;
   }
 
-  takeAll(): Asker[] {
+  takeAll(): Requester[] {
     return this.takeOverdue(Number.POSITIVE_INFINITY);
   }
 }

@@ -5,7 +5,7 @@ import { releasedGroup } from '../alerts/released.ts';
 import { finish, type Steps, VALUE_WORK_BYTES } from '../primitives/steps.ts';
 import { activeSyncSet } from '../state/queries.ts';
 import type { BrokerGroup, MetadataState } from '../state/state.ts';
-import type { NodeFace } from './face.ts';
+import type { NodeApi } from './node-api.ts';
 import type { ServerHealth } from './server-health.ts';
 
 /** `critical`: writes stand still somewhere, or no failover could come. `warning`: anything else that is amiss. */
@@ -60,22 +60,22 @@ const alertTrouble = (alert: Alert): Trouble => ({
   who: alert.subject.node ?? releasedGroup(alert.subject),
 });
 
-type HealthFace = Pick<NodeFace, 'state' | 'isCurrent' | 'alerts' | 'nodeHealth'>;
+type HealthApi = Pick<NodeApi, 'state' | 'isCurrent' | 'alerts' | 'nodeHealth'>;
 
 function* troublesOfTier(
-  face: HealthFace,
+  nodeApi: HealthApi,
   servers: Iterable<ServerHealth>,
   nodeAlerts: readonly Alert[],
 ): Generator<Trouble | null> {
-  const { self, nodes } = face.nodeHealth();
+  const { self, nodes } = nodeApi.nodeHealth();
   yield* nodeAlerts.filter(isTrouble).map(alertTrouble);
   for (const { node, state } of nodes)
     if (state === 'unknown') yield { isCritical: false, what: 'not heard yet', who: node };
   for (const server of servers) yield isServerWell(server) ? null : serverTrouble(server);
-  yield* stateTroubles(face.state());
-  for (const alert of face.alerts().filter(isTrouble)) yield alertTrouble(alert);
-  if (face.state().tierId === null) yield { isCritical: true, what: 'in no tier yet', who: self };
-  else if (!face.isCurrent()) yield { isCritical: false, what: 'not current', who: self };
+  yield* stateTroubles(nodeApi.state());
+  for (const alert of nodeApi.alerts().filter(isTrouble)) yield alertTrouble(alert);
+  if (nodeApi.state().tierId === null) yield { isCritical: true, what: 'in no tier yet', who: self };
+  else if (!nodeApi.isCurrent()) yield { isCritical: false, what: 'not current', who: self };
 }
 
 function reasonOf(what: string, all: ReadonlySet<string>): string {
@@ -87,12 +87,12 @@ function reasonOf(what: string, all: ReadonlySet<string>): string {
 
 /** One reason for each kind of trouble, the critical ones first. `servers` may leave out those that are well. */
 export function* judgeHealth(
-  face: HealthFace,
+  nodeApi: HealthApi,
   servers: Iterable<ServerHealth>,
   nodeAlerts: readonly Alert[],
 ): Steps<TierHealth> {
   const [critical, others] = [new Map<string, Set<string>>(), new Map<string, Set<string>>()];
-  for (const trouble of troublesOfTier(face, servers, nodeAlerts)) {
+  for (const trouble of troublesOfTier(nodeApi, servers, nodeAlerts)) {
     if (trouble !== null) {
       const names = trouble.isCritical ? critical : others;
       names.set(trouble.what, (names.get(trouble.what) ?? new Set<string>()).add(trouble.who));
@@ -104,7 +104,7 @@ export function* judgeHealth(
 }
 
 export const tierHealth = (
-  face: HealthFace,
+  nodeApi: HealthApi,
   servers: readonly ServerHealth[],
   nodeAlerts: readonly Alert[],
-): TierHealth => finish(judgeHealth(face, servers, nodeAlerts));
+): TierHealth => finish(judgeHealth(nodeApi, servers, nodeAlerts));

@@ -4,7 +4,7 @@
  */
 import { LIMITS } from '../primitives/limits.ts';
 import { accepted, type Result, refused } from '../primitives/refusal.ts';
-import type { NodeFace } from './face.ts';
+import type { NodeApi } from './node-api.ts';
 import { mayDecide } from './leader-watch.ts';
 
 /** Clients try another node after `noLeader`. The barrier's own refusal might call the outcome unknown. */
@@ -14,24 +14,24 @@ const UNCONFIRMED = refused(
 );
 
 export class TokenBarrier {
-  readonly #face: NodeFace;
+  readonly #nodeApi: NodeApi;
   #logins = 0;
 
-  constructor(face: NodeFace) {
-    this.#face = face;
+  constructor(nodeApi: NodeApi) {
+    this.#nodeApi = nodeApi;
   }
 
   /** A leader within its lease has applied every change that was answered. */
   isNeeded(): boolean {
-    const face = this.#face;
-    return !(face.isCurrent() && mayDecide(face.status(), face.state()));
+    const nodeApi = this.#nodeApi;
+    return !(nodeApi.isCurrent() && mayDecide(nodeApi.status(), nodeApi.state()));
   }
 
   /** Accepts once the state holds every change that was answered before the call. */
   async pass(): Promise<Result<null>> {
     if (!this.isNeeded()) return accepted(null);
-    const isLeaseEnough = this.#face.status().role !== 'leader';
-    const reply = await this.#face.submit({
+    const isLeaseEnough = this.#nodeApi.status().role !== 'leader';
+    const reply = await this.#nodeApi.submit({
       type: 'readBarrier',
       ...(isLeaseEnough ? { isLeaseEnough } : {}),
     });

@@ -1,5 +1,5 @@
 /**
- * A leader that cannot steer Redis gives its place to a node that can. It may well hear other brokers: a wrong steering secret
+ * A leader that cannot control Redis gives its place to a node that can. It may well hear other brokers: a wrong steering secret
  * locks it out of managed Redis servers only. A leader whose Redis settings are not the majority's gives way too, before it
  * prepares servers with them. What the servers accept goes before the majority, so leadership never comes back.
  */
@@ -26,7 +26,7 @@ function isLockedOut(context: Context, sinceMs: number): boolean {
   return hasServers;
 }
 
-function nodesThatSteer(context: Context, sinceMs: number, now: Instant): readonly NodeName[] {
+function nodesThatControl(context: Context, sinceMs: number, now: Instant): readonly NodeName[] {
   const { groups, sites } = context.state();
   // Before the first group nobody has proven anything, and the witness often has no route to servers.
   if (![...groups.values()].some(({ kind }) => kind === 'redis'))
@@ -47,7 +47,7 @@ export function successorOfUnfitLeader(
   const sinceMs = now.monotonicMs - UNHEARD_MS;
   const lockedOut = isLockedOut(context, sinceMs);
   if (!lockedOut && outvotedBy.length === 0) return null;
-  const able = nodesThatSteer(context, sinceMs, now).filter((node) => context.hears(node, now));
+  const able = nodesThatControl(context, sinceMs, now).filter((node) => context.hears(node, now));
   const successor = able.find((node) => lockedOut || outvotedBy.includes(node));
   if (successor === undefined) return null;
   context.handedOverMs = now.monotonicMs;

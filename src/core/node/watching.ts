@@ -19,7 +19,7 @@ import type { NodeName, SiteName } from '../primitives/identifiers.ts';
 import type { Instant } from '../primitives/instant.ts';
 import { announcedBy, type CommandType } from '../state/command.ts';
 import { accountsOf } from '../state/groups/accounts.ts';
-import { patienceOf } from '../state/groups/settings.ts';
+import { busyTimeoutOf } from '../state/groups/settings.ts';
 import { findGroup, masterOf } from '../state/queries.ts';
 import type { BrokerGroup } from '../state/state.ts';
 import type { NodesView } from './node-health.ts';
@@ -50,7 +50,7 @@ export function watchTargets(context: Context, now: Instant): WatchTarget[] {
     if (!groups.has(key)) context.watchingSinceMs.delete(key);
   for (const { ref } of [...context.evidenceStore.entries()])
     if (!isDeclared(context, ref)) context.evidenceStore.forget(ref);
-  context.vantages.keepOnly((ref) => isDeclared(context, ref));
+  context.observerReports.keepOnly((ref) => isDeclared(context, ref));
   return targets;
 }
 
@@ -90,24 +90,24 @@ export function evidenceRows(context: Context, now: Instant): EvidenceRow[] {
     const group = findGroup(context.state(), ref.group);
     if (group === null) continue;
     rows.push({
-      vantage: context.options.self,
+      observer: context.options.self,
       ...ref,
       outcome: evidence.newest.outcome,
       ageMs: now.monotonicMs - evidence.newest.atMs,
       answerMs: evidence.answerMs,
       standing: standingOf(
         evidence,
-        evidence.host === 'there' ? patienceOf(group).busyMs : group.detectionMs,
+        evidence.host === 'there' ? busyTimeoutOf(group).busyMs : group.detectionMs,
         now,
       ),
     });
   }
-  for (const { node, ref, said: outcome, seenMs } of context.vantages.all()) {
+  for (const { node, ref, said: outcome, seenMs } of context.observerReports.all()) {
     const group = findGroup(context.state(), ref.group);
     if (group === null) continue;
     const answered = outcome.kind === 'answered' || outcome.kind === 'answeredError';
     rows.push({
-      vantage: node,
+      observer: node,
       ...ref,
       outcome,
       ageMs: now.monotonicMs - seenMs,
@@ -203,7 +203,7 @@ export function successorWithBrokerAccess(
   if (brokers.hearsBrokers(now)) return null;
   let successor = brokers.nodeThatHears(now);
   // Spares the walk through all replicas where everybody is as cut off as this node.
-  if (successor === null && !context.vantages.reachAny()) return null;
+  if (successor === null && !context.observerReports.reachAny()) return null;
   for (const group of context.state().groups.values()) {
     const watchingSinceMs = context.watchingSinceMs.get(group.key) ?? now.monotonicMs;
     for (const { id } of group.replicas) {
@@ -232,7 +232,7 @@ export function successorAcrossCut(
   const isIdc = (site: SiteName): boolean => context.state().sites.get(site)?.kind === 'idc';
   if (!nodes.some(({ node, site }) => unheard.includes(node) && isIdc(site))) return null;
   // A successor without broker access would hand leadership back.
-  const withAccess = context.vantages.all().filter(({ said }) => said.kind === 'answered');
+  const withAccess = context.observerReports.all().filter(({ said }) => said.kind === 'answered');
   const successor = nodes.find(
     ({ node, state }) =>
       state === 'up' &&

@@ -24,9 +24,9 @@ export type Lineage = Branded<string, 'Lineage'>;
 export type TopicName = Branded<string, 'TopicName'>;
 export type ConsumerGroupName = Branded<string, 'ConsumerGroupName'>;
 export type MemberId = Branded<string, 'MemberId'>;
-/** Number of a master's reign in its group; only grows. */
+/** Number of a master's epoch in its group; only grows. */
 export type Epoch = Branded<number, 'Epoch'>;
-/** Raft's term. Steering is guarded by it; reigns are numbered by epoch. */
+/** Raft's term. Control is guarded by it; reigns are numbered by epoch. */
 export type Term = Branded<number, 'Term'>;
 
 /**

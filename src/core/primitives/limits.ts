@@ -48,7 +48,7 @@ export const LIMITS = {
   /** Write commands that a server is asked about, so that the answer stays within its limit. */
   comparedCommands: 320,
   modulesPerServer: 32,
-  /** What a group, a broker set and a registration count at least: room for their reigns, epochs and versions to come. */
+  /** What a group, a broker set and a registration count at least: room for their epochs, epochs and versions to come. */
   groupReservedBytes: 4_096,
   brokerSetReservedBytes: 1_024,
   registrationReservedBytes: 512,
@@ -125,7 +125,7 @@ export const LIMITS = {
   /** Rounds about suspected RocketMQ brokers that are open at once; further suspicions wait for their turn. */
   brokerRounds: 1_024,
   /** Who may wait for the master of one RocketMQ broker set. */
-  brokerSetAskers: 64,
+  brokerSetRequesters: 64,
   /** Deviations that one look at a server names, and administrators outside of the tier; more are left out. */
   findingsPerCheck: 256,
   administratorsPerCheck: 256,
@@ -305,7 +305,7 @@ export const LIMITS = {
   /** Groups that one topic is spread over. */
   groupsPerTopic: 1_024,
   /** Ended reigns remembered for a group, the running one included. */
-  reignsPerGroup: 16,
+  epochsPerGroup: 16,
   /**
    * Aborted promotions in a row that a group remembers. The oldest is dropped first. A server that a forgotten one was the
    * last to let in, or to make a master, counts for nothing.
@@ -318,7 +318,7 @@ export const LIMITS = {
   /** Shortest and longest silence before suspicion that a group may ask for. */
   shortestDetectionMs: 100,
   longestDetectionMs: 60_000,
-  longestPatienceMs: 3_600_000,
+  longestBusyTimeoutMs: 3_600_000,
   /** A detection time holds so many probes at least, or one late answer would be a suspicion. */
   probesPerDetection: 2,
   /** Longest time for which automatic action may be stopped before it goes on by itself. */
@@ -331,7 +331,7 @@ export const LIMITS = {
   heartbeatsHeld: 4_096,
   /** Heartbeats of one replica held open at once; a broker asks each node, and the leader holds them all. */
   heartbeatsHeldPerReplica: 16,
-  /** Steering actions, and fresh probes, that wait for one self-registering replica. */
+  /** Control actions, and fresh probes, that wait for one self-registering replica. */
   waitingPerReplica: 16,
   /** Open HTTP connections of one node. */
   httpConnections: 16_384,
@@ -431,7 +431,7 @@ export const GUARD_DEFAULTS = {
 } as const;
 
 /** Not among the defaults of a group, because it is never stored: older releases do not know the setting. */
-export const DEFAULT_PATIENCE_MS = 5_000;
+export const DEFAULT_BUSY_TIMEOUT_MS = 5_000;
 
 export function assertLimits(): void {
   assert(LIMITS.commandBytes < LIMITS.bytesPerAppend, 'a command must fit into one append');

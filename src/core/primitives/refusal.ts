@@ -44,7 +44,7 @@ export const REFUSAL_MEANINGS = {
     'A takeover from Sentinels failed half-way; the message says which of them were told and how that is put back.',
   brokerUnreachable: 'A server did not answer.',
   brokerRefused: 'A server answered with an error.',
-  staleEpoch: 'The message belongs to an earlier reign, term or version.',
+  staleEpoch: 'The message belongs to an earlier epoch, term or version.',
   unknownBrokerSet: 'No RocketMQ broker set of that name is known.',
   invalidReplicas: 'The RocketMQ broker set has no broker of that id.',
   brokerNotAlive: 'The RocketMQ broker is not alive.',

@@ -188,7 +188,7 @@ function speaksFor(read: CountedRead, { branches, history }: Coverage): number {
 
 type Beginning = { readonly epoch: number; readonly place: Place };
 
-/** What each reign and each aborted promotion is known to have begun with. */
+/** What each epoch and each aborted promotion is known to have begun with. */
 const beginningsOf = ({ history: { reigns, givenUp } }: Coverage): readonly Beginning[] => [
   ...reigns.map(({ epoch, cut }) => ({ epoch, place: { epoch, offset: cut } })),
   ...givenUp.flatMap(({ epoch, cutEpoch, cut }) =>
@@ -231,7 +231,7 @@ const siteOfMaster = (group: BrokerGroup): SiteName | null =>
 const movesAway = (phase: Fencing): boolean =>
   phase.reason === 'switchover' || phase.reason === 'operatorFailover';
 
-/** The master of the reign that ends, still the same process. */
+/** The master of the epoch that ends, still the same process. */
 const goesOn = (group: BrokerGroup, read: ServerRead): boolean =>
   read.replica === group.master &&
   group.reigns.at(-1)?.master === read.replica &&
@@ -245,7 +245,7 @@ function byMerit(input: CandidateInput, phase: Fencing, counted: readonly Counte
     counted.filter((other) => other.report.lineage === read.report.lineage).length;
   const rank = (read: CountedRead): number[] => {
     const replica = replicaOf(group, read.replica);
-    const isMaster = read.replica === group.master && read.reigned?.epoch === group.epoch;
+    const isMaster = read.replica === group.master && read.masterOfEpoch?.epoch === group.epoch;
     const { bar = null, drift = 0, release = 0, priority = 0 } = input.eligibility?.get(read.replica) ?? {};
     return [
       Number(bar !== null),
@@ -270,8 +270,8 @@ function byMerit(input: CandidateInput, phase: Fencing, counted: readonly Counte
 }
 
 /**
- * The floor that a proof must reach. Beyond the cut of the newest reign, an acknowledging set was seen to hold it. A floor at
- * the cut only says where that reign began, and nothing up to there need be acknowledged. Where the reign's lineage changed, the
+ * The floor that a proof must reach. Beyond the cut of the newest epoch, an acknowledging set was seen to hold it. A floor at
+ * the cut only says where that epoch began, and nothing up to there need be acknowledged. Where the epoch's lineage changed, the
  * cut is that of its first lineage.
  */
 const provenFloor = (group: BrokerGroup): bigint => {
@@ -496,7 +496,7 @@ function waitsForMore(input: CandidateInput, phase: Fencing, best: CountedRead, 
 
 /**
  * Chooses, waits, or says what is missing. Call it again with every further read; a group in phase `fencing` only.
- * Before the first reign all declared replicas must have been read.
+ * Before the first epoch all declared replicas must have been read.
  */
 export function chooseCandidate(given: CandidateInput): Choice {
   const { group } = given;

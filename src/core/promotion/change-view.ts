@@ -5,12 +5,12 @@ import type { Incarnation, ReplicaId } from '../primitives/identifiers.ts';
 import { LIMITS } from '../primitives/limits.ts';
 import { rulesThatStay } from '../state/groups/group-changes.ts';
 import { acknowledgingCount, activeSyncSet } from '../state/queries.ts';
-import type { BrokerGroup, Reign, Replica, SyncRule, SyncSet, SyncSetMember } from '../state/state.ts';
-import type { TimeFence } from './steering.ts';
+import type { BrokerGroup, EpochRecord, Replica, SyncRule, SyncSet, SyncSetMember } from '../state/state.ts';
+import type { TimeFence } from './control.ts';
 import { ruleOfMembers } from './write-rule.ts';
 
 export type ReplicaState = {
-  /** Newest report of any vantage; null when there is none. */
+  /** Newest report of any observer; null when there is none. */
   readonly report: ServerReport | null;
   /**
    * When the leader itself asked for that report: it says nothing of an earlier moment. Null for what another node told,
@@ -28,8 +28,8 @@ export type ReplicaState = {
   readonly isDead?: boolean;
 };
 
-/** What this leader itself has steered in its term. A new leader starts with nothing, and does it again. */
-export type SteeringProgress = {
+/** What this leader itself has controlled in its term. A new leader starts with nothing, and does it again. */
+export type ControlProgress = {
   /** The newest grant (or promotion) that the master confirmed, with what it reported after that. */
   readonly granted: {
     readonly version: number;
@@ -54,7 +54,7 @@ export type ChangeInput = {
   /** In phase `active`. */
   readonly group: BrokerGroup;
   readonly replicas: ReadonlyMap<ReplicaId, ReplicaState>;
-  readonly progress: SteeringProgress;
+  readonly progress: ControlProgress;
   readonly nowMs: number;
   /** A member that is away for longer is removed; nobody is away for longer than its version is granted. */
   readonly removeAfterMs: number;
@@ -124,7 +124,7 @@ const RULES_FOR_REPLACEMENT = 2;
 export type ChangeView = {
   readonly input: ChangeInput;
   readonly group: BrokerGroup;
-  readonly reign: Reign;
+  readonly epochRecord: EpochRecord;
   readonly last: SyncSet;
   readonly master: Replica;
   readonly masterReport: ServerReport;
@@ -241,21 +241,21 @@ function hasRoomForChange(group: BrokerGroup): boolean {
   return stay.length <= most + (isReplacing ? RULES_FOR_REPLACEMENT : 0);
 }
 
-/** Null where nothing may be changed: the group does not reign, or its master does not answer as itself. */
+/** Null where nothing may be changed: the group does not epoch, or its master does not answer as itself. */
 export function viewOf(input: ChangeInput): ChangeView | null {
   const { group } = input;
-  const reign = group.reigns.at(-1);
+  const epochRecord = group.reigns.at(-1);
   const last = group.syncSets.at(-1);
-  if (group.phase.kind !== 'active' || group.master === null || reign === undefined || last === undefined)
+  if (group.phase.kind !== 'active' || group.master === null || epochRecord === undefined || last === undefined)
     return null;
   const master = replicaById(group, group.master);
   const { report, reachable } = stateOf(input, group.master);
   if (master === undefined || report === null || !reachable) return null;
-  if (report.incarnation !== reign.incarnation || report.role !== 'master') return null;
+  if (report.incarnation !== epochRecord.incarnation || report.role !== 'master') return null;
   const roomForChange = hasRoomForChange(group);
   // A member that cannot be removed now must not be cut off either: older rules may wait for it to catch up.
   const away = roomForChange
     ? splitAway(input, master, last)
     : { leaving: [], kept: awayMembers(input, master, last) };
-  return { input, group, reign, last, master, masterReport: report, ...away, roomForChange };
+  return { input, group, epochRecord, last, master, masterReport: report, ...away, roomForChange };
 }

@@ -72,12 +72,12 @@ function seeFile(
 
 function seeFiles(
   before: Checkpoint | undefined,
-  isSameReign: boolean,
+  isSameEpoch: boolean,
   master: ServerRead,
   reads: readonly ServerRead[],
 ): SeenFile[] {
   const isSameMasterFile =
-    isSameReign && seenFileOf(before, master)?.base.most === master.report.disk?.appendOnlyFile?.baseBytes;
+    isSameEpoch && seenFileOf(before, master)?.base.most === master.report.disk?.appendOnlyFile?.baseBytes;
   const known = (before?.files ?? []).map((file) => (isSameMasterFile ? file : { ...file, surplus: null }));
   const onStream = reads.filter(
     ({ report }) =>
@@ -98,28 +98,28 @@ function seeFiles(
 /** The checkpoint after one more look at the servers. Undefined where the master is not among them, or tells nothing of its disk. */
 export function nextCheckpoint(
   before: Checkpoint | undefined,
-  reign: Pick<Checkpoint, 'epoch' | 'syncSetVersion' | 'master'>,
+  epochRecord: Pick<Checkpoint, 'epoch' | 'syncSetVersion' | 'master'>,
   reads: readonly ServerRead[],
 ): Checkpoint | undefined {
-  const master = reads.find(({ replica }) => replica === reign.master);
+  const master = reads.find(({ replica }) => replica === epochRecord.master);
   if (master?.report.disk === undefined) return undefined;
   const { keys, unsavedChanges, appendOnlyFile } = master.report.disk;
-  const isSameReign = before?.epoch === reign.epoch;
+  const isSameEpoch = before?.epoch === epochRecord.epoch;
   // Reports that other nodes pass on may be older than the last one.
-  if (isSameReign && master.report.offset < before.offset) return before;
+  if (isSameEpoch && master.report.offset < before.offset) return before;
   const isUnchanged =
-    isSameReign &&
+    isSameEpoch &&
     keys === before.keys &&
     (unsavedChanges === 0 || unsavedChanges === before.unsavedChanges) &&
     appendOnlyFile?.bytes === seenFileOf(before, master)?.bytes;
   const { lineage, offset } = isUnchanged ? before : master.report;
   return {
-    ...reign,
+    ...epochRecord,
     lineage,
     offset,
     keys,
     unsavedChanges,
-    files: seeFiles(before, isSameReign, master, reads),
+    files: seeFiles(before, isSameEpoch, master, reads),
   };
 }
 

@@ -17,7 +17,7 @@ export type WhyUnread = (replica: ReplicaId) => string;
 export const isSilent: WhyUnread = () => 'does not answer';
 
 export type CandidateInput = {
-  /** In phase `fencing`; its reason, preference and unsafe flag steer the choice. */
+  /** In phase `fencing`; its reason, preference and unsafe flag control the choice. */
   readonly group: BrokerGroup;
   /** Reports taken after revoking, in this phase. */
   readonly reads: readonly ServerRead[];
@@ -47,7 +47,7 @@ export type Choice =
       /** Offset and lineage at which the candidate was read. */
       readonly cut: bigint;
       readonly cutLineage: Lineage;
-      /** Reign, or aborted promotion, that wrote its last byte; null where its place is not known. */
+      /** Epoch, or aborted promotion, that wrote its last byte; null where its place is not known. */
       readonly cutEpoch: Epoch | null;
       /** Lineages that earlier aborted promotions were found to have begun. */
       readonly branches: readonly { readonly epoch: Epoch; readonly lineage: Lineage }[];

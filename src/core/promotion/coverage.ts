@@ -3,15 +3,15 @@
  * that a group is never fenced for a proof that the choice would then reject.
  *
  * A set is satisfied when its read members meet every acknowledging set; or when its master was read as the same
- * process, which holds everything; or when somebody was read that holds all that a later reign began with, because
- * that reign's candidate was chosen by a proof over this very set. An aborted promotion counts as a reign here, and its
- * candidate as that reign's master.
+ * process, which holds everything; or when somebody was read that holds all that a later epoch began with, because
+ * that epoch's candidate was chosen by a proof over this very set. An aborted promotion counts as an epoch here, and its
+ * candidate as that epoch's master.
  */
 
 import type { ServerReport } from '../detection/evidence.ts';
 import type { Incarnation, ReplicaId } from '../primitives/identifiers.ts';
 import { acknowledgingCount } from '../state/queries.ts';
-import type { AbortedPromotion, BrokerGroup, Reign, SyncSet, SyncSetMember } from '../state/state.ts';
+import type { AbortedPromotion, BrokerGroup, EpochRecord, SyncSet, SyncSetMember } from '../state/state.ts';
 import {
   type Branches,
   branchesOf,
@@ -80,8 +80,8 @@ export type CountedRead = {
   readonly incarnation: Incarnation;
   readonly report: ServerReport;
   readonly place: Place;
-  /** It is the master of a reign, still the same process: it holds all that was written in it. */
-  readonly reigned: Reign | null;
+  /** It is the master of an epoch, still the same process: it holds all that was written in it. */
+  readonly masterOfEpoch: EpochRecord | null;
   /** The newest aborted promotion whose candidate it was, still the same process: it holds all that was written in that. */
   readonly tried: AbortedPromotion | null;
 };
@@ -127,12 +127,12 @@ function count(group: GroupHistory, branches: Branches, reads: readonly ServerRe
       'it holds no known part of the stream: restarted, never synchronised, or a full resync was cut short',
     );
   }
-  const reigned =
-    group.reigns.findLast((reign) => reign.master === replica && reign.incarnation === report.incarnation) ??
+  const masterOfEpoch =
+    group.reigns.findLast((epochRecord) => epochRecord.master === replica && epochRecord.incarnation === report.incarnation) ??
     null;
   const process = { replica, incarnation: report.incarnation };
   const tried = group.givenUp.findLast((promotion) => isCandidateOf(promotion, process)) ?? null;
-  if (reigned === null && tried === null && !isMember(group, read)) {
+  if (masterOfEpoch === null && tried === null && !isMember(group, read)) {
     const isNamed =
       group.reigns.at(-1)?.master === replica ||
       group.syncSets.some(({ members }) => members.some((member) => member.replica === replica));
@@ -144,13 +144,13 @@ function count(group: GroupHistory, branches: Branches, reads: readonly ServerRe
   }
   const placed = placeInHistory(report, group, branches);
   if (placed.place === null) return exclude(placed.why);
-  return { ...process, report, place: placed.place, reigned, tried };
+  return { ...process, report, place: placed.place, masterOfEpoch, tried };
 }
 
 /** Whether one read holds everything that was acknowledged under `set`, however little of the set was read. */
 function holdsAllOf(set: SyncSet, read: CountedRead, group: GroupHistory): boolean {
-  const { reigned, tried, place } = read;
-  if (reigned !== null && reigned.epoch >= set.epoch) return true;
+  const { masterOfEpoch, tried, place } = read;
+  if (masterOfEpoch !== null && masterOfEpoch.epoch >= set.epoch) return true;
   if (tried !== null && tried.epoch >= set.epoch && holdsBeginning(place, tried.epoch, group)) return true;
   return [...group.reigns, ...group.givenUp].some(
     (later) => later.epoch > set.epoch && holdsBeginning(place, later.epoch, group),
@@ -162,11 +162,11 @@ function holdsAllOf(set: SyncSet, read: CountedRead, group: GroupHistory): boole
  * promotion has let the master in since, because it may have its lineage from there.
  */
 function withContinuation(group: GroupHistory, reads: readonly ServerRead[]): GroupHistory {
-  const reign = group.reigns.at(-1);
-  if (reign === undefined) return group;
-  const process = { replica: reign.master, incarnation: reign.incarnation };
+  const epochRecord = group.reigns.at(-1);
+  if (epochRecord === undefined) return group;
+  const process = { replica: epochRecord.master, incarnation: epochRecord.incarnation };
   if (lastTakenInBy(group.givenUp, process) !== null) return group;
-  const [continuation] = reads.flatMap(({ replica, report }) => continuationOf(reign, replica, report) ?? []);
+  const [continuation] = reads.flatMap(({ replica, report }) => continuationOf(epochRecord, replica, report) ?? []);
   return continuation === undefined ? group : { ...group, reigns: [...group.reigns, continuation] };
 }
 

@@ -90,7 +90,7 @@ function needInIdc(
 ): Need | null {
   const { id, site, drainedBy, leaving } = replica;
   if (group.watchOnly)
-    return lastingNeed(`pollux only watches ${id}. Take it out with the tool that steers it`);
+    return lastingNeed(`pollux only watches ${id}. Take it out with the tool that controls it`);
   if (id !== group.master && (drainedBy ?? leaving) !== undefined)
     return needOfReplica(group, replica, reportOf(group.key, id));
   if (id !== group.master && !isNamedByRules(group, id)) return null;

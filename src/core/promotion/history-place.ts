@@ -1,21 +1,21 @@
 /**
  * Where a server's data stands in the committed history of its group.
  *
- * The reigns form one chain: each began at its `cut` of the stream before it, and offsets go on counting over a
+ * The epochs form one chain: each began at its `cut` of the stream before it, and offsets go on counting over a
  * promotion. A server on that chain holds exactly the chain's bytes up to its offset, whichever lineage it names (a
  * slave that has just attached to a new master names the new lineage while it still lacks bytes of the old one), so
  * offsets on the chain compare. A tail beyond a later cut has left the chain: such a server holds something that the
  * group's history does not, and counts for nothing until it has been resynchronised.
  *
- * A master that goes on under another replication id continues its reign: that is a further one of the same epoch.
+ * A master that goes on under another replication id continues its epoch: that is a further one of the same epoch.
  *
- * Promotions that were aborted since the newest reign may have begun branches, each off the chain or off an earlier
+ * Promotions that were aborted since the newest epoch may have begun branches, each off the chain or off an earlier
  * branch. Beyond its cut a branch outranks whatever came before, because its candidate held everything acknowledged
  * until then.
  */
 import type { ServerReport } from '../detection/evidence.ts';
 import type { Epoch, Incarnation, Lineage, ReplicaId } from '../primitives/identifiers.ts';
-import type { AbortedPromotion, BrokerGroup, Reign } from '../state/state.ts';
+import type { AbortedPromotion, BrokerGroup, EpochRecord } from '../state/state.ts';
 
 /** Epoch of the promotion that began each known lineage. */
 export type Branches = ReadonlyMap<Lineage, Epoch>;
@@ -59,7 +59,7 @@ function lineagesBefore({ reigns, givenUp }: GroupHistory): ReadonlySet<Lineage>
  * lineage begin, because the candidate died or did not answer. Then the servers that are on it tell.
  *
  * A promotion's candidate and members were revoked and read on one lineage, `cutLineage`, none beyond the cut. Until the
- * next reign is active, a revoked process can get onto another lineage in two ways only. Made a master by a promotion, it
+ * next epoch is active, a revoked process can get onto another lineage in two ways only. Made a master by a promotion, it
  * begins one. Let in as a member of a promotion, it takes the one that the candidate began. So a process that is not on the
  * `cutLineage` of the last promotion that took it in names the lineage which that promotion began.
  *
@@ -67,7 +67,7 @@ function lineagesBefore({ reigns, givenUp }: GroupHistory): ReadonlySet<Lineage>
  * of the new master begins; such a candidate has to stand exactly at the cut, or its backlog has to begin there.
  *
  * A lineage counts for nothing where two promotions would have begun it, or where one promotion would have begun several:
- * then somebody has steered a server by hand.
+ * then somebody has controlled a server by hand.
  */
 export function branchesOf(history: GroupHistory, reads: readonly Named[]): Branches {
   const branches = new Map<Lineage, Epoch>();
@@ -92,12 +92,12 @@ export function branchesOf(history: GroupHistory, reads: readonly Named[]): Bran
   return branches;
 }
 
-/** Epoch of the reign (or aborted promotion) that wrote the last byte held, and the offset of that byte. */
+/** Epoch of the epoch (or aborted promotion) that wrote the last byte held, and the offset of that byte. */
 export type Place = { readonly epoch: Epoch; readonly offset: bigint };
 
 type Placed = { readonly place: Place } | { readonly place: null; readonly why: string };
 
-/** Oldest first; at least the newest reign. */
+/** Oldest first; at least the newest epoch. */
 type History = Pick<BrokerGroup, 'reigns' | 'givenUp'>;
 
 export const comparePlaces = (one: Place, other: Place): number => {
@@ -107,17 +107,17 @@ export const comparePlaces = (one: Place, other: Place): number => {
 
 const outside = (why: string): Placed => ({ place: null, why });
 
-/** A place on the chain for bytes up to `offset`, named by the reign at `index`. */
+/** A place on the chain for bytes up to `offset`, named by the epoch at `index`. */
 function onChain({ reigns }: History, index: number, offset: bigint): Placed {
   const named = reigns[index];
-  if (named === undefined) return outside('the group has no reign yet');
+  if (named === undefined) return outside('the group has no epoch yet');
   const passed = reigns.slice(index + 1).find((bound) => offset > bound.cut);
   if (passed !== undefined) {
     return outside(
       `its history left the committed one at offset ${passed.cut}, where epoch ${passed.epoch} began`,
     );
   }
-  const owner = reigns.slice(0, index + 1).findLast((reign) => offset > reign.cut) ?? reigns[0] ?? named;
+  const owner = reigns.slice(0, index + 1).findLast((epochRecord) => offset > epochRecord.cut) ?? reigns[0] ?? named;
   return { place: { epoch: owner.epoch, offset } };
 }
 
@@ -128,7 +128,7 @@ const promotionOf = ({ givenUp }: History, epoch: Epoch | null): AbortedPromotio
 function onStream(history: History, epoch: Epoch | null, offset: bigint): Placed {
   const promotion = promotionOf(history, epoch);
   if (promotion === null) {
-    const index = history.reigns.findLastIndex((reign) => reign.epoch === epoch);
+    const index = history.reigns.findLastIndex((epochRecord) => epochRecord.epoch === epoch);
     return index < 0
       ? outside('what its history goes on from is not known')
       : onChain(history, index, offset);
@@ -140,10 +140,10 @@ function onStream(history: History, epoch: Epoch | null, offset: bigint): Placed
   return before.place === null && offset === promotion.cut ? { place } : before;
 }
 
-const reignOf = (reigns: readonly Reign[], lineage: Lineage | null): number =>
-  lineage === null ? -1 : reigns.findLastIndex((reign) => reign.lineage === lineage);
+const epochRecordOf = (reigns: readonly EpochRecord[], lineage: Lineage | null): number =>
+  lineage === null ? -1 : reigns.findLastIndex((epochRecord) => epochRecord.lineage === lineage);
 
-/** On the lineage of a reign or of a known branch; null where it is neither. */
+/** On the lineage of an epoch or of a known branch; null where it is neither. */
 function onLineage(
   history: History,
   branches: Branches,
@@ -151,7 +151,7 @@ function onLineage(
   offset: bigint,
 ): Placed | null {
   if (lineage === null) return null;
-  const named = reignOf(history.reigns, lineage);
+  const named = epochRecordOf(history.reigns, lineage);
   if (named >= 0) return onChain(history, named, offset);
   const branch = branches.get(lineage);
   if (branch !== undefined) return onStream(history, branch, offset);
@@ -173,16 +173,16 @@ export function placeInHistory(report: ServerReport, history: History, branches:
 }
 
 /**
- * The running reign under the replication id that its own process answers with, where that is a new one: it went on from
- * the reign's lineage without another process in between. Null where there is nothing to add, or the process had a
+ * The running epoch under the replication id that its own process answers with, where that is a new one: it went on from
+ * the epoch's lineage without another process in between. Null where there is nothing to add, or the process had a
  * lineage in between that nobody knows.
  */
-export function continuationOf(reign: Reign, replica: ReplicaId, report: ServerReport): Reign | null {
+export function continuationOf(epochRecord: EpochRecord, replica: ReplicaId, report: ServerReport): EpochRecord | null {
   const { incarnation, lineage, secondLineage, secondOffset } = report;
-  if (replica !== reign.master || incarnation !== reign.incarnation || report.loading) return null;
-  if (lineage === reign.lineage || secondLineage !== reign.lineage) return null;
+  if (replica !== epochRecord.master || incarnation !== epochRecord.incarnation || report.loading) return null;
+  if (lineage === epochRecord.lineage || secondLineage !== epochRecord.lineage) return null;
   const cut = secondOffset - 1n;
-  return cut < reign.cut || cut > report.offset ? null : { ...reign, lineage, cut };
+  return cut < epochRecord.cut || cut > report.offset ? null : { ...epochRecord, lineage, cut };
 }
 
 /** What somebody at a place holds: up to which offset of the chain (null), and of each branch on the way there. */
@@ -197,7 +197,7 @@ function stretchesTo(place: Place, history: History): Stretch[] {
     if (branch.cut < upTo) upTo = branch.cut;
     epoch = branch.cutEpoch;
   }
-  if (history.reigns.some((reign) => reign.epoch === epoch)) stretches.push({ branch: null, upTo });
+  if (history.reigns.some((epochRecord) => epochRecord.epoch === epoch)) stretches.push({ branch: null, upTo });
   return stretches;
 }
 
@@ -215,12 +215,12 @@ export function sharedUpTo(one: Place, other: Place, history: History): bigint {
   return shared;
 }
 
-/** Whether a server at this place holds all that the reign, or the aborted promotion, of `epoch` began with. */
+/** Whether a server at this place holds all that the epoch, or the aborted promotion, of `epoch` began with. */
 export function holdsBeginning(place: Place, epoch: Epoch, history: History): boolean {
   const stretches = stretchesTo(place, history);
   const promotion = promotionOf(history, epoch);
-  const reign = history.reigns.find((one) => one.epoch === epoch);
-  const began = promotion ?? reign;
+  const epochRecord = history.reigns.find((one) => one.epoch === epoch);
+  const began = promotion ?? epochRecord;
   if (began === undefined) return false;
   if (promotion !== null && stretches.some(({ branch }) => branch === promotion)) return true;
   const base = promotion === null ? null : promotionOf(history, promotion.cutEpoch);

@@ -17,7 +17,7 @@ export type ServerIdentity = {
    * its users.
    */
   readonly keeper: 'own' | 'none' | 'other';
-  /** The mark of another tier, and whether that tier has steered this process. If not, the mark came from the file. */
+  /** The mark of another tier, and whether that tier has controlled this process. If not, the mark came from the file. */
   readonly otherTier: { readonly id: string; readonly hasSteered: boolean } | null;
   /** The group of this tier that the mark in its data names. */
   readonly dataOf: string | null;
@@ -31,7 +31,7 @@ export type ServerIdentity = {
 };
 
 /** Why a server is left alone. It is also the cause of the alert. */
-export type Stranger =
+export type ForeignProtocol =
   | { readonly cause: 'otherGroup'; readonly group: GroupKey }
   | { readonly cause: 'otherTier'; readonly tier: string }
   | { readonly cause: 'otherReplica' | 'otherLogin' | 'unknownData' | 'steeredByHand' | 'severalServers' };
@@ -42,7 +42,7 @@ export type IdentityVerdict =
   /** It cannot show its data yet, and takes no writes. */
   | { readonly kind: 'loading' }
   | { readonly kind: 'proven'; readonly proof: string }
-  | ({ readonly kind: 'stranger' } & Stranger);
+  | ({ readonly kind: 'stranger' } & ForeignProtocol);
 
 type GroupHistory = Pick<BrokerGroup, 'key' | 'reigns' | 'givenUp' | 'restored'>;
 
@@ -65,7 +65,7 @@ function proofByEmptiness({ keys, hasJustStartedEmpty }: ServerIdentity): string
   return hasJustStartedEmpty ? 'it has just started empty' : null;
 }
 
-const stranger = (why: Stranger): IdentityVerdict => ({ kind: 'stranger', ...why });
+const stranger = (why: ForeignProtocol): IdentityVerdict => ({ kind: 'stranger', ...why });
 
 /** `groups` are all groups of the tier. */
 export function judgeIdentity(

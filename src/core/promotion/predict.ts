@@ -60,7 +60,7 @@ export function predictSet(
       return {
         provable: false,
         missing,
-        detail: `before the first reign nobody may be missing: ${missing.join(', ')}`,
+        detail: `before the first epoch nobody may be missing: ${missing.join(', ')}`,
         bestOffset: null,
         candidates,
       };

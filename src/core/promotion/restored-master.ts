@@ -1,11 +1,11 @@
 /**
- * Finds the master of a group that was restored from a backup. The reigns since the backup are unknown, and offsets do not
+ * Finds the master of a group that was restored from a backup. The epochs since the backup are unknown, and offsets do not
  * order them: a deposed master may have written more than its successor. But each running master knows its rank, which
- * grows from reign to reign. The master with the highest rank is chosen, if no other server may hold a later reign.
+ * grows from epoch to epoch. The master with the highest rank is chosen, if no other server may hold a later epoch.
  */
 import type { ServerReport } from '../detection/evidence.ts';
 import type { ReplicaId } from '../primitives/identifiers.ts';
-import type { BrokerGroup, RestoredReigns } from '../state/state.ts';
+import type { BrokerGroup, RestoredEpochs } from '../state/state.ts';
 
 export type RankedServer = {
   readonly replica: ReplicaId;
@@ -24,12 +24,12 @@ const unprovable = (detail: string): RestoredMaster => ({ kind: 'unprovable', de
 const isEmpty = ({ kind }: Pick<BrokerGroup, 'kind'>, { offset, holds, role }: ServerReport): boolean =>
   role === 'slave' && offset === 0n && (kind === 'http' || holds?.keys === 0);
 
-/** Whether the master holds every acknowledged write of this server. Each reign began with those of all earlier ones. */
+/** Whether the master holds every acknowledged write of this server. Each epoch began with those of all earlier ones. */
 function isCovered(
   { report }: RankedServer,
   master: RankedServer,
   rivals: readonly RankedServer[],
-  known: RestoredReigns,
+  known: RestoredEpochs,
 ): boolean {
   const rival = rivals.find((one) => one.report.lineage === report.lineage);
   if (rival !== undefined) return rival.rank !== null && master.rank !== null && rival.rank < master.rank;
@@ -41,7 +41,7 @@ function isCovered(
 }
 
 /** The group may have been declared anew since the backup, with further servers. */
-function isLinkedToStranger(
+function isLinkedToUnknownServer(
   { replicas }: Pick<BrokerGroup, 'replicas'>,
   { replica, report: { follows, connectedSlaves } }: RankedServer,
   servers: readonly RankedServer[],
@@ -55,7 +55,7 @@ function isLinkedToStranger(
 /** `servers`: those that answer, before any of them is revoked. */
 export function findRestoredMaster(
   group: Pick<BrokerGroup, 'kind' | 'replicas'>,
-  known: RestoredReigns,
+  known: RestoredEpochs,
   servers: readonly RankedServer[],
 ): RestoredMaster {
   const missing = group.replicas
@@ -63,7 +63,7 @@ export function findRestoredMaster(
     .filter((id) => !servers.some(({ replica, report }) => replica === id && !report.loading));
   if (missing.length > 0)
     return unprovable(`${missing.join(', ')} cannot be read, and may have been promoted since the backup`);
-  const linked = servers.find((server) => isLinkedToStranger(group, server, servers));
+  const linked = servers.find((server) => isLinkedToUnknownServer(group, server, servers));
   if (linked !== undefined)
     return unprovable(`${linked.replica} replicates with a server that the backup does not know`);
   const [master, ...rivals] = servers
@@ -78,5 +78,5 @@ export function findRestoredMaster(
   );
   return doubtful === undefined
     ? { kind: 'found', master }
-    : unprovable(`${doubtful.replica} may hold a later reign than ${master.replica}`);
+    : unprovable(`${doubtful.replica} may hold a later epoch than ${master.replica}`);
 }

@@ -22,7 +22,7 @@ export type Difference = {
   readonly cost: 'data' | 'behaviour' | 'none';
   /** Applications could not work after a failover. That refuses a plan, as a loss of data does. */
   readonly locksOut?: boolean;
-  /** What an operator has to do on the server's host; null where aligning mends it. */
+  /** What an operator has to do on the server's host; null where aligning repairs it. */
   readonly remedy: string | null;
 };
 
@@ -124,7 +124,7 @@ export const isCarried = ({ remedy }: Difference): boolean => remedy === null;
 export const worstCost = (differences: readonly Difference[]) =>
   (['data', 'behaviour'] as const).find((worst) => differences.some(({ cost }) => cost === worst));
 
-/** What mends every difference without a remedy of its own. */
+/** What repairs every difference without a remedy of its own. */
 export function carryFor(master: ServerProfile, other: ServerProfile): Carry {
   const names = settingDifferences(master, other)
     .filter(isCarried)

@@ -1,6 +1,6 @@
 /**
  * What a running group's sync set needs next, one step at a time. Every step is derived from the committed state,
- * evidence and what this leader's own steering has confirmed, so a new leader goes on where the last one stopped.
+ * evidence and what this leader's own control has confirmed, so a new leader goes on where the last one stopped.
  *
  * Two orders keep the promise. A member is removed by deleting its inbound user on the master before the commit, so
  * that it cannot go on counting toward a k that no longer means it; without the master nobody is removed. A change
@@ -93,7 +93,7 @@ function isFenced(view: ChangeView, { id, report }: Outsider): boolean {
 function hasCaughtUp(view: ChangeView, report: ServerReport): boolean {
   if (!isReceiving(report)) return false;
   return (
-    report.lineage === view.reign.lineage && view.masterReport.offset - report.offset <= CATCH_UP_LAG_BYTES
+    report.lineage === view.epochRecord.lineage && view.masterReport.offset - report.offset <= CATCH_UP_LAG_BYTES
   );
 }
 
@@ -299,7 +299,7 @@ function confirmFenceStep({ input }: ChangeView): ChangeStep | null {
 /** Offset up to which older rules may have acknowledged writes; null while producers may still use one of them. */
 function markOf(view: ChangeView): bigint | null {
   const older = view.group.syncSets.slice(0, -1);
-  if (older.every((set) => set.epoch < view.last.epoch)) return view.reign.cut;
+  if (older.every((set) => set.epoch < view.last.epoch)) return view.epochRecord.cut;
   const { granted } = view.input.progress;
   return granted !== null && granted.version === view.last.version ? granted.offset : null;
 }
@@ -312,7 +312,7 @@ function markStep(view: ChangeView): ChangeStep | null {
     .filter((member) => {
       const { report } = stateOf(view.input, member.replica);
       if (member.caughtUp || report === null || !isLinked(view.input, member)) return false;
-      return report.lineage === view.reign.lineage && report.offset >= mark;
+      return report.lineage === view.epochRecord.lineage && report.offset >= mark;
     })
     .map((member) => member.replica);
   return replicas.length === 0 ? null : { kind: 'markCaughtUp', version: view.last.version, replicas };
@@ -406,7 +406,7 @@ function ruleStep(view: ChangeView): ChangeStep | null {
 export function planChange(input: ChangeInput): ChangeStep {
   const view = viewOf(input);
   if (view === null)
-    return { kind: 'none', detail: 'no reign, or its master does not answer: nothing is changed' };
+    return { kind: 'none', detail: 'no epoch, or its master does not answer: nothing is changed' };
   const step =
     grantStep(view) ??
     // Writers wait for the members' links, and each of the next two steps takes a commit.

@@ -12,7 +12,7 @@ import { acknowledgingCount } from '../state/queries.ts';
 import type { BrokerGroup, SyncRule, SyncSet, WritePolicy } from '../state/state.ts';
 import type { OnShortage } from '../state/state-parts.ts';
 import { promisesNothing } from './coverage.ts';
-import type { TimeFence } from './steering.ts';
+import type { TimeFence } from './control.ts';
 
 export type PlacedReplica = { readonly replica: ReplicaId; readonly site: SiteName };
 
@@ -79,7 +79,7 @@ export function declaredSlavesOf({ replicas }: BrokerGroup, present: readonly (R
   return counted.length - 1;
 }
 
-/** The rule of the running reign with these members. */
+/** The rule of the running epoch with these members. */
 export function ruleOfMembers(
   group: BrokerGroup,
   masterSite: SiteName,

@@ -2,7 +2,7 @@
  * Tells brokers with `enableSlaveActingMaster` which of their set has the smallest id (905). That one takes over delayed
  * messages, transaction checks and the retries of POP consumers while the master is away.
  *
- * The leader says it once, after the change is committed. Brokers also ask every `syncBrokerMemberGroupPeriod`, which mends a
+ * The leader says it once, after the change is committed. Brokers also ask every `syncBrokerMemberGroupPeriod`, which repairs a
  * notice that was lost or late. Sets in controller mode are left to `tell-roles.ts`: a late notice could part a slave from
  * the master that was just elected.
  */

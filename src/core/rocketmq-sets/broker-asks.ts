@@ -7,7 +7,7 @@
 import type { Context } from '../context/context.ts';
 import type { BrokerSetMessage } from '../context/messages.ts';
 import type { BrokerAnswer, BrokerAsk } from '../context/rocketmq-port.ts';
-import { Relay } from '../detection/vantages.ts';
+import { Relay } from '../detection/observer-reports.ts';
 import type { NodeName } from '../primitives/identifiers.ts';
 import type { Instant } from '../primitives/instant.ts';
 import { LIMITS } from '../primitives/limits.ts';

@@ -6,14 +6,14 @@
 
 import { isNamed } from '../alerts/board.ts';
 import type { Context } from '../context/context.ts';
-import type { Asker } from '../context/effects.ts';
+import type { Requester } from '../context/effects.ts';
 import type { BrokerRef, BrokerSetMessage } from '../context/messages.ts';
 import type { PlannedElections } from '../context/planned-elections.ts';
 import type { BrokerSetRequest } from '../context/requests.ts';
 import type { BrokerAnswer } from '../context/rocketmq-port.ts';
 import { GroupSweep } from '../context/rules.ts';
-import type { Testimony } from '../detection/evidence.ts';
-import { Portions } from '../detection/vantages.ts';
+import type { ProbeResult } from '../detection/evidence.ts';
+import { Portions } from '../detection/observer-reports.ts';
 import { unreachable } from '../primitives/assert.ts';
 import type { GroupName, NodeName } from '../primitives/identifiers.ts';
 import type { Instant } from '../primitives/instant.ts';
@@ -25,13 +25,13 @@ import type { BrokerSet, Registration } from '../state/rocketmq/broker-set-state
 import { BROKER_SETS_LEVEL } from '../state/state-parts.ts';
 import { watchAccess } from './broker-access.ts';
 import { BrokerAsks } from './broker-asks.ts';
-import { type BrokerConfirmations, confirmBrokers, testifyBroker } from './confirmation.ts';
+import { type BrokerConfirmations, confirmBrokers, reportBrokerProbe } from './confirmation.ts';
 import {
   type BrokerEvidenceRow,
   BrokerEvidenceStore,
   type BrokerHeard,
   brokerEvidenceRows,
-  brokerVantages,
+  brokerObserverReports,
   knownHeartbeat,
   seenOf,
   toldOf,
@@ -45,7 +45,7 @@ import { RegistrationExpiry, RegistrationsUnderWay } from './registrations.ts';
 import { noteBlockedSets, setRouteAlerts } from './route-alerts.ts';
 import { RoutesOnlyBrokers } from './routes-only.ts';
 import { SetContext } from './set-context.ts';
-import { brokerSetRequest, expireAskers } from './set-requests.ts';
+import { brokerSetRequest, expireRequesters } from './set-requests.ts';
 import { dropStuckMembers } from './stuck-members.ts';
 import { MasterReach } from './tell-roles.ts';
 
@@ -88,13 +88,13 @@ export class BrokerSets {
     this.#context = context;
     const evidenceStore = new BrokerEvidenceStore();
     const asks = new BrokerAsks(context);
-    this.#sets = new SetContext({ context, evidenceStore, vantages: brokerVantages(), asks });
+    this.#sets = new SetContext({ context, evidenceStore, observerReports: brokerObserverReports(), asks });
     this.#rounds = confirmBrokers({
       context,
       evidenceStore,
       asks,
-      testify: (broker, answer, now) => this.#testify(broker, answer, now),
-      onTestimony: ({ subject }, now) => this.#lookAtBroker(subject, now),
+      reportProbe: (broker, answer, now) => this.#reportProbe(broker, answer, now),
+      onProbeResult: ({ subject }, now) => this.#lookAtBroker(subject, now),
     });
     this.registrations = new RegistrationsUnderWay(context);
     this.#expiry = new RegistrationExpiry(this.#sets, this.#rounds);
@@ -150,7 +150,7 @@ export class BrokerSets {
         this.#rounds.replied(from, message, now);
         return;
       case 'brokersSeen':
-        this.#sets.vantages.record(
+        this.#sets.observerReports.record(
           from,
           message.brokers.map((seen) => toldOf(seen, now)),
           now,
@@ -162,8 +162,8 @@ export class BrokerSets {
     }
   }
 
-  request(asker: Asker, request: BrokerSetRequest, now: Instant): void {
-    brokerSetRequest(this.#sets, asker, request, now, (set, at) => judgeSet(this.#parts, set, at));
+  request(requester: Requester, request: BrokerSetRequest, now: Instant): void {
+    brokerSetRequest(this.#sets, requester, request, now, (set, at) => judgeSet(this.#parts, set, at));
   }
 
   tick(now: Instant): void {
@@ -186,7 +186,7 @@ export class BrokerSets {
     for (const set of this.#setSweep.next(brokerSets)) {
       judgeSet(this.#parts, set, now);
       const run = sets.run(set, now);
-      expireAskers(sets, run, now);
+      expireRequesters(sets, run, now);
       lowerAlerts(sets, set, run, now);
       watchAccess(sets, set, run, now);
       dropStuckMembers(sets, set, run, now);
@@ -267,7 +267,7 @@ export class BrokerSets {
 
   /** A node that hears brokers; null where none is known to. */
   nodeThatHears(now: Instant): NodeName | null {
-    const newest = this.#sets.vantages.newest();
+    const newest = this.#sets.observerReports.newest();
     return newest !== null && now.monotonicMs - newest.seenMs < NO_ACCESS_MS ? newest.node : null;
   }
 
@@ -312,7 +312,7 @@ export class BrokerSets {
     return this.#sets.masterSilenceMs(set ?? { detectionMs: SILENCE_MS }, broker);
   }
 
-  #testify(broker: BrokerRef, answer: BrokerAnswer, now: Instant): Testimony {
+  #reportProbe(broker: BrokerRef, answer: BrokerAnswer, now: Instant): ProbeResult {
     const sets = this.#sets;
     const { options, stalledUntilMs } = this.#context;
     const set = sets.setOf(broker.name);
@@ -320,7 +320,7 @@ export class BrokerSets {
     const member =
       set === null ? undefined : [...set.brokers.values()].find(({ address }) => address === broker.address);
     const site = member?.site ?? registration?.site ?? null;
-    return testifyBroker({
+    return reportBrokerProbe({
       own: sets.evidenceStore.of(broker),
       name: broker.name,
       answer,

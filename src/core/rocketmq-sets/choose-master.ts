@@ -122,11 +122,11 @@ function detailOf({ reigns, byHeartbeat }: ReadBroker): string {
   return detail.slice(0, LIMITS.textCharacters);
 }
 
-/** Sorts the better one to the front. `heedReign`: of the highest epoch, a broker that reigns goes before all others. */
-function byWhatTheyHold(heedReign: boolean): (one: ReadBroker, other: ReadBroker) => number {
+/** Sorts the better one to the front. `heedEpoch`: of the highest epoch, a broker that reigns goes before all others. */
+function byWhatTheyHold(heedEpoch: boolean): (one: ReadBroker, other: ReadBroker) => number {
   return (one, other) => {
     if (one.epoch !== other.epoch) return other.epoch - one.epoch;
-    if (heedReign && one.reigns !== other.reigns) return one.reigns ? -1 : 1;
+    if (heedEpoch && one.reigns !== other.reigns) return one.reigns ? -1 : 1;
     if (one.maxOffset !== other.maxOffset) return one.maxOffset > other.maxOffset ? -1 : 1;
     if (one.priority !== other.priority) return one.priority - other.priority;
     return one.id - other.id;
@@ -147,12 +147,12 @@ export function chooseMaster(
   set: ChosenSet,
   asked: readonly AskedBroker[],
   eligible: (broker: ReadBroker) => boolean,
-  heedReign: boolean,
+  heedEpoch: boolean,
 ): Choice {
   const results = asked.map((broker) => ({ broker, result: readBroker(set, broker) }));
   const read = new Map<number, ReadBroker>();
   for (const { result } of results) if (typeof result !== 'string') read.set(result.id, result);
-  const [chosen] = [...read.values()].filter(eligible).sort(byWhatTheyHold(heedReign));
+  const [chosen] = [...read.values()].filter(eligible).sort(byWhatTheyHold(heedEpoch));
   const candidates = results.map(({ broker, result }): BrokerCandidate => {
     const { id, site } = broker;
     if (typeof result === 'string')

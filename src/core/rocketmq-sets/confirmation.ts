@@ -1,15 +1,15 @@
 /**
  * Confirming the death of a RocketMQ broker: how it is named to the other nodes, how this node probes it afresh, and what
- * its testimony rests on. The rounds themselves are those of `core/detection`.
+ * its probe result rests on. The rounds themselves are those of `core/detection`.
  */
 
 import type { Context } from '../context/context.ts';
 import type { BrokerRef } from '../context/messages.ts';
 import { type BrokerAnswer, hasAnswered } from '../context/rocketmq-port.ts';
 import { type ConfirmationPorts, Confirmations, type Round } from '../detection/confirmation.ts';
-import { CONFIRMATION_PROBE_MS, type Testimony } from '../detection/evidence.ts';
+import { CONFIRMATION_PROBE_MS, type ProbeResult } from '../detection/evidence.ts';
 import { reasonToAbstain } from '../detection/suspicion.ts';
-import { neverReached, testimonyOf, type Witness, type Word } from '../detection/testimony.ts';
+import { neverReached, probeResultOf, type Witness, type Word } from '../detection/probe-result.ts';
 import type { GroupName } from '../primitives/identifiers.ts';
 import type { Instant } from '../primitives/instant.ts';
 import { LIMITS } from '../primitives/limits.ts';
@@ -23,17 +23,17 @@ type BrokerConfirmationParts = {
   readonly context: Context;
   readonly evidenceStore: BrokerEvidenceStore;
   readonly asks: BrokerAsks;
-  /** A node's testimony on the answer to a fresh probe. */
-  readonly testify: (broker: BrokerRef, answer: BrokerAnswer, now: Instant) => Testimony;
-  readonly onTestimony: ConfirmationPorts<BrokerRef>['onTestimony'];
+  /** A node's probe result on the answer to a fresh probe. */
+  readonly reportProbe: (broker: BrokerRef, answer: BrokerAnswer, now: Instant) => ProbeResult;
+  readonly onProbeResult: ConfirmationPorts<BrokerRef>['onProbeResult'];
 };
 
 export const confirmBrokers = ({
   context,
   evidenceStore,
   asks,
-  testify,
-  onTestimony,
+  reportProbe,
+  onProbeResult,
 }: BrokerConfirmationParts): BrokerConfirmations =>
   new Confirmations({
     node: context,
@@ -46,16 +46,16 @@ export const confirmBrokers = ({
         to,
         message: { type: 'confirmBrokerReply', term, confirmId, broker, testimony },
       }),
-    testify: (broker, now, say) => {
+    reportProbe: (broker, now, say) => {
       const { address } = broker;
       const probe = { address, ask: { kind: 'probe' }, timeoutMs: CONFIRMATION_PROBE_MS } as const;
       asks.ask(probe, null, now, (answer, at) => {
-        const testimony = testify(broker, answer, at);
+        const testimony = reportProbe(broker, answer, at);
         if (testimony.verdict === 'alive' && hasAnswered(answer)) evidenceStore.answered(broker, at);
         say(testimony, at);
       });
     },
-    onTestimony,
+    onProbeResult,
   });
 
 /**
@@ -63,7 +63,7 @@ export const confirmBrokers = ({
  * itself (a broker closes it after any slow answer), and a refused one nothing while heartbeats arrive; so a node says
  * `dead` only where nothing is heard any more and a new connection is refused, or after a whole time of silence.
  */
-type BrokerTestimonyInput = Witness & {
+type BrokerProbeResultInput = Witness & {
   /** As it was before the fresh probe; null: this node has never heard it. */
   readonly own: BrokerEvidence | null;
   readonly name: GroupName;
@@ -75,7 +75,7 @@ type BrokerTestimonyInput = Witness & {
 
 const alive = (detail: string): Word => ({ verdict: 'alive', ground: 'answer', detail });
 
-function wordOnRefusal({ silenceMs, now }: BrokerTestimonyInput, own: BrokerEvidence, said: string): Word {
+function wordOnRefusal({ silenceMs, now }: BrokerProbeResultInput, own: BrokerEvidence, said: string): Word {
   const silentMs = now.monotonicMs - own.heardAtMs;
   if (own.closedAtMs === null && own.channel !== null && silentMs < silenceMs)
     return alive(`${said}, but it was heard ${Math.round(silentMs)} ms ago on a connection that stands`);
@@ -102,7 +102,7 @@ function wordOnHeartbeats(
 }
 
 function wordOnSilence(
-  { silenceMs, now }: BrokerTestimonyInput,
+  { silenceMs, now }: BrokerProbeResultInput,
   own: BrokerEvidence,
   waitedMs: number,
 ): Word {
@@ -120,7 +120,7 @@ function wordOnSilence(
   };
 }
 
-function word(input: BrokerTestimonyInput): Word {
+function word(input: BrokerProbeResultInput): Word {
   const { own, answer, name, silenceMs, now, stalledUntilMs } = input;
   const stall = reasonToAbstain({ detectionMs: graceOf(silenceMs), now, stalledUntilMs });
   if (stall !== null) return { verdict: 'abstain', detail: stall };
@@ -146,4 +146,4 @@ function word(input: BrokerTestimonyInput): Word {
   return wordOnRefusal(input, own, `${verb} connections (${answer.error})`);
 }
 
-export const testifyBroker = (input: BrokerTestimonyInput): Testimony => testimonyOf(input, word(input));
+export const reportBrokerProbe = (input: BrokerProbeResultInput): ProbeResult => probeResultOf(input, word(input));

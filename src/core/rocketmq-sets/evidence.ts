@@ -5,7 +5,7 @@
 
 import type { BrokerPeriods, BrokerRef, BrokerSeen, HeartbeatSeen } from '../context/messages.ts';
 import { reasonToAbstain } from '../detection/suspicion.ts';
-import { Vantages } from '../detection/vantages.ts';
+import { ObserverReports } from '../detection/observer-reports.ts';
 import type { ClusterName, GroupName, NodeName } from '../primitives/identifiers.ts';
 import type { Instant } from '../primitives/instant.ts';
 import { LIMITS } from '../primitives/limits.ts';
@@ -166,13 +166,13 @@ export function knownHeartbeat({ heartbeat, polls }: BrokerEvidence): KnownHeart
  * When the other nodes heard each broker. One that reaches only a follower is alive all the same, and a leader that cannot
  * reach one asks through a node that can. `closed`: its connection there has ended since.
  */
-export type BrokerVantages = Vantages<
+export type BrokerObserverReports = ObserverReports<
   BrokerRef,
   { readonly closed: boolean; readonly heartbeat?: KnownHeartbeat }
 >;
 
-export const brokerVantages = (): BrokerVantages =>
-  new Vantages({
+export const brokerObserverReports = (): BrokerObserverReports =>
+  new ObserverReports({
     keyOf: brokerKey,
     reaches: ({ closed }) => !closed,
     serversKept: LIMITS.brokersTracked,
@@ -260,7 +260,7 @@ export function suspectBroker(input: SuspectInput): BrokerSuspicion {
 /** What the nodes have seen of brokers, for operators: this node's own evidence first, then what the others told it. */
 export type BrokerEvidenceRow = {
   readonly ref: BrokerRef;
-  readonly vantage: NodeName;
+  readonly observer: NodeName;
   /** Since the newest sign of any kind. */
   readonly ageMs: number;
   /** The connection over which it was heard last has ended. */
@@ -290,17 +290,17 @@ export const periodsOfRows = (rows: readonly BrokerEvidenceRow[]): BrokerPeriods
 export function brokerEvidenceRows(
   {
     evidenceStore,
-    vantages,
-  }: { readonly evidenceStore: BrokerEvidenceStore; readonly vantages: BrokerVantages },
+    observerReports,
+  }: { readonly evidenceStore: BrokerEvidenceStore; readonly observerReports: BrokerObserverReports },
   self: NodeName,
   refs: readonly BrokerRef[],
   { monotonicMs }: Instant,
 ): BrokerEvidenceRow[] {
   return refs.flatMap((ref) => {
     const own = evidenceStore.of(ref);
-    const rows: BrokerEvidenceRow[] = vantages.of(ref).map(({ node, seenMs, said }) => ({
+    const rows: BrokerEvidenceRow[] = observerReports.of(ref).map(({ node, seenMs, said }) => ({
       ref,
-      vantage: node,
+      observer: node,
       ageMs: monotonicMs - seenMs,
       isClosed: said.closed,
       heartbeat: null,
@@ -320,7 +320,7 @@ export function brokerEvidenceRows(
     const isClosed = closedAtMs !== null;
     const row = {
       ref,
-      vantage: self,
+      observer: self,
       ageMs: monotonicMs - heardAtMs,
       isClosed,
       heartbeat: said,

@@ -1,5 +1,5 @@
 /**
- * What operators are told of broker sets: the record of the running reign, the log of the leader, and alerts. A record has
+ * What operators are told of broker sets: the record of the running epoch, the log of the leader, and alerts. A record has
  * lines about acknowledged role changes, and about suspicions that moved nothing. The latter become rarer the longer a
  * doubt lasts, and leave enough lines for the former.
  */
@@ -32,7 +32,7 @@ function addLine(
   now: Instant,
 ): void {
   const command = { type: 'brokerSet.addStep', recordId: id, step, detail, wallMs: now.wallMs } as const;
-  sets.context.emit({ kind: 'propose', command, asker: null });
+  sets.context.emit({ kind: 'propose', command, requester: null });
 }
 
 export function noteSuspicion(
@@ -168,7 +168,7 @@ export function renew(sets: SetContext, set: BrokerSet, code: Renewed, message: 
 }
 
 /** Whether the operator has done what the alert says. */
-function isMended(
+function isRepaired(
   sets: SetContext,
   set: BrokerSet,
   { claimant = '', waitsForAllSlaves }: SetRun,
@@ -181,7 +181,7 @@ function isMended(
 export function lowerAlerts(sets: SetContext, set: BrokerSet, run: SetRun, now: Instant): void {
   for (const [code, keptMs] of KEPT_MS) {
     const atMs = run.alertedMs.get(code);
-    if (atMs === undefined || (now.monotonicMs - atMs < keptMs && !isMended(sets, set, run, code))) continue;
+    if (atMs === undefined || (now.monotonicMs - atMs < keptMs && !isRepaired(sets, set, run, code))) continue;
     run.alertedMs.delete(code);
     sets.context.alerts.clear(code, aboutBrokerSet(set.key));
   }

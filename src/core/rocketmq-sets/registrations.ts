@@ -5,7 +5,7 @@
  */
 
 import type { Context } from '../context/context.ts';
-import type { Asker } from '../context/effects.ts';
+import type { Requester } from '../context/effects.ts';
 import type { ClientReply } from '../context/requests.ts';
 import type { Instant } from '../primitives/instant.ts';
 import { LIMITS } from '../primitives/limits.ts';
@@ -23,7 +23,7 @@ import { HEARTBEAT_TIMEOUT_MS, type SetContext } from './set-context.ts';
 /** Between two rounds about one broker. */
 const AGAIN_MS = { first: 1_000, longest: 30_000 } as const;
 /** A removal that is not seen applied within this time is proposed again. */
-const PATIENCE_MS = 2_000;
+const WAIT_LIMIT_MS = 2_000;
 
 type Watch = { round: BrokerRound | null; failed: number; nextMs: number };
 
@@ -100,9 +100,9 @@ export class RegistrationExpiry {
       sets.context.emit({
         kind: 'propose',
         command: { type: 'registration.remove', name, address },
-        asker: null,
+        requester: null,
       });
-      watch.nextMs = now.monotonicMs + PATIENCE_MS;
+      watch.nextMs = now.monotonicMs + WAIT_LIMIT_MS;
       return;
     }
     watch.failed += 1;
@@ -127,7 +127,7 @@ function isMaster(sets: SetContext, { name, address }: Registration): boolean {
  * moment, and each of them may ask for it: it is committed once, and whoever asks meanwhile, or later, is told when it is
  * there. Of a registration in several parts each is proposed by itself, for two nodes may have cut it differently.
  */
-type UnderWay = { readonly command: RegistrationSet; readonly askers: Asker[] };
+type UnderWay = { readonly command: RegistrationSet; readonly requesters: Requester[] };
 
 /** Topics count too: two bodies of one broker may carry one data version. */
 const isSameRegistration = (one: RegistrationSet, other: RegistrationSet): boolean =>
@@ -142,17 +142,17 @@ export class RegistrationsUnderWay {
     this.#context = context;
   }
 
-  /** Whether the asker need not be helped any further: it is told now, or with those who asked before. */
-  answers(asker: Asker, command: Command): boolean {
+  /** Whether the requester need not be helped any further: it is told now, or with those who asked before. */
+  answers(requester: Requester, command: Command): boolean {
     if (isDoneAlready(this.#context.state(), command)) {
       const { appliedIndex: index } = this.#context.state();
-      this.#reply([asker], accepted({ kind: 'applied', index, changed: false }));
+      this.#reply([requester], accepted({ kind: 'applied', index, changed: false }));
       return true;
     }
     if (command.type !== 'registration.set' || !command.complete) return false;
     const underWay = this.#underWay.get(command.address);
     if (underWay === undefined || !isSameRegistration(underWay.command, command)) return false;
-    underWay.askers.push(asker);
+    underWay.requesters.push(requester);
     return true;
   }
 
@@ -160,27 +160,27 @@ export class RegistrationsUnderWay {
   begin(command: Command): void {
     if (command.type !== 'registration.set' || !command.complete) return;
     // Whoever waits for the one before it is told when that is applied.
-    if (!this.#underWay.has(command.address)) this.#underWay.set(command.address, { command, askers: [] });
+    if (!this.#underWay.has(command.address)) this.#underWay.set(command.address, { command, requesters: [] });
   }
 
   applied(command: RegistrationSet, result: Result<null>, index: number): void {
     const underWay = this.#underWay.get(command.address);
     if (underWay === undefined) return;
-    // Mostly nobody waits, and the comparison is spared. At worst a later asker has the command committed once more.
-    if (underWay.askers.length > 0 && !isSameRegistration(underWay.command, command)) return;
+    // Mostly nobody waits, and the comparison is spared. At worst a later requester has the command committed once more.
+    if (underWay.requesters.length > 0 && !isSameRegistration(underWay.command, command)) return;
     this.#underWay.delete(command.address);
     const value = { kind: 'applied', index, changed: false } as const;
-    this.#reply(underWay.askers, result.ok ? accepted(value) : result);
+    this.#reply(underWay.requesters, result.ok ? accepted(value) : result);
   }
 
   /** What was proposed may never be applied. */
   clear(): void {
     const reply = refused('notLeader', 'Leadership moved; ask again.');
-    for (const { askers } of this.#underWay.values()) this.#reply(askers, reply);
+    for (const { requesters } of this.#underWay.values()) this.#reply(requesters, reply);
     this.#underWay.clear();
   }
 
-  #reply(askers: readonly Asker[], reply: ClientReply): void {
-    for (const asker of askers) this.#context.emit({ kind: 'reply', asker, reply });
+  #reply(requesters: readonly Requester[], reply: ClientReply): void {
+    for (const requester of requesters) this.#context.emit({ kind: 'reply', requester, reply });
   }
 }

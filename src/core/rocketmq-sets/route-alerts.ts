@@ -79,6 +79,6 @@ export function noteBlockedSets(context: Context): void {
   for (const { key, name, isBlocked = false } of context.state().brokerSets.values()) {
     if (isBlocked === (context.alerts.find('shortage', aboutBrokerSet(key)) !== null)) continue;
     const command = { type: 'brokerSet.noteWrites', name, isBlocked: isBlocked ? null : true } as const;
-    context.emit({ kind: 'propose', command, asker: null });
+    context.emit({ kind: 'propose', command, requester: null });
   }
 }

@@ -26,7 +26,7 @@ const AGAIN_MS = { first: 250, longest: 8_000 } as const;
 type Sign = { readonly node: NodeName; readonly atMs: number; readonly isClosed: boolean };
 
 function signsOf(sets: SetContext, ref: BrokerRef): readonly Sign[] {
-  const signs = sets.vantages
+  const signs = sets.observerReports
     .of(ref)
     .map(({ node, seenMs, said }) => ({ node, atMs: seenMs, isClosed: said.closed }));
   const own = sets.evidenceStore.of(ref);
@@ -150,6 +150,6 @@ export class RoutesOnlyBrokers {
     if (node === undefined) return;
     const { name, address } = ref;
     context.log('warn', 'registration.expired', { set: name, address, cause: 'foundDead', by: node });
-    context.emit({ kind: 'propose', command: { type: 'registration.remove', name, address }, asker: null });
+    context.emit({ kind: 'propose', command: { type: 'registration.remove', name, address }, requester: null });
   }
 }

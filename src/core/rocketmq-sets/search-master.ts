@@ -226,8 +226,8 @@ export function driveSearch(
   const unasked = search.candidates.filter((id) => !search.collection.paths.has(id));
   const brokers = [...ids, ...unasked].flatMap((id) => set.brokers.get(id) ?? []);
   const asked = brokers.map((broker) => askedOf(sets, set, search, broker, now));
-  const heedReign = search.reason === 'adoption' || search.reason === 'epochAhead';
-  const choice = chooseMaster(set, asked, eligibility(sets, set, search, now), heedReign);
+  const heedEpoch = search.reason === 'adoption' || search.reason === 'epochAhead';
+  const choice = chooseMaster(set, asked, eligibility(sets, set, search, now), heedEpoch);
   if (waitsForHeartbeats(search, asked, choice, now)) {
     if (now.monotonicMs - search.collection.startedMs >= ANSWERS_RENEWED_MS)
       run.search = { ...search, collection: collect(sets, set, search, now, judgeAgain) };

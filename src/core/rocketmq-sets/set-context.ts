@@ -1,7 +1,7 @@
 /** What the rules of broker sets work with: evidence, questions, and what a leader knows of each set. */
 
 import type { Context } from '../context/context.ts';
-import type { Asker } from '../context/effects.ts';
+import type { Requester } from '../context/effects.ts';
 import type { BrokerPeriods, BrokerRef } from '../context/messages.ts';
 import type { ClientReply } from '../context/requests.ts';
 import type { BrokerAnswer } from '../context/rocketmq-port.ts';
@@ -18,7 +18,7 @@ import type { BrokerRound } from './confirmation.ts';
 import {
   type BrokerEvidenceStore,
   type BrokerSuspicion,
-  type BrokerVantages,
+  type BrokerObserverReports,
   type KnownHeartbeat,
   knownHeartbeat,
   suspectBroker,
@@ -91,7 +91,7 @@ type Stall = {
 /** What came of a suspicion that moved nothing. */
 export type SetDoubt = 'refuted' | 'held' | 'undecided' | 'automaticStopped' | 'coolingDown';
 
-type WaitingAsker = { readonly asker: Asker; readonly sinceMs: number };
+type WaitingRequester = { readonly requester: Requester; readonly sinceMs: number };
 
 /**
  * What a leader knows of one broker set beyond the replicated state: what it has asked for, and what came back. It is
@@ -131,12 +131,12 @@ export type SetRun = {
   /** By broker id. */
   readonly access: Map<number, Access>;
   /** Who waits for a master. */
-  askers: WaitingAsker[];
+  requesters: WaitingRequester[];
   /** When an alert that somebody else's refused word caused was last renewed, by name. */
   readonly alertedMs: Map<'duplicateName' | 'shortage', number>;
   /** Address of the broker of another cluster that claimed the set's name last. */
   claimant?: string;
-  /** What the record of this reign says of suspicions that moved nothing. */
+  /** What the record of this epoch says of suspicions that moved nothing. */
   doubt: Doubt<SetDoubt> | null;
 };
 
@@ -161,7 +161,7 @@ export const newSetRun = (nowMs: number): SetRun => ({
   copyWait: null,
   abortedMove: null,
   access: new Map(),
-  askers: [],
+  requesters: [],
   alertedMs: new Map(),
   doubt: null,
 });
@@ -191,30 +191,30 @@ export const isFoundDead = ({ death, search }: SetRun): boolean =>
   death !== null || search?.reason === 'masterLost';
 
 /** A command that was proposed and not seen applied within this time is proposed again by its rule. */
-const PROPOSAL_PATIENCE_MS = 2_000;
+const PROPOSAL_TIMEOUT_MS = 2_000;
 /** Silence after which a broker counts as gone where its heartbeats name no time: RocketMQ's own default. */
 export const HEARTBEAT_TIMEOUT_MS = 10_000;
 
 type SetContextParts = {
   readonly context: Context;
   readonly evidenceStore: BrokerEvidenceStore;
-  readonly vantages: BrokerVantages;
+  readonly observerReports: BrokerObserverReports;
   readonly asks: BrokerAsks;
 };
 
 export class SetContext {
   readonly context: Context;
   readonly evidenceStore: BrokerEvidenceStore;
-  readonly vantages: BrokerVantages;
+  readonly observerReports: BrokerObserverReports;
   readonly asks: BrokerAsks;
   readonly runs = new Map<GroupName, SetRun>();
   /** Since when this node listens to brokers; set at its first tick. */
   watchingSinceMs = Number.POSITIVE_INFINITY;
 
-  constructor({ context, evidenceStore, vantages, asks }: SetContextParts) {
+  constructor({ context, evidenceStore, observerReports, asks }: SetContextParts) {
     this.context = context;
     this.evidenceStore = evidenceStore;
-    this.vantages = vantages;
+    this.observerReports = observerReports;
     this.asks = asks;
   }
 
@@ -243,15 +243,15 @@ export class SetContext {
       this.answerAll(run, checked);
       return;
     }
-    this.context.emit({ kind: 'propose', command, asker: null });
+    this.context.emit({ kind: 'propose', command, requester: null });
   }
 
   awaitsProposal({ proposedAtMs }: SetRun, now: Instant): boolean {
-    return proposedAtMs !== null && now.monotonicMs - proposedAtMs < PROPOSAL_PATIENCE_MS;
+    return proposedAtMs !== null && now.monotonicMs - proposedAtMs < PROPOSAL_TIMEOUT_MS;
   }
 
   answerAll(run: SetRun, reply: ClientReply): void {
-    for (const { asker } of run.askers.splice(0)) this.context.emit({ kind: 'reply', asker, reply });
+    for (const { requester } of run.requesters.splice(0)) this.context.emit({ kind: 'reply', requester, reply });
   }
 
   refOf(
@@ -319,7 +319,7 @@ export class SetContext {
   pathsTo(ref: BrokerRef, now: Instant): NodeName[] {
     const { self, voters } = this.context.options;
     const others = voters.map(({ node }) => node).filter((node) => node !== self);
-    const heard = this.vantages.reaching(ref).map(({ node }) => node);
+    const heard = this.observerReports.reaching(ref).map(({ node }) => node);
     const ordered = [...heard, ...others.filter((node) => !heard.includes(node))];
     return ordered.filter((node) => others.includes(node) && this.context.hears(node, now));
   }
@@ -327,7 +327,7 @@ export class SetContext {
   /** The newest one at each node, this node's first. */
   #heartbeats(ref: BrokerRef): KnownHeartbeat[] {
     const own = this.evidenceStore.of(ref);
-    const told = this.vantages.of(ref).map(({ said }) => said.heartbeat);
+    const told = this.observerReports.of(ref).map(({ said }) => said.heartbeat);
     return [own && knownHeartbeat(own), ...told].flatMap((heartbeat) => heartbeat ?? []);
   }
 
@@ -341,6 +341,6 @@ export class SetContext {
 
   /** When another node heard it last; null where none did, or where its connection there has ended since. */
   #heardElsewhereAtMs(ref: BrokerRef): number | null {
-    return this.vantages.reaching(ref).at(0)?.seenMs ?? null;
+    return this.observerReports.reaching(ref).at(0)?.seenMs ?? null;
   }
 }

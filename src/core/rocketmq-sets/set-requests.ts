@@ -1,6 +1,6 @@
 /** What brokers and operators ask of a broker set that takes evidence to answer. */
 
-import type { Asker } from '../context/effects.ts';
+import type { Requester } from '../context/effects.ts';
 import type { BrokerSetRequest } from '../context/requests.ts';
 import { proposeForClient } from '../context/rules.ts';
 import type { Instant } from '../primitives/instant.ts';
@@ -14,7 +14,7 @@ import { beginSearch, searchForSuccessor } from './search-master.ts';
 import { isFoundDead, type SetContext, type SetRun } from './set-context.ts';
 
 /** Who waits for a master longer than this is told to ask again; a broker waits 3 s itself. */
-const ASKER_MS = 2_500;
+const REQUESTER_MS = 2_500;
 
 type ElectMaster = Extract<BrokerSetRequest, { kind: 'electMaster' }>;
 type AlterSyncStateSet = Extract<BrokerSetRequest, { kind: 'alterSyncStateSet' }>;
@@ -22,7 +22,7 @@ type JudgeAgain = (set: BrokerSet, now: Instant) => void;
 
 export function brokerSetRequest(
   sets: SetContext,
-  asker: Asker,
+  requester: Requester,
   request: BrokerSetRequest,
   now: Instant,
   judgeAgain: JudgeAgain,
@@ -31,7 +31,7 @@ export function brokerSetRequest(
   // Without a lease another node may have elected somebody else: what is known here is no answer to anybody.
   if (!context.leads(now)) {
     const why = 'This node cannot confirm that it still leads; nothing was changed. Try again shortly.';
-    context.emit({ kind: 'reply', asker, reply: refused('noLeader', why) });
+    context.emit({ kind: 'reply', requester, reply: refused('noLeader', why) });
     return;
   }
   const set = sets.setOf(request.name);
@@ -40,11 +40,11 @@ export function brokerSetRequest(
       'unknownBrokerSet',
       `No broker set ${request.name} of cluster ${request.cluster} is known.`,
     );
-    context.emit({ kind: 'reply', asker, reply });
+    context.emit({ kind: 'reply', requester, reply });
     return;
   }
-  if (request.kind === 'alterSyncStateSet') alterSyncStateSet(sets, asker, set, request, now);
-  else electMaster(sets, asker, set, request, now, judgeAgain);
+  if (request.kind === 'alterSyncStateSet') alterSyncStateSet(sets, requester, set, request, now);
+  else electMaster(sets, requester, set, request, now, judgeAgain);
 }
 
 /**
@@ -76,7 +76,7 @@ function dropsByMistake(
  */
 function alterSyncStateSet(
   sets: SetContext,
-  asker: Asker,
+  requester: Requester,
   set: BrokerSet,
   request: AlterSyncStateSet,
   now: Instant,
@@ -86,7 +86,7 @@ function alterSyncStateSet(
   const refuse = (code: RefusalCode, why: string): void => {
     const reply = refused(code, why);
     logAlterRefused(sets, name, masterBrokerId, reply.refusal);
-    context.emit({ kind: 'reply', asker, reply });
+    context.emit({ kind: 'reply', requester, reply });
   };
   if (isFoundDead(sets.run(set, now))) {
     refuse('brokerNotAlive', `Master ${set.master} of ${name} was found dead by a quorum.`);
@@ -108,12 +108,12 @@ function alterSyncStateSet(
   const type = 'brokerSet.alterSyncStateSet' as const;
   const ids = [...syncStateSet].sort((one, other) => one - other);
   const command = { type, name, masterBrokerId, masterEpoch, syncStateSet: ids, syncStateSetEpoch };
-  proposeForClient(context, asker, command);
+  proposeForClient(context, requester, command);
 }
 
 function electMaster(
   sets: SetContext,
-  asker: Asker,
+  requester: Requester,
   set: BrokerSet,
   request: ElectMaster,
   now: Instant,
@@ -122,7 +122,7 @@ function electMaster(
   const { context } = sets;
   const run = sets.run(set, now);
   const reply = (answer: ReturnType<typeof refused>): void =>
-    context.emit({ kind: 'reply', asker, reply: answer });
+    context.emit({ kind: 'reply', requester, reply: answer });
   const { brokerId, designated } = request;
   if (brokerId !== null && !set.brokers.has(brokerId)) {
     reply(refused('invalidReplicas', `Broker set ${set.name} has no broker ${brokerId}.`));
@@ -130,19 +130,19 @@ function electMaster(
   }
   if (set.master !== null && (!designated || set.master === brokerId)) {
     const value = { kind: 'applied', index: context.state().appliedIndex, changed: false } as const;
-    context.emit({ kind: 'reply', asker, reply: accepted(value) });
+    context.emit({ kind: 'reply', requester, reply: accepted(value) });
     return;
   }
-  if (run.askers.length >= LIMITS.brokerSetAskers) {
+  if (run.requesters.length >= LIMITS.brokerSetRequesters) {
     reply(refused('overloaded', `Too many wait for a master of ${set.name}; try again shortly.`));
     return;
   }
-  const waiting = { asker, sinceMs: now.monotonicMs };
-  run.askers.push(waiting);
+  const waiting = { requester, sinceMs: now.monotonicMs };
+  run.requesters.push(waiting);
   const begin = designated ? designate : volunteer;
   const problem = begin(sets, set, run, request, now, judgeAgain);
   if (problem !== null) {
-    run.askers = run.askers.filter((one) => one !== waiting);
+    run.requesters = run.requesters.filter((one) => one !== waiting);
     reply(problem);
   }
   judgeAgain(set, now);
@@ -203,14 +203,14 @@ function volunteer(
 }
 
 /** Whoever has waited too long is told; brokers ask again by themselves. */
-export function expireAskers(sets: SetContext, run: SetRun, { monotonicMs }: Instant): void {
-  const overdue = run.askers.filter(({ sinceMs }) => monotonicMs - sinceMs >= ASKER_MS);
+export function expireRequesters(sets: SetContext, run: SetRun, { monotonicMs }: Instant): void {
+  const overdue = run.requesters.filter(({ sinceMs }) => monotonicMs - sinceMs >= REQUESTER_MS);
   if (overdue.length === 0) return;
-  run.askers = run.askers.filter((waiting) => !overdue.includes(waiting));
+  run.requesters = run.requesters.filter((waiting) => !overdue.includes(waiting));
   const goesOn =
     run.search?.reason === 'operator'
       ? '. The election goes on, and waits for the next heartbeat of a broker that cannot be asked'
       : '';
   const reply = refused('timedOut', `No master was elected in time; ask again${goesOn}.`);
-  for (const { asker } of overdue) sets.context.emit({ kind: 'reply', asker, reply });
+  for (const { requester } of overdue) sets.context.emit({ kind: 'reply', requester, reply });
 }

@@ -66,5 +66,5 @@ export function dropStuckMembers(sets: SetContext, set: BrokerSet, run: SetRun, 
     syncStateSetEpoch,
   } as const;
   // Not `sets.propose`: the watch over the master must not rest meanwhile.
-  sets.context.emit({ kind: 'propose', command, asker: null });
+  sets.context.emit({ kind: 'propose', command, requester: null });
 }

@@ -13,7 +13,7 @@ import { CONFIRMATION_PROBE_MS } from '../detection/evidence.ts';
 import type { GroupName } from '../primitives/identifiers.ts';
 import type { Instant } from '../primitives/instant.ts';
 import { LIMITS } from '../primitives/limits.ts';
-import { claimsToReign } from '../state/rocketmq/broker-set-queries.ts';
+import { claimsToBeMaster } from '../state/rocketmq/broker-set-queries.ts';
 import type { Broker, BrokerSet } from '../state/rocketmq/broker-set-state.ts';
 import { brokerKey } from './evidence.ts';
 import { noteRoleTaken, recordOf } from './records.ts';
@@ -31,7 +31,7 @@ const pauseAfter = (doublings: number): number =>
 
 const LOOK: BrokerAsk = { kind: 'probe' };
 /** What a broker calls itself that reigns. */
-const REIGNS = 0;
+const EPOCHS = 0;
 /** Beyond the period at which a broker asks for its role. */
 const ASKS_ITSELF_SLACK_MS = 1_000;
 
@@ -80,7 +80,7 @@ function mayBeBack(
   const ref = sets.refOf(set, broker);
   const isHeard = monotonicMs - sets.heardAtMs(ref) < sets.masterSilenceMs(set, ref);
   const isReplaced = isFresh && isHeard && recordOf(sets, set)?.from === broker.id;
-  return !isReplaced && claimsToReign(sets.context.state(), set, broker);
+  return !isReplaced && claimsToBeMaster(sets.context.state(), set, broker);
 }
 
 /** An epoch file takes no new epoch while nothing is written. A broker that changes its role registers in it all the same. */
@@ -151,7 +151,7 @@ function heedAnswer(
   if (telling.looks && answer.kind === 'answered') {
     telling.looks = false;
     const asksItselfMs = sets.rolePollMs(sets.refOf(set, broker)) + ASKS_ITSELF_SLACK_MS;
-    telling.notBeforeMs = now.monotonicMs + (answer.brokerId === REIGNS ? asksItselfMs : 0);
+    telling.notBeforeMs = now.monotonicMs + (answer.brokerId === EPOCHS ? asksItselfMs : 0);
     telling.nextMs = telling.notBeforeMs;
     return;
   }
@@ -169,7 +169,7 @@ function heedAnswer(
   telling.failures += 1;
   telling.wasHeard = sets.isHeard(set, sets.refOf(set, broker), now);
   // Whatever becomes of it meanwhile: it is not told at once when it is reached the next time.
-  telling.looks ||= claimsToReign(sets.context.state(), set, broker);
+  telling.looks ||= claimsToBeMaster(sets.context.state(), set, broker);
   const rounds = Math.floor(telling.failures / paths);
   const pauseMs = telling.failures % paths === 0 ? pauseAfter(rounds - 1) : 0;
   telling.nextMs = now.monotonicMs + pauseMs;

@@ -73,9 +73,9 @@ export function allocateByIdc(input: AllocationInput): Allocation {
   for (const [idc, own] of [...cardsByIdc].sort(([left], [right]) => compareIdcs(left, right))) {
     const local = idc === null ? undefined : seatsByIdc.get(idc);
     if (local === undefined) for (const card of own) pool.push(card);
-    else for (const seat of dealEvenly(own, local)) seat.favoured = true;
+    else for (const seat of assignEvenly(own, local)) seat.favoured = true;
   }
-  dealEvenly(pool, [...seats.filter((seat) => !seat.favoured), ...seats.filter((seat) => seat.favoured)]);
+  assignEvenly(pool, [...seats.filter((seat) => !seat.favoured), ...seats.filter((seat) => seat.favoured)]);
   return {
     assignments: seats.map(({ member, cards: own }) => ({
       member,
@@ -89,7 +89,7 @@ export function allocateByIdc(input: AllocationInput): Allocation {
  * Deals cards out over seats, in the order given, each seat keeping what it owned before up to its share. The odd
  * cards go first to seats that would otherwise have to give one away. Returns the seats with an odd card.
  */
-function dealEvenly(cards: readonly Card[], seats: readonly Seat[]): readonly Seat[] {
+function assignEvenly(cards: readonly Card[], seats: readonly Seat[]): readonly Seat[] {
   const share = Math.floor(cards.length / seats.length);
   for (const seat of seats) {
     seat.ownedBefore = 0;
@@ -101,23 +101,23 @@ function dealEvenly(cards: readonly Card[], seats: readonly Seat[]): readonly Se
   const favoured = [...givers, ...others].slice(0, cards.length % seats.length);
   for (const seat of favoured) seat.target += 1;
 
-  const dealt = new Set(seats);
+  const assigned = new Set(seats);
   const free: Card[] = [];
   for (const card of cards) {
     const owner = card.previousOwner;
-    if (owner !== undefined && dealt.has(owner) && owner.target > 0) {
+    if (owner !== undefined && assigned.has(owner) && owner.target > 0) {
       owner.target -= 1;
       owner.cards.push(card);
     } else {
       free.push(card);
     }
   }
-  dealRoundRobin(free, seats);
+  assignRoundRobin(free, seats);
   return favoured;
 }
 
 /** One card to each seat in turn, so that the queues of one group are spread; a seat that has its share drops out. */
-function dealRoundRobin(cards: readonly Card[], seats: readonly Seat[]): void {
+function assignRoundRobin(cards: readonly Card[], seats: readonly Seat[]): void {
   let turn = seats.filter((seat) => seat.target > 0);
   let next = 0;
   while (turn.length > 0) {

@@ -30,17 +30,17 @@ const replicaOf = (group: BrokerGroup, id: ReplicaId | null): Replica | null =>
   id === null ? null : (group.replicas.find((replica) => replica.id === id) ?? null);
 
 /**
- * The master that reigns now; null while a reign ends or begins, even if a server still calls itself master. For a group that
+ * The master that reigns now; null while an epoch ends or begins, even if a server still calls itself master. For a group that
  * is only watched it is null too: another tool moves its master, and pollux learns of that afterwards.
  */
-export const reigningMaster = (group: BrokerGroup): Replica | null =>
+export const masterOfCurrentEpoch = (group: BrokerGroup): Replica | null =>
   group.phase.kind === 'active' && !group.watchOnly && !isMasterHidden(group)
     ? replicaOf(group, group.master)
     : null;
 
 /**
  * The site that the group's queues belong to: that of its master. During a promotion it is that of the committed candidate, and
- * during fencing that of the last master, so that queues do not move before the outcome is known. Null before the first reign
+ * during fencing that of the last master, so that queues do not move before the outcome is known. Null before the first epoch
  * has a candidate.
  */
 export function standsIn(group: BrokerGroup): SiteName | null {
@@ -55,10 +55,10 @@ export function standsIn(group: BrokerGroup): SiteName | null {
   }
 }
 
-/** Terms of a write; null outside of an active reign, when nobody may acknowledge anything. */
+/** Terms of a write; null outside of an active epoch, when nobody may acknowledge anything. */
 export function writeTermsOf(group: BrokerGroup): WriteTerms | null {
   const syncSet = activeSyncSet(group);
-  if (reigningMaster(group) === null || syncSet === null) return null;
+  if (masterOfCurrentEpoch(group) === null || syncSet === null) return null;
   return {
     syncSetVersion: syncSet.version,
     waitCount: acknowledgingCount(syncSet),
@@ -79,22 +79,22 @@ type RouteMoment = { readonly index: number; readonly stale: boolean };
 
 type RouteReplica = { readonly replica: ReplicaId; readonly idc: SiteName; readonly address: string };
 
-/** `readable`: caught up with the reign, as a member of the sync set in force in the incarnation that was taken in. */
+/** `readable`: caught up with the epoch, as a member of the sync set in force in the incarnation that was taken in. */
 type RouteSlave = RouteReplica & { readonly readable: boolean };
 
 type RouteGroup = {
   readonly group: GroupName;
   readonly epoch: Epoch;
-  /** Where the master stands (or stood last, or will stand); null before the first reign. */
+  /** Where the master stands (or stood last, or will stand); null before the first epoch. */
   readonly idc: SiteName | null;
   readonly near: boolean;
   readonly writable: boolean;
   readonly readQueues: number;
   readonly writeQueues: number;
-  /** Null while the group is between two reigns. */
+  /** Null while the group is between two epochs. */
   readonly master: RouteReplica | null;
   readonly slaves: readonly RouteSlave[];
-  /** Null outside of an active reign. */
+  /** Null outside of an active epoch. */
   readonly write: WriteTerms | null;
 };
 
@@ -163,7 +163,7 @@ function routeGroupOf(
   idc: SiteName | null,
 ): RouteGroup {
   const group = must(state.groups.get(queues.group), 'a group that carries topics cannot be removed');
-  const master = reigningMaster(group);
+  const master = masterOfCurrentEpoch(group);
   const write = writeTermsOf(group);
   const site = standsIn(group);
   return {

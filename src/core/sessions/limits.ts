@@ -25,9 +25,9 @@ export const SESSION_LIMITS = {
   /** The shortest time over which a rate is taken. */
   rateMs: 1_000,
   /** Queues and subscriptions that are dealt in a millisecond on average, and the time that small deals may use at once. */
-  dealtPerMs: 200,
-  dealBurstMs: 20,
-  longestDealPauseMs: 800,
+  assignedPerMs: 200,
+  rebalanceBurstMs: 20,
+  longestRebalancePauseMs: 800,
   /** Held answers that one tick looks at. */
   answersPerTick: 128,
   /** Requests that a node has passed on to the leader, and their bytes, which wait beside those of consensus. */

@@ -6,7 +6,7 @@ import { type AllocatableQueue, queuesToAllocate } from '../routing/allocate.ts'
 import type { MetadataState, Topic } from '../state/state.ts';
 import { termsOf } from '../state/tier/consumer-groups.ts';
 import { ALLOCATION_RULE, type Queue, queueKey, queuesIn } from '../streams/session-messages.ts';
-import { deal, type Member } from './dealing.ts';
+import { rebalance, type Member } from './rebalance.ts';
 import { SESSION_LIMITS } from './limits.ts';
 import { pollerId } from './pollers.ts';
 
@@ -51,7 +51,7 @@ export function* planStreams(
     return !(terms.ok && terms.value.isPaused);
   });
   const queuesOfTopic = queuesToAllocate(state, topic);
-  const { allocationRule, shares, work } = deal(state, topic.cluster, after);
+  const { allocationRule, shares, work } = rebalance(state, topic.cluster, after);
   yield work * VALUE_WORK_BYTES;
   const was = new Map(before.map((member) => [member, [...queuesIn(member.previous)]]));
   const will = new Map(after.map((member) => [member, shares.get(member.id) ?? []]));

@@ -3,12 +3,12 @@
  * what the answer gives its own name. It says neither which of them it is, nor what it reads, and it claims nothing.
  * So the leader remembers what it has answered, and time alone frees a queue.
  */
-import type { Asker } from '../context/effects.ts';
+import type { Requester } from '../context/effects.ts';
 import type { ListedMember, PolledShare, QueueSeen } from '../context/session-requests.ts';
 import { pauseMs } from '../primitives/instant.ts';
 import { pushTo } from '../routing/allocate.ts';
 import { type Queue, queueKey, setsOf } from '../streams/session-messages.ts';
-import type { Member } from './dealing.ts';
+import type { Member } from './rebalance.ts';
 import { POLL_LIMITS } from './limits.ts';
 
 export type PolledList = {
@@ -18,7 +18,7 @@ export type PolledList = {
   pollsMissing: number;
   heardMs: number;
   /** Waits since `heardMs`, and may be a preview. */
-  waiting: Asker | null;
+  waiting: Requester | null;
 };
 
 type Progress = {

@@ -4,7 +4,7 @@
  * wait for a tick, which does a bounded amount of both.
  */
 import type { Context } from '../context/context.ts';
-import type { Asker } from '../context/effects.ts';
+import type { Requester } from '../context/effects.ts';
 import type { ClientReply } from '../context/requests.ts';
 import type {
   AllocationPoll,
@@ -22,7 +22,7 @@ import { pushTo } from '../routing/allocate.ts';
 import type { Command } from '../state/command.ts';
 import { findGroup, findTopic } from '../state/queries.ts';
 import { CONSUMERS_LEVEL } from '../state/state-parts.ts';
-import { queueCount, type SessionOrders, type SessionReport } from '../streams/session-messages.ts';
+import { queueCount, type SessionAssignment, type SessionReport } from '../streams/session-messages.ts';
 import { ProducerGaps } from './gaps.ts';
 import { POLL_LIMITS, SESSION_LIMITS } from './limits.ts';
 import { listKey, type PolledList, Pollers } from './pollers.ts';
@@ -37,7 +37,7 @@ type Session = {
   bytes: number;
   heardMs: number;
   /** Waits since `heardMs`. */
-  waiting: Asker | null;
+  waiting: Requester | null;
   rate: { readonly sinceMs: number; readonly succeeded: number; readonly perSecond: number | null };
 };
 
@@ -59,7 +59,7 @@ export class SessionRegistry {
   readonly #context: Pick<Context, 'state' | 'emit' | 'leads'>;
   readonly #sessions = new Map<string, Session>();
   readonly #rosters = new Map<string, Roster>();
-  readonly #toDeal = new Set<Roster>();
+  readonly #toRebalance = new Set<Roster>();
   readonly #rests = new WeakMap<Roster, { readonly untilMs: number; readonly forMs: number }>();
   /** Sessions whose held answer may be due. */
   readonly #toAnswer = new Set<Session>();
@@ -71,7 +71,7 @@ export class SessionRegistry {
   #collectsUntilMs: number | null = null;
   #sweptMs = Number.NEGATIVE_INFINITY;
   #listensSinceMs = Number.NEGATIVE_INFINITY;
-  #nextDealMs = Number.NEGATIVE_INFINITY;
+  #nextRebalanceMs = Number.NEGATIVE_INFINITY;
 
   constructor(context: Pick<Context, 'state' | 'emit' | 'leads'>) {
     this.#context = context;
@@ -79,18 +79,18 @@ export class SessionRegistry {
     this.gaps = new ProducerGaps(context.state);
   }
 
-  request(asker: Asker, request: SessionRequest, now: Instant): void {
+  request(requester: Requester, request: SessionRequest, now: Instant): void {
     switch (request.type) {
       case 'clientSession': {
         const topics = [...new Set(request.report.topics)];
-        this.#report(asker, request.cluster, { ...request.report, topics }, now);
+        this.#report(requester, request.cluster, { ...request.report, topics }, now);
         return;
       }
       case 'allocationPoll':
-        this.#poll(asker, request, now.monotonicMs);
+        this.#poll(requester, request, now.monotonicMs);
         return;
       case 'clientList':
-        this.#reply(asker, accepted({ kind: 'clientList', list: this.#list(request, now) }));
+        this.#reply(requester, accepted({ kind: 'clientList', list: this.#list(request, now) }));
         return;
       default:
         unreachable(request);
@@ -101,7 +101,7 @@ export class SessionRegistry {
     const nowMs = now.monotonicMs;
     if (this.#context.state().featureLevel < CONSUMERS_LEVEL) return;
     if (nowMs - this.#sweptMs >= SESSION_LIMITS.sweepMs) this.#sweep(nowMs);
-    if (this.#context.leads(now) && !this.#isCollecting(nowMs)) this.#dealSome(nowMs);
+    if (this.#context.leads(now) && !this.#isCollecting(nowMs)) this.#rebalanceSome(nowMs);
     let looks = 0;
     for (const session of this.#toAnswer) {
       this.#toAnswer.delete(session);
@@ -131,7 +131,7 @@ export class SessionRegistry {
       for (const [topic, pollers] of roster.pollers) {
         const seen = byTopic.get(topic);
         if (seen !== undefined && pollers.noteProgress(roster.name, group.name, seen, now.monotonicMs))
-          this.#toDeal.add(roster);
+          this.#toRebalance.add(roster);
       }
     }
   }
@@ -142,7 +142,7 @@ export class SessionRegistry {
     for (const { pollers } of this.#rosters.values())
       for (const { lists } of pollers.values())
         for (const { waiting } of lists.values()) this.#reply(waiting, LEADER_CHANGED);
-    for (const kept of [this.#sessions, this.#rosters, this.#toDeal, this.#toAnswer]) kept.clear();
+    for (const kept of [this.#sessions, this.#rosters, this.#toRebalance, this.#toAnswer]) kept.clear();
     this.#used = { clients: 0, bytes: 0 };
     this.#collectsUntilMs = null;
     this.gaps.clear();
@@ -165,25 +165,25 @@ export class SessionRegistry {
     return { clients, queues, messages: { producer, consumer }, ...counts };
   }
 
-  #report(asker: Asker, cluster: ClusterName, report: SessionReport, now: Instant): void {
+  #report(requester: Requester, cluster: ClusterName, report: SessionReport, now: Instant): void {
     const key = sessionKey(cluster, report.consumer?.consumerGroup ?? '', report.session);
     const known = this.#sessions.get(key);
     // A session that has left is kept for its time of silence, so that an overtaken report does not bring it back.
     if (known !== undefined && report.sequence < known.report.sequence) {
-      this.#send(asker, known, this.#ordersOf(known, now));
+      this.#send(requester, known, this.#ordersOf(known, now));
       return;
     }
     // Gaps are passed on, and take no room here.
     const taken = this.#take(known, cluster, { ...report, gaps: undefined }, now.monotonicMs);
     if (!taken.ok) {
-      this.#reply(asker, taken);
+      this.#reply(requester, taken);
       return;
     }
     const session = taken.value;
     this.#sessions.set(key, session);
     this.gaps.take(key, cluster, report, now);
     if (session.waiting !== null) this.#send(session.waiting, session, this.#ordersOf(session, now));
-    session.waiting = asker;
+    session.waiting = requester;
     this.#answerIfDue(session, now);
   }
 
@@ -222,9 +222,9 @@ export class SessionRegistry {
     session.heardMs = nowMs;
     if (consumer !== null) {
       const roster = this.#rosterOf(cluster, consumer.consumerGroup, nowMs);
-      const { member, needsDeal } = roster.enrol(report.session, { ...consumer, idc, topics, isLeaving });
+      const { member, needsRebalance } = roster.enrol(report.session, { ...consumer, idc, topics, isLeaving });
       session.place = { roster, member };
-      if (needsDeal) this.#toDeal.add(roster);
+      if (needsRebalance) this.#toRebalance.add(roster);
     }
     return accepted(session);
   }
@@ -262,7 +262,7 @@ export class SessionRegistry {
     if (known !== undefined) return known;
     const roster = new Roster(this.#context.state, cluster, name, this.#isCollecting(nowMs));
     this.#rosters.set(rosterKey(cluster, name), roster);
-    this.#toDeal.add(roster);
+    this.#toRebalance.add(roster);
     return roster;
   }
 
@@ -277,13 +277,13 @@ export class SessionRegistry {
    * A preview and a consumer's first poll are the same request. Where their answers would differ, the answer is held: a
    * preview waits for it, and a consumer gives up and asks again.
    */
-  #poll(asker: Asker, { cluster, consumerGroup, topic, members }: AllocationPoll, nowMs: number): void {
+  #poll(requester: Requester, { cluster, consumerGroup, topic, members }: AllocationPoll, nowMs: number): void {
     const key = listKey(members);
     const known = this.#rosters.get(rosterKey(cluster, consumerGroup))?.pollers.get(topic)?.lists.get(key);
     const bytes = known?.bytes ?? JSON.stringify(members).length + this.#grantBytes(cluster, topic);
     const room = known === undefined ? this.#reserve(members.length, bytes, 1) : accepted(null);
     if (!room.ok) {
-      this.#reply(asker, room);
+      this.#reply(requester, room);
       return;
     }
     const roster = this.#rosterOf(cluster, consumerGroup, nowMs);
@@ -297,17 +297,17 @@ export class SessionRegistry {
     };
     roster.pollers.set(topic, pollers);
     pollers.lists.set(key, list);
-    if (list.pollsMissing === 1) this.#toDeal.add(roster);
+    if (list.pollsMissing === 1) this.#toRebalance.add(roster);
     list.pollsMissing = Math.max(0, list.pollsMissing - 1);
     list.heardMs = nowMs;
     if (list.pollsMissing === 0 || list.waiting !== null) {
       const reply = roster.sharesOf(pollers, list, nowMs);
-      for (const one of [list.waiting, asker]) this.#reply(one, reply);
+      for (const one of [list.waiting, requester]) this.#reply(one, reply);
       list.waiting = null;
     } else if (roster.admitAlone(pollers, list, nowMs)) {
       list.pollsMissing = 1;
-      this.#reply(asker, WHOLE_TOPIC);
-    } else list.waiting = asker;
+      this.#reply(requester, WHOLE_TOPIC);
+    } else list.waiting = requester;
   }
 
   /** A short poll makes the leader remember up to all queues of its topic. */
@@ -329,16 +329,16 @@ export class SessionRegistry {
         this.gaps.forget(key);
         this.#release(1, session.bytes);
         place?.roster.enrolled.delete(report.session);
-        if (place !== null && !report.isLeaving) this.#toDeal.add(place.roster);
+        if (place !== null && !report.isLeaving) this.#toRebalance.add(place.roster);
       }
     }
     for (const [key, roster] of this.#rosters) {
       for (const pollers of roster.pollers.values()) this.#sweepPollers(roster, pollers, nowMs);
-      if (roster.passOverUnable(nowMs) || this.#hasStateChanged || nowMs >= roster.dealAgainMs)
-        this.#toDeal.add(roster);
+      if (roster.passOverUnable(nowMs) || this.#hasStateChanged || nowMs >= roster.rebalanceAgainMs)
+        this.#toRebalance.add(roster);
       if (roster.enrolled.size > 0 || roster.pollers.size > 0) continue;
       this.#rosters.delete(key);
-      this.#toDeal.delete(roster);
+      this.#toRebalance.delete(roster);
     }
     this.#hasStateChanged = false;
   }
@@ -352,10 +352,10 @@ export class SessionRegistry {
       if (this.#silentMs(list, nowMs) < POLL_LIMITS.silenceMs) continue;
       pollers.lists.delete(key);
       this.#release(list.members.length, list.bytes);
-      this.#toDeal.add(roster);
+      this.#toRebalance.add(roster);
     }
     if (pollers.lists.size < listsBefore) pollers.forgetUnlisted();
-    if (pollers.endAbsences(nowMs)) this.#toDeal.add(roster);
+    if (pollers.endAbsences(nowMs)) this.#toRebalance.add(roster);
     if (pollers.lists.size === 0) roster.pollers.delete(pollers.topic);
   }
 
@@ -364,15 +364,15 @@ export class SessionRegistry {
   }
 
   /** A pause follows each deal, as long as the deal was large. Joins during that pause share the next one. */
-  #dealSome(nowMs: number): void {
-    this.#nextDealMs = Math.max(this.#nextDealMs, nowMs - SESSION_LIMITS.dealBurstMs);
-    for (const roster of this.#toDeal) {
-      if (this.#nextDealMs > nowMs) return;
+  #rebalanceSome(nowMs: number): void {
+    this.#nextRebalanceMs = Math.max(this.#nextRebalanceMs, nowMs - SESSION_LIMITS.rebalanceBurstMs);
+    for (const roster of this.#toRebalance) {
+      if (this.#nextRebalanceMs > nowMs) return;
       if (nowMs < (this.#rests.get(roster)?.untilMs ?? nowMs)) continue;
-      this.#toDeal.delete(roster);
-      const { work, moved } = roster.deal(nowMs);
-      this.#rest(roster, work / SESSION_LIMITS.dealtPerMs, nowMs);
-      this.#nextDealMs += work / SESSION_LIMITS.dealtPerMs;
+      this.#toRebalance.delete(roster);
+      const { work, moved } = roster.rebalance(nowMs);
+      this.#rest(roster, work / SESSION_LIMITS.assignedPerMs, nowMs);
+      this.#nextRebalanceMs += work / SESSION_LIMITS.assignedPerMs;
       this.#totals.movedQueues += moved;
       for (const id of roster.enrolled.keys()) {
         const session = this.#sessions.get(sessionKey(roster.cluster, roster.name, id));
@@ -382,11 +382,11 @@ export class SessionRegistry {
   }
 
   /** While a crowd joins a large group, each deal would move most queues again. So its pauses grow until the crowd is in. */
-  #rest(roster: Roster, dealMs: number, nowMs: number): void {
-    if (dealMs <= SESSION_LIMITS.dealBurstMs) return;
+  #rest(roster: Roster, rebalanceMs: number, nowMs: number): void {
+    if (rebalanceMs <= SESSION_LIMITS.rebalanceBurstMs) return;
     const last = this.#rests.get(roster);
     const isInARow = last !== undefined && nowMs < last.untilMs + last.forMs;
-    const forMs = Math.min(2 * (isInARow ? last.forMs : dealMs), SESSION_LIMITS.longestDealPauseMs);
+    const forMs = Math.min(2 * (isInARow ? last.forMs : rebalanceMs), SESSION_LIMITS.longestRebalancePauseMs);
     this.#rests.set(roster, { untilMs: nowMs + forMs, forMs });
   }
 
@@ -400,7 +400,7 @@ export class SessionRegistry {
     this.#send(waiting, session, orders);
   }
 
-  #ordersOf({ cluster, report, place }: Session, { wallMs }: Instant): Result<SessionOrders> {
+  #ordersOf({ cluster, report, place }: Session, { wallMs }: Instant): Result<SessionAssignment> {
     const consumer = place?.roster.ordersOf(place.member) ?? accepted(null);
     if (!consumer.ok) return consumer;
     const { routesIndex, problems } = this.#news.of(cluster, report);
@@ -414,13 +414,13 @@ export class SessionRegistry {
     return accepted({ orders: fingerprint(JSON.stringify(content)), ...content, wallMs });
   }
 
-  #send(asker: Asker, { place }: Session, orders: Result<SessionOrders>): void {
+  #send(requester: Requester, { place }: Session, orders: Result<SessionAssignment>): void {
     if (place !== null && orders.ok) place.member.sent = orders.value.consumer?.queues ?? [];
-    this.#reply(asker, orders.ok ? accepted({ kind: 'sessionOrders', orders: orders.value }) : orders);
+    this.#reply(requester, orders.ok ? accepted({ kind: 'sessionOrders', orders: orders.value }) : orders);
   }
 
-  #reply(asker: Asker | null, reply: ClientReply): void {
-    if (asker !== null) this.#context.emit({ kind: 'reply', asker, reply });
+  #reply(requester: Requester | null, reply: ClientReply): void {
+    if (requester !== null) this.#context.emit({ kind: 'reply', requester, reply });
   }
 
   #list(query: Extract<SessionRequest, { type: 'clientList' }>, now: Instant): ClientList {
@@ -444,7 +444,7 @@ export class SessionRegistry {
     );
     return {
       isComplete: !this.#isCollecting(now.monotonicMs),
-      isDealt: !this.#hasStateChanged && !rosters.some((roster) => this.#toDeal.has(roster)),
+      isDealt: !this.#hasStateChanged && !rosters.some((roster) => this.#toRebalance.has(roster)),
       clients,
       leftOff: rows.length - clients.length,
       undeclared: rosters

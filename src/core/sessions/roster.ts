@@ -11,7 +11,7 @@ import { findConsumerGroup, findGroup } from '../state/queries.ts';
 import type { MetadataState } from '../state/state.ts';
 import { termsOf } from '../state/tier/consumer-groups.ts';
 import {
-  type ConsumerOrders,
+  type ConsumerAssignment,
   type ConsumerReport,
   type Queue,
   type QueueSet,
@@ -21,7 +21,7 @@ import {
   type SessionReport,
   setsOf,
 } from '../streams/session-messages.ts';
-import { type Deal, deal, type Member } from './dealing.ts';
+import { type Rebalance, rebalance, type Member } from './rebalance.ts';
 import { SESSION_LIMITS } from './limits.ts';
 import type { PolledList, Pollers } from './pollers.ts';
 
@@ -49,11 +49,11 @@ export class Roster {
   /** By topic. */
   readonly pollers = new Map<string, Pollers>();
   /** When the first withheld queue is free. */
-  dealAgainMs = Number.POSITIVE_INFINITY;
+  rebalanceAgainMs = Number.POSITIVE_INFINITY;
   readonly #state: () => MetadataState;
   /** The members may have queues from an earlier leader, and there was no deal since. */
   #isInherited: boolean;
-  #last: Pick<Deal, 'unread' | 'topicsOverLimit'> = { unread: 0, topicsOverLimit: new Set() };
+  #last: Pick<Rebalance, 'unread' | 'topicsOverLimit'> = { unread: 0, topicsOverLimit: new Set() };
   /** A topic that only some of the sessions subscribe to. */
   #unsharedTopic: string | undefined;
 
@@ -80,11 +80,11 @@ export class Roster {
     return subscriptions <= SESSION_LIMITS.subscriptionsPerGroup;
   }
 
-  /** `needsDeal`: the report changes who takes part. */
+  /** `needsRebalance`: the report changes who takes part. */
   enrol(
     session: string,
     report: Enrolled['report'],
-  ): { readonly member: Enrolled; readonly needsDeal: boolean } {
+  ): { readonly member: Enrolled; readonly needsRebalance: boolean } {
     const known = this.enrolled.get(session);
     const member = known ?? {
       report,
@@ -95,13 +95,13 @@ export class Roster {
       unclaimedSinceMs: null,
       passedOverUntilMs: null,
     };
-    const needsDeal = known === undefined || standingOf(known.report) !== standingOf(report);
+    const needsRebalance = known === undefined || standingOf(known.report) !== standingOf(report);
     member.report = report;
     this.enrolled.set(session, member);
-    return { member, needsDeal };
+    return { member, needsRebalance };
   }
 
-  deal(nowMs: number): Deal {
+  rebalance(nowMs: number): Rebalance {
     if (this.#isInherited) this.#inherit(nowMs);
     const members: Member[] = [...this.pollers.values()].flatMap((pollers) =>
       this.#active(pollers, pollers.running()).map((listed) => pollers.asMember(listed)),
@@ -111,13 +111,13 @@ export class Roster {
       if (!report.isLeaving && passedOverUntilMs === null && this.#mayRead(report))
         members.push({ id, idc, topics, allocationRule, hasSession: true, previous: wanted });
     }
-    const dealt = deal(this.#state(), this.cluster, members);
-    for (const pollers of this.pollers.values()) pollers.want(pollers.running(), dealt.shares);
-    this.dealAgainMs = Number.POSITIVE_INFINITY;
-    for (const [id, member] of this.enrolled) this.#order(member, dealt.shares.get(id) ?? [], nowMs);
-    this.#last = { unread: dealt.unread, topicsOverLimit: dealt.topicsOverLimit };
+    const assigned = rebalance(this.#state(), this.cluster, members);
+    for (const pollers of this.pollers.values()) pollers.want(pollers.running(), assigned.shares);
+    this.rebalanceAgainMs = Number.POSITIVE_INFINITY;
+    for (const [id, member] of this.enrolled) this.#order(member, assigned.shares.get(id) ?? [], nowMs);
+    this.#last = { unread: assigned.unread, topicsOverLimit: assigned.topicsOverLimit };
     this.#unsharedTopic = unsharedTopic(members.filter(({ hasSession }) => hasSession));
-    return dealt;
+    return assigned;
   }
 
   /**
@@ -125,18 +125,18 @@ export class Roster {
    * them for a while. True if that needs a deal.
    */
   passOverUnable(nowMs: number): boolean {
-    let needsDeal = false;
+    let needsRebalance = false;
     const overdue: Enrolled[] = [];
     for (const member of this.enrolled.values()) {
       if (member.passedOverUntilMs !== null && nowMs >= member.passedOverUntilMs) {
         member.passedOverUntilMs = null;
-        needsDeal = true;
+        needsRebalance = true;
       }
       const isUnclaimed = member.report.held.length === 0 && (member.ordered?.length ?? 0) > 0;
       member.unclaimedSinceMs = isUnclaimed ? (member.unclaimedSinceMs ?? nowMs) : null;
       if (nowMs - (member.unclaimedSinceMs ?? nowMs) >= SESSION_LIMITS.unclaimedMs) overdue.push(member);
     }
-    if (overdue.length === 0) return needsDeal;
+    if (overdue.length === 0) return needsRebalance;
     const held = [...this.enrolled.values()].flatMap(({ report }) => report.held);
     const heldQueues = new Set([...queuesIn(held)].map(queueKey));
     const readable = new Set(held.map(({ topic }) => topic));
@@ -149,13 +149,13 @@ export class Roster {
         (queue) => !heldQueues.has(queueKey(queue)) && readable.has(queue.topic) && hasMaster(queue),
       );
       if (isAtFault) member.passedOverUntilMs = nowMs + SESSION_LIMITS.passedOverMs;
-      needsDeal ||= isAtFault;
+      needsRebalance ||= isAtFault;
     }
-    return needsDeal;
+    return needsRebalance;
   }
 
   /** Null: go on as before. A pause does not wait for a deal. */
-  ordersOf({ report, ordered }: Enrolled): Result<ConsumerOrders | null> {
+  ordersOf({ report, ordered }: Enrolled): Result<ConsumerAssignment | null> {
     const terms = this.#termsOf(report);
     if (!terms.ok) return terms;
     const queues = terms.value.isPaused || report.isLeaving ? [] : ordered;
@@ -275,7 +275,7 @@ export class Roster {
   #order(member: Enrolled, share: readonly Queue[], nowMs: number): void {
     const free = share.filter((queue) => {
       const untilMs = this.pollers.get(queue.topic)?.readUntilMs(queue, nowMs) ?? null;
-      if (untilMs !== null) this.dealAgainMs = Math.min(this.dealAgainMs, untilMs);
+      if (untilMs !== null) this.rebalanceAgainMs = Math.min(this.rebalanceAgainMs, untilMs);
       return untilMs === null;
     });
     member.wanted = setsOf(share);
@@ -308,7 +308,7 @@ export class Roster {
   ): void {
     const active = this.#active(pollers, lists);
     const members = active.map((listed) => pollers.asMember(listed));
-    pollers.want(lists, deal(this.#state(), this.cluster, members, excluded).shares);
+    pollers.want(lists, rebalance(this.#state(), this.cluster, members, excluded).shares);
     pollers.grant(active, () => false, nowMs);
   }
 
@@ -351,14 +351,14 @@ export class Roster {
 }
 
 /** Orders for a consumer as if it were alone. The claims on the servers leave it only the queues that nobody reads. */
-export function ordersWithoutLeader(
+export function assignmentWithoutLeader(
   state: MetadataState,
   cluster: ClusterName,
   report: Enrolled['report'],
-): Result<ConsumerOrders | null> {
+): Result<ConsumerAssignment | null> {
   const roster = new Roster(() => state, cluster, report.consumerGroup, false);
   const { member } = roster.enrol(report.member, report);
-  roster.deal(0);
+  roster.rebalance(0);
   return roster.ordersOf(member);
 }
 

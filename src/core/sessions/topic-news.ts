@@ -8,7 +8,7 @@ import type { Refusal } from '../primitives/refusal.ts';
 import { announcedBy, type Command, groupOf } from '../state/command.ts';
 import { findTopic } from '../state/queries.ts';
 import type { MetadataState, Topic } from '../state/state.ts';
-import type { SessionOrders, SessionReport } from '../streams/session-messages.ts';
+import type { SessionAssignment, SessionReport } from '../streams/session-messages.ts';
 
 export class TopicNews {
   readonly #state: () => MetadataState;
@@ -36,7 +36,7 @@ export class TopicNews {
   of(
     cluster: ClusterName,
     { topics, consumer }: SessionReport,
-  ): Pick<SessionOrders, 'routesIndex' | 'problems'> {
+  ): Pick<SessionAssignment, 'routesIndex' | 'problems'> {
     let routesIndex = 0;
     const problems: Refusal[] = [];
     for (const name of topics) {

@@ -18,7 +18,7 @@ import { RELEASE_COMMANDS } from './groups/releases.ts';
 import { RESTART_COMMANDS } from './groups/restarts.ts';
 import { SERVER_CHANGE_COMMANDS } from './groups/server-changes.ts';
 import { SERVER_NOTES_COMMANDS } from './groups/server-notes.ts';
-import { STRANGER_COMMANDS } from './groups/strangers.ts';
+import { UNKNOWN_SERVER_COMMANDS } from './groups/unknown-servers.ts';
 import { SYNC_SET_COMMANDS } from './groups/sync-set.ts';
 import { USER_COMMANDS } from './groups/users.ts';
 import { BROKER_SET_COMMANDS } from './rocketmq/broker-set-command.ts';
@@ -51,7 +51,7 @@ const [first, ...others] = [
   ...USER_COMMANDS,
   ...SERVER_NOTES_COMMANDS,
   ...ACCOUNTS_COMMANDS,
-  ...STRANGER_COMMANDS,
+  ...UNKNOWN_SERVER_COMMANDS,
   ...HISTORY_COMMANDS,
   ...STOP_COMMANDS,
   ...TOPIC_COMMANDS,

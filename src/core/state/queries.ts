@@ -39,11 +39,11 @@ export const findConsumerGroup = (
 export const findReplica = (group: BrokerGroup, id: ReplicaId): Replica | null =>
   group.replicas.find((replica) => replica.id === id) ?? null;
 
-/** Master of the reign that is active, or was last; null before the first. Whether it reigns now, `phase` says. */
+/** Master of the epoch that is active, or was last; null before the first. Whether it reigns now, `phase` says. */
 export const masterOf = (group: BrokerGroup): Replica | null =>
   group.master === null ? null : findReplica(group, group.master);
 
-/** Another tier steers most of the group's servers, so this one steers none. */
+/** Another tier controls most of the group's servers, so this one controls none. */
 export const isLostToOtherTier = ({ replicas }: BrokerGroup): boolean =>
   2 * replicas.filter(({ stranger }) => stranger === 'otherTier').length > replicas.length;
 
@@ -63,7 +63,7 @@ export const acknowledgingCount = ({ members, rule }: Pick<SyncSet, 'members' | 
   rule.kind === 'allOf' ? members.length : rule.k;
 
 /**
- * Whether a slave streams from its master and has all that the reign began with. A new sync set begins with no member caught
+ * Whether a slave streams from its master and has all that the epoch began with. A new sync set begins with no member caught
  * up, and the set before it stays until enough are. A replica that was caught up in that set, and is still a member, counts
  * as caught up meanwhile.
  */
@@ -78,7 +78,7 @@ export function isCaughtUp(group: BrokerGroup, { id, incarnation, stranger }: Re
   return false;
 }
 
-/** Highest epoch ever given out in the group: that of its active reign, or of the phase under way. */
+/** Highest epoch ever given out in the group: that of its active epoch, or of the phase under way. */
 export const highestEpoch = (group: BrokerGroup): Epoch =>
   group.phase.kind === 'active' ? group.epoch : epoch(Math.max(group.epoch, group.phase.epoch));
 
@@ -133,7 +133,7 @@ export const awaitsRestoredMaster = ({ restored, phase }: BrokerGroup): boolean 
   phase.reason === 'adoption' &&
   phase.preferred === null;
 
-/** The group came from a backup, and has had no reign in this tier. */
+/** The group came from a backup, and has had no epoch in this tier. */
 export const isBeingRestored = ({ restored, master }: BrokerGroup): boolean =>
   restored !== undefined && master === null;
 

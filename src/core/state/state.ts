@@ -103,11 +103,11 @@ export const declaredReplicaSchema = z.strictObject({
 
 export const accountsVersionSchema = z.literal([1, 2]);
 
-export const strangerKindSchema = z.enum(['otherServer', 'otherTier']);
+export const unknownServerKindSchema = z.enum(['otherServer', 'otherTier']);
 
 const replicaSchema = declaredReplicaSchema.extend({
-  /** What answers at its address in its place (`groups/strangers.ts`). */
-  stranger: strangerKindSchema.optional(),
+  /** What answers at its address in its place (`groups/unknown-servers.ts`). */
+  stranger: unknownServerKindSchema.optional(),
   /** The process that pollux has fenced and taken in; another one of the same id counts for nothing. */
   incarnation: incarnationSchema.nullable(),
   /** Of pollux's accounts in the server's file (`groups/accounts.ts`); 1 where it is left out. */
@@ -146,7 +146,7 @@ export const replicaIncarnationSchema = z.strictObject({
 export type ReplicaIncarnation = Replicated<typeof replicaIncarnationSchema>;
 
 export const syncSetMemberSchema = replicaIncarnationSchema.extend({
-  /** True once this process was seen to hold everything of the reigns before its set's epoch. */
+  /** True once this process was seen to hold everything of the epochs before its set's epoch. */
   caughtUp: z.boolean(),
 });
 export type SyncSetMember = Replicated<typeof syncSetMemberSchema>;
@@ -198,7 +198,7 @@ const candidacyShape = {
   incarnation: incarnationSchema,
   cut: offsetSchema,
   cutLineage: lineageSchema,
-  /** Reign, or aborted promotion, that wrote the last byte before the cut; null where nobody could tell. */
+  /** Epoch, or aborted promotion, that wrote the last byte before the cut; null where nobody could tell. */
   cutEpoch: epochSchema.nullable(),
 };
 
@@ -239,19 +239,19 @@ const abortedPromotionSchema = z.strictObject({
 export type AbortedPromotion = Replicated<typeof abortedPromotionSchema>;
 
 /**
- * A reign that ended or runs. A returning server's history is compared with it. An aborted promotion counts as a short reign
- * once a later reign has gone on from its stream. Where a master went on under another replication id, the list has two reigns
+ * An epoch that ended or runs. A returning server's history is compared with it. An aborted promotion counts as a short epoch
+ * once a later epoch has gone on from its stream. Where a master went on under another replication id, the list has two epochs
  * of the same epoch.
  */
-const reignSchema = z.strictObject({
+const epochRecordSchema = z.strictObject({
   epoch: epochSchema,
   master: replicaIdSchema,
   incarnation: incarnationSchema,
   lineage: lineageSchema,
-  /** Offset at which the reign, or its lineage, began, on the lineage before it. */
+  /** Offset at which the epoch, or its lineage, began, on the lineage before it. */
   cut: offsetSchema,
 });
-export type Reign = Replicated<typeof reignSchema>;
+export type EpochRecord = Replicated<typeof epochRecordSchema>;
 
 /** What a declaration says of a group that the group keeps as it is. */
 const declaredShape = {
@@ -259,8 +259,8 @@ const declaredShape = {
   name: groupNameSchema,
   kind: brokerKindSchema,
   /**
-   * Somebody else steers it: pollux judges it as any other group and writes down what it would have done, and touches
-   * nothing. Its reigns and sync sets are what was seen, not what was steered.
+   * Somebody else controls it: pollux judges it as any other group and writes down what it would have done, and touches
+   * nothing. Its epochs and sync sets are what was seen, not what was controlled.
    */
   watchOnly: z.boolean(),
   ...groupSettingsShape,
@@ -276,15 +276,15 @@ export const groupDeclarationShape = {
   preferredMaster: replicaIdSchema.nullable(),
 };
 
-/** What a backup knew of a group: the lineages of its reigns, oldest first, and the rank of its last master. */
-export const restoredReignsSchema = z.strictObject({
+/** What a backup knew of a group: the lineages of its epochs, oldest first, and the rank of its last master. */
+export const restoredEpochsSchema = z.strictObject({
   rank: countSchema,
-  lineages: z.array(lineageSchema).max(LIMITS.reignsPerGroup),
+  lineages: z.array(lineageSchema).max(LIMITS.epochsPerGroup),
   /** The servers whose files still held the passwords of 793f217. */
   withSharedAccounts: z.array(replicaIdSchema).max(LIMITS.replicasPerGroup).optional(),
   retained: replicaListSchema.optional(),
 });
-export type RestoredReigns = Replicated<typeof restoredReignsSchema>;
+export type RestoredEpochs = Replicated<typeof restoredEpochsSchema>;
 
 /** A program that reads from a Redis group and is no member (`groups/readers.ts`). */
 export const readerSchema = z.strictObject({
@@ -310,21 +310,21 @@ const brokerGroupSchema = z.strictObject({
   memoryLimit: memoryLimitSchema.optional(),
   /** Left out if it never had one. An empty list has the leader delete the users of former readers. */
   readers: z.array(readerSchema).optional(),
-  /** Reign that is active, or was last; the tier's `restoredEpoch` before the first. A fencing phase names the next. */
+  /** Epoch that is active, or was last; the tier's `restoredEpoch` before the first. A fencing phase names the next. */
   epoch: epochSchema,
-  /** Null before the first reign. While fencing or promoting it is the master of the reign that ends. */
+  /** Null before the first epoch. While fencing or promoting it is the master of the epoch that ends. */
   master: replicaIdSchema.nullable(),
   phase: groupPhaseSchema,
   /** Rules in force, oldest first: promotion satisfies all of them, producers use the last. */
   syncSets: z.array(syncSetSchema),
   /** Newest last; bounded. */
-  reigns: z.array(reignSchema),
+  reigns: z.array(epochRecordSchema),
   /** Only of a group that came from the backup of another tier. */
-  restored: restoredReignsSchema.optional(),
+  restored: restoredEpochsSchema.optional(),
   /** The operator's ACL users; left out until they were read. */
   users: userRecordSchema.optional(),
   ...asFoundShape,
-  /** Promotions aborted since the newest reign, oldest first; bounded. */
+  /** Promotions aborted since the newest epoch, oldest first; bounded. */
   givenUp: z.array(abortedPromotionSchema),
   /** Highest offset on the newest lineage known to be held by an acknowledging set. */
   floor: offsetSchema,

@@ -13,7 +13,7 @@ export const STALE_GENERATION = 'STALEGENERATION';
 /** The highest epoch times this is still an exact number. */
 const GENERATIONS_PER_EPOCH = 1_000_000;
 
-/** A new master may lack the last claims, so each reign begins above all generations of the one before. */
+/** A new master may lack the last claims, so each epoch begins above all generations of the one before. */
 export const firstGenerationOf = (epoch: number): number => epoch * GENERATIONS_PER_EPOCH + 1;
 
 /** A message has at most 1 MiB, so a take reads at most 15 MiB beyond its bytes. */

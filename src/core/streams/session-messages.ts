@@ -83,7 +83,7 @@ export const DEFAULT_RETRY_POLICY: RetryPolicy = {
   whenOrdered: 'wait',
 };
 
-export type ConsumerOrders = {
+export type ConsumerAssignment = {
   /** Empty while the member is paused. */
   readonly queues: readonly QueueSet[];
   readonly isPaused: boolean;
@@ -92,11 +92,11 @@ export type ConsumerOrders = {
   readonly maxInFlight: number | null;
 };
 
-export type SessionOrders = {
+export type SessionAssignment = {
   /** Opaque; sent back as `ordersSeen`. */
   readonly orders: string;
   /** Null for a producer, and until the leader has dealt queues to this member: go on as before. */
-  readonly consumer: ConsumerOrders | null;
+  readonly consumer: ConsumerAssignment | null;
   /** Differs when a route of the session's topics may differ. */
   readonly routesIndex: number;
   /** What is wrong, although the session goes on. */

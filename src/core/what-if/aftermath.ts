@@ -1,10 +1,10 @@
 /** A failure, and what it leaves of the tier: who runs, who hears whom, who may lead, and what a quorum finds dead. */
 
 import { type DeathKind, judge, kindOfDeath } from '../detection/confirmation.ts';
-import type { Testimony } from '../detection/evidence.ts';
-import { neverReached, testimonyOf, type Word } from '../detection/testimony.ts';
+import type { ProbeResult } from '../detection/evidence.ts';
+import { neverReached, probeResultOf, type Word } from '../detection/probe-result.ts';
 import { type GroupKey, type NodeName, type SiteName, siteName } from '../primitives/identifiers.ts';
-import type { NodeSight, Present, ServerSight } from './present.ts';
+import type { NodeView, Present, ServerView } from './present.ts';
 
 export type ServerFailure = 'lost' | 'frozen' | 'diskFull' | 'lagging';
 
@@ -26,9 +26,9 @@ export const isGone = (fate: Fate): boolean => fate !== 'well' && fate !== 'lagg
 export class Aftermath {
   readonly present: Present;
   readonly failure: Failure;
-  readonly running: readonly NodeSight[];
+  readonly running: readonly NodeView[];
   /** The leader if it keeps a majority, or the node that it hands over to; otherwise every node that can win an election. */
-  readonly leaders: readonly NodeSight[];
+  readonly leaders: readonly NodeView[];
   readonly keepsLeader: boolean;
   /** The leader is cut off from an IDC, and gives its place to a node that is not. */
   readonly handsOver: boolean;
@@ -46,7 +46,7 @@ export class Aftermath {
     const fit = able.filter(({ node }) => seeing.has(node));
     const elected = staying.length > 0 ? staying : fit.length > 0 ? fit : able;
     const between = fit.find((one) => this.heardBy(one).length === this.running.length);
-    const missesIdc = (one: NodeSight): boolean =>
+    const missesIdc = (one: NodeView): boolean =>
       this.running.some(
         (other) => !this.heardBy(one).includes(other) && present.sites.get(other.site)?.kind === 'idc',
       );
@@ -71,7 +71,7 @@ export class Aftermath {
   }
 
   /** The running nodes that this one hears and is heard by, itself included. */
-  heardBy(one: NodeSight): NodeSight[] {
+  heardBy(one: NodeView): NodeView[] {
     return this.running.filter(
       (other) =>
         !this.isCut(one.site, other.site) &&
@@ -80,7 +80,7 @@ export class Aftermath {
     );
   }
 
-  fateOf(group: GroupKey, server: ServerSight): Fate {
+  fateOf(group: GroupKey, server: ServerView): Fate {
     const { failure } = this;
     if (!server.isUp) return 'down';
     if (this.isSiteLost(server.site)) return 'siteLost';
@@ -90,43 +90,43 @@ export class Aftermath {
   }
 
   /** Whether the node has a path to the server's host. */
-  reaches({ node, site }: NodeSight, server: ServerSight): boolean {
+  reaches({ node, site }: NodeView, server: ServerView): boolean {
     return server.reachedBy.includes(node) && !this.isCut(site, server.site);
   }
 
-  /** A leader reads and steers a server by itself, or through a node that it hears. */
-  steers(leader: NodeSight, server: ServerSight): boolean {
+  /** A leader reads and controls a server by itself, or through a node that it hears. */
+  controls(leader: NodeView, server: ServerView): boolean {
     return this.heardBy(leader).some((node) => this.reaches(node, server));
   }
 
   /**
-   * What the quorum of `core/detection` makes of the testimonies that this leader would collect; null unless it finds the
+   * What the quorum of `core/detection` makes of the probe results that this leader would collect; null unless it finds the
    * master dead. `knownTo`: the nodes that have ever reached it.
    */
   deathOf(
-    leader: NodeSight,
-    master: ServerSight,
+    leader: NodeView,
+    master: ServerView,
     fate: Fate,
     knownTo: readonly NodeName[],
   ): DeathKind | null {
-    const testimonies = new Map<NodeName, Testimony>();
+    const probeResults = new Map<NodeName, ProbeResult>();
     for (const node of this.heardBy(leader)) {
       const witness = { site: node.site, brokerSiteHeard: this.#hearsSite(node, master.site) };
       const isSeen = !isGone(fate) && this.reaches(node, master);
       const dead: Word = { verdict: 'dead', ground: fate === 'lost' ? 'refusal' : 'silence', detail: '' };
       const word: Word = isSeen ? { verdict: 'alive', ground: 'answer', detail: '' } : dead;
-      testimonies.set(
+      probeResults.set(
         node.node,
-        testimonyOf(witness, knownTo.includes(node.node) ? word : neverReached('', witness)),
+        probeResultOf(witness, knownTo.includes(node.node) ? word : neverReached('', witness)),
       );
     }
     const site = master.site ?? siteName('');
     const { nodes } = this.present;
-    return judge(testimonies, nodes, site) === 'dead' ? kindOfDeath(testimonies, nodes, site) : null;
+    return judge(probeResults, nodes, site) === 'dead' ? kindOfDeath(probeResults, nodes, site) : null;
   }
 
-  #hearsSite(node: NodeSight, site: SiteName | null): boolean | null {
-    const isThere = (other: NodeSight): boolean => other.site === site && other.node !== node.node;
+  #hearsSite(node: NodeView, site: SiteName | null): boolean | null {
+    const isThere = (other: NodeView): boolean => other.site === site && other.node !== node.node;
     return this.present.nodes.some(isThere) ? this.heardBy(node).some(isThere) : null;
   }
 }

@@ -25,11 +25,11 @@ import {
   worstOf,
 } from './outlook.ts';
 import {
-  type BrokerSetSight,
+  type BrokerSetView,
   brokerIdText,
   masterIn,
-  type NodeSight,
-  type ServerSight,
+  type NodeView,
+  type ServerView,
   serverOf,
 } from './present.ts';
 
@@ -44,14 +44,14 @@ const ESTIMATES_MS = {
   slaveDropped: 15_000,
 } as const;
 
-type Broker = { readonly id: number; readonly server: ServerSight; readonly fate: Fate };
+type Broker = { readonly id: number; readonly server: ServerView; readonly fate: Fate };
 
 type Scene = {
   readonly after: Aftermath;
   readonly set: BrokerSet;
   readonly master: Broker;
   readonly slaves: readonly Broker[];
-  readonly leader: NodeSight | null;
+  readonly leader: NodeView | null;
   readonly isUnaskable: boolean;
 };
 
@@ -60,21 +60,21 @@ const electing = ({ name }: BrokerSet, options: CommandOptions): string =>
 
 export function forecastBrokerSet(
   after: Aftermath,
-  sight: BrokerSetSight,
-  leader: NodeSight | null,
+  view: BrokerSetView,
+  leader: NodeView | null,
 ): Outlook {
-  const { set } = sight;
+  const { set } = view;
   const brokers = [...set.brokers.keys()].flatMap((id): Broker[] => {
-    const server = serverOf(sight, brokerIdText(set, id));
+    const server = serverOf(view, brokerIdText(set, id));
     return server === null ? [] : [{ id, server, fate: after.fateOf(set.key, server) }];
   });
-  const master = brokers.find(({ server }) => server === masterIn(sight));
+  const master = brokers.find(({ server }) => server === masterIn(view));
   if (master === undefined) {
     const command = commandLine('broker-set show', [set.name]);
     return outlook('staysDown', 'noMaster', 'It has no master.', { command });
   }
   const slaves = brokers.filter((broker) => broker !== master);
-  const scene = { after, set, master, slaves, leader, isUnaskable: sight.isUnaskable ?? false };
+  const scene = { after, set, master, slaves, leader, isUnaskable: view.isUnaskable ?? false };
   const { server, fate } = master;
   if (fate === 'diskFull') {
     const detail = `${server.id} refuses messages and still sends heartbeats, so nobody is elected. Free its disk, or move it.`;
@@ -84,7 +84,7 @@ export function forecastBrokerSet(
     });
   }
   // A broker that any node hears is not suspected for silence.
-  const isSuspected = isGone(fate) || (leader !== null && !after.steers(leader, server));
+  const isSuspected = isGone(fate) || (leader !== null && !after.controls(leader, server));
   const knownTo = server.isUp ? server.reachedBy : brokers.flatMap((broker) => broker.server.reachedBy);
   const death = leader !== null && isSuspected ? after.deathOf(leader, server, fate, knownTo) : null;
   if (leader !== null && death !== null) return replace(scene, leader, death);
@@ -101,7 +101,7 @@ const stopped = (set: BrokerSet, stop: AutomaticStop): Outlook =>
   });
 
 /** A master without a slave takes messages or not, by a setting of its own. */
-function alone(master: ServerSight, otherwise: Outlook): Outlook {
+function alone(master: ServerView, otherwise: Outlook): Outlook {
   const detail = `${master.id} is left without a slave. With minInSyncReplicas=2 it refuses messages until one is back.`;
   const blocked = outlook('blocked', 'masterAlone', detail, { nextMaster: master });
   return worstOf({ condition: 'the brokers have minInSyncReplicas=2', outlook: blocked }, [
@@ -155,12 +155,12 @@ function coolingMs({ after: { present }, set }: Scene, death: DeathKind): number
 const untoldMs = ({ server: { periods } }: Broker): number =>
   (periods?.heartbeatMs ?? DEFAULT_HEARTBEAT_MS) + (periods?.rolePollMs ?? DEFAULT_ROLE_POLL_MS);
 
-function replace(scene: Scene, leader: NodeSight, death: DeathKind): Outlook {
+function replace(scene: Scene, leader: NodeView, death: DeathKind): Outlook {
   const { after, set, master, slaves } = scene;
   const { present } = after;
   const stop = stopOfBrokerSet(present, set);
   if (stop !== null) return stopped(set, stop);
-  const left = slaves.filter(({ server, fate }) => !isGone(fate) && after.steers(leader, server));
+  const left = slaves.filter(({ server, fate }) => !isGone(fate) && after.controls(leader, server));
   const members = left.filter(({ id }) => set.syncStateSet.includes(id));
   const isUnclean = members.length === 0 && set.uncleanElection === true;
   const closed = closedIdcs(present);
@@ -218,7 +218,7 @@ function keep({ after, set, master, slaves, leader }: Scene): Outlook {
     outlook('blocked', cause, `Messages wait for ${names}. ${why}`, { nextMaster, command });
   if (leader === null)
     return blocked('noMajority', `${NO_MAJORITY}, so the sync state set cannot change. Bring a node back.`);
-  if (!after.steers(leader, nextMaster))
+  if (!after.controls(leader, nextMaster))
     return blocked('masterInDoubt', `${nextMaster.id} reaches no node that could shrink its sync state set.`);
   const syncStateSet = set.syncStateSet.filter((id) => !absent.some((broker) => broker.id === id));
   if (losesLastRemoteMember(set, syncStateSet)) {

@@ -21,39 +21,39 @@ import {
   untouched,
   worstOf,
 } from './outlook.ts';
-import { masterIn, type NodeSight, namesOf, type Present, type Sight } from './present.ts';
+import { masterIn, type NodeView, namesOf, type Present, type View } from './present.ts';
 
 /** One leader fails over all groups of a lost IDC side by side. Each costs the others about this long (`bench -- mass`). */
 const CROWDING_MS = 14;
 /** Groups whose pauses differ by less come back in no order that could be told. */
 const SAME_PLACE_MS = 250;
 
-function underLeader(after: Aftermath, sight: Sight, leader: NodeSight | null): Outlook {
-  if (sight.kind === 'group') return forecastGroup(after, sight, leader);
-  if (sight.kind === 'brokerSet') return forecastBrokerSet(after, sight, leader);
-  const master = masterIn(sight);
-  if (master === null || after.fateOf(sight.set.key, master) === 'well') return untouched(master, false);
+function underLeader(after: Aftermath, view: View, leader: NodeView | null): Outlook {
+  if (view.kind === 'group') return forecastGroup(after, view, leader);
+  if (view.kind === 'brokerSet') return forecastBrokerSet(after, view, leader);
+  const master = masterIn(view);
+  if (master === null || after.fateOf(view.set.key, master) === 'well') return untouched(master, false);
   const detail =
     'The tier is only its name server, and elects nobody. Its own controller decides, if it has one.';
   return outlook('unknown', 'routesOnly', detail, { loss: UNKNOWN_LOSS });
 }
 
 /** What becomes of one group, whoever wins the election. */
-export function outlookOf(after: Aftermath, sight: Sight): Outlook {
-  const seesAll = (leader: NodeSight): boolean =>
+export function outlookOf(after: Aftermath, view: View): Outlook {
+  const seesAll = (leader: NodeView): boolean =>
     after.heardBy(leader).length === after.running.length &&
-    sight.servers.every((server) => after.reaches(leader, server));
+    view.servers.every((server) => after.reaches(leader, server));
   // Leaders that hear every node and reach every server decide alike.
   const leaders = after.leaders.every(seesAll) ? after.leaders.slice(0, 1) : after.leaders;
   const [first, ...others] = leaders.map((leader) => ({
     condition: `${leader.node} wins the election`,
-    outlook: underLeader(after, sight, leader),
+    outlook: underLeader(after, view, leader),
   }));
-  return first === undefined ? underLeader(after, sight, null) : worstOf(first, others);
+  return first === undefined ? underLeader(after, view, null) : worstOf(first, others);
 }
 
 export type Row = Outlook & {
-  readonly sight: Sight;
+  readonly view: View;
   readonly order: number | null;
   /** It takes no writes even without this failure. */
   readonly isDownAlready: boolean;
@@ -132,9 +132,9 @@ function* ordered(rows: readonly Row[]): Steps<Row[]> {
 }
 
 /** A group that stays down counts where it would come back: its producers do not stop for good. */
-function siteAfter(after: Aftermath, { sight, nextMaster }: Row): SiteName | null {
-  const { key } = namesOf(sight);
-  const server = nextMaster ?? sight.servers.find((one) => !isGone(after.fateOf(key, one)));
+function siteAfter(after: Aftermath, { view, nextMaster }: Row): SiteName | null {
+  const { key } = namesOf(view);
+  const server = nextMaster ?? view.servers.find((one) => !isGone(after.fateOf(key, one)));
   return server?.site ?? null;
 }
 
@@ -153,12 +153,12 @@ function* idcLoads(
     else load.bytesPerSecond += rate;
   };
   for (const row of rows) {
-    const from = masterIn(row.sight)?.site;
+    const from = masterIn(row.view)?.site;
     const to = siteAfter(after, row);
     for (const idc of idcs) {
-      if (idc.name === from) add(idc.now, row.sight.bytesPerSecond ?? null);
+      if (idc.name === from) add(idc.now, row.view.bytesPerSecond ?? null);
       if (idc.name !== to || from === undefined) continue;
-      add(idc.later, row.sight.bytesPerSecond ?? null);
+      add(idc.later, row.view.bytesPerSecond ?? null);
       idc.gains ||= from !== to;
     }
     yield 1;
@@ -213,9 +213,9 @@ function verdictOf(question: string, sums: Sums): Pick<Forecast, 'level' | 'verd
   return { level: isAmiss ? 'warning' : 'ok', verdict };
 }
 
-function notesOf({ present, failure }: Aftermath, sights: readonly Sight[]): string[] {
+function notesOf({ present, failure }: Aftermath, views: readonly View[]): string[] {
   const silent = present.nodes.filter(({ isUp }) => !isUp).map(({ node }) => node);
-  const down = sights.reduce((sum, { servers }) => sum + servers.filter(({ isUp }) => !isUp).length, 0);
+  const down = views.reduce((sum, { servers }) => sum + servers.filter(({ isUp }) => !isUp).length, 0);
   const idcs =
     failure.kind === 'linkCut' ? failure.sites.filter((site) => present.sites.get(site)?.kind === 'idc') : [];
   const notes = [
@@ -230,7 +230,7 @@ function notesOf({ present, failure }: Aftermath, sights: readonly Sight[]): str
       failure.kind === 'dnsGone',
       'A node or an application that starts meanwhile knows no address of any name.',
     ],
-    [sights.some(({ kind }) => kind === 'brokerSet'), BROKER_SETTINGS_ASSUMED],
+    [views.some(({ kind }) => kind === 'brokerSet'), BROKER_SETTINGS_ASSUMED],
   ] as const;
   return notes.filter(([applies]) => applies).map(([, note]) => note);
 }
@@ -244,12 +244,12 @@ export type Question = {
 /** It pauses after each group, and counts its work in groups. */
 export function* forecast(
   present: Present,
-  sights: readonly Sight[],
+  views: readonly View[],
   { failure, text }: Question,
   capacityOf: (idc: SiteName) => Capacity,
 ): Steps<Forecast> {
   const seeing = new Set<NodeName>();
-  for (const { servers } of sights) {
+  for (const { servers } of views) {
     for (const { reachedBy } of servers) for (const node of reachedBy) seeing.add(node);
     yield 1;
   }
@@ -257,12 +257,12 @@ export function* forecast(
   const anyway = new Aftermath(present, { kind: 'none' }, seeing);
   const counts = { unaffected: 0, goesOn: 0, failsOver: 0, unknown: 0, blocked: 0, staysDown: 0 };
   const unordered: Row[] = [];
-  for (const sight of sights) {
-    const found = outlookOf(after, sight);
+  for (const view of views) {
+    const found = outlookOf(after, view);
     const isDown = (outcome: Outcome): boolean => outcome !== 'unknown' && !takesWrites(outcome);
-    const isDownAlready = isDown(found.outcome) && isDown(outlookOf(anyway, sight).outcome);
+    const isDownAlready = isDown(found.outcome) && isDown(outlookOf(anyway, view).outcome);
     counts[found.outcome] += 1;
-    unordered.push({ ...found, sight, order: null, isDownAlready });
+    unordered.push({ ...found, view, order: null, isDownAlready });
     yield 1;
   }
   const rows = yield* ordered(unordered);
@@ -280,5 +280,5 @@ export function* forecast(
     tier: tierForecast(after),
     idcs: yield* idcLoads(after, rows, capacityOf),
   };
-  return { ...sums, ...verdictOf(text, sums), notes: notesOf(after, sights) };
+  return { ...sums, ...verdictOf(text, sums), notes: notesOf(after, views) };
 }

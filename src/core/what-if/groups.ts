@@ -18,10 +18,10 @@ import { type ReplicaState, viewOf } from '../promotion/change-view.ts';
 import type { Choice, Eligibility } from '../promotion/choice.ts';
 import type { ServerRead } from '../promotion/coverage.ts';
 import { chooseEligible, eligibilityOf } from '../promotion/eligibility.ts';
-import { planReign } from '../promotion/new-reign.ts';
+import { planEpoch } from '../promotion/new-epoch.ts';
 import { predictSet } from '../promotion/predict.ts';
 import { ruleOfMembers, type WriteRule } from '../promotion/write-rule.ts';
-import { patienceOf } from '../state/groups/settings.ts';
+import { busyTimeoutOf } from '../state/groups/settings.ts';
 import {
   acknowledgingCount,
   activeSyncSet,
@@ -44,7 +44,7 @@ import {
   untouched,
   worstOf,
 } from './outlook.ts';
-import { type GroupSight, masterIn, type NodeSight, type ServerSight, serverOf } from './present.ts';
+import { type GroupView, masterIn, type NodeView, type ServerView, serverOf } from './present.ts';
 
 /** Times that no setting gives. `test/real/what-if.test.ts` prints them beside what it measures. */
 const ESTIMATES_MS = {
@@ -64,23 +64,23 @@ const ESTIMATES_MS = {
 
 type Scene = {
   readonly after: Aftermath;
-  readonly sight: GroupSight;
+  readonly view: GroupView;
   readonly group: BrokerGroup;
-  readonly master: ServerSight;
+  readonly master: ServerView;
   /** Null: nobody leads. */
-  readonly leader: NodeSight | null;
-  readonly fateOf: (server: ServerSight) => Fate;
+  readonly leader: NodeView | null;
+  readonly fateOf: (server: ServerView) => Fate;
 };
 
-const slavesOf = ({ sight, master }: Scene): ServerSight[] =>
-  sight.servers.filter((server) => server !== master);
+const slavesOf = ({ view, master }: Scene): ServerView[] =>
+  view.servers.filter((server) => server !== master);
 
 const siteOf = ({ group }: Scene, id: string) =>
   must(findReplica(group, replicaId(id)), `${id} is no replica of ${group.key}`).site;
 
-export function forecastGroup(after: Aftermath, sight: GroupSight, leader: NodeSight | null): Outlook {
-  const { group } = sight;
-  const master = masterIn(sight);
+export function forecastGroup(after: Aftermath, view: GroupView, leader: NodeView | null): Outlook {
+  const { group } = view;
+  const master = masterIn(view);
   const command = commandFor(group, 'group show');
   if (master === null) return outlook('staysDown', 'noMaster', 'It has never had a master.', { command });
   if (group.phase.kind !== 'active')
@@ -91,14 +91,14 @@ export function forecastGroup(after: Aftermath, sight: GroupSight, leader: NodeS
     return outlook('unknown', 'stranger', "What answers is not proven to be the group's master.", {
       command,
     });
-  if (sight.servers.every(({ isUp, report }) => !isUp || report === null))
+  if (view.servers.every(({ isUp, report }) => !isUp || report === null))
     return outlook('unknown', 'notSeen', 'None of its servers answers any node.', {
       command,
       loss: UNKNOWN_LOSS,
     });
-  const fateOf = (server: ServerSight): Fate => after.fateOf(group.key, server);
-  const scene: Scene = { after, sight, group, master, leader, fateOf };
-  const full = sight.servers.find((server) => fateOf(server) === 'diskFull');
+  const fateOf = (server: ServerView): Fate => after.fateOf(group.key, server);
+  const scene: Scene = { after, view, group, master, leader, fateOf };
+  const full = view.servers.find((server) => fateOf(server) === 'diskFull');
   return full === undefined ? follow(scene) : fillDisk(scene, full);
 }
 
@@ -108,14 +108,14 @@ function follow(scene: Scene): Outlook {
     master.report !== null && master.report.incarnation !== group.reigns.at(-1)?.incarnation;
   const fate = isRestarted ? 'down' : fateOf(master);
   // A server that is down answers nobody. Whoever reaches the other servers of its group has most likely reached it.
-  const knownTo = master.isUp ? master.reachedBy : scene.sight.servers.flatMap(({ reachedBy }) => reachedBy);
+  const knownTo = master.isUp ? master.reachedBy : scene.view.servers.flatMap(({ reachedBy }) => reachedBy);
   const isSuspected = leader !== null && knownTo.includes(leader.node) && !hearsMaster(scene, leader);
   const death =
     leader !== null && (isGone(fate) || isSuspected) ? after.deathOf(leader, master, fate, knownTo) : null;
   if (!isGone(fate) && death === null)
     return group.watchOnly ? untouched(master, false) : keep(scene, isSuspected);
   if (group.watchOnly) {
-    const detail = 'pollux only watches it, and promotes nobody. Whoever steers it decides.';
+    const detail = 'pollux only watches it, and promotes nobody. Whoever controls it decides.';
     return outlook('unknown', 'watchOnly', detail, {
       loss: UNKNOWN_LOSS,
       command: commandFor(group, 'group take'),
@@ -130,10 +130,10 @@ function follow(scene: Scene): Outlook {
 }
 
 /** Heartbeats of HTTP brokers are passed on to the leader. A Redis master has to answer the leader itself. */
-const hearsMaster = ({ after, group, master }: Scene, leader: NodeSight): boolean =>
-  group.kind === 'http' ? after.steers(leader, master) : after.reaches(leader, master);
+const hearsMaster = ({ after, group, master }: Scene, leader: NodeView): boolean =>
+  group.kind === 'http' ? after.controls(leader, master) : after.reaches(leader, master);
 
-function unconfirmed(scene: Scene, leader: NodeSight, knownTo: readonly NodeName[]): Outlook {
+function unconfirmed(scene: Scene, leader: NodeView, knownTo: readonly NodeName[]): Outlook {
   const { group, master } = scene;
   const why = knownTo.includes(leader.node)
     ? `Too few nodes reach ${master.id} to confirm its death: that takes a majority at two sites.`
@@ -154,7 +154,7 @@ function detectionMs({ after, group }: Scene, fate: Fate): number {
   if (fate === 'lost') return ESTIMATES_MS.processEnded;
   const silenceMs = receiptWindowMs({ detectionMs: group.detectionMs, probeIntervalMs });
   return fate === 'frozen'
-    ? Math.max(silenceMs, patienceOf(group).busyMs) + CONFIRMATION_PROBE_MS
+    ? Math.max(silenceMs, busyTimeoutOf(group).busyMs) + CONFIRMATION_PROBE_MS
     : silenceMs;
 }
 
@@ -165,7 +165,7 @@ function stopped({ after, group }: Scene, stop: AutomaticStop, rest: Partial<Out
   return outlook('staysDown', 'automaticStopped', detail, { command: lifting(stop, group), ...rest });
 }
 
-function replace(scene: Scene, leader: NodeSight, fate: Fate, death: DeathKind): Outlook {
+function replace(scene: Scene, leader: NodeView, fate: Fate, death: DeathKind): Outlook {
   const { after, group } = scene;
   // A new leader has watched the group as a follower, and still has to ask the others.
   const electedMs = after.keepsLeader ? 0 : after.leaderlessMs + CONFIRMATION_PROBE_MS;
@@ -200,10 +200,10 @@ const withOffset = (read: ServerRead, offset: bigint): ServerRead => ({
  * Probes read the slaves at different moments, so small differences between their offsets mean nothing. Those that keep up are
  * taken to be level, and then each of them is tried one byte ahead.
  */
-function choose(scene: Scene, leader: NodeSight | null, pauseMs: number): Outlook {
+function choose(scene: Scene, leader: NodeView | null, pauseMs: number): Outlook {
   const { after, group, fateOf } = scene;
   const reads = slavesOf(scene).flatMap((server): ServerRead[] =>
-    server.report === null || isGone(fateOf(server)) || (leader !== null && !after.steers(leader, server))
+    server.report === null || isGone(fateOf(server)) || (leader !== null && !after.controls(leader, server))
       ? []
       : [{ replica: replicaId(server.id), report: server.report }],
   );
@@ -222,10 +222,10 @@ function choose(scene: Scene, leader: NodeSight | null, pauseMs: number): Outloo
   return worstOf(courseWith(null), close.length > 1 ? close.map(courseWith) : []);
 }
 
-function eligibilityIn({ after, group, sight }: Scene): ReadonlyMap<ReplicaId, Eligibility> {
+function eligibilityIn({ after, group, view }: Scene): ReadonlyMap<ReplicaId, Eligibility> {
   return new Map(
     group.replicas.flatMap((replica) => {
-      const report = serverOf(sight, replica.id)?.report ?? null;
+      const report = serverOf(view, replica.id)?.report ?? null;
       return report === null
         ? []
         : [[replica.id, eligibilityOf(group, replica, report, after.present.wallMs)]];
@@ -234,9 +234,9 @@ function eligibilityIn({ after, group, sight }: Scene): ReadonlyMap<ReplicaId, E
 }
 
 /** What the master holds beyond `offset`, and what it takes between two probes. */
-function bytesAtStake({ after, sight, master }: Scene, offset: bigint | null): number | null {
+function bytesAtStake({ after, view, master }: Scene, offset: bigint | null): number | null {
   if (offset === null || master.report === null) return null;
-  const unseenBytes = ((sight.bytesPerSecond ?? 0) * after.present.probeIntervalMs) / 1_000;
+  const unseenBytes = ((view.bytesPerSecond ?? 0) * after.present.probeIntervalMs) / 1_000;
   return Math.max(0, Number(master.report.offset - offset)) + Math.ceil(unseenBytes);
 }
 
@@ -270,7 +270,7 @@ function promote(scene: Scene, reads: readonly ServerRead[], pauseMs: number): O
     closedSites: closedSites(after.present, reason),
     collectionOver: true,
   });
-  if (choice.kind === 'promote') return reign(scene, choice, reads, pauseMs);
+  if (choice.kind === 'promote') return epochRecord(scene, choice, reads, pauseMs);
   if (choice.kind === 'barred') return barred(scene, prediction.members, eligibility);
   if (choice.kind !== 'closed') return unprovable(scene, reads, choice.detail, choice.bestOffset);
   const sites = prediction.members.map((id) => siteOf(scene, id));
@@ -295,15 +295,15 @@ function barred(
 const degradedText = ({ policy }: BrokerGroup, { rule: { k } }: Pick<WriteRule, 'rule'>): string =>
   `The policy ${policy} cannot be met then: writes are acknowledged by the master ${k === 0 ? 'alone' : `and ${k} more`}.`;
 
-function shortage({ group }: Scene, nextMaster: ServerSight, before: string): Outlook {
+function shortage({ group }: Scene, nextMaster: ServerView, before: string): Outlook {
   const detail = `${before} The policy ${group.policy} cannot be met then, and on shortage this group blocks.`;
   const command = commandFor(group, 'group set', { 'on-shortage': 'degrade' });
   return outlook('blocked', 'shortage', detail, { nextMaster, command });
 }
 
 /** The slaves that are left to a master, whether they are members now or would join. */
-const slavesLeft = ({ after, sight, group, fateOf }: Scene, master: ServerSight): ServerSight[] =>
-  sight.servers.filter(
+const slavesLeft = ({ after, view, group, fateOf }: Scene, master: ServerView): ServerView[] =>
+  view.servers.filter(
     (server) =>
       server !== master &&
       !isGone(fateOf(server)) &&
@@ -311,7 +311,7 @@ const slavesLeft = ({ after, sight, group, fateOf }: Scene, master: ServerSight)
       group.retained?.replicas.includes(replicaId(server.id)) !== true,
   );
 
-const ruleWith = (scene: Scene, master: ServerSight, slaves: readonly ServerSight[]): WriteRule =>
+const ruleWith = (scene: Scene, master: ServerView, slaves: readonly ServerView[]): WriteRule =>
   ruleOfMembers(
     { ...scene.group, master: replicaId(master.id) },
     siteOf(scene, master.id),
@@ -319,7 +319,7 @@ const ruleWith = (scene: Scene, master: ServerSight, slaves: readonly ServerSigh
   );
 
 /** A new master, with the slaves that it comes to have. */
-function succeed(scene: Scene, next: ServerSight, said: string, rest: Partial<Outlook>): Outlook {
+function succeed(scene: Scene, next: ServerView, said: string, rest: Partial<Outlook>): Outlook {
   const slaves = slavesLeft(scene, next).filter((server) => server !== scene.master);
   const rule = ruleWith(scene, next, slaves);
   if (rule.short && !rule.degraded) return shortage(scene, next, said);
@@ -327,14 +327,14 @@ function succeed(scene: Scene, next: ServerSight, said: string, rest: Partial<Ou
   return outlook('failsOver', 'masterLost', detail, { nextMaster: next, degraded: rule.degraded, ...rest });
 }
 
-function reign(
+function epochRecord(
   scene: Scene,
   choice: Extract<Choice, { kind: 'promote' }>,
   reads: readonly ServerRead[],
   pauseMs: number,
 ): Outlook {
-  const next = must(serverOf(scene.sight, choice.candidate), 'the candidate was read');
-  const begins = planReign(scene.group, choice, reads);
+  const next = must(serverOf(scene.view, choice.candidate), 'the candidate was read');
+  const begins = planEpoch(scene.group, choice, reads);
   const waitsMs = begins.short && !begins.degraded ? ESTIMATES_MS.joining : 0;
   const isProven = choice.ground === 'proven';
   const loss: Loss = isProven ? NO_LOSS : { kind: 'possible', bytes: bytesAtStake(scene, choice.cut) };
@@ -347,10 +347,10 @@ function reign(
 // The master stays.
 
 /** How long writes wait for a slave that no longer acknowledges. */
-function removalMs({ after, group, master, fateOf }: Scene, slave: ServerSight): number {
+function removalMs({ after, group, master, fateOf }: Scene, slave: ServerView): number {
   const fate = fateOf(slave);
   if (fate === 'lost' && group.kind === 'redis') return ESTIMATES_MS.processEnded;
-  if (fate === 'siteLost' && group.kind === 'redis' && after.keepsLeader && patienceOf(group).hurriesWhenGone)
+  if (fate === 'siteLost' && group.kind === 'redis' && after.keepsLeader && busyTimeoutOf(group).hurriesWhenGone)
     return ESTIMATES_MS.hostGone;
   const isSilentLink = after.isCut(slave.site, master.site);
   const handOverMs = after.handsOver ? ESTIMATES_MS.handOver : 0;
@@ -376,33 +376,33 @@ function withoutDns({ group, master }: Scene, degraded: boolean): Outlook {
 }
 
 /** Who stays in the sync set once the absent members were waited for; null where it cannot change. */
-function membersAfter(scene: Scene, linked: readonly ServerSight[]): ServerSight[] | null {
-  const { group, sight, master } = scene;
-  const stateOf = (server: ServerSight): ReplicaState => {
+function membersAfter(scene: Scene, linked: readonly ServerView[]): ServerView[] | null {
+  const { group, view, master } = scene;
+  const stateOf = (server: ServerView): ReplicaState => {
     const isThere = server === master || linked.includes(server);
     const awayForMs = isThere ? 0 : Number.POSITIVE_INFINITY;
     return { report: server.report, askedMs: null, reachable: isThere, awayForMs, isDead: !isThere };
   };
-  const view = viewOf({
+  const change = viewOf({
     group,
-    replicas: new Map(sight.servers.map((server) => [replicaId(server.id), stateOf(server)])),
+    replicas: new Map(view.servers.map((server) => [replicaId(server.id), stateOf(server)])),
     progress: { granted: null, fenced: new Map(), chained: new Map(), notNow: new Set() },
     nowMs: 0,
     removeAfterMs: removeAfterMs(group),
   });
-  if (view === null || !view.roomForChange) return null;
-  const staying = view.last.members.filter((member) => !view.leaving.includes(member));
-  return staying.flatMap(({ replica }) => serverOf(sight, replica) ?? []);
+  if (change === null || !change.roomForChange) return null;
+  const staying = change.last.members.filter((member) => !change.leaving.includes(member));
+  return staying.flatMap(({ replica }) => serverOf(view, replica) ?? []);
 }
 
 /** Why no leader can take members out of the sync set; null where one can. */
 function whyFrozen({ after, leader, master }: Scene, isSuspected: boolean): [string, string] | null {
   if (leader === null)
     return ['noMajority', `${NO_MAJORITY}, so the sync set cannot change. Bring a node back.`];
-  if (!isSuspected && after.steers(leader, master)) return null;
+  if (!isSuspected && after.controls(leader, master)) return null;
   return [
     'masterInDoubt',
-    `The leader ${leader.node} does not reach ${master.id}, and no quorum finds it dead. So the leader neither changes the sync set nor fails over. Mend the link.`,
+    `The leader ${leader.node} does not reach ${master.id}, and no quorum finds it dead. So the leader neither changes the sync set nor fails over. Repair the link.`,
   ];
 }
 
@@ -415,10 +415,10 @@ function timeFenceText({ kind, timeFenceSeconds }: BrokerGroup): string {
 }
 
 function keep(scene: Scene, isSuspected: boolean): Outlook {
-  const { after, group, sight, master, fateOf } = scene;
+  const { after, group, view, master, fateOf } = scene;
   const set = must(activeSyncSet(group), 'an active group has a sync set');
   const left = slavesLeft(scene, master);
-  const members = set.members.flatMap(({ replica }) => serverOf(sight, replica) ?? []);
+  const members = set.members.flatMap(({ replica }) => serverOf(view, replica) ?? []);
   const receives = (report: ServerReport | null): boolean => report !== null && isReceiving(report);
   const linked = members.filter((member) => left.includes(member) && receives(member.report));
   const absent = members.filter((member) => !linked.includes(member));
@@ -461,7 +461,7 @@ function keep(scene: Scene, isSuspected: boolean): Outlook {
 }
 
 /** A slave that still receives stays in the sync set, however far behind it is. */
-function lag({ group, master }: Scene, slave: ServerSight, isNeeded: boolean, degraded: boolean): Outlook {
+function lag({ group, master }: Scene, slave: ServerView, isNeeded: boolean, degraded: boolean): Outlook {
   if (!isNeeded) {
     const detail = `No acknowledgement has to wait for ${slave.id}.`;
     return outlook('unaffected', 'slaveSpared', detail, { nextMaster: master, degraded });
@@ -475,7 +475,7 @@ function lag({ group, master }: Scene, slave: ServerSight, isNeeded: boolean, de
 
 /** A master that refuses writes and still replicates is moved as in a switchover, once the group's patience is over. */
 function moveAway(scene: Scene): Outlook {
-  const { after, group, sight, master, leader } = scene;
+  const { after, group, view, master, leader } = scene;
   const refuses = `${master.id} refuses every write.`;
   const blocked = (cause: string, why: string, command: string | null): Outlook =>
     outlook('blocked', cause, `${refuses} ${why}`, { nextMaster: master, command });
@@ -485,7 +485,7 @@ function moveAway(scene: Scene): Outlook {
   const stop = isAutomaticStopped(after.present, group);
   if (stop !== null) return blocked('automaticStopped', stopped(scene, stop).detail, lifting(stop, group));
   const reportOf = (id: ReplicaId): ServerReport | null => {
-    const server = serverOf(sight, id);
+    const server = serverOf(view, id);
     return server?.isUp === true && after.reaches(leader, server) ? server.report : null;
   };
   const closed = closedSites(after.present, 'masterLost');
@@ -500,8 +500,8 @@ function moveAway(scene: Scene): Outlook {
     const plan = moveTarget({ ...question, to });
     if (!plan.ok || closed.has(plan.value.to.site) || reportOf(plan.value.to.id)?.diskFailure !== undefined)
       continue;
-    const next = must(serverOf(sight, plan.value.to.id), 'the successor has answered');
-    const pauseMs = patienceOf(group).unableMs + ESTIMATES_MS.promotion;
+    const next = must(serverOf(view, plan.value.to.id), 'the successor has answered');
+    const pauseMs = busyTimeoutOf(group).unableMs + ESTIMATES_MS.promotion;
     const said = `${refuses} It is moved without loss once the group's patience is over.`;
     return succeed(scene, next, said, { cause: 'diskFull', pauseMs });
   }
@@ -512,7 +512,7 @@ function moveAway(scene: Scene): Outlook {
  * Redis ends when it cannot keep a write as a slave, or as a master that syncs every write. Probes show whether a server has
  * an append-only file. They show neither how often it syncs that, nor whether it saves snapshots.
  */
-function fillDisk(scene: Scene, full: ServerSight): Outlook {
+function fillDisk(scene: Scene, full: ServerView): Outlook {
   const { group, master } = scene;
   if (group.kind === 'http')
     return outlook('unknown', 'diskFull', `pollux does not see the disk of ${full.id}: the broker decides.`);

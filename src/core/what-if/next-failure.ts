@@ -4,7 +4,7 @@ import { isReceiving } from '../detection/suspicion.ts';
 import { Aftermath, type Failure } from './aftermath.ts';
 import { outlookOf } from './forecast.ts';
 import { type Outlook, takesWrites } from './outlook.ts';
-import { masterIn, namesOf, type Present, type ServerSight, type Sight } from './present.ts';
+import { masterIn, namesOf, type Present, type ServerView, type View } from './present.ts';
 
 export type NextFailure = {
   /** `nothing`: writes go on or come back by themselves. `stop`: they stand still. `loss`: acknowledged writes may go. */
@@ -24,17 +24,17 @@ const NOTHING: NextFailure = {
 const costOf = ({ outcome, loss }: Outlook): NextFailure['cost'] =>
   loss.kind === 'possible' ? 'loss' : takesWrites(outcome) ? 'nothing' : 'stop';
 
-function worstFailure(present: Present, sight: Sight): NextFailure {
-  const { key: group } = namesOf(sight);
+function worstFailure(present: Present, view: View): NextFailure {
+  const { key: group } = namesOf(view);
   const idcs = [...present.sites.values()].filter(({ kind }) => kind === 'idc');
   const failures: readonly (readonly [string, Failure])[] = [
-    ...sight.servers.map(({ id }) => [id, { kind: 'server', how: 'lost', group, id }] as const),
+    ...view.servers.map(({ id }) => [id, { kind: 'server', how: 'lost', group, id }] as const),
     ...idcs.map(({ name }) => [name, { kind: 'siteLost', site: name }] as const),
   ];
-  const seeing = new Set(sight.servers.flatMap(({ reachedBy }) => reachedBy));
+  const seeing = new Set(view.servers.flatMap(({ reachedBy }) => reachedBy));
   let worst = NOTHING;
   for (const [of, failure] of failures) {
-    const found = outlookOf(new Aftermath(present, failure, seeing), sight);
+    const found = outlookOf(new Aftermath(present, failure, seeing), view);
     const cost = costOf(found);
     if (COSTS.indexOf(cost) > COSTS.indexOf(worst.cost)) worst = { cost, of, detail: found.detail };
   }
@@ -42,7 +42,7 @@ function worstFailure(present: Present, sight: Sight): NextFailure {
 }
 
 /** What of a server the cost depends on. Offsets are not among it: they change with every probe. */
-const serverText = ({ isUp, reachedBy, report }: ServerSight): string =>
+const serverText = ({ isUp, reachedBy, report }: ServerView): string =>
   `${isUp} ${reachedBy} ${report?.incarnation} ${report !== null && isReceiving(report)} ${report?.traits?.priority}`;
 
 const tierTexts = new WeakMap<Present, string>();
@@ -60,15 +60,15 @@ type Known = { readonly stops: Present['stops']; readonly seen: string; readonly
 /** By the group's value in the state, which every change replaces. So an entry lives no longer than that value. */
 const known = new WeakMap<object, Known>();
 
-/** Null while the group has no master that answers, and where pollux does not steer it. */
-export function costOfNextFailure(present: Present, sight: Sight): NextFailure | null {
-  if (sight.kind === 'routesOnly' || masterIn(sight)?.isUp !== true) return null;
-  if (sight.kind === 'group' && (sight.group.watchOnly || sight.group.phase.kind !== 'active')) return null;
-  const value = namesOf(sight);
-  const seen = `${tierText(present)} ${sight.servers.map(serverText)}`;
+/** Null while the group has no master that answers, and where pollux does not control it. */
+export function costOfNextFailure(present: Present, view: View): NextFailure | null {
+  if (view.kind === 'routesOnly' || masterIn(view)?.isUp !== true) return null;
+  if (view.kind === 'group' && (view.group.watchOnly || view.group.phase.kind !== 'active')) return null;
+  const value = namesOf(view);
+  const seen = `${tierText(present)} ${view.servers.map(serverText)}`;
   const before = known.get(value);
   if (before?.seen === seen && before.stops === present.stops) return before.cost;
-  const cost = worstFailure(present, sight);
+  const cost = worstFailure(present, view);
   known.set(value, { stops: present.stops, seen, cost });
   return cost;
 }

@@ -1,6 +1,6 @@
 /** What becomes of one group, and how several possible courses make one answer. */
 
-import type { ServerSight } from './present.ts';
+import type { ServerView } from './present.ts';
 
 /** Best first. `deploy/what-if.md` says what each means. */
 export const OUTCOMES = ['unaffected', 'goesOn', 'failsOver', 'unknown', 'blocked', 'staysDown'] as const;
@@ -15,8 +15,8 @@ export type Outlook = {
   readonly outcome: Outcome;
   readonly cause: string;
   readonly detail: string;
-  readonly nextMaster: ServerSight | null;
-  readonly otherCandidates: readonly ServerSight[];
+  readonly nextMaster: ServerView | null;
+  readonly otherCandidates: readonly ServerView[];
   readonly pauseMs: number | null;
   readonly degraded: boolean;
   readonly loss: Loss;
@@ -48,7 +48,7 @@ export const outlook = (
 
 export const UNTOUCHED = 'untouched';
 
-export const untouched = (master: ServerSight | null, degraded: boolean): Outlook =>
+export const untouched = (master: ServerView | null, degraded: boolean): Outlook =>
   outlook('unaffected', UNTOUCHED, 'The failure does not touch it.', { nextMaster: master, degraded });
 
 export const NO_MAJORITY = 'The nodes that are left are no majority';
@@ -58,7 +58,7 @@ export function listText(words: readonly string[], joint = 'and'): string {
   return words.length < 2 ? words.join('') : `${words.slice(0, -1).join(', ')} ${joint} ${words.at(-1)}`;
 }
 
-export const idsText = (servers: readonly ServerSight[]): string => listText(servers.map(({ id }) => id));
+export const idsText = (servers: readonly ServerView[]): string => listText(servers.map(({ id }) => id));
 
 const OUTCOME_WORDS: Readonly<Record<Outcome, string>> = {
   unaffected: 'writes go on',

@@ -8,7 +8,7 @@ import type { BrokerGroup, MetadataState } from '../state/state.ts';
 
 export type Timing = { readonly electionTimeoutMs: number; readonly probeIntervalMs: number };
 
-export type NodeSight = {
+export type NodeView = {
   readonly node: NodeName;
   readonly site: SiteName;
   readonly isUp: boolean;
@@ -21,12 +21,12 @@ export type Present = Timing &
   Pick<MetadataState, 'stops' | 'sites' | 'brokerSetHistory'> & {
     /** IDCs that are evacuated, or are being emptied. */
     readonly avoided: ReadonlySet<SiteName>;
-    readonly nodes: readonly NodeSight[];
+    readonly nodes: readonly NodeView[];
     readonly leader: NodeName | null;
     readonly wallMs: number;
   };
 
-type NodesSeen = { readonly nodes: readonly (Omit<NodeSight, 'isUp'> & { readonly state: string })[] };
+type NodesSeen = { readonly nodes: readonly (Omit<NodeView, 'isUp'> & { readonly state: string })[] };
 
 /** A node that has not been listened for long enough counts as up, as it does in the status. */
 export const presentOf = (
@@ -47,7 +47,7 @@ export const presentOf = (
   wallMs,
 });
 
-export type ServerSight = {
+export type ServerView = {
   /** A replica's id, or `set#id` of a RocketMQ broker. */
   readonly id: string;
   readonly site: SiteName | null;
@@ -68,38 +68,38 @@ export type ServerSight = {
 };
 
 type Seen = {
-  readonly servers: readonly ServerSight[];
+  readonly servers: readonly ServerView[];
   /** Written to its master; null or left out where that is not measured. */
   readonly bytesPerSecond?: number | null;
 };
 
 export type Named = { readonly key: GroupKey; readonly cluster: ClusterName; readonly name: GroupName };
 
-export type GroupSight = Seen & { readonly kind: 'group'; readonly group: BrokerGroup };
-export type BrokerSetSight = Seen & {
+export type GroupView = Seen & { readonly kind: 'group'; readonly group: BrokerGroup };
+export type BrokerSetView = Seen & {
   readonly kind: 'brokerSet';
   readonly set: BrokerSet;
   /** Some of its brokers refuse the nodes, or no node reaches them. */
   readonly isUnaskable?: boolean;
 };
 /** A RocketMQ broker set that only registers here: the tier is not its Controller. */
-type RoutesOnlySight = Seen & {
+type RoutesOnlyView = Seen & {
   readonly kind: 'routesOnly';
   readonly set: Named;
   readonly master: string | null;
 };
 
-export type Sight = GroupSight | BrokerSetSight | RoutesOnlySight;
+export type View = GroupView | BrokerSetView | RoutesOnlyView;
 
-export const namesOf = (sight: Sight): Named => (sight.kind === 'group' ? sight.group : sight.set);
+export const namesOf = (view: View): Named => (view.kind === 'group' ? view.group : view.set);
 
 export const brokerIdText = ({ name }: Pick<Named, 'name'>, id: number): string => `${name}#${id}`;
 
-export const serverOf = ({ servers }: Seen, id: string | null): ServerSight | null =>
+export const serverOf = ({ servers }: Seen, id: string | null): ServerView | null =>
   servers.find((server) => server.id === id) ?? null;
 
-export function masterIn(sight: Sight): ServerSight | null {
-  if (sight.kind === 'group') return serverOf(sight, sight.group.master);
-  if (sight.kind === 'routesOnly') return serverOf(sight, sight.master);
-  return sight.set.master === null ? null : serverOf(sight, brokerIdText(sight.set, sight.set.master));
+export function masterIn(view: View): ServerView | null {
+  if (view.kind === 'group') return serverOf(view, view.group.master);
+  if (view.kind === 'routesOnly') return serverOf(view, view.master);
+  return view.set.master === null ? null : serverOf(view, brokerIdText(view.set, view.set.master));
 }

@@ -6,7 +6,7 @@ import { accepted, type Result, refused } from '../primitives/refusal.ts';
 import type { ServerFailure } from './aftermath.ts';
 import type { Question } from './forecast.ts';
 import { listText } from './outlook.ts';
-import { masterIn, type NodeSight, namesOf, type Present, type ServerSight, type Sight } from './present.ts';
+import { masterIn, type NodeView, namesOf, type Present, type ServerView, type View } from './present.ts';
 
 export type Asked = {
   readonly failure: ServerFailure | 'linkCut' | 'dnsGone';
@@ -21,10 +21,10 @@ export type Understood = Question & { readonly command: string };
 /** A refusal names so many of the servers that might be meant. */
 const NAMES_SHOWN = 8;
 
-type Server = { readonly kind: 'server'; readonly sight: Sight; readonly server: ServerSight };
+type Server = { readonly kind: 'server'; readonly view: View; readonly server: ServerView };
 type Target =
   | { readonly kind: 'site'; readonly site: SiteName }
-  | { readonly kind: 'node'; readonly node: NodeSight }
+  | { readonly kind: 'node'; readonly node: NodeView }
   | Server;
 
 const WORDS: Readonly<Record<ServerFailure, { readonly verb: string; readonly said: string }>> = {
@@ -34,41 +34,41 @@ const WORDS: Readonly<Record<ServerFailure, { readonly verb: string; readonly sa
   lagging: { verb: 'what-if lagging', said: 'lags' },
 };
 
-const fullName = ({ sight, server }: Server): string => `${namesOf(sight).name}/${server.id}`;
+const fullName = ({ view, server }: Server): string => `${namesOf(view).name}/${server.id}`;
 
 function someText(names: readonly string[]): string {
   const more = names.length - NAMES_SHOWN;
   return `${names.slice(0, NAMES_SHOWN).join(', ')}${more > 0 ? ` and ${more} more` : ''}`;
 }
 
-function serversNamed(sights: readonly Sight[], isName: (name: string) => boolean): Server[] {
-  return sights.flatMap((sight) => {
-    const { name, cluster, key } = namesOf(sight);
-    const master = isName(name) || isName(key) ? masterIn(sight) : null;
-    return sight.servers
+function serversNamed(views: readonly View[], isName: (name: string) => boolean): Server[] {
+  return views.flatMap((view) => {
+    const { name, cluster, key } = namesOf(view);
+    const master = isName(name) || isName(key) ? masterIn(view) : null;
+    return view.servers
       .filter(
         (server) =>
           server === master ||
           [server.id, server.address, `${name}/${server.id}`, `${cluster}/${name}/${server.id}`].some(isName),
       )
-      .map((server) => ({ kind: 'server', sight, server }) as const);
+      .map((server) => ({ kind: 'server', view, server }) as const);
   });
 }
 
 /** Sites go before nodes, nodes before servers and groups, and all of them before the words `leader` and `witness`. */
 function targetsNamed(
   present: Present,
-  sights: readonly Sight[],
+  views: readonly View[],
   isName: (name: string) => boolean,
 ): Target[] {
   const sites = (isMeant: (site: { name: string; kind: string }) => boolean): Target[] =>
     [...present.sites.values()].filter(isMeant).map(({ name }) => ({ kind: 'site', site: name }));
-  const nodes = (isMeant: (node: NodeSight) => boolean): Target[] =>
+  const nodes = (isMeant: (node: NodeView) => boolean): Target[] =>
     present.nodes.filter(isMeant).map((node) => ({ kind: 'node', node }));
   const searches = [
     () => sites(({ name }) => isName(name)),
     () => nodes(({ node }) => isName(node)),
-    () => serversNamed(sights, isName),
+    () => serversNamed(views, isName),
     () => nodes(({ node }) => node === present.leader && isName('leader')),
     () => sites(({ kind }) => kind === 'witness' && isName('witness')),
   ];
@@ -80,16 +80,16 @@ function targetsNamed(
 }
 
 function nameOf(target: Target): string {
-  if (target.kind === 'server') return `${namesOf(target.sight).cluster}/${fullName(target)}`;
+  if (target.kind === 'server') return `${namesOf(target.view).cluster}/${fullName(target)}`;
   return target.kind === 'site' ? target.site : target.node.node;
 }
 
-function unknownName(present: Present, sights: readonly Sight[], name: string, field: string): Result<never> {
+function unknownName(present: Present, views: readonly View[], name: string, field: string): Result<never> {
   const lower = name.toLowerCase();
   if (lower === 'leader') return refused('noLeader', 'No node leads at the moment; name a node.', { field });
-  if (sights.some((sight) => namesOf(sight).name === name))
+  if (views.some((view) => namesOf(view).name === name))
     return refused('notActive', `${name} has no master; name one of its servers.`, { field });
-  const servers = sights.flatMap((sight) => sight.servers.map(({ id }) => id));
+  const servers = views.flatMap((view) => view.servers.map(({ id }) => id));
   const alike = servers.filter((id) =>
     id.toLowerCase().includes(lower.slice(0, Math.max(3, lower.length - 2))),
   );
@@ -102,13 +102,13 @@ function unknownName(present: Present, sights: readonly Sight[], name: string, f
   return refused('invalidRequest', message, { field, expected: known.join('; ') });
 }
 
-function find(present: Present, sights: readonly Sight[], name: string, field: string): Result<Target> {
-  const exact = targetsNamed(present, sights, (one) => one === name);
+function find(present: Present, views: readonly View[], name: string, field: string): Result<Target> {
+  const exact = targetsNamed(present, views, (one) => one === name);
   const lower = name.trim().toLowerCase();
   const found =
-    exact.length > 0 ? exact : targetsNamed(present, sights, (one) => one.toLowerCase() === lower);
+    exact.length > 0 ? exact : targetsNamed(present, views, (one) => one.toLowerCase() === lower);
   const [target] = found;
-  if (target === undefined) return unknownName(present, sights, name, field);
+  if (target === undefined) return unknownName(present, views, name, field);
   if (found.length === 1) return accepted(target);
   const message = `${name} may mean ${found.length} things; name one of them in full.`;
   return refused('invalidRequest', message, { field, expected: someText(found.map(nameOf)) });
@@ -117,7 +117,7 @@ function find(present: Present, sights: readonly Sight[], name: string, field: s
 const siteOf = (target: Target): SiteName | null =>
   target.kind === 'site' ? target.site : target.kind === 'node' ? target.node.site : null;
 
-function link(present: Present, sights: readonly Sight[], { target, peer }: Asked): Result<Understood> {
+function link(present: Present, views: readonly View[], { target, peer }: Asked): Result<Understood> {
   const all = [...present.sites.values()];
   const expected = `two of ${listText(all.map(({ name }) => name))}`;
   const idcs = all.filter(({ kind }) => kind === 'idc').map(({ name }) => name);
@@ -126,7 +126,7 @@ function link(present: Present, sights: readonly Sight[], { target, peer }: Aske
   const ends: SiteName[] = [];
   for (const [at, name] of names.entries()) {
     const field = at === 0 ? 'target' : 'peer';
-    const found = name === undefined ? null : find(present, sights, name, field);
+    const found = name === undefined ? null : find(present, views, name, field);
     if (found?.ok === false) return { ok: false, refusal: { ...found.refusal, expected } };
     const site = found === null ? null : siteOf(found.value);
     if (site === null || ends.includes(site))
@@ -142,11 +142,11 @@ function link(present: Present, sights: readonly Sight[], { target, peer }: Aske
 }
 
 function ofServer(target: Server, how: ServerFailure): Result<Understood> {
-  const { sight, server } = target;
-  const { key, name, cluster } = namesOf(sight);
-  const isMaster = server === masterIn(sight);
+  const { view, server } = target;
+  const { key, name, cluster } = namesOf(view);
+  const isMaster = server === masterIn(view);
   if (how === 'lagging' && isMaster) {
-    const expected = sight.servers.flatMap(({ id }) => (id === server.id ? [] : [id])).join(', ');
+    const expected = view.servers.flatMap(({ id }) => (id === server.id ? [] : [id])).join(', ');
     const message = `${server.id} is the master of ${name}, and only a slave can lag.`;
     return refused('invalidRequest', message, { field: 'target', expected });
   }
@@ -181,10 +181,10 @@ function ofTarget(present: Present, target: Target, how: ServerFailure): Result<
   return refused('invalidRequest', message, { field: 'target', expected });
 }
 
-export function understand(present: Present, all: readonly Sight[], asked: Asked): Result<Understood> {
+export function understand(present: Present, all: readonly View[], asked: Asked): Result<Understood> {
   const { failure, target, peer, cluster } = asked;
-  const sights = cluster === undefined ? all : all.filter((sight) => namesOf(sight).cluster === cluster);
-  if (failure === 'linkCut') return link(present, sights, asked);
+  const views = cluster === undefined ? all : all.filter((view) => namesOf(view).cluster === cluster);
+  if (failure === 'linkCut') return link(present, views, asked);
   if (peer !== undefined)
     return refused('invalidRequest', 'Only a link has two ends; ask about one failure at a time.', {
       field: 'peer',
@@ -198,6 +198,6 @@ export function understand(present: Present, all: readonly Sight[], asked: Asked
     const expected = `a server, a group, a node, or one of ${[...present.sites.keys()].join(', ')}`;
     return refused('invalidRequest', 'Say what fails.', { field: 'target', expected });
   }
-  const found = find(present, sights, target, 'target');
+  const found = find(present, views, target, 'target');
   return found.ok ? ofTarget(present, found.value, failure) : found;
 }

@@ -14,7 +14,7 @@ import type {
   SampledClients,
 } from '../../core/governance/port.ts';
 import { nodesFor, queueChangeTaskOf, setTaskOf } from '../../core/governance/tasks.ts';
-import type { NodeFace } from '../../core/node/face.ts';
+import type { NodeApi } from '../../core/node/node-api.ts';
 import type { ClockPort } from '../../core/node/ports.ts';
 import { type GroupKey, groupName, type NodeName } from '../../core/primitives/identifiers.ts';
 import { accepted, type Result, refused } from '../../core/primitives/refusal.ts';
@@ -30,7 +30,7 @@ import { type RemoteWorker, WorkerThread } from './worker-thread.ts';
 const WATCH_EVERY_MS = 1_000;
 
 export type GovernancePorts = {
-  readonly face: Pick<NodeFace, 'state' | 'status' | 'submit' | 'alerts'>;
+  readonly nodeApi: Pick<NodeApi, 'state' | 'status' | 'submit' | 'alerts'>;
   readonly clock: ClockPort;
   readonly spawn: () => Worker;
   readonly isConnected: (node: NodeName) => boolean;
@@ -48,48 +48,48 @@ export class Governance implements GovernancePort {
   #readers = 0;
 
   constructor(ports: GovernancePorts) {
-    const { face, clock, spawn, send, log, inSlices } = ports;
+    const { nodeApi, clock, spawn, send, log, inSlices } = ports;
     this.#ports = ports;
-    this.#catalog = catalogOf(() => face.state());
+    this.#catalog = catalogOf(() => nodeApi.state());
     this.#worker = new WorkerThread(spawn, {
       watchedSets: () => (this.#leads() ? this.#watchedSets() : null),
       setTask: async (set, mustBeCurrent) => {
         const current = mustBeCurrent ? await this.#current(GOVERNANCE_LEVEL) : accepted(null);
-        return current.ok ? inSlices(setTaskOf(face.state(), set, clock.now().wallMs)) : current;
+        return current.ok ? inSlices(setTaskOf(nodeApi.state(), set, clock.now().wallMs)) : current;
       },
       queueChanges: () =>
         this.#leads()
-          ? [...face.state().rocketmqQueueChanges.keys()].map((topic) => this.#queueChangeOrder(topic))
+          ? [...nodeApi.state().rocketmqQueueChanges.keys()].map((topic) => this.#queueChangeOrder(topic))
           : [],
       queueChangeTask: async (topic) => {
         const current = await this.#current(GOVERNANCE_LEVEL);
-        return current.ok ? queueChangeTaskOf(face.state(), topic) : current;
+        return current.ok ? queueChangeTaskOf(nodeApi.state(), topic) : current;
       },
       streamsTask: async (group, topics) => {
         const current = await this.#current(CONSUMERS_LEVEL);
         return current.ok ? accepted(this.#streamsTask(group, topics)) : current;
       },
       alertContext: () => this.#alertContext(),
-      setAlerts: async (alerts) => void (await face.submit({ type: 'sampledAlerts', alerts })),
-      propose: (command) => face.submit({ type: 'propose', command, untilApplied: true }),
+      setAlerts: async (alerts) => void (await nodeApi.submit({ type: 'sampledAlerts', alerts })),
+      propose: (command) => nodeApi.submit({ type: 'propose', command, untilApplied: true }),
       send: (to, bytes) => (this.#shares() ? send(to, bytes) : undefined),
       log,
     });
     // A tier without RocketMQ starts no worker before somebody asks for a backlog.
     const watch = (): void =>
-      void (this.#leads() && face.state().namedSets.size > 0 && this.#worker.started());
+      void (this.#leads() && nodeApi.state().namedSets.size > 0 && this.#worker.started());
     this.#watch = setInterval(watch, WATCH_EVERY_MS).unref();
   }
 
   backlogs(query: BacklogQuery): Promise<Result<BacklogPage>> {
-    const { face } = this.#ports;
+    const { nodeApi } = this.#ports;
     return this.#forReader((worker) =>
-      worker.backlogs(backlogOrderOf(face.state(), this.#catalog, query, this.#nodesFor, face.alerts())),
+      worker.backlogs(backlogOrderOf(nodeApi.state(), this.#catalog, query, this.#nodesFor, nodeApi.alerts())),
     );
   }
 
   async clients(query: ClientQuery): Promise<Result<SampledClients>> {
-    const state = this.#ports.face.state();
+    const state = this.#ports.nodeApi.state();
     const sets = setsMeantBy(state, query.cluster);
     if (sets.length === 0) return accepted({ clients: [], leftOff: 0, undeclared: [], problems: [] });
     return this.#forReader((worker) =>
@@ -98,7 +98,7 @@ export class Governance implements GovernancePort {
   }
 
   async reconcile(names: readonly string[]): Promise<Result<null>> {
-    const state = this.#ports.face.state();
+    const state = this.#ports.nodeApi.state();
     const gone = names.find((name) => !state.namedSets.has(groupName(name)));
     const sets = placesOf(
       state,
@@ -117,12 +117,12 @@ export class Governance implements GovernancePort {
   }
 
   async reposition(topics: readonly string[], order: Reposition): Promise<Result<Repositioned>> {
-    const places = topicsAtSets(this.#ports.face.state(), topics, order.consumerGroup);
+    const places = topicsAtSets(this.#ports.nodeApi.state(), topics, order.consumerGroup);
     return places.ok ? this.#forReader((worker) => worker.reposition(places.value, order)) : places;
   }
 
   async awaitCopy(slaveAddress: string, masterAddress: string): Promise<BrokerAnswer> {
-    const cluster = this.#ports.face.state().registrations.get(masterAddress)?.cluster ?? null;
+    const cluster = this.#ports.nodeApi.state().registrations.get(masterAddress)?.cluster ?? null;
     const answer = await this.#worker.call(async (worker) =>
       accepted(await worker.awaitCopy({ cluster, slaveAddress, masterAddress })),
     );
@@ -141,18 +141,18 @@ export class Governance implements GovernancePort {
   }
 
   #leads(): boolean {
-    return this.#ports.face.status().role === 'leader';
+    return this.#ports.nodeApi.status().role === 'leader';
   }
 
   /** A node of an older release would end the connection over a worker's message. */
   #shares(): boolean {
-    return this.#ports.face.state().featureLevel >= GOVERNANCE_LEVEL;
+    return this.#ports.nodeApi.state().featureLevel >= GOVERNANCE_LEVEL;
   }
 
   readonly #nodesFor: NodesFor = (idc) => {
-    const { face, isConnected } = this.#ports;
-    const { node: self } = face.status();
-    return nodesFor(face.state(), idc).filter(
+    const { nodeApi, isConnected } = this.#ports;
+    const { node: self } = nodeApi.status();
+    return nodesFor(nodeApi.state(), idc).filter(
       (node) => node === self || (this.#shares() && isConnected(node)),
     );
   };
@@ -171,15 +171,15 @@ export class Governance implements GovernancePort {
 
   /** The barrier keeps a node that lags away from former masters, and from declarations that have changed since. */
   async #current(level: number): Promise<Result<unknown>> {
-    const { face } = this.#ports;
-    const current = await face.submit({ type: 'readBarrier' });
-    return current.ok && face.state().featureLevel < level
+    const { nodeApi } = this.#ports;
+    const current = await nodeApi.submit({ type: 'readBarrier' });
+    return current.ok && nodeApi.state().featureLevel < level
       ? refused('upgradeUnfinished', 'Nodes do this only after `pollux upgrade finish`.')
       : current;
   }
 
   #queueChangeOrder(topic: string): QueueChangeOrder {
-    const state = this.#ports.face.state();
+    const state = this.#ports.nodeApi.state();
     const [first] = state.rocketmqQueueChanges.get(topic)?.from ?? [];
     return {
       job: { kind: 'queueChange', topic },
@@ -188,7 +188,7 @@ export class Governance implements GovernancePort {
   }
 
   #watchedSets(): WatchedSet[] {
-    const state = this.#ports.face.state();
+    const state = this.#ports.nodeApi.state();
     const mastered = [...state.namedSets.values()].filter(({ addresses }) => addresses.has(0));
     return placesOf(state, mastered, this.#nodesFor).map((place) => {
       const set = state.namedSets.get(place.set);
@@ -198,7 +198,7 @@ export class Governance implements GovernancePort {
   }
 
   #streamsTask(key: GroupKey, names: readonly string[]): StreamsTask {
-    const { tierId, featureLevel, groups, consumerGroups } = this.#ports.face.state();
+    const { tierId, featureLevel, groups, consumerGroups } = this.#ports.nodeApi.state();
     const group = groups.get(key);
     const wanted = new Set(names);
     const declared = [...consumerGroups.values()].filter(({ cluster }) => cluster === group?.cluster);
@@ -216,15 +216,15 @@ export class Governance implements GovernancePort {
   }
 
   #alertContext(): AlertContext {
-    const { face } = this.#ports;
-    const state = face.state();
+    const { nodeApi } = this.#ports;
+    const state = nodeApi.state();
     const sets = [...state.namedSets.values()];
     const declarations = declarationsFor(state, sets);
     const clusters = new Set(declarations.map(({ cluster }) => cluster));
     return {
       declarations,
       raisedIds: new Set(
-        face.alerts().flatMap((alert) => (isNamed(alert, ...SAMPLED_ALERTS) ? alert.id : [])),
+        nodeApi.alerts().flatMap((alert) => (isNamed(alert, ...SAMPLED_ALERTS) ? alert.id : [])),
       ),
       declaredSets: new Set([
         ...sets.flatMap(({ cluster, name }) => (clusters.has(cluster) ? name : [])),

@@ -12,15 +12,15 @@ import type { ServerReport } from '../../core/detection/evidence.ts';
 import type { TimerPort } from '../../core/node/ports.ts';
 import type { Epoch, Incarnation, ReplicaId } from '../../core/primitives/identifiers.ts';
 import { LIMITS } from '../../core/primitives/limits.ts';
-import type { SteerAction, SteerOutcome } from '../../core/promotion/steering.ts';
-import type { FileAction } from '../../core/state/groups/file-steering.ts';
+import type { ControlAction, ControlOutcome } from '../../core/promotion/control.ts';
+import type { FileAction } from '../../core/state/groups/control-by-file.ts';
 
-type Failed = Extract<SteerOutcome, { kind: 'failed' }>;
+type Failed = Extract<ControlOutcome, { kind: 'failed' }>;
 
 const mismatch = (detail: string): Failed => ({ kind: 'failed', reason: 'mismatch', detail });
 
 /** Null if the newest report allows the action. */
-function refuseBefore(action: SteerAction, report: ServerReport): Failed | null {
+function refuseBefore(action: ControlAction, report: ServerReport): Failed | null {
   if ('expectedIncarnation' in action && action.expectedIncarnation !== report.incarnation) {
     return mismatch(`it is incarnation ${report.incarnation}, expected ${action.expectedIncarnation}`);
   }
@@ -31,14 +31,14 @@ function refuseBefore(action: SteerAction, report: ServerReport): Failed | null 
 }
 
 /** The outcome, by the first report that came with these orders. */
-function outcomeAfter(action: SteerAction, report: ServerReport): SteerOutcome {
+function outcomeAfter(action: ControlAction, report: ServerReport): ControlOutcome {
   const refusal = refuseBefore(action, report);
   if (refusal !== null) return refusal;
   const problem = contradiction(action, report);
   return problem === null ? { kind: 'done', report } : mismatch(problem);
 }
 
-function contradiction(action: SteerAction, report: ServerReport): string | null {
+function contradiction(action: ControlAction, report: ServerReport): string | null {
   switch (action.kind) {
     case 'revoke':
       return report.role === 'master' || report.follows !== null
@@ -97,7 +97,7 @@ type OrderedState = Omit<HeartbeatOrders, 'orders' | 'nextHeartbeatMs'>;
 
 const FENCED = { role: 'fenced', follow: null, accept: [] } as const;
 
-const fencedAt = (reign: Epoch): OrderedState => ({ ...FENCED, epoch: reign });
+const fencedAt = (epochRecord: Epoch): OrderedState => ({ ...FENCED, epoch: epochRecord });
 
 type OrderContext = {
   /** Highest known epoch of the group. */
@@ -157,7 +157,7 @@ const HEARD_WITHIN_DETECTION = 1 / 3;
 type Orders = { readonly id: OrdersId; readonly incarnation: Incarnation; readonly state: OrderedState };
 
 type OrderAction = Exclude<
-  SteerAction,
+  ControlAction,
   | FileAction
   | { kind: 'identify' | 'take' | 'inspect' | 'align' | 'check' | 'keepTail' | 'release' | 'upkeep' }
 >;
@@ -165,7 +165,7 @@ type OrderAction = Exclude<
 type UnderWay = {
   readonly id: OrdersId;
   readonly action: OrderAction;
-  readonly settle: (outcome: SteerOutcome) => void;
+  readonly settle: (outcome: ControlOutcome) => void;
 };
 
 type Held = {
@@ -248,7 +248,7 @@ export class HttpBroker {
   }
 
   /** Orders the action and resolves when the broker has carried it out, or when it is abandoned. */
-  order(id: OrdersId, action: OrderAction): Promise<SteerOutcome> {
+  order(id: OrdersId, action: OrderAction): Promise<ControlOutcome> {
     return new Promise((settle) => {
       this.#underWay = { id, action, settle };
       if (this.report !== null) this.#placeOrders(this.report);
@@ -256,7 +256,7 @@ export class HttpBroker {
   }
 
   /** Ends the wait for the action under way. Its orders stay, so the broker may still carry it out. */
-  abandon(outcome: SteerOutcome): void {
+  abandon(outcome: ControlOutcome): void {
     const { settle } = this.#underWay ?? {};
     this.#underWay = null;
     settle?.(outcome);

@@ -1,5 +1,5 @@
 /**
- * Watches and steers brokers that register over HTTP. It calls nobody: their heartbeats are the evidence, and the answers
+ * Watches and controls brokers that register over HTTP. It calls nobody: their heartbeats are the evidence, and the answers
  * carry orders. Everything is in memory. After a change of the leader the new one knows no orders, so it tells a broker
  * that acts on earlier ones to carry on.
  */
@@ -11,7 +11,7 @@ import type { ClockPort, DriverPort, TimerPort } from '../../core/node/ports.ts'
 import { type Epoch, epoch, type GroupKey, type ReplicaId } from '../../core/primitives/identifiers.ts';
 import { LIMITS } from '../../core/primitives/limits.ts';
 import { accepted, type Result, refused } from '../../core/primitives/refusal.ts';
-import type { Inspection, SteerOutcome, SteerRequest, SteerResult } from '../../core/promotion/steering.ts';
+import type { Inspection, ControlOutcome, ControlRequest, ControlResult } from '../../core/promotion/control.ts';
 import { HttpBroker } from './http-broker.ts';
 
 type HttpBrokersPorts = { readonly clock: ClockPort; readonly timers: TimerPort };
@@ -22,7 +22,7 @@ const SILENCE_CHECK_MS = 50;
 const SILENCES_PER_CHECK = { first: 1_024, again: 128 } as const;
 
 /** A living broker sends its next heartbeat well within this time. The coordinator waits longer. */
-const STEER_TIMEOUT_MS = 2_500;
+const CONTROL_TIMEOUT_MS = 2_500;
 
 const replicaKey = (ref: ReplicaRef): string => `${ref.group}#${ref.replica}`;
 
@@ -111,7 +111,7 @@ export class HttpBrokers implements DriverPort {
     return { ref, fresh: true, outcome };
   }
 
-  async steer(request: SteerRequest): Promise<SteerResult> {
+  async control(request: ControlRequest): Promise<ControlResult> {
     const { steerId, term, target } = request;
     const ref = { group: target.group, replica: target.replica };
     if (term > this.#newestTerm) this.#turnTo(term);
@@ -148,14 +148,14 @@ export class HttpBrokers implements DriverPort {
     if (heard !== null && heard > (this.#epochs.get(group) ?? 0)) this.#epochs.set(group, epoch(heard));
   }
 
-  /** A newer leader steers now, so actions of an older one end here. */
+  /** A newer leader controls now, so actions of an older one end here. */
   #turnTo(term: number): void {
     this.#newestTerm = term;
     for (const broker of this.#brokers.values()) broker.abandon(superseded(term));
   }
 
   /** Actions on one replica run one after the other, in the order in which they came. */
-  async #inTurn(key: string, perform: () => Promise<SteerOutcome>): Promise<SteerOutcome> {
+  async #inTurn(key: string, perform: () => Promise<ControlOutcome>): Promise<ControlOutcome> {
     const queue = this.#queues.get(key) ?? { tail: Promise.resolve(), waiting: 0 };
     if (queue.waiting >= LIMITS.waitingPerReplica) {
       return { kind: 'failed', reason: 'refused', detail: 'too many actions wait for this replica' };
@@ -172,7 +172,7 @@ export class HttpBrokers implements DriverPort {
     }
   }
 
-  async #perform({ term, steerId, target, action }: SteerRequest): Promise<SteerOutcome> {
+  async #perform({ term, steerId, target, action }: ControlRequest): Promise<ControlOutcome> {
     if (term < this.#newestTerm) return superseded(this.#newestTerm);
     const broker = this.#brokers.get(replicaKey(target));
     if (broker === undefined) return unreachable('it is not watched');
@@ -195,9 +195,9 @@ export class HttpBrokers implements DriverPort {
         return { kind: 'failed', reason: 'refused', detail: 'only Redis servers are asked for this' };
       default: {
         if (action.kind === 'promote') this.#learnEpoch(target.group, action.epoch);
-        const cancel = this.#timers.after(STEER_TIMEOUT_MS, () =>
+        const cancel = this.#timers.after(CONTROL_TIMEOUT_MS, () =>
           broker.abandon(
-            unreachable(`no heartbeat said within ${STEER_TIMEOUT_MS} ms that it was carried out`),
+            unreachable(`no heartbeat said within ${CONTROL_TIMEOUT_MS} ms that it was carried out`),
           ),
         );
         const outcome = await broker.order({ term, steerId }, action);
@@ -249,12 +249,12 @@ const answered = (report: ServerReport): Extract<Observation['outcome'], { kind:
   report,
 });
 
-const unreachable = (detail: string): SteerOutcome => ({ kind: 'failed', reason: 'unreachable', detail });
+const unreachable = (detail: string): ControlOutcome => ({ kind: 'failed', reason: 'unreachable', detail });
 
-const superseded = (term: number): SteerOutcome => ({
+const superseded = (term: number): ControlOutcome => ({
   kind: 'failed',
   reason: 'superseded',
-  detail: `term ${term} steers now`,
+  detail: `term ${term} controls now`,
 });
 
 /** Only what the broker says of itself, because nobody calls it. */

@@ -6,7 +6,7 @@ import type { Adoption } from '../../core/adoption/course.ts';
 import { clusterName, groupName, siteName } from '../../core/primitives/identifiers.ts';
 import { accepted } from '../../core/primitives/refusal.ts';
 import { checkUsersIn } from '../../core/state/groups/releases.ts';
-import { checkPatience } from '../../core/state/groups/settings.ts';
+import { checkBusyTimeout } from '../../core/state/groups/settings.ts';
 import { serveBody } from '../endpoint.ts';
 import { planView } from './groups.ts';
 
@@ -30,10 +30,10 @@ export const sentinelMasters = serveBody(ENDPOINTS.sentinelMasters, async ({ bod
 });
 
 export const groupAdopt = serveBody(ENDPOINTS.groupAdopt, async ({ query, body, by, ports }) => {
-  const known = checkUsersIn(ports.face.state(), body.usersIn);
+  const known = checkUsersIn(ports.nodeApi.state(), body.usersIn);
   if (!known.ok) return known;
-  const patience = checkPatience(ports.face.state().featureLevel, body.patienceMs);
-  if (!patience.ok) return patience;
+  const timeLimit = checkBusyTimeout(ports.nodeApi.state().featureLevel, body.patienceMs);
+  if (!timeLimit.ok) return timeLimit;
   const { sentinel, master, name, sites, plan: planOnly, alignSettings, ...terms } = body;
   const said = new Map(Object.entries(sites).map(([address, site]) => [address, siteName(site)]));
   const order = {

@@ -30,6 +30,6 @@ export function listedAlerts(all: readonly Alert[]): {
   return { alerts, leftOut: all.length - alerts.length };
 }
 
-export const alertList = serve(ENDPOINTS.alertList, ({ ports: { face, nodeAlerts } }) =>
-  accepted({ ...listedAlerts([...nodeAlerts(), ...face.alerts()]), stale: !face.isCurrent() }),
+export const alertList = serve(ENDPOINTS.alertList, ({ ports: { nodeApi, nodeAlerts } }) =>
+  accepted({ ...listedAlerts([...nodeAlerts(), ...nodeApi.alerts()]), stale: !nodeApi.isCurrent() }),
 );

@@ -42,7 +42,7 @@ import {
   unexpectedReply,
 } from '../endpoint.ts';
 import { inSlices } from '../pulse/turns.ts';
-import { dealsWithoutLeader } from './sessions.ts';
+import { rebalancesWithoutLeader } from './sessions.ts';
 
 type Wanted = {
   readonly cluster: string;
@@ -84,20 +84,20 @@ export const allocateMany = serveBody(ENDPOINTS.allocate, async ({ parameters, q
 
 /** The request may be the poll of a consumer without a session. It then gets only its share of the group's queues. */
 async function coordinated(
-  { face }: HttpListenerPorts,
+  { nodeApi }: HttpListenerPorts,
   preview: AllocationAnswer,
 ): Promise<Result<AllocationAnswer>> {
   const { cluster, topic, consumerGroup, assignments } = preview;
   const isPoll =
     consumerGroup !== null && assignments.length > 0 && assignments.length <= POLL_LIMITS.listedMembers;
-  if (!isPoll || face.state().featureLevel < CONSUMERS_LEVEL) return accepted(preview);
+  if (!isPoll || nodeApi.state().featureLevel < CONSUMERS_LEVEL) return accepted(preview);
   const members = assignments.map(({ member, idc }) => ({ member, idc }));
   const mayRead = (member: (typeof members)[number]): boolean => {
-    const terms = termsOf(face.state(), clusterName(cluster), consumerGroup, member);
+    const terms = termsOf(nodeApi.state(), clusterName(cluster), consumerGroup, member);
     return terms.ok && !terms.value.isPaused;
   };
-  if (dealsWithoutLeader({ face }) && members.every(mayRead)) return accepted(preview);
-  const reply = await face.submit({
+  if (rebalancesWithoutLeader({ nodeApi }) && members.every(mayRead)) return accepted(preview);
+  const reply = await nodeApi.submit({
     type: 'allocationPoll',
     cluster: clusterName(cluster),
     consumerGroup,
@@ -121,8 +121,8 @@ async function coordinated(
   });
 }
 
-function allocate({ face }: HttpListenerPorts, wanted: Wanted): Result<AllocationAnswer> {
-  const state = face.state();
+function allocate({ nodeApi }: HttpListenerPorts, wanted: Wanted): Result<AllocationAnswer> {
+  const state = nodeApi.state();
   const topic = requireTopic(state, wanted.cluster, wanted.topic);
   if (!topic.ok) return topic;
   const idcOfMember = new Map<string, string | null>();
@@ -152,8 +152,8 @@ function allocate({ face }: HttpListenerPorts, wanted: Wanted): Result<Allocatio
     topic: topic.value.name,
     cluster: topic.value.cluster,
     consumerGroup: wanted.consumerGroup ?? null,
-    revision: { incarnation: state.tierId ?? '', index: face.routesRevision(), ...restoredPart(state) },
-    stale: !face.isCurrent(),
+    revision: { incarnation: state.tierId ?? '', index: nodeApi.routesRevision(), ...restoredPart(state) },
+    stale: !nodeApi.isCurrent(),
     assignments: assignments.map((assignment) => ({
       member: assignment.member,
       idc: idcOfMember.get(assignment.member) ?? null,
@@ -166,8 +166,8 @@ function allocate({ face }: HttpListenerPorts, wanted: Wanted): Result<Allocatio
 type WantedPlan = z.output<typeof allocationPlanRequestSchema>;
 
 /** For a RocketMQ topic: what the consumers get by one of RocketMQ's own strategies. */
-export const allocationPlan = serveBody(ENDPOINTS.allocationPlan, async ({ body, ports: { face } }) => {
-  const state = face.state();
+export const allocationPlan = serveBody(ENDPOINTS.allocationPlan, async ({ body, ports: { nodeApi } }) => {
+  const state = nodeApi.state();
   const consumers = consumersOf(state, body);
   if (!consumers.ok) return consumers;
   const strategyOf = strategyFor(state, body, consumers.value);
@@ -186,7 +186,7 @@ export const allocationPlan = serveBody(ENDPOINTS.allocationPlan, async ({ body,
     strategy: body.strategy,
     near,
     sound: orphans.length === 0 && doubleOwned.length === 0,
-    stale: !face.isCurrent(),
+    stale: !nodeApi.isCurrent(),
     queues: queues.length,
     consumers: planned.map(({ clientId, idc, zoneMode, usesLibrary, route, fellBack, refusal, shares }) => ({
       clientId,

@@ -22,7 +22,7 @@ export const backup = serve(ENDPOINTS.backup, async ({ query, ports }) => {
   if (sending.size >= LIMITS.backupsSentAtOnce)
     return refused('overloaded', `This node is sending ${sending.size} backups; try again shortly.`);
   const taking = { release: ports.version, wallMs: ports.clock.now().wallMs, stale };
-  const stream = Readable.from(backupChunks(ports.face, taking), { objectMode: false });
+  const stream = Readable.from(backupChunks(ports.nodeApi, taking), { objectMode: false });
   SENDING.set(ports, sending.add(stream));
   const cancel = ports.timers.after(LIMITS.backupSendMs, () => stream.destroy());
   stream.once('close', () => {
@@ -63,7 +63,7 @@ const isStep = (command: Command): command is Step =>
     : !('author' in command) && STEP_TYPES.some((type) => type === command.type);
 
 export const restore = serveBody(ENDPOINTS.restore, async ({ body, by, ports }) => {
-  if (body.tierId !== ports.face.state().tierId) {
+  if (body.tierId !== ports.nodeApi.state().tierId) {
     const why = 'The plan was made for another tier than that of this node; name nodes of one tier only.';
     return refused('invalidRequest', why, { field: 'tierId' });
   }

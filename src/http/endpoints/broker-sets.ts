@@ -250,7 +250,7 @@ function seenOf(
             maxOffset: said.maxOffset.toString(),
             confirmOffset: said.confirmOffset.toString(),
           },
-    heard: rows.map(({ vantage, ageMs, isClosed }) => ({ node: vantage, ageMs, closed: isClosed })),
+    heard: rows.map(({ observer, ageMs, isClosed }) => ({ node: observer, ageMs, closed: isClosed })),
   };
 }
 
@@ -287,25 +287,25 @@ function requireControlled(state: MetadataState, text: string): Result<BrokerSet
     : accepted(controlled);
 }
 
-export const brokerSetList = serve(ENDPOINTS.brokerSetList, ({ ports: { face } }) => {
-  const state = face.state();
+export const brokerSetList = serve(ENDPOINTS.brokerSetList, ({ ports: { nodeApi } }) => {
+  const state = nodeApi.state();
   const brokerSets = knownSets(state).map((set) => brokerSetSummaryView(state, set));
-  return accepted({ brokerSets, stale: !face.isCurrent() });
+  return accepted({ brokerSets, stale: !nodeApi.isCurrent() });
 });
 
-export const brokerSetGet = serve(ENDPOINTS.brokerSetGet, ({ parameters, ports: { face } }) => {
-  const state = face.state();
+export const brokerSetGet = serve(ENDPOINTS.brokerSetGet, ({ parameters, ports: { nodeApi } }) => {
+  const state = nodeApi.state();
   const set = requireSet(state, parameters.brokerSet);
   if (!set.ok) return set;
-  const evidence = face.brokerEvidence(brokerRefsOf(set.value));
-  const seen = { alerts: face.alerts(), evidence, stale: !face.isCurrent() };
+  const evidence = nodeApi.brokerEvidence(brokerRefsOf(set.value));
+  const seen = { alerts: nodeApi.alerts(), evidence, stale: !nodeApi.isCurrent() };
   return accepted(brokerSetDetailView(state, set.value, seen));
 });
 
 export const brokerSetChange = serveBody(
   ENDPOINTS.brokerSetChange,
   async ({ parameters, body, by, ports }) => {
-    const set = requireControlled(ports.face.state(), parameters.brokerSet);
+    const set = requireControlled(ports.nodeApi.state(), parameters.brokerSet);
     if (!set.ok) return set;
     const { policy = null, onShortage = null, detectionMs = null, uncleanElection } = body;
     const changed = await propose(ports, {
@@ -324,9 +324,9 @@ export const brokerSetChange = serveBody(
 
 export const brokerSetElect = serveBody(
   ENDPOINTS.brokerSetElect,
-  async ({ parameters, body, by, ports: { face, governance } }) => {
+  async ({ parameters, body, by, ports: { nodeApi, governance } }) => {
     const name = groupName(parameters.brokerSet);
-    const set = requireControlled(face.state(), name);
+    const set = requireControlled(nodeApi.state(), name);
     if (!set.ok) return set;
     const [from, to] = [masterBrokerOf(set.value), set.value.brokers.get(body.to)];
     if (
@@ -340,7 +340,7 @@ export const brokerSetElect = serveBody(
       if (copy.kind === 'answeredError')
         return refused('notCaughtUp', `Nothing was changed: ${copy.remark}.`);
     }
-    const reply = await face.submit({
+    const reply = await nodeApi.submit({
       type: 'brokerSet',
       request: {
         kind: 'electMaster',
@@ -354,7 +354,7 @@ export const brokerSetElect = serveBody(
     });
     if (!reply.ok) return reply;
     if (reply.value.kind !== 'applied') return unexpectedReply('brokerSet', reply.value);
-    const elected = face.state().brokerSets.get(name);
+    const elected = nodeApi.state().brokerSets.get(name);
     const master = elected === undefined ? null : masterBrokerOf(elected);
     if (elected === undefined || master === null)
       return refused('notActive', `Broker set ${name} lost its master again at once.`);
@@ -367,10 +367,10 @@ export const brokerSetElect = serveBody(
   },
 );
 
-export const topicNearList = serve(ENDPOINTS.topicNearList, ({ ports: { face } }) => {
-  const rules = [...face.state().topicNears].map(([topic, near]) => ({ topic, near }));
+export const topicNearList = serve(ENDPOINTS.topicNearList, ({ ports: { nodeApi } }) => {
+  const rules = [...nodeApi.state().topicNears].map(([topic, near]) => ({ topic, near }));
   rules.sort((one, other) => (one.topic < other.topic ? -1 : 1));
-  return accepted({ rules, stale: !face.isCurrent() });
+  return accepted({ rules, stale: !nodeApi.isCurrent() });
 });
 
 export const topicNearSet = serveBody(ENDPOINTS.topicNearSet, ({ body: { topic, near }, by, ports }) =>
@@ -378,8 +378,8 @@ export const topicNearSet = serveBody(ENDPOINTS.topicNearSet, ({ body: { topic, 
 );
 
 /** Newest first. */
-export const brokerSetHistory = serve(ENDPOINTS.brokerSetHistory, ({ query, ports: { face } }) => {
-  const state = face.state();
+export const brokerSetHistory = serve(ENDPOINTS.brokerSetHistory, ({ query, ports: { nodeApi } }) => {
+  const state = nodeApi.state();
   const { brokerSet, limit } = query;
   const records = state.brokerSetHistory.filter(({ name }) => brokerSet === undefined || name === brokerSet);
   // Records outlive a set that was removed. Only a name that was never used is a mistake.
@@ -390,8 +390,8 @@ export const brokerSetHistory = serve(ENDPOINTS.brokerSetHistory, ({ query, port
   return accepted({ records: records.slice(-limit).reverse().map(brokerSetRecordView) });
 });
 
-export const brokerSetHistoryGet = serve(ENDPOINTS.brokerSetHistoryGet, ({ parameters, ports: { face } }) => {
-  const record = face.state().brokerSetHistory.find(({ id }) => id === parameters.id);
+export const brokerSetHistoryGet = serve(ENDPOINTS.brokerSetHistoryGet, ({ parameters, ports: { nodeApi } }) => {
+  const record = nodeApi.state().brokerSetHistory.find(({ id }) => id === parameters.id);
   return record === undefined
     ? refused(
         'unknownRecord',

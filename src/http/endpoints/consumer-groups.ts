@@ -58,8 +58,8 @@ function consumerGroupView(
   };
 }
 
-const consumerGroupList = serve(ENDPOINTS.consumerGroupList, ({ query, ports: { face } }) => {
-  const state = face.state();
+const consumerGroupList = serve(ENDPOINTS.consumerGroupList, ({ query, ports: { nodeApi } }) => {
+  const state = nodeApi.state();
   const groups = [...state.consumerGroups.values()].filter(inCluster(query.cluster));
   const setsOf = new Map(
     [...new Set(groups.map(({ cluster }) => cluster))].map((one) => [one, brokerSetsOf(state, one)]),
@@ -70,8 +70,8 @@ const consumerGroupList = serve(ENDPOINTS.consumerGroupList, ({ query, ports: { 
   });
 });
 
-const consumerGroupGet = serve(ENDPOINTS.consumerGroupGet, ({ parameters, query, ports: { face } }) => {
-  const state = face.state();
+const consumerGroupGet = serve(ENDPOINTS.consumerGroupGet, ({ parameters, query, ports: { nodeApi } }) => {
+  const state = nodeApi.state();
   const group = requireConsumerGroup(state, query.cluster, parameters.consumerGroup);
   return group.ok ? accepted(consumerGroupView(state, group.value)) : group;
 });
@@ -84,7 +84,7 @@ async function knownTopics(
 ): Promise<Result<{ readonly topics?: readonly TopicName[] }>> {
   if (names === undefined) return accepted({});
   for (const [position, name] of names.entries()) {
-    const state = ports.face.state();
+    const state = ports.nodeApi.state();
     if (
       requireTopic(state, cluster, name).ok ||
       (state.topicQueues.has(name) && brokerSetsOf(state, cluster).length > 0)
@@ -92,7 +92,7 @@ async function knownTopics(
       continue;
     // It may have been declared through another node just now.
     const current = await readBarrier(ports);
-    const topic = current.ok ? requireTopic(ports.face.state(), cluster, name) : current;
+    const topic = current.ok ? requireTopic(ports.nodeApi.state(), cluster, name) : current;
     if (!topic.ok) return withFieldNamed(topic, 'topic', `topics.${position}`);
   }
   return accepted({ topics: [...new Set(names)].sort().map(topicName) });
@@ -100,7 +100,7 @@ async function knownTopics(
 
 const consumerGroupAdd = serveBody(ENDPOINTS.consumerGroupAdd, async ({ query, body, by, ports }) => {
   const { name, topics, ...settings } = body;
-  const state = ports.face.state();
+  const state = ports.nodeApi.state();
   const checks = [
     checkName(state, query.cluster, name),
     checkCluster(state, query.cluster, name),
@@ -117,7 +117,7 @@ const consumerGroupAdd = serveBody(ENDPOINTS.consumerGroupAdd, async ({ query, b
       name: consumerGroupName(name),
       ...settings,
       ...known.value,
-      ...(hasSettings(ports.face.state()) && { author: { by, wallMs: ports.clock.now().wallMs } }),
+      ...(hasSettings(ports.nodeApi.state()) && { author: { by, wallMs: ports.clock.now().wallMs } }),
     },
     brokerSetsOf(state, query.cluster),
   );
@@ -140,7 +140,7 @@ const changeOf = ({ parameters, query, by, ports }: ChangeCall) => ({
 
 const consumerGroupChange = serveBody(ENDPOINTS.consumerGroupChange, async (call) => {
   const { topics, ...settings } = call.body;
-  const checked = checkSettings(call.ports.face.state(), call.query.cluster, settings);
+  const checked = checkSettings(call.ports.nodeApi.state(), call.query.cluster, settings);
   if (!checked.ok) return checked;
   const known = await knownTopics(call.ports, call.query.cluster, topics);
   if (!known.ok) return known;
@@ -148,7 +148,7 @@ const consumerGroupChange = serveBody(ENDPOINTS.consumerGroupChange, async (call
 });
 
 const consumerGroupRemove = serve(ENDPOINTS.consumerGroupRemove, (call) => {
-  const checked = checkRemoval(call.ports.face.state(), call.query.cluster, call.parameters.consumerGroup);
+  const checked = checkRemoval(call.ports.nodeApi.state(), call.query.cluster, call.parameters.consumerGroup);
   return checked.ok ? propose(call.ports, { type: 'consumerGroup.remove', ...changeOf(call) }) : checked;
 });
 
@@ -157,7 +157,7 @@ const scopeOf = (scope: PauseScope) =>
 
 /** Brokers carry out the pause of a whole group only. */
 const setsFor = ({ ports, query }: ChangeCall, scope: PauseScope | null): string[] =>
-  (scope?.kind ?? 'group') === 'group' ? brokerSetsOf(ports.face.state(), query.cluster) : [];
+  (scope?.kind ?? 'group') === 'group' ? brokerSetsOf(ports.nodeApi.state(), query.cluster) : [];
 
 const consumerGroupPause = serveBody(ENDPOINTS.consumerGroupPause, async (call) => {
   const {
@@ -166,7 +166,7 @@ const consumerGroupPause = serveBody(ENDPOINTS.consumerGroupPause, async (call) 
     parameters: { consumerGroup },
   } = call;
   const [scope, reason] = [scopeOf(call.body.scope), call.body.reason];
-  const reachable = checkCluster(ports.face.state(), cluster, consumerGroup);
+  const reachable = checkCluster(ports.nodeApi.state(), cluster, consumerGroup);
   const checked = reachable.ok ? await checkScope(ports, cluster, consumerGroup, scope) : reachable;
   if (!checked.ok) return checked;
   return proposeForSets(
@@ -178,7 +178,7 @@ const consumerGroupPause = serveBody(ENDPOINTS.consumerGroupPause, async (call) 
 
 const consumerGroupResume = serveBody(ENDPOINTS.consumerGroupResume, (call) => {
   const { scope } = call.body;
-  const sets = call.ports.face.state().featureLevel >= GOVERNANCE_LEVEL ? setsFor(call, scope) : [];
+  const sets = call.ports.nodeApi.state().featureLevel >= GOVERNANCE_LEVEL ? setsFor(call, scope) : [];
   return proposeForSets(
     call.ports,
     { type: 'consumerGroup.resume', ...changeOf(call), scope: scope && scopeOf(scope) },

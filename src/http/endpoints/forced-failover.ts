@@ -17,15 +17,15 @@ import {
 
 export const failoverPlan = serveBody(
   ENDPOINTS.failoverPlan,
-  async ({ parameters, query, body, ports: { face } }) => {
+  async ({ parameters, query, body, ports: { nodeApi } }) => {
     // A leader of an older release does not know the request.
     const known = checkLevels(
       { type: 'failover plans' },
       { command: RESTARTS_LEVEL },
-      face.state().featureLevel,
+      nodeApi.state().featureLevel,
     );
     if (!known.ok) return known;
-    const reply = await face.submit({
+    const reply = await nodeApi.submit({
       type: 'failoverPlan',
       group: keyOf(query, parameters.group),
       to: body.to === undefined ? null : replicaId(body.to),
@@ -40,7 +40,7 @@ export const failoverPlan = serveBody(
 
 export const replicaRelease = serve(ENDPOINTS.replicaRelease, async ({ parameters, query, by, ports }) => {
   const key = keyOf(query, parameters.group);
-  const group = requireGroup(ports.face.state(), key);
+  const group = requireGroup(ports.nodeApi.state(), key);
   if (!group.ok) return group;
   return await propose(ports, {
     type: 'group.releaseReplica',

@@ -30,13 +30,13 @@ import {
   siteName,
 } from '../../core/primitives/identifiers.ts';
 import { accepted, type Result, refused } from '../../core/primitives/refusal.ts';
-import type { Inspection } from '../../core/promotion/steering.ts';
+import type { Inspection } from '../../core/promotion/control.ts';
 import { publishedWaitCount, timeFenceOf } from '../../core/promotion/write-rule.ts';
 import { type WriteTerms, writeTermsOf } from '../../core/routing/route.ts';
 import { checkLevels } from '../../core/state/command-rule.ts';
 import { IDENTITY_LEVEL } from '../../core/state/groups/accounts.ts';
 import { checkUsersIn } from '../../core/state/groups/releases.ts';
-import { changeOf, checkPatience, settingsOf } from '../../core/state/groups/settings.ts';
+import { changeOf, checkBusyTimeout, settingsOf } from '../../core/state/groups/settings.ts';
 import { activeSyncSet, isAutomaticStopped, masterOf } from '../../core/state/queries.ts';
 import type { BrokerGroup, GroupPhase, MetadataState, Replica } from '../../core/state/state.ts';
 import {
@@ -61,7 +61,7 @@ function protectionLines(group: BrokerGroup, terms: WriteTerms | null): Protecti
 function redisLines(group: BrokerGroup, terms: WriteTerms | null): ProtectionLine[] {
   const now =
     terms === null
-      ? 'no reign is active, so nothing is acknowledged'
+      ? 'no epoch is active, so nothing is acknowledged'
       : `now user w-${terms.syncSetVersion} and WAIT ${terms.waitCount}${terms.degraded ? ', degraded: weaker than the policy' : ''}`;
   return [
     { client: 'pollux SDK', protection: `the policy ${group.policy}, exactly (${now})` },
@@ -87,7 +87,7 @@ function withoutWaiting(group: BrokerGroup, terms: WriteTerms | null): string {
   const { minimumSlaves, maximumLagSeconds } = fence;
   const slaves = `${minimumSlaves} ${minimumSlaves === 1 ? 'slave confirms' : 'slaves confirm'}`;
   const stops = `a master to which fewer than ${slaves} stops within ${maximumLagSeconds + FENCE_ACTS_WITHIN_SECONDS} s`;
-  const now = terms === null ? ' (no reign is active now)' : '';
+  const now = terms === null ? ' (no epoch is active now)' : '';
   return `a time fence only${now}: ${stops}; what it took until then, or just before it died, can be lost`;
 }
 
@@ -114,7 +114,7 @@ const outcomeView = (outcome: ProbeOutcome): ProbeOutcomeAnswer =>
   outcome.kind === 'answered' ? { ...outcome, report: reportView(outcome.report) } : outcome;
 
 const evidenceView = (row: EvidenceRow): EvidenceAnswer => ({
-  vantage: row.vantage,
+  vantage: row.observer,
   standing: row.standing,
   ageMs: row.ageMs,
   answerMs: row.answerMs,
@@ -174,7 +174,7 @@ function groupDetailView(
     })),
     waitCountAnyMaster: publishedWaitCount(group),
     floor: group.floor.toString(),
-    reigns: group.reigns.map((reign) => ({ ...reign, cut: reign.cut.toString() })),
+    reigns: group.reigns.map((epochRecord) => ({ ...epochRecord, cut: epochRecord.cut.toString() })),
     givenUp: group.givenUp.map(({ epoch, candidate, incarnation, cut, lineage }) => ({
       epoch,
       candidate,
@@ -265,25 +265,25 @@ export const planView = (plan: GroupPlan): GroupPlanAnswer => ({
   survives: [...plan.survives],
 });
 
-export const groupList = serve(ENDPOINTS.groupList, ({ query, ports: { face } }) => {
-  const state = face.state();
+export const groupList = serve(ENDPOINTS.groupList, ({ query, ports: { nodeApi } }) => {
+  const state = nodeApi.state();
   const groups = [...state.groups.values()].filter(
     (group) => query.cluster === undefined || group.cluster === query.cluster,
   );
   return accepted({
     groups: groups.map((group) => groupSummaryView(state, group)),
-    stale: !face.isCurrent(),
+    stale: !nodeApi.isCurrent(),
   });
 });
 
-export const groupGet = serve(ENDPOINTS.groupGet, ({ parameters, query, ports: { face, clock } }) => {
-  const state = face.state();
+export const groupGet = serve(ENDPOINTS.groupGet, ({ parameters, query, ports: { nodeApi, clock } }) => {
+  const state = nodeApi.state();
   const group = requireGroup(state, keyOf(query, parameters.group));
   if (!group.ok) return group;
   const seen = {
-    evidence: face.evidence(),
-    alerts: face.alerts(),
-    stale: !face.isCurrent(),
+    evidence: nodeApi.evidence(),
+    alerts: nodeApi.alerts(),
+    stale: !nodeApi.isCurrent(),
     wallMs: clock.now().wallMs,
   };
   return accepted(groupDetailView(state, group.value, seen));
@@ -292,11 +292,11 @@ export const groupGet = serve(ENDPOINTS.groupGet, ({ parameters, query, ports: {
 export const groupAdd = serveBody(ENDPOINTS.groupAdd, async ({ query, body, by, ports }) => {
   const declaration = declarationOf(query.cluster, body);
   if (!declaration.ok) return declaration;
-  const known = checkUsersIn(ports.face.state(), body.usersIn);
+  const known = checkUsersIn(ports.nodeApi.state(), body.usersIn);
   if (!known.ok) return known;
-  const patience = checkPatience(ports.face.state().featureLevel, body.patienceMs);
-  if (!patience.ok) return patience;
-  const reply = await ports.face.submit({
+  const timeLimit = checkBusyTimeout(ports.nodeApi.state().featureLevel, body.patienceMs);
+  if (!timeLimit.ok) return timeLimit;
+  const reply = await ports.nodeApi.submit({
     type: 'addGroup',
     declaration: declaration.value,
     planOnly: body.plan,
@@ -308,7 +308,7 @@ export const groupAdd = serveBody(ENDPOINTS.groupAdd, async ({ query, body, by, 
 
 export const groupTake = serveBody(ENDPOINTS.groupTake, async ({ parameters, query, body, by, ports }) => {
   const { preferredMaster } = body;
-  const reply = await ports.face.submit({
+  const reply = await ports.nodeApi.submit({
     type: 'takeGroup',
     group: keyOf(query, parameters.group),
     preferredMaster: preferredMaster === null ? null : replicaId(preferredMaster),
@@ -320,7 +320,7 @@ export const groupTake = serveBody(ENDPOINTS.groupTake, async ({ parameters, que
 });
 
 export const groupAlign = serveBody(ENDPOINTS.groupAlign, async ({ parameters, query, body, by, ports }) => {
-  const reply = await ports.face.submit({
+  const reply = await ports.nodeApi.submit({
     type: 'alignGroup',
     group: keyOf(query, parameters.group),
     set: body.set,
@@ -422,10 +422,10 @@ export const groupChange = serveBody(
 export const replicaTake = serveBody(
   ENDPOINTS.replicaTake,
   async ({ parameters, query, body, by, ports }) => {
-    const { featureLevel } = ports.face.state();
+    const { featureLevel } = ports.nodeApi.state();
     const known = checkLevels({ type: 'replica take' }, { command: IDENTITY_LEVEL }, featureLevel);
     if (!known.ok) return known;
-    const reply = await ports.face.submit({
+    const reply = await ports.nodeApi.submit({
       type: 'takeReplica',
       group: keyOf(query, parameters.group),
       replica: replicaId(parameters.replica),
@@ -451,7 +451,7 @@ export const groupAcknowledge = serveBody(
 );
 
 export const groupRemove = serve(ENDPOINTS.groupRemove, async ({ parameters, query, by, ports }) => {
-  const reply = await ports.face.submit({
+  const reply = await ports.nodeApi.submit({
     type: 'removeGroup',
     group: keyOf(query, parameters.group),
     by,
@@ -465,7 +465,7 @@ export const groupRemove = serve(ENDPOINTS.groupRemove, async ({ parameters, que
 const wanted = (to: string | undefined): ReplicaId | null => (to === undefined ? null : replicaId(to));
 
 export const failover = serveBody(ENDPOINTS.failover, async ({ parameters, query, body, by, ports }) => {
-  const reply = await ports.face.submit({
+  const reply = await ports.nodeApi.submit({
     type: 'failover',
     group: keyOf(query, parameters.group),
     to: wanted(body.to),
@@ -487,7 +487,7 @@ const movePlanView = (plan: Extract<ReplyValue, { kind: 'movePlan' }>): MovePlan
 
 export const movePlan = serve(ENDPOINTS.movePlan, async ({ parameters, query, ports }) => {
   const group = keyOf(query, parameters.group);
-  const reply = await ports.face.submit({
+  const reply = await ports.nodeApi.submit({
     type: 'switchover',
     group,
     to: wanted(query.to),
@@ -501,7 +501,7 @@ export const movePlan = serve(ENDPOINTS.movePlan, async ({ parameters, query, po
 });
 
 export const switchover = serveBody(ENDPOINTS.switchover, async ({ parameters, query, body, by, ports }) => {
-  const reply = await ports.face.submit({
+  const reply = await ports.nodeApi.submit({
     type: 'switchover',
     group: keyOf(query, parameters.group),
     to: wanted(body.to),

@@ -11,7 +11,7 @@ const ordersView = (orders: HeartbeatOrders): HeartbeatAnswer => ({ ...orders, a
 
 export const heartbeat = serveBody(ENDPOINTS.heartbeat, async ({ query, body, ports }) => {
   const { report } = body;
-  const reply = await ports.face.submit({
+  const reply = await ports.nodeApi.submit({
     type: 'heartbeat',
     heartbeat: {
       group: keyOf(query, body.group),

@@ -33,8 +33,8 @@ export const historyView = (record: HistoryRecord): HistoryRecordAnswer => ({
   },
 });
 
-export const historyList = serve(ENDPOINTS.historyList, ({ query, ports: { face } }) => {
-  const state = face.state();
+export const historyList = serve(ENDPOINTS.historyList, ({ query, ports: { nodeApi } }) => {
+  const state = nodeApi.state();
   const { group } = query;
   if (group === undefined)
     return accepted({ records: state.history.slice(-query.limit).reverse().map(historyView) });
@@ -53,9 +53,9 @@ function changeView({ change }: HistoryChange) {
   return released === undefined ? ({ change: 'groupSet', kind: change } as const) : { change: released };
 }
 
-export const changeList = serve(ENDPOINTS.changeList, ({ query, ports: { face } }) =>
+export const changeList = serve(ENDPOINTS.changeList, ({ query, ports: { nodeApi } }) =>
   accepted({
-    changes: face
+    changes: nodeApi
       .state()
       .changes.slice(-query.limit)
       .reverse()
@@ -63,8 +63,8 @@ export const changeList = serve(ENDPOINTS.changeList, ({ query, ports: { face } 
   }),
 );
 
-export const historyGet = serve(ENDPOINTS.historyGet, ({ parameters, ports: { face } }) => {
-  const record = face.state().history.find(({ id }) => id === parameters.id);
+export const historyGet = serve(ENDPOINTS.historyGet, ({ parameters, ports: { nodeApi } }) => {
+  const record = nodeApi.state().history.find(({ id }) => id === parameters.id);
   return record === undefined
     ? refused(
         'unknownRecord',
@@ -85,8 +85,8 @@ async function firstCommands(bytes: Uint8Array, limit: number): Promise<ParsedTa
 
 /** Every node lists all tails from the history, and shows the commands of those that it keeps itself. */
 export const tailGet = serve(ENDPOINTS.tailGet, async ({ parameters, query, ports }) => {
-  const { face, tails, httpUrls } = ports;
-  const state = face.state();
+  const { nodeApi, tails, httpUrls } = ports;
+  const state = nodeApi.state();
   const key = keyOf(query, parameters.group);
   const kept = state.history
     .filter((record) => record.group === key)
@@ -109,7 +109,7 @@ export const tailGet = serve(ENDPOINTS.tailGet, async ({ parameters, query, port
   const shown = {
     epoch,
     here: bytes !== null,
-    gone: bytes === null && tail.node === face.status().node,
+    gone: bytes === null && tail.node === nodeApi.status().node,
     keeperUrl: httpUrls.get(tail.node) ?? state.members.get(tail.node)?.httpUrl ?? null,
     commands: (parsed?.commands ?? []).map((command) => [...command]),
     commandsLeft: parsed?.commandsLeft ?? 0,

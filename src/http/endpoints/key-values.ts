@@ -4,15 +4,15 @@ import { ENDPOINTS } from '../../contract/endpoints.ts';
 import { accepted, refused } from '../../core/primitives/refusal.ts';
 import { propose, serve, serveBody } from '../endpoint.ts';
 
-export const keyValueList = serve(ENDPOINTS.keyValueList, ({ query, ports: { face } }) => {
-  const keys = [...face.state().keyValues]
+export const keyValueList = serve(ENDPOINTS.keyValueList, ({ query, ports: { nodeApi } }) => {
+  const keys = [...nodeApi.state().keyValues]
     .filter(([key]) => query.prefix === undefined || key.startsWith(query.prefix))
     .sort(([left], [right]) => (left < right ? -1 : 1));
   return accepted({ keyValues: keys.slice(0, query.limit).map(([key, value]) => ({ key, value })) });
 });
 
-export const keyValueGet = serve(ENDPOINTS.keyValueGet, ({ parameters: { key }, ports: { face } }) => {
-  const value = face.state().keyValues.get(key);
+export const keyValueGet = serve(ENDPOINTS.keyValueGet, ({ parameters: { key }, ports: { nodeApi } }) => {
+  const value = nodeApi.state().keyValues.get(key);
   return value === undefined
     ? refused('unknownKey', `No value is kept under ${key}.`, { field: 'key' })
     : accepted({ key, value });

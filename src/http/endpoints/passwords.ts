@@ -55,7 +55,7 @@ export const passwordList = serve(ENDPOINTS.passwordList, async ({ parameters, q
   // An older state would show a change as complete that has only begun.
   const current = await readBarrier(ports);
   if (!current.ok) return current;
-  const group = requireGroup(ports.face.state(), keyOf(query, parameters.group));
+  const group = requireGroup(ports.nodeApi.state(), keyOf(query, parameters.group));
   if (!group.ok) return group;
   const users = recordOf(group.value).users.filter(({ rights }) => rights !== NO_USER);
   users.sort((one, other) => one.name.localeCompare(other.name));

@@ -95,16 +95,16 @@ export function serverChangesView(
 
 /** An IDC without masters is shown as drained only while nothing else needs it. */
 export function* findNeeds(
-  { face, peers }: HttpListenerPorts,
+  { nodeApi, peers }: HttpListenerPorts,
   idc: IdcAnswer,
   reportOf: ReportOf,
 ): Steps<IdcAnswer> {
   if (idc.state !== 'drained') return idc;
-  const { node: self, leader } = face.status();
+  const { node: self, leader } = nodeApi.status();
   const isConnected = (node: NodeName): boolean => node === self || peers().get(node)?.connected === true;
   const lasting: NonNullable<IdcAnswer['neededBy']> = [];
-  const passing = face.isCurrent() ? [] : [passingNeed(`${self} cannot confirm that it is current`)];
-  for (const need of needsOfIdc(face.state(), siteName(idc.name), { leader, isConnected, reportOf })) {
+  const passing = nodeApi.isCurrent() ? [] : [passingNeed(`${self} cannot confirm that it is current`)];
+  for (const need of needsOfIdc(nodeApi.state(), siteName(idc.name), { leader, isConnected, reportOf })) {
     if (need !== null) (need.needsOperator ? lasting : passing).push(need);
     yield VALUE_WORK_BYTES;
   }
@@ -119,4 +119,4 @@ export function* findNeeds(
 }
 
 export const withNeeds = (ports: HttpListenerPorts, idc: IdcAnswer): IdcAnswer =>
-  idc.state === 'drained' ? finish(findNeeds(ports, idc, reportsIn(ports.face.evidence()))) : idc;
+  idc.state === 'drained' ? finish(findNeeds(ports, idc, reportsIn(ports.nodeApi.evidence()))) : idc;

@@ -41,8 +41,8 @@ type Call = {
 async function currentTopic({ parameters, query, ports }: Call): Promise<Result<Topic | DeclaredTopic>> {
   const current = await readBarrier(ports);
   if (!current.ok) return current;
-  const ofStreams = requireTopic(ports.face.state(), query.cluster, parameters.topic);
-  const ofRocketmq = requireRocketmqTopic(ports.face.state(), parameters.topic);
+  const ofStreams = requireTopic(ports.nodeApi.state(), query.cluster, parameters.topic);
+  const ofRocketmq = requireRocketmqTopic(ports.nodeApi.state(), parameters.topic);
   return !ofStreams.ok && ofRocketmq.ok ? ofRocketmq : ofStreams;
 }
 
@@ -124,8 +124,8 @@ const queueChangeBegin = serveBody(ENDPOINTS.queueChangeBegin, async (call) => {
     by,
     wallMs: ports.clock.now().wallMs,
   } as const;
-  const level = checkLevel(command, ports.face.state().featureLevel);
-  const possible = level.ok ? beginningOf(ports.face.state(), topic, to) : level;
+  const level = checkLevel(command, ports.nodeApi.state().featureLevel);
+  const possible = level.ok ? beginningOf(ports.nodeApi.state(), topic, to) : level;
   if (!possible.ok) return possible;
   if (isSameLayout(topic.queues, to))
     return { ...accepted({ ...layouts, isBegun: false, notes: [], warnings: [] }), lookedOnly: true };

@@ -16,11 +16,11 @@ import {
   withFieldNamed,
 } from '../endpoint.ts';
 
-export const readerList = serve(ENDPOINTS.readerList, ({ parameters, query, ports: { face } }) => {
-  const found = requireGroup(face.state(), keyOf(query, parameters.group));
+export const readerList = serve(ENDPOINTS.readerList, ({ parameters, query, ports: { nodeApi } }) => {
+  const found = requireGroup(nodeApi.state(), keyOf(query, parameters.group));
   if (!found.ok) return found;
   const group = found.value;
-  const alerts = face.alerts().filter((alert) => alert.subject.group === group.key);
+  const alerts = nodeApi.alerts().filter((alert) => alert.subject.group === group.key);
   const members =
     group.phase.kind === 'active' && !group.watchOnly ? (activeSyncSet(group)?.members ?? []) : [];
   return accepted({

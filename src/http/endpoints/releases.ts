@@ -10,16 +10,16 @@ import { keyOf, propose, requireGroup, serve } from '../endpoint.ts';
 const DURING_UPGRADE =
   'Until `pollux upgrade finish`, each server is tried once and keeps its role. Only the log names one that is away.';
 
-export const releaseGet = serve(ENDPOINTS.releaseGet, ({ parameters, query, ports: { face } }) => {
+export const releaseGet = serve(ENDPOINTS.releaseGet, ({ parameters, query, ports: { nodeApi } }) => {
   const key = keyOf(query, parameters.group);
-  const declared = requireGroup(face.state(), key);
-  const release = declared.ok ? undefined : face.state().releases.get(key);
+  const declared = requireGroup(nodeApi.state(), key);
+  const release = declared.ok ? undefined : nodeApi.state().releases.get(key);
   const found = release === undefined ? declared : accepted(release.group);
   if (!found.ok) return found;
   const group = found.value;
   // An older alert is about the tries before the operator asked again.
   const sinceWallMs = release?.requestedWallMs ?? Number.POSITIVE_INFINITY;
-  const alerts = face
+  const alerts = nodeApi
     .alerts()
     .filter(
       (alert) =>
@@ -28,7 +28,7 @@ export const releaseGet = serve(ENDPOINTS.releaseGet, ({ parameters, query, port
   const changed = group.kind === 'redis' && !group.watchOnly ? group.replicas : [];
   const servers = changed.map(({ id, endpoints }) => {
     const { changes, warnings } = planRelease(group, id, release !== undefined);
-    if (face.state().featureLevel < AS_FOUND_LEVEL) warnings.push(DURING_UPGRADE);
+    if (nodeApi.state().featureLevel < AS_FOUND_LEVEL) warnings.push(DURING_UPGRADE);
     const givenBack = release?.givenBack.find(({ replica }) => replica === id);
     const alert = givenBack === undefined ? alerts.find(({ subject }) => subject.server === id) : undefined;
     return {

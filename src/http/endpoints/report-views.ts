@@ -180,13 +180,13 @@ export function reportView(state: MetadataState, report: Report): DrillReport {
 }
 
 /** By the id of a rotation or of a drill. A drill that is a step of a rotation is reported with that rotation. */
-export async function reportOf({ face }: HttpListenerPorts, id: string): Promise<Result<DrillReport>> {
+export async function reportOf({ nodeApi }: HttpListenerPorts, id: string): Promise<Result<DrillReport>> {
   const find = () =>
-    face.state().reports.find((one) => one.id === id || one.steps.some(({ drillId }) => drillId === id));
+    nodeApi.state().reports.find((one) => one.id === id || one.steps.some(({ drillId }) => drillId === id));
   // A follower may not have applied one that has just begun.
-  if (find() === undefined) await face.submit({ type: 'readBarrier' });
+  if (find() === undefined) await nodeApi.submit({ type: 'readBarrier' });
   const report = find();
   return report === undefined
     ? refused('unknownRecord', `No report ${id} is kept; \`pollux drill list\` shows all.`, { field: 'id' })
-    : accepted(reportView(face.state(), report));
+    : accepted(reportView(nodeApi.state(), report));
 }

@@ -133,12 +133,12 @@ async function reposition(
   if (!to.ok) return to;
   const current = await readBarrier(ports);
   if (!current.ok) return current;
-  if (ports.face.state().featureLevel < GOVERNANCE_LEVEL)
+  if (ports.nodeApi.state().featureLevel < GOVERNANCE_LEVEL)
     return refused('upgradeUnfinished', 'Nodes rewind and skip only after `pollux upgrade finish`.');
   const names = body.topics === undefined ? await topicsReadBy(call) : accepted(body.topics);
-  const topics = names.ok ? byKind(ports.face.state(), query.cluster, names.value) : names;
+  const topics = names.ok ? byKind(ports.nodeApi.state(), query.cluster, names.value) : names;
   if (!topics.ok) return topics;
-  const changing = direction === 'rewind' ? changingTopic(ports.face.state(), topics.value) : undefined;
+  const changing = direction === 'rewind' ? changingTopic(ports.nodeApi.state(), topics.value) : undefined;
   if (changing !== undefined)
     return refused(
       'busy',

@@ -74,7 +74,7 @@ export async function beginOnRocketmq(
   request: QueueRequest<GroupName>,
   isPlan: boolean,
 ): Promise<Outcome<QueueChangePlan>> {
-  const state = ports.face.state();
+  const state = ports.nodeApi.state();
   const after = layoutAfter(currentLayout(state, topic), request);
   const change = after.ok ? beginningOf(state, topic, after.value) : after;
   if (!change.ok) return change;
@@ -101,7 +101,7 @@ export async function progressOnRocketmq(
   { ports }: Call,
   topic: DeclaredTopic,
 ): Promise<Result<QueueChangeProgress>> {
-  const state = ports.face.state();
+  const state = ports.nodeApi.state();
   const change = state.rocketmqQueueChanges.get(topic.name);
   if (change === undefined) {
     // The routes may still show the counts of the last phase, so the declaration says what the change came to.
@@ -124,7 +124,7 @@ export async function abortOnRocketmq(
   { by, ports }: Call,
   { name }: DeclaredTopic,
 ): Promise<Result<Pick<QueueChangePlan, 'to'>>> {
-  const change = ports.face.state().rocketmqQueueChanges.get(name);
+  const change = ports.nodeApi.state().rocketmqQueueChanges.get(name);
   const committed = await propose(ports, {
     type: 'rocketmqQueueChange.abort',
     name,

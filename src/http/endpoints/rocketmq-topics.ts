@@ -29,7 +29,7 @@ import { inSlices } from '../pulse/turns.ts';
 import { idcOfClient } from '../routes.ts';
 
 const rocketmqTopicList = serve(ENDPOINTS.rocketmqTopicList, ({ query: { search, limit }, ports }) => {
-  const { topicQueues } = ports.face.state();
+  const { topicQueues } = ports.nodeApi.state();
   const wanted = search.toLowerCase();
   // The search ends with the first topic that does not fit, so the one of exactly that name is taken first.
   const names = new Set(topicQueues.has(search) ? [search] : []);
@@ -52,7 +52,7 @@ const rocketmqTopicList = serve(ENDPOINTS.rocketmqTopicList, ({ query: { search,
 });
 
 const rocketmqRoute = serve(ENDPOINTS.rocketmqRoute, ({ parameters, query, address, ports }) => {
-  const state = ports.face.state();
+  const state = ports.nodeApi.state();
   const known = query.idc === undefined ? null : requireIdc(state, query.idc, 'idc');
   if (known?.ok === false) return known;
   const idc = query.idc ?? idcOfClient(ports, address);
@@ -111,15 +111,15 @@ function* topicsOnSets(
 
 const rocketmqClusterTopics = serve(
   ENDPOINTS.rocketmqClusterTopics,
-  async ({ parameters, ports: { face } }) => {
-    const sets = new Set(setsMeantBy(face.state(), parameters.cluster).map(({ name }) => name));
-    return accepted(await inSlices(topicsOnSets(face.state(), sets)));
+  async ({ parameters, ports: { nodeApi } }) => {
+    const sets = new Set(setsMeantBy(nodeApi.state(), parameters.cluster).map(({ name }) => name));
+    return accepted(await inSlices(topicsOnSets(nodeApi.state(), sets)));
   },
 );
 
-const rocketmqTopicGet = serve(ENDPOINTS.rocketmqTopicGet, ({ parameters, ports: { face } }) => {
-  const topic = requireRocketmqTopic(face.state(), parameters.topic);
-  return topic.ok ? accepted(topicView(face.state(), topic.value)) : topic;
+const rocketmqTopicGet = serve(ENDPOINTS.rocketmqTopicGet, ({ parameters, ports: { nodeApi } }) => {
+  const topic = requireRocketmqTopic(nodeApi.state(), parameters.topic);
+  return topic.ok ? accepted(topicView(nodeApi.state(), topic.value)) : topic;
 });
 
 /** Refuses a mistyped set. No rule of the state does, because a restore declares topics before brokers have registered. */
@@ -134,7 +134,7 @@ function knownQueues<Queues extends { readonly set: string }>(
 }
 
 const rocketmqTopicAdd = serveBody(ENDPOINTS.rocketmqTopicAdd, ({ body: { near, ...topic }, by, ports }) => {
-  const state = ports.face.state();
+  const state = ports.nodeApi.state();
   const queues = knownQueues(state, topic.queues);
   if (!queues.ok) return queues;
   const isUntouched =
@@ -160,10 +160,10 @@ const rocketmqTopicAdd = serveBody(ENDPOINTS.rocketmqTopicAdd, ({ body: { near, 
 /** The sets that have the topic or should have it, by the newest state. */
 async function setsOfTopic(ports: HttpListenerPorts, name: string): Promise<Result<readonly string[]>> {
   const current = await readBarrier(ports);
-  const topic = current.ok ? requireRocketmqTopic(ports.face.state(), name) : current;
+  const topic = current.ok ? requireRocketmqTopic(ports.nodeApi.state(), name) : current;
   if (!topic.ok) return topic;
   const registered =
-    ports.face
+    ports.nodeApi
       .state()
       .topicQueues.get(name)
       ?.map((place) => place.name) ?? [];
@@ -209,7 +209,7 @@ const rocketmqTopicRemove = serve(
   async ({ parameters: { topic: name }, query, by, ports }) => {
     const sets = await setsOfTopic(ports, name);
     if (!sets.ok) return sets;
-    const meant = setsMeantBy(ports.face.state(), query.cluster);
+    const meant = setsMeantBy(ports.nodeApi.state(), query.cluster);
     if (query.cluster !== undefined && !meant.some((set) => sets.value.includes(set.name)))
       return refused('unknownTopic', `Cluster ${query.cluster} has no RocketMQ topic ${name}.`, {
         field: 'topic',

@@ -111,16 +111,16 @@ async function planRotation(
   ports: HttpListenerPorts,
   terms: RotationTerms,
 ): Promise<Result<RotationPlanAnswer>> {
-  const { face } = ports;
+  const { nodeApi } = ports;
   // A leader of an older release would end the connection over the request.
   const begin = { type: 'rotation.begin', rotationId: 'plan', terms, by: '', wallMs: 0 } as const;
-  for (const checked of [checkLevel(begin, face.state().featureLevel), checkTerms(face.state(), terms)])
+  for (const checked of [checkLevel(begin, nodeApi.state().featureLevel), checkTerms(nodeApi.state(), terms)])
     if (!checked.ok) return checked;
-  const reply = await face.submit({ type: 'rotationPlan', terms });
+  const reply = await nodeApi.submit({ type: 'rotationPlan', terms });
   if (!reply.ok) return reply;
   if (reply.value.kind !== 'rotationPlan') return unexpectedReply('rotationPlan', reply.value);
-  const plan = planView(face.state(), terms, reply.value);
-  const interrupted = await inSlices(interruptedTopics(face.state()));
+  const plan = planView(nodeApi.state(), terms, reply.value);
+  const interrupted = await inSlices(interruptedTopics(nodeApi.state()));
   const sets = new Set(
     reply.value.rows.flatMap(({ group, isBrokerSet }) => (isBrokerSet ? keyParts(group).group : [])),
   );
@@ -143,14 +143,14 @@ const saidTo = (rotationId: string, by: string, { clock }: HttpListenerPorts) =>
 export const rotationHandlers = {
   rotationPlan: serveBody(ENDPOINTS.rotationPlan, async ({ body, ports }) => {
     const current = await readBarrier(ports);
-    return current.ok ? planRotation(ports, termsOf(ports.face.state(), body)) : current;
+    return current.ok ? planRotation(ports, termsOf(ports.nodeApi.state(), body)) : current;
   }),
 
   rotationBegin: serveBody(ENDPOINTS.rotationBegin, async ({ body, by, ports }) => {
     const current = await readBarrier(ports);
     if (!current.ok) return current;
     const rotationId = `rotation-${randomUUID().slice(0, 13)}`;
-    const terms = termsOf(ports.face.state(), body);
+    const terms = termsOf(ports.nodeApi.state(), body);
     const begun = await propose(
       ports,
       { type: 'rotation.begin', terms, ...saidTo(rotationId, by, ports) },
@@ -159,8 +159,8 @@ export const rotationHandlers = {
     return begun.ok ? accepted({ kind: 'rotationStarted' as const, rotationId }) : begun;
   }),
 
-  rotationList: serve(ENDPOINTS.rotationList, ({ ports: { face } }) => {
-    const state = face.state();
+  rotationList: serve(ENDPOINTS.rotationList, ({ ports: { nodeApi } }) => {
+    const state = nodeApi.state();
     return accepted({
       rotations: state.reports
         .filter(isRotation)

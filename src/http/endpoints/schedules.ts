@@ -106,9 +106,9 @@ function scheduleView(schedule: Schedule, wallMs: number): ScheduleAnswer {
 }
 
 export const scheduleHandlers = {
-  scheduleList: serve(ENDPOINTS.scheduleList, ({ ports: { face, clock } }) =>
+  scheduleList: serve(ENDPOINTS.scheduleList, ({ ports: { nodeApi, clock } }) =>
     accepted({
-      schedules: [...face.state().schedules.values()]
+      schedules: [...nodeApi.state().schedules.values()]
         .map((schedule) => scheduleView(schedule, clock.now().wallMs))
         .sort((one, other) => (one.name < other.name ? -1 : 1)),
     }),
@@ -117,7 +117,7 @@ export const scheduleHandlers = {
   scheduleSet: serveBody(ENDPOINTS.scheduleSet, async ({ body, by, ports }) => {
     const current = await readBarrier(ports);
     if (!current.ok) return current;
-    const state = ports.face.state();
+    const state = ports.nodeApi.state();
     const { wallMs } = ports.clock.now();
     const rule = ruleOf(state, body);
     if (!rule.ok) return rule;

@@ -31,13 +31,13 @@ async function submit(
   const known = checkLevels(
     { type: 'changes of replicas' },
     { command: SERVER_CHANGES_LEVEL },
-    ports.face.state().featureLevel,
+    ports.nodeApi.state().featureLevel,
   );
   if (!known.ok) return known;
-  let reply = await ports.face.submit(request);
+  let reply = await ports.nodeApi.submit(request);
   for (let tries = 1; isBusy(reply) && tries < WHILE_BUSY.tries; tries += 1) {
     await new Promise<void>((resolve) => ports.timers.after(WHILE_BUSY.pauseMs, resolve));
-    reply = await ports.face.submit(request);
+    reply = await ports.nodeApi.submit(request);
   }
   // The caller follows the change at this node next.
   if (reply.ok && !request.planOnly) await readBarrier(ports);
@@ -59,7 +59,7 @@ function idFor({ groups }: MetadataState, group: BrokerGroup, address: string): 
 }
 
 export const replicaAdd = serveBody(ENDPOINTS.replicaAdd, ({ parameters, query, body, by, ports }) => {
-  const state = ports.face.state();
+  const state = ports.nodeApi.state();
   const group = requireGroup(state, keyOf(query, parameters.group));
   if (!group.ok) return group;
   const id = body.server.id ?? idFor(state, group.value, body.server.endpoints.client);

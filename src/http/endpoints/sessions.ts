@@ -5,7 +5,7 @@ import { clusterName } from '../../core/primitives/identifiers.ts';
 import { accepted, type Result, refused } from '../../core/primitives/refusal.ts';
 import { SESSION_LIMITS } from '../../core/sessions/limits.ts';
 import { planStreams } from '../../core/sessions/plan.ts';
-import { ordersWithoutLeader } from '../../core/sessions/roster.ts';
+import { assignmentWithoutLeader } from '../../core/sessions/roster.ts';
 import { CONSUMERS_LEVEL } from '../../core/state/state-parts.ts';
 import {
   type HttpListenerPorts,
@@ -19,13 +19,13 @@ import { inSlices } from '../pulse/turns.ts';
 import { idcOfClient } from '../routes.ts';
 
 /** Masters can still be read without a majority of nodes, so consumers have to be able to start then. */
-export const dealsWithoutLeader = ({ face }: Pick<HttpListenerPorts, 'face'>): boolean =>
-  !face.isCurrent() &&
-  face.state().featureLevel >= CONSUMERS_LEVEL &&
-  (face.status().leaderHeardMsAgo ?? process.uptime() * 1_000) >= SESSION_LIMITS.leaderlessMs;
+export const rebalancesWithoutLeader = ({ nodeApi }: Pick<HttpListenerPorts, 'nodeApi'>): boolean =>
+  !nodeApi.isCurrent() &&
+  nodeApi.state().featureLevel >= CONSUMERS_LEVEL &&
+  (nodeApi.status().leaderHeardMsAgo ?? process.uptime() * 1_000) >= SESSION_LIMITS.leaderlessMs;
 
 const clientSession = serveBody(ENDPOINTS.clientSession, async ({ query, body, address, ports }) => {
-  const state = ports.face.state();
+  const state = ports.nodeApi.state();
   // A node that has just started knows no IDC yet.
   const known =
     body.idc === null || state.tierId === null ? accepted(null) : requireIdc(state, body.idc, 'idc');
@@ -33,8 +33,8 @@ const clientSession = serveBody(ENDPOINTS.clientSession, async ({ query, body, a
   const cluster = clusterName(query.cluster);
   const report = { ...body, idc: body.idc ?? idcOfClient(ports, address) };
   // Only the first report is answered here. The next ones look for a leader at all nodes.
-  if (report.consumer !== null && report.ordersSeen === null && dealsWithoutLeader(ports)) {
-    const consumer = ordersWithoutLeader(state, cluster, { ...report, ...report.consumer });
+  if (report.consumer !== null && report.ordersSeen === null && rebalancesWithoutLeader(ports)) {
+    const consumer = assignmentWithoutLeader(state, cluster, { ...report, ...report.consumer });
     const { wallMs } = ports.clock.now();
     if (consumer.ok)
       return accepted({
@@ -45,7 +45,7 @@ const clientSession = serveBody(ENDPOINTS.clientSession, async ({ query, body, a
         wallMs,
       });
   }
-  const reply = await ports.face.submit({ type: 'clientSession', cluster, report });
+  const reply = await ports.nodeApi.submit({ type: 'clientSession', cluster, report });
   if (!reply.ok) return reply;
   return reply.value.kind === 'sessionOrders'
     ? accepted(reply.value.orders)
@@ -53,13 +53,13 @@ const clientSession = serveBody(ENDPOINTS.clientSession, async ({ query, body, a
 });
 
 export async function listClients(
-  { face }: HttpListenerPorts,
+  { nodeApi }: HttpListenerPorts,
   {
     cluster,
     consumerGroup,
   }: { readonly cluster?: string | undefined; readonly consumerGroup?: string | undefined },
 ): Promise<Result<ClientList>> {
-  const reply = await face.submit({
+  const reply = await nodeApi.submit({
     type: 'clientList',
     cluster: cluster === undefined ? null : clusterName(cluster),
     consumerGroup: consumerGroup ?? null,
@@ -96,7 +96,7 @@ const streamPlan = serveBody(ENDPOINTS.streamPlan, async ({ query: { cluster }, 
       'The leader is new and does not know all members yet; try again in a few seconds.',
     );
   if (leftOff > 0) return refused('limitReached', 'The consumer group is too large for a plan.');
-  const state = ports.face.state();
+  const state = ports.nodeApi.state();
   const topic = requireTopic(state, cluster, body.topic);
   if (!topic.ok) return topic;
   const named = { members: members.map(({ idc }) => idc), join: join.map(({ idc }) => idc), leaveIdcs };

@@ -92,9 +92,9 @@ const returnRuleView = (key: string, rule: ReturnRule): ReturnRuleAnswer => ({
   ...rule,
 });
 
-export const drillList = serve(ENDPOINTS.drillList, ({ ports: { face } }) =>
+export const drillList = serve(ENDPOINTS.drillList, ({ ports: { nodeApi } }) =>
   accepted({
-    drills: face
+    drills: nodeApi
       .state()
       .drills.map((drill) => drillSummaryView(drill))
       .reverse(),
@@ -103,9 +103,9 @@ export const drillList = serve(ENDPOINTS.drillList, ({ ports: { face } }) =>
 
 export const drillGet = serve(ENDPOINTS.drillGet, async ({ parameters: { id }, ports }) => {
   // A follower may not have applied a drill that has just begun.
-  if (!ports.face.state().drills.some((one) => one.id === id))
-    await ports.face.submit({ type: 'readBarrier' });
-  const state = ports.face.state();
+  if (!ports.nodeApi.state().drills.some((one) => one.id === id))
+    await ports.nodeApi.submit({ type: 'readBarrier' });
+  const state = ports.nodeApi.state();
   const drill = state.drills.find((one) => one.id === id);
   return drill === undefined
     ? refused('unknownRecord', `No drill ${id} is kept; \`pollux drill list\` shows all.`, { field: 'id' })
@@ -113,10 +113,10 @@ export const drillGet = serve(ENDPOINTS.drillGet, async ({ parameters: { id }, p
 });
 
 async function planDrill(ports: HttpListenerPorts, request: Extract<ClientRequest, { type: 'drillPlan' }>) {
-  const reply = await ports.face.submit(request);
+  const reply = await ports.nodeApi.submit(request);
   if (!reply.ok) return reply;
   if (reply.value.kind !== 'drillPlan') return unexpectedReply('drillPlan', reply.value);
-  return accepted(drillPlanView(reply.value, await inSlices(interruptedTopics(ports.face.state()))));
+  return accepted(drillPlanView(reply.value, await inSlices(interruptedTopics(ports.nodeApi.state()))));
 }
 
 export const drillPlan = serveBody(ENDPOINTS.drillPlan, ({ query, body, ports }) => {
@@ -152,8 +152,8 @@ type Scope = z.output<typeof returnRuleRemovalSchema>['scope'];
 const scopeOf = (query: { readonly cluster: string }, scope: Scope): ReturnScope =>
   scope.kind === 'all' ? { kind: 'all' } : { kind: 'group', group: keyOf(query, scope.group) };
 
-export const returnRuleList = serve(ENDPOINTS.returnRuleList, ({ ports: { face } }) =>
-  accepted({ rules: [...face.state().returnRules].map(([key, rule]) => returnRuleView(key, rule)) }),
+export const returnRuleList = serve(ENDPOINTS.returnRuleList, ({ ports: { nodeApi } }) =>
+  accepted({ rules: [...nodeApi.state().returnRules].map(([key, rule]) => returnRuleView(key, rule)) }),
 );
 
 type RuleChange = { readonly scope: ReturnScope; readonly rule: ReturnRule | null; readonly by: string };

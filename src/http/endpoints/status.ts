@@ -42,14 +42,14 @@ function recoveryView(
   evidence: readonly EvidenceRow[],
 ): RecoveryAnswer {
   const groups = [...state.groups.values()];
-  const reigning = groups.filter(({ phase, master }) => phase.kind === 'active' && master !== null);
+  const currentMaster = groups.filter(({ phase, master }) => phase.kind === 'active' && master !== null);
   return {
     fencing: count(groups, ({ phase }) => phase.kind === 'fencing'),
     promoting: count(groups, ({ phase }) => phase.kind === 'promoting'),
-    withoutMaster: groups.length - reigning.length,
-    degraded: count(reigning, (group) => activeSyncSet(group)?.degraded === true),
-    replicasOutside: reigning.reduce((total, group) => total + outsideOf(group), 0),
-    resyncing: evidence.filter((row) => row.vantage === self && isResyncing(row)).length,
+    withoutMaster: groups.length - currentMaster.length,
+    degraded: count(currentMaster, (group) => activeSyncSet(group)?.degraded === true),
+    replicasOutside: currentMaster.reduce((total, group) => total + outsideOf(group), 0),
+    resyncing: evidence.filter((row) => row.observer === self && isResyncing(row)).length,
   };
 }
 
@@ -64,10 +64,10 @@ function nodeHealthView(health: NodeHealth | undefined, version: string | null):
  * The nodes of the tier. The file of this node says where they are; one that it does not name is where it was at the
  * founding.
  */
-export function nodesOf({ face, httpUrls, version, peers }: HttpListenerPorts): NodeAnswer[] {
-  const { node, leader } = face.status();
-  const state = face.state();
-  const health = new Map(face.nodeHealth().nodes.map((one) => [one.node, one]));
+export function nodesOf({ nodeApi, httpUrls, version, peers }: HttpListenerPorts): NodeAnswer[] {
+  const { node, leader } = nodeApi.status();
+  const state = nodeApi.state();
+  const health = new Map(nodeApi.nodeHealth().nodes.map((one) => [one.node, one]));
   const versionOf = (name: NodeName): string | null =>
     name === node ? version : (peers().get(name)?.release ?? null);
   return [...state.members.values()].map((member) => ({
@@ -105,16 +105,16 @@ function rankOf(server: ServerHealth): number {
 
 /** The loop has a turn between the stages, each of which walks through all servers. */
 async function healthView({
-  face,
+  nodeApi,
   nodeAlerts,
 }: HttpListenerPorts): Promise<Pick<StatusAnswer, 'health' | 'servers' | 'alerts' | 'leftOut'>> {
-  const rows = face.serverHealth();
+  const rows = nodeApi.serverHealth();
   await nextTurn();
   const servers = rows.toSorted((one, other) => rankOf(one) - rankOf(other));
   const ofNodes = nodeAlerts();
-  const { alerts, leftOut } = listedAlerts([...ofNodes, ...face.alerts()]);
+  const { alerts, leftOut } = listedAlerts([...ofNodes, ...nodeApi.alerts()]);
   return {
-    health: tierHealth(face, servers, ofNodes),
+    health: tierHealth(nodeApi, servers, ofNodes),
     servers: servers.slice(0, MOST_SERVERS).map(serverView),
     alerts,
     leftOut: {
@@ -125,20 +125,20 @@ async function healthView({
 }
 
 export const nodes = serve(ENDPOINTS.nodes, ({ ports }) =>
-  accepted({ nodes: nodesOf(ports), leader: ports.face.status().leader }),
+  accepted({ nodes: nodesOf(ports), leader: ports.nodeApi.status().leader }),
 );
 
 export const status = serve(ENDPOINTS.status, async ({ ports }) => {
-  const { face, version } = ports;
+  const { nodeApi, version } = ports;
   const health = await healthView(ports);
   await nextTurn();
-  const recovery = recoveryView(face.state(), face.status().node, face.evidence());
+  const recovery = recoveryView(nodeApi.state(), nodeApi.status().node, nodeApi.evidence());
   await nextTurn();
-  const state = face.state();
+  const state = nodeApi.state();
   return accepted({
     tierId: state.tierId,
-    node: { ...face.status(), version },
-    stale: !face.isCurrent(),
+    node: { ...nodeApi.status(), version },
+    stale: !nodeApi.isCurrent(),
     nodes: nodesOf(ports),
     sites: [...state.sites.values()],
     idcs: idcsOf(state).map((idc) => withNeeds(ports, idc)),

@@ -33,8 +33,8 @@ function scopeOf(query: { readonly cluster: string }, scope: z.output<typeof sto
   }
 }
 
-export const stopList = serve(ENDPOINTS.stopList, ({ ports: { face } }) =>
-  accepted({ stops: face.state().stops.map(stopView) }),
+export const stopList = serve(ENDPOINTS.stopList, ({ ports: { nodeApi } }) =>
+  accepted({ stops: nodeApi.state().stops.map(stopView) }),
 );
 
 export const stopAdd = serveBody(ENDPOINTS.stopAdd, ({ query, body, by, ports }) => {

@@ -10,8 +10,8 @@ import { CONSUMERS_LEVEL } from '../../core/state/state-parts.ts';
 import { type HttpListenerPorts, readBarrier, requireTopic, serve, serveBody } from '../endpoint.ts';
 import { listClients } from './sessions.ts';
 
-const checkStreamsLevel = ({ face }: HttpListenerPorts): Result<null> =>
-  face.state().featureLevel < CONSUMERS_LEVEL
+const checkStreamsLevel = ({ nodeApi }: HttpListenerPorts): Result<null> =>
+  nodeApi.state().featureLevel < CONSUMERS_LEVEL
     ? refused('upgradeUnfinished', 'Nodes read Streams only after `pollux upgrade finish`.')
     : accepted(null);
 
@@ -27,7 +27,7 @@ export async function currentStreams(ports: HttpListenerPorts): Promise<Result<S
   return ports.streams === undefined
     ? refused(
         'brokerUnreachable',
-        `${ports.face.status().node} has no \`redis\` section in its configuration. Ask another node, with --node.`,
+        `${ports.nodeApi.status().node} has no \`redis\` section in its configuration. Ask another node, with --node.`,
       )
     : accepted(ports.streams);
 }
@@ -42,7 +42,7 @@ async function withSubscription<Value>(
   { parameters, query, ports }: SubscriptionCall,
   work: (streams: StreamsPort, of: Subscription) => Promise<Result<Value>>,
 ): Promise<Result<Value>> {
-  if (isRocketmqTopic(ports.face.state(), query.cluster, parameters.topic)) {
+  if (isRocketmqTopic(ports.nodeApi.state(), query.cluster, parameters.topic)) {
     const instead =
       'Its dead letters are the topic %DLQ%GROUP, and `mqadmin deleteSubGroup` deletes an abandoned group.';
     return refused(
@@ -53,7 +53,7 @@ async function withSubscription<Value>(
   }
   const streams = await currentStreams(ports);
   if (!streams.ok) return streams;
-  const topic = requireTopic(ports.face.state(), query.cluster, parameters.topic);
+  const topic = requireTopic(ports.nodeApi.state(), query.cluster, parameters.topic);
   return topic.ok
     ? work(streams.value, { topic: topic.value, consumerGroup: parameters.consumerGroup })
     : topic;
@@ -82,14 +82,14 @@ export const streamHandlers = {
     const { cluster, topic } = query;
     // A topic that was declared through another node just now has to be found. RocketMQ is sampled without a majority too.
     const current = await readBarrier(ports);
-    const state = ports.face.state();
+    const state = ports.nodeApi.state();
     const isOfRocketmq =
       topic === undefined ? setsMeantBy(state, cluster).length > 0 : isRocketmqTopic(state, cluster, topic);
     if (isOfRocketmq) return ports.governance.backlogs(query);
     const checked = current.ok ? checkStreamsLevel(ports) : current;
     if (!checked.ok) return checked;
     const known = topic === undefined ? checked : requireTopic(state, cluster, topic);
-    if (groupsWithUndeclaredStreams(state, ports.face.alerts(), cluster).length === 0) {
+    if (groupsWithUndeclaredStreams(state, ports.nodeApi.alerts(), cluster).length === 0) {
       if (!known.ok) return known;
       if (state.topics.size === 0) return accepted({ backlogs: [], next: null, problems: [] });
     }

@@ -14,7 +14,7 @@ const AUTOMATIC_AUTHOR = 'pollux';
 type Caller = { readonly by: string; readonly ports: HttpListenerPorts };
 
 function authorship({ by, ports }: Caller): { readonly by: PresentedToken; readonly wallMs: number } {
-  const { id, sha256 } = must(ports.face.state().tokens.get(by), 'the token was confirmed in this turn');
+  const { id, sha256 } = must(ports.nodeApi.state().tokens.get(by), 'the token was confirmed in this turn');
   return { by: { id, sha256 }, wallMs: ports.clock.now().wallMs };
 }
 
@@ -36,7 +36,7 @@ async function proposeToken(
 
 export const tokenList = serve(ENDPOINTS.tokenList, ({ by, ports }) =>
   accepted({
-    tokens: [...ports.face.state().tokens.values()]
+    tokens: [...ports.nodeApi.state().tokens.values()]
       .sort((one, other) => one.createdWallMs - other.createdWallMs)
       .map(({ id, createdWallMs }) => ({ name: id, createdWallMs, own: id === by })),
   }),

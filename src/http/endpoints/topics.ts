@@ -39,15 +39,15 @@ function* topicViews(state: MetadataState, topics: readonly Topic[]): Steps<Topi
   return views;
 }
 
-export const topicList = serve(ENDPOINTS.topicList, async ({ query, ports: { face } }) => {
-  const state = face.state();
+export const topicList = serve(ENDPOINTS.topicList, async ({ query, ports: { nodeApi } }) => {
+  const state = nodeApi.state();
   const topics = [...state.topics.values()].filter(inCluster(query.cluster));
   return accepted({ topics: await inSlices(topicViews(state, topics)) });
 });
 
-export const topicGet = serve(ENDPOINTS.topicGet, ({ parameters, query, ports: { face } }) => {
-  const topic = requireTopic(face.state(), query.cluster, parameters.topic);
-  return topic.ok ? accepted(topicView(face.state(), topic.value)) : topic;
+export const topicGet = serve(ENDPOINTS.topicGet, ({ parameters, query, ports: { nodeApi } }) => {
+  const topic = requireTopic(nodeApi.state(), query.cluster, parameters.topic);
+  return topic.ok ? accepted(topicView(nodeApi.state(), topic.value)) : topic;
 });
 
 export const topicAdd = serveBody(ENDPOINTS.topicAdd, ({ query, body, ports }) => {

@@ -9,8 +9,8 @@ import { CONSUMERS_LEVEL } from '../../core/state/state-parts.ts';
 import { isUpgraded, type MemberRelease, memberReleases, planRaise } from '../../core/state/tier/upgrade.ts';
 import { type HttpListenerPorts, propose, serve } from '../endpoint.ts';
 
-const membersOf = ({ face, version, peers }: HttpListenerPorts): readonly MemberRelease[] =>
-  memberReleases(face.state(), { node: face.status().node, release: version }, peers());
+const membersOf = ({ nodeApi, version, peers }: HttpListenerPorts): readonly MemberRelease[] =>
+  memberReleases(nodeApi.state(), { node: nodeApi.status().node, release: version }, peers());
 
 const FINISH =
   'Run `pollux upgrade finish` once the new release has proven itself. No node can go back to its former release after that.';
@@ -42,7 +42,7 @@ function nextStepOf(state: MetadataState, finished: boolean, members: readonly M
 
 export const upgrade = serve(ENDPOINTS.upgrade, ({ ports }) => {
   const members = membersOf(ports);
-  const state = ports.face.state();
+  const state = ports.nodeApi.state();
   const finished = isUpgraded(state, members);
   return accepted({
     featureLevel: state.featureLevel,
@@ -54,7 +54,7 @@ export const upgrade = serve(ENDPOINTS.upgrade, ({ ports }) => {
 
 export const upgradeFinish = serve(ENDPOINTS.upgradeFinish, async ({ query, ports }) => {
   const members = membersOf(ports);
-  const state = ports.face.state();
+  const state = ports.nodeApi.state();
   // Asked again, it is answered as done, whoever is connected by now.
   if (isUpgraded(state, members))
     return propose(ports, { type: 'tier.raiseLevel', level: state.featureLevel, ...query });

@@ -4,14 +4,14 @@ import type { z } from 'zod';
 import { capacityKey } from '../../contract/choices.ts';
 import { ENDPOINTS } from '../../contract/endpoints.ts';
 import type { GroupForecastAnswer, WhatIfAnswer } from '../../contract/what-if.ts';
-import type { NodeFace } from '../../core/node/face.ts';
-import { sightsOf } from '../../core/node/sights.ts';
+import type { NodeApi } from '../../core/node/node-api.ts';
+import { viewsOf } from '../../core/node/views.ts';
 import type { SiteName } from '../../core/primitives/identifiers.ts';
 import { accepted, type Result, refused } from '../../core/primitives/refusal.ts';
 import type { Steps } from '../../core/primitives/steps.ts';
 import { forecast, type Row } from '../../core/what-if/forecast.ts';
 import { UNTOUCHED } from '../../core/what-if/outlook.ts';
-import { masterIn, namesOf, presentOf, type ServerSight } from '../../core/what-if/present.ts';
+import { masterIn, namesOf, presentOf, type ServerView } from '../../core/what-if/present.ts';
 import { understand } from '../../core/what-if/question.ts';
 import { type HttpListenerPorts, serve } from '../endpoint.ts';
 
@@ -20,14 +20,14 @@ const COST_LIMITS = { forecastsAtOnce: 4, sliceMs: 3, pauseMs: 3 } as const;
 
 type Query = z.output<typeof ENDPOINTS.whatIf.query>;
 
-const placed = ({ id, site }: ServerSight) => ({ id, site });
+const placed = ({ id, site }: ServerView) => ({ id, site });
 
 function rowView(row: Row): GroupForecastAnswer {
-  const { sight, outcome, cause, detail, order, pauseMs, degraded, loss, command, race, nextMaster } = row;
-  const { cluster, name: group } = namesOf(sight);
-  const master = masterIn(sight);
+  const { view, outcome, cause, detail, order, pauseMs, degraded, loss, command, race, nextMaster } = row;
+  const { cluster, name: group } = namesOf(view);
+  const master = masterIn(view);
   return {
-    ...{ cluster, group, kind: sight.kind === 'group' ? sight.group.kind : 'rocketmq' },
+    ...{ cluster, group, kind: view.kind === 'group' ? view.group.kind : 'rocketmq' },
     ...{ outcome, cause, detail, order, pauseMs, degraded, loss, command },
     master: master === null ? null : placed(master),
     nextMaster: nextMaster === null ? null : placed(nextMaster),
@@ -37,31 +37,31 @@ function rowView(row: Row): GroupForecastAnswer {
 }
 
 /** Any client may write the key-value, so what is no rate counts as no declaration. */
-function declaredRate(face: NodeFace, idc: SiteName): number | null {
-  const text = face.state().keyValues.get(capacityKey(idc));
+function declaredRate(nodeApi: NodeApi, idc: SiteName): number | null {
+  const text = nodeApi.state().keyValues.get(capacityKey(idc));
   const parsed = ENDPOINTS.whatIf.query.shape.capacityBytesPerSecond.safeParse(text);
   return parsed.data ?? null;
 }
 
-function* answer({ face, clock, provenRate }: HttpListenerPorts, query: Query): Steps<Result<WhatIfAnswer>> {
-  const sights = yield* sightsOf(face);
-  const { node, leader } = face.status();
+function* answer({ nodeApi, clock, provenRate }: HttpListenerPorts, query: Query): Steps<Result<WhatIfAnswer>> {
+  const views = yield* viewsOf(nodeApi);
+  const { node, leader } = nodeApi.status();
   const { wallMs } = clock.now();
-  const stale = !face.isCurrent();
-  const present = presentOf(face.state(), face.nodeHealth(), leader, face.figures().timing, wallMs);
-  const understood = understand(present, sights, query);
+  const stale = !nodeApi.isCurrent();
+  const present = presentOf(nodeApi.state(), nodeApi.nodeHealth(), leader, nodeApi.figures().timing, wallMs);
+  const understood = understand(present, views, query);
   if (!understood.ok) return understood;
   const { text, command } = understood.value;
-  const { rows, ...sums } = yield* forecast(present, sights, understood.value, (idc) => ({
-    declaredBytesPerSecond: query.capacityBytesPerSecond ?? declaredRate(face, idc),
+  const { rows, ...sums } = yield* forecast(present, views, understood.value, (idc) => ({
+    declaredBytesPerSecond: query.capacityBytesPerSecond ?? declaredRate(nodeApi, idc),
     provenBytesPerSecond: provenRate?.(idc) ?? null,
   }));
   yield 1;
   const search = query.search?.toLowerCase();
-  const listed = rows.filter(({ sight, cause }) =>
+  const listed = rows.filter(({ view, cause }) =>
     search === undefined
       ? query.all === 'true' || cause !== UNTOUCHED
-      : namesOf(sight).name.toLowerCase().includes(search),
+      : namesOf(view).name.toLowerCase().includes(search),
   );
   return accepted({
     question: { failure: query.failure, text, command },
@@ -83,14 +83,14 @@ async function inSlices<Value>({ clock, timers }: HttpListenerPorts, steps: Step
   }
 }
 
-const underWay = new WeakMap<NodeFace, number>();
+const underWay = new WeakMap<NodeApi, number>();
 
 export const whatIfHandlers = {
   whatIf: serve(ENDPOINTS.whatIf, async ({ query, ports }) => {
     const count = (more: number): void => {
-      underWay.set(ports.face, (underWay.get(ports.face) ?? 0) + more);
+      underWay.set(ports.nodeApi, (underWay.get(ports.nodeApi) ?? 0) + more);
     };
-    if ((underWay.get(ports.face) ?? 0) >= COST_LIMITS.forecastsAtOnce)
+    if ((underWay.get(ports.nodeApi) ?? 0) >= COST_LIMITS.forecastsAtOnce)
       return refused(
         'overloaded',
         'This node works on other forecasts; try again shortly, or ask another node.',

@@ -183,7 +183,7 @@ const noSums = (): GroupSums => ({
 });
 
 export class GroupBoard {
-  readonly #ports: Pick<HttpListenerPorts, 'face' | 'clock'>;
+  readonly #ports: Pick<HttpListenerPorts, 'nodeApi' | 'clock'>;
   /** Groups by their key, and broker sets by their name, which has no slash. */
   readonly #entries = new Map<string, Entry>();
   #byName: readonly Entry[] = [];
@@ -194,7 +194,7 @@ export class GroupBoard {
   #rounds = 0;
   #refreshedMs = -Infinity;
 
-  constructor(ports: Pick<HttpListenerPorts, 'face' | 'clock'>) {
+  constructor(ports: Pick<HttpListenerPorts, 'nodeApi' | 'clock'>) {
     this.#ports = ports;
   }
 
@@ -209,7 +209,7 @@ export class GroupBoard {
   }
 
   *refresh(alerts: readonly Alert[]): Steps<void> {
-    const { face, clock } = this.#ports;
+    const { nodeApi, clock } = this.#ports;
     const nowMs = clock.now().monotonicMs;
     this.#rounds += 1;
     yield* this.#sortAlerts(alerts);
@@ -218,7 +218,7 @@ export class GroupBoard {
     const isDue = this.#dueRule(nowMs);
     let found = 0;
     let work = 0;
-    for (const subject of subjectsOf(face.state())) {
+    for (const subject of subjectsOf(nodeApi.state())) {
       const entry = this.#entryOf(subject, found);
       const isJudged = entry.subject.value !== subject.value || isDue(entry, found);
       work += isJudged ? this.#judge(entry, subject, present, nowMs) : LARGE_STEP / ENTRIES_PER_STEP;
@@ -250,15 +250,15 @@ export class GroupBoard {
   }
 
   *search(query: PulseGroupsQuery): Steps<PulseGroupsAnswer> {
-    const { face, clock } = this.#ports;
+    const { nodeApi, clock } = this.#ports;
     if (clock.now().monotonicMs - this.#refreshedMs >= PULSE_LIMITS.frameEveryMs)
-      yield* this.refresh(face.alerts());
+      yield* this.refresh(nodeApi.alerts());
     const words = query.search.toLowerCase().match(/\S+/g) ?? [];
     const found: Entry[] = [];
     yield* visit(this.#byName, (entry) => {
       if (matches(entry, query, words)) found.push(entry);
     });
-    return { groups: yield* this.#page(found, query), total: found.length, stale: !face.isCurrent() };
+    return { groups: yield* this.#page(found, query), total: found.length, stale: !nodeApi.isCurrent() };
   }
 
   #entryOf(subject: Subject, position: number): Entry {
@@ -299,7 +299,7 @@ export class GroupBoard {
     const followsLastRound = nowMs - this.#refreshedMs < 2 * frameEveryMs;
     const wellBasis = this.#basisOf([]);
     // Figures of an earlier turn only make a silence look a moment shorter.
-    const figures = this.#ports.face.figures();
+    const figures = this.#ports.nodeApi.figures();
     return ({ subject, cost, costBasis, judgedMs }, position) => {
       if (judgedMs > nowMs - everyMs + frameEveryMs / 2) return false;
       const turn = position + this.#rounds;
@@ -315,19 +315,19 @@ export class GroupBoard {
   }
 
   #present(): Present {
-    const { face, clock } = this.#ports;
+    const { nodeApi, clock } = this.#ports;
     return presentOf(
-      face.state(),
-      face.nodeHealth(),
-      face.status().leader,
-      face.figures().timing,
+      nodeApi.state(),
+      nodeApi.nodeHealth(),
+      nodeApi.status().leader,
+      nodeApi.figures().timing,
       clock.now().wallMs,
     );
   }
 
   #seen(present: Present): Seen {
-    const { face } = this.#ports;
-    return { state: face.state(), figures: face.figures(), present };
+    const { nodeApi } = this.#ports;
+    return { state: nodeApi.state(), figures: nodeApi.figures(), present };
   }
 
   /** Returns the work that it took. */

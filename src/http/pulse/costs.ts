@@ -4,25 +4,25 @@
  */
 import type { PulseGroup } from '../../contract/pulse.ts';
 import type { ServerFigures } from '../../core/node/server-health.ts';
-import { sightOfBrokerSet, sightOfGroup } from '../../core/node/sights.ts';
+import { viewOfBrokerSet, viewOfGroup } from '../../core/node/views.ts';
 import { isAutomaticStopped } from '../../core/state/queries.ts';
 import { stopOfBrokerSet } from '../../core/state/rocketmq/broker-set-queries.ts';
 import type { BrokerGroup } from '../../core/state/state.ts';
 import { costOfNextFailure } from '../../core/what-if/next-failure.ts';
-import type { Present, Sight } from '../../core/what-if/present.ts';
+import type { Present, View } from '../../core/what-if/present.ts';
 import { PULSE_LIMITS } from './limits.ts';
 import type { Seen, Subject } from './rows.ts';
 
 type NextFailure = PulseGroup['nextFailure'];
 
-const sightOf = (
+const viewOf = (
   subject: Subject,
   servers: readonly ServerFigures[],
   { state, figures }: Seen,
-): Sight | null =>
+): View | null =>
   subject.kind === 'group'
-    ? sightOfGroup(figures, subject.value, servers)
-    : sightOfBrokerSet(figures, state, subject.value.name, servers);
+    ? viewOfGroup(figures, subject.value, servers)
+    : viewOfBrokerSet(figures, state, subject.value.name, servers);
 
 function layoutOfGroup(group: BrokerGroup, { state, present }: Seen): unknown[] {
   const { replicas, cooldown, givenUp, retained, restored } = group;
@@ -50,14 +50,14 @@ function layoutOfGroup(group: BrokerGroup, { state, present }: Seen): unknown[] 
 }
 
 /** All that a forecast reads of a group, but for names and offsets. */
-function layoutOf(sight: Sight, servers: readonly ServerFigures[], seen: Seen): string {
-  const ofServers = sight.servers.map(({ site, reachedBy, report }, position) => {
+function layoutOf(view: View, servers: readonly ServerFigures[], seen: Seen): string {
+  const ofServers = view.servers.map(({ site, reachedBy, report }, position) => {
     const health = servers[position]?.health;
     return [site, health?.role, health?.state, reachedBy.toSorted(), report?.traits?.priority];
   });
-  if (sight.kind === 'group') return JSON.stringify([layoutOfGroup(sight.group, seen), ofServers]);
-  if (sight.kind === 'routesOnly') return sight.kind;
-  const { set } = sight;
+  if (view.kind === 'group') return JSON.stringify([layoutOfGroup(view.group, seen), ofServers]);
+  if (view.kind === 'routesOnly') return view.kind;
+  const { set } = view;
   const isStopped = stopOfBrokerSet(seen.state, set) !== null;
   return JSON.stringify([set.policy, set.onShortage, set.unproven, isStopped, ofServers]);
 }
@@ -90,13 +90,13 @@ export class FailureCosts {
 
   /** Its words may be another group's. `later`: the time for forecasts is used up in this pass. */
   costOf(subject: Subject, servers: readonly ServerFigures[], seen: Seen): NextFailure | 'later' {
-    const sight = sightOf(subject, servers, seen);
-    if (sight === null) return null;
-    const layout = layoutOf(sight, servers, seen);
+    const view = viewOf(subject, servers, seen);
+    if (view === null) return null;
+    const layout = layoutOf(view, servers, seen);
     if (!this.#byLayout.has(layout)) {
       if (this.#forecastMsLeft <= 0) return 'later';
       const startedMs = performance.now();
-      this.#byLayout.set(layout, costOfNextFailure(seen.present, sight));
+      this.#byLayout.set(layout, costOfNextFailure(seen.present, view));
       this.#forecastMsLeft -= performance.now() - startedMs;
     }
     return this.#byLayout.get(layout) ?? null;
@@ -104,9 +104,9 @@ export class FailureCosts {
 
   /** The words of any other cost than `nothing` name servers, so they are the group's own. */
   inWords(subject: Subject, servers: readonly ServerFigures[], seen: Seen): NextFailure {
-    const sight = sightOf(subject, servers, seen);
-    if (sight === null) return null;
-    const shared = this.#byLayout.get(layoutOf(sight, servers, seen));
-    return shared?.cost === 'nothing' ? shared : costOfNextFailure(seen.present, sight);
+    const view = viewOf(subject, servers, seen);
+    if (view === null) return null;
+    const shared = this.#byLayout.get(layoutOf(view, servers, seen));
+    return shared?.cost === 'nothing' ? shared : costOfNextFailure(seen.present, view);
   }
 }

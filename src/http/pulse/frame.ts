@@ -21,9 +21,9 @@ import { LARGE_STEP } from './turns.ts';
 export type SharedFrame = Omit<PulseFrame, 'asked'>;
 
 /** Each end measures a link. The quicker answer says more about the network, and less about a busy node. */
-function linksOf({ face, answerTimes }: HttpListenerPorts): PulseLink[] {
+function linksOf({ nodeApi, answerTimes }: HttpListenerPorts): PulseLink[] {
   const times = answerTimes?.();
-  const names = [...face.state().members.keys()];
+  const names = [...nodeApi.state().members.keys()];
   return names.flatMap((one, position) =>
     names.slice(position + 1).map((other): PulseLink => {
       const nodes: PulseLink['nodes'] = [one, other];
@@ -38,11 +38,11 @@ function linksOf({ face, answerTimes }: HttpListenerPorts): PulseLink[] {
 }
 
 function* idcsOf(ports: HttpListenerPorts, traffic: ReadonlyMap<SiteName, IdcTraffic>): Steps<PulseIdc[]> {
-  const { face } = ports;
+  const { nodeApi } = ports;
   const idcs: PulseIdc[] = [];
   for (const [name, { masters, unmeasuredMasters, bytesPerSecond }] of traffic) {
-    const idc = { name, state: stateOfIdc(face.state(), name), masters };
-    const needed = yield* findNeeds(ports, idc, (group, replica) => face.figures().reportOf(group, replica));
+    const idc = { name, state: stateOfIdc(nodeApi.state(), name), masters };
+    const needed = yield* findNeeds(ports, idc, (group, replica) => nodeApi.figures().reportOf(group, replica));
     idcs.push({ ...needed, writtenBytesPerSecond: bytesPerSecond, unmeasuredMasters });
   }
   return idcs;
@@ -62,23 +62,23 @@ export function* makeFrame(
   board: GroupBoard,
   traffic: ReadonlyMap<SiteName, IdcTraffic>,
 ): Steps<SharedFrame> {
-  const { face, clock } = ports;
-  const alerts: readonly Alert[] = face.alerts();
+  const { nodeApi, clock } = ports;
+  const alerts: readonly Alert[] = nodeApi.alerts();
   const nodeAlerts = ports.nodeAlerts();
   yield LARGE_STEP;
   yield* board.refresh(alerts);
-  const health = yield* judgeHealth(face, board.unwellServers(), nodeAlerts);
+  const health = yield* judgeHealth(nodeApi, board.unwellServers(), nodeAlerts);
   const groups = yield* board.worst();
   const sums = yield* board.sums();
   const idcs = yield* idcsOf(ports, traffic);
-  const state = face.state();
-  const { node, leader } = face.status();
+  const state = nodeApi.state();
+  const { node, leader } = nodeApi.status();
   return {
     type: 'frame',
     wallMs: clock.now().wallMs,
     node,
     leader,
-    stale: !face.isCurrent(),
+    stale: !nodeApi.isCurrent(),
     appliedIndex: state.appliedIndex,
     health,
     nodes: nodesOf(ports),

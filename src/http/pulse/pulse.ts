@@ -83,11 +83,11 @@ export class Pulse {
   /** Takes over an admitted response. `asked`: keys of groups and broker sets. */
   add(response: ServerResponse, asked: readonly string[]): void {
     if (!this.#readers.add(response, { asked: [...new Set(asked)], sent: null })) return;
-    const { face, clock, version } = this.#ports;
+    const { nodeApi, clock, version } = this.#ports;
     const traffic = this.#traffic.history(clock.now().wallMs);
-    const start = { tierId: face.state().tierId, node: face.status().node, version, traffic };
+    const start = { tierId: nodeApi.state().tierId, node: nodeApi.status().node, version, traffic };
     this.#readers.send(response, eventText({ type: 'start', ...start }));
-    if (this.#stopRecords === null) this.#followRecords(new RecordChanges(face.state()));
+    if (this.#stopRecords === null) this.#followRecords(new RecordChanges(nodeApi.state()));
     if (this.#isGreeting) return;
     this.#isGreeting = true;
     void this.#run(this.#greet());
@@ -126,11 +126,11 @@ export class Pulse {
   }
 
   *#measure(): Steps<void> {
-    const { face, clock } = this.#ports;
+    const { nodeApi, clock } = this.#ports;
     const now = clock.now();
     // A rate is of the master's last samples, so figures that are a few turns old give the same one.
-    const figures = face.figures();
-    this.#traffic.note(yield* sumTraffic(face.state(), (group) => figures.bytesPerSecond(group)), now);
+    const figures = nodeApi.figures();
+    this.#traffic.note(yield* sumTraffic(nodeApi.state(), (group) => figures.bytesPerSecond(group)), now);
   }
 
   *#encodeFrame(): Steps<EncodedFrame> {
@@ -157,10 +157,10 @@ export class Pulse {
   }
 
   #followRecords(changes: RecordChanges): void {
-    const { face, timers } = this.#ports;
+    const { nodeApi, timers } = this.#ports;
     this.#stopRecords = timers.after(PULSE_LIMITS.recordsEveryMs, () => {
       this.#followRecords(changes);
-      const events = changes.next(face.state());
+      const events = changes.next(nodeApi.state());
       if (events.length > 0) this.#readers.sendAll(Buffer.from(events.map(eventText).join('')));
     });
   }

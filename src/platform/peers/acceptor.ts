@@ -31,7 +31,7 @@ const REPEATED_LINE_MS = 10_000;
 /** Places for the handshakes from one address of a node. All nodes of a tier may stand behind one address. */
 export const HANDSHAKES_PER_NODE_ADDRESS = 16;
 /** The name of the places that all other addresses share. */
-const STRANGERS = 'strangers';
+const UNAUTHENTICATED = 'strangers';
 /** A node's connection ends after so many times of silence without a complete frame. */
 const SILENT_CHECKS = 3;
 
@@ -90,7 +90,7 @@ export class PeerAcceptor {
   accept(socket: Socket): void {
     const host = hostOf(socket);
     const isOfNode = this.#options.isPeerHost(host) || [...this.#provenHosts.values()].includes(host);
-    const places = isOfNode ? host : STRANGERS;
+    const places = isOfNode ? host : UNAUTHENTICATED;
     this.#makeRoom(places);
     const connection = openPeerConnection(socket, {
       onFrame: (payload) => this.#receive(guest, payload),
@@ -101,12 +101,12 @@ export class PeerAcceptor {
       },
     });
     const guest: Guest = { connection, socket, places, stage: { kind: 'awaitingHello' } };
-    const patience = (): void => {
+    const timeLimit = (): void => {
       if (guest.stage.kind === 'ready') return;
       this.#options.guard?.onCut('slowRequest');
       connection.destroy('it did not prove itself in time');
     };
-    const timer = setTimeout(patience, this.#options.timing.handshakeMs);
+    const timer = setTimeout(timeLimit, this.#options.timing.handshakeMs);
     this.#guests.add(guest);
   }
 
@@ -120,7 +120,7 @@ export class PeerAcceptor {
     const rivals = [...this.#guests].filter(
       (guest) => guest.places === places && guest.stage.kind !== 'ready' && !guest.socket.destroyed,
     );
-    if (rivals.length < (places === STRANGERS ? LIMITS.peerHandshakes : HANDSHAKES_PER_NODE_ADDRESS)) return;
+    if (rivals.length < (places === UNAUTHENTICATED ? LIMITS.peerHandshakes : HANDSHAKES_PER_NODE_ADDRESS)) return;
     // A node says hello at once, so the oldest that has not is the least likely to be one.
     const oldest = rivals.find(({ stage }) => stage.kind === 'awaitingHello') ?? rivals[0];
     this.#options.guard?.onCut('tooManyConnections');

@@ -230,8 +230,8 @@ export class PeerLink {
     this.#connection = connection;
     this.#stage = { kind: 'greeting', hello: Buffer.concat(frame.parts.slice(1)) };
     connection.write([frame]);
-    const patience = (): void => connection.destroy(`no answer from ${target.host}:${target.port}`);
-    this.#timer = setTimeout(patience, timing.handshakeMs);
+    const timeLimit = (): void => connection.destroy(`no answer from ${target.host}:${target.port}`);
+    this.#timer = setTimeout(timeLimit, timing.handshakeMs);
   }
 
   #ended(why: string): void {

@@ -15,13 +15,13 @@ import type {
   Heartbeat,
 } from '../../core/context/requests.ts';
 import type { BrokerAnswer, BrokerAsk } from '../../core/context/rocketmq-port.ts';
-import type { UpkeepRequest } from '../../core/context/session-requests.ts';
+import type { MaintenanceRequest } from '../../core/context/session-requests.ts';
 import type {
   Observation,
   ProbeOutcome,
   ReplicaRef,
   ServerReport,
-  Testimony,
+  ProbeResult,
 } from '../../core/detection/evidence.ts';
 import type { PeerMessage } from '../../core/node/ports.ts';
 import { type Term, term } from '../../core/primitives/identifiers.ts';
@@ -30,10 +30,10 @@ import type { Carry, ServerProfile } from '../../core/promotion/server-profile.t
 import type {
   Inspection,
   ServerCheck,
-  SteerAction,
-  SteerOutcome,
-  SteerRequest,
-} from '../../core/promotion/steering.ts';
+  ControlAction,
+  ControlOutcome,
+  ControlRequest,
+} from '../../core/promotion/control.ts';
 import type { RaftMessage } from '../../core/raft/types.ts';
 import type { Command } from '../../core/state/command.ts';
 import { checkCommand } from '../../core/state/command-codec.ts';
@@ -42,7 +42,7 @@ import {
   FILE_ACTION_SCHEMAS,
   fileOutcomeSchema,
   releaseOrderSchema,
-} from '../../core/state/groups/file-steering.ts';
+} from '../../core/state/groups/control-by-file.ts';
 import { takeoverTermsSchema } from '../../core/state/groups/from-sentinels.ts';
 import { replicaOrderSchema } from '../../core/state/groups/server-changes.ts';
 import { memoryLimitSchema, settingValuesSchema } from '../../core/state/groups/server-notes-state.ts';
@@ -70,19 +70,19 @@ import {
   textSchema,
 } from '../../core/state/state-parts.ts';
 import { sessionRequestSchemas } from './session-schemas.ts';
-import { audienceSchema, upkeepActionSchema, upkeepOutcomeSchemas } from './upkeep-schemas.ts';
+import { audienceSchema, maintenanceActionSchema, maintenanceOutcomeSchemas } from './maintenance-schemas.ts';
 
 const termSchema: z.ZodType<Term> = countSchema.transform((value) => term(value));
 const millisecondsSchema = z.number().min(0);
 const addressSchema = z.string().max(LIMITS.opaqueCharacters);
 
-const testimonySchema = z.looseObject({
+const probeResultSchema = z.looseObject({
   site: siteNameSchema,
   verdict: z.enum(['dead', 'alive', 'abstain', 'neverReached']),
   ground: z.enum(['answer', 'receipt', 'links', 'otherProcess', 'refusal', 'silence']).optional(),
   detail: z.string(),
   brokerSiteHeard: z.boolean().optional(),
-}) satisfies z.ZodType<Testimony>;
+}) satisfies z.ZodType<ProbeResult>;
 
 const nameSchema = { cluster: clusterNameSchema, name: groupNameSchema };
 const brokerRefSchema = z.looseObject({ ...nameSchema, address: addressSchema });
@@ -140,7 +140,7 @@ const questionSchema = { term: termSchema, askId: countSchema };
 
 const brokerSetMessageSchemas = [
   z.looseObject({ type: z.literal('confirmBroker'), ...confirmSchema }),
-  z.looseObject({ type: z.literal('confirmBrokerReply'), ...confirmSchema, testimony: testimonySchema }),
+  z.looseObject({ type: z.literal('confirmBrokerReply'), ...confirmSchema, testimony: probeResultSchema }),
   z.looseObject({
     type: z.literal('askBroker'),
     ...questionSchema,
@@ -289,7 +289,7 @@ const profileSchema = z.looseObject({
 }) satisfies z.ZodType<ServerProfile>;
 
 const actionSchema = z.discriminatedUnion('kind', [
-  upkeepActionSchema,
+  maintenanceActionSchema,
   z.looseObject({ kind: z.literal('revoke'), killClients: z.boolean(), prepare: z.boolean() }),
   z.looseObject({
     kind: z.literal('promote'),
@@ -357,7 +357,7 @@ const actionSchema = z.discriminatedUnion('kind', [
   }),
   z.looseObject({ kind: z.literal('release'), order: releaseOrderSchema.optional() }),
   ...FILE_ACTION_SCHEMAS,
-]) satisfies z.ZodType<SteerAction>;
+]) satisfies z.ZodType<ControlAction>;
 
 const accountsSchema = z.looseObject({
   version: accountsVersionSchema,
@@ -371,13 +371,13 @@ const accountsSchema = z.looseObject({
     .max(LIMITS.replicasPerGroup),
 });
 
-const steerRequestSchema = z.looseObject({
+const controlRequestSchema = z.looseObject({
   steerId: countSchema,
   term: termSchema,
   path: countSchema,
   target: z.looseObject({ ...refSchema, address: addressSchema, accounts: accountsSchema.optional() }),
   action: actionSchema,
-}) satisfies z.ZodType<SteerRequest>;
+}) satisfies z.ZodType<ControlRequest>;
 
 const inspectionSchema = z.looseObject({
   report: reportSchema,
@@ -428,8 +428,8 @@ const identitySchema = z.looseObject({
   isOneOfSeveral: z.boolean(),
 });
 
-const steerOutcomeSchema = z.discriminatedUnion('kind', [
-  ...upkeepOutcomeSchemas,
+const controlOutcomeSchema = z.discriminatedUnion('kind', [
+  ...maintenanceOutcomeSchemas,
   z.looseObject({
     kind: z.literal('done'),
     ...fileOutcomeSchema.shape,
@@ -448,7 +448,7 @@ const steerOutcomeSchema = z.discriminatedUnion('kind', [
     reason: z.enum(['unreachable', 'mismatch', 'refused', 'superseded']),
     detail: z.string(),
   }),
-]) satisfies z.ZodType<SteerOutcome>;
+]) satisfies z.ZodType<ControlOutcome>;
 
 const ofGroup = { group: groupKeySchema };
 const alertSubjectSchema = z.discriminatedUnion('kind', [
@@ -489,7 +489,7 @@ const coordinatorSchema = z.discriminatedUnion('type', [
     term: termSchema,
     confirmId: countSchema,
     ref: replicaRefSchema,
-    testimony: testimonySchema,
+    testimony: probeResultSchema,
   }),
   z.looseObject({
     type: z.literal('evidence'),
@@ -512,14 +512,14 @@ const coordinatorSchema = z.discriminatedUnion('type', [
       .looseObject({ after: z.string(), upTo: z.string().nullable(), alerts: sharedAlertsSchema })
       .optional(),
   }),
-  z.looseObject({ type: z.literal('steer'), broker: brokerKindSchema, request: steerRequestSchema }),
+  z.looseObject({ type: z.literal('steer'), broker: brokerKindSchema, request: controlRequestSchema }),
   z.looseObject({
     type: z.literal('steered'),
     result: z.looseObject({
       steerId: countSchema,
       term: termSchema,
       ref: replicaRefSchema,
-      outcome: steerOutcomeSchema,
+      outcome: controlOutcomeSchema,
     }),
   }),
   ...brokerSetMessageSchemas,
@@ -681,8 +681,8 @@ const everythingIsListed: readonly [
     z.infer<typeof raftSchema>['type']
   >,
   Listed<CoordinatorMessage['type'], z.infer<typeof coordinatorSchema>['type']>,
-  Listed<Exclude<ClientRequest, UpkeepRequest>['type'], z.infer<typeof requestSchema>['type']>,
-  Listed<SteerAction['kind'], z.infer<typeof actionSchema>['kind']>,
+  Listed<Exclude<ClientRequest, MaintenanceRequest>['type'], z.infer<typeof requestSchema>['type']>,
+  Listed<ControlAction['kind'], z.infer<typeof actionSchema>['kind']>,
 ] = [true, true, true, true, true];
 void everythingIsListed;
 

@@ -1,14 +1,14 @@
 /** Restores the saved users of a server that has restarted, and tells the leader how the server booted. */
 import type { ServerReport } from '../../core/detection/evidence.ts';
-import type { SteerOutcome } from '../../core/promotion/steering.ts';
+import type { ControlOutcome } from '../../core/promotion/control.ts';
 import { isGrant, isReplicationUser, isSavedUser } from '../access-rules.ts';
 import { done, failed } from '../outcome.ts';
 import { readSettings } from '../prepare.ts';
 import { restoreSavedUsers, writeServerFile } from '../server-file.ts';
-import type { SteeringSession } from '../steering-session.ts';
+import type { ControlConnection } from '../control-connection.ts';
 import { type ActionContext, blackholeAddress } from './context.ts';
 
-async function restore(context: ActionContext, report: ServerReport): Promise<SteerOutcome> {
+async function restore(context: ActionContext, report: ServerReport): Promise<ControlOutcome> {
   const session = await context.session();
   if (!session.ok) return failed(session);
   const restored = await restoreSavedUsers(session.value);
@@ -25,7 +25,7 @@ async function restore(context: ActionContext, report: ServerReport): Promise<St
   return { kind: 'done', report, includedUsers };
 }
 
-export async function restoreUsers(context: ActionContext): Promise<SteerOutcome> {
+export async function restoreUsers(context: ActionContext): Promise<ControlOutcome> {
   const session = await context.session();
   const report = session.ok ? await session.value.report() : session;
   return report.ok ? restore(context, report.value) : failed(report);
@@ -33,15 +33,15 @@ export async function restoreUsers(context: ActionContext): Promise<SteerOutcome
 
 type Boot = { readonly hasSavedUsers: boolean; readonly wasUnfenced: boolean };
 
-async function readBoot({ settings }: ActionContext, session: SteeringSession): Promise<Boot | null> {
+async function readBoot({ settings }: ActionContext, session: ControlConnection): Promise<Boot | null> {
   const [users, found] = await Promise.all([
     session.askForStrings(['ACL', 'USERS']),
     readSettings(session, ['replicaof', 'masteruser']),
   ]);
   if (!users.ok || !found.ok) return null;
   const isFenced = found.value.get('replicaof') === `${settings.blackhole.host} ${settings.blackhole.port}`;
-  const isSteered = users.value.some(isGrant) || isReplicationUser(found.value.get('masteruser') ?? '');
-  return { hasSavedUsers: users.value.some(isSavedUser), wasUnfenced: !isFenced && !isSteered };
+  const isControlled = users.value.some(isGrant) || isReplicationUser(found.value.get('masteruser') ?? '');
+  return { hasSavedUsers: users.value.some(isSavedUser), wasUnfenced: !isFenced && !isControlled };
 }
 
 /**
@@ -50,8 +50,8 @@ async function readBoot({ settings }: ActionContext, session: SteeringSession): 
  */
 export async function withUsersRestored(
   context: ActionContext,
-  revoke: (context: ActionContext) => Promise<SteerOutcome>,
-): Promise<SteerOutcome> {
+  revoke: (context: ActionContext) => Promise<ControlOutcome>,
+): Promise<ControlOutcome> {
   if (context.target.usersIn === undefined) return revoke(context);
   let asked: Promise<Boot | null> | undefined;
   const outcome = await revoke({

@@ -13,14 +13,14 @@ import {
   memoryShortfall,
   OTHER_SETTINGS,
 } from '../../core/promotion/server-settings.ts';
-import type { Inheritance, SteerAction, SteerOutcome } from '../../core/promotion/steering.ts';
+import type { Inheritance, ControlAction, ControlOutcome } from '../../core/promotion/control.ts';
 import type { SettingValues } from '../../core/state/groups/server-notes-state.ts';
 import { type InfoFields, integerField, parseInfo, versionOf } from '../info-report.ts';
 import { setCommand } from '../managed-settings.ts';
 import { readRenamedWrites } from '../needed-commands.ts';
 import { failed, type Step, taken } from '../outcome.ts';
 import { readSettings } from '../prepare.ts';
-import type { SteeringSession } from '../steering-session.ts';
+import type { ControlConnection } from '../control-connection.ts';
 import { carryUsers, readAccessList, serverUsers } from '../users/server-users.ts';
 import { type ActionContext, expectIncarnation } from './context.ts';
 
@@ -37,7 +37,7 @@ const dataBytesOf = (fields: InfoFields): number =>
   countField(fields, 'mem_clients_normal');
 
 /** Only the names that were asked for, and no longer than other nodes accept. */
-async function readValues(session: SteeringSession, names: readonly string[]): Promise<Step<SettingValues>> {
+async function readValues(session: ControlConnection, names: readonly string[]): Promise<Step<SettingValues>> {
   const found = await readSettings(session, names);
   if (!found.ok) return found;
   const sound = [...found.value].filter(
@@ -56,7 +56,7 @@ const modulesIn = (info: string): ServerProfile['modules'] =>
 /** `further`: settings to read beside those that are compared. */
 export async function readProfile(
   context: ActionContext,
-  session: SteeringSession,
+  session: ControlConnection,
   further: readonly string[] = [],
 ): Promise<Step<ServerProfile>> {
   const [entries, info, settings, renamedWrites] = await Promise.all([
@@ -85,12 +85,12 @@ export async function readProfile(
 }
 
 /** One command, so the server takes all values or none. */
-const setValues = async (session: SteeringSession, values: SettingValues): Promise<Step<unknown>> =>
+const setValues = async (session: ControlConnection, values: SettingValues): Promise<Step<unknown>> =>
   Object.keys(values).length === 0 ? taken(null) : session.ask(setCommand(Object.entries(values)));
 
 export async function applyCarry(
   context: ActionContext,
-  session: SteeringSession,
+  session: ControlConnection,
   carry: Carry,
 ): Promise<Step<unknown>> {
   const set = await setValues(session, carry.settings);
@@ -98,7 +98,7 @@ export async function applyCarry(
 }
 
 /** One command each, so that a value which this release refuses keeps no other out. A later look names the difference. */
-export async function setEach(session: SteeringSession, missed: SettingValues): Promise<Step<unknown>> {
+export async function setEach(session: ControlConnection, missed: SettingValues): Promise<Step<unknown>> {
   const answers = await Promise.all(Object.entries(missed).map((pair) => session.ask(setCommand([pair]))));
   return answers.find((answer) => !answer.ok && answer.reason !== 'refused') ?? taken(null);
 }
@@ -106,8 +106,8 @@ export async function setEach(session: SteeringSession, missed: SettingValues): 
 /** The profile for the ten-second look, after the server has got the aligned settings that it had missed. */
 export async function lookAtProfile(
   context: ActionContext,
-  session: SteeringSession,
-  { alignment }: Extract<SteerAction, { kind: 'check' }>,
+  session: ControlConnection,
+  { alignment }: Extract<ControlAction, { kind: 'check' }>,
 ): Promise<Step<ServerProfile>> {
   const caughtUp = await setEach(session, alignment?.missed ?? {});
   return caughtUp.ok ? readProfile(context, session) : caughtUp;
@@ -115,8 +115,8 @@ export async function lookAtProfile(
 
 export async function align(
   context: ActionContext,
-  { expectedIncarnation, carry, names }: Extract<SteerAction, { kind: 'align' }>,
-): Promise<SteerOutcome> {
+  { expectedIncarnation, carry, names }: Extract<ControlAction, { kind: 'align' }>,
+): Promise<ControlOutcome> {
   const session = await context.session();
   if (!session.ok) return failed(session);
   const expected = await expectIncarnation(session.value, expectedIncarnation);
@@ -135,7 +135,7 @@ const OVER_LIMIT = { factor: 1.25, slackBytes: 1024 * 1024 } as const;
  * below the last master's. That one may have been raised since the last look, so the data in memory is a second bound.
  */
 export async function settingsForPromotion(
-  session: SteeringSession,
+  session: ControlConnection,
   inheritance: Inheritance | undefined,
 ): Promise<Step<SettingValues>> {
   if (inheritance === undefined) return taken({});

@@ -3,24 +3,24 @@
  * show whether the link comes up, which may take a full resync.
  */
 
-import type { SteerAction, SteerOutcome, TimeFence } from '../../core/promotion/steering.ts';
+import type { ControlAction, ControlOutcome, TimeFence } from '../../core/promotion/control.ts';
 import { parseAddress } from '../connections.ts';
 import { PING_PERIOD, setCommand, timeFenceSettings } from '../managed-settings.ts';
 import { done, failed, stop } from '../outcome.ts';
-import { type SteeringSession, upstreamLogin } from '../steering-session.ts';
+import { type ControlConnection, upstreamLogin } from '../control-connection.ts';
 import { renewUsersIfBehind } from '../users/renewal.ts';
 import {
   type ActionContext,
   expectIncarnation,
   grantChange,
-  killStrangers,
+  killUnknownClients,
   transactAndReport,
   verifyGrants,
 } from './context.ts';
 
-type Attach = Extract<SteerAction, { kind: 'attach' }>;
+type Attach = Extract<ControlAction, { kind: 'attach' }>;
 
-export async function attach(context: ActionContext, action: Attach): Promise<SteerOutcome> {
+export async function attach(context: ActionContext, action: Attach): Promise<ControlOutcome> {
   const master = parseAddress(action.masterAddress);
   if (master === null)
     return failed(stop('refused', 'badAddress', `${action.masterAddress} is not host:port`));
@@ -42,21 +42,21 @@ export async function attach(context: ActionContext, action: Attach): Promise<St
 }
 
 /** Sets who may replicate from a running master, and which producers' user may write to it. */
-type Grant = Extract<SteerAction, { kind: 'grant' }>;
+type Grant = Extract<ControlAction, { kind: 'grant' }>;
 
-export async function grant(context: ActionContext, action: Grant): Promise<SteerOutcome> {
+export async function grant(context: ActionContext, action: Grant): Promise<ControlOutcome> {
   const opened = await context.session();
   if (!opened.ok) return failed(opened);
   const session = opened.value;
   // Writers may be waiting for this grant, so it takes two round trips.
-  const [expected, users, strangers] = await Promise.all([
+  const [expected, users, unknownPeers] = await Promise.all([
     expectIncarnation(session, action.expectedIncarnation),
     session.askForStrings(['ACL', 'USERS']),
-    killStrangers(session, action.members),
+    killUnknownClients(session, action.members),
   ]);
   if (!expected.ok) return failed(expected);
   if (!users.ok) return failed(users);
-  if (!strangers.ok) return failed(strangers);
+  if (!unknownPeers.ok) return failed(unknownPeers);
   const { removals, additions } = grantChange(context, users.value, action.members, action.producer);
   // A leader that died during a planned move left the master without pings.
   const settings: (readonly [string, string])[] = [['repl-ping-replica-period', PING_PERIOD.running]];
@@ -64,7 +64,7 @@ export async function grant(context: ActionContext, action: Grant): Promise<Stee
   if (action.producer !== null && laterFence === null)
     settings.push(...timeFenceSettings(action.producer.timeFence));
   const answers = Promise.all([
-    session.transact([...removals, ...strangers.value, ...additions, setCommand(settings)]),
+    session.transact([...removals, ...unknownPeers.value, ...additions, setCommand(settings)]),
     verifyGrants(session, action.members, action.producer),
     session.report(),
   ]);
@@ -87,7 +87,7 @@ const JOINS_WITHIN_MS = 300;
  * Both commands wait on the master, so it raises its fence even if it is cut off now. Later actions queue behind them.
  * Nobody awaits the answers, because the joiner is attached only after this action. The next grant confirms the fence.
  */
-function raiseFenceAfterJoin(session: SteeringSession, fence: TimeFence): void {
+function raiseFenceAfterJoin(session: ControlConnection, fence: TimeFence): void {
   void session.ask(['WAIT', String(fence.minimumSlaves), String(JOINS_WITHIN_MS)]);
   void session.ask(setCommand(timeFenceSettings(fence)));
 }

@@ -7,7 +7,7 @@
  */
 
 import { LIMITS } from '../../core/primitives/limits.ts';
-import type { Finding, ServerCheck, SteerAction, SteerOutcome } from '../../core/promotion/steering.ts';
+import type { Finding, ServerCheck, ControlAction, ControlOutcome } from '../../core/promotion/control.ts';
 import {
   type AccessEntry,
   closeOtherAccounts,
@@ -27,10 +27,10 @@ import { FENCED_SETTINGS, MANAGED_SETTINGS, setCommand, timeFenceSettings } from
 import { failed, type Step, type Stop, stop, taken } from '../outcome.ts';
 import { keptCommands, mayRun, readSettings } from '../prepare.ts';
 import { writeServerFile } from '../server-file.ts';
-import { accountCommands, type SteeringSession } from '../steering-session.ts';
+import { accountCommands, type ControlConnection } from '../control-connection.ts';
 import { renewUsers } from '../users/renewal.ts';
 import { lookAtProfile } from './align.ts';
-import { type ActionContext, expectIncarnation, grantChange, killStrangers } from './context.ts';
+import { type ActionContext, expectIncarnation, grantChange, killUnknownClients } from './context.ts';
 import { watchedBySentinel } from './inspect.ts';
 import { closeRoomLeftOpen } from './room.ts';
 
@@ -42,7 +42,7 @@ const WRITES_FILE = ['cmdstat_config|rewrite', 'cmdstat_acl|save'] as const;
 
 /** `CONFIG RESETSTAT` sets both back to 0. */
 async function readCounters(
-  session: SteeringSession,
+  session: ControlConnection,
 ): Promise<Step<Pick<ServerCheck, 'fileWrites' | 'outOfMemoryErrors'>>> {
   const fields = await session.info(['commandstats', 'errorstats']);
   if (!fields.ok) return fields;
@@ -52,9 +52,9 @@ async function readCounters(
   return taken({ fileWrites, outOfMemoryErrors: counter('errorstat_OOM') });
 }
 
-type Check = Extract<SteerAction, { kind: 'check' }>;
+type Check = Extract<ControlAction, { kind: 'check' }>;
 /** What is wrong, and the commands that repair it. There are none if no command in memory can. */
-type Deviation = Omit<Finding, 'mended'> & { readonly mend: readonly Command[] };
+type Deviation = Omit<Finding, 'mended'> & { readonly repair: readonly Command[] };
 
 const PUT_RIGHT = 'find out who changed it';
 
@@ -65,7 +65,7 @@ const settingsOf = ({ master }: Check): readonly (readonly [string, string])[] =
 ];
 
 async function settingDeviations(
-  session: SteeringSession,
+  session: ControlConnection,
   action: Check,
 ): Promise<Step<readonly Deviation[]>> {
   const wanted = settingsOf(action);
@@ -82,7 +82,7 @@ async function settingDeviations(
         expected: value,
         found: found.value.get(name) ?? 'unknown',
         advice: PUT_RIGHT,
-        mend: [setCommand([[name, value]])],
+        repair: [setCommand([[name, value]])],
       })),
   );
 }
@@ -90,7 +90,7 @@ async function settingDeviations(
 /** Users outside of pollux that could replicate, and `default` if it could administrate. */
 async function rightDeviations(
   { settings, target }: ActionContext,
-  session: SteeringSession,
+  session: ControlConnection,
   names: readonly string[],
 ): Promise<Step<readonly Deviation[]>> {
   const deviations: Deviation[] = [];
@@ -103,7 +103,7 @@ async function rightDeviations(
       expected: 'no replication',
       found: 'may replicate, and so satisfy WAIT',
       advice: PUT_RIGHT,
-      mend: closeOtherAccounts([name]),
+      repair: closeOtherAccounts([name]),
     });
   }
   const configures = await mayRun(session, 'default', ['CONFIG', 'REWRITE']);
@@ -117,7 +117,7 @@ async function rightDeviations(
     found: 'may administrate',
     advice: PUT_RIGHT,
     // The standing users may have gone since they were read. An open `default` is the last way in then.
-    mend: [
+    repair: [
       ...accountCommands(settings, target, [KEEPER_USER, PROBE_USER]),
       ['ACL', 'SETUSER', 'default', ...restrictedRules(kept.value)],
     ],
@@ -127,7 +127,7 @@ async function rightDeviations(
 
 /** Other users that may administrate, apart from `default`. The leader notices new ones. */
 async function administratorsAmong(
-  session: SteeringSession,
+  session: ControlConnection,
   names: readonly string[],
 ): Promise<Step<readonly string[]>> {
   const administrators: string[] = [];
@@ -157,7 +157,7 @@ function standingUserDeviations(
         expected: 'there, with the password of this steering secret',
         found: entry === null ? 'missing' : 'off, or with another password',
         advice: PUT_RIGHT,
-        mend: [['ACL', 'SETUSER', name, ...rules(password, context.target.version)]],
+        repair: [['ACL', 'SETUSER', name, ...rules(password, context.target.version)]],
       },
     ];
   });
@@ -166,7 +166,7 @@ function standingUserDeviations(
 /** On a master: exactly the users that the leader named may replicate and write. */
 async function grantDeviations(
   context: ActionContext,
-  session: SteeringSession,
+  session: ControlConnection,
   action: Check,
   users: readonly string[],
 ): Promise<Step<readonly Deviation[]>> {
@@ -182,24 +182,24 @@ async function grantDeviations(
       expected: wanted.join(', '),
       found: found.join(', ') || 'none',
       advice: found.length === 0 ? 'ACL LOAD deletes them; change users with ACL SETUSER instead' : PUT_RIGHT,
-      mend: [...removals, ...additions],
+      repair: [...removals, ...additions],
     });
   }
-  const strangers = await killStrangers(session, members);
-  if (!strangers.ok) return strangers;
-  if (strangers.value.length > 0) {
+  const unknownPeers = await killUnknownClients(session, members);
+  if (!unknownPeers.ok) return unknownPeers;
+  if (unknownPeers.value.length > 0) {
     deviations.push({
       what: 'replicas attached',
       expected: 'members of the sync set only',
-      found: `${strangers.value.length} as another user`,
+      found: `${unknownPeers.value.length} as another user`,
       advice: PUT_RIGHT,
-      mend: strangers.value,
+      repair: unknownPeers.value,
     });
   }
   return taken(deviations);
 }
 
-async function sentinelDeviations(session: SteeringSession): Promise<Step<readonly Deviation[]>> {
+async function sentinelDeviations(session: ControlConnection): Promise<Step<readonly Deviation[]>> {
   const watched = await watchedBySentinel(session);
   if (!watched.ok) return watched;
   if (!watched.value) return taken([]);
@@ -209,14 +209,14 @@ async function sentinelDeviations(session: SteeringSession): Promise<Step<readon
       expected: 'none watches the server',
       found: 'one does, and would move the master by itself',
       advice: 'run SENTINEL REMOVE for this master on every Sentinel',
-      mend: [],
+      repair: [],
     },
   ]);
 }
 
 async function lookAround(
   context: ActionContext,
-  session: SteeringSession,
+  session: ControlConnection,
   action: Check,
   entries: readonly AccessEntry[],
 ): Promise<Step<readonly Deviation[]>> {
@@ -237,9 +237,9 @@ async function lookAround(
 }
 
 /** Runs each repair on its own, so that a refused one does not prevent the others. */
-async function mend(session: SteeringSession, deviations: readonly Deviation[]): Promise<readonly Finding[]> {
+async function repair(session: ControlConnection, deviations: readonly Deviation[]): Promise<readonly Finding[]> {
   const findings: Finding[] = [];
-  for (const { mend: commands, ...finding } of deviations) {
+  for (const { repair: commands, ...finding } of deviations) {
     const mended = commands.length === 0 ? null : await session.transact(commands);
     const refused = mended?.ok === false ? ` (putting it right failed: ${mended.detail})` : '';
     findings.push({ ...finding, advice: `${finding.advice}${refused}`, mended: mended?.ok === true });
@@ -247,7 +247,7 @@ async function mend(session: SteeringSession, deviations: readonly Deviation[]):
   return findings;
 }
 
-export async function check(context: ActionContext, action: Check): Promise<SteerOutcome> {
+export async function check(context: ActionContext, action: Check): Promise<ControlOutcome> {
   const opened = await context.session();
   if (!opened.ok) return failed(opened);
   const session = opened.value;
@@ -273,7 +273,7 @@ export async function check(context: ActionContext, action: Check): Promise<Stee
   if (!administrators.ok) return failed(administrators);
   const deviations = await lookAround(context, session, action, entries);
   if (!deviations.ok) return failed(deviations);
-  const findings = [...renewed.value.findings, ...(await mend(session, deviations.value))];
+  const findings = [...renewed.value.findings, ...(await repair(session, deviations.value))];
   const before = await readCounters(session);
   if (!before.ok) return failed(before);
   const found = {
@@ -288,13 +288,13 @@ export async function check(context: ActionContext, action: Check): Promise<Stee
   if (!action.writeFile || follows === null) return checked(found);
   const fileWrites = await writeFile(context, session, follows);
   if (fileWrites.ok) return checked({ ...found, fileWrites: fileWrites.value, fileWritten: true });
-  // Whoever steers now checks the server himself.
+  // Whoever controls now checks the server himself.
   if (fileWrites.reason === 'superseded') return failed(fileWrites);
   return checked({ ...found, findings: [fileNotWritten(fileWrites), ...findings] });
 }
 
 /** As much as one message between nodes may carry. */
-const checked = ({ findings, administrators, ...file }: ServerCheck): SteerOutcome => ({
+const checked = ({ findings, administrators, ...file }: ServerCheck): ControlOutcome => ({
   kind: 'checked',
   check: {
     findings: findings.slice(0, LIMITS.findingsPerCheck),
@@ -314,7 +314,7 @@ const fileNotWritten = ({ code, detail }: Stop): Finding => ({
 /** Returns how often the file had been written by then. `follows`: the slave's master. */
 async function writeFile(
   context: ActionContext,
-  session: SteeringSession,
+  session: ControlConnection,
   follows: string,
 ): Promise<Step<number>> {
   const written = await writeServerFile(context, session, { followed: follows });

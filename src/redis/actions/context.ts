@@ -1,9 +1,9 @@
-/** What every action gets: the server, the settings, and the steering session of its term. */
+/** What every action gets: the server, the settings, and the control connection of its term. */
 
 import type { ServerReport } from '../../core/detection/evidence.ts';
 import type { TailPort, TimerPort } from '../../core/node/ports.ts';
 import type { GroupKey, Incarnation, ReplicaId } from '../../core/primitives/identifiers.ts';
-import type { ProducerGrant } from '../../core/promotion/steering.ts';
+import type { ProducerGrant } from '../../core/promotion/control.ts';
 import {
   type AccountScope,
   closeOtherAccounts,
@@ -19,7 +19,7 @@ import { killCommand, listClients } from '../client-list.ts';
 import type { Command } from '../connections.ts';
 import { type Step, stop, taken } from '../outcome.ts';
 import type { ReadStream } from '../replication-stream.ts';
-import type { SessionSettings, SessionTarget, SteeringSession } from '../steering-session.ts';
+import type { SessionSettings, SessionTarget, ControlConnection } from '../control-connection.ts';
 import { producerPasswordRules } from '../users/renewal.ts';
 
 export type Blackhole = { readonly host: string; readonly port: number };
@@ -40,8 +40,8 @@ export type ActionContext = {
   /** Null on a node that keeps no tails of old masters. */
   readonly tails: TailPort | null;
   readonly readStream: ReadStream;
-  /** The steering connection of this term. It is opened if there is none. */
-  session(): Promise<Step<SteeringSession>>;
+  /** The control connection of this term. It is opened if there is none. */
+  session(): Promise<Step<ControlConnection>>;
 };
 
 export const blackholeAddress = ({ host, port }: Blackhole): string => `${host}:${port}`;
@@ -53,7 +53,7 @@ export const pause = (timers: TimerPort, delayMs: number): Promise<void> =>
 
 /** The server's report, if it is still the process that the leader means. */
 export async function expectIncarnation(
-  session: SteeringSession,
+  session: ControlConnection,
   expected: Incarnation,
 ): Promise<Step<ServerReport>> {
   const report = await session.report();
@@ -66,7 +66,7 @@ export async function expectIncarnation(
  * one connection run in their order, so the report shows the state after the transaction.
  */
 export async function transactAndReport(
-  session: SteeringSession,
+  session: ControlConnection,
   commands: readonly Command[],
 ): Promise<Step<ServerReport>> {
   const [ordered, report] = await Promise.all([session.transact(commands), session.report()]);
@@ -111,7 +111,7 @@ export function grantChange(
 
 /** Reads the users back, so that the result is what the server really has. */
 export async function verifyGrants(
-  session: SteeringSession,
+  session: ControlConnection,
   members: readonly ReplicaId[],
   producer: ProducerGrant | null,
 ): Promise<Step<null>> {
@@ -130,8 +130,8 @@ export async function verifyGrants(
  * Connections that replicate from this server as anybody but `members`, such as a replica that was attached by hand.
  * The connections of readers are left out: they end with their users.
  */
-export async function killStrangers(
-  session: SteeringSession,
+export async function killUnknownClients(
+  session: ControlConnection,
   members: readonly ReplicaId[],
 ): Promise<Step<readonly Command[]>> {
   const replicas = await listClients(session, 'replica');

@@ -3,17 +3,17 @@
  * it, so it never holds half. The report is read afterwards, because an earlier offset may still grow.
  */
 import type { ServerReport } from '../../core/detection/evidence.ts';
-import type { SteerAction, SteerOutcome } from '../../core/promotion/steering.ts';
+import type { ControlAction, ControlOutcome } from '../../core/promotion/control.ts';
 import { closeOtherAccounts, endsWithFence, isPolluxUser, restrictedRules } from '../access-rules.ts';
 import type { Command } from '../connections.ts';
 import { FENCED_SETTINGS, PING_PERIOD, setCommand } from '../managed-settings.ts';
 import { done, failed, type Step, stop, taken } from '../outcome.ts';
 import { adoptServer, keptCommands, makeFileSafe } from '../prepare.ts';
-import type { SteeringSession } from '../steering-session.ts';
+import type { ControlConnection } from '../control-connection.ts';
 import { renewUsersIfBehind } from '../users/renewal.ts';
 import { type ActionContext, type DriverSettings, transactAndReport } from './context.ts';
 
-type Revoke = Extract<SteerAction, { kind: 'revoke' }>;
+type Revoke = Extract<ControlAction, { kind: 'revoke' }>;
 
 type FenceOptions = {
   readonly users: readonly string[];
@@ -56,7 +56,7 @@ export function fenceCommands(settings: DriverSettings, options: FenceOptions): 
   return commands;
 }
 
-async function sessionFor(context: ActionContext, prepare: boolean): Promise<Step<SteeringSession>> {
+async function sessionFor(context: ActionContext, prepare: boolean): Promise<Step<ControlConnection>> {
   const session = await context.session();
   if (session.ok || !prepare || session.code !== 'notPrepared') return session;
   const adopted = await adoptServer(context);
@@ -64,7 +64,7 @@ async function sessionFor(context: ActionContext, prepare: boolean): Promise<Ste
 }
 
 async function fence(
-  session: SteeringSession,
+  session: ControlConnection,
   context: ActionContext,
   action: Revoke,
 ): Promise<Step<ServerReport>> {
@@ -82,7 +82,7 @@ async function fence(
   );
 }
 
-export async function revoke(context: ActionContext, action: Revoke): Promise<SteerOutcome> {
+export async function revoke(context: ActionContext, action: Revoke): Promise<ControlOutcome> {
   let session = await sessionFor(context, action.prepare);
   if (!session.ok) return failed(session);
   const fenced = await fence(session.value, context, action);
@@ -119,7 +119,7 @@ const TAKE_BACK_AFTER_MS = 1_000;
  * A busy server finds the order in its socket later, even if the connection is closed by then. So an order without an
  * answer is taken back on the same connection, and the server reads both together.
  */
-export async function pauseWrites(context: ActionContext, forMs: number): Promise<SteerOutcome> {
+export async function pauseWrites(context: ActionContext, forMs: number): Promise<ControlOutcome> {
   const session = await context.session();
   if (!session.ok) return failed(session);
   const report = await new Promise<Step<ServerReport>>((resolve, reject) => {
@@ -134,7 +134,7 @@ export async function pauseWrites(context: ActionContext, forMs: number): Promis
   return report.ok ? done(report.value) : failed(report);
 }
 
-export async function resumeWrites(context: ActionContext): Promise<SteerOutcome> {
+export async function resumeWrites(context: ActionContext): Promise<ControlOutcome> {
   const session = await context.session();
   if (!session.ok) return failed(session);
   const report = await transactAndReport(session.value, RESUME);
@@ -147,8 +147,8 @@ export async function resumeWrites(context: ActionContext): Promise<SteerOutcome
  */
 export async function endingLeftoverHold(
   context: ActionContext,
-  grant: () => Promise<SteerOutcome>,
-): Promise<SteerOutcome> {
+  grant: () => Promise<ControlOutcome>,
+): Promise<ControlOutcome> {
   const session = await context.session();
   if (!session.ok) return failed(session);
   const [period, outcome] = await Promise.all([
@@ -165,7 +165,7 @@ const QUEUEING_PAUSE_MS = 500;
 const isFull = ({ detail }: { readonly detail: string }): boolean =>
   detail.includes('OOM command not allowed');
 
-const pausingToQueue = (session: SteeringSession): SteeringSession => ({
+const pausingToQueue = (session: ControlConnection): ControlConnection => ({
   ...session,
   transact: async (commands) => {
     const [, replies] = await Promise.all([
@@ -182,22 +182,22 @@ const pausingToQueue = (session: SteeringSession): SteeringSession => ({
  */
 export async function evenIfFull(
   context: ActionContext,
-  act: (context: ActionContext) => Promise<SteerOutcome>,
-): Promise<SteerOutcome> {
+  act: (context: ActionContext) => Promise<ControlOutcome>,
+): Promise<ControlOutcome> {
   const outcome = await act(context);
   if (outcome.kind !== 'failed' || !isFull(outcome)) return outcome;
-  const session = async (): Promise<Step<SteeringSession>> => {
+  const session = async (): Promise<Step<ControlConnection>> => {
     const opened = await context.session();
     return opened.ok ? taken(pausingToQueue(opened.value)) : opened;
   };
   return act({ ...context, session });
 }
 
-/** The same for one transaction on another connection than the steering session. */
+/** The same for one transaction on another connection than the control connection. */
 export async function transactEvenIfFull(
-  session: SteeringSession,
+  session: ControlConnection,
   commands: readonly Command[],
-): ReturnType<SteeringSession['transact']> {
+): ReturnType<ControlConnection['transact']> {
   const replies = await session.transact(commands);
   return replies.ok || !isFull(replies) ? replies : pausingToQueue(session).transact(commands);
 }

@@ -4,13 +4,13 @@
  */
 import { LIMITS } from '../../core/primitives/limits.ts';
 import type { ServerIdentity } from '../../core/promotion/identity.ts';
-import type { Finding, SteerOutcome } from '../../core/promotion/steering.ts';
+import type { Finding, ControlOutcome } from '../../core/promotion/control.ts';
 import { KEEPER_USER, sessionOrderOf } from '../access-rules.ts';
 import { DATA_MARK_LIBRARY, readDataMark } from '../data-mark.ts';
 import { countKeys, type InfoFields, integerField, REPORT_SECTIONS } from '../info-report.ts';
 import { MIN_REPLICAS_OUT_OF_REACH } from '../limits.ts';
 import { failed, type Step, type Stop, stop, taken } from '../outcome.ts';
-import { openKeeper, openUnprepared, reportFrom, type SteeringSession } from '../steering-session.ts';
+import { openKeeper, openUnprepared, reportFrom, type ControlConnection } from '../control-connection.ts';
 import { otherTierMarks, refuseLivingTier, tierMark, tierOfMark } from '../tier-mark.ts';
 import type { ActionContext } from './context.ts';
 
@@ -25,7 +25,7 @@ const ONE_SERVER_ADVICE =
 /** The run ids that new connections meet. Servers that do not know the keeper count as one further process. */
 async function sampleProcesses(
   count: number,
-  open: (addressIndex: number) => Promise<Step<SteeringSession>>,
+  open: (addressIndex: number) => Promise<Step<ControlConnection>>,
 ): Promise<string[]> {
   const sample = async (_: unknown, addressIndex: number): Promise<string[]> => {
     const session = await open(addressIndex);
@@ -56,7 +56,7 @@ const asCount = (value: bigint | null): number =>
   Math.min(Math.max(0, Number(value)), Number.MAX_SAFE_INTEGER);
 
 type Visit = {
-  readonly session: SteeringSession;
+  readonly session: ControlConnection;
   readonly knowsKeeper: boolean;
   readonly lastConfigFile: string | null;
 };
@@ -99,7 +99,7 @@ async function readIdentity(
 }
 
 /** `lastConfigFile` is the path that the replica's last process named to this node's probe. */
-export async function identify(context: ActionContext, lastConfigFile: string | null): Promise<SteerOutcome> {
+export async function identify(context: ActionContext, lastConfigFile: string | null): Promise<ControlOutcome> {
   const visitor = await context.session();
   const isUnprepared = !visitor.ok && visitor.code === 'notPrepared';
   const opened = isUnprepared ? await openUnprepared(context.settings, context.target) : visitor;
@@ -123,7 +123,7 @@ async function findLivingTier(context: ActionContext, tierId: string): Promise<S
 }
 
 /** Adds to the outcome of an inspection what speaks against the address, and the marks that the server would get. */
-export async function vetAddress(context: ActionContext, outcome: SteerOutcome): Promise<SteerOutcome> {
+export async function vetAddress(context: ActionContext, outcome: ControlOutcome): Promise<ControlOutcome> {
   const { settings, target } = context;
   if (target.tier === undefined || outcome.kind !== 'inspected') return outcome;
   const { inspection } = outcome;
@@ -158,8 +158,8 @@ const SEVERAL_SERVERS: Finding = {
 /** Probes and sessions keep their connections. Only a new one shows where the address leads clients now. */
 export async function checkWithAddress(
   context: ActionContext,
-  check: () => Promise<SteerOutcome>,
-): Promise<SteerOutcome> {
+  check: () => Promise<ControlOutcome>,
+): Promise<ControlOutcome> {
   const { settings, target } = context;
   if (target.tier === undefined) return check();
   const session = await context.session();

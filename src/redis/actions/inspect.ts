@@ -4,7 +4,7 @@
  */
 
 import type { Carry } from '../../core/promotion/server-profile.ts';
-import type { DeclaredServer, Inspection, SteerOutcome } from '../../core/promotion/steering.ts';
+import type { DeclaredServer, Inspection, ControlOutcome } from '../../core/promotion/control.ts';
 import { SHARED_ACCOUNTS } from '../../core/state/groups/accounts.ts';
 import { syncSetVersionOf } from '../access-rules.ts';
 import { withAsFound } from '../as-found.ts';
@@ -13,7 +13,7 @@ import { countKeys, type InfoFields, majorVersion, serverReport, versionOf } fro
 import { lackProblem, tryCommands, unknownCommandIn, WATCH_ADVICE } from '../needed-commands.ts';
 import { failed, type Step, type Stop, stop, taken } from '../outcome.ts';
 import { foreignUsers, type Preparation, proveWritable, readPreparation, readSettings } from '../prepare.ts';
-import { openOwner, openSession, type SteeringSession } from '../steering-session.ts';
+import { openOwner, openSession, type ControlConnection } from '../control-connection.ts';
 import { applyCarry, readProfile } from './align.ts';
 import { type ActionContext, blackholeAddress } from './context.ts';
 import { withReach } from './reach.ts';
@@ -68,7 +68,7 @@ function persistenceOf(settings: ReadonlyMap<string, string>): Inspection['persi
 }
 
 /** Sentinels subscribe to their channel on every server that they watch, and name their connections. */
-export async function watchedBySentinel(session: SteeringSession): Promise<Step<boolean>> {
+export async function watchedBySentinel(session: ControlConnection): Promise<Step<boolean>> {
   const subscribers = await session.ask(['PUBSUB', 'NUMSUB', '__sentinel__:hello']);
   if (!subscribers.ok && subscribers.reason !== 'refused') return subscribers;
   const clients = await session.ask(['CLIENT', 'LIST']);
@@ -94,7 +94,7 @@ function changesFor(
 }
 
 type Looking = {
-  readonly session: SteeringSession;
+  readonly session: ControlConnection;
   /** The inspection has opened the session, and closes it. */
   readonly owned: boolean;
   /** The operator's account, if the session is logged in with it. */
@@ -160,7 +160,7 @@ async function look(context: ActionContext, { session, owner }: Looking): Promis
 
 async function lookCloser(
   context: ActionContext,
-  session: SteeringSession,
+  session: ControlConnection,
   known: Inspection,
 ): Promise<Step<Inspection>> {
   const problems = [...known.problems];
@@ -205,7 +205,7 @@ async function lookCloser(
 /** A server that cannot keep its fence over a restart must not join a group, so this is checked first. */
 async function withWritableFile(
   context: ActionContext,
-  session: SteeringSession,
+  session: ControlConnection,
   inspection: Inspection,
 ): Promise<Step<Inspection>> {
   // Sentinels have servers write their files, too.
@@ -222,7 +222,7 @@ async function withWritableFile(
 async function withProcess(
   { settings, target }: ActionContext,
   stopped: Extract<Step<never>, { ok: false }>,
-): Promise<SteerOutcome> {
+): Promise<ControlOutcome> {
   const outcome = failed(stopped);
   if (stopped.code !== 'missingPermission') return outcome;
   const owner = await openOwner(settings, target);
@@ -243,7 +243,7 @@ export async function inspect(
   mayWrite: boolean,
   carry?: Carry,
   servers: readonly DeclaredServer[] = [],
-): Promise<SteerOutcome> {
+): Promise<ControlOutcome> {
   const opened = await openForLooking(context);
   if (!opened.ok) return withProcess(context, explained(opened));
   const { session, owned } = opened.value;
@@ -265,7 +265,7 @@ export async function inspect(
 }
 
 /** For a restore: of two servers that run as masters, the one with the later sync set was promoted later. */
-export async function readGrant(context: ActionContext): Promise<SteerOutcome> {
+export async function readGrant(context: ActionContext): Promise<ControlOutcome> {
   const session = await context.session();
   if (!session.ok) return failed(session);
   const users = await session.value.askForStrings(['ACL', 'USERS']);

@@ -1,5 +1,5 @@
 /**
- * Saves what an old master wrote beyond the cut of the next reign, before the server is fenced. A server that follows
+ * Saves what an old master wrote beyond the cut of the next epoch, before the server is fenced. A server that follows
  * nobody gives its stream to nobody, and once it follows the new master it discards the tail.
  *
  * First the server is disarmed in one transaction: no slave confirms any more, no write is accepted, clients are cut
@@ -10,7 +10,7 @@
 import type { ServerReport } from '../../core/detection/evidence.ts';
 import type { TailNote, TailPort } from '../../core/node/ports.ts';
 import { LIMITS } from '../../core/primitives/limits.ts';
-import type { SteerAction, SteerOutcome } from '../../core/promotion/steering.ts';
+import type { ControlAction, ControlOutcome } from '../../core/promotion/control.ts';
 import { type ParsedTail, TailParser } from '../../core/promotion/tail-commands.ts';
 import type { KeptTail } from '../../core/state/state.ts';
 import { derivePassword, isGrant, isPolluxUser, replicationRules, replicationUser } from '../access-rules.ts';
@@ -18,14 +18,14 @@ import { integerField } from '../info-report.ts';
 import { REDIS_LIMITS } from '../limits.ts';
 import { FENCED_SETTINGS, PING_PERIOD, setCommand } from '../managed-settings.ts';
 import { failed, type Step, stop, stopFrom, taken } from '../outcome.ts';
-import type { SteeringSession } from '../steering-session.ts';
+import type { ControlConnection } from '../control-connection.ts';
 import { type ActionContext, expectIncarnation } from './context.ts';
 
-type KeepTail = Extract<SteerAction, { kind: 'keepTail' }>;
+type KeepTail = Extract<ControlAction, { kind: 'keepTail' }>;
 
 /** The user is the server's own name, because no server replicates from itself. */
 async function disarm(
-  session: SteeringSession,
+  session: ControlConnection,
   context: ActionContext,
   username: string,
 ): Promise<Step<unknown>> {
@@ -53,7 +53,7 @@ function expectTail(report: ServerReport, { lineage, cut }: KeepTail): Step<null
 
 async function read(
   context: ActionContext,
-  session: SteeringSession,
+  session: ControlConnection,
   action: KeepTail,
   username: string,
 ): Promise<Step<{ readonly bytes: Buffer; readonly offset: bigint }>> {
@@ -93,7 +93,7 @@ async function countCommands({ timers }: ActionContext, bytes: Buffer): Promise<
   return parser.result();
 }
 
-export async function keepTail(context: ActionContext, action: KeepTail): Promise<SteerOutcome> {
+export async function keepTail(context: ActionContext, action: KeepTail): Promise<ControlOutcome> {
   const { tails } = context;
   if (tails === null) return failed(stop('refused', 'notWritable', 'this node keeps no tails'));
   const opened = await context.session();

@@ -2,15 +2,15 @@
 
 import { isReceiving } from '../../core/detection/suspicion.ts';
 import type { ReplicaId } from '../../core/primitives/identifiers.ts';
-import type { SteerOutcome } from '../../core/promotion/steering.ts';
-import type { LinkEnd, UpkeepTask } from '../../core/promotion/upkeep.ts';
+import type { ControlOutcome } from '../../core/promotion/control.ts';
+import type { LinkEnd, MaintenanceTask } from '../../core/promotion/maintenance.ts';
 import { derivePassword, parseAccessEntry, replicationUser, takesPassword } from '../access-rules.ts';
 import { type ClientEntry, killCommand, listClients, replicasIn } from '../client-list.ts';
 import { parseAddress } from '../connections.ts';
 import { integerField } from '../info-report.ts';
 import { done, failed, type Step, stop, taken } from '../outcome.ts';
 import { readSettings } from '../prepare.ts';
-import { type SteeringSession, upstreamLogin } from '../steering-session.ts';
+import { type ControlConnection, upstreamLogin } from '../control-connection.ts';
 import { type ActionContext, expectIncarnation, pause } from './context.ts';
 import { withRoom } from './room.ts';
 
@@ -21,7 +21,7 @@ const ROOM_OPEN = { checks: 12, intervalMs: 100 } as const;
 const countOf = (text: string | undefined): number => (/^\d{1,15}$/.test(text ?? '') ? Number(text) : 0);
 
 async function connectionsOf(
-  session: SteeringSession,
+  session: ControlConnection,
   slave: ReplicaId,
 ): Promise<Step<readonly ClientEntry[]>> {
   const replicas = await listClients(session, 'replica');
@@ -46,9 +46,9 @@ function outputLimitOf(setting = ''): LinkEnd['outputLimit'] {
 
 export async function readLink(
   context: ActionContext,
-  session: SteeringSession,
+  session: ControlConnection,
   slave: ReplicaId,
-): Promise<SteerOutcome> {
+): Promise<ControlOutcome> {
   const [info, settings, connections, accessList] = await Promise.all([
     session.info(['clients', 'persistence', 'stats', 'replication']),
     readSettings(session, ['repl-timeout', 'maxclients', 'client-output-buffer-limit']),
@@ -80,7 +80,7 @@ export async function readLink(
   return { kind: 'linkRead', end };
 }
 
-export async function dropLink(session: SteeringSession, slave: ReplicaId): Promise<SteerOutcome> {
+export async function dropLink(session: ControlConnection, slave: ReplicaId): Promise<ControlOutcome> {
   const connections = await connectionsOf(session, slave);
   if (!connections.ok) return failed(connections);
   const dropped = await session.transact(connections.value.map(killCommand));
@@ -93,9 +93,9 @@ export async function dropLink(session: SteeringSession, slave: ReplicaId): Prom
  */
 export async function reconnect(
   { settings, target }: ActionContext,
-  session: SteeringSession,
-  { expectedIncarnation, upstreamAddress }: UpkeepTask<'reconnect'>,
-): Promise<SteerOutcome> {
+  session: ControlConnection,
+  { expectedIncarnation, upstreamAddress }: MaintenanceTask<'reconnect'>,
+): Promise<ControlOutcome> {
   const report = await expectIncarnation(session, expectedIncarnation);
   if (!report.ok) return failed(report);
   const upstream = parseAddress(upstreamAddress);
@@ -113,7 +113,7 @@ export async function reconnect(
 
 async function waitForSlave(
   { timers }: ActionContext,
-  session: SteeringSession,
+  session: ControlConnection,
   slave: ReplicaId,
 ): Promise<void> {
   for (let check = 0; check < ROOM_OPEN.checks; check += 1) {
@@ -126,9 +126,9 @@ async function waitForSlave(
 /** Keeps a full server open until the slave has connected. Nodes that lack a connection get in meanwhile, too. */
 export async function makeRoom(
   context: ActionContext,
-  session: SteeringSession,
+  session: ControlConnection,
   slave: ReplicaId,
-): Promise<SteerOutcome> {
+): Promise<ControlOutcome> {
   const made = await withRoom(context, session, () => waitForSlave(context, session, slave));
   return made.ok ? done(null) : failed(made);
 }

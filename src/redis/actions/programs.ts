@@ -1,10 +1,10 @@
 /** Reads what a planned move has to know of a master's programs: their errors, and replies that are still being sent. */
 import { LIMITS } from '../../core/primitives/limits.ts';
 import { PROGRAM_ERRORS, type Receiver } from '../../core/promotion/programs.ts';
-import type { SteerOutcome } from '../../core/promotion/steering.ts';
+import type { ControlOutcome } from '../../core/promotion/control.ts';
 import { type ClientEntry, listClients } from '../client-list.ts';
 import { failed, taken } from '../outcome.ts';
-import type { SteeringSession } from '../steering-session.ts';
+import type { ControlConnection } from '../control-connection.ts';
 
 /** A program that has taken no byte for this long hangs. Waiting for it would forbid every move. */
 const HANGS_AFTER_SECONDS = 10;
@@ -44,7 +44,7 @@ function deniedHandshakes(fields: ReadonlyMap<string, string>, refusedLogins: nu
   return Math.max(0, rejected.reduce((sum, one) => sum + one) - refusedLogins);
 }
 
-export async function readPrograms(session: SteeringSession, withReceivers: boolean): Promise<SteerOutcome> {
+export async function readPrograms(session: ControlConnection, withReceivers: boolean): Promise<ControlOutcome> {
   const [fields, clients] = await Promise.all([
     session.info(['memory', 'errorstats', 'commandstats']),
     withReceivers ? listClients(session) : taken([]),

@@ -1,11 +1,11 @@
 /**
- * Makes a fenced member the master of a new reign. Repeating it on that master changes nothing: its members keep
+ * Makes a fenced member the master of a new epoch. Repeating it on that master changes nothing: its members keep
  * their links, and its lineage stays.
  */
 
 import type { ServerReport } from '../../core/detection/evidence.ts';
 import type { TimerPort } from '../../core/node/ports.ts';
-import type { SteerAction, SteerOutcome } from '../../core/promotion/steering.ts';
+import type { ControlAction, ControlOutcome } from '../../core/promotion/control.ts';
 import { derivePassword, replicationRules, replicationUser } from '../access-rules.ts';
 import type { Command } from '../connections.ts';
 import { hasBacklog } from '../info-report.ts';
@@ -13,7 +13,7 @@ import { REDIS_LIMITS } from '../limits.ts';
 import { PING_PERIOD, setCommand, timeFenceSettings } from '../managed-settings.ts';
 import { done, failed, type Step, stop, taken } from '../outcome.ts';
 import { readSettings } from '../prepare.ts';
-import { openReplica, reportFrom, type SteeringSession } from '../steering-session.ts';
+import { openReplica, reportFrom, type ControlConnection } from '../control-connection.ts';
 import { renewUsersIfBehind } from '../users/renewal.ts';
 import { setEach, settingsForPromotion } from './align.ts';
 import {
@@ -21,7 +21,7 @@ import {
   blackholeAddress,
   expectIncarnation,
   grantChange,
-  killStrangers,
+  killUnknownClients,
   pause,
   verifyGrants,
 } from './context.ts';
@@ -38,8 +38,8 @@ const PATIENT_SYNC = ['repl-diskless-sync', 'yes', 'repl-diskless-sync-delay', '
  * snapshot. A replica without `eof` would make the server write a snapshot file at once.
  */
 async function openStream(
-  session: SteeringSession,
-  replica: SteeringSession,
+  session: ControlConnection,
+  replica: ControlConnection,
   timers: TimerPort,
 ): Promise<Step<null>> {
   const able = await replica.ask(['REPLCONF', 'capa', 'eof', 'capa', 'psync2']);
@@ -66,7 +66,7 @@ const configSet = (settings: ReadonlyMap<string, string>): Command => [
  * members will have, so pollux itself attaches for a moment. It never acknowledges, because its link never gets
  * beyond waiting for a snapshot. The user is the server's own name, because no server replicates from itself.
  */
-async function startBacklog(session: SteeringSession, context: ActionContext): Promise<Step<null>> {
+async function startBacklog(session: ControlConnection, context: ActionContext): Promise<Step<null>> {
   const fields = await session.info(['replication']);
   if (!fields.ok) return fields;
   if (hasBacklog(fields.value)) return taken(null);
@@ -89,7 +89,7 @@ async function startBacklog(session: SteeringSession, context: ActionContext): P
   return closed.ok ? taken(null) : closed;
 }
 
-type Promote = Extract<SteerAction, { kind: 'promote' }>;
+type Promote = Extract<ControlAction, { kind: 'promote' }>;
 
 /** A candidate is promoted only in the state in which it was revoked and read. */
 function expectCandidate(report: ServerReport, action: Promote, blackhole: string): Step<null> {
@@ -120,12 +120,12 @@ function promotionCommands(
   context: ActionContext,
   action: Promote,
   users: readonly string[],
-  strangers: readonly Command[],
+  unknownPeers: readonly Command[],
 ): readonly Command[] {
   const { removals, additions } = grantChange(context, users, action.members, action.producer);
   return [
     ...removals,
-    ...strangers,
+    ...unknownPeers,
     ...additions,
     setCommand([...timeFenceSettings(action.producer.timeFence), ['masteruser', ''], ['masterauth', '']]),
     setCommand([['repl-ping-replica-period', PING_PERIOD.running]]),
@@ -135,24 +135,24 @@ function promotionCommands(
 }
 
 /** Questions before the transaction. The process that was revoked and read has to answer them. */
-async function look(session: SteeringSession, action: Promote): Promise<Step<Looked>> {
-  const [before, users, strangers] = await Promise.all([
+async function look(session: ControlConnection, action: Promote): Promise<Step<Looked>> {
+  const [before, users, unknownPeers] = await Promise.all([
     expectIncarnation(session, action.expectedIncarnation),
     session.askForStrings(['ACL', 'USERS']),
-    // A replica that already follows a candidate would acknowledge the first writes of the new reign.
-    killStrangers(session, action.members),
+    // A replica that already follows a candidate would acknowledge the first writes of the new epoch.
+    killUnknownClients(session, action.members),
   ]);
   if (!before.ok) return before;
   if (!users.ok) return users;
-  return strangers.ok
-    ? taken({ before: before.value, users: users.value, strangers: strangers.value })
-    : strangers;
+  return unknownPeers.ok
+    ? taken({ before: before.value, users: users.value, unknownPeers: unknownPeers.value })
+    : unknownPeers;
 }
 
 type Looked = {
   readonly before: ServerReport;
   readonly users: readonly string[];
-  readonly strangers: readonly Command[];
+  readonly unknownPeers: readonly Command[];
 };
 
 /**
@@ -160,13 +160,13 @@ type Looked = {
  * server without a backlog is asked again, once its stream has begun.
  */
 async function makeMaster(
-  session: SteeringSession,
+  session: ControlConnection,
   context: ActionContext,
   action: Promote,
-  { users, strangers }: Looked,
+  { users, unknownPeers }: Looked,
 ): Promise<Step<ServerReport>> {
   const [promoted, granted, fields] = await Promise.all([
-    session.transact(promotionCommands(context, action, users, strangers)),
+    session.transact(promotionCommands(context, action, users, unknownPeers)),
     verifyGrants(session, action.members, action.producer),
     session.reportFields(),
   ]);
@@ -179,7 +179,7 @@ async function makeMaster(
   return grantedStill.ok ? session.report() : grantedStill;
 }
 
-export async function promote(context: ActionContext, action: Promote): Promise<SteerOutcome> {
+export async function promote(context: ActionContext, action: Promote): Promise<ControlOutcome> {
   const opened = await context.session();
   if (!opened.ok) return failed(opened);
   const session = opened.value;

@@ -8,14 +8,14 @@
 import { randomUUID } from 'node:crypto';
 import { isIP } from 'node:net';
 import { splitAddress } from '../../core/primitives/address.ts';
-import type { DeclaredServer, Inspection } from '../../core/promotion/steering.ts';
+import type { DeclaredServer, Inspection } from '../../core/promotion/control.ts';
 import { resolver } from '../../dialing/resolver.ts';
 import type { Command, Connection } from '../connections.ts';
 import { REDIS_LIMITS } from '../limits.ts';
 import { setCommand } from '../managed-settings.ts';
 import { type Step, stopFrom, taken } from '../outcome.ts';
 import { readSettings } from '../prepare.ts';
-import { openOwner, ownerLogin, type SteeringSession } from '../steering-session.ts';
+import { openOwner, ownerLogin, type ControlConnection } from '../control-connection.ts';
 import { type ActionContext, pause } from './context.ts';
 
 type Finding = Inspection['problems'][number];
@@ -135,7 +135,7 @@ const notTried = (others: readonly DeclaredServer[]): readonly Finding[] =>
 /** The trial has a connection of its own, so that neither a short timeout nor a newer term keeps the server from going back. */
 async function runTrial(
   context: ActionContext,
-  session: SteeringSession,
+  session: ControlConnection,
   inspection: Inspection,
   others: readonly DeclaredServer[],
 ): Promise<Step<Inspection>> {
@@ -146,7 +146,7 @@ async function runTrial(
     address: target.address,
     credentials: ownerLogin(settings, target.isRequested),
     tls: settings.tls,
-    timeoutMs: REDIS_LIMITS.steerConnectTimeoutMs,
+    timeoutMs: REDIS_LIMITS.controlConnectTimeoutMs,
   });
   if (!opened.ok) return stopFrom(opened);
   const own = opened.value;
@@ -187,7 +187,7 @@ const bearsTrial = ({ report, keys, prepared }: Inspection): boolean =>
 /** Adds what speaks against this server following the others. Without `mayTry` it only reads. */
 export async function withReach(
   context: ActionContext,
-  session: SteeringSession,
+  session: ControlConnection,
   inspection: Inspection,
   { servers, mayTry }: { readonly servers: readonly DeclaredServer[]; readonly mayTry: boolean },
 ): Promise<Step<Inspection>> {

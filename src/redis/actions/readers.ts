@@ -8,8 +8,8 @@
 import type { ServerReport } from '../../core/detection/evidence.ts';
 import { isReceiving } from '../../core/detection/suspicion.ts';
 import { LIMITS } from '../../core/primitives/limits.ts';
-import type { SteerOutcome } from '../../core/promotion/steering.ts';
-import type { Audience, UpkeepTask } from '../../core/promotion/upkeep.ts';
+import type { ControlOutcome } from '../../core/promotion/control.ts';
+import type { Audience, MaintenanceTask } from '../../core/promotion/maintenance.ts';
 import { POINTER_USER, readerPurpose, readerUser } from '../../core/state/groups/readers.ts';
 import type { Reader } from '../../core/state/state.ts';
 import { addressSchema } from '../../core/state/state-parts.ts';
@@ -25,7 +25,7 @@ import { type Command, parseAddress } from '../connections.ts';
 import { done, failed, type Step, stop, taken } from '../outcome.ts';
 import { readSettings } from '../prepare.ts';
 import { openSealedText, sealText } from '../sealed-text.ts';
-import { openAs, type SteeringSession } from '../steering-session.ts';
+import { openAs, type ControlConnection } from '../control-connection.ts';
 import { type ActionContext, blackholeAddress, transactAndReport } from './context.ts';
 
 const REPLICATES = ['+psync', '+sync', '+replconf', '+ping'];
@@ -84,9 +84,9 @@ function passwordOf(context: ActionContext, reader: Reader): Step<string> | null
 /** Makes the users of readers on this server exactly those of `readers`. Connections of those that stay go on. */
 export async function admitReaders(
   context: ActionContext,
-  session: SteeringSession,
+  session: ControlConnection,
   readers: readonly Reader[],
-): Promise<SteerOutcome> {
+): Promise<ControlOutcome> {
   const [report, users] = await Promise.all([session.report(), session.askForStrings(['ACL', 'USERS'])]);
   if (!report.ok) return failed(report);
   if (!users.ok) return failed(users);
@@ -116,7 +116,7 @@ export async function admitReaders(
 type Upstream = { readonly address: string; readonly username: string; readonly password: string };
 
 type OutsideReplica = {
-  readonly session: SteeringSession;
+  readonly session: ControlConnection;
   readonly report: ServerReport;
   readonly upstream: Upstream;
   /** Its upstream before pollux first changed it; null until that is committed. */
@@ -127,8 +127,8 @@ type OutsideReplica = {
 async function withOutsideReplica(
   context: ActionContext,
   { sealedPassword, sealedOrigin }: Reader,
-  work: (replica: OutsideReplica) => Promise<SteerOutcome>,
-): Promise<SteerOutcome> {
+  work: (replica: OutsideReplica) => Promise<ControlOutcome>,
+): Promise<ControlOutcome> {
   const password = sealedPassword === null ? null : unseal(context, sealedPassword);
   if (password?.ok === false) return failed(password);
   const originText = sealedOrigin === null ? null : unseal(context, sealedOrigin);
@@ -167,7 +167,7 @@ async function follow(
   { settings }: ActionContext,
   { session, report }: OutsideReplica,
   next: Upstream,
-): Promise<SteerOutcome> {
+): Promise<ControlOutcome> {
   const endpoint = parseAddress(next.address);
   if (endpoint === null) return failed(stop('refused', 'badAddress', `${next.address} is not host:port`));
   const hangUp: Command = ['REPLICAOF', settings.blackhole.host, String(settings.blackhole.port)];
@@ -180,10 +180,10 @@ async function follow(
 }
 
 /** Addresses are given out again, and a new upstream overwrites a server's data. Null for a replica of this group. */
-function whyStranger(
+function whyUnknownServer(
   { settings }: ActionContext,
   { report, upstream, origin }: OutsideReplica,
-  task: UpkeepTask<'pointReader'>,
+  task: MaintenanceTask<'pointReader'>,
 ): string | null {
   if (report.role === 'master') return 'it is a master';
   if (isReplicationUser(upstream.username) || upstream.address === blackholeAddress(settings.blackhole))
@@ -195,7 +195,7 @@ function whyStranger(
     : `it follows ${upstream.address} and holds no data of this group`;
 }
 
-function noteOrigin({ settings, group }: ActionContext, upstream: Upstream): SteerOutcome {
+function noteOrigin({ settings, group }: ActionContext, upstream: Upstream): ControlOutcome {
   // A reader that was removed and added again has a login of pollux, which is worth nothing after a release.
   const origin = isReaderUser(upstream.username) ? { ...upstream, username: '', password: '' } : upstream;
   const sealedOrigin = sealText(
@@ -209,10 +209,10 @@ function noteOrigin({ settings, group }: ActionContext, upstream: Upstream): Ste
 }
 
 /** Points an outside replica to a slave, unless it receives. It stays with the slave that it follows, if that is offered. */
-export const pointReader = (context: ActionContext, task: UpkeepTask<'pointReader'>): Promise<SteerOutcome> =>
+export const pointReader = (context: ActionContext, task: MaintenanceTask<'pointReader'>): Promise<ControlOutcome> =>
   withOutsideReplica(context, task.reader, async (replica) => {
     const { report, upstream } = replica;
-    const stranger = whyStranger(context, replica, task);
+    const stranger = whyUnknownServer(context, replica, task);
     if (stranger !== null) return failed(stop('mismatch', 'notVerified', stranger));
     if (replica.origin === null) return noteOrigin(context, upstream);
     const current = task.sources.find(({ address }) => address === upstream.address);
@@ -228,8 +228,8 @@ export const pointReader = (context: ActionContext, task: UpkeepTask<'pointReade
 /** An outside replica of a released group follows the master, with the login that it had before. */
 export const releaseReader = (
   context: ActionContext,
-  task: UpkeepTask<'releaseReader'>,
-): Promise<SteerOutcome> =>
+  task: MaintenanceTask<'releaseReader'>,
+): Promise<ControlOutcome> =>
   withOutsideReplica(context, task.reader, async (replica) => {
     const { origin, upstream, report } = replica;
     if (origin === null || report.role === 'master' || upstream.username !== readerUser(task.reader))
@@ -243,7 +243,7 @@ function addressOf(host: string, port: string): string | null {
 }
 
 /** For preflight. Exporters and backups connect for a moment only, so the server's counters of commands tell of them. */
-export async function readAudience(session: SteeringSession): Promise<Step<Audience>> {
+export async function readAudience(session: ControlConnection): Promise<Step<Audience>> {
   const [info, clients, announced] = await Promise.all([
     session.info(['server', 'replication', 'commandstats']),
     listClients(session),

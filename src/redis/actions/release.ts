@@ -5,9 +5,9 @@
  * The server then writes its file without the users of pollux. If that fails the keeper stays, for another try.
  */
 
-import type { SteerOutcome } from '../../core/promotion/steering.ts';
+import type { ControlOutcome } from '../../core/promotion/control.ts';
 import type { IncludedUsers, ServerAsFound } from '../../core/state/groups/as-found.ts';
-import type { FileAction, ReleaseOrder } from '../../core/state/groups/file-steering.ts';
+import type { FileAction, ReleaseOrder } from '../../core/state/groups/control-by-file.ts';
 import {
   type AccessEntry,
   isGrant,
@@ -49,7 +49,7 @@ import {
   readUsers,
   restoreSavedUsers,
 } from '../server-file.ts';
-import { openOwner, reportFrom, type SteeringSession, withWriter } from '../steering-session.ts';
+import { openOwner, reportFrom, type ControlConnection, withWriter } from '../control-connection.ts';
 import { changedPassword, settleUsersForRelease } from '../users/changed-logins.ts';
 import { type ActionContext, blackholeAddress } from './context.ts';
 import { transactEvenIfFull } from './fence.ts';
@@ -82,7 +82,7 @@ type Accounts = {
 
 async function readAccounts(
   context: ActionContext,
-  session: SteeringSession,
+  session: ControlConnection,
   asFound: ServerAsFound | null,
 ): Promise<Step<Accounts>> {
   const { settings, group } = context;
@@ -117,7 +117,7 @@ async function readAccounts(
 export async function chooseLogins(
   context: ActionContext,
   { asFound, formerLogins }: Extract<FileAction, { kind: 'chooseLogins' }>,
-): Promise<SteerOutcome> {
+): Promise<ControlOutcome> {
   const session = await context.session();
   const accounts = session.ok ? await readAccounts(context, session.value, asFound) : session;
   if (!accounts.ok) return failed(accounts);
@@ -136,7 +136,7 @@ type RoleChange = { readonly before: string | null; readonly after: string | nul
 /** A release overwrites no data that may be the only copy, and leaves no second master writable. */
 async function planRole(
   context: ActionContext,
-  session: SteeringSession,
+  session: ControlConnection,
   { role }: ReleaseOrder,
   { grants }: Accounts,
 ): Promise<Step<RoleChange>> {
@@ -181,7 +181,7 @@ function loginOf(
 /** Returns the notes for the operator. */
 async function giveBackInMemory(
   context: ActionContext,
-  session: SteeringSession,
+  session: ControlConnection,
   order: ReleaseOrder,
 ): Promise<Step<readonly string[]>> {
   const accounts = await readAccounts(context, session, order.asFound);
@@ -213,7 +213,7 @@ async function giveBackInMemory(
 /** Deletes the users of pollux and writes the file. Returns the notes for the operator. */
 async function writeLastFile(
   { settings, target }: ActionContext,
-  session: SteeringSession,
+  session: ControlConnection,
   included: IncludedUsers,
 ): Promise<Step<readonly string[]>> {
   const isIncluded = (name: string): boolean =>
@@ -224,7 +224,7 @@ async function writeLastFile(
   if (!users.ok) return users;
   session.close();
   const ours = users.value.filter(({ name }) => isPolluxUser(name) && name !== WRITER_USER);
-  const writeAs = async (writer: SteeringSession, first: readonly Command[]): Promise<Step<null>> => {
+  const writeAs = async (writer: ControlConnection, first: readonly Command[]): Promise<Step<null>> => {
     const written = explainWrite(
       await transactEvenIfFull(writer, [...first, ...deleteUsers(namesOf(ours)), ...write.value.commands]),
     );
@@ -247,7 +247,7 @@ async function writeLastFile(
 }
 
 /** The address may belong to another server by now, so the operator's login does not go there. */
-async function withoutKeeper({ settings, target }: ActionContext): Promise<SteerOutcome> {
+async function withoutKeeper({ settings, target }: ActionContext): Promise<ControlOutcome> {
   const opened = await openOwner(settings, { ...target, isRequested: false });
   if (!opened.ok)
     return opened.reason === 'refused'
@@ -263,7 +263,7 @@ async function withoutKeeper({ settings, target }: ActionContext): Promise<Steer
   return { kind: 'done', report: report.ok ? report.value : null, notes: [NOTES.noKeeper] };
 }
 
-export async function release(context: ActionContext, order = WITHOUT_ORDER): Promise<SteerOutcome> {
+export async function release(context: ActionContext, order = WITHOUT_ORDER): Promise<ControlOutcome> {
   const opened = await context.session();
   if (!opened.ok) return opened.code === 'notPrepared' ? withoutKeeper(context) : failed(opened);
   const session = opened.value;

@@ -2,17 +2,17 @@
  * Makes room at a full server: raises `maxclients` for a moment, and sets it back. Freeing a place instead would cost an
  * application its connection, and another client would take the place first.
  *
- * A disabled user names both limits meanwhile. So whoever steers next sets the limit back, if this node cannot.
+ * A disabled user names both limits meanwhile. So whoever controls next sets the limit back, if this node cannot.
  */
 
-import type { SteerOutcome } from '../../core/promotion/steering.ts';
+import type { ControlOutcome } from '../../core/promotion/control.ts';
 import { isPolluxUser, ROOM_MARK_PREFIX } from '../access-rules.ts';
 import { type ClientEntry, killCommand, listClients } from '../client-list.ts';
 import { isTurnedAway } from '../dial-failures.ts';
 import { setCommand } from '../managed-settings.ts';
 import { failed, type Step, taken } from '../outcome.ts';
 import { readSettings } from '../prepare.ts';
-import type { SteeringSession } from '../steering-session.ts';
+import type { ControlConnection } from '../control-connection.ts';
 import type { ActionContext } from './context.ts';
 
 /** A full server gets this many further places. Clients that were turned away rush in too, so a few would not do. */
@@ -26,16 +26,16 @@ type Room = { readonly limit: number; readonly raised: number };
 const markOf = ({ limit, raised }: Room): string => `${ROOM_MARK_PREFIX}${limit}-${raised}`;
 const MARK = new RegExp(`^${ROOM_MARK_PREFIX}(\\d{1,10})-(\\d{1,10})$`);
 
-const setLimit = (session: SteeringSession, limit: number) =>
+const setLimit = (session: ControlConnection, limit: number) =>
   session.ask(setCommand([['maxclients', String(limit)]]));
 
-async function readLimit(session: SteeringSession): Promise<Step<number>> {
+async function readLimit(session: ControlConnection): Promise<Step<number>> {
   const settings = await readSettings(session, ['maxclients']);
   return settings.ok ? taken(Number(settings.value.get('maxclients'))) : settings;
 }
 
 /** Returns the limit in force. One that an operator has set meanwhile stays. */
-async function closeRoom(session: SteeringSession, room: Room): Promise<Step<number>> {
+async function closeRoom(session: ControlConnection, room: Room): Promise<Step<number>> {
   const current = await readLimit(session);
   if (!current.ok) return current;
   const isRaised = current.value === room.raised;
@@ -45,14 +45,14 @@ async function closeRoom(session: SteeringSession, room: Room): Promise<Step<num
 }
 
 /** Sets a limit back that an interrupted action has left raised. */
-export async function closeRoomLeftOpen(session: SteeringSession): Promise<Step<unknown>> {
+export async function closeRoomLeftOpen(session: ControlConnection): Promise<Step<unknown>> {
   const users = await session.askForStrings(['ACL', 'USERS']);
   if (!users.ok) return users;
   const [, limit, raised] = users.value.flatMap((name) => MARK.exec(name) ?? []);
   return limit === undefined ? users : closeRoom(session, { limit: Number(limit), raised: Number(raised) });
 }
 
-async function openRoom(context: ActionContext, session: SteeringSession, room: Room): Promise<Step<Room>> {
+async function openRoom(context: ActionContext, session: ControlConnection, room: Room): Promise<Step<Room>> {
   const marked = context.target.marksRoom
     ? await session.ask(['ACL', 'SETUSER', markOf(room), 'off'])
     : taken(null);
@@ -69,7 +69,7 @@ async function openRoom(context: ActionContext, session: SteeringSession, room: 
 
 /** Ends the newest connections of applications beyond the limit, as far as `mayEnd` allows. */
 async function endSurplus(
-  session: SteeringSession,
+  session: ControlConnection,
   limit: number,
   mayEnd: (client: ClientEntry) => boolean,
 ): Promise<Step<unknown>> {
@@ -85,7 +85,7 @@ async function endSurplus(
 /** Keeps the room open until `enter` has ended. */
 export async function withRoom(
   context: ActionContext,
-  session: SteeringSession,
+  session: ControlConnection,
   enter: () => Promise<void>,
 ): Promise<Step<unknown>> {
   const tidied = await closeRoomLeftOpen(session);
@@ -107,8 +107,8 @@ export async function withRoom(
  */
 export async function withPlacesFreed(
   context: ActionContext,
-  promote: () => Promise<SteerOutcome>,
-): Promise<SteerOutcome> {
+  promote: () => Promise<ControlOutcome>,
+): Promise<ControlOutcome> {
   const session = await context.session();
   if (!session.ok) return failed(session);
   const [fields, outcome] = await Promise.all([session.value.info(['clients']), promote()]);
@@ -124,9 +124,9 @@ export async function withPlacesFreed(
 /** Opens a further connection beside `session`, also at a full server. */
 export async function openWithRoom(
   context: ActionContext,
-  session: SteeringSession,
-  open: () => Promise<Step<SteeringSession>>,
-): Promise<Step<SteeringSession>> {
+  session: ControlConnection,
+  open: () => Promise<Step<ControlConnection>>,
+): Promise<Step<ControlConnection>> {
   let opened = await open();
   if (opened.ok || !isTurnedAway(opened.detail)) return opened;
   await withRoom(context, session, async () => {

@@ -2,7 +2,7 @@
  * Takes the process that was identified: it gets this replica's keeper, is fenced, and is prepared anew. The fence comes
  * before the file, so a server with a read-only file stops taking writes, too.
  */
-import type { SteerAction, SteerOutcome } from '../../core/promotion/steering.ts';
+import type { ControlAction, ControlOutcome } from '../../core/promotion/control.ts';
 import { SHARED_ACCOUNTS } from '../../core/state/groups/accounts.ts';
 import { KEEPER_USER, PROBE_USER } from '../access-rules.ts';
 import { done, failed, type Step } from '../outcome.ts';
@@ -11,19 +11,19 @@ import {
   createKeeper,
   openSession,
   openUnprepared,
-  type SteeringSession,
-} from '../steering-session.ts';
+  type ControlConnection,
+} from '../control-connection.ts';
 import { refuseLivingTier } from '../tier-mark.ts';
 import { type ActionContext, expectIncarnation, transactAndReport } from './context.ts';
 import { revoke } from './fence.ts';
 
-type Take = Extract<SteerAction, { kind: 'take' }>;
+type Take = Extract<ControlAction, { kind: 'take' }>;
 
 /** The run id is read on the connection that makes the change, because the next one may reach another server. */
 async function giveKeeper(
   { settings, target }: ActionContext,
   action: Take,
-  opened: Step<SteeringSession>,
+  opened: Step<ControlConnection>,
 ): Promise<Step<unknown>> {
   if (!opened.ok) return opened;
   const session = opened.value;
@@ -56,7 +56,7 @@ async function gainAccess(context: ActionContext, action: Take): Promise<Step<un
   return { ...asOwner, detail: `${asOwner.detail}. ${advice}` };
 }
 
-export async function take(context: ActionContext, action: Take): Promise<SteerOutcome> {
+export async function take(context: ActionContext, action: Take): Promise<ControlOutcome> {
   let session = await context.session();
   if (!session.ok && session.code === 'notPrepared') {
     const gained = await gainAccess(context, action);

@@ -1,6 +1,6 @@
-/** What the upkeep of one master has found, as alerts. */
+/** What the maintenance of one master has found, as alerts. */
 import { aboutGroup } from '../../core/alerts/subject.ts';
-import type { UpkeepRequest } from '../../core/context/session-requests.ts';
+import type { MaintenanceRequest } from '../../core/context/session-requests.ts';
 import { commandFor } from '../../core/primitives/command-line.ts';
 import { counted, runsText } from '../../core/primitives/figure-text.ts';
 import type { TopicName } from '../../core/primitives/identifiers.ts';
@@ -129,7 +129,7 @@ const evictionText = ({ group, memory }: Findings): string | null =>
     ? `${group.master} is near maxmemory, and its policy ${memory.policy} evicts whole queues with their unread messages. Have it refuse writes instead: ${commandFor(group, 'group align', { set: 'maxmemory-policy=noeviction' })}`
     : null;
 
-type StreamAlert = Extract<UpkeepRequest, { type: 'streamAlerts' }>['alerts'][number];
+type StreamAlert = Extract<MaintenanceRequest, { type: 'streamAlerts' }>['alerts'][number];
 
 /** One alert for each of the first cases. The last one says how many more there are. */
 function limited<Case>(cases: readonly Case[], alertOf: (one: Case) => StreamAlert): StreamAlert[] {

@@ -1,7 +1,7 @@
 import { ROUTE_TRUSTED_MS } from '../../core/streams/queue-changes.ts';
 
-/** The pace of the upkeep. Tests and the simulator may set another. */
-export const UPKEEP_TIMING = {
+/** The pace of the maintenance. Tests and the simulator may set another. */
+export const MAINTENANCE_TIMING = {
   /** Between two rounds on one master. A topic that changes is tended in each. */
   roundMs: 1_000,
   /** A quiet topic is looked at no more often than this. */
@@ -28,7 +28,7 @@ export const UPKEEP_TIMING = {
   /** No queue retires sooner after the change-over. The second half covers a late answer of a node, and a late write. */
   changeOverMs: 2 * ROUTE_TRUSTED_MS,
 };
-export type UpkeepTiming = Readonly<typeof UPKEEP_TIMING>;
+export type MaintenanceTiming = Readonly<typeof MAINTENANCE_TIMING>;
 
 export const STREAM_LIMITS = {
   /** Queues of the whole tier in one round: this many that change, and as many quiet ones. */

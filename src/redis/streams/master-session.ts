@@ -4,11 +4,11 @@
  */
 import type { ConnectionOptions } from 'node:tls';
 import { z } from 'zod';
-import type { NodeFace, NodeStatus } from '../../core/node/face.ts';
+import type { NodeApi, NodeStatus } from '../../core/node/node-api.ts';
 import type { ClockPort } from '../../core/node/ports.ts';
 import type { GroupKey } from '../../core/primitives/identifiers.ts';
 import { accepted, type Result, refused } from '../../core/primitives/refusal.ts';
-import { reigningMaster, writeTermsOf } from '../../core/routing/route.ts';
+import { masterOfCurrentEpoch, writeTermsOf } from '../../core/routing/route.ts';
 import { accountsVersionOf } from '../../core/state/groups/accounts.ts';
 import type { BrokerGroup, MetadataState, Replica } from '../../core/state/state.ts';
 import { derivePassword, KEEPER_USER, STREAMS_USER, streamsRules } from '../access-rules.ts';
@@ -21,14 +21,14 @@ import { STREAM_LIMITS } from './limits.ts';
 
 export type AccessSettings = { readonly steeringSecret: string; readonly tls: ConnectionOptions | null };
 export type AccessPorts = {
-  readonly face: Pick<NodeFace, 'state' | 'status' | 'isCurrent'>;
+  readonly nodeApi: Pick<NodeApi, 'state' | 'status' | 'isCurrent'>;
   readonly clock: ClockPort;
   readonly openConnection: OpenConnection;
 };
 
 /** As much of a node as a session reads. The governance worker has no more. */
-type SessionPorts = Omit<AccessPorts, 'face'> & {
-  readonly face: Pick<NodeFace, 'isCurrent'> & {
+type SessionPorts = Omit<AccessPorts, 'nodeApi'> & {
+  readonly nodeApi: Pick<NodeApi, 'isCurrent'> & {
     state(): Pick<MetadataState, 'tierId' | 'featureLevel' | 'groups'>;
     status(): Pick<NodeStatus, 'node'>;
   };
@@ -64,19 +64,19 @@ export const script = (source: string, keys: readonly string[], values: readonly
   ...values,
 ];
 
-type Reign = { readonly group: BrokerGroup; readonly master: Replica };
+type EpochRecord = { readonly group: BrokerGroup; readonly master: Replica };
 
 const notActive = (key: GroupKey): Result<never> =>
   refused('notActive', `${key} has no master at the moment, or is changing it. Try again shortly.`);
 
 function refusalOf(
-  { face }: SessionPorts,
-  { group, master }: Reign,
+  { nodeApi }: SessionPorts,
+  { group, master }: EpochRecord,
   { kind, detail }: CallFailure,
 ): Result<never> {
   const server = `${master.id}, the master of ${group.name}`;
   if (kind !== 'answeredError')
-    return refused('brokerUnreachable', `${face.status().node} gets no answer from ${server}: ${detail}.`);
+    return refused('brokerUnreachable', `${nodeApi.status().node} gets no answer from ${server}: ${detail}.`);
   if (/\bOOM\b/.test(detail))
     return refused('brokerFull', `The memory of ${server}, is full; \`pollux status\` says what helps.`);
   const advice = /unknown (Redis )?command/i.test(detail) ? ` ${RENAME_ADVICE}.` : '';
@@ -85,14 +85,14 @@ function refusalOf(
 
 export class MasterSession {
   readonly #ports: SessionPorts;
-  readonly #reign: Reign;
+  readonly #epochRecord: EpochRecord;
   readonly #connection: Connection;
   readonly #password: string;
   #hasKeys = false;
 
-  private constructor(ports: SessionPorts, reign: Reign, connection: Connection, password: string) {
+  private constructor(ports: SessionPorts, epochRecord: EpochRecord, connection: Connection, password: string) {
     this.#ports = ports;
-    this.#reign = reign;
+    this.#epochRecord = epochRecord;
     this.#connection = connection;
     this.#password = password;
   }
@@ -103,9 +103,9 @@ export class MasterSession {
     ports: SessionPorts,
     key: GroupKey,
   ): Promise<Result<MasterSession>> {
-    const state = ports.face.state();
+    const state = ports.nodeApi.state();
     const group = state.groups.get(key);
-    const master = group === undefined ? null : reigningMaster(group);
+    const master = group === undefined ? null : masterOfCurrentEpoch(group);
     if (group === undefined || master === null) return notActive(key);
     const scope = { group: key, replica: master.id, version: accountsVersionOf(state) };
     const passwordOf = (user: string): string => derivePassword(settings.steeringSecret, scope, user);
@@ -113,7 +113,7 @@ export class MasterSession {
       address: master.endpoints.client,
       credentials: { username: KEEPER_USER, password: passwordOf(KEEPER_USER) },
       tls: settings.tls,
-      timeoutMs: REDIS_LIMITS.steerConnectTimeoutMs,
+      timeoutMs: REDIS_LIMITS.controlConnectTimeoutMs,
       readsData: true,
     });
     return opened.ok
@@ -122,7 +122,7 @@ export class MasterSession {
   }
 
   get group(): BrokerGroup {
-    return this.#reign.group;
+    return this.#epochRecord.group;
   }
 
   /** False until a look has found a key. No key may be asked for until then. */
@@ -143,23 +143,23 @@ export class MasterSession {
     const text = await this.ask(['INFO', 'server', 'replication', 'memory', 'keyspace'], textReply);
     if (!text.ok) return text;
     const info = parseInfo(text.value);
-    if (info.get('role') !== 'master' || info.get('run_id') !== this.#reign.master.incarnation)
+    if (info.get('role') !== 'master' || info.get('run_id') !== this.#epochRecord.master.incarnation)
       return notActive(this.group.key);
     const entered = this.#hasKeys || !(createsKeys || info.has('db0')) ? text : await this.#enter();
     return entered.ok ? accepted(info) : entered;
   }
 
-  /** Sends nothing once the reign has ended, the group is released, or this node cannot tell. */
+  /** Sends nothing once the epoch has ended, the group is released, or this node cannot tell. */
   async ask<Value>(command: Command, reply: z.ZodType<Value>): Promise<Result<Value>> {
     if (this.#currentGroup() === null) return notActive(this.group.key);
-    if (!this.#ports.face.isCurrent())
+    if (!this.#ports.nodeApi.isCurrent())
       return refused('stale', 'This node cannot confirm that it is current. Ask another one, with --node.');
     const answer = await this.#connection.call(command, STREAM_LIMITS.commandTimeoutMs);
-    if (!answer.ok) return refusalOf(this.#ports, this.#reign, answer);
+    if (!answer.ok) return refusalOf(this.#ports, this.#epochRecord, answer);
     const parsed = reply.safeParse(answer.value);
     return parsed.success
       ? accepted(parsed.data)
-      : refused('brokerRefused', `${this.#reign.master.id} answers ${command[0]} in an unknown form.`);
+      : refused('brokerRefused', `${this.#epochRecord.master.id} answers ${command[0]} in an unknown form.`);
   }
 
   /** By the master's own clock, which makes the entry ids. */
@@ -181,7 +181,7 @@ export class MasterSession {
   async #enter(): Promise<Result<unknown>> {
     const users = await this.ask(['ACL', 'USERS'], z.array(textReply));
     if (!users.ok) return users;
-    if (otherTierMarks(users.value, this.#ports.face.state().tierId ?? '').length > 0)
+    if (otherTierMarks(users.value, this.#ports.nodeApi.state().tierId ?? '').length > 0)
       return notActive(this.group.key);
     const made = await this.ask(['ACL', 'SETUSER', STREAMS_USER, ...streamsRules(this.#password)], textReply);
     const login = made.ok ? await this.ask(['AUTH', STREAMS_USER, this.#password], textReply) : made;
@@ -190,7 +190,7 @@ export class MasterSession {
   }
 
   #currentGroup(): BrokerGroup | null {
-    const group = this.#ports.face.state().groups.get(this.group.key);
-    return group?.epoch === this.group.epoch && reigningMaster(group) !== null ? group : null;
+    const group = this.#ports.nodeApi.state().groups.get(this.group.key);
+    return group?.epoch === this.group.epoch && masterOfCurrentEpoch(group) !== null ? group : null;
   }
 }

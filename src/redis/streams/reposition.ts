@@ -67,7 +67,7 @@ const keysOf = ({ stream }: Queue, { consumerGroup }: Reposition): string[] => [
 
 async function queuesOf(masters: Masters, topic: Topic, consumerGroup: string): Promise<Result<Queue[]>> {
   const parts = await allOf(
-    managedGroupsOf(masters.face.state(), topic).map((key) =>
+    managedGroupsOf(masters.nodeApi.state(), topic).map((key) =>
       masters.atMaster(key, async (session) => {
         const streams = await findStreams(session, topic);
         return streams.ok ? accepted(streams.value.map((stream) => ({ session, topic, stream }))) : streams;

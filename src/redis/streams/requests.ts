@@ -50,10 +50,10 @@ type Visit = AccessPorts & {
   atMaster<Value>(key: GroupKey, work: Work<Value>): Promise<Result<Value>>;
 };
 
-function withOtherNodes({ face }: AccessPorts, refusal: Refusal): Result<never> {
+function withOtherNodes({ nodeApi }: AccessPorts, refusal: Refusal): Result<never> {
   if (refusal.code !== 'brokerUnreachable') return { ok: false, refusal };
-  const { sites, members } = face.state();
-  const { node, site } = face.status();
+  const { sites, members } = nodeApi.state();
+  const { node, site } = nodeApi.status();
   const other = [...members.values()].find((one) => one.name !== node && sites.get(one.site)?.kind === 'idc');
   const why =
     sites.get(site)?.kind === 'witness' ? ' It is the witness, which may have no route to servers.' : '';
@@ -101,7 +101,7 @@ function visitsOf(settings: AccessSettings, ports: AccessPorts, catalog: Catalog
 }
 
 const atEachMaster = <Value>(visit: Visit, topic: Topic, work: Work<Value>): Promise<Result<Value>>[] =>
-  managedGroupsOf(visit.face.state(), topic).map((key) => visit.atMaster(key, work));
+  managedGroupsOf(visit.nodeApi.state(), topic).map((key) => visit.atMaster(key, work));
 
 const valuesOf = <Value>(results: readonly Result<Value>[]): Value[] =>
   results.flatMap((one) => (one.ok ? [one.value] : []));
@@ -207,7 +207,7 @@ async function deadLetters(
   const problems = problemsOf(results);
   if (parts.length === 0 && problems[0] !== undefined) return { ok: false, refusal: problems[0] };
   const total = sum(parts.map((part) => part.total));
-  const isKnown = total > 0 || ownerOf(visit.face.state(), of.topic, of.consumerGroup) !== null;
+  const isKnown = total > 0 || ownerOf(visit.nodeApi.state(), of.topic, of.consumerGroup) !== null;
   // An empty list for a mistyped name would read as good news.
   const found = isKnown ? null : await allOf(partsOf(visit, of.topic));
   if (
@@ -226,7 +226,7 @@ async function atMasterOf<Value>(
   id: string,
   work: Work<Value>,
 ): Promise<Result<Value>> {
-  const key = managedGroupsOf(visit.face.state(), of.topic).find(
+  const key = managedGroupsOf(visit.nodeApi.state(), of.topic).find(
     (one) => one === `${of.topic.cluster}/${partsOfId(id).group}`,
   );
   return key === undefined ? refuseUnknownDeadLetter(of, id) : visit.atMaster(key, work);
@@ -265,7 +265,7 @@ async function changeObstacles(
 }
 
 export function createStreamsPort(settings: AccessSettings, ports: AccessPorts): StreamsPort {
-  const catalog = catalogOf(() => ports.face.state());
+  const catalog = catalogOf(() => ports.nodeApi.state());
   const forOperator = visitsOf(settings, ports, catalog);
   return {
     changeObstacles: (topic) => forOperator((visit) => changeObstacles(visit, topic)),

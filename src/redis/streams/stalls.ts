@@ -11,7 +11,7 @@ import type { Topic } from '../../core/state/state.ts';
 import { isLater } from '../../core/streams/entry-ids.ts';
 import { CUT_FIELDS, cutKey, ownerKey } from '../../core/streams/keys.ts';
 import { type FoundStream, sum } from './catalog.ts';
-import type { UpkeepTiming } from './limits.ts';
+import type { MaintenanceTiming } from './limits.ts';
 import { allOf, type MasterSession, textReply } from './master-session.ts';
 
 /** One consumer group on one queue that has messages left for it. */
@@ -34,7 +34,7 @@ type Look = {
   readonly streams: readonly FoundStream[];
   /** By Stream. */
   readonly lastIds: ReadonlyMap<string, string>;
-  readonly timing: UpkeepTiming;
+  readonly timing: MaintenanceTiming;
   readonly nowMs: number;
 };
 
@@ -81,7 +81,7 @@ export function followProgress(look: Look, before: readonly Progress[]): Promise
 }
 
 /** One for each consumer group. */
-export function stallsOf(topic: Topic, progress: readonly Progress[], timing: UpkeepTiming): Stall[] {
+export function stallsOf(topic: Topic, progress: readonly Progress[], timing: MaintenanceTiming): Stall[] {
   const stalled = progress.filter(({ stalledAt }) => stalledAt !== null);
   return [...new Set(stalled.map(({ consumerGroup }) => consumerGroup))].map((consumerGroup) => {
     const own = stalled.filter((one) => one.consumerGroup === consumerGroup);

@@ -12,7 +12,7 @@ import { queueOfKey, streamKey, streamKeyPattern, undeclaredNote } from '../../c
 import { POSITIONS_SCRIPT } from '../../core/streams/trimming.ts';
 import { positionsReply } from './backlogs.ts';
 import { type Catalog, queueCountOn } from './catalog.ts';
-import { STREAM_LIMITS, type UpkeepTiming } from './limits.ts';
+import { STREAM_LIMITS, type MaintenanceTiming } from './limits.ts';
 import { allOf, type MasterSession, script, textReply } from './master-session.ts';
 import { readNote, writeNote } from './notes.ts';
 
@@ -37,7 +37,7 @@ export const placeholderTopic = (cluster: ClusterName, name: TopicName): Topic =
 });
 
 type Queue = { readonly topic: TopicName; readonly queue: number };
-type Ports = { readonly catalog: Catalog; readonly timing: UpkeepTiming; nowMs(): number };
+type Ports = { readonly catalog: Catalog; readonly timing: MaintenanceTiming; nowMs(): number };
 
 const scanReply = z.tuple([textReply, z.array(textReply)]);
 const NO_TOPICS: readonly Topic[] = [];

@@ -12,7 +12,7 @@ import { EXTENT_SCRIPT, WRITE_FIELD_SCRIPT } from '../../core/streams/trimming.t
 import type { DriverLogger } from '../redis-driver.ts';
 import type { Loss } from './alerts.ts';
 import { type Catalog, consumerGroupsOn, type FoundStream, sum } from './catalog.ts';
-import type { UpkeepTiming } from './limits.ts';
+import type { MaintenanceTiming } from './limits.ts';
 import { allOf, entryIdReply, integerReply, type MasterSession, script } from './master-session.ts';
 import { limitsOf } from './retention.ts';
 
@@ -66,7 +66,7 @@ async function lookAt(
 
 type Ports = {
   readonly catalog: Catalog;
-  readonly timing: UpkeepTiming;
+  readonly timing: MaintenanceTiming;
   readonly logger: Pick<DriverLogger, 'warn'>;
   nowMs(): number;
 };

@@ -7,7 +7,7 @@ import { recordOf } from '../../core/state/groups/user-record.ts';
 import type { ActionContext } from '../actions/context.ts';
 import { type Step, taken } from '../outcome.ts';
 import { readSettings } from '../prepare.ts';
-import type { SteeringSession } from '../steering-session.ts';
+import type { ControlConnection } from '../control-connection.ts';
 import { renewUsersIfBehind } from './renewal.ts';
 import { openPassword, readAccessList, userAmong } from './server-users.ts';
 
@@ -32,7 +32,7 @@ export function withChangedLogins(context: ActionContext): ActionContext {
 /** Gives a server what it has missed, and lets its `requirepass` name the password that `default` really has. */
 export async function settleUsersForRelease(
   context: ActionContext,
-  session: SteeringSession,
+  session: ControlConnection,
 ): Promise<Step<unknown>> {
   if (recordOf(context.target).revision === 0) return taken(null);
   const report = await session.report();

@@ -4,7 +4,7 @@
  */
 
 import type { Incarnation } from '../../core/primitives/identifiers.ts';
-import type { Finding } from '../../core/promotion/steering.ts';
+import type { Finding } from '../../core/promotion/control.ts';
 import {
   ANY_PASSWORD,
   addPasswords,
@@ -19,7 +19,7 @@ import {
 import { type AccessEntry, syncSetVersionOf } from '../access-rules.ts';
 import type { Command } from '../connections.ts';
 import { type Step, taken } from '../outcome.ts';
-import type { SessionTarget, SteeringSession } from '../steering-session.ts';
+import type { SessionTarget, ControlConnection } from '../control-connection.ts';
 import {
   isPasswordRule,
   openPassword,
@@ -115,7 +115,7 @@ type Renewed = { readonly revision: number | null; readonly findings: readonly F
 /** A user that the server refuses is a finding and no failure, because it must not hold up a failover. */
 export async function renewUsers(
   context: Renewing,
-  session: SteeringSession,
+  session: ControlConnection,
   incarnation: Incarnation,
 ): Promise<Step<Renewed>> {
   const record = recordOf(context.target);
@@ -146,7 +146,7 @@ export async function renewUsers(
 /** For a server that clients are about to be sent to. It costs no round trip if its process is known to be up to date. */
 export async function renewUsersIfBehind(
   context: Renewing,
-  session: SteeringSession,
+  session: ControlConnection,
   incarnation: Incarnation,
 ): Promise<Step<unknown>> {
   const record = recordOf(context.target);

@@ -20,7 +20,7 @@ import {
 import type { Command } from '../connections.ts';
 import { type Step, stop, taken } from '../outcome.ts';
 import { openSealedText, sealText } from '../sealed-text.ts';
-import type { SteeringSession } from '../steering-session.ts';
+import type { ControlConnection } from '../control-connection.ts';
 import { digestRights, rightsArguments } from './rights.ts';
 
 /** The part of an action's context that sealing needs. What is sealed for one group opens for no other. */
@@ -52,7 +52,7 @@ export const isPasswordRule = (word: string): boolean => word === ANY_PASSWORD |
 export const passwordRules = (sealing: Sealing, passwords: readonly string[]): readonly string[] =>
   passwords.flatMap((sealed) => (sealed === ANY_PASSWORD ? sealed : (open(sealing, sealed) ?? [])));
 
-export async function readAccessList(session: SteeringSession): Promise<Step<readonly AccessEntry[]>> {
+export async function readAccessList(session: ControlConnection): Promise<Step<readonly AccessEntry[]>> {
   const lines = await session.askForStrings(['ACL', 'LIST']);
   return lines.ok ? taken(lines.value.flatMap((line) => parseAccessEntry(line) ?? [])) : lines;
 }
@@ -104,7 +104,7 @@ export function userCommands(
 /** Gives a server these users of its master, in memory. */
 export async function carryUsers(
   sealing: Sealing,
-  session: SteeringSession,
+  session: ControlConnection,
   users: readonly ServerUser[],
 ): Promise<Step<unknown>> {
   if (users.length === 0) return taken(null);

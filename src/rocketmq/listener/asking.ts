@@ -11,16 +11,16 @@ import { RESPONSE } from '../wire/codes.ts';
 import { type Answer, failure } from './answer.ts';
 import type { Call, ListenerView, Run } from './command.ts';
 
-const PATIENCE_MS = 2_500;
+const WAIT_LIMIT_MS = 2_500;
 /** Brokers wait much longer for the answer to a registration. */
-const REGISTRATION_PATIENCE_MS = 15_000;
+const REGISTRATION_TIMEOUT_MS = 15_000;
 
 const AGAIN_AFTER_MS = 100;
 
 type Terms = { readonly patienceMs: number; readonly repeated: readonly RefusalCode[] };
-const BRIEFLY: Terms = { patienceMs: PATIENCE_MS, repeated: ['noLeader'] };
+const BRIEFLY: Terms = { patienceMs: WAIT_LIMIT_MS, repeated: ['noLeader'] };
 const PATIENTLY: Terms = {
-  patienceMs: REGISTRATION_PATIENCE_MS,
+  patienceMs: REGISTRATION_TIMEOUT_MS,
   repeated: ['noLeader', 'notLeader', 'overloaded'],
 };
 
@@ -72,7 +72,7 @@ async function repeat(
   repeated: readonly RefusalCode[],
 ): Promise<ClientReply> {
   for (;;) {
-    const reply = await listener.face.submit(request);
+    const reply = await listener.nodeApi.submit(request);
     const isFinal = reply.ok || !repeated.includes(reply.refusal.code);
     if (isFinal || listener.clock.now().monotonicMs + AGAIN_AFTER_MS >= untilMs) return reply;
     await new Promise<void>((resolve) => listener.timers.after(AGAIN_AFTER_MS, resolve));

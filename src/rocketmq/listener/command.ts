@@ -1,6 +1,6 @@
 /** What a command of the listener is, and what all commands share. */
 
-import type { NodeFace } from '../../core/node/face.ts';
+import type { NodeApi } from '../../core/node/node-api.ts';
 import type { ClockPort, TimerPort } from '../../core/node/ports.ts';
 import type { SiteName } from '../../core/primitives/identifiers.ts';
 import { LIMITS } from '../../core/primitives/limits.ts';
@@ -28,7 +28,7 @@ export type Channel = {
 };
 
 /** Callers cut their connection after 3 s at the earliest, so the answer has to come before that. */
-export const CURRENT_PATIENCE_MS = 2_000;
+export const CURRENT_TIMEOUT_MS = 2_000;
 const LOOK_EVERY_MS = 25;
 
 type Waiting = { readonly untilMs: number; readonly resolve: (isCurrent: boolean) => void };
@@ -38,34 +38,34 @@ type Waiting = { readonly untilMs: number; readonly resolve: (isCurrent: boolean
  * later is better than an error, after which a client keeps its old route for half a minute. Bounded in time and number.
  */
 export class CurrentGate {
-  readonly #face: Pick<NodeFace, 'isCurrent'>;
+  readonly #nodeApi: Pick<NodeApi, 'isCurrent'>;
   readonly #clock: ClockPort;
   readonly #timers: TimerPort;
   #waiting: Waiting[] = [];
 
-  constructor(face: Pick<NodeFace, 'isCurrent'>, clock: ClockPort, timers: TimerPort) {
-    this.#face = face;
+  constructor(nodeApi: Pick<NodeApi, 'isCurrent'>, clock: ClockPort, timers: TimerPort) {
+    this.#nodeApi = nodeApi;
     this.#clock = clock;
     this.#timers = timers;
   }
 
   isCurrent(): boolean {
-    return this.#face.isCurrent();
+    return this.#nodeApi.isCurrent();
   }
 
   /** Whether the node is current, at the latest when the patience is over. */
   whenCurrent(): Promise<boolean> {
-    if (this.#face.isCurrent()) return Promise.resolve(true);
+    if (this.#nodeApi.isCurrent()) return Promise.resolve(true);
     if (this.#waiting.length >= LIMITS.rocketmqWaitingForCurrent) return Promise.resolve(false);
     return new Promise((resolve) => {
-      const untilMs = this.#clock.now().monotonicMs + CURRENT_PATIENCE_MS;
+      const untilMs = this.#clock.now().monotonicMs + CURRENT_TIMEOUT_MS;
       this.#waiting.push({ untilMs, resolve });
       if (this.#waiting.length === 1) this.#timers.after(LOOK_EVERY_MS, () => this.#look());
     });
   }
 
   #look(): void {
-    const isCurrent = this.#face.isCurrent();
+    const isCurrent = this.#nodeApi.isCurrent();
     const nowMs = this.#clock.now().monotonicMs;
     const waiting = this.#waiting;
     this.#waiting = waiting.filter(({ untilMs }) => !isCurrent && untilMs > nowMs);
@@ -133,7 +133,7 @@ export class Parsing {
 /** What all commands share. */
 export type ListenerView = {
   readonly options: RocketmqListenerOptions;
-  readonly face: NodeFace;
+  readonly nodeApi: NodeApi;
   readonly clock: ClockPort;
   readonly timers: TimerPort;
   readonly idcOfAddress: RocketmqListenerPorts['idcOfAddress'];
@@ -172,20 +172,20 @@ export type ListenerCommand = {
 export function createListenerView(
   options: RocketmqListenerOptions,
   {
-    face,
+    nodeApi,
     clock,
     timers,
     idcOfAddress,
-  }: Pick<RocketmqListenerPorts, 'face' | 'clock' | 'timers' | 'idcOfAddress'>,
+  }: Pick<RocketmqListenerPorts, 'nodeApi' | 'clock' | 'timers' | 'idcOfAddress'>,
 ): ListenerView {
   return {
     options,
-    face,
+    nodeApi,
     clock,
     timers,
     idcOfAddress,
-    knownBrokers: new KnownBrokers(face, clock),
-    gate: new CurrentGate(face, clock, timers),
+    knownBrokers: new KnownBrokers(nodeApi, clock),
+    gate: new CurrentGate(nodeApi, clock, timers),
     routes: new ReadyAnswers(),
     bodies: new ReadBodies(),
     leftOut: new LeftOutTopics(),

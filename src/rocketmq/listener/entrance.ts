@@ -6,7 +6,7 @@ import { constants } from 'node:crypto';
 import type { Socket } from 'node:net';
 import { createServer, type Server, type TLSSocket } from 'node:tls';
 import { IDLE_MS } from '../wire/connection.ts';
-import { type ListenerTls, strangerOf, type TurnedAway } from './ports.ts';
+import { type ListenerTls, foreignProtocolOf, type TurnedAway } from './ports.ts';
 
 /** At most one of the two is called. The socket of who is turned away is closed. */
 type Arrival = {
@@ -51,7 +51,7 @@ export class Entrance {
     socket.setTimeout(IDLE_MS, end);
     socket.once('data', (piece: Buffer) => {
       socket.setTimeout(0, end).pause().unshift(piece);
-      const stranger = strangerOf(piece[0] ?? 0);
+      const stranger = foreignProtocolOf(piece[0] ?? 0);
       if (stranger === 'tls' && this.#tls !== null)
         this.#shakeHands(socket, this.#tls, { onOpen, onTurnedAway });
       else if (stranger !== null) turnAway({ why: 'stranger', stranger });

@@ -4,7 +4,7 @@
  * protects a living broker from being removed by mistake.
  */
 
-import type { NodeFace } from '../../core/node/face.ts';
+import type { NodeApi } from '../../core/node/node-api.ts';
 import type { ClockPort } from '../../core/node/ports.ts';
 import type { GroupName } from '../../core/primitives/identifiers.ts';
 import { LIMITS } from '../../core/primitives/limits.ts';
@@ -25,14 +25,14 @@ type Living = { untilMs: number; channel: number };
 const identityKey = ({ cluster, name, address }: Identity): string => `${cluster}/${name}/${address}`;
 
 export class KnownBrokers {
-  readonly #face: Pick<NodeFace, 'brokerHeard'>;
+  readonly #nodeApi: Pick<NodeApi, 'brokerHeard'>;
   readonly #clock: ClockPort;
   readonly #ofChannel = new Map<number, Map<string, Spoken>>();
   /** The broker that was heard longest ago comes first. */
   readonly #living = new Map<string, Living>();
 
-  constructor(face: Pick<NodeFace, 'brokerHeard'>, clock: ClockPort) {
-    this.#face = face;
+  constructor(nodeApi: Pick<NodeApi, 'brokerHeard'>, clock: ClockPort) {
+    this.#nodeApi = nodeApi;
     this.#clock = clock;
   }
 
@@ -50,7 +50,7 @@ export class KnownBrokers {
         this.#lives(key, heard.timeoutMs, channel);
       }
     }
-    this.#face.brokerHeard(heard);
+    this.#nodeApi.brokerHeard(heard);
   }
 
   /** A body of a registration. The parts of a split one count as one sign. */
@@ -69,7 +69,7 @@ export class KnownBrokers {
     this.#ofChannel.delete(channel);
     for (const [key, { cluster, name, address }] of brokers) {
       if (this.#living.get(key)?.channel === channel) this.#living.delete(key);
-      this.#face.brokerHeard({ cluster, name, address, what: 'closed', channel });
+      this.#nodeApi.brokerHeard({ cluster, name, address, what: 'closed', channel });
     }
   }
 

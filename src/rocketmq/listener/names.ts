@@ -151,5 +151,5 @@ export function requesterSite(
 /** The IDC of a broker. The address that it registers counts before the one that it connects from. */
 export function brokerSite({ listener, channel, request }: Call, address: string): SiteName | null {
   const own = listener.idcOfAddress(address.replace(/:\d+$/, ''));
-  return requesterSite(listener.face.state(), zoneIn(request.fields).name, own ?? channel.siteByAddress);
+  return requesterSite(listener.nodeApi.state(), zoneIn(request.fields).name, own ?? channel.siteByAddress);
 }

@@ -2,7 +2,7 @@
 import type { SecureContextOptions } from 'node:tls';
 import type { AddressFilter } from '../../connections/address-ranges.ts';
 import type { ListenerGuard } from '../../connections/budget.ts';
-import type { NodeFace } from '../../core/node/face.ts';
+import type { NodeApi } from '../../core/node/node-api.ts';
 import type { ClockPort, TimerPort } from '../../core/node/ports.ts';
 import type { NodeName, SiteName } from '../../core/primitives/identifiers.ts';
 
@@ -10,7 +10,7 @@ import type { NodeName, SiteName } from '../../core/primitives/identifiers.ts';
  * What speaks at this port by mistake, told by its first byte, so that the log can say what to change. The first byte
  * of a frame's length is 0, or 1 for the largest frame. TLS is a mistake only where it is not configured.
  */
-type Stranger = 'tls' | 'proxyProtocol' | 'http' | 'unknown';
+type ForeignProtocol = 'tls' | 'proxyProtocol' | 'http' | 'unknown';
 
 const TLS_HANDSHAKE = 0x16;
 /** `P` of `PROXY` in version 1, and the first byte of version 2's signature. */
@@ -19,14 +19,14 @@ const PROXY_PROTOCOL = [0x50, 0x0d];
 const HTTP = ['G', 'H', 'C', 'D', 'O'].map((letter) => letter.charCodeAt(0));
 
 /** Null for a remoting connection. */
-export function strangerOf(firstByte: number): Stranger | null {
+export function foreignProtocolOf(firstByte: number): ForeignProtocol | null {
   if (firstByte <= 1) return null;
   if (firstByte === TLS_HANDSHAKE) return 'tls';
   if (PROXY_PROTOCOL.includes(firstByte)) return 'proxyProtocol';
   return HTTP.includes(firstByte) ? 'http' : 'unknown';
 }
 
-export const STRANGER_MEANINGS: Readonly<Record<Stranger, string>> = {
+export const UNKNOWN_SERVER_MEANINGS: Readonly<Record<ForeignProtocol, string>> = {
   tls: 'it speaks TLS, and this node has no certificate for that: set rocketmq.listenerTls',
   proxyProtocol:
     'it begins with a PROXY protocol header, which this listener does not read: switch it off at the load balancer',
@@ -64,7 +64,7 @@ export type RocketmqListenerOptions = {
 
 /** Why a connection was ended for what it sent, for the log. */
 export type TurnedAway =
-  | { readonly why: 'stranger'; readonly stranger: Stranger }
+  | { readonly why: 'stranger'; readonly stranger: ForeignProtocol }
   | { readonly why: 'plainText' }
   | { readonly why: 'malformed' | 'handshake' | 'clientCertificate'; readonly problem: string };
 
@@ -72,7 +72,7 @@ export type TurnedAway =
 export function turnedAwayText(reason: TurnedAway): string {
   switch (reason.why) {
     case 'stranger':
-      return STRANGER_MEANINGS[reason.stranger];
+      return UNKNOWN_SERVER_MEANINGS[reason.stranger];
     case 'plainText':
       return 'it speaks no TLS, and rocketmq.listenerTls.mode is enforcing: start it with -Dtls.enable=true';
     case 'malformed':
@@ -85,7 +85,7 @@ export function turnedAwayText(reason: TurnedAway): string {
 }
 
 export type RocketmqListenerPorts = {
-  readonly face: NodeFace;
+  readonly nodeApi: NodeApi;
   readonly clock: ClockPort;
   readonly timers: TimerPort;
   readonly guard: ListenerGuard;

@@ -62,7 +62,7 @@ export function outlineOf(request: Call['request'], header: RegistrationHeader, 
 /** Whether a registration holds nothing new. */
 export function isKnown(listener: ListenerView, { head, checksum }: Outline): boolean {
   if (head === null) return false;
-  const state = listener.face.state();
+  const state = listener.nodeApi.state();
   const standing = registrationStanding(state, head);
   if (!standing.ok || !standing.value.isHeadKnown) return false;
   return !standing.value.isAuthor || listener.bodies.has(state, head, checksum);
@@ -84,7 +84,7 @@ const TAKEN: Result<null> = accepted(null);
 export function register(call: Call, outline: Outline): NowOrLater<Result<null>> {
   const { listener, request } = call;
   const { header, checksum } = outline;
-  const atArrival = versionInState(listener.face.state(), header);
+  const atArrival = versionInState(listener.nodeApi.state(), header);
   return listener.turns.inTurn(header.address, () => {
     if (isKnown(listener, outline)) return noteLeftOut(listener, header, [], false);
     return andThen(readingOf(call, outline), (reading) => {
@@ -132,7 +132,7 @@ type Taking = {
 
 function read({ listener, request }: Call, { header, checksum }: Outline): Result<Reading> {
   if (bodyChecksum(request) !== checksum) return refused('invalidRequest', 'crc32 not match');
-  const state = listener.face.state();
+  const state = listener.nodeApi.state();
   const decoded = decodeRegisterBrokerBody(request, listener.bodies.pieces(state, header.name));
   if (decoded.kind === 'damaged') return refused('invalidRequest', damageText(decoded.damage));
   const { body, skipped, parsed } = decoded.value;
@@ -197,7 +197,7 @@ function versionInState(state: MetadataState, { name, address }: RegistrationHea
 function needsNoCommit(taking: Taking, checksum: number): boolean {
   const { listener, reading } = taking;
   const { head, reported, topicCount, leftOut, gone } = reading;
-  const state = listener.face.state();
+  const state = listener.nodeApi.state();
   const before = versionInState(state, head);
   if (before === null || leftOut.length + gone.length > 0) return false;
   const known = mayLeaveVersion(taking, before, checksum) ? headOf(head, before) : head;
@@ -216,7 +216,7 @@ function mayLeaveVersion(
   before: DataVersion,
   checksum: number,
 ): boolean {
-  const state = listener.face.state();
+  const state = listener.nodeApi.state();
   const { stateVersion, counter } = head.dataVersion;
   const isPart = topicCount > 1 && topicCount < (state.namedSets.get(head.name)?.topics ?? 0);
   const isNewer = before.stateVersion === stateVersion && before.counter < counter;
@@ -238,7 +238,7 @@ function isOvertaken(state: MetadataState, { reading: { head }, atArrival }: Tak
 /** What is left to commit of the registration, with these of its topics. */
 function plan(taking: Taking, reported: Reported): Result<readonly BrokerSetCommand[]> {
   const { head, topicCount, gone } = taking.reading;
-  const state = taking.listener.face.state();
+  const state = taking.listener.nodeApi.state();
   if (isOvertaken(state, taking)) return accepted(planOvertaken(state, head, reported));
   const planned = planRegistration(state, head, reported.topics, reported.staticTopics, topicCount);
   return planned.ok ? accepted([...planned.value, ...planDrops(state, head, gone)]) : planned;
@@ -259,8 +259,8 @@ async function leftToLeader(taking: Taking, bytes: number): Promise<Result<null>
   const leftMs = Math.min(LEFT_TO_LEADER_MS + bytes * LEFT_TO_LEADER_PER_BYTE_MS, LEFT_TO_LEADER_AT_MOST_MS);
   const untilMs = listener.clock.now().monotonicMs + leftMs;
   const remainingMs = (): number => Math.max(0, untilMs - listener.clock.now().monotonicMs);
-  while (listener.face.status().role !== 'leader' && remainingMs() > 0) {
-    const state = listener.face.state();
+  while (listener.nodeApi.status().role !== 'leader' && remainingMs() > 0) {
+    const state = listener.nodeApi.state();
     const standing = registrationStanding(state, head, topicCount);
     if (!standing.ok) return standing;
     if (standing.value.isHeadKnown || isOvertaken(state, taking)) {
@@ -277,10 +277,10 @@ async function leftToLeader(taking: Taking, bytes: number): Promise<Result<null>
  * with thousands of topics each, so the commits of others wake nobody.
  */
 function nextChange(
-  { listener: { face, timers }, reading: { head } }: Taking,
+  { listener: { nodeApi, timers }, reading: { head } }: Taking,
   withinMs: number,
 ): Promise<void> {
-  const entries = () => [face.state().registrations.get(head.address), face.state().namedSets.get(head.name)];
+  const entries = () => [nodeApi.state().registrations.get(head.address), nodeApi.state().namedSets.get(head.name)];
   const before = entries();
   return new Promise((resolve) => {
     const end = (): void => {
@@ -289,8 +289,8 @@ function nextChange(
       resolve();
     };
     const stopTimer = timers.after(Math.ceil(withinMs), end);
-    const stopListening = face.onApplied(() => {
-      if (entries().some((entry, at) => entry !== before[at]) || face.status().role === 'leader') end();
+    const stopListening = nodeApi.onApplied(() => {
+      if (entries().some((entry, at) => entry !== before[at]) || nodeApi.status().role === 'leader') end();
     });
   });
 }
@@ -314,14 +314,14 @@ const isFull = (outcome: Result<null>): boolean => !outcome.ok && outcome.refusa
 async function commitWhatFits(taking: Taking): Promise<Result<'noRoom' | null>> {
   const { listener, reading } = taking;
   const { head, reported } = reading;
-  const noted = listener.face.state().namedSets.get(head.name)?.leftOut?.named ?? [];
+  const noted = listener.nodeApi.state().namedSets.get(head.name)?.leftOut?.named ?? [];
   // A full tier would refuse the same large command at every registration.
   const all = noted.some(({ why }) => why === 'noRoom') ? null : await commit(taking, reported);
   if (all !== null && !isFull(all)) return all;
   const bare = await commit(taking, NO_TOPICS);
   if (!bare.ok) return bare;
-  const news = newsIn(listener.face.state(), head.name, reported);
-  const names = cheapestFirst(listener.face.state(), head, news);
+  const news = newsIn(listener.nodeApi.state(), head.name, reported);
+  const names = cheapestFirst(listener.nodeApi.state(), head, news);
   let [from, portion, wasRefused] = [0, 1, false];
   while (from < names.length && portion > 0) {
     const chosen = new Set(names.slice(from, from + portion));
@@ -352,7 +352,7 @@ function cheapestFirst(state: MetadataState, { name }: RegistrationHead, news: R
 /** After the commit: finds what the state still lacks of the body. */
 function conclude(taking: Taking, checksum: number, hadNoRoom: boolean): NowOrLater<Result<null>> {
   const { head, reported, leftOut } = taking.reading;
-  const state = taking.listener.face.state();
+  const state = taking.listener.nodeApi.state();
   const standing = registrationStanding(state, head);
   if (!standing.ok || !standing.value.isHeadKnown || !standing.value.isAuthor) return TAKEN;
   const news = newsIn(state, head.name, reported);
@@ -369,7 +369,7 @@ function remember(
   lacking: ReadonlySet<string>,
   leftOut: readonly LeftOutTopic[],
 ): NowOrLater<Result<null>> {
-  const state = listener.face.state();
+  const state = listener.nodeApi.state();
   const held = parsed.filter(({ names }) => lacking.size === 0 || !names.some((one) => lacking.has(one)));
   listener.bodies.keep(state, head, {
     skipped,
@@ -387,7 +387,7 @@ function noteLeftOut(
   topics: readonly LeftOutTopic[],
   isWhole: boolean,
 ): NowOrLater<Result<null>> {
-  const state = listener.face.state();
+  const state = listener.nodeApi.state();
   const set = state.namedSets.get(name);
   if (set === undefined || topicAuthorOf(set) !== address || state.featureLevel < REGISTRATIONS_LEVEL)
     return TAKEN;

@@ -7,12 +7,12 @@ import { pauseMs } from '../../core/primitives/instant.ts';
 import type { Refusal, Result } from '../../core/primitives/refusal.ts';
 import {
   ALLOCATION_RULE,
-  type ConsumerOrders,
+  type ConsumerAssignment,
   type ConsumerReport,
   DEFAULT_RETRY_POLICY,
   type Queue,
   queuesIn,
-  type SessionOrders,
+  type SessionAssignment,
   setsOf,
 } from '../../core/streams/session-messages.ts';
 import type { LeaseStandby, OpenBrokerLink, TierPort, TimePort } from '../ports.ts';
@@ -52,7 +52,7 @@ export class GroupMember {
   readonly #routeSleepers: ReadonlyMap<string, Sleeper>;
   readonly #closeSleeper: Sleeper;
   readonly #groupStart: GroupStart;
-  #orders: ConsumerOrders = { queues: [], isPaused: false, retry: DEFAULT_RETRY_POLICY, maxInFlight: null };
+  #orders: ConsumerAssignment = { queues: [], isPaused: false, retry: DEFAULT_RETRY_POLICY, maxInFlight: null };
   #toldQueues: string | null = null;
   #routesIndex: number | null = null;
   #hasSessions = true;
@@ -76,7 +76,7 @@ export class GroupMember {
         application: settings.application,
         idc: settings.idc,
         describe: () => ({ topics: settings.topics, consumer: this.#report() }),
-        onOrders: (orders) => this.#onOrders(orders),
+        onAssignment: (orders) => this.#onAssignment(orders),
         onRefusal: (refusal) => this.#onRefusal(refusal),
         onProblem: tell,
         onNoSessions: () => {
@@ -144,7 +144,7 @@ export class GroupMember {
     };
   }
 
-  #onOrders({ consumer, routesIndex }: SessionOrders): void {
+  #onAssignment({ consumer, routesIndex }: SessionAssignment): void {
     this.#hasSessions = true;
     if (this.#routesIndex !== routesIndex) this.#refreshRoutes();
     this.#routesIndex = routesIndex;
@@ -159,7 +159,7 @@ export class GroupMember {
       this.#obey({ ...this.#orders, queues: [] });
   }
 
-  #obey(orders: ConsumerOrders): void {
+  #obey(orders: ConsumerAssignment): void {
     if (this.#closing !== null) return;
     const { onEvent } = this.#settings;
     const isPauseNews = orders.isPaused !== this.#orders.isPaused;

@@ -101,7 +101,7 @@ export class MasterReader implements QueueHost {
       .sort((left, right) => Number(left.topic > right.topic) - Number(left.topic < right.topic));
   }
 
-  /** Null between two reigns. */
+  /** Null between two epochs. */
   follow(master: Master | null): void {
     if (JSON.stringify(master) === JSON.stringify(this.#master)) return;
     this.#disconnect('the route has changed');

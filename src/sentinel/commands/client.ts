@@ -9,7 +9,7 @@ import { type Call, type Command, MANY, NO_PERMISSION, unknownSubcommand, wrongN
 type ClientFilter = {
   readonly fits: (session: Session) => boolean;
   /** True leaves out the calling client. */
-  readonly skipsAsker: boolean;
+  readonly skipsRequester: boolean;
 };
 
 type Fits = ClientFilter['fits'];
@@ -56,26 +56,26 @@ function fitsOne(name: string, value: string): Fits | Reply {
 
 /** Parses the words behind CLIENT KILL. */
 function killFilter(words: readonly string[]): ClientFilter | Reply {
-  let skipsAsker = true;
+  let skipsRequester = true;
   const all: Fits[] = [];
   for (let at = 0; at < words.length; at += 2) {
     const [name = '', value] = words.slice(at, at + 2);
     if (value === undefined) return SYNTAX;
     if (name.toLowerCase() === 'skipme') {
       if (!/^(yes|no)$/i.test(value)) return SYNTAX;
-      skipsAsker = /^yes$/i.test(value);
+      skipsRequester = /^yes$/i.test(value);
       continue;
     }
     const fits = fitsOne(name, value);
     if (typeof fits !== 'function') return fits;
     all.push(fits);
   }
-  return { fits: (session) => all.every((fits) => fits(session)), skipsAsker };
+  return { fits: (session) => all.every((fits) => fits(session)), skipsRequester };
 }
 
 /** Parses the words behind CLIENT LIST: none, a type, or any number of ids. */
 function listFilter([name, ...values]: readonly string[]): ClientFilter | Reply {
-  const of = (fits: Fits): ClientFilter => ({ fits, skipsAsker: false });
+  const of = (fits: Fits): ClientFilter => ({ fits, skipsRequester: false });
   if (name === undefined) return of(() => true);
   const [first] = values;
   if (first === undefined) return SYNTAX;
@@ -178,7 +178,7 @@ function kill(call: Call, rest: readonly string[]): Reply {
   const filter = isBare ? killFilter(['addr', address, 'skipme', 'no']) : killFilter(rest);
   if ('kind' in filter) return filter;
   const found = [...listener.sessions()].filter(
-    (one) => filter.fits(one) && !(filter.skipsAsker && one.id === session.id),
+    (one) => filter.fits(one) && !(filter.skipsRequester && one.id === session.id),
   );
   if (user.operator === null && found.some(({ id }) => id !== session.id)) return NO_PERMISSION;
   for (const one of found) {

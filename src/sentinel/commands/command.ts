@@ -3,7 +3,7 @@
  * other change to the node.
  */
 
-import type { NodeFace } from '../../core/node/face.ts';
+import type { NodeApi } from '../../core/node/node-api.ts';
 import type { ClockPort } from '../../core/node/ports.ts';
 import type { TokenBarrier } from '../../core/node/token-barrier.ts';
 import type { Refusal } from '../../core/primitives/refusal.ts';
@@ -17,7 +17,7 @@ import type { SentinelUser, Session, UserRegistry } from '../users.ts';
 /** What all commands share. */
 export type ListenerView = {
   readonly options: SentinelListenerOptions;
-  readonly face: NodeFace;
+  readonly nodeApi: NodeApi;
   readonly clock: ClockPort;
   /** Asks servers of groups that are not declared yet. */
   readonly sentinels: SentinelListenerPorts['sentinels'];
@@ -90,7 +90,7 @@ export function sendAway({ session }: Call, reply: Reply): Reply {
 export const whileCurrent =
   (run: Command['run']): Command['run'] =>
   (call) =>
-    call.listener.face.isCurrent() ? run(call) : sendAway(call, NOT_CURRENT);
+    call.listener.nodeApi.isCurrent() ? run(call) : sendAway(call, NOT_CURRENT);
 
 export const unknownSubcommand = (command: string, name: string): Reply =>
   error(`ERR unknown subcommand '${name.slice(0, 128)}'. Try ${command} HELP.`);
@@ -102,7 +102,7 @@ export const NO_SUCH_MASTER = error('ERR No such master with that name');
 
 /** The group that the first word names, if this user may see it. */
 export const namedGroup = ({ listener, user, words: [name = ''] }: Call): BrokerGroup | null =>
-  listener.directory.find(listener.face.state(), user, name);
+  listener.directory.find(listener.nodeApi.state(), user, name);
 
 /** The Redis version that clients are told. This listener was compared with the Sentinel of that version. */
 export const SERVER_VERSION = '7.0.15';

@@ -11,8 +11,8 @@ import { type Call, type Command, type ListenerView, NOT_CURRENT, namedGroup, se
 const SWITCH_HOLD_MS = 400;
 
 /** The group with the master that this node may name; null if there is none. */
-function shown({ face }: ListenerView, group: BrokerGroup): BrokerGroup | null {
-  const standing = face.masterStanding(group.key);
+function shown({ nodeApi }: ListenerView, group: BrokerGroup): BrokerGroup | null {
+  const standing = nodeApi.masterStanding(group.key);
   if (standing.kind === 'unproven') return null;
   if (standing.kind !== 'proven') return group;
   const isAsKnown = standing.master === group.master && group.phase.kind === 'active';
@@ -21,11 +21,11 @@ function shown({ face }: ListenerView, group: BrokerGroup): BrokerGroup | null {
 
 /** A client that misses its group in a list asks another node. */
 export const shownGroups = ({ listener, user }: Call): BrokerGroup[] =>
-  listener.directory.list(listener.face.state(), user).flatMap((group) => shown(listener, group) ?? []);
+  listener.directory.list(listener.nodeApi.state(), user).flatMap((group) => shown(listener, group) ?? []);
 
 function provesAnyMaster({ listener, user }: Call): boolean {
-  const { directory, face } = listener;
-  for (const group of face.state().groups.values()) {
+  const { directory, nodeApi } = listener;
+  for (const group of nodeApi.state().groups.values()) {
     if (directory.serves(group) && sees(user, directory.nameOf(group)) && shown(listener, group) !== null)
       return true;
   }
@@ -36,14 +36,14 @@ function provesAnyMaster({ listener, user }: Call): boolean {
 export const whileOfUse =
   (run: Command['run']): Command['run'] =>
   (call) =>
-    call.listener.face.isCurrent() || provesAnyMaster(call) ? run(call) : sendAway(call, NOT_CURRENT);
+    call.listener.nodeApi.isCurrent() || provesAnyMaster(call) ? run(call) : sendAway(call, NOT_CURRENT);
 
 /** For commands whose first word names a group. Only a current node can say that there is no such group. */
 export const aboutGroup =
   (unknown: Reply, run: (call: Call, group: BrokerGroup) => Reply): Command['run'] =>
   (call) => {
     const named = namedGroup(call);
-    if (named === null && call.listener.face.isCurrent()) return unknown;
+    if (named === null && call.listener.nodeApi.isCurrent()) return unknown;
     const group = named === null ? null : shown(call.listener, named);
     return group === null ? sendAway(call, NOT_CURRENT) : run(call, group);
   };
@@ -51,18 +51,18 @@ export const aboutGroup =
 /** Phases that have outlasted a whole hold. Nobody waits for a failover that stands still. */
 const stuckPhases = new WeakSet<GroupPhase>();
 
-function isBetweenReigns({ face }: ListenerView, key: GroupKey): boolean {
-  const phase = face.state().groups.get(key)?.phase;
-  return phase !== undefined && phase.kind !== 'active' && face.isCurrent() && !stuckPhases.has(phase);
+function isBetweenEpochs({ nodeApi }: ListenerView, key: GroupKey): boolean {
+  const phase = nodeApi.state().groups.get(key)?.phase;
+  return phase !== undefined && phase.kind !== 'active' && nodeApi.isCurrent() && !stuckPhases.has(phase);
 }
 
-export const awaitsSlaves = ({ face }: ListenerView, key: GroupKey): boolean =>
-  face.masterStanding(key).kind === 'awaitsSlaves';
+export const awaitsSlaves = ({ nodeApi }: ListenerView, key: GroupKey): boolean =>
+  nodeApi.masterStanding(key).kind === 'awaitsSlaves';
 
 async function awaitSwitch(listener: ListenerView, { key, phase }: BrokerGroup): Promise<void> {
-  const { held, face } = listener;
-  await held.until(() => !isBetweenReigns(listener, key), SWITCH_HOLD_MS);
-  if (face.state().groups.get(key)?.phase === phase) stuckPhases.add(phase);
+  const { held, nodeApi } = listener;
+  await held.until(() => !isBetweenEpochs(listener, key), SWITCH_HOLD_MS);
+  if (nodeApi.state().groups.get(key)?.phase === phase) stuckPhases.add(phase);
   await held.until(() => !awaitsSlaves(listener, key), SLAVES_AWAITED_MS);
 }
 
@@ -76,6 +76,6 @@ export const afterSwitch =
     const { listener } = call;
     const group = groupOf(call);
     const isSwitching =
-      group !== null && (isBetweenReigns(listener, group.key) || awaitsSlaves(listener, group.key));
+      group !== null && (isBetweenEpochs(listener, group.key) || awaitsSlaves(listener, group.key));
     return isSwitching ? awaitSwitch(listener, group).then(() => run(call)) : run(call);
   };

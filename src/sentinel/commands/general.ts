@@ -17,14 +17,14 @@ const uptimeSeconds = ({ listener }: Call): number =>
 const SECTIONS: Readonly<Record<string, (call: Call) => Lines>> = {
   server: (call) => {
     const { listener } = call;
-    const status = listener.face.status();
+    const status = listener.nodeApi.status();
     return [
       ['redis_version', SERVER_VERSION],
       ['redis_mode', 'sentinel'],
       ['os', `${type()} ${release()} ${machine()}`],
       ['arch_bits', /64|s390x/.test(process.arch) ? 64 : 32],
       ['process_id', process.pid],
-      ['run_id', nodeId(listener.face.state().tierId ?? '', listener.options.self)],
+      ['run_id', nodeId(listener.nodeApi.state().tierId ?? '', listener.options.self)],
       ['tcp_port', splitAddress(call.session.localAddress).port],
       ['server_time_usec', Math.round(listener.clock.now().wallMs * 1_000)],
       ['uptime_in_seconds', uptimeSeconds(call)],
@@ -44,7 +44,7 @@ const SECTIONS: Readonly<Record<string, (call: Call) => Lines>> = {
       ['pubsub_clients', sessions.filter((session) => subscriptionsOf(session) > 0).length],
     ];
   },
-  stats: ({ listener: { totals, sessions, face } }) => {
+  stats: ({ listener: { totals, sessions, nodeApi } }) => {
     const distinct = (kind: 'channels' | 'patterns'): number =>
       new Set([...sessions()].flatMap((session) => [...session[kind]])).size;
     return [
@@ -56,7 +56,7 @@ const SECTIONS: Readonly<Record<string, (call: Call) => Lines>> = {
       ['pubsub_channels', distinct('channels')],
       ['pubsub_patterns', distinct('patterns')],
       ['total_error_replies', totals.errors],
-      ['pollux_applied_index', face.status().appliedIndex],
+      ['pollux_applied_index', nodeApi.status().appliedIndex],
     ];
   },
   cpu: () => {

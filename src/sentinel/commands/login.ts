@@ -14,7 +14,7 @@ const NO_PASSWORD = error(
 
 /** Logs the client in; null if that worked. */
 function logIn({ listener, session }: Call, name: string, password: string): Reply | null {
-  const user = listener.users.authenticate(name, password, listener.face.state().tokens);
+  const user = listener.users.authenticate(name, password, listener.nodeApi.state().tokens);
   if (user === null) {
     listener.onRefusedLogin(session, 'a wrong user or password');
     return WRONG_PASSWORD;
@@ -32,7 +32,7 @@ export const auth: Command = {
     const { listener, words } = call;
     const [first = '', second] = words;
     if (second !== undefined) return logIn(call, first, second) ?? OK;
-    const user = listener.users.authenticate(DEFAULT_USER, first, listener.face.state().tokens);
+    const user = listener.users.authenticate(DEFAULT_USER, first, listener.nodeApi.state().tokens);
     if (listener.users.stranger !== null && user?.operator === null) {
       // It may have been a guess at an operator's token.
       listener.onRefusedLogin(call.session, 'a password that is no operator token');

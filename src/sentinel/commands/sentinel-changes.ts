@@ -2,10 +2,10 @@
 import { isIP } from 'node:net';
 import { type AdoptionTerms, declarationOf, placeServers } from '../../core/adoption/course.ts';
 import { isLoopback } from '../../core/adoption/survey.ts';
-import { SERVER_IS_BUSY } from '../../core/context/steering-dispatcher.ts';
+import { SERVER_IS_BUSY } from '../../core/context/control-dispatcher.ts';
 import { clusterName, type GroupName, groupKey, groupName } from '../../core/primitives/identifiers.ts';
 import { GROUP_DEFAULTS, LIMITS } from '../../core/primitives/limits.ts';
-import { changeOf, PATIENCE_LEVEL } from '../../core/state/groups/settings.ts';
+import { changeOf, BUSY_TIMEOUT_LEVEL } from '../../core/state/groups/settings.ts';
 import type { BrokerGroup } from '../../core/state/state.ts';
 import { matchesGlob } from '../glob.ts';
 import { array, bulks, error, integer, OK, type Reply, record } from '../reply.ts';
@@ -93,7 +93,7 @@ async function declare(call: Call, named: Named, master: string, by: string): Pr
   if (!placed.ok) return refusedBy(placed.refusal);
   const terms = termsOf(named, new Set(placed.value.map(({ site }) => site)));
   const declaration = declarationOf(terms, placed.value);
-  const reply = await listener.face.submit({ type: 'addGroup', declaration, planOnly: false, by });
+  const reply = await listener.nodeApi.submit({ type: 'addGroup', declaration, planOnly: false, by });
   if (reply.ok) return OK;
   const isTaken = reply.refusal.code === 'duplicateName' && reply.refusal.field === 'name';
   return isTaken ? DUPLICATE : refusedBy(reply.refusal);
@@ -104,9 +104,9 @@ const hasServer = (group: BrokerGroup, address: string): boolean =>
 
 /** Setup scripts tell every Sentinel, in turn or at once. All nodes share the group, so each of them says OK. */
 async function declareOnce(call: Call, named: Named, master: string, by: string): Promise<Reply> {
-  const { face, held } = call.listener;
+  const { nodeApi, held } = call.listener;
   const key = groupKey(named.cluster, named.name);
-  const declared = (): BrokerGroup | undefined => face.state().groups.get(key);
+  const declared = (): BrokerGroup | undefined => nodeApi.state().groups.get(key);
   let reply = DUPLICATE;
   for (let tries = 0; tries < AFTER_COLLISION.tries && declared() === undefined; tries += 1) {
     reply = await declare(call, named, master, by);
@@ -120,7 +120,7 @@ async function declareOnce(call: Call, named: Named, master: string, by: string)
   }
   // A follower may get the leader's reply before it has applied the declaration.
   const hasMaster = (): boolean => (declared()?.master ?? null) !== null;
-  await held.until(() => hasMaster() && face.masterStanding(key).kind !== 'awaitsSlaves', TAKES_EFFECT_MS);
+  await held.until(() => hasMaster() && nodeApi.masterStanding(key).kind !== 'awaitsSlaves', TAKES_EFFECT_MS);
   return OK;
 }
 
@@ -198,8 +198,8 @@ export const set: Command = {
     const wish = wishOf(words.slice(1));
     if ('kind' in wish) return wish;
     if (wish.downAfterMs === null) return OK;
-    const setting = listener.face.state().featureLevel >= PATIENCE_LEVEL ? 'patienceMs' : 'detectionMs';
-    const reply = await listener.face.submit({
+    const setting = listener.nodeApi.state().featureLevel >= BUSY_TIMEOUT_LEVEL ? 'patienceMs' : 'detectionMs';
+    const reply = await listener.nodeApi.submit({
       type: 'propose',
       command: {
         type: 'group.set',
@@ -218,7 +218,7 @@ function wasRemoved(call: Call): boolean {
   const named = nameIn(call, call.words[0] ?? '');
   if (named === null) return false;
   const key = groupKey(named.cluster, named.name);
-  const { groups, history } = call.listener.face.state();
+  const { groups, history } = call.listener.nodeApi.state();
   return !groups.has(key) && history.some(({ group }) => group === key);
 }
 
@@ -231,11 +231,11 @@ export const remove: Command = {
     const group = namedGroup(call);
     if (group === null) return user.operator !== null && wasRemoved(call) ? OK : NO_SUCH_MASTER;
     if (user.operator === null) return NO_PERMISSION;
-    const reply = await listener.face.submit({ type: 'removeGroup', group: group.key, by: user.operator });
+    const reply = await listener.nodeApi.submit({ type: 'removeGroup', group: group.key, by: user.operator });
     if (!reply.ok && reply.refusal.code !== 'unknownGroup') return refusedBy(reply.refusal);
     // A follower may get the leader's reply before it has applied the removal.
     await listener.held.until(() => {
-      const { groups, releases } = listener.face.state();
+      const { groups, releases } = listener.nodeApi.state();
       return !groups.has(group.key) && !releases.has(group.key);
     }, TAKES_EFFECT_MS);
     return OK;
@@ -257,7 +257,7 @@ export const failover: Command = {
     if (user.operator === null) return NO_PERMISSION;
     if (group.phase.kind !== 'active') return IN_PROGRESS;
     const by = user.operator;
-    const reply = await listener.face.submit({
+    const reply = await listener.nodeApi.submit({
       type: 'switchover',
       group: group.key,
       to: null,
@@ -285,7 +285,7 @@ export const resetMasters: Command = {
   name: 'sentinel|reset',
   words: [1, 1],
   run: whileCurrent(({ listener, user, words: [pattern = ''] }) => {
-    const groups = listener.directory.list(listener.face.state(), user);
+    const groups = listener.directory.list(listener.nodeApi.state(), user);
     return integer(groups.filter((group) => matchesGlob(pattern, listener.directory.nameOf(group))).length);
   }),
 };

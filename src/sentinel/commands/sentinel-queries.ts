@@ -41,7 +41,7 @@ export const master: Command = {
 
 /** A list of several groups is not held, because the clients of all other groups would wait too. */
 function onlyGroup({ listener, user }: Call): BrokerGroup | null {
-  const [only = null, another] = listener.directory.list(listener.face.state(), user);
+  const [only = null, another] = listener.directory.list(listener.nodeApi.state(), user);
   return another === undefined ? only : null;
 }
 
@@ -95,8 +95,8 @@ export const sentinels: Command = {
   name: 'sentinel|sentinels',
   words: [1, 1],
   run: aboutGroup(NO_SUCH_MASTER, (call) => {
-    const { options, face } = call.listener;
-    const tierId = face.state().tierId ?? '';
+    const { options, nodeApi } = call.listener;
+    const tierId = nodeApi.state().tierId ?? '';
     const others = options.peers.filter(({ node }) => node !== options.self);
     return array(others.map((peer) => record(sentinelRecord(peer, tierId, options.isConnected(peer.node)))));
   }),
@@ -112,11 +112,11 @@ export const checkQuorum: Command = {
   run: whileOfUse(async (call) => {
     const group = namedGroup(call);
     if (group === null) return NO_SUCH_MASTER;
-    const { options, face } = call.listener;
+    const { options, nodeApi } = call.listener;
     const usable = options.peers.filter(
       ({ node }) => node === options.self || options.isConnected(node),
     ).length;
-    const reply = face.isCurrent() ? await face.submit({ type: 'assess', group: group.key }) : null;
+    const reply = nodeApi.isCurrent() ? await nodeApi.submit({ type: 'assess', group: group.key }) : null;
     if (reply === null || (!reply.ok && reply.refusal.code === 'noLeader')) {
       return error(
         `NOQUORUM ${usable} usable Sentinels. Not enough available Sentinels to reach the majority and authorize a failover`,
@@ -137,7 +137,7 @@ export const isMasterDownByAddress: Command = {
   words: [4, 4],
   run: whileOfUse(({ listener, user, words: [host, port, requestEpoch = ''] }) => {
     if (!/^-?\d{1,18}$/.test(requestEpoch)) return error('ERR value is not an integer or out of range');
-    const group = listener.directory.list(listener.face.state(), user).find((candidate) => {
+    const group = listener.directory.list(listener.nodeApi.state(), user).find((candidate) => {
       const address = addressOf(lastMaster(candidate));
       return address.host === host && address.port === port;
     });
@@ -153,7 +153,7 @@ export const infoCache: Command = {
   name: 'sentinel|info-cache',
   words: [0, MANY],
   run: whileOfUse(({ listener, user, words }) => {
-    const groups = listener.directory.list(listener.face.state(), user);
+    const groups = listener.directory.list(listener.nodeApi.state(), user);
     const names = groups.map((group) => listener.directory.nameOf(group));
     const shown = names.filter((name) => words.length === 0 || words.includes(name));
     return array(shown.flatMap((name): Reply[] => [bulk(name), array([array([integer(0), NULL_BULK])])]));
@@ -163,5 +163,5 @@ export const infoCache: Command = {
 export const myId: Command = {
   name: 'sentinel|myid',
   words: [0, 0],
-  run: ({ listener }) => bulk(nodeId(listener.face.state().tierId ?? '', listener.options.self)),
+  run: ({ listener }) => bulk(nodeId(listener.nodeApi.state().tierId ?? '', listener.options.self)),
 };

@@ -41,7 +41,7 @@ type Change = {
   readonly isToldDown: boolean;
 };
 
-const reigned = (group: BrokerGroup): Replica => {
+const masterOfEpoch = (group: BrokerGroup): Replica => {
   const master = masterOf(group);
   if (master === null) throw new InvariantError(`group ${group.key} is served and has no master`);
   return master;
@@ -50,8 +50,8 @@ const reigned = (group: BrokerGroup): Replica => {
 export function eventsOf(change: Change): readonly Publication[] {
   const { name, before, after, quorum } = change;
   const tell = (channel: string, payload: string): Publication => ({ channel, payload, masterName: name });
-  if (after === null) return before === null ? [] : [tell('-monitor', masterText(name, reigned(before)))];
-  const master = reigned(after);
+  if (after === null) return before === null ? [] : [tell('-monitor', masterText(name, masterOfEpoch(before)))];
+  const master = masterOfEpoch(after);
   if (before === null) {
     return [
       tell('+monitor', `${masterText(name, master)} quorum ${quorum}`),
@@ -96,17 +96,17 @@ const candidateOf = (group: BrokerGroup): Replica | null =>
 
 function moved(change: Change, before: BrokerGroup, after: BrokerGroup, tell: Tell): Publication[] {
   const { name } = change;
-  const old = reigned(before);
+  const old = masterOfEpoch(before);
   const told: Publication[] = [];
   const isBegun = epochOf(after) > epochOf(before);
   if (isBegun) told.push(...begun(change, old, after, tell));
-  const hasReigned = after.phase.kind === 'active' && after.epoch > before.epoch;
-  const chosen = hasReigned ? reigned(after) : candidateOf(after);
+  const hasBeenMaster = after.phase.kind === 'active' && after.epoch > before.epoch;
+  const chosen = hasBeenMaster ? masterOfEpoch(after) : candidateOf(after);
   if (chosen !== null && chosen.id !== old.id && (isBegun || before.phase.kind !== after.phase.kind)) {
     const wasSelected = !isBegun && before.phase.kind === 'promoting';
     if (!wasSelected) told.push(...selected(name, chosen, old, tell));
   }
-  if (hasReigned) told.push(...switched(change, old, reigned(after), after, tell));
+  if (hasBeenMaster) told.push(...switched(change, old, masterOfEpoch(after), after, tell));
   told.push(...caughtUp(name, before, after, tell));
   return told;
 }
@@ -174,10 +174,10 @@ export const isOver = (
   isActive(group.phase) &&
   slaves(group).every((slave) => slave.id === lastMaster || isDown(slave.id) || follows(group, slave));
 
-/** Slaves that now follow this reign's master. */
+/** Slaves that now follow this epoch's master. */
 function caughtUp(name: string, before: BrokerGroup, after: BrokerGroup, tell: Tell): Publication[] {
   if (after.phase.kind !== 'active') return [];
-  const master = reigned(after);
+  const master = masterOfEpoch(after);
   const wasFollowing = (slave: Replica): boolean => before.epoch === after.epoch && follows(before, slave);
   const fresh = slaves(after).filter((slave) => follows(after, slave) && !wasFollowing(slave));
   return fresh.flatMap((slave) => {
@@ -191,7 +191,7 @@ function caughtUp(name: string, before: BrokerGroup, after: BrokerGroup, tell: T
 const isActive = (phase: GroupPhase): boolean => phase.kind === 'active';
 
 function rebooted(before: BrokerGroup, after: BrokerGroup, name: string, tell: Tell): Publication[] {
-  const master = reigned(after);
+  const master = masterOfEpoch(after);
   return after.replicas.flatMap((replica) => {
     const old = findReplica(before, replica.id)?.incarnation ?? null;
     if (old === null || replica.incarnation === null || old === replica.incarnation) return [];

@@ -3,7 +3,7 @@
  * of servers at intervals. Without subscribers only the last known state is updated.
  */
 
-import type { NodeFace } from '../../core/node/face.ts';
+import type { NodeApi } from '../../core/node/node-api.ts';
 import type { GroupKey, ReplicaId } from '../../core/primitives/identifiers.ts';
 import { isAnnounced } from '../../core/state/groups/server-notes.ts';
 import type { BrokerGroup } from '../../core/state/state.ts';
@@ -18,7 +18,7 @@ export const LOOK_INTERVAL_MS = 250;
 const HELD_LOOK_INTERVAL_MS = 5;
 
 export type GroupWatchPorts = {
-  readonly face: NodeFace;
+  readonly nodeApi: NodeApi;
   readonly directory: GroupDirectory;
   readonly sightings: Sightings;
   readonly quorum: number;
@@ -47,7 +47,7 @@ export class GroupWatch {
   start(): void {
     // The state at the start of the node is no event.
     for (const group of this.#served()) this.#known.set(group.key, group);
-    this.#unsubscribe = this.#ports.face.subscribe((event) => {
+    this.#unsubscribe = this.#ports.nodeApi.subscribe((event) => {
       if (event.type === 'groupPhase' || event.type === 'routesChanged')
         this.#guarded(() => this.#follow(event.group));
     });
@@ -62,7 +62,7 @@ export class GroupWatch {
 
   /** Publishes the changes of every group and of every server's standing. */
   look(): void {
-    const state = this.#ports.face.state();
+    const state = this.#ports.nodeApi.state();
     for (const key of this.#known.keys()) if (!state.groups.has(key)) this.#follow(key);
     for (const group of this.#served()) {
       if (this.#known.get(group.key) !== group) this.#follow(group.key);
@@ -81,7 +81,7 @@ export class GroupWatch {
   }
 
   *#served(): Iterable<BrokerGroup> {
-    for (const group of this.#ports.face.state().groups.values()) {
+    for (const group of this.#ports.nodeApi.state().groups.values()) {
       if (this.#ports.directory.serves(group)) yield group;
     }
   }
@@ -89,7 +89,7 @@ export class GroupWatch {
   #follow(key: GroupKey): void {
     clearTimeout(this.#held.get(key));
     this.#held.delete(key);
-    if (this.#ports.face.masterStanding(key).kind !== 'awaitsSlaves') this.#publishChange(key);
+    if (this.#ports.nodeApi.masterStanding(key).kind !== 'awaitsSlaves') this.#publishChange(key);
     else
       this.#held.set(
         key,
@@ -98,7 +98,7 @@ export class GroupWatch {
   }
 
   #publishChange(key: GroupKey): void {
-    const found = this.#ports.face.state().groups.get(key) ?? null;
+    const found = this.#ports.nodeApi.state().groups.get(key) ?? null;
     const after = found !== null && this.#ports.directory.serves(found) ? found : null;
     const before = this.#known.get(key) ?? null;
     if (after === before) return;
@@ -148,7 +148,7 @@ export class GroupWatch {
       const isToldDown = this.#toldDown.has(key);
       const isDown = standing === 'suspect' || (standing === 'unknown' && isToldDown);
       if (isDown === isToldDown) return [];
-      // While its reign ends the master counts as down, whatever it answers.
+      // While its epoch ends the master counts as down, whatever it answers.
       if (!isDown && replica.id === master.id && group.phase.kind !== 'active') return [];
       if (isDown) this.#toldDown.add(key);
       else this.#toldDown.delete(key);

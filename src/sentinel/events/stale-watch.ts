@@ -5,7 +5,7 @@
  * proof ends, so that they ask anew.
  */
 
-import type { NodeFace } from '../../core/node/face.ts';
+import type { NodeApi } from '../../core/node/node-api.ts';
 import type { ClockPort } from '../../core/node/ports.ts';
 import { LIMITS } from '../../core/primitives/limits.ts';
 
@@ -16,13 +16,13 @@ export const LOOK_INTERVAL_MS = 250;
  * of the tier, because some clients come back to a node only a minute later.
  */
 const ELECTION_TIMEOUTS = 10;
-const SHORTEST_PATIENCE_MS = 5_000;
+const SHORTEST_TIMEOUT_MS = 5_000;
 
-export const subscriberPatienceMs = (electionTimeoutMs: number): number =>
-  Math.max(SHORTEST_PATIENCE_MS, ELECTION_TIMEOUTS * electionTimeoutMs);
+export const subscriberTimeoutMs = (electionTimeoutMs: number): number =>
+  Math.max(SHORTEST_TIMEOUT_MS, ELECTION_TIMEOUTS * electionTimeoutMs);
 
 export type StaleWatchPorts = {
-  readonly face: Pick<NodeFace, 'isCurrent'>;
+  readonly nodeApi: Pick<NodeApi, 'isCurrent'>;
   readonly clock: ClockPort;
   readonly patienceMs: number;
   /** One text for each group and its proven master. */
@@ -54,12 +54,12 @@ export class StaleWatch {
   }
 
   look(): void {
-    const { face, clock, patienceMs, endSubscribers, onEnded } = this.#ports;
+    const { nodeApi, clock, patienceMs, endSubscribers, onEnded } = this.#ports;
     const nowMs = clock.now().monotonicMs;
     // The process itself stood still. That time does not count, because it hears of a switch as soon as it continues.
     const sinceMs = Math.min(nowMs - this.#lookedMs, 2 * LOOK_INTERVAL_MS);
     this.#lookedMs = nowMs;
-    this.#staleMs = face.isCurrent() ? 0 : this.#staleMs + sinceMs;
+    this.#staleMs = nodeApi.isCurrent() ? 0 : this.#staleMs + sinceMs;
     if (this.#staleMs < patienceMs) {
       this.#proven = null;
       return;

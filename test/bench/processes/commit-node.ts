@@ -4,7 +4,7 @@
  * the face that listeners use, so that what is measured is consensus and disk, not HTTP.
  */
 
-import type { NodeFace } from '../../../src/core/node/face.ts';
+import type { NodeApi } from '../../../src/core/node/node-api.ts';
 import { NodeLoop } from '../../../src/core/node/node-loop.ts';
 import type { LogPort } from '../../../src/core/node/ports.ts';
 import { nodeName, siteName } from '../../../src/core/primitives/identifiers.ts';
@@ -28,7 +28,7 @@ const HEARTBEAT_INTERVAL_MS = 50;
 /** Keys are used again and again: the tier holds only so many, and its state is not what is measured. */
 const KEYS = 1_000;
 
-type Node = { readonly face: NodeFace; readonly batches: Batch[] };
+type Node = { readonly nodeApi: NodeApi; readonly batches: Batch[] };
 
 /** Everything passes through; what was written is noted. */
 const noting = (log: LogPort, batches: Batch[]): LogPort => ({
@@ -111,7 +111,7 @@ async function start(question: CommitNodeStart): Promise<Node> {
   });
   runtime.start();
   await transport.start();
-  return { face: runtime.face(), batches };
+  return { nodeApi: runtime.nodeApi(), batches };
 }
 
 /** Commands of exactly `bytes` bytes in the log, a new one each time, as a listener makes them. */
@@ -123,10 +123,10 @@ function commandMaker(bytes: number): (position: number) => Command {
 }
 
 /** As many lanes as commands are to be under way; each proposes its next one when the last is committed. */
-async function commit(face: NodeFace, { commands, inFlight, commandBytes }: CommitLoad) {
+async function commit(nodeApi: NodeApi, { commands, inFlight, commandBytes }: CommitLoad) {
   // As the founder of a whole tier does.
-  if (face.state().featureLevel < FEATURE_LEVEL)
-    await face.submit({ type: 'propose', command: { type: 'tier.raiseLevel', level: FEATURE_LEVEL } });
+  if (nodeApi.state().featureLevel < FEATURE_LEVEL)
+    await nodeApi.submit({ type: 'propose', command: { type: 'tier.raiseLevel', level: FEATURE_LEVEL } });
   const make = commandMaker(commandBytes);
   const latenciesMs: number[] = [];
   let next = 0;
@@ -135,7 +135,7 @@ async function commit(face: NodeFace, { commands, inFlight, commandBytes }: Comm
       const command = make(next);
       next += 1;
       const startedMs = performance.now();
-      const reply = await face.submit({ type: 'propose', command });
+      const reply = await nodeApi.submit({ type: 'propose', command });
       if (!reply.ok) throw new Error(`a command was refused: ${reply.refusal.message}`);
       latenciesMs.push(performance.now() - startedMs);
     }
@@ -161,11 +161,11 @@ answerQuestions(commitNodeQuestion, async (question) => {
       node = await start(question);
       return {};
     case 'status': {
-      const { role, commitIndex, appliedIndex } = must(node).face.status();
-      return { isLeader: role === 'leader' && must(node).face.isCurrent() && appliedIndex > 0, commitIndex };
+      const { role, commitIndex, appliedIndex } = must(node).nodeApi.status();
+      return { isLeader: role === 'leader' && must(node).nodeApi.isCurrent() && appliedIndex > 0, commitIndex };
     }
     case 'commit':
-      return commit(must(node).face, question);
+      return commit(must(node).nodeApi, question);
     case 'batches':
       return { batches: must(node).batches.splice(0) };
   }

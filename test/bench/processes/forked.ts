@@ -66,7 +66,7 @@ function nextMessage(child: ChildProcess, file: string, timeoutMs: number): Prom
   });
 }
 
-/** The other side: answers each question in turn. An error ends the process, which the asker is told. */
+/** The other side: answers each question in turn. An error ends the process, which the requester is told. */
 export function answerQuestions<Question>(
   question: z.ZodType<Question>,
   answer: (asked: Question) => Promise<unknown>,

@@ -10,7 +10,7 @@ import { ownerKey, streamKey } from '../../../src/core/streams/keys.ts';
 import {
   BUCKETS,
   type QueueSet,
-  type SessionOrders,
+  type SessionAssignment,
   type SessionReport,
 } from '../../../src/core/streams/session-messages.ts';
 import { Consumer } from '../../../src/sdk/index.ts';
@@ -55,7 +55,7 @@ class StandIns {
   readonly #agent = new Agent({ keepAlive: true, maxFreeSockets: Number.POSITIVE_INFINITY });
   #isClosed = false;
 
-  async #post(node: string, report: SessionReport): Promise<SessionOrders> {
+  async #post(node: string, report: SessionReport): Promise<SessionAssignment> {
     const options = { method: 'POST', agent: this.#agent, headers: { 'content-type': 'application/json' } };
     const response = await new Promise<IncomingMessage>((resolve, reject) => {
       request(`${node}/v1/sessions`, options, resolve).on('error', reject).end(JSON.stringify(report));
@@ -89,7 +89,7 @@ class StandIns {
     for (let sequence = 1; !this.#isClosed; sequence += 1) {
       try {
         const consumer = { ...member, assigned: held, held };
-        const answer: SessionOrders = await this.#post(node, { ...client, sequence, ordersSeen, consumer });
+        const answer: SessionAssignment = await this.#post(node, { ...client, sequence, ordersSeen, consumer });
         if (answer.orders !== ordersSeen && answer.consumer !== null) {
           this.#note(nth, streamsOf(held), new Set(streamsOf(answer.consumer.queues)));
           held = answer.consumer.queues;

@@ -82,7 +82,7 @@ export async function startPolluxSystem(options: PolluxOptions): Promise<PolluxS
     const admin = new AdminClient({ nodes: tier.urls, token: tier.token, timeoutMs: 10_000 });
     const groups = await inBatches(options.groups, (layout) => startServers(layout, options, started));
     await inBatches(groups, (group) => declare(admin, group));
-    // A node that was cut off until a moment ago still shows the reign before, and says that this may be old.
+    // A node that was cut off until a moment ago still shows the epoch before, and says that this may be old.
     const detailOf = (name: string): Promise<GroupDetail> =>
       eventually(`group ${name} as it is now`, async () => {
         const detail = taken(await admin.call('groupGet', { parameters: { group: name } }), `group ${name}`);

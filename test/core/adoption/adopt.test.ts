@@ -143,7 +143,7 @@ test('nothing is told when preflight finds anything else, or another master than
 
 test('a Sentinel that only the servers know forbids the takeover, and is no matter to a group that is watched', async () => {
   const ground = new Ground();
-  ground.sentinels.strangers = ['ffffffff'];
+  ground.sentinels.unknownPeers = ['ffffffff'];
   assert.match(await ground.refusal('preflightFailed'), /that the others do not know, ffffffff\./);
   ground.untouched();
   assert.ok((await ground.adopt({}, true)).ok);

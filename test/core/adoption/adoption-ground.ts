@@ -20,7 +20,7 @@ export class Ground {
   master: string | null = null;
   commits: (request: ClientRequest) => ClientReply = () => accepted({ kind: 'committed', index: 9 });
   /** Another Sentinel, unknown to all. */
-  hasStranger = false;
+  hasUnknownServer = false;
 
   constructor() {
     this.node.answer = (request) => {
@@ -32,7 +32,7 @@ export class Ground {
   }
 
   #plan(): GroupPlan {
-    const watched = this.sentinels.watching > 0 || this.hasStranger;
+    const watched = this.sentinels.watching > 0 || this.hasUnknownServer;
     const found = { code: 'watchedBySentinel', message: 'A Sentinel watches the server.' };
     const replica = replicaId('orders-1');
     const problems = [...this.problems, ...(watched ? [{ replica, ...found }] : [])];
@@ -79,7 +79,7 @@ export class Ground {
     };
     return adopt(order, {
       sentinels: this.sentinels,
-      face: this.node,
+      nodeApi: this.node,
       timers: {
         after: (_, action) => {
           queueMicrotask(action);

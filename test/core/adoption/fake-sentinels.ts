@@ -91,7 +91,7 @@ export class FakeSentinels implements SentinelPort {
   looks = 0;
   beforeLook: () => void = () => undefined;
   /** Sentinels that nobody knows and that are connected to each server. */
-  strangers: readonly string[] = [];
+  unknownPeers: readonly string[] = [];
   /** Further addresses of data servers, each with the first one. */
   readonly aliases = new Map<string, string>();
   /** Data servers that do not answer. */
@@ -186,7 +186,7 @@ export class FakeSentinels implements SentinelPort {
         ({ address, slaves }) => address === server || slaves.some((slave) => slave.address === server),
       ),
     );
-    return accepted([...watching.map(({ id }) => id.slice(0, ID_CHARACTERS)), ...this.strangers]);
+    return accepted([...watching.map(({ id }) => id.slice(0, ID_CHARACTERS)), ...this.unknownPeers]);
   }
 
   async idsOf(server: string): Promise<Result<ServerIds>> {

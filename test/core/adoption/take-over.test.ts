@@ -59,7 +59,7 @@ describe('take over', () => {
 
   test('a Sentinel that nobody knew keeps the group from being declared, and is said', async () => {
     const ground = new Ground();
-    ground.hasStranger = true;
+    ground.hasUnknownServer = true;
     const message = await ground.refusal('adoptionStopped');
     assert.match(message, /A Sentinel that none of the others knows still watches 10\.1\.0\.1:6379/);
     assert.match(message, /SENTINEL MONITOR orders/);

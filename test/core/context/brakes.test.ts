@@ -38,7 +38,7 @@ const master = (tier: GroupTier): ReplicaId => must(tier.group.master, 'it reign
 function failedOver(cooldownMs = COOLDOWN_MS): GroupTier {
   const tier = adoptedGroup({ cooldownMs });
   tier.servers.of(M).state = 'hung';
-  tier.until(() => tier.phase() === 'active 2', 'a new reign', 4_000);
+  tier.until(() => tier.phase() === 'active 2', 'a new epoch', 4_000);
   tier.servers.of(M).state = 'up';
   tier.settled(
     2,
@@ -59,7 +59,7 @@ test('a group that has just failed over is left alone when its master falls sile
   assert.deepEqual(tier.notes.at(-1)?.outcome, 'coolingDown');
   tier.tier.run(10_000);
   assert.equal(tier.phase(), 'active 2');
-  tier.until(() => tier.phase() === 'active 3', 'the next reign', COOLDOWN_MS);
+  tier.until(() => tier.phase() === 'active 3', 'the next epoch', COOLDOWN_MS);
   assert.ok(tier.tier.now.monotonicMs - sinceMs > COOLDOWN_MS - 5_000);
   tier.tier.run(500);
   assert.ok(!tier.alerts.includes('coolingDown'));
@@ -71,13 +71,13 @@ test('an acknowledgement ends the cool-down at once', () => {
   tier.servers.of(master(tier)).state = 'hung';
   tier.until(() => tier.alerts.includes('coolingDown'), 'alert', 4_000);
   assert.equal(acknowledge(tier).ok, true);
-  tier.until(() => tier.phase() === 'active 3', 'the next reign', 4_000);
+  tier.until(() => tier.phase() === 'active 3', 'the next epoch', 4_000);
 });
 
 test('without a cool-down the next failover follows at once', () => {
   const tier = failedOver(0);
   tier.servers.of(master(tier)).state = 'hung';
-  tier.until(() => tier.phase() === 'active 3', 'the next reign', 4_000);
+  tier.until(() => tier.phase() === 'active 3', 'the next epoch', 4_000);
   assert.deepEqual(tier.notes, []);
 });
 
@@ -97,7 +97,7 @@ test('a cool-down that is shortened while it runs is over earlier', () => {
     wallMs: 0,
   } as const;
   assert.equal(tier.ask({ type: 'propose', command }).ok, true);
-  tier.until(() => tier.phase() === 'active 3', 'the next reign', 4_000);
+  tier.until(() => tier.phase() === 'active 3', 'the next epoch', 4_000);
 });
 
 for (const [how, strike] of [
@@ -107,7 +107,7 @@ for (const [how, strike] of [
   test(`a master whose process ends (${how}) is replaced, cool-down or not`, () => {
     const tier = failedOver();
     strike(tier, master(tier));
-    tier.until(() => tier.phase() === 'active 3', 'the next reign', 4_000);
+    tier.until(() => tier.phase() === 'active 3', 'the next epoch', 4_000);
     assert.deepEqual(tier.notes, []);
   });
 }
@@ -115,7 +115,7 @@ for (const [how, strike] of [
 test('a master whose whole IDC is lost is replaced, cool-down or not', () => {
   const tier = adoptedGroup({ cooldownMs: COOLDOWN_MS, policy: 'cross-idc' });
   tier.servers.restart(M);
-  tier.until(() => tier.phase() === 'active 2', 'a new reign', 4_000);
+  tier.until(() => tier.phase() === 'active 2', 'a new epoch', 4_000);
   tier.settled(
     2,
     [M, A2, B1].filter((id) => id !== master(tier)),
@@ -123,7 +123,7 @@ test('a master whose whole IDC is lost is replaced, cool-down or not', () => {
   assert.equal(master(tier), A2, 'it stands in idc-a, as the master before');
   tier.isolate('pollux-a' as GroupTier['leader']);
   for (const id of [M, A2]) tier.servers.of(id).state = 'hung';
-  tier.until(() => tier.tier.leader() !== null && tier.phase() === 'active 3', 'the next reign', 8_000);
+  tier.until(() => tier.tier.leader() !== null && tier.phase() === 'active 3', 'the next epoch', 8_000);
   assert.equal(master(tier), B1);
 });
 
@@ -140,7 +140,7 @@ test('an IDC that is stopped is kept out of automatic promotion, and open to an 
   assert.equal(tier.phase(), 'active 1');
   assert.equal(tier.notes.at(-1)?.outcome, 'automaticStopped');
   assert.equal(resume(tier, idc('idc-b')).ok, true);
-  tier.until(() => tier.phase() === 'active 2', 'a new reign', 4_000);
+  tier.until(() => tier.phase() === 'active 2', 'a new epoch', 4_000);
   assert.equal(master(tier), B1);
 });
 
@@ -160,7 +160,7 @@ test('a stop that is set for a while ends by itself, by a command of its own', (
   assert.equal(stop(tier, { kind: 'all' }, until).ok, true);
   tier.servers.kill(M);
   tier.until(() => tier.alerts.includes('automaticStopped'), 'alert', 2_500);
-  tier.until(() => tier.phase() === 'active 2', 'a new reign', 6_000);
+  tier.until(() => tier.phase() === 'active 2', 'a new epoch', 6_000);
   const { changes, stops } = tier.state;
   assert.deepEqual(stops, []);
   assert.deepEqual(

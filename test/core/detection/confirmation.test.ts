@@ -9,7 +9,7 @@ import {
   type Question,
   type Voter,
 } from '../../../src/core/detection/confirmation.ts';
-import type { Testimony, TestimonyGround } from '../../../src/core/detection/evidence.ts';
+import type { ProbeResult, ProbeResultGround } from '../../../src/core/detection/evidence.ts';
 import { type NodeName, nodeName, siteName, term } from '../../../src/core/primitives/identifiers.ts';
 import { LIMITS } from '../../../src/core/primitives/limits.ts';
 import { at } from './evidence-fixture.ts';
@@ -17,7 +17,7 @@ import { at } from './evidence-fixture.ts';
 const [A, B, W] = [nodeName('pollux-a'), nodeName('pollux-b'), nodeName('pollux-w')];
 const [IDC_A, IDC_B, WITNESS] = [siteName('idc-a'), siteName('idc-b'), siteName('witness')];
 
-const say = (verdict: Testimony['verdict'], ground?: TestimonyGround, detail = 'seen'): Testimony => ({
+const say = (verdict: ProbeResult['verdict'], ground?: ProbeResultGround, detail = 'seen'): ProbeResult => ({
   site: IDC_A,
   verdict,
   ground,
@@ -27,8 +27,8 @@ const say = (verdict: Testimony['verdict'], ground?: TestimonyGround, detail = '
 /** This node is A. What it testifies itself is said by `own`, once for each question. */
 function scenery(roundsAtOnce = 2) {
   const asked: [NodeName, Question<string>][] = [];
-  const replies: [NodeName, Question<string>, Testimony][] = [];
-  const own: ((testimony: Testimony, nowMs: number) => void)[] = [];
+  const replies: [NodeName, Question<string>, ProbeResult][] = [];
+  const own: ((testimony: ProbeResult, nowMs: number) => void)[] = [];
   const heard: string[] = [];
   const leadership = { term: term(3) };
   let id = 0;
@@ -52,12 +52,12 @@ function scenery(roundsAtOnce = 2) {
     roundsAtOnce,
     ask: (to, question) => void asked.push([to, question]),
     reply: (to, question, testimony) => void replies.push([to, question, testimony]),
-    testify: (_subject, _now, answer) => void own.push((testimony, nowMs) => answer(testimony, at(nowMs))),
-    onTestimony: ({ subject }) => void heard.push(subject),
+    reportProbe: (_subject, _now, answer) => void own.push((testimony, nowMs) => answer(testimony, at(nowMs))),
+    onProbeResult: ({ subject }) => void heard.push(subject),
   });
   const open = (subject = 'm', nowMs = 0) =>
     confirmations.open(subject, IDC_A, 'silent', at(nowMs)) ?? assert.fail('too many rounds');
-  const reply = (from: NodeName, confirmId: number, testimony: Testimony, inTerm = 3): void =>
+  const reply = (from: NodeName, confirmId: number, testimony: ProbeResult, inTerm = 3): void =>
     confirmations.replied(from, { term: term(inTerm), confirmId, testimony }, at(20));
   return { confirmations, asked, replies, own, heard, leadership, open, reply };
 }
@@ -115,7 +115,7 @@ test('words of strangers, of another term, and about a round that is closed coun
   reply(B, round.confirmId + 1, say('dead', 'silence'));
   confirmations.close(round);
   reply(B, round.confirmId, say('dead', 'silence'));
-  assert.equal(round.testimonies.size, 0);
+  assert.equal(round.probeResults.size, 0);
   assert.deepEqual(heard, []);
 });
 
@@ -142,7 +142,7 @@ test('what a node says at length is cut off before it is kept', () => {
   const { open, reply } = scenery();
   const round = open();
   reply(B, round.confirmId, say('abstain', undefined, 'x'.repeat(2 * LIMITS.textCharacters)));
-  assert.equal(round.testimonies.get(B)?.word.detail.length, LIMITS.textCharacters);
+  assert.equal(round.probeResults.get(B)?.word.detail.length, LIMITS.textCharacters);
 });
 
 describe('verdict', () => {
@@ -157,20 +157,20 @@ describe('verdict', () => {
     { node: b, site: IN_B },
     { node: w, site: WITNESS },
   ];
-  type Word = Testimony['verdict'] | 'siteLost' | 'siteHeard';
-  const testimonyOf = (site: Voter['site'], word: Word): Testimony => {
+  type Word = ProbeResult['verdict'] | 'siteLost' | 'siteHeard';
+  const probeResultOf = (site: Voter['site'], word: Word): ProbeResult => {
     if (word === 'siteLost') return { site, verdict: 'neverReached', detail: '', brokerSiteHeard: false };
     if (word === 'siteHeard') return { site, verdict: 'neverReached', detail: '', brokerSiteHeard: true };
     return { site, verdict: word, detail: '' };
   };
   /** The broker stands in idc-a. */
   const verdict = (words: Partial<Record<string, Word>>, among: readonly Voter[] = voters) => {
-    const testimonies = new Map<NodeName, Testimony>();
+    const probeResults = new Map<NodeName, ProbeResult>();
     for (const { node, site } of among) {
       const word = words[node];
-      if (word !== undefined) testimonies.set(node, testimonyOf(site, word));
+      if (word !== undefined) probeResults.set(node, probeResultOf(site, word));
     }
-    return judge(testimonies, among, IN_A);
+    return judge(probeResults, among, IN_A);
   };
 
   test('a majority of all voters from two sites', () => {
@@ -238,11 +238,11 @@ describe('verdict', () => {
   });
 
   test('strangers are not counted', () => {
-    const testimonies = new Map([
-      [a, testimonyOf(IN_A, 'dead')],
-      [nodeName('stranger'), testimonyOf(IN_B, 'dead')],
+    const probeResults = new Map([
+      [a, probeResultOf(IN_A, 'dead')],
+      [nodeName('stranger'), probeResultOf(IN_B, 'dead')],
     ]);
-    assert.equal(judge(testimonies, voters, IN_A), 'undecided');
+    assert.equal(judge(probeResults, voters, IN_A), 'undecided');
   });
 });
 
@@ -254,7 +254,7 @@ describe('death', () => {
   }));
 
   /** The master stood in idc-a. */
-  const kind = (said: Partial<Record<keyof typeof SITES, Omit<Testimony, 'site' | 'detail'>>>): string =>
+  const kind = (said: Partial<Record<keyof typeof SITES, Omit<ProbeResult, 'site' | 'detail'>>>): string =>
     kindOfDeath(
       new Map(
         VOTERS.flatMap(({ node, site }) => {
@@ -269,7 +269,7 @@ describe('death', () => {
   const silent = { verdict: 'dead', ground: 'silence' } as const;
   const refused = { verdict: 'dead', ground: 'refusal' } as const;
 
-  test('another process met by one node has ended the reign', () => {
+  test('another process met by one node has ended the epoch', () => {
     assert.equal(
       kind({ 'node-b': { verdict: 'dead', ground: 'otherProcess' }, 'node-w': silent }),
       'processEnded',

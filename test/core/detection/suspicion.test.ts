@@ -6,10 +6,10 @@ import {
   receiptWindowMs,
   stillReceiving,
   suspect,
-  type VantageInput,
+  type ObserverInput,
 } from '../../../src/core/detection/suspicion.ts';
 import { incarnation } from '../../../src/core/primitives/identifiers.ts';
-import { patienceOf } from '../../../src/core/state/groups/settings.ts';
+import { busyTimeoutOf } from '../../../src/core/state/groups/settings.ts';
 import {
   A2,
   answered,
@@ -28,7 +28,7 @@ import {
 } from './evidence-fixture.ts';
 
 describe('suspicion', () => {
-  const judge = (nowMs: number, change: Partial<VantageInput> = {}, reignSinceMs = 0): string => {
+  const judge = (nowMs: number, change: Partial<ObserverInput> = {}, epochSinceMs = 0): string => {
     const input = {
       master: evidenceOf([10_000, answered(masterReport())]),
       incarnation: LIFE,
@@ -41,7 +41,7 @@ describe('suspicion', () => {
       stalledUntilMs: null,
       ...change,
     };
-    const suspicion = suspect(input, reignSinceMs);
+    const suspicion = suspect(input, epochSinceMs);
     if (suspicion.kind === 'suspect') return `suspect ${suspicion.path}`;
     return suspicion.kind === 'held' ? `held${suspicion.alert ? ' alert' : ''}` : suspicion.kind;
   };
@@ -58,7 +58,7 @@ describe('suspicion', () => {
     follower(replica, [atMs, answered(slaveReport(1n, { linkUp: false, lastReceivedSecondsAgo: -1 }))]);
   const linkUp = (replica: typeof A2, atMs: number) => follower(replica, [atMs, answered(slaveReport(1n))]);
 
-  const patience = patienceOf({ detectionMs: 1_000 });
+  const timeLimit = busyTimeoutOf({ detectionMs: 1_000 });
   const hostIs = (host: 'there' | 'gone'): Seen => [10_350, { kind: 'silent', waitedMs: 0, host }, true];
 
   test('a busy master gets the patience, or the detection time that somebody has chosen', () => {
@@ -68,7 +68,7 @@ describe('suspicion', () => {
       [{ detectionMs: 2_000 }, 2_000],
       [{ detectionMs: 2_000, patienceMs: 30_000 }, 30_000],
     ] as const) {
-      const input = { master, detectionMs: settings.detectionMs, patience: patienceOf(settings) };
+      const input = { master, detectionMs: settings.detectionMs, timeLimit: busyTimeoutOf(settings) };
       assert.doesNotMatch(judge(9_999 + waitedMs, input), /suspect/);
       assert.equal(judge(10_000 + waitedMs, input), 'suspect silence');
     }
@@ -76,8 +76,8 @@ describe('suspicion', () => {
 
   test('a proxy that accepts connections gains a dead server no patience', () => {
     const master = evidenceOf(lost[0], lost[1], hostIs('there'));
-    assert.equal(judge(11_500, { master, patience, followers: [linkDown(A2, 11_400)] }), 'suspect silence');
-    assert.equal(judge(11_500, { master, patience, followers: [linkUp(A2, 11_400)] }), 'held');
+    assert.equal(judge(11_500, { master, timeLimit, followers: [linkDown(A2, 11_400)] }), 'suspect silence');
+    assert.equal(judge(11_500, { master, timeLimit, followers: [linkUp(A2, 11_400)] }), 'held');
   });
 
   test('a host that is gone under traffic is suspected early, on the word of a slave and with default times', () => {
@@ -89,15 +89,15 @@ describe('suspicion', () => {
     const followers = [
       follower(A2, [10_100, answered(slaveReport(9n))], [10_300, answered(slaveReport(9n))]),
     ];
-    assert.equal(judge(10_350, { master, followers, patience }), 'suspect gone');
-    assert.equal(judge(10_350, { master, patience }), 'alive');
-    assert.equal(judge(10_350, { master, followers, patience: patienceOf({ detectionMs: 1_001 }) }), 'alive');
+    assert.equal(judge(10_350, { master, followers, timeLimit }), 'suspect gone');
+    assert.equal(judge(10_350, { master, timeLimit }), 'alive');
+    assert.equal(judge(10_350, { master, followers, timeLimit: busyTimeoutOf({ detectionMs: 1_001 }) }), 'alive');
   });
 
   test('a read-only master is suspected after the patience, unless somebody has set up another master', () => {
     const asSlave = (linkUp: boolean) => {
       const outcome = answered(slaveReport(1n, { linkUp, lastReceivedSecondsAgo: 0 }, { incarnation: LIFE }));
-      return { patience, master: evidenceOf([10_000, outcome], [14_900, outcome]) };
+      return { timeLimit, master: evidenceOf([10_000, outcome], [14_900, outcome]) };
     };
     assert.equal(judge(14_999, asSlave(false)), 'held alert');
     assert.equal(judge(15_000, asSlave(false)), 'suspect readOnly');
@@ -178,7 +178,7 @@ describe('suspicion', () => {
     assert.equal(judge(10_060, { master: heard, followers: down }), 'alive', 'it answered since');
   });
 
-  test('another process, or one that is loading, has ended the reign', () => {
+  test('another process, or one that is loading, has ended the epoch', () => {
     const other = masterReport({ incarnation: incarnation('m-2') });
     assert.equal(judge(10_010, { master: evidenceOf([10_000, answered(other)]) }), 'suspect restarted');
     const loading = masterReport({ loading: true });
@@ -186,9 +186,9 @@ describe('suspicion', () => {
   });
 
   test('a master that answers as a slave is held, not failed over', () => {
-    const steered = evidenceOf([10_000, answered(slaveReport(1n, {}, { incarnation: LIFE }))]);
-    assert.equal(judge(10_010, { master: steered }), 'held alert');
-    assert.equal(judge(10_010, { master: steered }, 10_005), 'alive', 'it was a slave before it reigned');
+    const controlled = evidenceOf([10_000, answered(slaveReport(1n, {}, { incarnation: LIFE }))]);
+    assert.equal(judge(10_010, { master: controlled }), 'held alert');
+    assert.equal(judge(10_010, { master: controlled }, 10_005), 'alive', 'it was a slave before it reigned');
   });
 
   test('a node abstains after a stall, on a short watch, and on a broker that it never reached', () => {

@@ -92,7 +92,7 @@ describe('supervise active', () => {
     for (const id of [A2, B1]) tier.servers.of(id).lags = true;
     tier.servers.write();
     tier.servers.of(M).state = 'hung';
-    tier.until(() => tier.phase() === 'active 2', 'a new reign', 4_000);
+    tier.until(() => tier.phase() === 'active 2', 'a new epoch', 4_000);
     for (const id of [A2, B1]) tier.servers.of(id).lags = false;
     tier.tier.run(500);
     const before = tier.servers.done.length;
@@ -128,7 +128,7 @@ describe('supervise active', () => {
   test('a grant that is answered after a new version was committed is not taken for that version', () => {
     const tier = adoptedGroup({ policy: 'all' });
     tier.servers.kill(B1);
-    tier.tier.holdSteer = ({ action, target }) => action.kind === 'grant' && target.replica === M;
+    tier.tier.holdControlAction = ({ action, target }) => action.kind === 'grant' && target.replica === M;
     tier.tier.run(2_500);
     const policy = {
       type: 'group.set',
@@ -142,8 +142,8 @@ describe('supervise active', () => {
       wallMs: 0,
     } as const;
     assert.equal(tier.ask({ type: 'propose', command: policy }).ok, true);
-    tier.tier.holdSteer = () => false;
-    tier.tier.releaseSteers();
+    tier.tier.holdControlAction = () => false;
+    tier.tier.releaseControlActions();
     tier.settled(1, [A2]);
     assert.equal(tier.servers.of(M).producer, versionOf(tier)?.version);
     assert.deepEqual([...(tier.servers.of(M).inbound ?? [])], [A2]);
@@ -153,7 +153,7 @@ describe('supervise active', () => {
     test(`a replica that was in a full resync when its master died counts ${finished ? 'once it has finished' : 'for nothing'}`, () => {
       const tier = adoptedGroup();
       tier.servers.kill(M);
-      tier.until(() => tier.phase() === 'active 2', 'a new reign', 4_000);
+      tier.until(() => tier.phase() === 'active 2', 'a new epoch', 4_000);
       const master = tier.group.master === A2 ? A2 : B1;
       const other = master === A2 ? B1 : A2;
       tier.servers.restart(M);
@@ -163,7 +163,7 @@ describe('supervise active', () => {
       tier.servers.of(other).syncing = !finished;
       tier.tier.run(200);
       tier.servers.kill(master);
-      if (finished) tier.until(() => tier.phase() === 'active 3', 'the next reign', 3_000);
+      if (finished) tier.until(() => tier.phase() === 'active 3', 'the next epoch', 3_000);
       else {
         tier.until(() => tier.alerts.includes('unprovable'), 'alert', 5_000);
         // Cut off by hand, it does not look like a resync any more, and still is none that ended.
@@ -175,7 +175,7 @@ describe('supervise active', () => {
   }
 });
 
-describe('reign lineage', () => {
+describe('epoch lineage', () => {
   /** As `FAILOVER TO` leaves it where the target lets nobody in. */
   function renamed(tier: GroupTier, name: string): void {
     const master = tier.servers.of(M);
@@ -185,13 +185,13 @@ describe('reign lineage', () => {
       Object.assign(tier.servers.of(id), { second: master.second, lineage: master.lineage });
   }
 
-  test('a master that goes on under another replication id keeps its reign, and its slaves prove what they hold', () => {
+  test('a master that goes on under another replication id keeps its epoch, and its slaves prove what they hold', () => {
     const tier = adoptedGroup();
     renamed(tier, 'renamed');
     tier.servers.write();
     tier.until(() => tier.group.reigns.length === 2, 'the lineage is noted', 2_000);
     assert.deepEqual(
-      tier.group.reigns.map((reign) => [reign.epoch, reign.lineage]),
+      tier.group.reigns.map((epochRecord) => [epochRecord.epoch, epochRecord.lineage]),
       [
         [1, tier.group.reigns[0]?.lineage],
         [1, 'renamed'],
@@ -199,7 +199,7 @@ describe('reign lineage', () => {
     );
     assert.equal(tier.phase(), 'active 1');
     tier.servers.kill(M);
-    tier.until(() => tier.phase() === 'active 2', 'a new reign', 3_000);
+    tier.until(() => tier.phase() === 'active 2', 'a new epoch', 3_000);
     assert.deepEqual(tier.alerts.includes('unprovable'), false);
   });
 

@@ -10,7 +10,7 @@ import {
   type ReplicaId,
   siteName,
 } from '../../../src/core/primitives/identifiers.ts';
-import type { SteerOutcome, SteerRequest } from '../../../src/core/promotion/steering.ts';
+import type { ControlOutcome, ControlRequest } from '../../../src/core/promotion/control.ts';
 import type { BrokerGroup, HistoryRecord } from '../../../src/core/state/state.ts';
 import { isNote } from '../../../src/core/state/tier/history.ts';
 import { foundedTier, type LoopHarness } from '../node/loop-harness.ts';
@@ -59,14 +59,14 @@ export class GroupTier {
   readonly servers: FakeServers;
   readonly tier: LoopHarness;
 
-  /** What becomes of steering; the servers carry it out unless a test comes between. */
-  steer: (request: SteerRequest, node: NodeName) => SteerOutcome;
+  /** What becomes of control; the servers carry it out unless a test comes between. */
+  control: (request: ControlRequest, node: NodeName) => ControlOutcome;
 
   constructor(servers = new FakeServers(), seed = 1) {
     this.servers = servers;
-    this.steer = servers.steer;
-    const steer = (request: SteerRequest, node: NodeName): SteerOutcome => this.steer(request, node);
-    this.tier = foundedTier({ seed, probe: servers.probe, steer }).tier;
+    this.control = servers.control;
+    const control = (request: ControlRequest, node: NodeName): ControlOutcome => this.control(request, node);
+    this.tier = foundedTier({ seed, probe: servers.probe, control }).tier;
     servers.nowMs = () => this.tier.now.monotonicMs;
   }
 
@@ -160,14 +160,14 @@ export class GroupTier {
 
   /** The slave keeps up until the last write before the next hold. */
   lagAtHold(id: ReplicaId): void {
-    const { steer } = this;
-    this.steer = (request, node) => {
+    const { control } = this;
+    this.control = (request, node) => {
       if (request.action.kind === 'pauseWrites') {
-        this.steer = steer;
+        this.control = control;
         this.servers.of(id).lags = true;
         this.servers.write();
       }
-      return steer(request, node);
+      return control(request, node);
     };
   }
 

@@ -54,13 +54,13 @@ test('two servers that hold data of their own are not made one group by guessing
 
 test('a file that cannot be written is found before the group is declared', () => {
   const tier = new GroupTier();
-  const { steer } = tier.servers;
+  const { control } = tier.servers;
   let looks = 0;
-  tier.steer = (request, node) => {
+  tier.control = (request, node) => {
     if (request.action.kind === 'inspect') looks += 1;
     return request.action.kind === 'inspect' && request.action.proveWritable === true
       ? { kind: 'failed', reason: 'refused', detail: 'cannot write' }
-      : steer(request, node);
+      : control(request, node);
   };
   const reply = tier.ask(addRequest());
   assert.equal(codeOf(reply), 'brokerRefused');
@@ -70,11 +70,11 @@ test('a file that cannot be written is found before the group is declared', () =
 
 test('a plan that proves files writable does so once nothing but a Sentinel is found, and declares nothing', () => {
   const tier = new GroupTier();
-  const { steer } = tier.servers;
+  const { control } = tier.servers;
   const proven: string[] = [];
   let code = 'watchedBySentinel';
-  tier.steer = (request, node) => {
-    const outcome = steer(request, node);
+  tier.control = (request, node) => {
+    const outcome = control(request, node);
     if (request.action.kind !== 'inspect' || outcome.kind !== 'inspected') return outcome;
     if (request.action.proveWritable === true) proven.push(request.target.replica);
     const problems = [{ code, message: 'found' }];
@@ -109,7 +109,7 @@ test('a name of which no ids can be made is refused, and the leader lives on', (
 
 test('refused before any server is looked at: a name twice, an address twice, an unknown site', () => {
   const tier = adoptedGroup();
-  const steered = tier.servers.done.length;
+  const controlled = tier.servers.done.length;
   assert.equal(codeOf(tier.ask(addRequest())), 'duplicateName');
   const [first] = declaration().replicas;
   assert.ok(first !== undefined);
@@ -122,15 +122,15 @@ test('refused before any server is looked at: a name twice, an address twice, an
   assert.equal(codeOf(taken), 'replicaInOtherGroup');
   const nowhere = tier.ask(addRequest({ ...other, replicas: [{ ...fresh, site: siteName('idc-z') }] }));
   assert.equal(codeOf(nowhere), 'unknownSite');
-  assert.equal(tier.servers.done.length, steered);
+  assert.equal(tier.servers.done.length, controlled);
 });
 
 test('of two declarations at once that name one server under two addresses one is refused', () => {
   const tier = new GroupTier();
-  const { steer } = tier.servers;
-  tier.steer = (request, node) => {
+  const { control } = tier.servers;
+  tier.control = (request, node) => {
     const address = request.target.address.replace('alias-', '');
-    return steer({ ...request, target: { ...request.target, address } }, node);
+    return control({ ...request, target: { ...request.target, address } }, node);
   };
   const [first] = declaration().replicas;
   assert.ok(first !== undefined);
@@ -159,7 +159,7 @@ test('a forced move is refused where it could not be proven, and made where the 
   assert.equal(tier.phase(), 'active 1');
   tier.servers.restart(B1);
   assert.equal(codeOf(tier.ask({ ...move, unsafe: true })), 'accepted');
-  tier.until(() => tier.phase() === 'active 2', 'a new reign', 5_000);
+  tier.until(() => tier.phase() === 'active 2', 'a new epoch', 5_000);
   assert.equal(tier.group.master, B1);
   const steps = tier.lastRecord.steps.map(({ detail }) => detail);
   assert.match(steps.join(), /unsafe by operator/);
@@ -178,7 +178,7 @@ test('a forced move is refused for what is unknown and while another one is unde
   const move = { type: 'failover', group: KEY, to: B1, unsafe: false, by: 'eve' } as const;
   assert.equal(codeOf(tier.ask({ ...move, group: 'main/none' as typeof KEY })), 'unknownGroup');
   assert.equal(codeOf(tier.ask({ ...move, to: replicaId('nobody') })), 'unknownReplica');
-  tier.tier.holdSteer = ({ action }) => action.kind === 'revoke';
+  tier.tier.holdControlAction = ({ action }) => action.kind === 'revoke';
   assert.equal(codeOf(tier.ask(move)), 'accepted');
   assert.equal(codeOf(tier.ask(move)), 'busy');
 });
@@ -186,11 +186,11 @@ test('a forced move is refused for what is unknown and while another one is unde
 test('a server that is declared under another address is found by its process', () => {
   const tier = adoptedGroup();
   const alias = { client: 'alias:6379', replication: 'alias:6379', announced: null };
-  const { steer } = tier.servers;
-  tier.steer = (request, node) =>
+  const { control } = tier.servers;
+  tier.control = (request, node) =>
     request.target.address === 'alias:6379'
-      ? steer({ ...request, target: { ...request.target, address: addressOf(A2) } }, node)
-      : steer(request, node);
+      ? control({ ...request, target: { ...request.target, address: addressOf(A2) } }, node)
+      : control(request, node);
   const replica = { id: replicaId('x'), site: siteName('idc-a'), endpoints: alias, priority: 100 };
   const reply = tier.ask(addRequest({ name: groupName('other'), replicas: [replica] }));
   assert.equal(codeOf(reply), 'replicaInOtherGroup');
@@ -217,7 +217,7 @@ test('a group is adopted through another node where the leader reaches no server
 test('a leader that loses its place while it looks blames no server', () => {
   const tier = new GroupTier();
   const { leader } = tier;
-  tier.tier.holdSteer = () => true;
+  tier.tier.holdControlAction = () => true;
   const asked = tier.tier.request(leader, addRequest());
   tier.isolate(leader);
   tier.until(() => tier.tier.reply(asked) !== null, 'answered', 3_000);

@@ -1,5 +1,5 @@
 /**
- * Three servers that replicate at once, or not at all, behind the harness of three loops. They do what a steering
+ * Three servers that replicate at once, or not at all, behind the harness of three loops. They do what a control
  * action says in the obvious way and keep what a test asks about: who is writable, who was told what.
  */
 
@@ -15,7 +15,7 @@ import {
   replicaId,
 } from '../../../src/core/primitives/identifiers.ts';
 import type { ProgramsRead } from '../../../src/core/promotion/programs.ts';
-import type { Inspection, SteerOutcome, SteerRequest } from '../../../src/core/promotion/steering.ts';
+import type { Inspection, ControlOutcome, ControlRequest } from '../../../src/core/promotion/control.ts';
 
 export type ProgramCounters = {
   -readonly [Name in Exclude<keyof ProgramsRead, 'errors'>]: ProgramsRead[Name];
@@ -53,7 +53,7 @@ export type FakeServer = {
   /** Nodes that do not reach it. */
   readonly unreachableFrom: Set<NodeName>;
   /** What it answers to an action of that kind, instead of doing it. */
-  readonly answers: Map<string, SteerOutcome>;
+  readonly answers: Map<string, ControlOutcome>;
   keys: bigint;
   released: boolean;
 };
@@ -62,7 +62,7 @@ export class FakeServers {
   nowMs: () => number = () => 0;
   /** Masters send nothing but what is written; otherwise something all the time. */
   idle = false;
-  /** Steering that was carried out, as `b1 promote`. */
+  /** Control that was carried out, as `b1 promote`. */
   readonly done: string[] = [];
   readonly #servers: ReadonlyMap<string, FakeServer>;
   #nextLineage = 2;
@@ -196,7 +196,7 @@ export class FakeServers {
     return { kind: 'answered', answerMs: 1, report: this.report(server) };
   };
 
-  readonly steer = ({ target, action }: SteerRequest, node: NodeName): SteerOutcome => {
+  readonly control = ({ target, action }: ControlRequest, node: NodeName): ControlOutcome => {
     const server = this.#servers.get(target.address);
     if (server === undefined || server.state !== 'up' || server.unreachableFrom.has(node))
       return { kind: 'failed', reason: 'unreachable', detail: `${target.address} does not answer` };

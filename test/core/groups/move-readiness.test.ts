@@ -120,8 +120,8 @@ for (const [state, moment] of [
   test(`the slave is ${state} after '${moment}': the group goes on without it within the detection time`, () => {
     const { tier } = recordedGroup();
     const slave = tier.servers.of(B1);
-    tier.steer = (request, node) => {
-      const outcome = tier.servers.steer(request, node);
+    tier.control = (request, node) => {
+      const outcome = tier.servers.control(request, node);
       if (`${request.target.replica} ${request.action.kind}` === moment) slave.state = state;
       return outcome;
     };

@@ -9,7 +9,7 @@ function returned(prepare: (tier: GroupTier) => void = () => undefined): GroupTi
   for (const id of [A2, B1]) tier.servers.of(id).lags = true;
   tier.servers.write();
   tier.servers.of(M).state = 'hung';
-  tier.until(() => tier.phase() === 'active 2', 'a new reign', 4_000);
+  tier.until(() => tier.phase() === 'active 2', 'a new epoch', 4_000);
   for (const id of [A2, B1]) tier.servers.of(id).lags = false;
   tier.tier.run(500);
   prepare(tier);

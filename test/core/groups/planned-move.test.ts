@@ -28,7 +28,7 @@ const switchover = (to: typeof M | null, planOnly = false) =>
 
 test('a plan says what would be done and does nothing', () => {
   const tier = adoptedGroup();
-  const steered = tier.servers.done.length;
+  const controlled = tier.servers.done.length;
   const reply = tier.ask(switchover(B1, true));
   assert.ok(reply.ok && reply.value.kind === 'movePlan');
   assert.equal(reply.value.from, M);
@@ -36,7 +36,7 @@ test('a plan says what would be done and does nothing', () => {
   assert.equal(reply.value.lagBytes, 0n);
   tier.tier.run(2_000);
   assert.equal(tier.phase(), 'active 1');
-  assert.equal(tier.servers.done.length, steered);
+  assert.equal(tier.servers.done.length, controlled);
 });
 
 test('a slave that has everything takes over, and the old master follows it', () => {
@@ -52,7 +52,7 @@ test('a slave that has everything takes over, and the old master follows it', ()
   assert.deepEqual(tier.servers.writable(), [B1]);
 });
 
-test('a slave that does not catch up ends the move: writes go on, the asker is told, nothing is fenced', () => {
+test('a slave that does not catch up ends the move: writes go on, the requester is told, nothing is fenced', () => {
   const tier = adoptedGroup();
   tier.lagAtHold(B1);
   const asked = tier.tier.request(tier.leader, switchover(B1));
@@ -108,7 +108,7 @@ test('a master that dies while writes are held back is failed over, and whoever 
   const asked = tier.tier.request(tier.leader, switchover(B1));
   tier.until(() => tier.servers.of(M).paused, 'paused', 500);
   tier.servers.kill(M);
-  tier.until(() => tier.phase() === 'active 2', 'a new reign', 3_000);
+  tier.until(() => tier.phase() === 'active 2', 'a new epoch', 3_000);
   const reply = tier.tier.reply(asked);
   assert.equal(reply !== null && !reply.ok && reply.refusal.code, 'busy');
 });

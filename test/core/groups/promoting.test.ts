@@ -28,7 +28,7 @@ test('a promotion whose candidate dies is aborted, and the next epoch promotes a
   const other = first === A2 ? B1 : A2;
   tier.servers.of(first).state = 'down';
   tier.servers.of(other).answers.clear();
-  tier.until(() => tier.phase() === 'active 3', 'the next reign', 8_000);
+  tier.until(() => tier.phase() === 'active 3', 'the next epoch', 8_000);
   assert.equal(tier.group.master, other);
   const [second, third] = tier.history.slice(-2);
   assert.equal(second?.outcome, 'superseded');
@@ -37,10 +37,10 @@ test('a promotion whose candidate dies is aborted, and the next epoch promotes a
   assert.deepEqual(tier.servers.writable(), [other]);
 });
 
-test('the others are told to follow as soon as the reign is committed, all at once', () => {
+test('the others are told to follow as soon as the epoch is committed, all at once', () => {
   const tier = adoptedGroup({ policy: 'all' });
   const before = tier.servers.done.length;
-  tier.tier.holdSteer = ({ action }) => action.kind === 'attach';
+  tier.tier.holdControlAction = ({ action }) => action.kind === 'attach';
   const asked = tier.ask({ type: 'switchover', group: KEY, to: A2, planOnly: false, by: 'tests' });
   assert.equal(asked.ok, true, JSON.stringify(asked));
   tier.until(() => tier.phase() === 'active 2', 'active', 4_000);
@@ -55,7 +55,7 @@ test('a promotion is aborted when its candidate is another process by now', () =
   const other = first === A2 ? B1 : A2;
   tier.servers.restart(first);
   tier.servers.of(other).answers.clear();
-  tier.until(() => tier.phase() === 'active 3', 'the next reign', 8_000);
+  tier.until(() => tier.phase() === 'active 3', 'the next epoch', 8_000);
   assert.equal(tier.group.master, other);
   tier.settled(3, [first]);
 });
@@ -84,27 +84,27 @@ test('a candidate that refuses is an alert, and is asked again', () => {
 
 test('an order to promote that is under way is not given a second time', () => {
   const tier = adoptedGroup();
-  tier.tier.holdSteer = ({ action }) => action.kind === 'promote';
+  tier.tier.holdControlAction = ({ action }) => action.kind === 'promote';
   tier.servers.kill(M);
   tier.until(() => tier.phase() === 'promoting 2', 'promoting', 4_000);
   tier.tier.run(1_000);
   assert.equal(tier.servers.done.filter((line) => line.endsWith('promote')).length, 2);
-  tier.tier.holdSteer = () => false;
-  tier.tier.releaseSteers();
+  tier.tier.holdControlAction = () => false;
+  tier.tier.releaseControlActions();
   tier.until(() => tier.phase() === 'active 2', 'active', 500);
 });
 
 for (const done of [true, false]) {
-  test(`a leader crashes after PROMOTE was committed and ${done ? 'carried out' : 'before it was carried out'}: one reign, one master`, () => {
+  test(`a leader crashes after PROMOTE was committed and ${done ? 'carried out' : 'before it was carried out'}: one epoch, one master`, () => {
     const tier = done ? adoptedGroup() : promoting('any-one');
     if (done) {
-      tier.tier.holdSteer = ({ action }) => action.kind === 'promote';
+      tier.tier.holdControlAction = ({ action }) => action.kind === 'promote';
       tier.servers.kill(M);
       tier.until(() => tier.phase() === 'promoting 2', 'promoting', 4_000);
     }
     const candidate = candidateOf(tier);
     tier.tier.crash(tier.leader);
-    tier.tier.holdSteer = () => false;
+    tier.tier.holdControlAction = () => false;
     for (const id of [A2, B1]) tier.servers.of(id).answers.clear();
     tier.until(() => tier.tier.leader() !== null && tier.phase() === 'active 2', 'active');
     assert.equal(tier.group.master, candidate);

@@ -1,11 +1,11 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { LIMITS } from '../../../src/core/primitives/limits.ts';
-import type { ServerCheck, SteerAction, SteerOutcome } from '../../../src/core/promotion/steering.ts';
+import type { ServerCheck, ControlAction, ControlOutcome } from '../../../src/core/promotion/control.ts';
 import { adoptedGroup, type GroupTier } from './adopted-group.ts';
 import { A2, B1, M } from './fake-servers.ts';
 
-type Check = Extract<SteerAction, { kind: 'check' }>;
+type Check = Extract<ControlAction, { kind: 'check' }>;
 
 const clean: ServerCheck = { findings: [], administrators: [], fileWrites: 0, fileWritten: false };
 const finding = {
@@ -23,8 +23,8 @@ function watched(answer: (replica: string, action: Check) => Partial<ServerCheck
 } {
   const tier = adoptedGroup();
   const looks: { replica: string; action: Check; atMs: number }[] = [];
-  const carryOut = tier.steer;
-  tier.steer = (request, node): SteerOutcome => {
+  const carryOut = tier.control;
+  tier.control = (request, node): ControlOutcome => {
     const { action, target } = request;
     if (action.kind !== 'check') return carryOut(request, node);
     looks.push({ replica: target.replica, action, atMs: tier.tier.now.monotonicMs });
@@ -138,15 +138,15 @@ test('a look that is under way keeps nobody from a failover', () => {
   const { tier } = watched(() => ({}));
   tier.tier.run(3_000);
   tier.servers.kill(M);
-  tier.until(() => tier.phase() === 'active 2', 'a new reign', 4_000);
+  tier.until(() => tier.phase() === 'active 2', 'a new epoch', 4_000);
 });
 
-test('a look that is due at the beginning of a reign waits until the slaves follow, and is made then', () => {
+test('a look that is due at the beginning of an epoch waits until the slaves follow, and is made then', () => {
   const { tier } = watched(() => ({}));
   const allDueMs = tier.tier.now.monotonicMs + 11_000;
   const kinds: string[] = [];
-  const carryOut = tier.steer;
-  tier.steer = (request, node) => {
+  const carryOut = tier.control;
+  tier.control = (request, node) => {
     const { kind } = request.action;
     // The promotion takes until looks are due, and the first order to a slave gets lost.
     const isEarly =
@@ -157,6 +157,6 @@ test('a look that is due at the beginning of a reign waits until the slaves foll
   tier.ask({ type: 'switchover', group: tier.group.key, to: B1, planOnly: false, by: 'eve' });
   tier.settled(2, [A2, M]);
   tier.tier.run(500);
-  const reign = kinds.slice(kinds.lastIndexOf('promote')).filter((kind) => /attach|check/.test(kind));
-  assert.match(reign.join(' '), /^(attach ){3}check( check)*$/);
+  const epochRecord = kinds.slice(kinds.lastIndexOf('promote')).filter((kind) => /attach|check/.test(kind));
+  assert.match(epochRecord.join(' '), /^(attach ){3}check( check)*$/);
 });

@@ -45,9 +45,9 @@ function groupWithUsers(isRaised = true) {
   const tier = new GroupTier();
   const held = new Map<ReplicaId, readonly ServerUser[]>();
   const written: ReplicaId[] = [];
-  tier.steer = (request, node) => {
+  tier.control = (request, node) => {
     const { action, target } = request;
-    const outcome = tier.servers.steer(request, node);
+    const outcome = tier.servers.control(request, node);
     const record = recordOf(target.accounts ?? {});
     if (outcome.kind === 'checked' && progressOf(record, target.replica).revision < record.revision)
       held.set(

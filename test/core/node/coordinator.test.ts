@@ -27,27 +27,27 @@ const lead = (coordinator: Coordinator, leader: NodeName, now: Instant, leaseMs:
     now,
   );
 
-test('a leader without a lease steers nothing, and what it had asked for does not count for its successor', () => {
+test('a leader without a lease controls nothing, and what it had asked for does not count for its successor', () => {
   const tier = adoptedGroup();
   const deposed = tier.leader;
-  tier.tier.holdSteer = (_request, node) => node === deposed;
+  tier.tier.holdControlAction = (_request, node) => node === deposed;
   tier.servers.kill(M);
   tier.until(() => tier.phase() === 'fencing 2', 'fenced', 4_000);
   tier.isolate(deposed);
   // Longer than its lease, shorter than an election: the others have no leader yet.
   tier.tier.run(600);
-  const issued = tier.tier.steered.filter(({ node }) => node === deposed).length;
-  tier.until(() => tier.tier.steered.some(({ node }) => node !== deposed), 'a successor steers', 5_000);
+  const issued = tier.tier.controlled.filter(({ node }) => node === deposed).length;
+  tier.until(() => tier.tier.controlled.some(({ node }) => node !== deposed), 'a successor controls', 5_000);
   tier.until(
     () => tier.others.some((node) => tier.tier.loop(node).state().groups.get(KEY)?.phase.kind === 'active'),
-    'a new reign',
+    'a new epoch',
     5_000,
   );
-  tier.tier.releaseSteers();
+  tier.tier.releaseControlActions();
   tier.tier.run(1_000);
-  assert.equal(tier.tier.steered.filter(({ node }) => node === deposed).length, issued);
+  assert.equal(tier.tier.controlled.filter(({ node }) => node === deposed).length, issued);
   tier.tier.cut.clear();
-  tier.tier.holdSteer = () => false;
+  tier.tier.holdControlAction = () => false;
   tier.servers.restart(M);
   tier.until(
     () =>
@@ -64,7 +64,7 @@ test('a leader without a lease steers nothing, and what it had asked for does no
 test('what was answered about an earlier phase proves nothing in a later one', () => {
   const tier = adoptedGroup({ policy: 'all' });
   // b1's revocation of epoch 2 is carried out and its answer held; then epoch 3 begins.
-  tier.tier.holdSteer = ({ action, target }) => action.kind === 'revoke' && target.replica === B1;
+  tier.tier.holdControlAction = ({ action, target }) => action.kind === 'revoke' && target.replica === B1;
   tier.servers.done.length = 0;
   const lost = { kind: 'failed', reason: 'mismatch', detail: 'not as read' } as const;
   tier.servers.of(A2).answers.set('promote', lost);
@@ -72,24 +72,24 @@ test('what was answered about an earlier phase proves nothing in a later one', (
   tier.until(() => tier.group.phase.kind === 'fencing' && tier.group.phase.epoch >= 3, 'aborted', 5_000);
   const revoked = tier.servers.done.filter((line) => line === 'b1 revoke').length;
   assert.equal(revoked, 1);
-  tier.tier.holdSteer = () => false;
+  tier.tier.holdControlAction = () => false;
   tier.servers.of(A2).answers.clear();
-  tier.tier.releaseSteers();
+  tier.tier.releaseControlActions();
   tier.tier.run(100);
   assert.equal(tier.servers.done.filter((line) => line === 'b1 revoke').length, 2);
 });
 
-test('a server that only another node reaches is steered through that node', () => {
+test('a server that only another node reaches is controlled through that node', () => {
   const tier = adoptedGroup();
   tier.servers.of(B1).unreachableFrom.add(tier.leader);
   tier.tier.run(1_500);
   tier.servers.kill(M);
-  tier.until(() => tier.phase() === 'active 2', 'a new reign', 5_000);
+  tier.until(() => tier.phase() === 'active 2', 'a new epoch', 5_000);
   tier.settled(
     2,
     [A2, B1].filter((id) => id !== tier.group.master),
   );
-  const through = tier.tier.steered
+  const through = tier.tier.controlled
     .filter(({ request }) => request.target.replica === B1)
     .map(({ node }) => node);
   assert.ok(
@@ -103,7 +103,7 @@ test('the servers of a removed group are given back, also one that an action is 
   tier.servers.kill(B1);
   tier.settled(1, [A2]);
   tier.servers.restart(B1);
-  tier.tier.holdSteer = ({ action, target }) => action.kind !== 'release' && target.replica === B1;
+  tier.tier.holdControlAction = ({ action, target }) => action.kind !== 'release' && target.replica === B1;
   tier.until(() => tier.servers.done.at(-1) === 'b1 revoke', 'an action is out', 3_000);
   assert.equal(tier.ask({ type: 'removeGroup', group: KEY, by: 'eve' }).ok, true);
   tier.tier.run(100);
@@ -111,13 +111,13 @@ test('the servers of a removed group are given back, also one that an action is 
     [M, A2, B1].map((id) => tier.servers.of(id).released),
     [true, true, false],
   );
-  tier.tier.holdSteer = () => false;
-  tier.tier.releaseSteers();
+  tier.tier.holdControlAction = () => false;
+  tier.tier.releaseControlActions();
   tier.tier.run(100);
   assert.equal(tier.servers.of(B1).released, true);
-  const steered = tier.servers.done.length;
+  const controlled = tier.servers.done.length;
   tier.tier.run(2_000);
-  assert.equal(tier.servers.done.length, steered);
+  assert.equal(tier.servers.done.length, controlled);
 });
 
 test('a removal that one leader proposed and the next applies gives the servers back', () => {
@@ -129,7 +129,7 @@ test('a removal that one leader proposed and the next applies gives the servers 
     if (node !== leader || message.kind !== 'raft' || message.message.type !== 'append') return;
     if (message.message.commitIndex >= tail) tier.isolate(leader);
   };
-  tier.tier.holdSteer = (_request, node) => node === leader;
+  tier.tier.holdControlAction = (_request, node) => node === leader;
   tier.tier.request(leader, { type: 'removeGroup', group: KEY, by: 'eve' });
   tier.tier.crash(leader);
   for (const id of [M, A2, B1]) tier.servers.of(id).released = false;
@@ -140,7 +140,7 @@ test('a removal that one leader proposed and the next applies gives the servers 
 
 test('a server that was declared anew before it was given back is kept', () => {
   const tier = adoptedGroup();
-  tier.tier.holdSteer = ({ target }) => target.group === KEY && target.replica === B1;
+  tier.tier.holdControlAction = ({ target }) => target.group === KEY && target.replica === B1;
   tier.servers.kill(B1);
   tier.settled(1, [A2]);
   tier.servers.restart(B1);
@@ -149,15 +149,15 @@ test('a server that was declared anew before it was given back is kept', () => {
   const other = declaration({ name: groupName('other') });
   const replicas = other.replicas.filter(({ id }) => id === B1);
   assert.equal(tier.ask(addRequest({ ...other, replicas })).ok, true);
-  tier.tier.holdSteer = () => false;
-  tier.tier.releaseSteers();
+  tier.tier.holdControlAction = () => false;
+  tier.tier.releaseControlActions();
   tier.tier.run(100);
   assert.equal(tier.servers.of(B1).released, false);
 });
 
 test('a server of a removed group is not touched once a watched group has its name', () => {
   const tier = adoptedGroup();
-  tier.tier.holdSteer = ({ target }) => target.group === KEY && target.replica === B1;
+  tier.tier.holdControlAction = ({ target }) => target.group === KEY && target.replica === B1;
   tier.servers.kill(B1);
   tier.settled(1, [A2]);
   tier.servers.restart(B1);
@@ -165,8 +165,8 @@ test('a server of a removed group is not touched once a watched group has its na
   assert.equal(tier.ask({ type: 'removeGroup', group: KEY, by: 'eve' }).ok, true);
   const replicas = declaration().replicas.filter(({ id }) => id !== B1);
   assert.equal(tier.ask(addRequest({ watchOnly: true, replicas })).ok, true);
-  tier.tier.holdSteer = () => false;
-  tier.tier.releaseSteers();
+  tier.tier.holdControlAction = () => false;
+  tier.tier.releaseControlActions();
   tier.tier.run(100);
   assert.equal(tier.servers.of(B1).released, false);
 });
@@ -192,14 +192,14 @@ test('a removal that is refused gives nothing back', () => {
   assert.ok([M, A2, B1].every((id) => !tier.servers.of(id).released));
 });
 
-test('two of three nodes lost: the masters serve on and nothing is steered', () => {
+test('two of three nodes lost: the masters serve on and nothing is controlled', () => {
   const tier = adoptedGroup();
   for (const node of tier.others) tier.tier.crash(node);
   tier.tier.run(2_000);
-  const steered = tier.servers.done.length;
+  const controlled = tier.servers.done.length;
   tier.servers.kill(A2);
   tier.tier.run(6_000);
-  assert.equal(tier.servers.done.length, steered);
+  assert.equal(tier.servers.done.length, controlled);
   assert.deepEqual(tier.servers.writable(), [M]);
   assert.equal(NODES.length, 3);
 });
@@ -214,20 +214,20 @@ test('a forced move that cannot be proposed, because leadership is being handed 
   assert.equal(reply !== null && !reply.ok && reply.refusal.code, 'notLeader');
 });
 
-test('without a lease the committed phase waits: nothing is steered', () => {
+test('without a lease the committed phase waits: nothing is controlled', () => {
   const tier = adoptedGroup();
-  tier.tier.holdSteer = () => true;
+  tier.tier.holdControlAction = () => true;
   tier.servers.kill(M);
   tier.until(() => tier.phase() === 'fencing 2', 'fenced', 4_000);
   const state = tier.tier.loop(tier.leader).state();
   const { now } = tier.tier;
-  for (const [leaseMs, steered] of [
+  for (const [leaseMs, controlled] of [
     [-1, 0],
     [1_000, 3],
   ] as const) {
     const coordinator = newCoordinator(tier.leader, () => state);
     const effects = [...lead(coordinator, tier.leader, now, leaseMs), ...coordinator.tick(now)];
-    assert.equal(effects.filter(({ kind }) => kind === 'steer').length, steered);
+    assert.equal(effects.filter(({ kind }) => kind === 'steer').length, controlled);
   }
 });
 
@@ -238,9 +238,9 @@ test('a command of somebody else that is applied first does not stand for the on
   const coordinator = newCoordinator(tier.leader, () => state);
   lead(coordinator, tier.leader, now, 1_000);
   coordinator.tick(now);
-  const asker = { kind: 'local', requestId: 1 } as const;
+  const requester = { kind: 'local', requestId: 1 } as const;
   const request = { type: 'failover', group: KEY, to: B1, unsafe: true, by: 'eve' } as const;
-  const asked = coordinator.request(asker, request, now);
+  const asked = coordinator.request(requester, request, now);
   assert.deepEqual(
     asked.flatMap((effect) => (effect.kind === 'propose' ? [effect.command.type] : [])),
     ['group.fence'],
@@ -289,7 +289,7 @@ test('what a node does for a leader is answered to that leader, and forgotten wi
     coordinator.leadership({ ...following, term: term(newTerm) }, now);
     const ref = { group: KEY, replica: M };
     const outcome = { kind: 'done', report: null } as const;
-    const results = coordinator.steered({ steerId: 7, term: term(5), ref, outcome }, now);
+    const results = coordinator.controlled({ steerId: 7, term: term(5), ref, outcome }, now);
     assert.equal(results.filter(({ kind }) => kind === 'send').length, sent);
   }
 });

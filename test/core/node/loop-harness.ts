@@ -1,6 +1,6 @@
 /**
  * Three node loops in one process, with virtual time, an instant network and a disk that answers when it is told to.
- * Brokers are a table of reports that a test sets; steering is recorded and answered by the test's own function.
+ * Brokers are a table of reports that a test sets; control is recorded and answered by the test's own function.
  */
 
 import type { TierEvent, WatchTarget } from '../../../src/core/context/effects.ts';
@@ -13,7 +13,7 @@ import { type NodeName, nodeName, siteName } from '../../../src/core/primitives/
 import type { Instant } from '../../../src/core/primitives/instant.ts';
 import { LIMITS } from '../../../src/core/primitives/limits.ts';
 import { seededRandom } from '../../../src/core/primitives/seeded-random.ts';
-import type { SteerOutcome, SteerRequest } from '../../../src/core/promotion/steering.ts';
+import type { ControlOutcome, ControlRequest } from '../../../src/core/promotion/control.ts';
 import type { PersistBatch, RaftLimits, RaftSnapshot, RestoredLog } from '../../../src/core/raft/types.ts';
 
 export const PLACES = [
@@ -39,7 +39,7 @@ export type HarnessOptions = {
   readonly probe?: (address: string, node: NodeName) => ProbeOutcome;
   /** What a RocketMQ broker answers to this node; null: the answer never comes. */
   readonly askBroker?: (address: string, ask: BrokerAsk, node: NodeName) => BrokerAnswer | null;
-  readonly steer?: (request: SteerRequest, node: NodeName) => SteerOutcome;
+  readonly control?: (request: ControlRequest, node: NodeName) => ControlOutcome;
 };
 
 const logOf = (snapshot: RaftSnapshot | null): RestoredLog => ({
@@ -64,7 +64,7 @@ export class LoopHarness {
   readonly alertEvents: string[] = [];
   /** Every batch that was handed to a disk. */
   readonly batches: { readonly node: NodeName; readonly entries: number }[] = [];
-  readonly steered: { readonly node: NodeName; readonly request: SteerRequest }[] = [];
+  readonly controlled: { readonly node: NodeName; readonly request: ControlRequest }[] = [];
   /** Nodes whose disk does not answer. */
   readonly stalledDisks = new Set<NodeName>();
   /** Pairs `from>to` that lose everything. */
@@ -73,9 +73,9 @@ export class LoopHarness {
   onSend: (node: NodeName, message: PeerMessage) => void = () => undefined;
   /** Called with every effect, in order. */
   onEffect: (node: NodeName, effect: NodeEffect) => void = () => undefined;
-  /** Actions whose results stay on the way until {@link releaseSteers}; they are carried out at once all the same. */
-  holdSteer: (request: SteerRequest, node: NodeName) => boolean = () => false;
-  readonly #heldSteers: (() => void)[] = [];
+  /** Actions whose results stay on the way until {@link releaseControlActions}; they are carried out at once all the same. */
+  holdControlAction: (request: ControlRequest, node: NodeName) => boolean = () => false;
+  readonly #heldControlActions: (() => void)[] = [];
   /** While this is set, `settle` stays on the way, as in a process with much to do. */
   holdsSettle = false;
   readonly #heldSettles: (() => void)[] = [];
@@ -214,8 +214,8 @@ export class LoopHarness {
   }
 
   /** The results that were held arrive now, those of nodes that crashed meanwhile never. */
-  releaseSteers(): void {
-    this.#queue.push(...this.#heldSteers.splice(0));
+  releaseControlActions(): void {
+    this.#queue.push(...this.#heldControlActions.splice(0));
     this.#drain();
   }
 
@@ -292,10 +292,10 @@ export class LoopHarness {
       }
       case 'steer': {
         const { request } = effect;
-        this.steered.push({ node, request });
+        this.controlled.push({ node, request });
         const { steerId, term, target } = request;
         const ref = { group: target.group, replica: target.replica };
-        const outcome = this.#options.steer?.(request, node) ?? {
+        const outcome = this.#options.control?.(request, node) ?? {
           kind: 'failed',
           reason: 'unreachable',
           detail: 'no server in this test',
@@ -305,7 +305,7 @@ export class LoopHarness {
           if (this.#loops.get(node) === loop)
             this.input(node, { kind: 'steered', result: { steerId, term, ref, outcome } });
         };
-        (this.holdSteer(request, node) ? this.#heldSteers : this.#queue).push(arrive);
+        (this.holdControlAction(request, node) ? this.#heldControlActions : this.#queue).push(arrive);
         return;
       }
       case 'publish':

@@ -16,9 +16,9 @@ test('what a member could not read never gets to consensus, whoever proposes it'
   );
   const tooNew = { type: 'keyValue.remove', key: 'one' } as const;
   const known = { type: 'keyValue.set', key: 'one', value: '1' } as const;
-  proposals.add({ kind: 'propose', command: tooNew, asker: { kind: 'local', requestId: 1 } });
-  proposals.add({ kind: 'propose', command: known, asker: { kind: 'local', requestId: 2 } });
-  proposals.add({ kind: 'propose', command: tooNew, asker: null });
+  proposals.add({ kind: 'propose', command: tooNew, requester: { kind: 'local', requestId: 1 } });
+  proposals.add({ kind: 'propose', command: known, requester: { kind: 'local', requestId: 2 } });
+  proposals.add({ kind: 'propose', command: tooNew, requester: null });
   const out = new Outgoing();
   const offered = proposals.appendTo(follower, createPendingRequests(1_000), out, {
     monotonicMs: 0,

@@ -9,7 +9,7 @@ test('a leader that reaches no broker gives its place to a node that does', () =
   for (const id of [M, A2, B1]) tier.servers.of(id).unreachableFrom.add(isolated);
   tier.until(() => tier.tier.leader() !== null && tier.leader !== isolated, 'another leader', 6_000);
   tier.servers.kill(M);
-  tier.until(() => tier.phase() === 'active 2', 'a new reign', 3_000);
+  tier.until(() => tier.phase() === 'active 2', 'a new epoch', 3_000);
 });
 
 test('a leader that nobody could follow any better stays', () => {

@@ -17,7 +17,7 @@ import {
   memberOf,
   processOf,
   read,
-  reign,
+  epochRecord,
   SITE_A,
   syncSet,
 } from './group-fixture.ts';
@@ -114,11 +114,11 @@ describe('candidates', () => {
     assert.match(choice.detail, /150 is known to be acknowledged/);
   });
 
-  test('a floor that only says where the reign began asks for nothing', () => {
+  test('a floor that only says where the epoch began asks for nothing', () => {
     const change = {
       epoch: epoch(2),
       master: B2,
-      reigns: [reign(1, M, 0n), reign(2, B2, 150n)],
+      reigns: [epochRecord(1, M, 0n), epochRecord(2, B2, 150n)],
       floor: 150n,
     };
     const choice = choose([read(A2, 120n), read(B1, 130n)], { epoch: epoch(3) }, change);
@@ -144,7 +144,7 @@ describe('candidates', () => {
     const change = {
       epoch: epoch(2),
       master: B1,
-      reigns: [reign(1, M, 0n), reign(2, B1, 100n)],
+      reigns: [epochRecord(1, M, 0n), epochRecord(2, B1, 100n)],
       syncSets: [syncSet([A2, B1], 2), syncSet([], 1, { version: 2, epoch: epoch(2) })],
     };
     assert.equal(short(choose([read(A2, 100n)], { epoch: epoch(3) }, change)), 'a2@100 proven');
@@ -180,7 +180,7 @@ describe('candidates', () => {
 
   const X = { lineage: lineage('X'), secondLineage: lineage('L1'), secondOffset: 941n };
 
-  test('a failed promotion may have acknowledged: its slave outranks a longer tail of the reign before', () => {
+  test('a failed promotion may have acknowledged: its slave outranks a longer tail of the epoch before', () => {
     const phase = { epoch: epoch(3), reason: 'promotionFailed' } as const;
     const change = {
       syncSets: [syncSet([A2, B1, B2], 2), syncSet([B2], 1, { version: 2, epoch: epoch(2) })],
@@ -393,7 +393,7 @@ describe('left behind', () => {
 
   /** B1 was made a master at 200, and M at 600 from what it had written meanwhile; M let B2 in, which lacks some of that. */
   const twice: Partial<BrokerGroup> = {
-    reigns: [reign(1, M, 0n)],
+    reigns: [epochRecord(1, M, 0n)],
     floor: 0n,
     syncSets: [
       syncSet([A2, B1, B2], 2),

@@ -2,7 +2,7 @@
 
 import type { ServerReport } from '../../../src/core/detection/evidence.ts';
 import type { ReplicaId } from '../../../src/core/primitives/identifiers.ts';
-import type { ChangeInput, ReplicaState, SteeringProgress } from '../../../src/core/promotion/change-view.ts';
+import type { ChangeInput, ReplicaState, ControlProgress } from '../../../src/core/promotion/change-view.ts';
 import type { BrokerGroup } from '../../../src/core/state/state.ts';
 import { A2, addressOf, B1, B2, group, M, report } from './group-fixture.ts';
 
@@ -52,7 +52,7 @@ const masterState: ReplicaState = {
 export function changeInput(
   change: Partial<BrokerGroup> = {},
   states: readonly (readonly [ReplicaId, ReplicaState])[] = [],
-  progress: Partial<SteeringProgress> = {},
+  progress: Partial<ControlProgress> = {},
 ): ChangeInput {
   const of = group(change);
   const last = of.syncSets.at(-1);

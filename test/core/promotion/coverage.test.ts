@@ -22,7 +22,7 @@ import {
   memberOf,
   processOf,
   read,
-  reign,
+  epochRecord,
   subsets,
   syncSet,
 } from './group-fixture.ts';
@@ -43,7 +43,7 @@ describe('coverage', () => {
       [A2],
     );
     assert.match(coverage.excluded[0]?.why ?? '', /cut short/);
-    const untouched = group({ reigns: [reign(1, M, 0n)] });
+    const untouched = group({ reigns: [epochRecord(1, M, 0n)] });
     assert.equal(coverageOf(untouched, [read(A2, 0n), read(B1, 0n)]).excluded.length, 0);
   });
 
@@ -68,28 +68,28 @@ describe('coverage', () => {
     );
   });
 
-  test('the master itself, the same process, covers every rule of its reign and of those before', () => {
+  test('the master itself, the same process, covers every rule of its epoch and of those before', () => {
     const sets = [syncSet([A2, B1], 1), syncSet([A2, B1, B2], 2, { version: 2 })];
     assert.deepEqual(uncoveredVersions(group({ syncSets: sets }), [read(M, 10n)]), []);
     const newer = syncSet([M, B2], 1, { version: 3, epoch: epoch(2) });
     assert.deepEqual(uncoveredVersions(group({ syncSets: [...sets, newer] }), [read(M, 10n)]), [3]);
   });
 
-  test('a rule of an earlier reign is met by whoever holds all that a later reign began with', () => {
+  test('a rule of an earlier epoch is met by whoever holds all that a later epoch began with', () => {
     const of = group({
       epoch: epoch(2),
       master: B1,
-      reigns: [reign(1, M, 0n), reign(2, B1, 950n)],
+      reigns: [epochRecord(1, M, 0n), epochRecord(2, B1, 950n)],
       syncSets: [syncSet([A2, B1, B2], 2), syncSet([A2], 1, { version: 2, epoch: epoch(2) })],
     });
     assert.deepEqual(uncoveredVersions(of, [read(A2, 960n, { lineage: lineage('L2') })]), []);
     assert.deepEqual(uncoveredVersions(of, [read(A2, 950n)]), []);
     assert.deepEqual(uncoveredVersions(of, [read(A2, 949n)]), [1]);
-    // It names the new lineage already, but what it lacks was acknowledged in the old reign.
+    // It names the new lineage already, but what it lacks was acknowledged in the old epoch.
     assert.deepEqual(uncoveredVersions(of, [read(A2, 940n, { lineage: lineage('L2') })]), [1]);
   });
 
-  test('a rule under an aborted promotion is not met by the reign before it', () => {
+  test('a rule under an aborted promotion is not met by the epoch before it', () => {
     const of = group({
       syncSets: [syncSet([A2, B1, B2], 2), syncSet([B2], 1, { version: 2, epoch: epoch(2) })],
       givenUp: [givenUp(2, B1, 950n, { members: [memberOf(B2)] })],
@@ -148,7 +148,7 @@ describe('coverage', () => {
         givenUp(3, B2, 980n, { members: [memberOf(A2)] }),
       ],
     });
-    // Both went on from the first reign; the second promotion was proven over the rule of the first.
+    // Both went on from the first epoch; the second promotion was proven over the rule of the first.
     assert.deepEqual(uncoveredVersions(of, [read(A2, 990n)]), []);
     assert.deepEqual(uncoveredVersions(of, [read(A2, 970n)]), [2]);
     assert.deepEqual(uncoveredVersions(of, [read(B2, 1_000n, branch('Y', 'L1', 980n))]), []);
@@ -203,7 +203,7 @@ describe('coverage', () => {
     );
   });
 
-  test('what followed the reigning process to another replication id counts once that process was read, too', () => {
+  test('what followed the current process to another replication id counts once that process was read, too', () => {
     const renamed = { lineage: lineage('X'), secondLineage: lineage('L1'), secondOffset: 6n };
     const slaves = [read(B1, 10n, renamed), read(B2, 10n, renamed)];
     assert.deepEqual(coverageOf(group(), slaves).counted, []);
@@ -217,13 +217,13 @@ describe('coverage', () => {
       ],
     );
     assert.deepEqual(uncovered, []);
-    const noted = group({ reigns: [reign(1, M, 0n), reign(1, M, 5n, 'X')] });
+    const noted = group({ reigns: [epochRecord(1, M, 0n), epochRecord(1, M, 5n, 'X')] });
     assert.equal(coverageOf(noted, slaves).counted.length, 2);
     const stayed = read(A2, 7n);
     assert.match(coverageOf(noted, [stayed]).excluded[0]?.why ?? '', /left the committed one at offset 5/);
   });
 
-  test('a master that an aborted promotion took in since is on its branch, not on its own reign', () => {
+  test('a master that an aborted promotion took in since is on its branch, not on its own epoch', () => {
     const on = { lineage: lineage('X'), secondLineage: lineage('L1'), secondOffset: 951n };
     const tried = group({ givenUp: [givenUp(2, M, 950n, { members: [memberOf(B1)] })] });
     const { counted } = coverageOf(tried, [read(M, 960n, on), read(B1, 955n, on)]);

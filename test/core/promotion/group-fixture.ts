@@ -17,7 +17,7 @@ import type {
   AbortedPromotion,
   BrokerGroup,
   GroupPhase,
-  Reign,
+  EpochRecord,
   SyncSet,
 } from '../../../src/core/state/state.ts';
 
@@ -52,7 +52,7 @@ export function syncSet(members: readonly ReplicaId[], k: number, change: Partia
   };
 }
 
-export const reign = (number: number, master: ReplicaId, cut: bigint, name = `L${number}`): Reign => ({
+export const epochRecord = (number: number, master: ReplicaId, cut: bigint, name = `L${number}`): EpochRecord => ({
   epoch: epoch(number),
   master,
   incarnation: processOf(master),
@@ -60,7 +60,7 @@ export const reign = (number: number, master: ReplicaId, cut: bigint, name = `L$
   cut,
 });
 
-/** An aborted promotion, off the first reign and with nobody let in, unless told otherwise. */
+/** An aborted promotion, off the first epoch and with nobody let in, unless told otherwise. */
 export const givenUp = (
   number: number,
   candidate: ReplicaId,
@@ -118,7 +118,7 @@ export function group(change: Partial<BrokerGroup> = {}): BrokerGroup {
     master: M,
     phase: { kind: 'active' },
     syncSets: [syncSet([A2, B1, B2], 2)],
-    reigns: [reign(1, M, 0n)],
+    reigns: [epochRecord(1, M, 0n)],
     givenUp: [],
     floor: 0n,
     detectionMs: 1_000,

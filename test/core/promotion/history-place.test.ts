@@ -11,10 +11,10 @@ import {
   placeInHistory,
 } from '../../../src/core/promotion/history-place.ts';
 import type { AbortedPromotion } from '../../../src/core/state/state.ts';
-import { A2, B1, B2, givenUp, M, memberOf, processOf, read, reign, report } from './group-fixture.ts';
+import { A2, B1, B2, givenUp, M, memberOf, processOf, read, epochRecord, report } from './group-fixture.ts';
 
 describe('history place', () => {
-  const reigns = [reign(1, M, 0n), reign(2, B1, 950n)];
+  const reigns = [epochRecord(1, M, 0n), epochRecord(2, B1, 950n)];
   const history = { reigns, givenUp: [] };
   const on = (name: string, offset: bigint, second: string | null = null, secondOffset = -1n) =>
     report(A2, offset, {
@@ -30,7 +30,7 @@ describe('history place', () => {
   };
   const at = (number: number, offset: bigint) => ({ epoch: epoch(number), offset });
 
-  test('a slave that names the new lineage before it has caught up stands in the old reign', () => {
+  test('a slave that names the new lineage before it has caught up stands in the old epoch', () => {
     assert.equal(placeOf(on('L2', 960n), history, branches()), '2@960');
     assert.equal(placeOf(on('L2', 950n), history, branches()), '1@950');
     assert.equal(placeOf(on('L2', 900n), history, branches()), '1@900');
@@ -40,7 +40,7 @@ describe('history place', () => {
   test('a tail beyond a later cut has left the history, whichever cut is passed', () => {
     assert.equal(placeOf(on('L1', 951n), history, branches()), null);
     // An operator promoted a server unsafely from far behind: the newest cut is the lowest.
-    const unsafe = { reigns: [...reigns, reign(3, M, 300n)], givenUp: [] };
+    const unsafe = { reigns: [...reigns, epochRecord(3, M, 300n)], givenUp: [] };
     assert.equal(placeOf(on('L1', 350n), unsafe, branches()), null);
     assert.equal(placeOf(on('L1', 300n), unsafe, branches()), '1@300');
     assert.equal(placeOf(on('L3', 320n), unsafe, branches()), '3@320');
@@ -52,7 +52,7 @@ describe('history place', () => {
     assert.equal(placeOf(on('X', 940n), history, branches()), null);
   });
 
-  test('beyond the cut of an aborted promotion its branch outranks the reign that it was to end', () => {
+  test('beyond the cut of an aborted promotion its branch outranks the epoch that it was to end', () => {
     const tried = {
       reigns,
       givenUp: [givenUp(3, A2, 1_000n, { cutLineage: lineage('L2'), cutEpoch: epoch(2) })],
@@ -66,7 +66,7 @@ describe('history place', () => {
     assert.equal(placeOf(on('X', 1_010n, 'L2', 1_001n), tried, branches()), null, 'nobody can tell');
   });
 
-  /** Promotion 3 went on from the second reign, 4 from it too, 5 from promotion 3. */
+  /** Promotion 3 went on from the second epoch, 4 from it too, 5 from promotion 3. */
   const forked = {
     reigns,
     givenUp: [
@@ -104,7 +104,7 @@ describe('history place', () => {
     assert.equal(placeOf(on('X', 990n), forgotten, branches(['X', 4])), null);
   });
 
-  test('whoever holds what a reign or a promotion began with is on its stream, or on the same way before it', () => {
+  test('whoever holds what an epoch or a promotion began with is on its stream, or on the same way before it', () => {
     const begun = (place: ReturnType<typeof at>) =>
       [1, 2, 3, 4, 5].filter((number) => holdsBeginning(place, epoch(number), forked));
     assert.deepEqual(begun(at(1, 940n)), [1]);
@@ -141,7 +141,7 @@ describe('history place', () => {
     assert.equal(comparePlaces(at(1, 99n), at(1, 99n)), 0);
   });
 
-  test('a reign goes on under the replication id that its own process answers with, and under no other', () => {
+  test('an epoch goes on under the replication id that its own process answers with, and under no other', () => {
     const [, newest] = reigns;
     assert.ok(newest !== undefined);
     const answers = (change: Parameters<typeof report>[2] = {}) =>
@@ -164,7 +164,7 @@ describe('history place', () => {
     assert.equal(
       continuationOf(newest, B1, answers({ secondLineage: lineage('L1') })),
       null,
-      'not from the reign',
+      'not from the epoch',
     );
     assert.equal(continuationOf(newest, B1, answers({ secondOffset: 900n })), null, 'from before it began');
     assert.equal(
@@ -177,7 +177,7 @@ describe('history place', () => {
 
 describe('branches', () => {
   const told = (given: readonly AbortedPromotion[], ...reads: readonly ServerRead[]) =>
-    Object.fromEntries(branchesOf({ reigns: [reign(1, M, 0n)], givenUp: given }, reads));
+    Object.fromEntries(branchesOf({ reigns: [epochRecord(1, M, 0n)], givenUp: given }, reads));
   const on = (id: ReplicaId, name: string, from: string | null = 'L1', secondOffset = 951n, life = 1) =>
     read(id, 990n, {
       lineage: lineage(name),

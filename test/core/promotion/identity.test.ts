@@ -3,13 +3,13 @@ import { test } from 'node:test';
 import type { ServerReport } from '../../../src/core/detection/evidence.ts';
 import { incarnation, lineage, parseGroupKey } from '../../../src/core/primitives/identifiers.ts';
 import { judgeIdentity, type ServerIdentity } from '../../../src/core/promotion/identity.ts';
-import { group, M, reign } from './group-fixture.ts';
+import { group, M, epochRecord } from './group-fixture.ts';
 
 const [OURS, THEIRS] = [lineage('ours'), lineage('theirs')];
-const orders = group({ reigns: [{ ...reign(1, M, 0n), lineage: OURS }] });
+const orders = group({ reigns: [{ ...epochRecord(1, M, 0n), lineage: OURS }] });
 const billing = group({
   key: parseGroupKey('main/billing'),
-  reigns: [{ ...reign(1, M, 0n), lineage: THEIRS }],
+  reigns: [{ ...epochRecord(1, M, 0n), lineage: THEIRS }],
 });
 
 const UNKNOWN: ServerIdentity = {
@@ -59,7 +59,7 @@ const CASES: readonly (readonly [server: string, Partial<ServerIdentity>, verdic
   ['is empty under another keeper', { keeper: 'other', keys: 0 }, 'otherLogin'],
   ['has its keeper and its fence', { keeper: 'own', isFenced: true }, 'managed'],
   ['has its keeper and no fence', { keeper: 'own' }, 'proven'],
-  ['is steered by another tier', { ...marked(true), dataOf: orders.key }, 'otherTier'],
+  ['is controlled by another tier', { ...marked(true), dataOf: orders.key }, 'otherTier'],
   ["booted with a former tier's file", { ...marked(false), dataOf: orders.key }, 'proven'],
   ['has the same names in another tier', marked(false), 'otherTier'],
   ['shares its address', { keys: 0, isOneOfSeveral: true }, 'severalServers'],

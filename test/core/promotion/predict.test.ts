@@ -56,7 +56,7 @@ describe('predict', () => {
     assert.deepEqual(prediction.members, [B1]);
   });
 
-  test('before the first reign everybody must be there', () => {
+  test('before the first epoch everybody must be there', () => {
     const young = group({ reigns: [], syncSets: [], master: null, epoch: epoch(0) });
     assert.equal(predictSet(young, [read(A2, 1n)]).provable, false);
   });

@@ -21,9 +21,9 @@ const empty = (id: ReplicaId) => fromFile(id, 89, { keys: 0, baseBytes: 89 });
 
 /** A master and its member b1 after these looks; a2 is away. */
 function seen(...looks: readonly ServerRead[][]): BrokerGroup {
-  const reign = { epoch: epoch(1), syncSetVersion: 1, master: M };
+  const epochRecord = { epoch: epoch(1), syncSetVersion: 1, master: M };
   const checkpoint = looks.reduce<BrokerGroup['checkpoint']>(
-    (before, reads) => nextCheckpoint(before, reign, reads),
+    (before, reads) => nextCheckpoint(before, epochRecord, reads),
     undefined,
   );
   return group({ replicas: group().replicas.slice(0, 3), syncSets: [syncSet([B1], 1)], checkpoint });

@@ -6,7 +6,7 @@ import { lineage } from '../../../src/core/primitives/identifiers.ts';
 import { findRestoredMaster } from '../../../src/core/promotion/restored-master.ts';
 import { A2, B1, B2, group, M, read } from './group-fixture.ts';
 
-/** B1 runs as the master, two reigns after the backup. `former` is what the master of the backup says. */
+/** B1 runs as the master, two epochs after the backup. `former` is what the master of the backup says. */
 function found(former: Partial<ServerReport>, rank: number | null = 7): string {
   const now = { lineage: lineage('L3'), secondLineage: lineage('L2'), secondOffset: 50n };
   const answer = findRestoredMaster(group(), { rank: 1, lineages: [lineage('L1')] }, [
@@ -19,9 +19,9 @@ function found(former: Partial<ServerReport>, rank: number | null = 7): string {
   return answer.kind === 'found' ? answer.master.replica : answer.detail;
 }
 
-test('a server that stayed in a reign of the backup is older, whatever its offset', () => {
+test('a server that stayed in an epoch of the backup is older, whatever its offset', () => {
   assert.equal(found({}), B1);
-  assert.match(found({ lineage: lineage('unknown') }), /^m may hold a later reign/);
+  assert.match(found({ lineage: lineage('unknown') }), /^m may hold a later epoch/);
 });
 
 test('a restarted server is passed over only if it is empty', () => {
@@ -41,7 +41,7 @@ test('a link to an undeclared server holds the group', () => {
   assert.match(found({ connectedSlaves: 1 }), /does not know/);
 });
 
-test('a master from before the backup does not outrank the reigns that the backup knows', () => {
+test('a master from before the backup does not outrank the epochs that the backup knows', () => {
   assert.match(found({}, 0), /^m may hold/);
 });
 

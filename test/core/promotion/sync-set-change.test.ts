@@ -18,7 +18,7 @@ import {
   MASTER_OFFSET,
   NOW_MS,
 } from './change-fixture.ts';
-import { A2, B1, B2, fencing, M, memberOf, processOf, reign, subsets, syncSet } from './group-fixture.ts';
+import { A2, B1, B2, fencing, M, memberOf, processOf, epochRecord, subsets, syncSet } from './group-fixture.ts';
 
 describe('sync set change', () => {
   const plan = (...of: Parameters<typeof changeInput>): ChangeStep => planChange(changeInput(...of));
@@ -191,11 +191,11 @@ describe('sync set change', () => {
     assert.equal(plan({ syncSets: caughtUp(A2, B1) }, states, granted(1, [A2, B1])).kind, 'grant');
   });
 
-  test('a new reign marks by its cut, and only who follows it on its lineage', () => {
+  test('a new epoch marks by its cut, and only who follows it on its lineage', () => {
     const change = {
       epoch: epoch(2),
       master: M,
-      reigns: [reign(1, B1, 0n), reign(2, M, 900n)],
+      reigns: [epochRecord(1, B1, 0n), epochRecord(2, M, 900n)],
       syncSets: [
         syncSet([A2, B1, B2], 2),
         {
@@ -596,7 +596,7 @@ describe('returning', () => {
     assert.deepEqual(step.members, [memberOf(A2, false), memberOf(B1, false, 2)]);
   });
 
-  test('a server that is loading, unreachable, or being steered is left alone', () => {
+  test('a server that is loading, unreachable, or being controlled is left alone', () => {
     assert.equal(plan(returning, [[A2, back({ loading: true })], gone]).kind, 'none');
     assert.equal(plan(returning, [[A2, away(A2)], gone]).kind, 'none');
     assert.equal(plan(returning, [[A2, back()], gone], { notNow: new Set([A2]) }).kind, 'none');

@@ -26,7 +26,7 @@ test('the first broker that asks becomes the first master, and all come to be in
 
 test('a master that was killed is replaced within a second by a member that holds everything', () => {
   const world = running();
-  const old = world.reigning;
+  const old = world.currentMaster;
   world.kill(old.id);
   const tookMs = world.until(
     () => world.set.masterEpoch === 2 && world.set.master !== old.id,
@@ -34,7 +34,7 @@ test('a master that was killed is replaced within a second by a member that hold
     3_000,
   );
   assert.ok(tookMs <= 1_000, `${tookMs} ms`);
-  world.until(() => world.reigning.role === 'master', 'promoted', 1_000);
+  world.until(() => world.currentMaster.role === 'master', 'promoted', 1_000);
   world.until(() => world.set.syncStateSet.length === 2, 'the other slave follows', 10_000);
   const [record] = world.state.brokerSetHistory.filter(({ reason }) => reason === 'masterLost');
   assert.ok(record !== undefined);
@@ -55,7 +55,7 @@ test('a master that was killed is replaced within a second by a member that hold
 
 test('a host that falls silent is replaced after the detection time, not before', () => {
   const world = running();
-  const old = world.reigning;
+  const old = world.currentMaster;
   old.state = 'silent';
   const tookMs = world.until(() => world.set.masterEpoch === 2, 'elected', 8_000);
   assert.ok(
@@ -71,7 +71,7 @@ test('an IDC that is cut off with the leader and the master in it: the other ele
   const world = running();
   lead(world, A);
   world.until(() => world.isWhole(), 'whole');
-  const old = world.reigning;
+  const old = world.currentMaster;
   assert.equal(old.site, IDC_A);
   world.cutSite(IDC_A);
   const tookMs = world.until(() => world.set.master === 3, 'the one in the other IDC reigns', 12_000);
@@ -110,7 +110,7 @@ test('an IDC that is cut off without the master costs nothing but its member of 
 
 test('a leader that alone sees the master dead does nothing', () => {
   const world = running();
-  const master = world.reigning;
+  const master = world.currentMaster;
   master.unreachableFrom.add(world.leader);
   world.run(15_000);
   assert.equal(world.set.masterEpoch, 1);
@@ -125,12 +125,12 @@ test('a leader that alone sees the master dead does nothing', () => {
 
 test('a connection that ends at the leader alone costs a question and no master', () => {
   const world = running();
-  const { leader, reigning } = world;
-  world.hangUp(reigning.id, [leader]);
+  const { leader, currentMaster } = world;
+  world.hangUp(currentMaster.id, [leader]);
   world.run(2_000);
   assert.equal(world.set.masterEpoch, 1);
   assert.ok(world.logged.includes(`${leader} brokerSet.suspected`));
-  assert.ok(world.asked.filter((line) => line.endsWith(`${reigning.address} probe`)).length >= 3);
+  assert.ok(world.asked.filter((line) => line.endsWith(`${currentMaster.address} probe`)).length >= 3);
   world.judge();
 });
 
@@ -191,15 +191,15 @@ test('a role change goes through whichever node reaches the broker, and is said 
   world.run(1_000);
   world.kill(1);
   world.until(() => world.set.masterEpoch >= 2 && world.set.master !== null, 'elected', 15_000);
-  world.until(() => world.reigning.role === 'master', 'told', 10_000);
-  assert.ok(world.asked.includes(`${other} ${world.reigning.address} changeRole`));
+  world.until(() => world.currentMaster.role === 'master', 'told', 10_000);
+  assert.ok(world.asked.includes(`${other} ${world.currentMaster.address} changeRole`));
 });
 
 test('what an old leader had asked for is asked again by the next one', () => {
   const world = running();
   world.kill(1);
   world.until(() => world.set.masterEpoch === 2, 'elected');
-  const elected = world.reigning;
+  const elected = world.currentMaster;
   world.asked.length = 0;
   const { leader } = world;
   world.tier.crash(leader);
@@ -256,17 +256,17 @@ test('a master that is silent right after an election is followed at once; the t
       .alerts()
       .map(({ code }) => code);
   for (const nth of [1, 2]) {
-    const master = world.reigning;
+    const master = world.currentMaster;
     master.state = 'silent';
-    const tookMs = world.until(() => world.reigning !== master, `election ${nth}`, 10_000);
+    const tookMs = world.until(() => world.currentMaster !== master, `election ${nth}`, 10_000);
     assert.ok(tookMs <= world.set.detectionMs + 2_000, `election ${nth} took ${tookMs} ms`);
     master.state = 'up';
     world.until(() => world.isWhole(), 'whole', 20_000);
   }
-  const third = world.reigning;
+  const third = world.currentMaster;
   third.state = 'silent';
   world.until(() => alerts().includes('coolingDown'), 'said', 8_000);
-  const tookMs = world.until(() => world.reigning !== third, 'the third', 60_000);
+  const tookMs = world.until(() => world.currentMaster !== third, 'the third', 60_000);
   assert.ok(tookMs > 10_000, `${tookMs} ms`);
   world.judge();
 });
@@ -290,7 +290,7 @@ void W;
 
 test('an old master that comes back acknowledges nothing any more before it is told of its successor', () => {
   const world = running();
-  const old = world.reigning;
+  const old = world.currentMaster;
   world.cutSite(IDC_A);
   world.asked.length = 0;
   world.until(() => world.set.master !== old.id, 'elected', 15_000);

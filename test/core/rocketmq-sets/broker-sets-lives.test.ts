@@ -59,15 +59,15 @@ function live(
       const broker = pick(world.brokers);
       broker.epochs = [...broker.epochs, Math.max(broker.masterEpoch, world.set.masterEpoch) + 2];
     },
-    () => mend(world),
-    () => mend(world),
+    () => repair(world),
+    () => repair(world),
   ];
   const end = world.tier.now.monotonicMs + FAULTS_MS;
   while (world.tier.now.monotonicMs < end) {
     pick(faults)();
     world.run(random.integer(50, 6_000));
   }
-  mend(world);
+  repair(world);
   world.until(() => world.tier.leader() !== null && world.isWhole(), `at rest (seed ${seed})`, 90_000);
   assert.equal(world.masters().length, 1, `one master (seed ${seed})`);
   world.judge();
@@ -83,7 +83,7 @@ function move(world: BrokerTier, brokerId: number): void {
   world.tier.request(node, { type: 'brokerSet', request });
 }
 
-function mend(world: BrokerTier): void {
+function repair(world: BrokerTier): void {
   world.heal();
   for (const broker of world.brokers) {
     if (broker.state === 'down') broker.restart();

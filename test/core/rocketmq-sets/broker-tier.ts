@@ -92,7 +92,7 @@ export class BrokerTier {
     return leader;
   }
 
-  get reigning(): FakeBroker {
+  get currentMaster(): FakeBroker {
     const master = this.set.master;
     assert.ok(master !== null, 'a master');
     return this.broker(master);
@@ -227,7 +227,7 @@ export class BrokerTier {
     this.#disks.judge(newest, appliedIndex(newest));
     for (const message of this.acknowledged)
       assert.ok(
-        this.reigning.log.includes(message),
+        this.currentMaster.log.includes(message),
         `${message} was acknowledged and is lost; ${this.describe()}`,
       );
   }
@@ -242,8 +242,8 @@ export class BrokerTier {
       broker.ghostSteps =
         broker.role === 'master' && this.set.master !== broker.id ? broker.ghostSteps + 1 : 0;
       if (broker.role !== 'master') continue;
-      const reigned = this.#reigns.get(broker.masterEpoch) ?? broker.id;
-      assert.equal(reigned, broker.id, `two masters of epoch ${broker.masterEpoch}`);
+      const masterOfEpoch = this.#reigns.get(broker.masterEpoch) ?? broker.id;
+      assert.equal(masterOfEpoch, broker.id, `two masters of epoch ${broker.masterEpoch}`);
       this.#reigns.set(broker.masterEpoch, broker.id);
     }
   }

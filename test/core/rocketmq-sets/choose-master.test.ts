@@ -12,7 +12,7 @@ import {
 import {
   BrokerEvidenceStore,
   type BrokerHeard,
-  brokerVantages,
+  brokerObserverReports,
 } from '../../../src/core/rocketmq-sets/evidence.ts';
 import { SetContext } from '../../../src/core/rocketmq-sets/set-context.ts';
 import type { BrokerSetCommand } from '../../../src/core/state/rocketmq/broker-set-command.ts';
@@ -35,8 +35,8 @@ describe('choose master', () => {
     answer: answered(epoch, maxOffset, { brokerId: more.reigns === true ? 0 : id }),
   });
   const SET = { name: NAME, masterEpoch: 1 };
-  const chosen = (brokers: readonly AskedBroker[], heedReign = false): number | null =>
-    chooseMaster(SET, brokers, () => true, heedReign).chosen?.id ?? null;
+  const chosen = (brokers: readonly AskedBroker[], heedEpoch = false): number | null =>
+    chooseMaster(SET, brokers, () => true, heedEpoch).chosen?.id ?? null;
 
   test('the highest epoch, then the highest offset, exactly: a gap above 2^53 is a gap', () => {
     assert.equal(chosen([asked(1, 3, 999n), asked(2, 4, 1n)]), 2);
@@ -57,7 +57,7 @@ describe('choose master', () => {
     assert.equal(chosen([asked(1, 3, 5n, { reigns: true }), asked(2, 4, 1n)], true), 2);
   });
 
-  test('one that waits for its role does not reign, whatever id it answers with', () => {
+  test('one that waits for its role does not epoch, whatever id it answers with', () => {
     const waits = asked(1, 3, 5n, { reigns: true, serves: false });
     assert.equal(chosen([waits, asked(2, 3, 6n)], true), 2);
   });
@@ -175,7 +175,7 @@ describe('first master', () => {
     const evidenceStore = new BrokerEvidenceStore();
     for (const one of heard) evidenceStore.heard(one, at(0));
     const asks = new BrokerAsks(context);
-    const sets = new SetContext({ context, evidenceStore, vantages: brokerVantages(), asks });
+    const sets = new SetContext({ context, evidenceStore, observerReports: brokerObserverReports(), asks });
     const set = sets.setOf(BROKER_A) ?? assert.fail();
     const { designated = false } = more;
     const refusal = firstMaster(sets, set, sets.run(set, at(1)), { brokerId, designated, by: 'eve' }, at(1));

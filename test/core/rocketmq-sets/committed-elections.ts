@@ -1,6 +1,6 @@
 /**
  * An oracle that reads what was committed off the nodes' disks and applies it once more: only members of the committed
- * sync state set come to reign, each in an epoch of its own, and epochs only grow.
+ * sync state set come to epoch, each in an epoch of its own, and epochs only grow.
  */
 import assert from 'node:assert/strict';
 import type { NodeName } from '../../../src/core/primitives/identifiers.ts';
@@ -34,8 +34,8 @@ export class CommittedElections {
       if (before === undefined || after === undefined) continue;
       assert.ok(after.masterEpoch >= before.masterEpoch, 'epochs only grow');
       if (command.type !== 'brokerSet.elect' || !result.ok) continue;
-      assert.ok(after.masterEpoch > before.masterEpoch, 'a reign has an epoch of its own');
-      assert.ok(!reigns.has(after.masterEpoch), `two reigns of epoch ${after.masterEpoch}`);
+      assert.ok(after.masterEpoch > before.masterEpoch, 'an epoch has an epoch of its own');
+      assert.ok(!reigns.has(after.masterEpoch), `two epochs of epoch ${after.masterEpoch}`);
       reigns.set(after.masterEpoch, command.master);
       const isMember = before.syncStateSet.includes(command.master);
       assert.ok(isMember || before.syncStateSet.length === 0, `${command.master} holds everything`);

@@ -2,14 +2,14 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { BrokerAnswer } from '../../../src/core/context/rocketmq-port.ts';
 import { groupName, siteName } from '../../../src/core/primitives/identifiers.ts';
-import { testifyBroker } from '../../../src/core/rocketmq-sets/confirmation.ts';
+import { reportBrokerProbe } from '../../../src/core/rocketmq-sets/confirmation.ts';
 import { BrokerEvidenceStore } from '../../../src/core/rocketmq-sets/evidence.ts';
 import { answered, at, closed, heartbeat, NAME, REFUSED, refOf, SILENT } from './broker-signs.ts';
 
 type Seen = { heardAtMs?: number; closedAtMs?: number; answeredAtMs?: number };
 
 /** At 10,000, with a silence of 3,000 ms. */
-function testify(
+function reportProbe(
   answer: BrokerAnswer,
   seen: Seen,
   more: { brokerSiteHeard?: boolean | null; stalledUntilMs?: number } = {},
@@ -18,7 +18,7 @@ function testify(
   if (seen.heardAtMs !== undefined) evidenceStore.heard(heartbeat(1), at(seen.heardAtMs));
   if (seen.closedAtMs !== undefined) evidenceStore.heard(closed(1), at(seen.closedAtMs));
   if (seen.answeredAtMs !== undefined) evidenceStore.answered(refOf(1), at(seen.answeredAtMs));
-  return testifyBroker({
+  return reportBrokerProbe({
     own: evidenceStore.of(refOf(1)),
     name: NAME,
     answer,
@@ -29,8 +29,8 @@ function testify(
     brokerSiteHeard: more.brokerSiteHeard ?? null,
   });
 }
-const word = (...args: Parameters<typeof testify>): string => {
-  const { verdict, ground } = testify(...args);
+const word = (...args: Parameters<typeof reportProbe>): string => {
+  const { verdict, ground } = reportProbe(...args);
   return ground === undefined ? verdict : `${verdict} ${ground}`;
 };
 
@@ -67,8 +67,8 @@ test('a probe that was never made accuses nobody', () => {
 
 test('a node that never heard a broker speaks of its site only', () => {
   assert.equal(word(REFUSED, {}), 'neverReached');
-  assert.equal(testify(SILENT, {}, { brokerSiteHeard: false }).brokerSiteHeard, false);
-  assert.equal('brokerSiteHeard' in testify(SILENT, {}), false);
+  assert.equal(reportProbe(SILENT, {}, { brokerSiteHeard: false }).brokerSiteHeard, false);
+  assert.equal('brokerSiteHeard' in reportProbe(SILENT, {}), false);
 });
 
 test('a node that stalled abstains, whatever it sees', () => {

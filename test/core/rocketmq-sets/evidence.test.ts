@@ -3,7 +3,7 @@ import { describe, test } from 'node:test';
 import {
   BrokerEvidenceStore,
   brokerEvidenceRows,
-  brokerVantages,
+  brokerObserverReports,
   seenOf,
   suspectBroker,
 } from '../../../src/core/rocketmq-sets/evidence.ts';
@@ -85,14 +85,14 @@ const told = (number: number, ageMs: number, closed = false) => ({
   ageMs,
 });
 
-describe('broker vantages', () => {
+describe('broker observers', () => {
   test('what another node heard counts from when it heard it; an ended connection there does not', () => {
-    const vantages = brokerVantages();
-    vantages.record(B, [told(1, 400)], at(1_000));
-    vantages.record(W, [told(1, 100, true)], at(1_000));
-    const heard = () => vantages.reaching(refOf(1)).map(({ node, seenMs }) => [node, seenMs]);
+    const observerReports = brokerObserverReports();
+    observerReports.record(B, [told(1, 400)], at(1_000));
+    observerReports.record(W, [told(1, 100, true)], at(1_000));
+    const heard = () => observerReports.reaching(refOf(1)).map(({ node, seenMs }) => [node, seenMs]);
     assert.deepEqual(heard(), [[B, 600]]);
-    vantages.record(W, [told(1, 100)], at(1_100));
+    observerReports.record(W, [told(1, 100)], at(1_100));
     assert.deepEqual(heard(), [
       [W, 1_000],
       [B, 600],
@@ -172,14 +172,14 @@ describe('suspect broker', () => {
 describe('evidence rows', () => {
   test('rows of a broker are the own evidence, then what other nodes told, closed connections too', () => {
     const evidenceStore = new BrokerEvidenceStore();
-    const vantages = brokerVantages();
+    const observerReports = brokerObserverReports();
     evidenceStore.heard(heartbeat(1, { epoch: 3, maxOffset: 90n, confirmOffset: 80n }), at(1_000));
     evidenceStore.heard(registered(1), at(1_500));
     evidenceStore.heard(registered(2), at(1_200));
-    vantages.record(B, [told(1, 100)], at(1_600));
-    vantages.record(W, [told(1, 900, true)], at(1_600));
+    observerReports.record(B, [told(1, 100)], at(1_600));
+    observerReports.record(W, [told(1, 900, true)], at(1_600));
     const rows = brokerEvidenceRows(
-      { evidenceStore, vantages },
+      { evidenceStore, observerReports },
       A,
       [refOf(1), refOf(2), refOf(3)],
       at(2_000),
@@ -187,16 +187,16 @@ describe('evidence rows', () => {
     assert.deepEqual(rows, [
       {
         ref: refOf(1),
-        vantage: A,
+        observer: A,
         ageMs: 500,
         isClosed: false,
         heartbeat: { epoch: 3, maxOffset: 90n, confirmOffset: 80n, ageMs: 1_000 },
         priority: 2_147_483_647,
         periods: { heartbeatMs: null, rolePollMs: null, timeoutMs: 10_000 },
       },
-      { ref: refOf(1), vantage: B, ageMs: 500, isClosed: false, heartbeat: null },
-      { ref: refOf(1), vantage: W, ageMs: 1_300, isClosed: true, heartbeat: null },
-      { ref: refOf(2), vantage: A, ageMs: 800, isClosed: false, heartbeat: null },
+      { ref: refOf(1), observer: B, ageMs: 500, isClosed: false, heartbeat: null },
+      { ref: refOf(1), observer: W, ageMs: 1_300, isClosed: true, heartbeat: null },
+      { ref: refOf(2), observer: A, ageMs: 800, isClosed: false, heartbeat: null },
     ]);
   });
 });

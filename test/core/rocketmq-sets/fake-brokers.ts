@@ -42,7 +42,7 @@ export class FakeBroker {
   log: string[] = [];
   /** As a master: who has to hold a message before it is acknowledged. */
   syncStateSet: number[] = [];
-  /** Highest that it was told; it is kept in memory through every reign, and no set at or below it is heeded. */
+  /** Highest that it was told; it is kept in memory through every epoch, and no set at or below it is heeded. */
   syncStateSetEpoch = 0;
   /** A change that is asked for: until it is answered both sets have to hold everything. */
   asked: readonly number[] | null = null;

@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import { siteName } from '../../../src/core/primitives/identifiers.ts';
 import { BrokerAsks } from '../../../src/core/rocketmq-sets/broker-asks.ts';
 import { confirmBrokers } from '../../../src/core/rocketmq-sets/confirmation.ts';
-import { BrokerEvidenceStore, brokerVantages } from '../../../src/core/rocketmq-sets/evidence.ts';
+import { BrokerEvidenceStore, brokerObserverReports } from '../../../src/core/rocketmq-sets/evidence.ts';
 import { judgeSet } from '../../../src/core/rocketmq-sets/judge-set.ts';
 import { SetContext } from '../../../src/core/rocketmq-sets/set-context.ts';
 import { leadingContext } from '../groups/leading-context.ts';
@@ -23,13 +23,13 @@ function scenery() {
   const context = leadingContext(() => ledger.store);
   const evidenceStore = new BrokerEvidenceStore();
   const asks = new BrokerAsks(context);
-  const sets = new SetContext({ context, evidenceStore, vantages: brokerVantages(), asks });
+  const sets = new SetContext({ context, evidenceStore, observerReports: brokerObserverReports(), asks });
   sets.watchingSinceMs = -60_000;
   const ref = { cluster: CLUSTER, name: BROKER_A };
   evidenceStore.heard(heartbeat(1, ref), at(0));
   evidenceStore.heard({ ...closed(1), ...ref }, at(0));
-  const testify = () => ({ site: siteName('idc-a'), verdict: 'abstain', detail: '' }) as const;
-  const rounds = confirmBrokers({ context, evidenceStore, asks, testify, onTestimony: () => undefined });
+  const reportProbe = () => ({ site: siteName('idc-a'), verdict: 'abstain', detail: '' }) as const;
+  const rounds = confirmBrokers({ context, evidenceStore, asks, reportProbe, onProbeResult: () => undefined });
   /** What is begun where this is judged then. */
   const begunAt = (nowMs: number): string[] => {
     const set = sets.setOf(BROKER_A) ?? assert.fail();

@@ -27,7 +27,7 @@ describe('set log', () => {
     );
     world.kill(1);
     world.until(() => world.set.master !== 1 && world.set.master !== null, 'elected', 5_000);
-    world.until(() => world.reigning.role === 'master', 'promoted', 5_000);
+    world.until(() => world.currentMaster.role === 'master', 'promoted', 5_000);
     world.run(1_000);
     const { masterEpoch } = world.set;
     const elections = of('brokerSet.elected');

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { BrokerAsks } from '../../../src/core/rocketmq-sets/broker-asks.ts';
-import { BrokerEvidenceStore, brokerVantages } from '../../../src/core/rocketmq-sets/evidence.ts';
+import { BrokerEvidenceStore, brokerObserverReports } from '../../../src/core/rocketmq-sets/evidence.ts';
 import { askedOf } from '../../../src/core/rocketmq-sets/search-master.ts';
 import { SetContext } from '../../../src/core/rocketmq-sets/set-context.ts';
 import { leadingContext } from '../groups/leading-context.ts';
@@ -22,7 +22,7 @@ function serves(heartbeatsMs: readonly number[], nowMs: number, pollsMs: readonl
       at(ms),
     );
   const asks = new BrokerAsks(context);
-  const sets = new SetContext({ context, evidenceStore, vantages: brokerVantages(), asks });
+  const sets = new SetContext({ context, evidenceStore, observerReports: brokerObserverReports(), asks });
   const set = sets.setOf(BROKER_A) ?? assert.fail();
   const collection = { startedMs: 0, paths: new Map<number, number>(), answers: new Map() };
   const search = {

@@ -4,7 +4,7 @@ import type { CoordinatorEffect } from '../../../src/core/context/effects.ts';
 import type { BrokerAnswer } from '../../../src/core/context/rocketmq-port.ts';
 import { groupKey } from '../../../src/core/primitives/identifiers.ts';
 import { BrokerAsks } from '../../../src/core/rocketmq-sets/broker-asks.ts';
-import { BrokerEvidenceStore, brokerVantages } from '../../../src/core/rocketmq-sets/evidence.ts';
+import { BrokerEvidenceStore, brokerObserverReports } from '../../../src/core/rocketmq-sets/evidence.ts';
 import { beginSearch, driveSearch } from '../../../src/core/rocketmq-sets/search-master.ts';
 import { SetContext } from '../../../src/core/rocketmq-sets/set-context.ts';
 import { createMetadata } from '../../../src/core/state/apply.ts';
@@ -43,7 +43,7 @@ function scenery() {
   const sets = new SetContext({
     context,
     evidenceStore: new BrokerEvidenceStore(),
-    vantages: brokerVantages(),
+    observerReports: brokerObserverReports(),
     asks,
   });
   return { context, asks, sets, run: sets.run(SET, at(0)) };

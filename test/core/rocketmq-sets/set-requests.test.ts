@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { ClientReply } from '../../../src/core/context/requests.ts';
 import { BrokerAsks } from '../../../src/core/rocketmq-sets/broker-asks.ts';
-import { BrokerEvidenceStore, brokerVantages } from '../../../src/core/rocketmq-sets/evidence.ts';
+import { BrokerEvidenceStore, brokerObserverReports } from '../../../src/core/rocketmq-sets/evidence.ts';
 import { SetContext } from '../../../src/core/rocketmq-sets/set-context.ts';
 import { brokerSetRequest } from '../../../src/core/rocketmq-sets/set-requests.ts';
 import { createMetadata } from '../../../src/core/state/apply.ts';
@@ -140,12 +140,12 @@ test('a leader without a lease answers nobody: another node may have elected som
   const context = leadingContext(() => createMetadata());
   const evidenceStore = new BrokerEvidenceStore();
   const asks = new BrokerAsks(context);
-  const sets = new SetContext({ context, evidenceStore, vantages: brokerVantages(), asks });
+  const sets = new SetContext({ context, evidenceStore, observerReports: brokerObserverReports(), asks });
   const asked = (nowMs: number): string => {
-    const asker = { kind: 'local', requestId: 1 } as const;
+    const requester = { kind: 'local', requestId: 1 } as const;
     const name = { cluster: CLUSTER, name: NAME, brokerId: 1 };
     const request = { kind: 'electMaster', ...name, designated: false, unsafe: false, by: 'eve' } as const;
-    brokerSetRequest(sets, asker, request, at(nowMs), () => assert.fail('nothing is judged'));
+    brokerSetRequest(sets, requester, request, at(nowMs), () => assert.fail('nothing is judged'));
     const [effect] = context.takeEffects();
     return effect?.kind === 'reply' ? codeOf(effect.reply) : 'nothing';
   };

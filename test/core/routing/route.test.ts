@@ -111,7 +111,7 @@ test('a route carries everything that a client needs of a group', () => {
   });
 });
 
-test('a group between two reigns has no master and no terms of writing, and the old master is not readable', () => {
+test('a group between two epochs has no master and no terms of writing, and the old master is not readable', () => {
   for (const group of [fencing(activeGroup('a', IDC_A)), promotingThird(activeGroup('a', IDC_A))]) {
     const shown = routeIn([group]).groups[0];
     assert.equal(shown?.master, null);

@@ -20,7 +20,7 @@ import {
   ALLOCATION_RULE,
   type ConsumerReport,
   type QueueSet,
-  type SessionOrders,
+  type SessionAssignment,
   type SessionReport,
 } from '../../../src/core/streams/session-messages.ts';
 import { fakeNode, keyOf, must } from '../../http/fake-node.ts';
@@ -97,9 +97,9 @@ export class World {
       state: this.node.state,
       leads: () => true,
       emit: (effect) => {
-        assert.ok(effect.kind === 'reply' && effect.asker.kind === 'local');
-        const onReply = this.#waiting.get(effect.asker.requestId) ?? assert.fail('answered twice');
-        this.#waiting.delete(effect.asker.requestId);
+        assert.ok(effect.kind === 'reply' && effect.requester.kind === 'local');
+        const onReply = this.#waiting.get(effect.requester.requestId) ?? assert.fail('answered twice');
+        this.#waiting.delete(effect.requester.requestId);
         onReply(effect.reply);
       },
     });
@@ -176,7 +176,7 @@ export class World {
 
 class Reporter {
   report: SessionReport;
-  orders: SessionOrders | null = null;
+  orders: SessionAssignment | null = null;
   refusal: Refusal | null = null;
   answers = 0;
   /** A handler runs, so it gives no queue back. */

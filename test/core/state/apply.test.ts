@@ -4,7 +4,7 @@ import { inspect } from 'node:util';
 import { InvariantError } from '../../../src/core/primitives/assert.ts';
 import { applyCommand, createMetadata, markApplied } from '../../../src/core/state/apply.ts';
 import { applyEncoded } from './encoded-state.ts';
-import { activate, bootstrap, contentOf, fence, reigning } from './ledger.ts';
+import { activate, bootstrap, contentOf, fence, currentMaster } from './ledger.ts';
 
 test('the applied place moves with every entry, refused and empty ones too', () => {
   const store = createMetadata();
@@ -36,7 +36,7 @@ test('a committed command that cannot be read names its index', () => {
 const textOf = (value: unknown): string => inspect(value, { depth: 9 });
 
 test('a reader may keep what it read: values are replaced, never changed', () => {
-  const ledger = reigning();
+  const ledger = currentMaster();
   const group = ledger.group();
   const { history } = ledger.store;
   const [groupText, historyText] = [textOf(group.phase), textOf(history)];

@@ -6,12 +6,12 @@ import { type ShareBytes, StateBudget } from '../../../src/core/state/budget.ts'
 import type { Command } from '../../../src/core/state/command.ts';
 import { FEATURE_LEVEL } from '../../../src/core/state/state-parts.ts';
 import { everyBrokerSetCommand } from './broker-set-fixture.ts';
-import { activate, addGroup, addTopic, contentOf, fence, ORDERS, promote, reigning } from './ledger.ts';
+import { activate, addGroup, addTopic, contentOf, fence, ORDERS, promote, currentMaster } from './ledger.ts';
 
 const keyValue = (value: string): Command => ({ type: 'keyValue.set', key: 'key', value });
 
 function budgetOf(limits: Partial<ShareBytes>, featureLevel = FEATURE_LEVEL) {
-  const store = { ...reigning().accept(keyValue('value')).store, featureLevel };
+  const store = { ...currentMaster().accept(keyValue('value')).store, featureLevel };
   return { store, budget: finish(StateBudget.measure(store, { ...LIMITS, ...limits })) };
 }
 

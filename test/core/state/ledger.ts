@@ -278,11 +278,11 @@ export const drillNote = (changes: Partial<CommandOf<'drill.note'>> = {}): Comma
   ...changes,
 });
 
-/** A tier with the group `orders` declared and still fenced for its first reign. */
+/** A tier with the group `orders` declared and still fenced for its first epoch. */
 export const declared = (): Ledger => new Ledger().accept(bootstrap, addGroup());
 
 /** The same with epoch 1 active: orders-1 is master, orders-2 and orders-3 are members. */
-export const reigning = (): Ledger => declared().accept(promote(1), activate(1));
+export const currentMaster = (): Ledger => declared().accept(promote(1), activate(1));
 
 export const labelsOf = (count: number): Record<string, string> =>
   Object.fromEntries(Array.from({ length: count }, (_, number) => [`label-${number}`, 'x']));

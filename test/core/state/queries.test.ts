@@ -29,13 +29,13 @@ import {
   MAIN,
   ORDERS,
   promote,
-  reigning,
+  currentMaster,
 } from './ledger.ts';
 
 const STOCK = groupKey(MAIN, groupName('stock'));
 
 test('look-ups find by name and answer null otherwise', () => {
-  const ledger = reigning().accept(addTopic(), {
+  const ledger = currentMaster().accept(addTopic(), {
     type: 'consumerGroup.add',
     cluster: MAIN,
     name: consumerGroupName('billing'),
@@ -53,19 +53,19 @@ test('look-ups find by name and answer null otherwise', () => {
   assert.equal(findReplica(ledger.group(), replicaId('orders-9')), null);
 });
 
-test('master and sync set are there from the first reign on', () => {
+test('master and sync set are there from the first epoch on', () => {
   assert.equal(masterOf(declared().group()), null);
   assert.equal(activeSyncSet(declared().group()), null);
-  const group = reigning().accept(changeSyncSet(1, 1), fence(2)).group();
+  const group = currentMaster().accept(changeSyncSet(1, 1), fence(2)).group();
   assert.equal(masterOf(group)?.id, 'orders-1');
   assert.equal(activeSyncSet(group)?.version, 2);
 });
 
 test('the highest epoch counts the phase under way', () => {
   assert.equal(highestEpoch(declared().group()), 1);
-  assert.equal(highestEpoch(reigning().group()), 1);
-  assert.equal(highestEpoch(reigning().accept(fence(2)).group()), 2);
-  assert.equal(highestEpoch(reigning().accept(fence(2), promote(2, 2)).group()), 2);
+  assert.equal(highestEpoch(currentMaster().group()), 1);
+  assert.equal(highestEpoch(currentMaster().accept(fence(2)).group()), 2);
+  assert.equal(highestEpoch(currentMaster().accept(fence(2), promote(2, 2)).group()), 2);
 });
 
 const stop = (ledger: Ledger, scope: StopScope): Ledger =>
@@ -78,7 +78,7 @@ const stoppedBy = (ledger: Ledger, key = ORDERS) =>
 const idc = (name: string): StopScope => ({ kind: 'idc', site: siteName(name) });
 
 test('a stop applies to everything, to a group, or to the masters of an IDC; the widest is named', () => {
-  const ledger = reigning().accept(addGroup('stock', 9_000));
+  const ledger = currentMaster().accept(addGroup('stock', 9_000));
   assert.equal(stoppedBy(ledger), null);
   stop(ledger, { kind: 'group', group: ORDERS });
   assert.deepEqual([stoppedBy(ledger), stoppedBy(ledger, STOCK)], ['group', null]);
@@ -89,6 +89,6 @@ test('a stop applies to everything, to a group, or to the masters of an IDC; the
 });
 
 test('a stop of the IDC of a slave does not stop the group, unless it never had a master', () => {
-  assert.equal(stoppedBy(stop(reigning(), idc('idc-b'))), null);
+  assert.equal(stoppedBy(stop(currentMaster(), idc('idc-b'))), null);
   assert.equal(stoppedBy(stop(declared(), idc('idc-b'))), 'idc');
 });

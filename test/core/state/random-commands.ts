@@ -1,6 +1,6 @@
 /**
  * Random walks through the state: small numbers are turned into commands that fit the state at hand more often than
- * not, so that a walk gets through many reigns and still meets refusals of every kind.
+ * not, so that a walk gets through many epochs and still meets refusals of every kind.
  */
 import fc from 'fast-check';
 import { must } from '../../../src/core/primitives/assert.ts';
@@ -94,7 +94,7 @@ function advance(group: BrokerGroup, intent: Intent, wallMs: number): Command {
   };
 }
 
-/** Of a reign or an aborted promotion, as a chooser would name it; now and then of none. */
+/** Of an epoch or an aborted promotion, as a chooser would name it; now and then of none. */
 function knownEpoch(group: BrokerGroup, amount: number): BrokerGroup['epoch'] | null {
   const known = [...group.givenUp, ...group.reigns.slice(-2)];
   return known[amount % (known.length + 1)]?.epoch ?? null;
@@ -129,8 +129,8 @@ function refence(group: BrokerGroup, intent: Intent, wallMs: number): Command {
   };
 }
 
-/** Commands of the running reign, and of the phases; `act` picks. */
-function steer(group: BrokerGroup, intent: Intent, wallMs: number): Command {
+/** Commands of the running epoch, and of the phases; `act` picks. */
+function control(group: BrokerGroup, intent: Intent, wallMs: number): Command {
   const { key } = group;
   const at = { key, epoch: epoch(Math.max(0, group.epoch + intent.slip)) };
   const last = activeSyncSet(group);
@@ -157,15 +157,15 @@ function steer(group: BrokerGroup, intent: Intent, wallMs: number): Command {
     const replicas = last?.members.slice(0, 1).map((member) => member.replica) ?? [];
     return { type: 'group.markCaughtUp', ...at, version, replicas };
   }
-  const reign = group.reigns.at(-1);
-  if (intent.amount % 3 === 0 && reign !== undefined)
+  const epochRecord = group.reigns.at(-1);
+  if (intent.amount % 3 === 0 && epochRecord !== undefined)
     return {
       type: 'group.noteLineage',
       ...at,
-      incarnation: reign.incarnation,
-      formerLineage: reign.lineage,
+      incarnation: epochRecord.incarnation,
+      formerLineage: epochRecord.lineage,
       lineage: lineage(`${group.name}-${wallMs}`),
-      cut: reign.cut + BigInt(intent.amount) - 1n < 0n ? 0n : reign.cut + BigInt(intent.amount) - 1n,
+      cut: epochRecord.cut + BigInt(intent.amount) - 1n < 0n ? 0n : epochRecord.cut + BigInt(intent.amount) - 1n,
     };
   return {
     type: 'group.raiseFloor',
@@ -320,7 +320,7 @@ function noteOf(state: MetadataState, group: GroupKey, intent: Intent, wallMs: n
   });
 }
 
-/** Commands of a group that somebody else steers. */
+/** Commands of a group that somebody else controls. */
 function watch(group: BrokerGroup, intent: Intent, step: number): Command {
   const { key, phase } = group;
   if (intent.act === 3) {
@@ -356,7 +356,7 @@ export function commandOf(state: MetadataState, intent: Intent, step: number): C
   const group = state.groups.get(groupKey(MAIN, groupName(name)));
   if (intent.act > 16) return arrange(state, intent, name, step);
   if (group?.watchOnly === true && intent.amount % 5 > 0) return watch(group, intent, step);
-  if (group !== undefined) return steer(group, intent, step);
+  if (group !== undefined) return control(group, intent, step);
   const watchOnly = intent.amount % 4 === 0;
   const record = { recordId: `adoption-${step}`, wallMs: step };
   return addGroup(name, name === 'orders' ? 7_101 : 9_101, { ...record, watchOnly });

@@ -14,7 +14,7 @@ import { restoreSnapshot, snapshotSlices } from '../../../src/core/state/snapsho
 import type { BrokerGroup, MutableMetadata } from '../../../src/core/state/state.ts';
 import { assertBudgetHolds } from './budget-walk.ts';
 import { encodeSnapshot } from './encoded-state.ts';
-import { addGroup, addTopic, bootstrap, contentOf, Ledger, MAIN, reigning } from './ledger.ts';
+import { addGroup, addTopic, bootstrap, contentOf, Ledger, MAIN, currentMaster } from './ledger.ts';
 import { commandOf, type Intent, intents } from './random-commands.ts';
 
 const text = (bytes: Uint8Array): string => Buffer.from(bytes).toString('latin1');
@@ -25,11 +25,11 @@ function assertSound(group: BrokerGroup): void {
   const versions = group.syncSets.map((set) => set.version);
   assert.ok(versions.every((version, position) => position === 0 || version > (versions[position - 1] ?? 0)));
   assert.ok(group.syncSets.length <= LIMITS.rulesInForce);
-  assert.ok(group.reigns.length <= LIMITS.reignsPerGroup);
+  assert.ok(group.reigns.length <= LIMITS.epochsPerGroup);
   assert.equal(group.master === null, group.epoch === 0);
   if (group.epoch > 0) {
-    const reign = group.reigns.at(-1);
-    assert.deepEqual([reign?.epoch, reign?.master], [group.epoch, group.master]);
+    const epochRecord = group.reigns.at(-1);
+    assert.deepEqual([epochRecord?.epoch, epochRecord?.master], [group.epoch, group.master]);
     assert.ok(group.syncSets.length > 0);
   }
   if (group.phase.kind === 'active') {
@@ -180,7 +180,7 @@ test('thousands of keys of any text are written in order, in small slices, as JS
 });
 
 test('a restored store is the same to its readers, not only as bytes', () => {
-  const { store } = reigning().accept(addTopic(), { type: 'keyValue.set', key: 'a', value: '1' });
+  const { store } = currentMaster().accept(addTopic(), { type: 'keyValue.set', key: 'a', value: '1' });
   store.behaviourFlags.add(2);
   assert.deepEqual(restoreSnapshot(encodeSnapshot(store)), store);
 });
@@ -203,7 +203,7 @@ function omitLabels({ labels: _labels, ...rest }: BrokerGroup): Omit<BrokerGroup
 }
 
 test('a snapshot has later fields only once the tier uses them', () => {
-  const { store } = reigning();
+  const { store } = currentMaster();
   const former = encodeSnapshot(store);
   assert.ok(!text(former).includes('featureLevel'), 'so that every node can go back to its former release');
   assert.deepEqual([former[0], restoreSnapshot(former).featureLevel], [1, 0]);
@@ -213,7 +213,7 @@ test('a snapshot has later fields only once the tier uses them', () => {
 });
 
 test('a snapshot of a later release is called that, and not damaged', () => {
-  const raised = text(encodeSnapshot({ ...reigning().store, featureLevel: 1 }));
+  const raised = text(encodeSnapshot({ ...currentMaster().store, featureLevel: 1 }));
   const later = Buffer.from(raised.replace('"featureLevel":1', '"featureLevel":9,"later":[]'), 'latin1');
   assert.throws(
     () => restoreSnapshot(later),
@@ -222,7 +222,7 @@ test('a snapshot of a later release is called that, and not damaged', () => {
 });
 
 test('damaged bytes end the process', () => {
-  const snapshot = encodeSnapshot(reigning().store);
+  const snapshot = encodeSnapshot(currentMaster().store);
   for (let length = 0; length < snapshot.length; length += 1)
     assert.throws(() => restoreSnapshot(snapshot.subarray(0, length)), InvariantError);
   const edited = (from: string | RegExp, to: string) => () =>
@@ -237,7 +237,7 @@ test('damaged bytes end the process', () => {
 });
 
 test('10,000 topics and 1,000 groups are restored in seconds', (context) => {
-  const { store } = reigning();
+  const { store } = currentMaster();
   const group = [...store.groups.values()][0];
   assert.ok(group);
   for (let number = 0; number < 1_000; number += 1) {

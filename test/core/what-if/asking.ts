@@ -1,7 +1,7 @@
 /** Asks a node's loop as its HTTP listener would. */
 import assert from 'node:assert/strict';
 import type { NodeLoop } from '../../../src/core/node/node-loop.ts';
-import { sightsOf } from '../../../src/core/node/sights.ts';
+import { viewsOf } from '../../../src/core/node/views.ts';
 import type { Instant } from '../../../src/core/primitives/instant.ts';
 import { finish } from '../../../src/core/primitives/steps.ts';
 import { type Forecast, forecast } from '../../../src/core/what-if/forecast.ts';
@@ -11,10 +11,10 @@ import { type Asked, understand } from '../../../src/core/what-if/question.ts';
 export const NO_CAPACITY = { declaredBytesPerSecond: null, provenBytesPerSecond: null } as const;
 
 export function askLoop(loop: NodeLoop, now: Instant, asked: Asked): Forecast {
-  const sights = finish(sightsOf({ state: () => loop.state(), figures: () => loop.figures(now) }));
+  const views = finish(viewsOf({ state: () => loop.state(), figures: () => loop.figures(now) }));
   const { timing } = loop.figures(now);
   const present = presentOf(loop.state(), loop.nodeHealth(now), loop.status(now).leader, timing, now.wallMs);
-  const question = understand(present, sights, asked);
+  const question = understand(present, views, asked);
   assert.ok(question.ok, JSON.stringify(question));
-  return finish(forecast(present, sights, question.value, () => NO_CAPACITY));
+  return finish(forecast(present, views, question.value, () => NO_CAPACITY));
 }

@@ -119,10 +119,10 @@ test('the pause that is foreseen for a frozen slave covers the one that follows'
 test('the third silent master within a minute is waited for', () => {
   const brokers = new BrokerTier([IDC_A, IDC_A, IDC_B]).begin();
   const freezeMaster = (): number => {
-    const { reigning } = brokers;
-    reigning.state = 'silent';
-    const tookMs = brokers.until(() => brokers.set.master !== reigning.id, 'another master', 70_000);
-    reigning.state = 'up';
+    const { currentMaster } = brokers;
+    currentMaster.state = 'silent';
+    const tookMs = brokers.until(() => brokers.set.master !== currentMaster.id, 'another master', 70_000);
+    currentMaster.state = 'up';
     brokers.until(() => brokers.isWhole(), 'all in sync', 20_000);
     return tookMs;
   };

@@ -14,7 +14,7 @@ import { ruleOfMembers } from '../../../src/core/promotion/write-rule.ts';
 import type { AutomaticStop, BrokerGroup, StopScope } from '../../../src/core/state/state.ts';
 import type { Capacity } from '../../../src/core/what-if/capacity.ts';
 import { type Forecast, forecast, type Row } from '../../../src/core/what-if/forecast.ts';
-import type { GroupSight, Present, ServerSight, Sight } from '../../../src/core/what-if/present.ts';
+import type { GroupView, Present, ServerView, View } from '../../../src/core/what-if/present.ts';
 import { type Asked, understand } from '../../../src/core/what-if/question.ts';
 import { addressOf, group, M, report, SITE_A, SITE_B, syncSet } from '../promotion/group-fixture.ts';
 import { NO_CAPACITY } from './asking.ts';
@@ -49,14 +49,14 @@ export const stopOf = (scope: StopScope): AutomaticStop => ({
   untilWallMs: null,
 });
 
-type Seen = Partial<Omit<ServerSight, 'report'>> & { readonly report?: Partial<ServerReport> };
+type Seen = Partial<Omit<ServerView, 'report'>> & { readonly report?: Partial<ServerReport> };
 
 /** A whole group with these slaves. `seen` says what is different about its servers. */
-export function sight(
+export function view(
   slaves: readonly ReplicaId[],
   change: Partial<BrokerGroup> = {},
   seen: Readonly<Record<string, Seen>> = {},
-): GroupSight {
+): GroupView {
   const all = group(change);
   const name = groupName(change.name ?? all.name);
   const declared = {
@@ -85,21 +85,21 @@ export function sight(
 }
 
 export function foresee(
-  sights: readonly Sight[],
+  views: readonly View[],
   asked: Asked | string,
   tier = present(),
   capacity: Capacity = NO_CAPACITY,
 ): Forecast {
   const question = understand(
     tier,
-    sights,
+    views,
     typeof asked === 'string' ? { failure: 'lost', target: asked } : asked,
   );
   assert.ok(question.ok, JSON.stringify(question));
-  return finish(forecast(tier, sights, question.value, () => capacity));
+  return finish(forecast(tier, views, question.value, () => capacity));
 }
 
-export const rowOf = (one: Sight, asked: Asked | string, tier = present()): Row =>
+export const rowOf = (one: View, asked: Asked | string, tier = present()): Row =>
   must(foresee([one], asked, tier).rows[0], 'a row');
 
 /** Outcome, cause, masters and command in one line. */

@@ -8,13 +8,13 @@ import { namesOf } from '../../../src/core/what-if/present.ts';
 import { type Asked, understand } from '../../../src/core/what-if/question.ts';
 import { A2, B1, SITE_A } from '../promotion/group-fixture.ts';
 import { NO_CAPACITY } from './asking.ts';
-import { foresee, present, sight, stopOf } from './fixture.ts';
+import { foresee, present, view, stopOf } from './fixture.ts';
 
 const named = (
   name: string,
-  change: Parameters<typeof sight>[1] = {},
-  seen: Parameters<typeof sight>[2] = {},
-) => sight([A2, B1], { name: groupName(name), onShortage: 'degrade', ...change }, seen);
+  change: Parameters<typeof view>[1] = {},
+  seen: Parameters<typeof view>[2] = {},
+) => view([A2, B1], { name: groupName(name), onShortage: 'degrade', ...change }, seen);
 
 test('what does not come back stands first, then the others in their order', () => {
   const groups = [
@@ -25,7 +25,7 @@ test('what does not come back stands first, then the others in their order', () 
   ];
   const { rows, verdict, level, tier } = foresee(groups, 'idc-a');
   assert.deepEqual(
-    rows.map((row) => `${namesOf(row.sight).name} ${row.order}`),
+    rows.map((row) => `${namesOf(row.view).name} ${row.order}`),
     ['weak null', 'one 1', 'two 1', 'slow 2'],
   );
   assert.equal(level, 'critical');

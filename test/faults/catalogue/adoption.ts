@@ -11,7 +11,7 @@ import { pause, type Scene } from '../scene.ts';
 const GROUND: GroundSpec = { layout: '2+1', policy: 'cross-idc', onShortage: 'degrade', special: 'plain' };
 const MASTER_NAME = 'orders:6379';
 /** Longer than the default patience. */
-const STANDSTILL_MS = 8_000;
+const STALL_MS = 8_000;
 
 async function restartWithoutPsync(scene: Scene): Promise<void> {
   const { epoch } = await scene.group();
@@ -87,7 +87,7 @@ export const ADOPTION: readonly Fault[] = [
       await scene.acknowledges();
       const { epoch } = await scene.group();
       redis.signal('SIGSTOP');
-      await pause(STANDSTILL_MS);
+      await pause(STALL_MS);
       redis.signal('SIGCONT');
       await scene.acknowledges();
       await scene.keepsEpoch(epoch);

@@ -19,21 +19,21 @@ type Step = {
 };
 
 const event = (name: string): RegExp => new RegExp(`"event":"${name}"`);
-const steered = (action: string, replica: string): RegExp =>
+const controlled = (action: string, replica: string): RegExp =>
   new RegExp(`"replica":"${replica}".*"action":"${action}".*"msg":"steered"`);
 
 const STEPS: readonly Step[] = [
   { name: 'suspect', lines: () => [event('master.suspected')] },
   { name: 'confirm', lines: () => [/"verdict":"dead".*"msg":"master.judged"/] },
   { name: 'fencing', lines: () => [event('group.fencing')] },
-  { name: 'revoke', lines: (master) => [steered('revoke', `(?!${master}")[^"]+`)] },
+  { name: 'revoke', lines: (master) => [controlled('revoke', `(?!${master}")[^"]+`)] },
   { name: 'collect', lines: () => [event('failover.promoting')] },
   { name: 'promoting', lines: () => [event('group.promoting')] },
-  { name: 'promote', lines: () => [steered('promote', '[^"]+')] },
+  { name: 'promote', lines: () => [controlled('promote', '[^"]+')] },
   { name: 'active', lines: () => [event('group.active')] },
   { name: 'publish', lines: () => [event('group.active'), /^id: \d+\nevent: routesChanged\n/] },
-  { name: 'reattach', lines: (master) => [steered('attach', `(?!${master}")[^"]+`)] },
-  { name: 'return', lines: (master) => [steered('attach', master)], afterReturn: true },
+  { name: 'reattach', lines: (master) => [controlled('attach', `(?!${master}")[^"]+`)] },
+  { name: 'return', lines: (master) => [controlled('attach', master)], afterReturn: true },
 ];
 
 const SITES: readonly Site[] = ['idc-a', 'idc-b', 'witness'];

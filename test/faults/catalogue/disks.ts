@@ -14,7 +14,7 @@ import { seededRandom } from '../../../src/core/primitives/seeded-random.ts';
 import { DiskModel } from '../../disks/disk-model.ts';
 import { operationsOf } from '../../disks/traced-calls.ts';
 import { injectFault, mountSmallDisk, whyNoTracing } from '../../support/disk-fault.ts';
-import { eventually, PATIENCE_MS } from '../../support/eventually.ts';
+import { eventually, WAIT_LIMIT_MS } from '../../support/eventually.ts';
 import { startPollux } from '../../support/pollux-process.ts';
 import type { TierNode } from '../../support/tier.ts';
 import type { Fault, GroundSpec } from '../fault.ts';
@@ -167,7 +167,7 @@ const damaged = (extension: string, damage: (bytes: Buffer) => Buffer) =>
       {},
       scene.ground.sites.known(node.name).command([]),
     );
-    const timer = setTimeout(() => void started.kill(), PATIENCE_MS);
+    const timer = setTimeout(() => void started.kill(), WAIT_LIMIT_MS);
     const { code, stderr } = await started.ended;
     clearTimeout(timer);
     if (code !== EXIT_FATAL || !/cannot be trusted|What to do/.test(stderr))

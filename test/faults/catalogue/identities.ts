@@ -13,7 +13,7 @@ const templateOf = (server: RedisServer): string =>
   server.fileText().replace(/^(user|replicaof|min-replicas-\S+) .*\n/gm, '');
 
 /** A directory with the snapshot of a server that pollux has never seen. */
-async function strangersData(parent: string): Promise<string> {
+async function unknownServersData(parent: string): Promise<string> {
   const directory = mkdtempSync(join(parent, 'stranger-'));
   const stranger = await startRedis({ config: [`dir ${directory}`] });
   await stranger.client().pipeline().set('of-a-stranger', '1').save().exec();
@@ -29,7 +29,7 @@ export const IDENTITIES: readonly Fault[] = [
     run: async (scene) => {
       const { epoch } = await scene.group();
       const { redis } = await scene.master();
-      const [own, directory] = [redis.fileText(), await strangersData(redis.directory)];
+      const [own, directory] = [redis.fileText(), await unknownServersData(redis.directory)];
       writeFileSync(redis.configFile, `${templateOf(redis)}\nappendonly no\ndir ${directory}\n`);
       await redis.kill();
       await redis.start();

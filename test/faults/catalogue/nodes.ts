@@ -88,7 +88,7 @@ export const NODES: readonly Fault[] = [
   {
     ...PLAIN,
     name: 'leading-node-stopped-and-resumed',
-    what: 'SIGSTOP of the leading node; three seconds later it wakes up as a leader of old, and steers nothing',
+    what: 'SIGSTOP of the leading node; three seconds later it wakes up as a leader of old, and controls nothing',
     run: movesNothing(async (scene) => {
       const leader = await scene.leader();
       leader.signal('SIGSTOP');

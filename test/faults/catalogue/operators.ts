@@ -123,7 +123,7 @@ export const OPERATORS: readonly Fault[] = [
         await scene.whole();
         await pause(1_500);
         const { epoch: now } = await scene.group();
-        if (now !== epoch + 1) throw new Error(`another reign began: epoch ${now} after ${epoch}`);
+        if (now !== epoch + 1) throw new Error(`another epoch began: epoch ${now} after ${epoch}`);
       } finally {
         for (const sentinel of sentinels) await sentinel.stop();
       }
@@ -151,7 +151,7 @@ export const OPERATORS: readonly Fault[] = [
       const { epoch } = await scene.group();
       const [host = '', port = ''] = scene.server('orders-3').redis.address.split(':');
       await byHand(scene, (await scene.master()).id, 'REPLICAOF', host, port);
-      await scene.alerts(/as a slave: somebody else has steered it/);
+      await scene.alerts(/as a slave: somebody else has controlled it/);
       await scene.failsOver(epoch);
       await scene.acknowledges();
     },

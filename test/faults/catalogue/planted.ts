@@ -7,7 +7,7 @@ import { TOPIC } from '../../support/ground.ts';
 import type { Fault } from '../fault.ts';
 
 /** What never comes needs no long wait to be missed. */
-const PLANTED_PATIENCE_MS = 8_000;
+const PLANTED_TIMEOUT_MS = 8_000;
 
 export const PLANTED: readonly Fault[] = [
   {
@@ -18,7 +18,7 @@ export const PLANTED: readonly Fault[] = [
     onShortage: 'degrade',
     special: 'plain',
     usesUp: true,
-    patienceMs: PLANTED_PATIENCE_MS,
+    patienceMs: PLANTED_TIMEOUT_MS,
     run: async (scene) => {
       await scene.acknowledges(50);
       const client = (await scene.master()).redis.client();
@@ -38,7 +38,7 @@ export const PLANTED: readonly Fault[] = [
     onShortage: 'block',
     special: 'plain',
     usesUp: true,
-    patienceMs: PLANTED_PATIENCE_MS,
+    patienceMs: PLANTED_TIMEOUT_MS,
     run: async (scene) => {
       for (const id of ['orders-2', 'orders-3'])
         await scene.ground.sites.moveTo(id, scene.ground.sites.freeAddress());

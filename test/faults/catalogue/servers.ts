@@ -67,7 +67,7 @@ export const SERVERS: readonly Fault[] = [
   {
     ...PLAIN,
     name: 'master-rebooted-empty-at-once',
-    what: 'the master dies and is back, empty, long before it would be missed: it must not reign on',
+    what: 'the master dies and is back, empty, long before it would be missed: it must not epoch on',
     run: async (scene) => {
       const { epoch } = await scene.group();
       const master = await scene.master();

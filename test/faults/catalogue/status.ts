@@ -36,23 +36,23 @@ async function untilShown(scene: Scene, name: string, pattern: string): Promise<
 
 type Blow = {
   strike(victim: Victim, scene: Scene): unknown;
-  mend(victim: Victim, scene: Scene): unknown;
+  repair(victim: Victim, scene: Scene): unknown;
   readonly note?: string;
 };
 
 const BLOWS: Readonly<Record<string, Blow>> = {
   killed: {
     strike: ({ process }) => process.kill(),
-    mend: ({ process }) => process.start(),
+    repair: ({ process }) => process.start(),
     note: 'restarted',
   },
   frozen: {
     strike: ({ process }) => process.signal('SIGSTOP'),
-    mend: ({ process }) => process.signal('SIGCONT'),
+    repair: ({ process }) => process.signal('SIGCONT'),
   },
   'cut off': {
     strike: ({ name }, { ground }) => ground.sites.cut(name, ['idc-a', 'idc-b', 'witness']),
-    mend: (_, { ground }) => ground.sites.heal(),
+    repair: (_, { ground }) => ground.sites.heal(),
   },
 };
 
@@ -64,13 +64,13 @@ export const STATUS: readonly Fault[] = Object.entries(VICTIMS).map(([kind, choo
   name: `status-names-a-${kind}`,
   what: `a ${kind} is killed, restarted, frozen and cut off: pollux status names it each time, and again when it is back`,
   run: async (scene) => {
-    for (const [what, { strike, mend, note = '' }] of Object.entries(BLOWS)) {
+    for (const [what, { strike, repair, note = '' }] of Object.entries(BLOWS)) {
       await untilShown(scene, '', '^health: +OK');
       const victim = await choose(scene);
       const { name } = victim;
       await strike(victim, scene);
       const named = await untilShown(scene, name, `^${name} .*  (down|silent)  `);
-      await mend(victim, scene);
+      await repair(victim, scene);
       const back = await untilShown(scene, name, `^${name} .*  (up|unlinked|resyncing|wrongRole)  .*${note}`);
       process.stderr.write(`${kind} ${what}: named after ${named}, back after ${back}\n`);
       await scene.whole();

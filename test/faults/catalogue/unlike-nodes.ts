@@ -101,7 +101,7 @@ export const UNLIKE_NODES: readonly Fault[] = [
   {
     ...PLAIN,
     name: 'configuration-edited-on-windows',
-    what: 'a file in UTF-16 has one port twice: the check names the line; mended, the node starts, and outlives SIGHUP',
+    what: 'a file in UTF-16 has one port twice: the check names the line; repaired, the node starts, and outlives SIGHUP',
     run: editedOnWindows,
   },
   {

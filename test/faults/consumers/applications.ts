@@ -3,7 +3,7 @@ import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { closeSync, openSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { PATIENCE_MS } from '../../support/eventually.ts';
+import { WAIT_LIMIT_MS } from '../../support/eventually.ts';
 import { TOPIC } from '../../support/ground.ts';
 import { LOOPBACK, type Machine } from '../../support/machine.ts';
 import { repositoryRoot } from '../../support/repository.ts';
@@ -51,7 +51,7 @@ export class Applications {
     return {
       instruct: async (instruction) => {
         child.send(instruction);
-        await once(child, 'message', { signal: AbortSignal.timeout(PATIENCE_MS) });
+        await once(child, 'message', { signal: AbortSignal.timeout(WAIT_LIMIT_MS) });
       },
       resume: () => child.kill('SIGCONT'),
     };

@@ -1,4 +1,4 @@
-/** The single failures that forecasts are held against: the words that ask about each, and how it is made and mended. */
+/** The single failures that forecasts are held against: the words that ask about each, and how it is made and repaired. */
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { readFileSync, rmSync, writeFileSync } from 'node:fs';
@@ -7,7 +7,7 @@ import { eventually } from '../../support/eventually.ts';
 import type { TierNode } from '../../support/tier.ts';
 import { serverOf, type TrialGround } from './ground.ts';
 
-export type Made = { readonly struck: readonly string[]; mend(): Promise<unknown> | undefined };
+export type Made = { readonly struck: readonly string[]; repair(): Promise<unknown> | undefined };
 
 export type Failure = {
   readonly name: string;
@@ -25,7 +25,7 @@ const serverKilled = (id: string): Pick<Failure, 'words' | 'make'> => ({
   make: async (ground) => {
     const { redis } = serverOf(ground, id);
     await redis.kill();
-    return { struck: [id], mend: () => redis.start() };
+    return { struck: [id], repair: () => redis.start() };
   },
 });
 
@@ -36,13 +36,13 @@ const nodeKilled = (
   make: async (ground, leader) => {
     const node = pick(ground, leader);
     await node.kill();
-    return { struck: [node.name], mend: () => node.start() };
+    return { struck: [node.name], repair: () => node.start() };
   },
 });
 
 const linkCut = (one: string, other: string): Pick<Failure, 'words' | 'make'> => ({
   words: () => `link ${one} ${other}`,
-  make: async ({ sites }) => ({ struck: [], mend: (await sites.cut(one, other)).heal }),
+  make: async ({ sites }) => ({ struck: [], repair: (await sites.cut(one, other)).heal }),
 });
 
 /** No packet leaves or reaches the site, and its processes stand still. They keep their data, so that it can be read back. */
@@ -57,7 +57,7 @@ const siteLost = (site: string): Pick<Failure, 'words' | 'make'> => ({
     for (const one of processes) one.signal('SIGSTOP');
     return {
       struck: [...nodes.map(({ name }) => name), ...servers.map(({ id }) => id)],
-      mend: async () => {
+      repair: async () => {
         await cut.heal();
         for (const one of processes) one.signal('SIGCONT');
       },
@@ -76,7 +76,7 @@ const slaveLags = (name: string, id: string, behindBytes: number): Pick<Failure,
     const { bodyBytes } = group;
     const narrow = await ground.sites.narrow(id, LAGGING_KILOBITS);
     group.bodyBytes = LARGE_BODY_BYTES;
-    const mend = (): Promise<unknown> => {
+    const repair = (): Promise<unknown> => {
       group.bodyBytes = bodyBytes;
       return narrow.heal();
     };
@@ -90,7 +90,7 @@ const slaveLags = (name: string, id: string, behindBytes: number): Pick<Failure,
       const ahead = Number(/master_repl_offset:(\d+)/.exec(info)?.[1]);
       return ahead - (confirmed === undefined ? await ownOffset() : Number(confirmed)) >= behindBytes;
     });
-    return { struck: [id], mend };
+    return { struck: [id], repair };
   },
 });
 
@@ -103,7 +103,7 @@ async function fillDisk(ground: TrialGround): Promise<Made> {
   );
   return {
     struck: ['search-1'],
-    mend: async () => {
+    repair: async () => {
       rmSync(filler);
       // As a slave it may have ended by itself.
       await redis.kill();
@@ -123,7 +123,7 @@ async function takeDnsAway({ sites, scratch }: TrialGround): Promise<Made> {
   writeFileSync(join(scratch, 'hosts'), '127.0.0.1 localhost\n');
   return {
     struck: [],
-    mend: () => {
+    repair: () => {
       writeFileSync(join(scratch, 'hosts'), hosts);
       dns.kill('SIGKILL');
     },
@@ -156,7 +156,7 @@ export const FAILURES: readonly Failure[] = [
     make: async (ground) => {
       const { redis } = serverOf(ground, 'ledger-1');
       redis.signal('SIGSTOP');
-      return { struck: ['ledger-1'], mend: () => void redis.signal('SIGCONT') };
+      return { struck: ['ledger-1'], repair: () => void redis.signal('SIGCONT') };
     },
   },
   { name: 'DNS is gone', words: () => 'dns gone', make: takeDnsAway },

@@ -11,7 +11,7 @@ import {
   term,
 } from '../../../src/core/primitives/identifiers.ts';
 import { LIMITS } from '../../../src/core/primitives/limits.ts';
-import type { SteerAction, SteerResult } from '../../../src/core/promotion/steering.ts';
+import type { ControlAction, ControlResult } from '../../../src/core/promotion/control.ts';
 import { HttpBrokers } from '../../../src/http/brokers/http-brokers.ts';
 import { ManualTime } from './manual-time.ts';
 
@@ -31,7 +31,7 @@ const target = (name: string) => ({
 let time = new ManualTime();
 let driver: HttpBrokers = new HttpBrokers({ clock: time, timers: time });
 let observations: Observation[] = [];
-let nextSteerId = 1;
+let nextControlId = 1;
 beforeEach(() => {
   time = new ManualTime();
   driver = new HttpBrokers({ clock: time, timers: time });
@@ -41,9 +41,9 @@ beforeEach(() => {
 });
 afterEach(() => driver.close());
 
-const steer = (name: string, action: SteerAction, ofTerm = 1): Promise<SteerResult> => {
-  nextSteerId += 1;
-  return driver.steer({ steerId: nextSteerId, term: term(ofTerm), path: 0, target: target(name), action });
+const control = (name: string, action: ControlAction, ofTerm = 1): Promise<ControlResult> => {
+  nextControlId += 1;
+  return driver.control({ steerId: nextControlId, term: term(ofTerm), path: 0, target: target(name), action });
 };
 
 /** A broker that does as it is told; its state is what it reports. */
@@ -100,9 +100,9 @@ class Broker {
   }
 }
 
-const outcomeOf = async (result: Promise<SteerResult>) => (await result).outcome;
+const outcomeOf = async (result: Promise<ControlResult>) => (await result).outcome;
 const revoke = { kind: 'revoke', killClients: true, prepare: false } as const;
-const promote = (broker: Broker, minimumOffset = 100n): SteerAction => ({
+const promote = (broker: Broker, minimumOffset = 100n): ControlAction => ({
   kind: 'promote',
   epoch: epoch(1),
   expectedIncarnation: broker.report.incarnation,
@@ -111,22 +111,22 @@ const promote = (broker: Broker, minimumOffset = 100n): SteerAction => ({
   producer: { syncSetVersion: 1, timeFence: null },
 });
 
-describe('steering brokers that register themselves', () => {
+describe('control brokers that register themselves', () => {
   it('fences, promotes, attaches and grants, each done when a heartbeat says so and its report bears it out', async () => {
     const one = new Broker('one');
     const two = new Broker('two');
     for (const broker of [one, two]) {
-      const revoked = steer(broker.name, revoke);
+      const revoked = control(broker.name, revoke);
       assert.equal((await broker.run()).role, 'fenced');
       assert.equal((await outcomeOf(revoked)).kind, 'done');
     }
-    const promoted = steer('one', promote(one));
+    const promoted = control('one', promote(one));
     const master = await one.run();
     assert.deepEqual([master.role, master.epoch, master.accept], ['master', 1, ['two']]);
     const done = await outcomeOf(promoted);
     assert.ok(done.kind === 'done' && done.report?.role === 'master');
 
-    const attached = steer('two', {
+    const attached = control('two', {
       kind: 'attach',
       expectedIncarnation: two.report.incarnation,
       masterAddress: `${addressOf('one')}9`,
@@ -136,7 +136,7 @@ describe('steering brokers that register themselves', () => {
     assert.deepEqual([slave.role, slave.epoch], ['slave', 1]);
     assert.equal((await outcomeOf(attached)).kind, 'done');
 
-    const granted = steer('one', {
+    const granted = control('one', {
       kind: 'grant',
       expectedIncarnation: one.report.incarnation,
       members: [],
@@ -152,7 +152,7 @@ describe('steering brokers that register themselves', () => {
     one.obey(await one.send());
     const held = one.send(60_000);
     await time.settle();
-    const revoked = steer('one', revoke);
+    const revoked = control('one', revoke);
     const orders = await held;
     assert.notEqual(orders.orders, one.ordersSeen);
     one.obey(orders);
@@ -162,7 +162,7 @@ describe('steering brokers that register themselves', () => {
 
   it('fails unreachable when no heartbeat says in time that it was carried out', async () => {
     const one = new Broker('one');
-    const revoked = steer('one', revoke);
+    const revoked = control('one', revoke);
     await one.send();
     await time.advance(5_000);
     const outcome = await outcomeOf(revoked);
@@ -172,9 +172,9 @@ describe('steering brokers that register themselves', () => {
   it('refuses to promote another process, or one that lacks data', async () => {
     const one = new Broker('one', 99n);
     await one.run();
-    const short = await outcomeOf(steer('one', promote(one, 100n)));
+    const short = await outcomeOf(control('one', promote(one, 100n)));
     assert.ok(short.kind === 'failed' && short.reason === 'mismatch');
-    const other = await outcomeOf(steer('one', promote(new Broker('one', 100n, 'run-other'))));
+    const other = await outcomeOf(control('one', promote(new Broker('one', 100n, 'run-other'))));
     assert.ok(other.kind === 'failed' && other.reason === 'mismatch');
     assert.equal((await one.send()).role, 'fenced');
   });
@@ -183,7 +183,7 @@ describe('steering brokers that register themselves', () => {
     const one = new Broker('one');
     await one.run();
     one.report = { ...one.report, role: 'master' };
-    const revoked = steer('one', revoke);
+    const revoked = control('one', revoke);
     one.ordersSeen = (await one.send()).orders;
     await one.send();
     const outcome = await outcomeOf(revoked);
@@ -193,7 +193,7 @@ describe('steering brokers that register themselves', () => {
   it('gives the orders of a process to no other: a restarted master is fenced', async () => {
     const one = new Broker('one');
     await one.run();
-    const promoted = steer('one', promote(one));
+    const promoted = control('one', promote(one));
     await one.run();
     await promoted;
     const restarted = new Broker('one', 0n, 'run-again');
@@ -202,7 +202,7 @@ describe('steering brokers that register themselves', () => {
 
   it('fails a promotion whose process was replaced meanwhile', async () => {
     const one = new Broker('one');
-    const promoted = steer('one', promote(one));
+    const promoted = control('one', promote(one));
     await new Broker('one', 0n, 'run-again').send();
     const outcome = await outcomeOf(promoted);
     assert.ok(outcome.kind === 'failed' && outcome.reason === 'mismatch');
@@ -210,19 +210,19 @@ describe('steering brokers that register themselves', () => {
 
   it('performs actions on one replica one after the other, and none of an older term', async () => {
     const one = new Broker('one');
-    const first = steer('one', revoke);
-    const second = steer('one', promote(one));
+    const first = control('one', revoke);
+    const second = control('one', promote(one));
     await one.run();
     assert.equal((await outcomeOf(first)).kind, 'done');
     await time.settle();
     await one.run();
     assert.equal((await outcomeOf(second)).kind, 'done');
 
-    const waiting = steer('one', revoke);
-    const newer = steer('two', revoke, 2);
+    const waiting = control('one', revoke);
+    const newer = control('two', revoke, 2);
     const superseded = await outcomeOf(waiting);
     assert.ok(superseded.kind === 'failed' && superseded.reason === 'superseded');
-    const late = await outcomeOf(steer('one', revoke, 1));
+    const late = await outcomeOf(control('one', revoke, 1));
     assert.ok(late.kind === 'failed' && late.reason === 'superseded');
     const two = new Broker('two');
     await two.run();
@@ -232,14 +232,14 @@ describe('steering brokers that register themselves', () => {
   it('never takes a broker back that acts on orders of a newer term', async () => {
     const one = new Broker('one');
     await one.run();
-    const promoted = steer('one', promote(one), 5);
+    const promoted = control('one', promote(one), 5);
     await one.run();
     await promoted;
     one.ordersSeen = '6.1';
     one.report = { ...one.report, role: 'slave', follows: null };
     const orders = await one.send();
     assert.deepEqual([orders.orders, orders.role], ['6.1', 'fenced']);
-    const late = steer('one', revoke, 5);
+    const late = control('one', revoke, 5);
     await one.send();
     const outcome = await outcomeOf(late);
     assert.ok(outcome.kind === 'failed' && outcome.reason === 'superseded');
@@ -258,31 +258,31 @@ describe('steering brokers that register themselves', () => {
   it('refuses what this kind of broker cannot do, and bounds what waits', async () => {
     const one = new Broker('one');
     await one.run();
-    const paused = await outcomeOf(steer('one', { kind: 'pauseWrites', forMs: 100 }));
+    const paused = await outcomeOf(control('one', { kind: 'pauseWrites', forMs: 100 }));
     assert.ok(paused.kind === 'failed' && paused.reason === 'refused');
     const strange = await outcomeOf(
-      steer('one', {
+      control('one', {
         kind: 'attach',
         expectedIncarnation: one.report.incarnation,
         masterAddress: '127.0.0.1:1',
       }),
     );
     assert.ok(strange.kind === 'failed' && strange.reason === 'refused');
-    const waiting = Array.from({ length: LIMITS.waitingPerReplica }, () => steer('one', revoke));
-    const tooMany = await outcomeOf(steer('one', revoke));
+    const waiting = Array.from({ length: LIMITS.waitingPerReplica }, () => control('one', revoke));
+    const tooMany = await outcomeOf(control('one', revoke));
     assert.ok(tooMany.kind === 'failed' && tooMany.reason === 'refused');
     await driver.close();
     for (const outcome of await Promise.all(waiting.map(outcomeOf))) assert.equal(outcome.kind, 'failed');
   });
 
   it('inspects what has reported, and gives a released broker no more orders', async () => {
-    const unheard = await outcomeOf(steer('one', { kind: 'inspect' }));
+    const unheard = await outcomeOf(control('one', { kind: 'inspect' }));
     assert.ok(unheard.kind === 'failed' && unheard.reason === 'unreachable');
     const one = new Broker('one');
     await one.run();
-    const inspected = await outcomeOf(steer('one', { kind: 'inspect' }));
+    const inspected = await outcomeOf(control('one', { kind: 'inspect' }));
     assert.ok(inspected.kind === 'inspected' && inspected.inspection.report.offset === 100n);
-    assert.equal((await outcomeOf(steer('one', { kind: 'release' }))).kind, 'done');
+    assert.equal((await outcomeOf(control('one', { kind: 'release' }))).kind, 'done');
   });
 });
 
@@ -364,7 +364,7 @@ describe('heartbeats as evidence', () => {
     const two = new Broker('two');
     await two.run();
     const held = two.send(60_000);
-    const revoked = steer('one', revoke);
+    const revoked = control('one', revoke);
     await time.settle();
     driver.watch([]);
     await held;

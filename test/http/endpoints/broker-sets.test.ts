@@ -84,8 +84,8 @@ describe('broker sets', () => {
       const ref = { cluster: CLUSTER, name: BROKER_A, address: addressOf(2) };
       const heartbeat = { epoch: 3, maxOffset: 2n ** 60n, confirmOffset: 7n, ageMs: 400 };
       fake.brokerEvidenceRows = [
-        { ref, vantage: nodeName('node-a'), ageMs: 400, isClosed: false, heartbeat },
-        { ref, vantage: nodeName('node-b'), ageMs: 900, isClosed: true, heartbeat: null },
+        { ref, observer: nodeName('node-a'), ageMs: 400, isClosed: false, heartbeat },
+        { ref, observer: nodeName('node-b'), ageMs: 900, isClosed: true, heartbeat: null },
       ];
       const { ask } = await openListener(fake);
       const set = await ask(ENDPOINTS.brokerSetGet, `${path}/broker-a`, { token: false });

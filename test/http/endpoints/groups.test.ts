@@ -39,11 +39,11 @@ describe('groups', () => {
   };
 
   describe('GET /v1/groups/:group', () => {
-    it('shows replicas with the evidence of every vantage, wait counts, floor and who is protected', async () => {
+    it('shows replicas with the evidence of every observer, wait counts, floor and who is protected', async () => {
       const node = fakeNode();
       node.evidenceRows = [
         {
-          vantage: nodeName('node-b'),
+          observer: nodeName('node-b'),
           group: keyOf('orders-a'),
           replica: replicaId('orders-a-1'),
           outcome: { kind: 'answered', answerMs: 0.4, report },
@@ -52,7 +52,7 @@ describe('groups', () => {
           standing: 'alive',
         },
         {
-          vantage: nodeName('node-a'),
+          observer: nodeName('node-a'),
           group: keyOf('orders-b'),
           replica: replicaId('orders-a-1'),
           outcome: { kind: 'silent', waitedMs: 1_000 },

@@ -94,9 +94,9 @@ test('`pollux clients` and the metrics show what clients report', async () => {
     lines('consumer group default/other has 0 members'),
   );
 
-  const face = Object.assign(world.node, { clientFigures: () => world.registry.figures() });
+  const nodeApi = Object.assign(world.node, { clientFigures: () => world.registry.figures() });
   const { text } = await nodeMetrics({
-    face,
+    nodeApi,
     peers: () => new Map(),
     clock: { now: () => world.now },
   }).text();

@@ -132,7 +132,7 @@ describe('GET /v1/status and /v1/nodes', () => {
     const outcome = { kind: 'answered', answerMs: 1, report } as const;
     node.evidenceRows = ['node-a', 'node-b'].map((vantage) => ({
       ...seen,
-      vantage: nodeName(vantage),
+      observer: nodeName(vantage),
       replica: replicaId('orders-b-2'),
       outcome,
     }));

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { it } from 'node:test';
-import { sightOfGroup } from '../../../src/core/node/sights.ts';
+import { viewOfGroup } from '../../../src/core/node/views.ts';
 import type { BrokerGroup } from '../../../src/core/state/state.ts';
 import { costOfNextFailure } from '../../../src/core/what-if/next-failure.ts';
 import { presentOf } from '../../../src/core/what-if/present.ts';
@@ -33,7 +33,7 @@ it('shares a forecast only among groups whose own would be the same', () => {
     ] as const;
     const shared = costs.costOf(...asked);
     const cost = shared === 'later' ? shared : (shared?.cost ?? 'unknown');
-    const own = costOfNextFailure(present, sightOfGroup(figures, { ...value }));
+    const own = costOfNextFailure(present, viewOfGroup(figures, { ...value }));
     assert.deepEqual([cost, costs.inWords(...asked)], [own?.cost ?? 'unknown', own]);
     return cost;
   };

@@ -4,7 +4,7 @@ import { once } from 'node:events';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { z } from 'zod';
-import { PATIENCE_MS } from '../../support/eventually.ts';
+import { WAIT_LIMIT_MS } from '../../support/eventually.ts';
 import type { Host } from '../../support/sites.ts';
 import type { Settings } from './ground.ts';
 import { AGENT_CLASSES, type Jars } from './jars.ts';
@@ -107,7 +107,7 @@ export class Agent {
     const { stdout } = this.#child;
     if (stdout === null) throw new Error('its streams are pipes');
     await new Promise<void>((done, fail) => {
-      const timer = setTimeout(() => fail(this.#died()), PATIENCE_MS);
+      const timer = setTimeout(() => fail(this.#died()), WAIT_LIMIT_MS);
       this.#child.once('exit', () => fail(this.#died()));
       createInterface({ input: stdout }).on('line', (text) => {
         const line = lineSchema.parse(JSON.parse(text));
@@ -138,8 +138,8 @@ export class Agent {
     return new Promise((done, fail) => {
       const timer = setTimeout(() => {
         this.#waiting.delete(number);
-        fail(new Error(`${command} is not answered after ${PATIENCE_MS} ms`));
-      }, PATIENCE_MS);
+        fail(new Error(`${command} is not answered after ${WAIT_LIMIT_MS} ms`));
+      }, WAIT_LIMIT_MS);
       const settle = <Value>(then: (value: Value) => void) => {
         return (value: Value): void => {
           clearTimeout(timer);

@@ -124,7 +124,7 @@ export type RocketmqGround = {
   /** All is whole, and each master is in its set's first IDC. */
   begin(): Promise<void>;
   /** Every process runs and nothing is cut; does not wait until the sets are whole. */
-  mend(): Promise<void>;
+  repair(): Promise<void>;
   /** Each set has a master and all its brokers in sync, and each node's route shows all of them. */
   whole(): Promise<void>;
   /** The same; of a stock tier, whatever stays out of step is started anew by hand. Names what was. */

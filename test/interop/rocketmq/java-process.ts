@@ -3,7 +3,7 @@ import type { ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { PATIENCE_MS } from '../../support/eventually.ts';
+import { WAIT_LIMIT_MS } from '../../support/eventually.ts';
 import type { Host } from '../../support/sites.ts';
 import type { Settings } from './ground.ts';
 import type { Jars } from './jars.ts';
@@ -79,7 +79,7 @@ export class JavaProcess {
     this.#printed = '';
     const { says, main } = this.#program;
     await new Promise<void>((done, fail) => {
-      const timer = setTimeout(() => fail(this.#failed(`does not say '${says}'`)), PATIENCE_MS);
+      const timer = setTimeout(() => fail(this.#failed(`does not say '${says}'`)), WAIT_LIMIT_MS);
       const take = (piece: Buffer): void => {
         this.#printed = (this.#printed + piece.toString()).slice(-KEPT_OUTPUT_BYTES);
         if (!this.#printed.includes(says)) return;
@@ -115,7 +115,7 @@ export class JavaProcess {
     if (child === null || !this.isRunning()) return;
     const gone = once(child, 'exit');
     child.kill(signal);
-    const timer = setTimeout(() => child.kill('SIGKILL'), PATIENCE_MS);
+    const timer = setTimeout(() => child.kill('SIGKILL'), WAIT_LIMIT_MS);
     await gone;
     clearTimeout(timer);
   }

@@ -177,9 +177,9 @@ function conductOf(
     const shown = stateSchema.parse(await asked('state', set)).replicasInfoTable[set];
     if (shown === undefined) throw new Error(`no controller knows ${set}`);
     const { masterBrokerId, masterAddress, masterEpoch, inSyncReplicas, notInSyncReplicas } = shown;
-    const isReigning = typeof masterBrokerId === 'number' && typeof masterAddress === 'string';
+    const isCurrentMaster = typeof masterBrokerId === 'number' && typeof masterAddress === 'string';
     return {
-      master: isReigning && masterAddress !== '' ? { id: masterBrokerId, address: masterAddress } : null,
+      master: isCurrentMaster && masterAddress !== '' ? { id: masterBrokerId, address: masterAddress } : null,
       masterEpoch,
       inSync: inSyncReplicas.map(({ brokerId }) => brokerId),
       ids: new Map(
@@ -209,8 +209,8 @@ function conductOf(
   const master = async (set: string): Promise<Broker> => {
     const fixed = brokers.find(({ place }) => place.set === set && place.fixedRoles === true);
     if (fixed !== undefined) return fixed;
-    const { master: reigning } = await state(set);
-    const broker = brokers.find(({ address }) => address === reigning?.address);
+    const { master: currentMaster } = await state(set);
+    const broker = brokers.find(({ address }) => address === currentMaster?.address);
     if (broker === undefined) throw new Error(`${set} has no master`);
     return broker;
   };
@@ -272,7 +272,7 @@ function conductOf(
       if (node === undefined) throw new Error(`${controllerLeaderAddress} is no node`);
       return node;
     },
-    mend: async () => {
+    repair: async () => {
       await sites.heal();
       await Promise.all(tier.nodes.filter((node) => !node.isRunning()).map((node) => node.start()));
       await Promise.all(brokers.filter((broker) => !broker.isRunning()).map((broker) => broker.start()));

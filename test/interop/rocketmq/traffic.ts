@@ -100,10 +100,10 @@ export class Traffic {
   }
 
   /** All have to send after this moment. */
-  async allGoOn(fromMs: number, mendedMs: number, findings: Findings): Promise<void> {
-    await eventually('every producer sends', () => this.#flows.every(sends(mendedMs))).catch(() => {
+  async allGoOn(fromMs: number, repairedMs: number, findings: Findings): Promise<void> {
+    await eventually('every producer sends', () => this.#flows.every(sends(repairedMs))).catch(() => {
       for (const flow of this.#flows)
-        findings.expect(sends(mendedMs)(flow), `${flow.name} sends no more: ${lastStatus(flow)}`);
+        findings.expect(sends(repairedMs)(flow), `${flow.name} sends no more: ${lastStatus(flow)}`);
     });
     const toMs = Date.now();
     for (const flow of this.#flows)

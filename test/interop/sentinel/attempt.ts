@@ -1,5 +1,5 @@
 /**
- * One fault and all clients at once: they write, the fault is done, it is mended, they write on; then what each had
+ * One fault and all clients at once: they write, the fault is done, it is repaired, they write on; then what each had
  * acknowledged is compared with what the master holds. A cell without a sentence about what is wrong is green.
  */
 import { eventually } from '../../support/eventually.ts';
@@ -23,9 +23,9 @@ export type Cell = {
   readonly fault: string;
   readonly verdict: 'green' | 'red';
   /** Longest time between two successful writes. */
-  readonly stoodStillMs: number;
+  readonly stalledMs: number;
   /** It wrote again only once the fault was over. */
-  readonly afterMending: boolean;
+  readonly afterRepairing: boolean;
   readonly written: number;
   /** Acknowledged to a client that did not WAIT, and not on the master: what asynchronous replication may lose. */
   readonly lost: number;
@@ -73,48 +73,48 @@ export async function attempt(
     await eventually('every client writes', allSince(switchedMs, ENOUGH_DURING), DURING_MS).catch(
       () => undefined,
     );
-    const mendedMs = Date.now();
+    const repairedMs = Date.now();
     const during = new Map(running.map((one) => [one, one.successesSince(switchedMs) >= ENOUGH_DURING]));
-    await step(() => ground.mend());
+    await step(() => ground.repair());
     await step(() => ground.whole());
-    await eventually('every client writes', allSince(mendedMs)).catch(() => undefined);
+    await eventually('every client writes', allSince(repairedMs)).catch(() => undefined);
     const toMs = Date.now();
     await Promise.all(running.map((one) => one.end()));
     const cells: Cell[] = [];
     for (const one of running) {
-      const cell = await judge(one, fault, ground, { fromMs, mendedMs, toMs });
+      const cell = await judge(one, fault, ground, { fromMs, repairedMs, toMs });
       const all = [...wrong, ...cell.wrong];
       const verdict = all.length === 0 ? 'green' : 'red';
-      cells.push({ ...cell, verdict, afterMending: during.get(one) !== true, wrong: all });
+      cells.push({ ...cell, verdict, afterRepairing: during.get(one) !== true, wrong: all });
     }
     return cells;
   } finally {
     await Promise.all(running.map((one) => one.end()));
-    await ground.mend();
+    await ground.repair();
   }
 }
 
-type Times = { readonly fromMs: number; readonly mendedMs: number; readonly toMs: number };
+type Times = { readonly fromMs: number; readonly repairedMs: number; readonly toMs: number };
 
 async function judge(
   one: ClientProcess,
   fault: Fault,
   ground: InteropGround,
-  { fromMs, mendedMs, toMs }: Times,
-): Promise<Omit<Cell, 'verdict' | 'afterMending'>> {
+  { fromMs, repairedMs, toMs }: Times,
+): Promise<Omit<Cell, 'verdict' | 'afterRepairing'>> {
   const wrong: string[] = [];
   const before = one.successes.filter(({ atMs }) => atMs < fromMs).length;
   if (before < ENOUGH) wrong.push(`it wrote ${before} times before the fault: ${one.complaint()}`);
-  const after = one.successesSince(mendedMs);
+  const after = one.successesSince(repairedMs);
   if (after < ENOUGH) wrong.push(`it wrote ${after} times after the fault: ${one.complaint()}`);
   const lost =
-    one.client.isQueue === true ? lostJobs(one, wrong) : await lostWrites(one, ground, mendedMs, wrong);
+    one.client.isQueue === true ? lostJobs(one, wrong) : await lostWrites(one, ground, repairedMs, wrong);
   if (lost.length > 0 && (fault.isLossless || one.client.isQueue === true))
     wrong.push(`${lost.length} acknowledged and lost: ${lost.slice(0, SHOWN).join(', ')}`);
   return {
     client: one.client.name,
     fault: fault.name,
-    stoodStillMs: Math.round(one.longestGapMs(fromMs, toMs)),
+    stalledMs: Math.round(one.longestGapMs(fromMs, toMs)),
     written: one.successes.length,
     lost: lost.length,
     wrong,
@@ -131,13 +131,13 @@ function lostJobs(one: ClientProcess, wrong: string[]): readonly number[] {
 }
 
 /**
- * Acknowledged writes that the master does not hold. None may be missing that began after everything was mended; a write
+ * Acknowledged writes that the master does not hold. None may be missing that began after everything was repaired; a write
  * begins after the one before it, and one that a stopped master had in its queue already is answered when it goes on.
  */
 async function lostWrites(
   one: ClientProcess,
   ground: InteropGround,
-  mendedMs: number,
+  repairedMs: number,
   wrong: string[],
 ): Promise<readonly number[]> {
   const client = (await ground.master()).client();
@@ -145,7 +145,7 @@ async function lostWrites(
   client.disconnect();
   const lost = one.successes.filter(({ n }) => !held.has(n));
   const late = one.successes.filter(
-    ({ n }, at) => !held.has(n) && (one.successes[at - 1]?.atMs ?? 0) >= mendedMs,
+    ({ n }, at) => !held.has(n) && (one.successes[at - 1]?.atMs ?? 0) >= repairedMs,
   );
   if (late.length > 0) wrong.push(`${late.length} writes that began after the fault are not on the master`);
   return lost.map(({ n }) => n);

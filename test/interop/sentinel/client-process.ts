@@ -2,7 +2,7 @@
 import type { ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
 import { createInterface } from 'node:readline';
-import { PATIENCE_MS } from '../../support/eventually.ts';
+import { WAIT_LIMIT_MS } from '../../support/eventually.ts';
 import type { Host } from '../../support/sites.ts';
 import type { Client } from './client.ts';
 import { type ClientCall, type ClientLine, parseLine, wordsOf } from './client-line.ts';
@@ -84,7 +84,7 @@ export class ClientProcess {
     const gone = once(child, 'close');
     if (this.client.isQueue !== true) child.kill('SIGKILL');
     else child.stdin?.write('stop\n');
-    const timer = setTimeout(() => child.kill('SIGKILL'), PATIENCE_MS);
+    const timer = setTimeout(() => child.kill('SIGKILL'), WAIT_LIMIT_MS);
     await gone;
     clearTimeout(timer);
   }

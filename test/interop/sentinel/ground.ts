@@ -31,13 +31,13 @@ export type InteropGround = {
   readonly sites: Sites;
   readonly clientHost: Host;
   readonly listeners: readonly ListenerAddress[];
-  /** Rises with every reign. */
+  /** Rises with every epoch. */
   epoch(): Promise<number>;
   master(): Promise<RedisServer>;
   failsOver(beforeEpoch: number): Promise<void>;
   whole(): Promise<void>;
   /** Nothing is cut, everything runs. */
-  mend(): Promise<void>;
+  repair(): Promise<void>;
   /** All is whole, and the master stands where the first one stood. */
   begin(): Promise<void>;
   switchOver(): Promise<void>;
@@ -52,7 +52,7 @@ export function listenerAt(ground: Pick<InteropGround, 'listeners'>, site: strin
   return found;
 }
 
-export async function mendAll(sites: Sites, servers: readonly RedisServer[]): Promise<void> {
+export async function repairAll(sites: Sites, servers: readonly RedisServer[]): Promise<void> {
   await sites.heal();
   for (const server of servers) {
     server.signal('SIGCONT');

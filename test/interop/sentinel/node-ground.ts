@@ -4,7 +4,7 @@ import { eventually } from '../../support/eventually.ts';
 import { type Ground, type GroundServer, isWhole, prepareGround } from '../../support/ground.ts';
 import type { Machine } from '../../support/machine.ts';
 import { createSites, type Host, type Sites } from '../../support/sites.ts';
-import { CLIENT_IDC, type InteropGround, MASTER, mendAll, SERVER_SITES } from './ground.ts';
+import { CLIENT_IDC, type InteropGround, MASTER, repairAll, SERVER_SITES } from './ground.ts';
 import { askSentinel } from './sentinel-question.ts';
 
 const ASK_TIMEOUT_MS = 1_000;
@@ -46,8 +46,8 @@ function nodeGround(sites: Sites, ground: Ground, clientHost: Host): InteropGrou
     return best;
   };
   const master = async (): Promise<GroundServer> => {
-    const { master: reigning } = await group();
-    const found = servers.find(({ id }) => id === reigning?.replica);
+    const { master: currentMaster } = await group();
+    const found = servers.find(({ id }) => id === currentMaster?.replica);
     if (found === undefined) throw new Error('the group has no master');
     return found;
   };
@@ -64,7 +64,7 @@ function nodeGround(sites: Sites, ground: Ground, clientHost: Host): InteropGrou
     await failsOver(epoch);
   };
   const failsOver = async (beforeEpoch: number): Promise<void> => {
-    await eventually(`a reign after epoch ${beforeEpoch} is active`, async () => {
+    await eventually(`an epoch after epoch ${beforeEpoch} is active`, async () => {
       const { phase, epoch } = await group();
       return phase.kind === 'active' && epoch > beforeEpoch;
     });
@@ -81,8 +81,8 @@ function nodeGround(sites: Sites, ground: Ground, clientHost: Host): InteropGrou
     master: async () => (await master()).redis,
     failsOver,
     whole,
-    mend: () =>
-      mendAll(
+    repair: () =>
+      repairAll(
         sites,
         servers.map(({ redis }) => redis),
       ),

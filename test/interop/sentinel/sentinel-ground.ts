@@ -9,7 +9,7 @@ import {
   type ListenerAddress,
   MASTER,
   MASTER_IDC,
-  mendAll,
+  repairAll,
   SERVER_SITES,
   serverName,
 } from './ground.ts';
@@ -89,7 +89,7 @@ function conductOf(
         return recordsOf([answer])[0] ?? null;
       }),
     );
-  /** As the Sentinel shows it that knows of the newest reign. */
+  /** As the Sentinel shows it that knows of the newest epoch. */
   const newest = async (): Promise<Record> => {
     const known = (await pictures()).flatMap((record) => (record === null ? [] : [record]));
     const best = known.sort((one, other) => epochIn(other) - epochIn(one)).at(0);
@@ -105,7 +105,7 @@ function conductOf(
     return found;
   };
   const failsOver = async (before: number): Promise<void> => {
-    await eventually(`a reign after epoch ${before}`, async () => (await epoch()) > before);
+    await eventually(`an epoch after epoch ${before}`, async () => (await epoch()) > before);
   };
   /** Null where all Sentinels agree on a master and all slaves have a link; else what is not so. */
   const whatIsNotWhole = async (): Promise<string | null> => {
@@ -149,8 +149,8 @@ function conductOf(
     master: async () => (await server()).redis,
     failsOver,
     whole,
-    mend: () =>
-      mendAll(
+    repair: () =>
+      repairAll(
         sites,
         servers.map(({ redis }) => redis),
       ),

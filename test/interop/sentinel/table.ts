@@ -32,9 +32,9 @@ const headings: readonly string[] = [
 
 function cellText(cell: Cell | undefined, listeners: Listeners): string {
   if (cell === undefined) return 'not tried';
-  const stood = `${cell.stoodStillMs} ms`;
+  const stood = `${cell.stalledMs} ms`;
   if (cell.verdict === 'red' && listeners === 'nodes') return `**red**, ${stood}`;
-  const late = cell.afterMending ? ', after mending' : '';
+  const late = cell.afterRepairing ? ', after repairing' : '';
   const verdict = listeners === 'nodes' ? 'green, ' : '';
   return `${verdict}${stood}${late}${cell.lost > 0 ? `, ${cell.lost} lost` : ''}`;
 }

@@ -30,8 +30,8 @@ export async function tryClients(
   return rows.map((row) => ({ ...row, cells: cells.filter(({ client }) => client === row.client.name) }));
 }
 
-function lineOf({ verdict, client, fault, stoodStillMs, afterMending, written, lost, wrong }: Cell): string {
-  const late = afterMending ? ' (after mending)' : '';
-  const figures = `stood still for ${stoodStillMs} ms${late}, ${written} written, ${lost} lost`;
+function lineOf({ verdict, client, fault, stalledMs, afterRepairing, written, lost, wrong }: Cell): string {
+  const late = afterRepairing ? ' (after repairing)' : '';
+  const figures = `stood still for ${stalledMs} ms${late}, ${written} written, ${lost} lost`;
   return `${verdict.padEnd(5)} ${fault}: ${client}: ${figures}${wrong.length === 0 ? '' : ` (${wrong.join('; ')})`}`;
 }

@@ -17,8 +17,8 @@ import {
   createTestDriver,
   managedGroup,
   serverFor,
-  steer,
-  steerDone,
+  control,
+  controlDone,
   targetOf,
 } from '../../support/redis-group.ts';
 import type { RedisServer } from '../../support/redis-server.ts';
@@ -66,7 +66,7 @@ test('every compared setting is found to differ, and is carried over unless it n
   assert.deepEqual(UNUSUAL.map(nameIn), COMPARED_NAMES);
   const driver = createTestDriver(t);
   const profileOf = async (server: RedisServer, carry?: Carry) => {
-    const outcome = await steer(driver, targetOf(server, 'r1'), { kind: 'inspect', carry });
+    const outcome = await control(driver, targetOf(server, 'r1'), { kind: 'inspect', carry });
     assert.ok(
       outcome.kind === 'inspected' && outcome.inspection.profile,
       outcome.kind === 'failed' ? outcome.detail : '',
@@ -108,12 +108,12 @@ test('a candidate keeps its keys where the master got more memory after the last
   const client = master.client();
   for (let key = 0; key < 100; key += 1) await client.set(`key-${key}`, 'x'.repeat(100_000));
   await client.wait(1, 0);
-  const { incarnation, offset } = await steerDone(driver, target, {
+  const { incarnation, offset } = await controlDone(driver, target, {
     kind: 'revoke',
     killClients: false,
     prepare: false,
   });
-  await steerDone(driver, target, {
+  await controlDone(driver, target, {
     kind: 'promote',
     epoch: epoch(2),
     expectedIncarnation: incarnation,

@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
 import { incarnation, replicaId } from '../../../src/core/primitives/identifiers.ts';
-import type { TimeFence } from '../../../src/core/promotion/steering.ts';
+import type { TimeFence } from '../../../src/core/promotion/control.ts';
 import { grantChange } from '../../../src/redis/actions/context.ts';
-import { eventually, managedGroup, reportOf, steer, steerDone } from '../../support/redis-group.ts';
+import { eventually, managedGroup, reportOf, control, controlDone } from '../../support/redis-group.ts';
 import { ANY_SERVER } from '../server-config.ts';
 
 describe('attach', () => {
@@ -13,8 +13,8 @@ describe('attach', () => {
     assert.ok(slave);
     const master = await reportOf(driver, masterTarget);
     const own = await reportOf(driver, slave);
-    const detailOf = async (...request: Parameters<typeof steer>): Promise<string> => {
-      const outcome = await steer(...request);
+    const detailOf = async (...request: Parameters<typeof control>): Promise<string> => {
+      const outcome = await control(...request);
       return outcome.kind === 'failed' ? `${outcome.reason} ${outcome.detail}` : outcome.kind;
     };
     const attach = { kind: 'attach', masterAddress: slave.address } as const;
@@ -73,7 +73,7 @@ describe('grant', () => {
     const oldProducer = master.client({ username: 'w-1', password: 'any', retryStrategy: null });
     await oldProducer.ping();
     const ended = new Promise((resolve) => oldProducer.once('end', resolve));
-    const report = await steerDone(driver, masterTarget, {
+    const report = await controlDone(driver, masterTarget, {
       kind: 'grant',
       expectedIncarnation,
       members: memberIds.slice(0, 1),
@@ -109,7 +109,7 @@ describe('grant', () => {
       (text) => /state=online/.test(text),
     );
     const { incarnation: expectedIncarnation } = await reportOf(driver, masterTarget);
-    const report = await steerDone(driver, masterTarget, {
+    const report = await controlDone(driver, masterTarget, {
       kind: 'grant',
       expectedIncarnation,
       members: memberIds,
@@ -120,7 +120,7 @@ describe('grant', () => {
 
   test('another process is granted nothing', async (t) => {
     const { driver, masterTarget } = await managedGroup(t, { slaves: 0 });
-    const outcome = await steer(driver, masterTarget, {
+    const outcome = await control(driver, masterTarget, {
       kind: 'grant',
       expectedIncarnation: incarnation('other'),
       members: [],
@@ -135,7 +135,7 @@ describe('grant', () => {
     assert.ok(first && second);
     const { incarnation: expectedIncarnation } = await reportOf(driver, masterTarget);
     const grantWith = (timeFence: TimeFence | null) =>
-      steerDone(driver, masterTarget, {
+      controlDone(driver, masterTarget, {
         kind: 'grant',
         expectedIncarnation,
         members: memberIds,
@@ -173,7 +173,7 @@ describe('grant', () => {
 
 test('a master that awaits a joiner raises its time fence by itself, also if nobody comes', async (t) => {
   const { driver, master, masterTarget, memberIds, promoted } = await managedGroup(t, { slaves: 1 });
-  await steerDone(driver, masterTarget, {
+  await controlDone(driver, masterTarget, {
     kind: 'grant',
     expectedIncarnation: promoted.incarnation,
     members: [...memberIds, replicaId('r2')],

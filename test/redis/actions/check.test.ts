@@ -4,14 +4,14 @@ import { test } from 'node:test';
 import { inspect } from 'node:util';
 import { incarnation } from '../../../src/core/primitives/identifiers.ts';
 import { LIMITS } from '../../../src/core/primitives/limits.ts';
-import type { ServerCheck, SteerAction, SteerTarget } from '../../../src/core/promotion/steering.ts';
+import type { ServerCheck, ControlAction, ControlTarget } from '../../../src/core/promotion/control.ts';
 import { type OpenConnection, openConnection } from '../../../src/redis/connections.ts';
 import {
   createTestDriver,
   type ManagedGroup,
   managedGroup,
   reportOf,
-  steer,
+  control,
 } from '../../support/redis-group.ts';
 
 const OPERATOR = { username: 'operator', password: 'any' };
@@ -20,12 +20,12 @@ const producer = { syncSetVersion: 1, timeFence: null };
 
 async function look(
   { driver, masterTarget, memberIds }: ManagedGroup,
-  target: SteerTarget,
-  change: Partial<Extract<SteerAction, { kind: 'check' }>> = {},
+  target: ControlTarget,
+  change: Partial<Extract<ControlAction, { kind: 'check' }>> = {},
 ): Promise<ServerCheck> {
   const { incarnation: expectedIncarnation } = await reportOf(driver, target);
   const master = target === masterTarget ? { members: memberIds, producer } : null;
-  const outcome = await steer(driver, target, {
+  const outcome = await control(driver, target, {
     kind: 'check',
     expectedIncarnation,
     master,
@@ -202,8 +202,8 @@ test('another process, or a server of another role, is left alone', async (t) =>
   assert.ok(slaveTarget);
   const action = { kind: 'check', master: null, writeFile: false } as const;
   const other = { ...action, expectedIncarnation: incarnation('another') };
-  assert.equal((await steer(group.driver, slaveTarget, other)).kind, 'failed');
+  assert.equal((await control(group.driver, slaveTarget, other)).kind, 'failed');
   const { incarnation: expectedIncarnation } = await reportOf(group.driver, group.masterTarget);
-  const asSlave = await steer(group.driver, group.masterTarget, { ...action, expectedIncarnation });
+  const asSlave = await control(group.driver, group.masterTarget, { ...action, expectedIncarnation });
   assert.equal(asSlave.kind === 'failed' ? asSlave.reason : asSlave.kind, 'mismatch');
 });

@@ -2,8 +2,8 @@ import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { describe, test } from 'node:test';
 import { fenceCommands } from '../../../src/redis/actions/fence.ts';
-import { PATIENCE_MS } from '../../support/eventually.ts';
-import { eventually, managedGroup, reportOf, steer, steerDone } from '../../support/redis-group.ts';
+import { WAIT_LIMIT_MS } from '../../support/eventually.ts';
+import { eventually, managedGroup, reportOf, control, controlDone } from '../../support/redis-group.ts';
 
 describe('revoke', () => {
   const REVOKE = { kind: 'revoke', killClients: false, prepare: false } as const;
@@ -49,7 +49,7 @@ describe('revoke', () => {
     const producer = master.client({ username: 'w-1', password: 'any' });
     await producer.set('before', '1');
     assert.equal(await producer.wait(2, 5_000), 2);
-    const revoked = await Promise.all(slaveTargets.map((target) => steerDone(driver, target, REVOKE)));
+    const revoked = await Promise.all(slaveTargets.map((target) => controlDone(driver, target, REVOKE)));
     await producer.set('after', '1');
     assert.equal(await producer.wait(1, 200), 0);
     for (const [index, target] of slaveTargets.entries()) {
@@ -66,7 +66,7 @@ describe('revoke', () => {
     const application = master.client();
     await producer.set('kept', 'yes');
     const before = await reportOf(driver, masterTarget);
-    const report = await steerDone(driver, masterTarget, { ...REVOKE, killClients: true });
+    const report = await controlDone(driver, masterTarget, { ...REVOKE, killClients: true });
     await ended;
     assert.equal(report.role, 'slave');
     assert.equal(report.lineage, before.lineage);
@@ -74,7 +74,7 @@ describe('revoke', () => {
     await assert.rejects(application.set('refused', '1'), /READONLY|closed/);
     assert.equal(await application.get('kept'), 'yes');
     await assert.rejects(application.call('REPLICAOF', 'NO', 'ONE'), /NOPERM/);
-    const again = await steerDone(driver, masterTarget, REVOKE);
+    const again = await controlDone(driver, masterTarget, REVOKE);
     assert.equal(again.offset, report.offset);
   });
 
@@ -89,7 +89,7 @@ describe('revoke', () => {
       const program = group.master.client({ ...admin, retryStrategy: null });
       await program.set('before', '1');
       const ended = once(program, 'end', { signal: AbortSignal.timeout(10_000) });
-      await steerDone(group.driver, group.masterTarget, { ...REVOKE, killClients: true });
+      await controlDone(group.driver, group.masterTarget, { ...REVOKE, killClients: true });
       await ended;
     }
   });
@@ -105,15 +105,15 @@ test('a master at maxmemory that evicts nothing is granted, held, fenced and rel
     await application.setrange('large', 8_000_000, 'x');
     await assert.rejects(application.set('more', '1'), /OOM/);
     const producer = { syncSetVersion: 2, timeFence: null };
-    await steerDone(driver, masterTarget, {
+    await controlDone(driver, masterTarget, {
       kind: 'grant',
       expectedIncarnation: promoted.incarnation,
       members: [],
       producer,
     });
-    await steerDone(driver, masterTarget, { kind: 'pauseWrites', forMs: 60_000 });
-    await steerDone(driver, masterTarget, { kind: 'resumeWrites' });
-    const { role } = await steerDone(driver, masterTarget, last);
+    await controlDone(driver, masterTarget, { kind: 'pauseWrites', forMs: 60_000 });
+    await controlDone(driver, masterTarget, { kind: 'resumeWrites' });
+    const { role } = await controlDone(driver, masterTarget, last);
     assert.equal(role, last.kind === 'revoke' ? 'slave' : 'master');
   }
 });
@@ -122,10 +122,10 @@ describe('hold writes', () => {
   test('an order that a busy master finds after it has failed holds nothing', async (t) => {
     const { driver, master, masterTarget } = await managedGroup(t, { slaves: 0 });
     master.signal('SIGSTOP');
-    const outcome = await steer(driver, masterTarget, { kind: 'pauseWrites', forMs: 2 * PATIENCE_MS });
+    const outcome = await control(driver, masterTarget, { kind: 'pauseWrites', forMs: 2 * WAIT_LIMIT_MS });
     master.signal('SIGCONT');
     assert.equal(outcome.kind, 'failed');
-    const application = master.client({ commandTimeout: PATIENCE_MS });
+    const application = master.client({ commandTimeout: WAIT_LIMIT_MS });
     await eventually(
       () => application.info('commandstats'),
       (text) => text.includes('client|pause'),
@@ -135,22 +135,22 @@ describe('hold writes', () => {
 
   test('the grant of the next leader ends a hold', async (t) => {
     const { driver, master, masterTarget, promoted } = await managedGroup(t, { slaves: 0 });
-    await steerDone(driver, masterTarget, { kind: 'pauseWrites', forMs: 2 * PATIENCE_MS });
+    await controlDone(driver, masterTarget, { kind: 'pauseWrites', forMs: 2 * WAIT_LIMIT_MS });
     const grant = {
       kind: 'grant',
       expectedIncarnation: promoted.incarnation,
       members: [],
       producer: null,
     } as const;
-    await steerDone(driver, masterTarget, grant, 2);
-    assert.equal(await master.client({ commandTimeout: PATIENCE_MS }).set('a', '1'), 'OK');
+    await controlDone(driver, masterTarget, grant, 2);
+    assert.equal(await master.client({ commandTimeout: WAIT_LIMIT_MS }).set('a', '1'), 'OK');
   });
 
   test('held writes wait and are taken when writes are resumed', async (t) => {
     const { driver, master, masterTarget } = await managedGroup(t, { slaves: 0 });
     const application = master.client();
     await application.set('a', '1');
-    const paused = await steerDone(driver, masterTarget, { kind: 'pauseWrites', forMs: 60_000 });
+    const paused = await controlDone(driver, masterTarget, { kind: 'pauseWrites', forMs: 60_000 });
     let taken = false;
     const write = application.set('a', '2').then(() => {
       taken = true;
@@ -159,17 +159,17 @@ describe('hold writes', () => {
     assert.equal(await reader.get('a'), '1');
     assert.equal((await reportOf(driver, masterTarget)).offset, paused.offset);
     assert.equal(taken, false);
-    await steerDone(driver, masterTarget, { kind: 'resumeWrites' });
+    await controlDone(driver, masterTarget, { kind: 'resumeWrites' });
     await write;
     assert.equal(await reader.get('a'), '2');
   });
 
   test('a master that holds writes back sends no pings, so that its offset stands still; resumed, it sends them again', async (t) => {
     const { driver, masterTarget } = await managedGroup(t);
-    const paused = await steerDone(driver, masterTarget, { kind: 'pauseWrites', forMs: 60_000 });
+    const paused = await controlDone(driver, masterTarget, { kind: 'pauseWrites', forMs: 60_000 });
     await new Promise((done) => setTimeout(done, 2_200));
     assert.equal((await reportOf(driver, masterTarget)).offset, paused.offset);
-    await steerDone(driver, masterTarget, { kind: 'resumeWrites' });
+    await controlDone(driver, masterTarget, { kind: 'resumeWrites' });
     await eventually(
       () => reportOf(driver, masterTarget),
       (now) => now.offset > paused.offset,

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { rmSync } from 'node:fs';
 import { type TestContext, test } from 'node:test';
-import type { Inspection } from '../../../src/core/promotion/steering.ts';
+import type { Inspection } from '../../../src/core/promotion/control.ts';
 import { infoProblems } from '../../../src/redis/actions/inspect.ts';
 import { parseInfo } from '../../../src/redis/info-report.ts';
 import type { RedisDriverOptions } from '../../../src/redis/redis-driver.ts';
@@ -12,8 +12,8 @@ import {
   managedGroup,
   STEERING_SECRET,
   serverFor,
-  steer,
-  steerDone,
+  control,
+  controlDone,
   targetOf,
 } from '../../support/redis-group.ts';
 import type { RedisServer } from '../../support/redis-server.ts';
@@ -25,7 +25,7 @@ async function look(
   server: RedisServer,
   options: Partial<RedisDriverOptions> = {},
 ): Promise<Inspection> {
-  const outcome = await steer(createTestDriver(t, options), targetOf(server, 'a'), INSPECT);
+  const outcome = await control(createTestDriver(t, options), targetOf(server, 'a'), INSPECT);
   if (outcome.kind !== 'inspected') assert.fail(outcome.kind === 'failed' ? outcome.detail : outcome.kind);
   return outcome.inspection;
 }
@@ -52,7 +52,7 @@ test('a plain server is fit; looking changes nothing and says what adopting it w
 
 test('a prepared server needs no change, whoever looks', async (t) => {
   const { driver, master, masterTarget } = await managedGroup(t, { slaves: 0 });
-  const outcome = await steer(driver, masterTarget, INSPECT);
+  const outcome = await control(driver, masterTarget, INSPECT);
   assert.equal(outcome.kind, 'inspected');
   const inspection = outcome.kind === 'inspected' ? outcome.inspection : null;
   assert.equal(inspection?.prepared, true);
@@ -67,7 +67,7 @@ test('the file of a managed master is never written, not even where its settings
   const { driver, master, masterTarget } = await managedGroup(t, { slaves: 0, config, driver: { admin } });
   await master.client(admin).call('CONFIG', 'SET', 'repl-backlog-ttl', '60');
   const text = master.fileText();
-  const outcome = await steer(driver, masterTarget, { kind: 'inspect', proveWritable: true });
+  const outcome = await control(driver, masterTarget, { kind: 'inspect', proveWritable: true });
   assert.equal(outcome.kind === 'inspected' && outcome.inspection.prepared, false);
   assert.equal(master.fileText(), text);
 });
@@ -79,7 +79,7 @@ test('a server of another steering secret, or with reserved names, is not fit', 
   assert.deepEqual(codesOf(await look(t, server, options)), ['reservedUserNames']);
   await server.client().call('ACL', 'DELUSER', 'repl-mine');
   const revoke = { kind: 'revoke', killClients: false, prepare: true } as const;
-  await steerDone(createTestDriver(t, options), targetOf(server, 'a'), revoke);
+  await controlDone(createTestDriver(t, options), targetOf(server, 'a'), revoke);
   assert.deepEqual(codesOf(await look(t, server, options)), []);
   const foreign = { ...options, steeringSecret: `${STEERING_SECRET} of somebody else` };
   assert.deepEqual(codesOf(await look(t, server, foreign)), ['otherSecret']);
@@ -99,7 +99,7 @@ test('a Sentinel in charge is noticed', async (t) => {
   // Before a takeover from it the file is proven all the same.
   rmSync(server.directory, { recursive: true });
   const proven = { kind: 'inspect', proveWritable: true } as const;
-  const outcome = await steer(createTestDriver(t), targetOf(server, 'a'), proven);
+  const outcome = await control(createTestDriver(t), targetOf(server, 'a'), proven);
   assert.deepEqual(outcome.kind === 'inspected' && codesOf(outcome.inspection), [
     'watchedBySentinel',
     'notWritable',
@@ -118,7 +118,7 @@ test('a file that cannot be written is a problem where that has to be proved', a
   const driver = createTestDriver(t);
   rmSync(server.directory, { recursive: true });
   assert.deepEqual(codesOf(await look(t, server)), []);
-  const outcome = await steer(driver, targetOf(server, 'a'), { kind: 'inspect', proveWritable: true });
+  const outcome = await control(driver, targetOf(server, 'a'), { kind: 'inspect', proveWritable: true });
   assert.deepEqual(outcome.kind === 'inspected' && codesOf(outcome.inspection), ['notWritable']);
 });
 
@@ -143,7 +143,7 @@ test('a wrong password, a Sentinel and an address without a server end in a fail
   const sentinel = await serverFor(t, { sentinel: true });
   const detailOf = async (address: string, applicationPassword: string | null): Promise<string> => {
     const driver = createTestDriver(t, { applicationPassword });
-    const outcome = await steer(driver, { ...targetOf(server, 'a'), address }, INSPECT);
+    const outcome = await control(driver, { ...targetOf(server, 'a'), address }, INSPECT);
     return outcome.kind === 'failed' ? `${outcome.reason} ${outcome.detail}` : outcome.kind;
   };
   assert.match(await detailOf(server.address, 'wrong'), /^refused wrongPassword: /);

@@ -11,15 +11,15 @@ import {
   replicaId,
   term,
 } from '../../../src/core/primitives/identifiers.ts';
-import type { SteerAction } from '../../../src/core/promotion/steering.ts';
+import type { ControlAction } from '../../../src/core/promotion/control.ts';
 import { TailParser } from '../../../src/core/promotion/tail-commands.ts';
 import { systemTimers } from '../../../src/platform/clock.ts';
 import type { ActionContext } from '../../../src/redis/actions/context.ts';
 import { keepTail } from '../../../src/redis/actions/keep-tail.ts';
 import { openConnection } from '../../../src/redis/connections.ts';
 import { taken } from '../../../src/redis/outcome.ts';
-import type { SteeringSession } from '../../../src/redis/steering-session.ts';
-import { GROUP, managedGroup, reportOf, steer, steerDone } from '../../support/redis-group.ts';
+import type { ControlConnection } from '../../../src/redis/control-connection.ts';
+import { GROUP, managedGroup, reportOf, control, controlDone } from '../../support/redis-group.ts';
 import { ANY_SERVER } from '../server-config.ts';
 
 const REVOKE = { kind: 'revoke', killClients: true, prepare: false } as const;
@@ -52,13 +52,13 @@ test('what an old master wrote beyond the cut is put aside, and it takes no writ
   // Cut off from its slave, it goes on.
   const [slaveTarget] = group.slaveTargets;
   assert.ok(slaveTarget);
-  await steerDone(driver, slaveTarget, REVOKE);
+  await controlDone(driver, slaveTarget, REVOKE);
   await naive.set('lost', 'a value');
   await naive.multi().set('also', '1').xadd('stream', '*', 'f', 'v').exec();
   await naive.del('before');
-  const action: SteerAction = { kind: 'keepTail', expectedIncarnation, lineage, cut, epoch: epoch(2) };
+  const action: ControlAction = { kind: 'keepTail', expectedIncarnation, lineage, cut, epoch: epoch(2) };
   const cutOff = once(naive, 'close', { signal: AbortSignal.timeout(10_000) });
-  const outcome = await steer(driver, masterTarget, action);
+  const outcome = await control(driver, masterTarget, action);
   assert.equal(outcome.kind, 'tailKept', inspect(outcome));
   await cutOff;
   assert.ok(outcome.kind === 'tailKept');
@@ -76,9 +76,9 @@ test('what an old master wrote beyond the cut is put aside, and it takes no writ
   );
   const later = master.client();
   await assert.rejects(later.set('more', '1'), /NOREPLICAS/);
-  const report = await steerDone(driver, masterTarget, REVOKE);
+  const report = await controlDone(driver, masterTarget, REVOKE);
   assert.equal(report.offset, tail.offset, 'nothing came behind it');
-  const again = await steer(driver, masterTarget, action);
+  const again = await control(driver, masterTarget, action);
   assert.match(again.kind === 'failed' ? again.detail : again.kind, /^notVerified: it is fenced already/);
 });
 
@@ -93,9 +93,9 @@ test('a tail that the backlog has dropped, or that is of another history, is nam
   const naive = master.client();
   for (let write = 0; write < 100; write += 1) await naive.set(`k${write}`, 'x'.repeat(1_000));
   const action = { kind: 'keepTail', expectedIncarnation, lineage, cut, epoch: epoch(2) } as const;
-  const dropped = await steer(driver, masterTarget, action);
+  const dropped = await control(driver, masterTarget, action);
   assert.match(dropped.kind === 'failed' ? dropped.detail : dropped.kind, /^backlogTooShort/);
-  const other = await steer(driver, masterTarget, { ...action, lineage: 'another' as typeof lineage });
+  const other = await control(driver, masterTarget, { ...action, lineage: 'another' as typeof lineage });
   assert.match(other.kind === 'failed' ? other.detail : other.kind, /^notVerified/);
   assert.deepEqual(kept, []);
 });
@@ -118,7 +118,7 @@ test('a server that does not say where its backlog begins is refused, and not be
     ['repl_backlog_first_byte_offset', '1.5e3'],
     ['master_repl_offset', '9'],
   ] as const;
-  const session: SteeringSession = {
+  const session: ControlConnection = {
     ask: async () => taken('OK'),
     askForStrings: async () => taken([]),
     transact: async () => taken([]),
@@ -165,7 +165,7 @@ test('a server that does not say where its backlog begins is refused, and not be
   assert.match(outcome.kind === 'failed' ? outcome.detail : outcome.kind, /^notADataServer/);
 });
 
-test('a node whose disk takes no tail says so, and goes on steering the server', async (t) => {
+test('a node whose disk takes no tail says so, and goes on control the server', async (t) => {
   const tails: TailPort = {
     keep: async () => {
       throw Object.assign(new Error('ENOSPC: no space left on device'), { code: 'ENOSPC' });
@@ -175,7 +175,7 @@ test('a node whose disk takes no tail says so, and goes on steering the server',
   const { offset: cut, lineage, incarnation: expectedIncarnation } = await reportOf(driver, masterTarget);
   await master.client().set('lost', 'a value');
   const action = { kind: 'keepTail', expectedIncarnation, lineage, cut, epoch: epoch(2) } as const;
-  const outcome = await steer(driver, masterTarget, action);
+  const outcome = await control(driver, masterTarget, action);
   assert.match(outcome.kind === 'failed' ? outcome.detail : outcome.kind, /^notWritten: ENOSPC/);
-  await steerDone(driver, masterTarget, REVOKE);
+  await controlDone(driver, masterTarget, REVOKE);
 });

@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { epoch, incarnation, replicaId } from '../../../src/core/primitives/identifiers.ts';
-import type { SteerAction } from '../../../src/core/promotion/steering.ts';
-import { managedGroup, reportOf, steer, steerDone } from '../../support/redis-group.ts';
+import type { ControlAction } from '../../../src/core/promotion/control.ts';
+import { managedGroup, reportOf, control, controlDone } from '../../support/redis-group.ts';
 
 const REVOKE = { kind: 'revoke', killClients: false, prepare: false } as const;
 
@@ -15,10 +15,10 @@ test('a fenced member becomes master, the others follow it without a full resync
   assert.equal(old.connectedSlaves, 2);
   await master.kill();
   const [read, other] = await Promise.all([
-    steerDone(driver, first, REVOKE),
-    steerDone(driver, second, REVOKE),
+    controlDone(driver, first, REVOKE),
+    controlDone(driver, second, REVOKE),
   ]);
-  const promote: SteerAction = {
+  const promote: ControlAction = {
     kind: 'promote',
     epoch: epoch(2),
     expectedIncarnation: read.incarnation,
@@ -26,12 +26,12 @@ test('a fenced member becomes master, the others follow it without a full resync
     members: memberIds.slice(1),
     producer: { syncSetVersion: 2, timeFence: null },
   };
-  const promoted = await steerDone(driver, first, promote);
+  const promoted = await controlDone(driver, first, promote);
   assert.equal(promoted.role, 'master');
   assert.notEqual(promoted.lineage, old.lineage);
   assert.equal(promoted.secondLineage, old.lineage);
   assert.equal(promoted.secondOffset, read.offset);
-  await steerDone(driver, second, {
+  await controlDone(driver, second, {
     kind: 'attach',
     expectedIncarnation: other.incarnation,
     masterAddress: first.address,
@@ -47,14 +47,14 @@ test('a fenced member becomes master, the others follow it without a full resync
   const onePartialResync = /sync_full:0\r\nsync_partial_ok:1\r/;
   assert.match(await firstServer.client().info('stats'), onePartialResync);
 
-  const again = await steerDone(driver, first, promote);
+  const again = await controlDone(driver, first, promote);
   assert.equal(again.lineage, promoted.lineage, 'a repeated promotion starts no new lineage');
   await producer.set('a', '2');
   assert.equal(await producer.wait(1, 5_000), 1, 'nor is a producer cut off');
   assert.match(await firstServer.client().info('stats'), onePartialResync, 'nor a member');
 });
 
-test('the lineage of a first reign is the one that its members get', async (t) => {
+test('the lineage of a first epoch is the one that its members get', async (t) => {
   const { driver, promoted, slaveTargets } = await managedGroup(t, { slaves: 1 });
   const [slave] = slaveTargets;
   assert.ok(slave);
@@ -66,20 +66,20 @@ test('who followed the candidate before is cut off and cannot come back', async 
   const [first, second] = slaveTargets;
   const [firstServer] = slaves;
   assert.ok(first && second && firstServer);
-  const read = await steerDone(driver, first, REVOKE);
-  const below = await steerDone(driver, second, REVOKE);
-  await steerDone(driver, first, {
+  const read = await controlDone(driver, first, REVOKE);
+  const below = await controlDone(driver, second, REVOKE);
+  await controlDone(driver, first, {
     kind: 'grant',
     expectedIncarnation: read.incarnation,
     members: memberIds.slice(1),
     producer: null,
   });
-  await steerDone(driver, second, {
+  await controlDone(driver, second, {
     kind: 'attach',
     expectedIncarnation: below.incarnation,
     masterAddress: first.address,
   });
-  const promoted = await steerDone(driver, first, {
+  const promoted = await controlDone(driver, first, {
     kind: 'promote',
     epoch: epoch(2),
     expectedIncarnation: read.incarnation,
@@ -106,13 +106,13 @@ test('another process, a smaller offset or a server that is not fenced is a mism
     members: [],
     producer: { syncSetVersion: 2, timeFence: null },
   } as const;
-  const detailOf = async (action: SteerAction): Promise<string> => {
-    const outcome = await steer(driver, target, action);
+  const detailOf = async (action: ControlAction): Promise<string> => {
+    const outcome = await control(driver, target, action);
     assert.equal(outcome.kind === 'failed' && outcome.reason, 'mismatch');
     return outcome.kind === 'failed' ? outcome.detail : '';
   };
   assert.match(await detailOf(promote), /^notFenced: /);
-  const revoked = await steerDone(driver, target, REVOKE);
+  const revoked = await controlDone(driver, target, REVOKE);
   assert.match(
     await detailOf({ ...promote, expectedIncarnation: incarnation('other') }),
     /^otherIncarnation: /,

@@ -1,15 +1,15 @@
 import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
 import { lineage } from '../../../src/core/primitives/identifiers.ts';
-import type { ReleaseOrder } from '../../../src/core/state/groups/file-steering.ts';
+import type { ReleaseOrder } from '../../../src/core/state/groups/control-by-file.ts';
 import { isPolluxUser } from '../../../src/redis/access-rules.ts';
 import {
   createTestDriver,
   eventually,
   managedGroup,
   serverFor,
-  steer,
-  steerDone,
+  control,
+  controlDone,
   targetOf,
 } from '../../support/redis-group.ts';
 
@@ -20,8 +20,8 @@ test('released servers are ordinary: no users of pollux, default may do everythi
   assert.ok(slave && slaveTarget);
   const release = { kind: 'release' } as const;
   const [masterReport] = await Promise.all([
-    steerDone(driver, masterTarget, release),
-    steerDone(driver, slaveTarget, release),
+    controlDone(driver, masterTarget, release),
+    controlDone(driver, slaveTarget, release),
   ]);
   assert.equal(masterReport.role, 'master', 'a master stays one');
   for (const server of [master, slave]) {
@@ -43,7 +43,7 @@ test('released servers are ordinary: no users of pollux, default may do everythi
     () => slave.client().get('a'),
     (value) => value === '1',
   );
-  await steerDone(driver, masterTarget, release);
+  await controlDone(driver, masterTarget, release);
   for (const server of [master, slave]) {
     await server.kill();
     await server.start();
@@ -73,15 +73,15 @@ async function adopted(t: TestContext, config: readonly string[]) {
   const target = { ...targetOf(server, 'a'), accounts };
   const ask = (name: string, ...words: string[]) => server.client(ADMIN).call(name, ...words);
   await ask('SET', 'key', 'value');
-  const looked = await steer(driver, target, { kind: 'inspect' });
+  const looked = await control(driver, target, { kind: 'inspect' });
   const asFound = looked.kind === 'inspected' ? looked.inspection.asFound : undefined;
   assert.ok(asFound);
-  await steerDone(driver, target, { kind: 'revoke', killClients: false, prepare: true });
+  await controlDone(driver, target, { kind: 'revoke', killClients: false, prepare: true });
   const order: ReleaseOrder = { asFound, login: null, includedUsers: [], role: { kind: 'unchanged' } };
   return {
     ...{ server, driver, target, asFound, ask },
     release: (change: Partial<ReleaseOrder> = {}) =>
-      steerDone(driver, target, { kind: 'release', order: { ...order, ...change } }),
+      controlDone(driver, target, { kind: 'release', order: { ...order, ...change } }),
     may: async (user: string, line: string) =>
       (await ask('ACL', 'DRYRUN', user, ...line.split(' '))) === 'OK',
   };
@@ -127,7 +127,7 @@ test('slaves go on replicating where no known login may', async (t) => {
     config: [OPERATOR, 'user default off'],
   });
   for (const target of [...group.slaveTargets, group.masterTarget])
-    await steerDone(group.driver, target, { kind: 'release' });
+    await controlDone(group.driver, target, { kind: 'release' });
   const master = group.master.client(ADMIN);
   await eventually(
     () => master.call('CLIENT', 'LIST', 'TYPE', 'replica').then(String),
@@ -142,7 +142,7 @@ test('a replication password that was changed meanwhile replaces the recorded on
   ]);
   assert.doesNotMatch(JSON.stringify(asFound), /former|#[0-9a-f]{64}/);
   await ask('CONFIG', 'SET', 'requirepass', 'current');
-  const chosen = await steer(driver, target, {
+  const chosen = await control(driver, target, {
     kind: 'chooseLogins',
     asFound,
     formerLogins: [asFound.login],

@@ -3,14 +3,14 @@ import { test } from 'node:test';
 import { inspect } from 'node:util';
 import type { DriverPort } from '../../../src/core/node/ports.ts';
 import type { ServerIdentity } from '../../../src/core/promotion/identity.ts';
-import type { SteerTarget } from '../../../src/core/promotion/steering.ts';
-import { PATIENCE_MS } from '../../support/eventually.ts';
-import { createTestDriver, serverFor, steer, steerDone, targetOf } from '../../support/redis-group.ts';
+import type { ControlTarget } from '../../../src/core/promotion/control.ts';
+import { WAIT_LIMIT_MS } from '../../support/eventually.ts';
+import { createTestDriver, serverFor, control, controlDone, targetOf } from '../../support/redis-group.ts';
 import type { RedisServer } from '../../support/redis-server.ts';
 
 const IDENTIFY = { kind: 'identify', isRequested: false } as const;
 
-const declared = (server: RedisServer): SteerTarget => ({
+const declared = (server: RedisServer): ControlTarget => ({
   ...targetOf(server, 'a'),
   accounts: {
     version: 2,
@@ -22,7 +22,7 @@ const declared = (server: RedisServer): SteerTarget => ({
 });
 
 async function identityOf(driver: DriverPort, server: RedisServer): Promise<ServerIdentity> {
-  const outcome = await steer(driver, declared(server), IDENTIFY);
+  const outcome = await control(driver, declared(server), IDENTIFY);
   assert.ok(outcome.kind === 'identified', inspect(outcome));
   return outcome.identity;
 }
@@ -38,9 +38,9 @@ const takeOf = ({ report }: ServerIdentity) =>
 
 test('an open server gives no evidence until it is taken', async (t) => {
   const [server, driver] = [await serverFor(t), createTestDriver(t)];
-  const probed = async () => (await driver.probeFresh(declared(server), PATIENCE_MS)).outcome.kind;
+  const probed = async () => (await driver.probeFresh(declared(server), WAIT_LIMIT_MS)).outcome.kind;
   assert.equal(await probed(), 'refused');
-  await steerDone(driver, declared(server), takeOf(await identityOf(driver, server)));
+  await controlDone(driver, declared(server), takeOf(await identityOf(driver, server)));
   assert.equal(await probed(), 'answered');
 });
 
@@ -49,23 +49,23 @@ test('another process than the identified one is not touched', async (t) => {
   const take = takeOf(await identityOf(driver, server));
   await server.kill();
   await server.start();
-  assert.match(inspect(await steer(driver, declared(server), take)), /otherIncarnation/);
+  assert.match(inspect(await control(driver, declared(server), take)), /otherIncarnation/);
   assert.deepEqual(await server.client().call('ACL', 'USERS'), ['default']);
 });
 
 test('a server that cannot write its file is fenced all the same', async (t) => {
   const [server, driver] = [await serverFor(t, { withFile: false }), createTestDriver(t)];
   const take = takeOf(await identityOf(driver, server));
-  assert.match(inspect(await steer(driver, declared(server), take)), /noConfigFile/);
+  assert.match(inspect(await control(driver, declared(server), take)), /noConfigFile/);
   await assert.rejects(server.client().set('k', '1'), /READONLY/);
 });
 
 test("the operator's password goes out unasked only where addresses are trusted", async (t) => {
   const server = await serverFor(t, { config: ['requirepass right'] });
   const wary = createTestDriver(t, { applicationPassword: 'right' });
-  assert.match(inspect(await steer(wary, declared(server), IDENTIFY)), /NOAUTH/);
+  assert.match(inspect(await control(wary, declared(server), IDENTIFY)), /NOAUTH/);
   const trusting = createTestDriver(t, { applicationPassword: 'right', trustAddresses: true });
-  const report = await steerDone(trusting, declared(server), takeOf(await identityOf(trusting, server)));
+  const report = await controlDone(trusting, declared(server), takeOf(await identityOf(trusting, server)));
   assert.equal(report.role, 'slave');
 });
 

@@ -10,7 +10,7 @@ import { systemTimers } from '../../../src/platform/clock.ts';
 import { derivePassword, KEEPER_USER, keeperRules } from '../../../src/redis/access-rules.ts';
 import { type Command, type OpenConnection, openConnection } from '../../../src/redis/connections.ts';
 import { createStreamsPort } from '../../../src/redis/streams/requests.ts';
-import { startStreamUpkeep } from '../../../src/redis/streams/upkeep.ts';
+import { startStreamMaintenance } from '../../../src/redis/streams/maintenance.ts';
 import { type FakeNode, fakeNode, keyOf, must } from '../../http/fake-node.ts';
 import { ANSWER_TIMEOUT_MS, eventually } from '../../support/eventually.ts';
 import type { Machine } from '../../support/machine.ts';
@@ -97,7 +97,7 @@ export async function streamsFixture(t: TestContext, config: readonly string[] =
     return { monotonicMs: time.nowMs, wallMs: Date.now() };
   };
   const settings = { steeringSecret: STEERING_SECRET, tls: null };
-  const ports = { face: node, clock: { now }, openConnection: recording(a.server.address, sent) };
+  const ports = { nodeApi: node, clock: { now }, openConnection: recording(a.server.address, sent) };
   const topic = (): Topic => node.store.topics.get('default/orders') ?? assert.fail('no topic');
   const roundsSoFar = (): number => sent.filter(([name]) => name === 'INFO').length;
   return {
@@ -112,7 +112,7 @@ export async function streamsFixture(t: TestContext, config: readonly string[] =
     start: (): (() => Promise<void>) => {
       const timing = { roundMs: 10, sweepMs: 0, delayedMs: 10 };
       const logger = { warn: () => undefined };
-      const { close } = startStreamUpkeep(
+      const { close } = startStreamMaintenance(
         { ...settings, timing },
         { ...ports, timers: systemTimers, logger },
       );

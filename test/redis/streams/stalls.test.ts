@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
 import { CUT_FIELDS, cutKey, ownerKey } from '../../../src/core/streams/keys.ts';
-import { UPKEEP_TIMING } from '../../../src/redis/streams/limits.ts';
+import { MAINTENANCE_TIMING } from '../../../src/redis/streams/limits.ts';
 import { eventually } from '../../support/eventually.ts';
 import { fill, queue, readUpTo, streamsFixture } from './fixture.ts';
 
@@ -32,11 +32,11 @@ test('a queue is stalled while its owner makes no progress, and later if nothing
   const { a, start, take, alertAfter, alerts } = await ownedQueue(t);
   await take(1);
   start();
-  assert.equal(await alertAfter(UPKEEP_TIMING.stalledMs - 1), 'none');
+  assert.equal(await alertAfter(MAINTENANCE_TIMING.stalledMs - 1), 'none');
   assert.match(await alertAfter(1), /orders: 0\. They have 1 pending message and unread ones.* pod-7\./);
   await take(2);
-  assert.equal(await alertAfter(UPKEEP_TIMING.stalledMs), 'none');
-  assert.match(await alertAfter(UPKEEP_TIMING.stalledAloneMs), /3 pending messages, and/);
+  assert.equal(await alertAfter(MAINTENANCE_TIMING.stalledMs), 'none');
+  assert.match(await alertAfter(MAINTENANCE_TIMING.stalledAloneMs), /3 pending messages, and/);
   await a.hdel(OWNER, 'session', 'member');
   await eventually('a queue without an owner has no alert', () => alerts()['queueStalled'] === undefined);
 });
@@ -52,7 +52,7 @@ test('an ordered queue is stalled behind its first message, and not while it wai
   node.store.topics.set('default/orders', { ...topic(), order: true, change });
   start();
   await a.hset(cutKey(queue(0)), CUT_FIELDS.id, '0-0');
-  assert.equal(await alertAfter(UPKEEP_TIMING.stalledMs), 'none');
+  assert.equal(await alertAfter(MAINTENANCE_TIMING.stalledMs), 'none');
   await take(3);
-  assert.match(await alertAfter(UPKEEP_TIMING.stalledMs), /3 pending messages/);
+  assert.match(await alertAfter(MAINTENANCE_TIMING.stalledMs), /3 pending messages/);
 });

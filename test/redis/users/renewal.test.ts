@@ -8,8 +8,8 @@ import {
   GROUP,
   STEERING_SECRET,
   serverFor,
-  steer,
-  steerDone,
+  control,
+  controlDone,
   targetOf,
 } from '../../support/redis-group.ts';
 import { acceptedPasswords, callAs } from '../../support/redis-logins.ts';
@@ -43,7 +43,7 @@ async function prepared(t: TestContext, users: readonly RecordedUser[], history:
   });
   const driver = createTestDriver(t, { admin: ADMIN, applicationPassword: 'old' });
   const plain = targetOf(server, 'm');
-  const { incarnation } = await steerDone(driver, plain, {
+  const { incarnation } = await controlDone(driver, plain, {
     kind: 'revoke',
     killClients: false,
     prepare: true,
@@ -64,9 +64,9 @@ async function prepared(t: TestContext, users: readonly RecordedUser[], history:
   return {
     server,
     valid: (user = 'default') => acceptedPasswords(server, user, ['old', 'new', 'other']),
-    attach: () => steerDone(driver, target, { kind: 'attach', ...expected, masterAddress: server.address }),
+    attach: () => controlDone(driver, target, { kind: 'attach', ...expected, masterAddress: server.address }),
     promote: () =>
-      steerDone(driver, target, {
+      controlDone(driver, target, {
         kind: 'promote',
         ...expected,
         epoch: epoch(1),
@@ -75,7 +75,7 @@ async function prepared(t: TestContext, users: readonly RecordedUser[], history:
         producer,
       }),
     check: async () => {
-      const outcome = await steer(driver, target, {
+      const outcome = await control(driver, target, {
         kind: 'check',
         ...expected,
         master: null,

@@ -14,7 +14,7 @@ import type { BrokerAccess } from '../../../src/rocketmq/client/broker-access.ts
 import { BrokerClient } from '../../../src/rocketmq/client/broker-client.ts';
 import { RESPONSE } from '../../../src/rocketmq/wire/codes.ts';
 import { certificatesOf, issue } from '../../support/certificates.ts';
-import { eventually, PATIENCE_MS } from '../../support/eventually.ts';
+import { eventually, WAIT_LIMIT_MS } from '../../support/eventually.ts';
 import { freePort } from '../../support/ports.ts';
 import { bytesOf, ScriptedBroker } from './scripted-broker.ts';
 
@@ -54,7 +54,7 @@ async function sceneOf(t: TestContext, access: Partial<BrokerAccess>) {
     accessOf: () => ({ account: null, tls: null, settings: { account: 'ACCOUNT', tls: 'TLS' }, ...access }),
   });
   t.after(() => Promise.all([client.close(), broker.kill()]));
-  const ask = (what = PROBE, address = broker.address) => client.ask(address, what, PATIENCE_MS);
+  const ask = (what = PROBE, address = broker.address) => client.ask(address, what, WAIT_LIMIT_MS);
   return { broker, client, time, ask, told: () => client.refusalsText(() => true) };
 }
 

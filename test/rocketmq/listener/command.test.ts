@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import { LIMITS } from '../../../src/core/primitives/limits.ts';
-import { CURRENT_PATIENCE_MS, CurrentGate, Parsing, Turns } from '../../../src/rocketmq/listener/command.ts';
+import { CURRENT_TIMEOUT_MS, CurrentGate, Parsing, Turns } from '../../../src/rocketmq/listener/command.ts';
 
 describe('turns', () => {
   it('runs what has the same key one after the other, whatever becomes of it, and the rest at once', async () => {
@@ -117,7 +117,7 @@ describe('current gate', () => {
       const { gate, at, pass, timersLeft } = gateAt();
       const answers: boolean[] = [];
       for (let nth = 0; nth < 3; nth += 1) void gate.whenCurrent().then((answer) => answers.push(answer));
-      await pass(CURRENT_PATIENCE_MS / 2);
+      await pass(CURRENT_TIMEOUT_MS / 2);
       assert.deepEqual(answers, []);
       at.current = true;
       await pass(100);
@@ -129,11 +129,11 @@ describe('current gate', () => {
       const { gate, pass, timersLeft } = gateAt();
       const answers: string[] = [];
       void gate.whenCurrent().then((answer) => answers.push(`first ${answer}`));
-      await pass(CURRENT_PATIENCE_MS / 2);
+      await pass(CURRENT_TIMEOUT_MS / 2);
       void gate.whenCurrent().then((answer) => answers.push(`second ${answer}`));
-      await pass(CURRENT_PATIENCE_MS / 2 + 100);
+      await pass(CURRENT_TIMEOUT_MS / 2 + 100);
       assert.deepEqual(answers, ['first false']);
-      await pass(CURRENT_PATIENCE_MS);
+      await pass(CURRENT_TIMEOUT_MS);
       assert.deepEqual(answers, ['first false', 'second false']);
       assert.equal(timersLeft(), 0);
     });

@@ -72,12 +72,12 @@ describe('rocketmq listener', () => {
       assert.equal(received, 2 * alone, 'only what was asked was answered');
     });
 
-    const strangers: readonly (readonly [what: string, bytes: string, stranger: string])[] = [
+    const unknownPeers: readonly (readonly [what: string, bytes: string, stranger: string])[] = [
       ['a TLS client', '\x16\x03\x01\x02\x00', 'tls'],
       ['a load balancer with the PROXY protocol', 'PROXY TCP4 10.0.0.1 10.0.0.2 1 2\r\n', 'proxyProtocol'],
       ['a browser', 'GET / HTTP/1.1\r\n\r\n', 'http'],
     ];
-    for (const [what, bytes, stranger] of strangers) {
+    for (const [what, bytes, stranger] of unknownPeers) {
       it(`turns ${what} away without a word, and says so once`, async (t) => {
         const { port, turnedAway } = await openListener(t);
         const socket = await bare(t, port);
@@ -254,7 +254,7 @@ describe('dispatch', () => {
       request.type === 'brokerSet' ? refused('unprovable', 'nobody is asked') : submit(request);
     const listener = createListenerView(
       { self: nodeName('node-a'), advertised: null, peers: [], version: '0.0.0' },
-      { face: node, clock: systemClock, timers: systemTimers, idcOfAddress: () => siteName('idc-b') },
+      { nodeApi: node, clock: systemClock, timers: systemTimers, idcOfAddress: () => siteName('idc-b') },
     );
     const channel = {
       id: 1,

@@ -59,7 +59,7 @@ export async function openListener(
       ...options,
     },
     {
-      face: node,
+      nodeApi: node,
       clock: systemClock,
       timers: systemTimers,
       idcOfAddress,

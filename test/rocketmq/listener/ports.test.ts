@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
-import { STRANGER_MEANINGS, strangerOf } from '../../../src/rocketmq/listener/ports.ts';
+import { UNKNOWN_SERVER_MEANINGS, foreignProtocolOf } from '../../../src/rocketmq/listener/ports.ts';
 
-describe('strangerOf', () => {
+describe('foreignProtocolOf', () => {
   const cases: readonly (readonly [what: string, bytes: string, stranger: string | null])[] = [
     ['a frame', '\x00\x00\x00\x84', null],
     ['the largest frame there is', '\x01\x00\x00\x00', null],
@@ -14,9 +14,9 @@ describe('strangerOf', () => {
   ];
   for (const [what, bytes, stranger] of cases) {
     it(`takes ${what} for ${stranger ?? 'one of ours'}`, () => {
-      const found = strangerOf(bytes.charCodeAt(0));
+      const found = foreignProtocolOf(bytes.charCodeAt(0));
       assert.equal(found, stranger);
-      if (found !== null) assert.notEqual(STRANGER_MEANINGS[found], '');
+      if (found !== null) assert.notEqual(UNKNOWN_SERVER_MEANINGS[found], '');
     });
   }
 });

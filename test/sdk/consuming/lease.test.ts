@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
 import { test } from 'node:test';
 import { systemStandbys } from '../../../src/sdk/lease-standby.ts';
-import { eventually, PATIENCE_MS } from '../../support/eventually.ts';
+import { eventually, WAIT_LIMIT_MS } from '../../support/eventually.ts';
 import { hang, OWNER, SHORT_LEASE, startStage } from './member-stage.ts';
 
 test('another thread renews the lease while a handler blocks the event loop', async (t) => {
@@ -13,7 +13,7 @@ test('another thread renews the lease while a handler blocks the event loop', as
   const standby = systemStandbys({})();
   let hasRenewed = false;
   const handler = (): void => {
-    const [before, untilMs] = [renewals(), performance.now() + PATIENCE_MS];
+    const [before, untilMs] = [renewals(), performance.now() + WAIT_LIMIT_MS];
     while (!hasRenewed && performance.now() < untilMs) {
       Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 100);
       hasRenewed = renewals() >= before + 4 && Number.isFinite(standby.renewedMsAgo());
@@ -21,7 +21,7 @@ test('another thread renews the lease while a handler blocks the event loop', as
   };
   await write('report');
   const member = join(
-    { handler, times: { ...SHORT_LEASE.times, handlerWaitMs: PATIENCE_MS } },
+    { handler, times: { ...SHORT_LEASE.times, handlerWaitMs: WAIT_LIMIT_MS } },
     {},
     () => standby,
   );

@@ -4,7 +4,7 @@ import type { RouteAnswer } from '../../../src/contract/routes.ts';
 import { accepted, type Refusal } from '../../../src/core/primitives/refusal.ts';
 import { deadLettersKey, ownerKey, streamKey } from '../../../src/core/streams/keys.ts';
 import type {
-  ConsumerOrders,
+  ConsumerAssignment,
   QueueSet,
   RetryPolicy,
   SessionReport,
@@ -14,7 +14,7 @@ import { GroupMember } from '../../../src/sdk/consuming/group-member.ts';
 import type { LeaseStandby, OpenBrokerLink, TierPort } from '../../../src/sdk/ports.ts';
 import type { SdkEvent } from '../../../src/sdk/sdk-event.ts';
 import { systemLinks, systemTime } from '../../../src/sdk/system-ports.ts';
-import { eventually, PATIENCE_MS } from '../../support/eventually.ts';
+import { eventually, WAIT_LIMIT_MS } from '../../support/eventually.ts';
 import { startRedis } from '../../support/redis-server.ts';
 import { producerOrders, routeAnswer, routeGroup } from '../fake-node.ts';
 
@@ -58,7 +58,7 @@ export class TestMember {
   readonly seen: Delivery[] = [];
   readonly events: SdkEvent[] = [];
   report: SessionReport | null = null;
-  orders: ConsumerOrders;
+  orders: ConsumerAssignment;
   refusal: Refusal | null = null;
   problems: readonly Refusal[] = [];
   /** Added to its wall clock. */
@@ -68,7 +68,7 @@ export class TestMember {
   constructor(
     route: () => RouteAnswer,
     settings: Partial<MemberSettings>,
-    orders: Partial<ConsumerOrders>,
+    orders: Partial<ConsumerAssignment>,
     openStandby?: () => LeaseStandby,
   ) {
     this.orders = { queues: [QUEUE], isPaused: false, retry: RETRY, maxInFlight: null, ...orders };
@@ -116,11 +116,11 @@ export class TestMember {
         onEvent: (event) => void this.events.push(event),
         ...settings,
         times: {
-          leaseMs: 2 * PATIENCE_MS,
-          answerMs: PATIENCE_MS,
-          blockMs: 2 * PATIENCE_MS,
-          sweepMs: 2 * PATIENCE_MS,
-          claimIdleMs: 2 * PATIENCE_MS,
+          leaseMs: 2 * WAIT_LIMIT_MS,
+          answerMs: WAIT_LIMIT_MS,
+          blockMs: 2 * WAIT_LIMIT_MS,
+          sweepMs: 2 * WAIT_LIMIT_MS,
+          claimIdleMs: 2 * WAIT_LIMIT_MS,
           renewMs: 40,
           ...settings.times,
         },
@@ -158,7 +158,7 @@ export class TestMember {
     this.#suspension = null;
   }
 
-  order(changes: Partial<ConsumerOrders>): void {
+  order(changes: Partial<ConsumerAssignment>): void {
     this.orders = { ...this.orders, ...changes };
   }
 
@@ -208,7 +208,7 @@ export async function startStage(t: TestContext, { order = false } = {}) {
     },
     join: (
       settings: Partial<MemberSettings> = {},
-      orders: Partial<ConsumerOrders> = {},
+      orders: Partial<ConsumerAssignment> = {},
       openStandby?: () => LeaseStandby,
     ): TestMember => {
       const member = new TestMember(() => route, settings, orders, openStandby);

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { ACKNOWLEDGE_LATE, OWNER_CONSUMER } from '../../../src/core/streams/ownership-scripts.ts';
-import { eventually, PATIENCE_MS } from '../../support/eventually.ts';
+import { eventually, WAIT_LIMIT_MS } from '../../support/eventually.ts';
 import {
   AN_HOUR,
   attemptsOf,
@@ -45,7 +45,7 @@ test('`close` waits for its own time, also beyond that of a hand-over', async (t
   await write('a');
   const member = join({ handler: () => slow.opened, times: { handlerWaitMs: 1 } });
   await member.sees(1);
-  const closed = member.member.close(PATIENCE_MS);
+  const closed = member.member.close(WAIT_LIMIT_MS);
   await renewed();
   slow.open();
   await closed;
@@ -97,7 +97,7 @@ test('closing again and again under a running handler uses no attempt', async (t
   const { join, write } = await startStage(t);
   await write('long');
   for (let round = 0; round < 3; round += 1) {
-    const member = join({ handler: hang, times: { ...SHORT_LEASE.times, closeGraceMs: PATIENCE_MS } });
+    const member = join({ handler: hang, times: { ...SHORT_LEASE.times, closeGraceMs: WAIT_LIMIT_MS } });
     await member.sees(1);
     await member.member.close(1);
     assert.deepEqual(attemptsOf(member), ['long 1']);
@@ -108,9 +108,9 @@ test('a handler that the application aborts while it closes uses no attempt', as
   const { join, write } = await startStage(t);
   const shutdown = new AbortController();
   await write('a');
-  const first = join({ handler: () => sleep(PATIENCE_MS, undefined, { signal: shutdown.signal }) });
+  const first = join({ handler: () => sleep(WAIT_LIMIT_MS, undefined, { signal: shutdown.signal }) });
   await first.sees(1);
-  const closed = first.member.close(PATIENCE_MS);
+  const closed = first.member.close(WAIT_LIMIT_MS);
   shutdown.abort();
   await closed;
   const second = join();

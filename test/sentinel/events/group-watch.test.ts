@@ -19,7 +19,7 @@ function watched(t: { after(act: () => void): void }) {
   let told: string[] = [];
   const clock = { now: () => ({ monotonicMs: nowMs, wallMs: 0 }) };
   const watch = new GroupWatch({
-    face: node,
+    nodeApi: node,
     directory: new GroupDirectory(clusterName('default')),
     sightings: new Sightings(node, clock, nodeName('node-a')),
     quorum: 2,
@@ -36,7 +36,7 @@ function watched(t: { after(act: () => void): void }) {
     nowMs += SIGHTINGS_AGE_MS;
     node.evidenceRows = [first, second, third].map(
       (replica): EvidenceRow => ({
-        vantage: nodeName('node-a'),
+        observer: nodeName('node-a'),
         group: keyOf(NAME),
         replica,
         outcome: { kind: 'silent', waitedMs: 1 },

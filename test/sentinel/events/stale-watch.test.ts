@@ -3,18 +3,18 @@ import { describe, it } from 'node:test';
 import {
   LOOK_INTERVAL_MS,
   StaleWatch,
-  subscriberPatienceMs,
+  subscriberTimeoutMs,
 } from '../../../src/sentinel/events/stale-watch.ts';
 
-const PATIENCE_MS = 5_000;
+const WAIT_LIMIT_MS = 5_000;
 
 function watchOf() {
   const node = { current: true, nowMs: 1_000, subscribers: 3, proven: ['a'] };
   const ended: [number, number][] = [];
   const watch = new StaleWatch({
-    face: { isCurrent: () => node.current },
+    nodeApi: { isCurrent: () => node.current },
     clock: { now: () => ({ monotonicMs: node.nowMs, wallMs: 0 }) },
-    patienceMs: PATIENCE_MS,
+    patienceMs: WAIT_LIMIT_MS,
     provenMasters: () => new Set(node.proven),
     endSubscribers: () => {
       const count = node.subscribers;
@@ -39,10 +39,10 @@ describe('StaleWatch', () => {
     const { node, ended, passes } = watchOf();
     passes(60_000);
     node.current = false;
-    passes(PATIENCE_MS - LOOK_INTERVAL_MS);
+    passes(WAIT_LIMIT_MS - LOOK_INTERVAL_MS);
     assert.deepEqual(ended, []);
     passes(LOOK_INTERVAL_MS);
-    assert.deepEqual(ended, [[3, PATIENCE_MS]]);
+    assert.deepEqual(ended, [[3, WAIT_LIMIT_MS]]);
     passes(60_000);
     assert.equal(ended.length, 1);
   });
@@ -50,7 +50,7 @@ describe('StaleWatch', () => {
   it('keeps subscribers that come back, until the proof of a master ends', () => {
     const { node, passes } = watchOf();
     node.current = false;
-    passes(PATIENCE_MS);
+    passes(WAIT_LIMIT_MS);
     node.subscribers = 2;
     node.proven = ['a', 'b'];
     passes(60_000);
@@ -64,7 +64,7 @@ describe('StaleWatch', () => {
     const { node, ended, passes } = watchOf();
     for (let election = 0; election < 10; election += 1) {
       node.current = false;
-      passes(PATIENCE_MS - LOOK_INTERVAL_MS);
+      passes(WAIT_LIMIT_MS - LOOK_INTERVAL_MS);
       node.current = true;
       passes(LOOK_INTERVAL_MS);
     }
@@ -80,8 +80,8 @@ describe('StaleWatch', () => {
   });
 
   it('has patience for several elections, whatever one takes', () => {
-    assert.equal(subscriberPatienceMs(50), 5_000);
-    assert.equal(subscriberPatienceMs(500), 5_000);
-    assert.equal(subscriberPatienceMs(2_000), 20_000);
+    assert.equal(subscriberTimeoutMs(50), 5_000);
+    assert.equal(subscriberTimeoutMs(500), 5_000);
+    assert.equal(subscriberTimeoutMs(2_000), 20_000);
   });
 });

@@ -48,7 +48,7 @@ function withTurns(driver: DriverPort, turns: Turns): DriverPort {
     watch: wanting((targets) => driver.watch(targets)),
     onObservation: (handler) => driver.onObservation(handler),
     probeFresh: wanting((target, timeoutMs) => driver.probeFresh(target, timeoutMs)),
-    steer: wanting((request) => driver.steer(request)),
+    control: wanting((request) => driver.control(request)),
     close: () => driver.close(),
   };
 }

@@ -7,7 +7,7 @@
 import { must } from '../../../src/core/primitives/assert.ts';
 import type { GroupKey, SiteName } from '../../../src/core/primitives/identifiers.ts';
 import type { SeededRandom } from '../../../src/core/primitives/seeded-random.ts';
-import { reigningMaster, writeTermsOf } from '../../../src/core/routing/route.ts';
+import { masterOfCurrentEpoch, writeTermsOf } from '../../../src/core/routing/route.ts';
 import type { MetadataState } from '../../../src/core/state/state.ts';
 import { ModelClient } from '../redis/model-connections.ts';
 import { ErrorReply } from '../redis/reply.ts';
@@ -31,7 +31,7 @@ export function termsFrom(state: MetadataState, key: GroupKey, index: number): T
   const group = state.groups.get(key);
   if (group === undefined) return null;
   const terms = writeTermsOf(group);
-  const master = reigningMaster(group);
+  const master = masterOfCurrentEpoch(group);
   if (terms === null || master === null) return null;
   return {
     index,

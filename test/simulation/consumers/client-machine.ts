@@ -5,7 +5,7 @@ import { clusterName, type SiteName, topicName } from '../../../src/core/primiti
 import { accepted, type Result, refused } from '../../../src/core/primitives/refusal.ts';
 import type { SeededRandom } from '../../../src/core/primitives/seeded-random.ts';
 import { routeOf } from '../../../src/core/routing/route.ts';
-import type { SessionOrders, SessionReport } from '../../../src/core/streams/session-messages.ts';
+import type { SessionAssignment, SessionReport } from '../../../src/core/streams/session-messages.ts';
 import type {
   BrokerAnswer,
   BrokerLink,
@@ -24,7 +24,7 @@ export const CLUSTER = clusterName('main');
 
 const LONGEST_WAY_MS = 4;
 /** Beyond the hold, which a simulated node ends only with one of its slow ticks. */
-const NODE_PATIENCE_MS = 500;
+const NODE_TIMEOUT_MS = 500;
 const CONNECT_MS = 2_000;
 
 function asBrokerReply(reply: AnyReply): BrokerReply {
@@ -119,7 +119,7 @@ export class ClientMachine {
     }
   }
 
-  standStill(forMs: number, isCounted: boolean): void {
+  stall(forMs: number, isCounted: boolean): void {
     if (this.#process.isPaused) return;
     if (!isCounted) this.#uncountedMs += forMs;
     this.#process.pause(forMs, false);
@@ -156,7 +156,7 @@ export class ClientMachine {
         if (!result.ok && this.#askedNode === turn) this.#askedNode += 1;
         resolve(result);
       };
-      const stopTimer = this.time.after(holdMs + NODE_PATIENCE_MS, () => settle(noAnswer(node)));
+      const stopTimer = this.time.after(holdMs + NODE_TIMEOUT_MS, () => settle(noAnswer(node)));
       travel(() => serve(node, (result) => travel(() => this.run('tier', () => settle(result)))));
     });
   }
@@ -211,7 +211,7 @@ const noAnswer = ({ name }: SimulatedNode): Result<never> => refused('noLeader',
 function passReport(
   node: SimulatedNode,
   report: SessionReport,
-  answer: (result: Result<SessionOrders>) => void,
+  answer: (result: Result<SessionAssignment>) => void,
 ): void {
   const isTaken = node.request({ type: 'clientSession', cluster: CLUSTER, report }, (reply) => {
     if (reply?.ok !== true) answer(reply ?? noAnswer(node));

@@ -1,4 +1,4 @@
-/** Carries out a plan with consumers: members of the SDK, the sessions of the tier, and the upkeep of Streams, as they ship. */
+/** Carries out a plan with consumers: members of the SDK, the sessions of the tier, and the maintenance of Streams, as they ship. */
 
 import { must, unreachable } from '../../../src/core/primitives/assert.ts';
 import { consumerGroupName, siteName, topicName } from '../../../src/core/primitives/identifiers.ts';
@@ -9,7 +9,7 @@ import type { NextPhase } from '../../../src/core/state/tier/topic-changes.ts';
 import { delayedKey, SCHEDULE_SCRIPT } from '../../../src/core/streams/delayed.ts';
 import { streamKey } from '../../../src/core/streams/keys.ts';
 import { STALE_GENERATION } from '../../../src/core/streams/ownership-scripts.ts';
-import { startStreamUpkeep } from '../../../src/redis/streams/upkeep.ts';
+import { startStreamMaintenance } from '../../../src/redis/streams/maintenance.ts';
 import { GroupMember } from '../../../src/sdk/consuming/group-member.ts';
 import { CONSUMER_TIMES } from '../../../src/sdk/consuming/limits.ts';
 import { STEERING_SECRET } from '../brokers/broker-tier.ts';
@@ -35,7 +35,7 @@ const TOPIC = topicName('events');
 const BODY = '(body)';
 const AUTHOR = { by: 'operator', wallMs: 0 } as const;
 /** A leader deals no queues at first, while it waits for reports. */
-const FIRST_DEAL_MS = 5_500;
+const FIRST_REBALANCE_MS = 5_500;
 const CONFIRM_MS = 1_000;
 const LOOK_MS = 250;
 /** Long handlers that fail may follow each other on one queue. */
@@ -48,7 +48,7 @@ const MEMBER_TIMES = {
   sweepMs: 60_000,
   closeMs: 60_000,
 };
-const UPKEEP_TIMES = { roundMs: 2_000, sweepMs: 2_000, changeMs: 600 };
+const MAINTENANCE_TIMES = { roundMs: 2_000, sweepMs: 2_000, changeMs: 600 };
 
 type EventOf<Kind> = Extract<ConsumerEvent, { kind: Kind }>;
 type Outage = Extract<ConsumerEvent, { when: string }>;
@@ -99,7 +99,7 @@ export class ConsumerLife {
       },
     };
     const besideDriver = (environment: NodeEnvironment, ground: ClientGround) =>
-      this.#startUpkeep(environment, ground);
+      this.#startMaintenance(environment, ground);
     this.#life = new Life(plan, onNote, [], { size: plan.size, oracle, besideDriver });
   }
 
@@ -108,7 +108,7 @@ export class ConsumerLife {
     const { world } = life;
     await life.adoptAll();
     await this.#declare();
-    await world.run(Math.max(0, FIRST_DEAL_MS - world.nowMs));
+    await world.run(Math.max(0, FIRST_REBALANCE_MS - world.nowMs));
     for (const event of this.#plan.events) world.at(event.atMs, () => this.#perform(event));
     await life.liveThroughFaults();
     const decided = world.judge.decided.length;
@@ -209,17 +209,17 @@ export class ConsumerLife {
     await this.#awaitNone('a declaration is accepted', () => [...open].map(({ type }) => type));
   }
 
-  #startUpkeep({ node: name, clock }: NodeEnvironment, timers: ClientGround): void {
+  #startMaintenance({ node: name, clock }: NodeEnvironment, timers: ClientGround): void {
     // The first nodes start while the world is still being made.
     timers.after(0, () => {
       const { world, tier } = this.#life;
       const node = world.node(name);
       const loop = node.loop();
       const note = (_: unknown, message: string): void => world.note(`${name} ${message}`);
-      startStreamUpkeep(
-        { steeringSecret: STEERING_SECRET, tls: null, timing: UPKEEP_TIMES },
+      startStreamMaintenance(
+        { steeringSecret: STEERING_SECRET, tls: null, timing: MAINTENANCE_TIMES },
         {
-          face: {
+          nodeApi: {
             state: () => loop.state(),
             status: () => loop.status(clock.now()),
             isCurrent: () => loop.isCurrent(clock.now()),
@@ -270,7 +270,7 @@ export class ConsumerLife {
         return;
       case 'stopMember':
       case 'suspendMember':
-        machine.standStill(event.forMs, event.kind === 'stopMember');
+        machine.stall(event.forMs, event.kind === 'stopMember');
         return;
       case 'cutMember':
       case 'cutFromTier':

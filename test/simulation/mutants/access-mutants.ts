@@ -13,7 +13,7 @@ export const ACCESS_MUTANTS: readonly Mutant[] = [
   {
     profile: 'failover',
     name: 'take-a-bad-certificate-for-silence',
-    file: 'src/core/detection/testimony.ts',
+    file: 'src/core/detection/probe-result.ts',
     find: 'if (wasNotAsked(outcome))',
     replace: 'if (wasNotAsked(outcome) && outcome.waitedMs < 0)',
     scenario: 'master-with-a-bad-certificate',

@@ -307,9 +307,9 @@ const SNAPSHOTS_AND_ANSWERS: readonly Omit<Mutant, 'profile'>[] = [
   {
     name: 'read-at-once-on-the-leader',
     file: 'src/core/node/request-router.ts',
-    find: "if (request.type === 'readBarrier') this.#readBarrier(asker, request.isLeaseEnough === true, now);",
+    find: "if (request.type === 'readBarrier') this.#readBarrier(requester, request.isLeaseEnough === true, now);",
     replace:
-      "if (request.type === 'readBarrier') out.answer(asker, accepted({ kind: 'current', index: applied.state().appliedIndex }));",
+      "if (request.type === 'readBarrier') out.answer(requester, accepted({ kind: 'current', index: applied.state().appliedIndex }));",
   },
   {
     name: 'never-give-up-on-a-request',

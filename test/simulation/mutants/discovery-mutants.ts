@@ -1,7 +1,7 @@
 /** Mistakes in which master a node names to clients. */
 import type { Mutant } from './mutant.ts';
 
-const PROOF = { profile: 'failover', file: 'src/core/promotion/reign-proof.ts' } as const;
+const PROOF = { profile: 'failover', file: 'src/core/promotion/epoch-proof.ts' } as const;
 
 export const DISCOVERY_MUTANTS: readonly Mutant[] = [
   {

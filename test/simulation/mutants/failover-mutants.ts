@@ -39,8 +39,8 @@ const CHOICE: readonly Omit<Mutant, 'profile'>[] = [
   {
     name: 'count-a-rebooted-member',
     file: 'src/core/promotion/coverage.ts',
-    find: 'if (reigned === null && tried === null && !isMember(group, read)) {',
-    replace: 'if (reigned === null && read.replica.length === 0) {',
+    find: 'if (masterOfEpoch === null && tried === null && !isMember(group, read)) {',
+    replace: 'if (masterOfEpoch === null && read.replica.length === 0) {',
     also: [
       {
         file: 'src/core/promotion/coverage.ts',
@@ -52,8 +52,8 @@ const CHOICE: readonly Omit<Mutant, 'profile'>[] = [
   {
     name: 'take-a-rebooted-master-for-one-that-holds-everything',
     file: 'src/core/promotion/coverage.ts',
-    find: 'group.reigns.findLast((reign) => reign.master === replica && reign.incarnation === report.incarnation) ??',
-    replace: 'group.reigns.findLast((reign) => reign.master === replica) ??',
+    find: 'group.reigns.findLast((epochRecord) => epochRecord.master === replica && epochRecord.incarnation === report.incarnation) ??',
+    replace: 'group.reigns.findLast((epochRecord) => epochRecord.master === replica) ??',
   },
   {
     name: 'forget-aborted-promotions',
@@ -72,7 +72,7 @@ const CHOICE: readonly Omit<Mutant, 'profile'>[] = [
     name: 'call-members-caught-up-at-the-begin-of-a-reign',
     file: 'src/core/promotion/sync-set-change.ts',
     find: 'return granted !== null && granted.version === view.last.version ? granted.offset : null;',
-    replace: 'return granted === null ? view.reign.cut : view.reign.cut;',
+    replace: 'return granted === null ? view.epochRecord.cut : view.epochRecord.cut;',
   },
 ];
 
@@ -145,8 +145,8 @@ const SERVERS: readonly Omit<Mutant, 'profile'>[] = [
   {
     name: 'leave-an-observers-user-on-the-candidate',
     file: 'src/redis/actions/promote.ts',
-    find: '    ...removals,\n    ...strangers,\n',
-    replace: '    ...removals.slice(0, 0),\n    ...strangers.slice(0, 0),\n',
+    find: '    ...removals,\n    ...unknownPeers,\n',
+    replace: '    ...removals.slice(0, 0),\n    ...unknownPeers.slice(0, 0),\n',
     also: [
       {
         file: 'src/redis/actions/fence.ts',
@@ -174,21 +174,21 @@ const SERVERS: readonly Omit<Mutant, 'profile'>[] = [
   },
   {
     name: 'leave-older-sessions-in-place',
-    file: 'src/redis/steering-session.ts',
+    file: 'src/redis/control-connection.ts',
     find: 'const leftovers = [...others, ...users.value.filter((name) => name === WRITER_USER)];',
     replace: 'const leftovers = users.value.filter((name) => name === WRITER_USER && others.length >= 0);',
   },
   {
     name: 'steer-beside-a-newer-session',
-    file: 'src/redis/steering-session.ts',
+    file: 'src/redis/control-connection.ts',
     find: 'if (knowsNewerSession(others, target)) {',
     replace: 'if (others.length < 0) {',
   },
   {
     name: 'steer-as-one-user-in-all-terms',
     file: 'src/redis/access-rules.ts',
-    find: 'export const steeringUser = ({ term, path }: SessionOrder): string =>\n  ',
-    replace: "export const steeringUser = ({ term, path }: SessionOrder): string =>\n  term >= 0 ? 'ns-1' : ",
+    find: 'export const controlUser = ({ term, path }: SessionOrder): string =>\n  ',
+    replace: "export const controlUser = ({ term, path }: SessionOrder): string =>\n  term >= 0 ? 'ns-1' : ",
   },
   {
     name: 'leave-the-file-as-it-was',
@@ -198,7 +198,7 @@ const SERVERS: readonly Omit<Mutant, 'profile'>[] = [
   },
   {
     name: 'keep-the-former-passwords',
-    file: 'src/redis/steering-session.ts',
+    file: 'src/redis/control-connection.ts',
     find: 'if (!isOlder) return session;',
     replace: 'if (target.term >= 0) return session;',
   },
@@ -279,8 +279,8 @@ const ONCE_THERE: readonly Omit<Mutant, 'profile'>[] = [
   {
     name: 'know-a-reign-by-its-first-lineage-only',
     file: 'src/core/promotion/history-place.ts',
-    find: 'if (lineage === reign.lineage || secondLineage !== reign.lineage) return null;',
-    replace: 'if (lineage.length > 0 || secondLineage !== reign.lineage) return null;',
+    find: 'if (lineage === epochRecord.lineage || secondLineage !== epochRecord.lineage) return null;',
+    replace: 'if (lineage.length > 0 || secondLineage !== epochRecord.lineage) return null;',
     scenario: 'failover-ordered-by-hand',
   },
 ];

@@ -39,7 +39,7 @@ export function joinOf(entry: RaftEntry): { readonly node: string; readonly dire
   return typeof node === 'string' && typeof directoryId === 'string' ? { node, directoryId } : null;
 }
 
-/** Of which group an entry would end the reign, and why; null for any other entry. */
+/** Of which group an entry would end the epoch, and why; null for any other entry. */
 export function fenceOf(entry: RaftEntry): { readonly group: GroupKey; readonly reason: string } | null {
   const command = commandOf(entry);
   return isFence(command) ? { group: command.key, reason: command.reason } : null;

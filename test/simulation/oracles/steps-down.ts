@@ -8,7 +8,7 @@ import { demand } from '../world/violation.ts';
 import type { Oracle } from './oracle.ts';
 
 /** Answers that a majority must have given within so many election timeouts. */
-const PATIENCE = 2;
+const TIME_LIMIT = 2;
 
 export function stepsDown(electionTimeoutMs: number): Oracle {
   let majority = 1;
@@ -32,7 +32,7 @@ export function stepsDown(electionTimeoutMs: number): Oracle {
       const known = heard.get(node.name);
       if (known === undefined || input.kind !== 'tick' || !node.leads || node.awaitsDisk) return;
       const nowMs = node.clock.monotonicMs();
-      const isRecent = (atMs: number): boolean => nowMs - atMs < PATIENCE * electionTimeoutMs;
+      const isRecent = (atMs: number): boolean => nowMs - atMs < TIME_LIMIT * electionTimeoutMs;
       if (isRecent(known.sinceMs)) return;
       const answering = [...known.byPeer.values()].filter(isRecent).length + 1;
       demand(

@@ -17,7 +17,7 @@ import type { LifeReport, OnNote, Profile } from './profile.ts';
 /** Longest pause of a producer. Steady writes show in every probe, and sparse ones in about every third. */
 const THINK_MS = { steady: 50, sparse: 700 } as const;
 const PROBE_INTERVAL_MS = 100;
-const PATIENCE_MS = 5_000;
+const WAIT_LIMIT_MS = 5_000;
 
 type Stage = { readonly life: Life; readonly master: ModelServer; readonly dice: Dice };
 type Episode = { readonly writes?: keyof typeof THINK_MS; readonly play: (stage: Stage) => Promise<void> };
@@ -41,7 +41,7 @@ const stays = (play: Episode['play']) => async (stage: Stage) => {
   );
 };
 
-async function demandNewReign(life: Life, soonestMs: number, latestMs: number): Promise<void> {
+async function demandNewEpoch(life: Life, soonestMs: number, latestMs: number): Promise<void> {
   const { epoch } = committedOf(life);
   const startedMs = life.world.nowMs;
   const hasBegun = await life.world.runUntil(() => committedOf(life).epoch > epoch, latestMs);
@@ -49,12 +49,12 @@ async function demandNewReign(life: Life, soonestMs: number, latestMs: number): 
   demand(
     hasBegun && tookMs >= soonestMs,
     'a master that does not serve is replaced in its time',
-    () => `${hasBegun ? 'a' : 'no'} new reign after ${tookMs} ms; expected: ${soonestMs} to ${latestMs} ms`,
+    () => `${hasBegun ? 'a' : 'no'} new epoch after ${tookMs} ms; expected: ${soonestMs} to ${latestMs} ms`,
   );
 }
 
-const demandPatience = (life: Life): Promise<void> =>
-  demandNewReign(life, PATIENCE_MS - 200, PATIENCE_MS + 2_500);
+const demandTimeout = (life: Life): Promise<void> =>
+  demandNewEpoch(life, WAIT_LIMIT_MS - 200, WAIT_LIMIT_MS + 2_500);
 
 async function stall({ life, master }: Stage, forMs: number): Promise<void> {
   master.stop();
@@ -148,37 +148,37 @@ const EPISODES = {
     play: (stage) => {
       loseHost(stage);
       // Under `async` the fenced group waits a second for the master, which alone may hold the last writes.
-      return demandNewReign(stage.life, 250, committedOf(stage.life).policy === 'async' ? 1_550 : 550);
+      return demandNewEpoch(stage.life, 250, committedOf(stage.life).policy === 'async' ? 1_550 : 550);
     },
   },
   frozen: {
     play: ({ life, master }) => {
       master.stop();
-      return demandPatience(life);
+      return demandTimeout(life);
     },
   },
   diskFull: {
     play: ({ life, master }) => {
       master.trouble = 'cannotSave';
-      return demandPatience(life);
+      return demandTimeout(life);
     },
   },
   script: {
     play: stays(async ({ life, master }) => {
       master.trouble = 'script';
-      await life.world.run(PATIENCE_MS + 500);
+      await life.world.run(WAIT_LIMIT_MS + 500);
     }),
   },
   scriptThatWrote: {
     play: ({ life, master }) => {
       master.trouble = 'scriptThatWrote';
-      return demandPatience(life);
+      return demandTimeout(life);
     },
   },
   readOnly: {
     play: ({ life, master }) => {
       orderByHand(life.tier, master, ['REPLICAOF', '127.0.0.1', '1']);
-      return demandPatience(life);
+      return demandTimeout(life);
     },
   },
   slaveHostLost: { writes: 'steady', play: loseHostOfSlave },

@@ -287,7 +287,7 @@ const AMBUSHES: readonly [Ambush, ...Ambush[]] = [
     },
     ...(dice.chance(0.3) ? [at(atMs + 4_500, { kind: 'acknowledge' })] : []),
   ],
-  // One that has just been elected stands still before its first action, and carries it out when another one steers.
+  // One that has just been elected stands still before its first action, and carries it out when another one controls.
   (dice, atMs) => [
     at(atMs, kill('master', dice.between(500, 2_500))),
     {

@@ -37,8 +37,8 @@ import { sharedPasswords } from '../oracles/brokers/passwords.ts';
 import { policyIsKept } from '../oracles/brokers/policy.ts';
 import { queues } from '../oracles/brokers/queues.ts';
 import { shortMoves } from '../oracles/brokers/short-moves.ts';
-import { steeringSessions } from '../oracles/brokers/steering-sessions.ts';
-import { demandUnproven, strangersLeftAlone } from '../oracles/brokers/strangers.ts';
+import { controlConnections } from '../oracles/brokers/control-connections.ts';
+import { demandUnproven, unknownServersLeftAlone } from '../oracles/brokers/unknown-servers.ts';
 import { timeFence } from '../oracles/brokers/time-fence.ts';
 import { consensusOracles } from '../oracles/consensus-oracles.ts';
 import type { Oracle } from '../oracles/oracle.ts';
@@ -92,8 +92,8 @@ export class Life {
       oneWritable(facts),
       committedFirst(facts),
       files(),
-      strangersLeftAlone(),
-      steeringSessions(),
+      unknownServersLeftAlone(),
+      controlConnections(),
       discovery(),
       noEarlyMaster(facts),
       noDeposedMaster(facts, plan.timing.probeIntervalMs),
@@ -334,7 +334,7 @@ export class Life {
   }
 
   /**
-   * An operator. A master that somebody has steered by hand is moved away from; where nothing can be proven any more, the
+   * An operator. A master that somebody has controlled by hand is moved away from; where nothing can be proven any more, the
    * loss is accepted; where it could be, that is a violation.
    */
   #watchOver(group: TierGroup, waitedMs: number): void {

@@ -70,19 +70,19 @@ export function drawStranded(dice: Dice): PlannedFault[] {
   if (!dice.chance(0.35)) return [];
   return Array.from({ length: dice.random.integer(1, 5) }, () => {
     const atMs = whole(dice.random.next() * FAULTS_MS);
-    const standsStillMs = whole(dice.between(1.2, 4) * ELECTION_TIMEOUT_MS);
+    const stallMs = whole(dice.between(1.2, 4) * ELECTION_TIMEOUT_MS);
     const pause = {
       kind: 'pause',
       node: 'leader',
       afterStep: dice.chance(0.3),
-      forMs: standsStillMs,
+      forMs: stallMs,
     } as const;
     const cut = {
       kind: 'cut',
       from: ['others'],
       to: ['leader'],
       bothWays: dice.chance(0.5),
-      forMs: whole(standsStillMs + dice.between(-0.1, 1) * ELECTION_TIMEOUT_MS),
+      forMs: whole(stallMs + dice.between(-0.1, 1) * ELECTION_TIMEOUT_MS),
     } as const;
     return [
       { atMs, afterElectionMs: null, fault: pause },
@@ -161,8 +161,8 @@ function drawLateAnswers(dice: Dice, [late, one, other]: readonly Standing[]): P
   const byMs = whole(dice.between(1.05, 2) * ELECTION_TIMEOUT_MS);
   const faults: PlannedFault[] = [];
   let nextMs = atMs;
-  for (const reignMs of [20, 20, 100, 20]) {
-    nextMs += dice.between(0.6, 1.8) * reignMs;
+  for (const epochMs of [20, 20, 100, 20]) {
+    nextMs += dice.between(0.6, 1.8) * epochMs;
     faults.push(strikesAt(nextMs, { kind: 'handOver', node: 'leader' }));
   }
   const forMs = whole(nextMs - atMs + 3 * ELECTION_TIMEOUT_MS);
@@ -184,10 +184,10 @@ export function drawHeldAppends(dice: Dice, standings: readonly Standing[]): Pat
   const isQuiet = dice.chance(0.7);
   const faults = Array.from({ length: dice.random.integer(1, 4) }, () => {
     const atMs = dice.random.next() * 0.7 * FAULTS_MS;
-    const reignMs = dice.between(0.1, 4) * ELECTION_TIMEOUT_MS;
-    const heldMs = atMs + reignMs;
+    const epochMs = dice.between(0.1, 4) * ELECTION_TIMEOUT_MS;
+    const heldMs = atMs + epochMs;
     // The new term is as old then as the former one was: as many messages have left in it.
-    const byMs = whole(reignMs + dice.between(0.9, 1.8) * ELECTION_TIMEOUT_MS);
+    const byMs = whole(epochMs + dice.between(0.9, 1.8) * ELECTION_TIMEOUT_MS);
     const forMs = whole(dice.between(0.2, 0.95) * ELECTION_TIMEOUT_MS);
     const slowWay = { kind: 'slowWay', from: ['leader'], to: ['others'], byMs } as const;
     const againMs = heldMs + byMs + dice.between(-1, 0.2) * ELECTION_TIMEOUT_MS;

@@ -1,6 +1,6 @@
 /**
  * Runs in which one server restarts without a command that a failover needs. It must be named with that command, and neither
- * join nor reign, until an operator does what the alert says. All oracles of the failover profile look on as well.
+ * join nor epoch, until an operator does what the alert says. All oracles of the failover profile look on as well.
  */
 import { z } from 'zod';
 import { must } from '../../../src/core/primitives/assert.ts';

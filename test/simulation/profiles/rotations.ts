@@ -16,7 +16,7 @@ import { Life } from './failover.ts';
 import type { LifeReport, OnNote, Profile } from './profile.ts';
 import { drawRotationPlan, type Order, type RotationPlan, rotationPlanSchema } from './rotation-plan.ts';
 
-const STANDS_STILL_AT_MOST_MS = 2_500;
+const LONGEST_STALL_MS = 2_500;
 const ENDS_WITHIN_MS = 150_000;
 /** An operator lends a hand after this time without faults. */
 const HELP_AFTER_MS = 15_000;
@@ -176,7 +176,7 @@ function judgeGaps({ tier, records, world }: Life, sinceMs: number): void {
     let lastMs = sinceMs;
     for (const atMs of [...acknowledgedMs, world.nowMs]) {
       const detail = () => `${key} acknowledged nothing from ${lastMs.toFixed(0)} to ${atMs.toFixed(0)} ms`;
-      demand(atMs - lastMs <= STANDS_STILL_AT_MOST_MS, 'no group stands still for longer than 2.5 s', detail);
+      demand(atMs - lastMs <= LONGEST_STALL_MS, 'no group stands still for longer than 2.5 s', detail);
       if (atMs - lastMs > 1_000) world.count('gapsOverASecond');
       lastMs = atMs;
     }

@@ -6,7 +6,7 @@ import type { Observation, ServerReport } from '../../../src/core/detection/evid
 import type { DriverPort } from '../../../src/core/node/ports.ts';
 import { must } from '../../../src/core/primitives/assert.ts';
 import { epoch, parseGroupKey, replicaId, term } from '../../../src/core/primitives/identifiers.ts';
-import type { SteerAction, SteerOutcome } from '../../../src/core/promotion/steering.ts';
+import type { ControlAction, ControlOutcome } from '../../../src/core/promotion/control.ts';
 import { createRedisDriver } from '../../../src/redis/redis-driver.ts';
 import { SILENT_JOURNAL } from './journal.ts';
 import { ModelClient, modelConnections } from './model-connections.ts';
@@ -99,37 +99,37 @@ class Ground {
     return noted;
   }
 
-  steer(
+  control(
     driver: DriverPort,
     id: string,
-    action: SteerAction,
-    steeringTerm = 1,
+    action: ControlAction,
+    controlTerm = 1,
     path = 0,
-  ): Promise<SteerOutcome> {
-    return this.until(this.begin(driver, id, action, steeringTerm, path));
+  ): Promise<ControlOutcome> {
+    return this.until(this.begin(driver, id, action, controlTerm, path));
   }
 
   begin(
     driver: DriverPort,
     id: string,
-    action: SteerAction,
-    steeringTerm = 1,
+    action: ControlAction,
+    controlTerm = 1,
     path = 0,
-  ): Promise<SteerOutcome> {
+  ): Promise<ControlOutcome> {
     this.#steerId += 1;
     const target = { group: GROUP, replica: replicaId(id), address: this.of(id).address };
-    const request = { steerId: this.#steerId, term: term(steeringTerm), path, target, action };
-    return driver.steer(request).then((result) => result.outcome);
+    const request = { steerId: this.#steerId, term: term(controlTerm), path, target, action };
+    return driver.control(request).then((result) => result.outcome);
   }
 
   async done(
     driver: DriverPort,
     id: string,
-    action: SteerAction,
-    steeringTerm = 1,
+    action: ControlAction,
+    controlTerm = 1,
     path = 0,
   ): Promise<ServerReport> {
-    const outcome = await this.steer(driver, id, action, steeringTerm, path);
+    const outcome = await this.control(driver, id, action, controlTerm, path);
     assert.ok(outcome.kind === 'done' && outcome.report !== null, `${action.kind}: ${inspect(outcome)}`);
     return outcome.report;
   }
@@ -196,7 +196,7 @@ class Ground {
 test('a group is inspected, prepared, promoted and attached, and its producers are acknowledged', async () => {
   const ground = new Ground();
   const driver = ground.driver();
-  const inspected = await ground.steer(driver, 'm', { kind: 'inspect', proveWritable: true });
+  const inspected = await ground.control(driver, 'm', { kind: 'inspect', proveWritable: true });
   assert.ok(inspected.kind === 'inspected', inspect(inspected));
   assert.deepEqual(inspected.inspection.problems, []);
   assert.equal(inspected.inspection.prepared, false);
@@ -211,7 +211,7 @@ test('a group is inspected, prepared, promoted and attached, and its producers a
     ['WAIT', '2', '1000'],
   ];
   assert.deepEqual(await ground.send('m', write), ['OK', 'OK', 2]);
-  const again = await ground.steer(driver, 'a', { kind: 'inspect' });
+  const again = await ground.control(driver, 'a', { kind: 'inspect' });
   assert.ok(again.kind === 'inspected' && again.inspection.prepared, inspect(again));
   const { file } = ground.of('m');
   assert.deepEqual(file?.replicaOf, { host: '127.0.0.1', port: 1 });
@@ -301,7 +301,7 @@ test('a session of a newer term silences the older one, and a delayed action of 
   await ground.adopt(old);
   const young = ground.driver('idc-b');
   await ground.done(young, 'm', { kind: 'resumeWrites' }, 2);
-  const late = await ground.steer(old, 'm', { kind: 'revoke', killClients: true, prepare: false }, 1);
+  const late = await ground.control(old, 'm', { kind: 'revoke', killClients: true, prepare: false }, 1);
   assert.ok(late.kind === 'failed', inspect(late));
   assert.equal(ground.of('m').process?.link.master, null);
 });
@@ -338,7 +338,7 @@ test('an action that a node held back does nothing once its term has taken anoth
     masterAddress: ground.of('m').address,
   } as const;
   for (const _ of ['on the connection that it had', 'on a new one']) {
-    const late = await ground.steer(earlier, 'a', attach, 1);
+    const late = await ground.control(earlier, 'a', attach, 1);
     assert.ok(late.kind === 'failed', inspect(late));
   }
   assert.equal(ground.of('a').process?.link.master?.port, 1);

@@ -6,7 +6,7 @@
 import type { Ground } from './ground.ts';
 
 export type Place = string;
-/** Each can be cut without the others: nodes watch and steer, servers replicate, producers write. */
+/** Each can be cut without the others: nodes watch and control, servers replicate, producers write. */
 export type Traffic = 'steering' | 'replication' | 'clients';
 
 /** Longest and shortest time of one segment, by whether it stays in its place. */

@@ -132,7 +132,7 @@ export class ReplicationStream {
     this.createBacklog();
   }
 
-  /** The next write names its database again: a snapshot or a new reign begins. */
+  /** The next write names its database again: a snapshot or a new epoch begins. */
   selectAgain(): void {
     this.#needsSelect = true;
   }

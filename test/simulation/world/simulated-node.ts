@@ -4,7 +4,7 @@
  * and may end at any moment; the disk and the clock stay, unless the disk is lost.
  */
 import type { ClientReply, ClientRequest } from '../../../src/core/context/requests.ts';
-import type { NodeStatus } from '../../../src/core/node/face.ts';
+import type { NodeStatus } from '../../../src/core/node/node-api.ts';
 import { NodeLoop } from '../../../src/core/node/node-loop.ts';
 import type { DriverPort, NodeEffect, NodeInput, PeerMessage } from '../../../src/core/node/ports.ts';
 import { must, unreachable } from '../../../src/core/primitives/assert.ts';
@@ -378,7 +378,7 @@ export class SimulatedNode {
         this.#probe(life, effect);
         return;
       case 'steer':
-        this.#steer(life, effect);
+        this.#control(life, effect);
         return;
       case 'settle':
         this.#stepWithin(life, LONGEST_TURN_MS, effect);
@@ -426,7 +426,7 @@ export class SimulatedNode {
     );
   }
 
-  #steer(life: Life, { broker, request }: Extract<NodeEffect, { kind: 'steer' }>): void {
+  #control(life: Life, { broker, request }: Extract<NodeEffect, { kind: 'steer' }>): void {
     const driver = life.drivers.get(broker);
     if (driver === undefined) {
       const { steerId, term, target } = request;
@@ -435,7 +435,7 @@ export class SimulatedNode {
       this.#world.at(0, () => this.#inputOf(life, { kind: 'steered', result }));
       return;
     }
-    driver.steer(request).then(
+    driver.control(request).then(
       (result) => this.#inputOf(life, { kind: 'steered', result }),
       (error: unknown) => this.#world.fail(error),
     );

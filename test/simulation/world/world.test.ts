@@ -15,7 +15,7 @@ const silentDriver = (onWatch: (targets: number) => void): DriverPort => ({
   watch: (targets) => onWatch(targets.length),
   onObservation: () => undefined,
   probeFresh: () => assert.fail('nothing is probed'),
-  steer: () => assert.fail('nothing is steered'),
+  control: () => assert.fail('nothing is controlled'),
   close: async () => undefined,
 });
 

@@ -68,7 +68,7 @@ HttpBrokers.prototype.onObservation = (tell) => {
 
 HttpBrokers.prototype.probeFresh = async (target) => observe(target, true);
 
-HttpBrokers.prototype.steer = async ({ steerId, term, target: { group, replica } }) => ({
+HttpBrokers.prototype.control = async ({ steerId, term, target: { group, replica } }) => ({
   steerId,
   term,
   ref: { group, replica },

@@ -3,7 +3,7 @@
  * operator asks for that. Memory is changed during the request. The committed command has the files follow (`drift.ts`).
  */
 import type { Context } from '../../context/context.ts';
-import type { Asker } from '../../context/effects.ts';
+import type { Requester } from '../../context/effects.ts';
 import type { AlignmentPlan, ClientReply, ClientRequest } from '../../context/requests.ts';
 import { must } from '../../primitives/assert.ts';
 import type { Incarnation, ReplicaId } from '../../primitives/identifiers.ts';
@@ -22,7 +22,7 @@ import {
   treatmentOf,
   valueText,
 } from '../../promotion/server-settings.ts';
-import type { SteerOutcome } from '../../promotion/steering.ts';
+import type { ControlOutcome } from '../../promotion/control.ts';
 import { refuseUnknownReplica, refuseWatchOnly } from '../../state/groups/group-changes.ts';
 import type { SettingValues } from '../../state/groups/server-notes-state.ts';
 import { findGroup, findReplica } from '../../state/queries.ts';
@@ -34,7 +34,7 @@ type AlignGroup = Extract<ClientRequest, { type: 'alignGroup' }>;
 /** What the steps of one request share. */
 type Alignment = {
   readonly context: Context;
-  readonly asker: Asker;
+  readonly requester: Requester;
   readonly request: AlignGroup;
   readonly group: BrokerGroup;
   readonly master: ReplicaId;
@@ -103,7 +103,7 @@ function ask(
   finish: (answers: Answers) => void,
 ): void {
   const answers: Answers = { profiles: new Map(), failures: new Map() };
-  const note = (id: ReplicaId, outcome: SteerOutcome | string): void => {
+  const note = (id: ReplicaId, outcome: ControlOutcome | string): void => {
     if (typeof outcome === 'string') answers.failures.set(id, outcome);
     else if (outcome.kind === 'profiled') answers.profiles.set(id, outcome.profile);
     else answers.failures.set(id, outcome.kind === 'failed' ? outcome.detail : outcome.kind);
@@ -135,13 +135,13 @@ function ask(
     const effect = isUndisturbed
       ? context.dispatcher.issue(where, action, at, (outcome) => note(id, outcome))
       : null;
-    if (effect === null) note(id, 'pollux is steering it at this moment, or leadership has moved; try again');
+    if (effect === null) note(id, 'pollux is reconfiguring it at this moment, or leadership has moved; try again');
     else context.emit(effect);
   }
 }
 
-const reply = ({ context, asker }: Pick<Alignment, 'context' | 'asker'>, answer: ClientReply): void =>
-  context.emit({ kind: 'reply', asker, reply: answer });
+const reply = ({ context, requester }: Pick<Alignment, 'context' | 'requester'>, answer: ClientReply): void =>
+  context.emit({ kind: 'reply', requester, reply: answer });
 
 const targetsOf = ({ group, request }: Alignment): ReplicaId[] =>
   request.replica === null ? group.replicas.map(({ id }) => id) : [request.replica];
@@ -189,13 +189,13 @@ function checkDataFits({ request: { set, unsafe }, master }: Alignment, model: S
 
 export function alignGroup(
   context: Context,
-  asker: Asker,
+  requester: Requester,
   request: AlignGroup,
   currentInstant: () => Instant,
 ): void {
   const checked = checkRequest(context, request);
   if (!checked.ok) {
-    reply({ context, asker }, checked);
+    reply({ context, requester }, checked);
     return;
   }
   const group = checked.value;
@@ -203,12 +203,12 @@ export function alignGroup(
   const processes = knownProcesses(context, group, currentInstant());
   if ([...processes.keys()].some((replica) => context.dispatcher.isBusy({ group: group.key, replica }))) {
     reply(
-      { context, asker },
-      refused('busy', `A server of ${group.key} is being steered; nothing was changed. Try again.`),
+      { context, requester },
+      refused('busy', `A server of ${group.key} is being controlled; nothing was changed. Try again.`),
     );
     return;
   }
-  const alignment = { context, asker, request, group, master, processes, currentInstant };
+  const alignment = { context, requester, request, group, master, processes, currentInstant };
   ask(alignment, new Map([master, ...targetsOf(alignment)].map((id) => [id, null])), (read) => {
     const model = read.profiles.get(master);
     // The first server to be changed judges the values, so it has to be there.
@@ -265,7 +265,7 @@ function commit(
   settings: SettingValues,
   { profiles, failures }: Answers,
 ): void {
-  const { context, asker, request, group, master } = alignment;
+  const { context, requester, request, group, master } = alignment;
   const now = alignment.currentInstant();
   if (!context.leads(now)) {
     reply(
@@ -291,14 +291,14 @@ function commit(
     by: request.by,
     wallMs: now.wallMs,
   } as const;
-  context.emit({ kind: 'propose', command, asker: failures.size === 0 ? asker : null });
+  context.emit({ kind: 'propose', command, requester: failures.size === 0 ? requester : null });
   if (failures.size === 0) return;
   const lines = [...failures].map(([id, why]) => `${id} is not aligned: ${why}.`);
   reply(
     alignment,
     refused(
       'brokerRefused',
-      `${lines.join(' ')} The other servers are. Mend that, and run the command again.`,
+      `${lines.join(' ')} The other servers are. Repair that, and run the command again.`,
     ),
   );
 }

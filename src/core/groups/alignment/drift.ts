@@ -22,7 +22,7 @@ import {
 } from '../../promotion/server-differences.ts';
 import { canLoad, versionText } from '../../promotion/server-profile.ts';
 import { memoryLimitIn, settingsText } from '../../promotion/server-settings.ts';
-import type { ServerCheck, SteerAction } from '../../promotion/steering.ts';
+import type { ServerCheck, ControlAction } from '../../promotion/control.ts';
 import { missedSettings } from '../../state/groups/server-notes.ts';
 import { SERVER_NOTES_LEVEL, type ServerNotes } from '../../state/groups/server-notes-state.ts';
 import { activeSyncSet, findReplica } from '../../state/queries.ts';
@@ -35,7 +35,7 @@ const CLOCK_READINGS = 3;
 const NOTE_AGAIN_MS = 1_000;
 const DIFFERENCES_PER_ALERT = 8;
 
-type Check = Extract<SteerAction, { kind: 'check' }>;
+type Check = Extract<ControlAction, { kind: 'check' }>;
 type Scope = {
   readonly context: Context;
   readonly group: BrokerGroup;
@@ -132,7 +132,7 @@ function compareSettings(scope: Scope, slave: Replica, notes: ServerNotes): Serv
   alert(scope, slave, 'settingsDiffer', driftText(scope, differences));
   const drift = worstCost(differences);
   const why = gapOf(model.profile, own.profile)?.slice(0, LIMITS.serverSettingCharacters);
-  // Mending the cause brings no lost key back, so a gap lasts as long as its process.
+  // Repairing the cause brings no lost key back, so a gap lasts as long as its process.
   const gap = notes.gap ?? (why === undefined ? undefined : { incarnation: own.incarnation, why });
   return { ...notes, drift, gap };
 }
@@ -219,7 +219,7 @@ function compareServer(scope: Scope, replica: Replica): ServerNotes {
   const notes = isMaster ? { isHidden: before.isHidden } : slaveNotes(scope, replica, before);
   seen.set(replica.id, notes);
   if (isMaster) alert(scope, replica, 'settingsDiffer', null);
-  const gap = notes.gap && `${notes.gap.why}. It is not promoted. Mend that, and ${START_EMPTY}.`;
+  const gap = notes.gap && `${notes.gap.why}. It is not promoted. Repair that, and ${START_EMPTY}.`;
   alert(scope, replica, 'incompleteCopy', gap ?? null);
   if (!isMaster) alert(scope, replica, 'clockDiffers', slaveClockText(scope, notes.clock));
   alert(scope, replica, 'cannotLoadSnapshot', isMaster ? null : snapshotText(scope, replica));
@@ -268,6 +268,6 @@ export function compareServers(context: Context, group: BrokerGroup, run: GroupR
     comparison.noteDueMs = now.monotonicMs + NOTE_AGAIN_MS;
     // Not through `context.propose`: a failover must not wait for a note.
     const command = { type: 'group.noteServers', key: group.key, memoryLimit, servers } as const;
-    context.emit({ kind: 'propose', command, asker: null });
+    context.emit({ kind: 'propose', command, requester: null });
   }
 }

@@ -12,7 +12,7 @@ import {
 } from '../../promotion/server-differences.ts';
 import { type Carry, canLoad, type ServerProfile, versionText } from '../../promotion/server-profile.ts';
 import { evictionReach, limitBytes, memoryLimitIn, settingsText } from '../../promotion/server-settings.ts';
-import type { Inspection } from '../../promotion/steering.ts';
+import type { Inspection } from '../../promotion/control.ts';
 import type { Command } from '../../state/command.ts';
 
 export type Inspected = { readonly replica: ReplicaId; readonly inspection: Inspection };
@@ -75,7 +75,7 @@ function copyFindings(master: Profiled, other: Profiled): Finding[] {
   if (other.report.lineage === master.report.lineage) {
     const gap = gapOf(master.profile, other.profile);
     if (gap === null) return [];
-    return [{ kind: 'problem', code: 'incompleteCopy', message: `${gap}; mend that, and ${START_EMPTY}` }];
+    return [{ kind: 'problem', code: 'incompleteCopy', message: `${gap}; repair that, and ${START_EMPTY}` }];
   }
   const { version } = master.profile;
   if (canLoad(other.profile.version, version)) return [];

@@ -7,7 +7,7 @@ import type { Eligibility } from '../../promotion/choice.ts';
 import type { ServerRead } from '../../promotion/coverage.ts';
 import { barredText, eligibilityOf, overrulingText } from '../../promotion/eligibility.ts';
 import { settingsText } from '../../promotion/server-settings.ts';
-import type { Inheritance } from '../../promotion/steering.ts';
+import type { Inheritance } from '../../promotion/control.ts';
 import { missedSettings } from '../../state/groups/server-notes.ts';
 import type { SettingValues } from '../../state/groups/server-notes-state.ts';
 import { findReplica } from '../../state/queries.ts';
@@ -17,7 +17,7 @@ import { addStep } from '../detection/records.ts';
 
 /**
  * The eligibility of every server that was read, or that answers. A group may wait long after its reads, so the newest probe
- * goes first: it shows a priority or a clock that an operator has mended. `readAtMs` is about when the
+ * goes first: it shows a priority or a clock that an operator has repaired. `readAtMs` is about when the
  * reads were made.
  */
 export function eligibilityNow(
@@ -106,7 +106,7 @@ export function barOnFailover(
     );
   const bar = eligibilityNow(context, group, now).get(to)?.bar;
   return bar?.losesData === true
-    ? `${to} is not promoted, because ${bar.why}. Mend that, or ${overrulingText(group, to, bar)}`
+    ? `${to} is not promoted, because ${bar.why}. Repair that, or ${overrulingText(group, to, bar)}`
     : null;
 }
 

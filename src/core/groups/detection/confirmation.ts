@@ -6,12 +6,12 @@
 import type { Context } from '../../context/context.ts';
 import type { Suspect } from '../../context/group-run.ts';
 import { Confirmations, type Round } from '../../detection/confirmation.ts';
-import { CONFIRMATION_PROBE_MS, type Observation, type Testimony } from '../../detection/evidence.ts';
-import { isGone, lostByMs, type VantageInput } from '../../detection/suspicion.ts';
-import { testify } from '../../detection/testimony.ts';
+import { CONFIRMATION_PROBE_MS, type Observation, type ProbeResult } from '../../detection/evidence.ts';
+import { isGone, lostByMs, type ObserverInput } from '../../detection/suspicion.ts';
+import { reportProbe } from '../../detection/probe-result.ts';
 import type { Instant } from '../../primitives/instant.ts';
 import { LIMITS } from '../../primitives/limits.ts';
-import { patienceOf } from '../../state/groups/settings.ts';
+import { busyTimeoutOf } from '../../state/groups/settings.ts';
 import { findGroup, findReplica } from '../../state/queries.ts';
 import type { BrokerGroup } from '../../state/state.ts';
 
@@ -21,7 +21,7 @@ export class ServerConfirmations extends Confirmations<Suspect> {
   /** Fresh probes that are out because somebody asked, by their ids. */
   readonly #probes: Map<number, OnObservation>;
 
-  constructor(context: Context, onTestimony: (round: Round<Suspect>, now: Instant) => void) {
+  constructor(context: Context, onProbeResult: (round: Round<Suspect>, now: Instant) => void) {
     const probes = new Map<number, OnObservation>();
     super({
       node: context,
@@ -34,8 +34,8 @@ export class ServerConfirmations extends Confirmations<Suspect> {
           to,
           message: { type: 'confirmReply', term, confirmId, ref, testimony },
         }),
-      testify: (suspect, now, say) => testifyAfresh(context, probes, suspect, now, say),
-      onTestimony,
+      reportProbe: (suspect, now, say) => probeAndReport(context, probes, suspect, now, say),
+      onProbeResult,
     });
     this.#probes = probes;
   }
@@ -48,12 +48,12 @@ export class ServerConfirmations extends Confirmations<Suspect> {
   }
 }
 
-function testifyAfresh(
+function probeAndReport(
   context: Context,
   probes: Map<number, OnObservation>,
   suspect: Suspect,
   now: Instant,
-  say: (testimony: Testimony, now: Instant) => void,
+  say: (testimony: ProbeResult, now: Instant) => void,
   probedMs = 0,
 ): void {
   const { ref } = suspect;
@@ -64,7 +64,7 @@ function testifyAfresh(
     return;
   }
   const { group, replica } = known;
-  const timeoutMs = probeTimeMs(vantageOf(context, group, suspect, now));
+  const timeoutMs = probeTimeMs(observerOf(context, group, suspect, now));
   const isLast = probedMs + timeoutMs >= Math.min(CONFIRMATION_PROBE_MS, group.detectionMs);
   const probeId = context.takeId();
   const [oldest] = probes.keys();
@@ -73,11 +73,11 @@ function testifyAfresh(
     // The group may have been removed since.
     const probed = findServer(context, suspect);
     if (probed === null) return;
-    const vantage = vantageOf(context, probed.group, suspect, at);
+    const observer = observerOf(context, probed.group, suspect, at);
     const brokerSiteHeard = context.hearsSite(probed.replica.site, at);
-    const testimony = testify({ ...vantage, site, freshProbe, brokerSiteHeard });
+    const testimony = reportProbe({ ...observer, site, freshProbe, brokerSiteHeard });
     if (isLast || testimony.verdict === 'dead' || freshProbe.outcome.kind !== 'silent') say(testimony, at);
-    else testifyAfresh(context, probes, suspect, at, say, probedMs + timeoutMs);
+    else probeAndReport(context, probes, suspect, at, say, probedMs + timeoutMs);
   });
   context.emit({
     kind: 'probe',
@@ -92,14 +92,14 @@ function testifyAfresh(
 const SHORT_PROBE_MS = 30;
 
 /** While a host may be gone, a node probes briefly and repeatedly. So it testifies as soon as its own check has ended. */
-function probeTimeMs(vantage: VantageInput): number {
-  const { master, patience, detectionMs, now } = vantage;
+function probeTimeMs(observer: ObserverInput): number {
+  const { master, timeLimit, detectionMs, now } = observer;
   const fullMs = Math.min(CONFIRMATION_PROBE_MS, detectionMs);
-  if (patience?.hurriesWhenGone !== true || master?.link !== 'up' || master.host === 'there') return fullMs;
+  if (timeLimit?.hurriesWhenGone !== true || master?.link !== 'up' || master.host === 'there') return fullMs;
   const isEarly =
-    now.monotonicMs > lostByMs(vantage) && now.monotonicMs + fullMs < (master.heardAtMs ?? 0) + detectionMs;
+    now.monotonicMs > lostByMs(observer) && now.monotonicMs + fullMs < (master.heardAtMs ?? 0) + detectionMs;
   const shortMs = Math.round(SHORT_PROBE_MS + 3 * (master.answerMs ?? 0));
-  return isEarly || isGone(vantage) ? Math.min(shortMs, fullMs) : fullMs;
+  return isEarly || isGone(observer) ? Math.min(shortMs, fullMs) : fullMs;
 }
 
 function findServer(context: Context, { ref }: Suspect) {
@@ -109,12 +109,12 @@ function findServer(context: Context, { ref }: Suspect) {
 }
 
 /** This node's own view of a suspected server, in the form that the rules of detection ask for. */
-export function vantageOf(
+export function observerOf(
   context: Context,
   group: BrokerGroup,
   { ref, incarnation }: Suspect,
   now: Instant,
-): VantageInput {
+): ObserverInput {
   const master = findReplica(group, ref.replica);
   const reigns = group.kind === 'redis' && group.phase.kind === 'active' && group.master === ref.replica;
   return {
@@ -128,7 +128,7 @@ export function vantageOf(
         evidence: context.evidenceStore.of({ group: group.key, replica: replica.id }),
       })),
     detectionMs: group.detectionMs,
-    ...(reigns && { patience: patienceOf(group) }),
+    ...(reigns && { timeLimit: busyTimeoutOf(group) }),
     probeIntervalMs: context.options.probeIntervalMs,
     now,
     watchingSinceMs: context.watchingSinceMs.get(group.key) ?? now.monotonicMs,
@@ -136,7 +136,7 @@ export function vantageOf(
   };
 }
 
-/** Slaves that somebody else steers may know their master by another name or number. Their lineage shows that it is the same. */
+/** Slaves that somebody else controls may know their master by another name or number. Their lineage shows that it is the same. */
 function followedAddress({ evidenceStore }: Context, group: BrokerGroup, declared: string): string {
   if (!group.watchOnly) return declared;
   const followed = group.replicas.flatMap(({ id }) => {

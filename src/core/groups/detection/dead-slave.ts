@@ -8,7 +8,7 @@ import { isHostGone, type ReplicaEvidence } from '../../detection/evidence.ts';
 import { must } from '../../primitives/assert.ts';
 import type { ReplicaId } from '../../primitives/identifiers.ts';
 import type { Instant } from '../../primitives/instant.ts';
-import { patienceOf } from '../../state/groups/settings.ts';
+import { busyTimeoutOf } from '../../state/groups/settings.ts';
 import { activeSyncSet } from '../../state/queries.ts';
 import type { BrokerGroup } from '../../state/state.ts';
 
@@ -55,7 +55,7 @@ export function hasProcessEnded(context: Context, group: BrokerGroup, id: Replic
  */
 function hasLostItsHost(context: Context, group: BrokerGroup, id: ReplicaId, now: Instant): boolean {
   const evidence = evidenceOf(context, group, id);
-  if (id === group.master || !isHostGone(evidence) || !patienceOf(group).hurriesWhenGone) return false;
+  if (id === group.master || !isHostGone(evidence) || !busyTimeoutOf(group).hurriesWhenGone) return false;
   const heardMs = evidence?.heardAtMs ?? 0;
   if (now.monotonicMs - heardMs >= removeAfterMs(group) || (context.stalledUntilMs ?? 0) > heardMs)
     return false;
@@ -66,7 +66,7 @@ function hasLostItsHost(context: Context, group: BrokerGroup, id: ReplicaId, now
   if (outcome.kind !== 'answered' || atMs - outcome.answerMs < heardMs + MASTER_OUTLIVES_MS) return false;
   const ref = { group: group.key, replica: id };
   return (
-    context.vantages.reaching(ref).length === 0 &&
-    context.vantages.of(ref).some(({ said }) => said.kind === 'silent' && said.host === 'gone')
+    context.observerReports.reaching(ref).length === 0 &&
+    context.observerReports.of(ref).some(({ said }) => said.kind === 'silent' && said.host === 'gone')
   );
 }

@@ -29,12 +29,12 @@ export function masterFate(context: Context, group: BrokerGroup): string {
 export function heldAdvice(context: Context, group: BrokerGroup, now: Instant): string {
   const { id, endpoints } = must(masterOf(group), 'an active group has a master');
   const move = group.watchOnly
-    ? 'leave the failover to whoever steers the group'
+    ? 'leave the failover to whoever controls the group'
     : `move the master, which is refused if writes could be lost: ${commandFor(group, 'failover')}`;
   const report = context.freshReport(group, id, now);
   if (report !== null && report.incarnation !== group.reigns.at(-1)?.incarnation)
     return `It was restarted. See in 'pollux status' that all nodes are up, or ${move}`;
-  if (report?.role === 'slave') return `Stop what steers it, such as a Sentinel or a script. Then ${move}`;
+  if (report?.role === 'slave') return `Stop what controls it, such as a Sentinel or a script. Then ${move}`;
   if (answersWithError(context, group, id)) return `It runs: see its log. If that lasts, ${move}`;
   const outcome = context.evidenceStore.of({ group: group.key, replica: id })?.newest.outcome;
   if (wasNotAsked(outcome))

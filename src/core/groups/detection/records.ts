@@ -133,7 +133,7 @@ function emit(
   context.emit({
     kind: 'propose',
     command: { type: 'history.note', key, epoch, ...line, wallMs: now.wallMs },
-    asker: null,
+    requester: null,
   });
 }
 
@@ -141,7 +141,7 @@ function emit(
  * What is added to the record of a failover after it: the old master's return, and what its tail says of the loss.
  */
 
-/** The record of the reign that runs, where the master of the reign before is named. */
+/** The record of the epoch that runs, where the master of the epoch before is named. */
 export const recordOfFailover = (context: Context, group: BrokerGroup): HistoryRecord | null =>
   findMove(context.state(), group.key, group.epoch);
 
@@ -202,6 +202,6 @@ export function addStep(
   context.emit({
     kind: 'propose',
     command: { type: 'history.addStep', recordId: record.id, ...line, wallMs: now.wallMs },
-    asker: null,
+    requester: null,
   });
 }

@@ -34,7 +34,7 @@ export function whyUnread(context: Context, group: BrokerGroup, replica: Replica
 
 /**
  * Bytes between the best server that could be promoted and the furthest that is known: the floor, which was
- * acknowledged, or the place where the reigning master was seen last. Null where nobody could be promoted at all.
+ * acknowledged, or the place where the current master was seen last. Null where nobody could be promoted at all.
  */
 export function worstCaseBytes(
   context: Context,
@@ -43,13 +43,13 @@ export function worstCaseBytes(
   bestOffset: bigint | null,
 ): bigint | null {
   if (bestOffset === null) return null;
-  const reign = group.reigns.at(-1);
+  const epochRecord = group.reigns.at(-1);
   const seen =
-    reign === undefined
+    epochRecord === undefined
       ? undefined
-      : context.evidenceStore.of({ group: group.key, replica: reign.master })?.answered?.report;
-  const isReigning = seen?.incarnation === reign?.incarnation && seen?.lineage === reign?.lineage;
-  const known = [group.floor, run.floor, seen !== undefined && isReigning ? seen.offset : 0n];
+      : context.evidenceStore.of({ group: group.key, replica: epochRecord.master })?.answered?.report;
+  const isCurrentMaster = seen?.incarnation === epochRecord?.incarnation && seen?.lineage === epochRecord?.lineage;
+  const known = [group.floor, run.floor, seen !== undefined && isCurrentMaster ? seen.offset : 0n];
   const furthest = known.reduce((one, other) => (one > other ? one : other));
   return furthest > bestOffset ? furthest - bestOffset : 0n;
 }
@@ -139,7 +139,7 @@ export function shortfallText(
   const failing = silent.filter((id) => answersWithError(context, group, id));
   const gone = silent.filter((id) => !failing.includes(id));
   const remedies = [
-    failing.length === 0 ? '' : `Mend the error that 'pollux status' shows for ${failing.join(' and ')}. `,
+    failing.length === 0 ? '' : `Repair the error that 'pollux status' shows for ${failing.join(' and ')}. `,
     gone.length === 0 ? '' : `Bring ${gone.join(' or ')} back. `,
   ].join('');
   const accept =

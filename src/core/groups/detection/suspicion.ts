@@ -7,12 +7,12 @@
 import { aboutGroup } from '../../alerts/subject.ts';
 import { closedBrake, cooldownBrake, cooldownLeftMs, stopBrake } from '../../context/brakes.ts';
 import type { Context } from '../../context/context.ts';
-import type { Asker } from '../../context/effects.ts';
+import type { Requester } from '../../context/effects.ts';
 import { type GroupRun, mayBeCutShort, type Noted, type Suspect } from '../../context/group-run.ts';
 import type { ClientReply } from '../../context/requests.ts';
 import { isOutdated, loggedAs } from '../../detection/confirmation.ts';
 import type { ServerReport } from '../../detection/evidence.ts';
-import { lostByMs, type Suspicion, suspect, type VantageInput } from '../../detection/suspicion.ts';
+import { lostByMs, type Suspicion, suspect, type ObserverInput } from '../../detection/suspicion.ts';
 import { must, unreachable } from '../../primitives/assert.ts';
 import {
   epoch,
@@ -24,7 +24,7 @@ import {
 import { type Instant, pauseMs } from '../../primitives/instant.ts';
 import { accepted, refused } from '../../primitives/refusal.ts';
 import type { ServerRead } from '../../promotion/coverage.ts';
-import { acknowledgedOffset } from '../../promotion/new-reign.ts';
+import { acknowledgedOffset } from '../../promotion/new-epoch.ts';
 import { predictSet } from '../../promotion/predict.ts';
 import { judgeRestart } from '../../promotion/restart.ts';
 import { findGroup, highestEpoch, isAutomaticStopped, masterOf } from '../../state/queries.ts';
@@ -34,7 +34,7 @@ import { LEFT_ALONE, type LeftAlone } from '../../state/tier/history.ts';
 import { allBarredText, barredBrake } from '../alignment/succession.ts';
 import { asLastSeen } from '../checkpoints.ts';
 import { shadowFailover } from '../watch-only/shadow-failover.ts';
-import { type ServerConfirmations, vantageOf } from './confirmation.ts';
+import { type ServerConfirmations, observerOf } from './confirmation.ts';
 import { masterFate } from './master-texts.ts';
 import { endUndecided, noteAnswersAgain, noteSuspicion, noteUndecided, raiseHeld } from './records.ts';
 import { shortfallText, whyUnread, worstCaseBytes } from './shortfall.ts';
@@ -56,8 +56,8 @@ export function suspectMaster(
   now: Instant,
 ): boolean {
   const master = must(masterOf(group), 'an active group has a master');
-  const server = { ref: { group: group.key, replica: master.id }, incarnation: reigningIncarnation(group) };
-  const suspicion = suspicionOf(context, group, run, vantageOf(context, group, server, now));
+  const server = { ref: { group: group.key, replica: master.id }, incarnation: masterIncarnation(group) };
+  const suspicion = suspicionOf(context, group, run, observerOf(context, group, server, now));
   // A death that was confirmed is void as soon as anything speaks for the master again.
   if (suspicion.kind !== 'suspect') {
     confirmations.close(run.round);
@@ -94,15 +94,15 @@ export function suspectMaster(
  * A master that was heard a moment ago, or still answers, is suspected only if a lossless failover can follow. Otherwise
  * an operator would be told to accept a loss for it.
  */
-function suspicionOf(context: Context, group: BrokerGroup, run: GroupRun, vantage: VantageInput): Suspicion {
-  const suspicion = suspect(vantage, run.phaseSinceMs);
+function suspicionOf(context: Context, group: BrokerGroup, run: GroupRun, observer: ObserverInput): Suspicion {
+  const suspicion = suspect(observer, run.phaseSinceMs);
   if (suspicion.kind !== 'suspect') return suspicion;
   const { path, detail } = suspicion;
   if (path !== 'gone' && path !== 'readOnly' && path !== 'script') return suspicion;
-  const { now } = vantage;
+  const { now } = observer;
   // A slave that was lost together with the master still has a recent report.
   const outlived = ({ replica }: ServerRead): boolean =>
-    (context.evidenceStore.of({ group: group.key, replica })?.answered?.atMs ?? 0) > lostByMs(vantage);
+    (context.evidenceStore.of({ group: group.key, replica })?.answered?.atMs ?? 0) > lostByMs(observer);
   const reads = reachableReads(context, group, run, now, group.master).filter(
     (read) => path !== 'gone' || outlived(read),
   );
@@ -110,7 +110,7 @@ function suspicionOf(context: Context, group: BrokerGroup, run: GroupRun, vantag
   // A master that needs no acknowledgement may be serving beside a slave that is out of sight.
   const isProven =
     prediction.provable &&
-    (path !== 'gone' || !prediction.nothingPromised || reads.length === vantage.followers.length);
+    (path !== 'gone' || !prediction.nothingPromised || reads.length === observer.followers.length);
   const isBraked = cooldownLeftMs(group, run, now) > 0 || isAutomaticStopped(context.state(), group) !== null;
   return isProven && !isBraked ? suspicion : { kind: 'held', alert: path !== 'gone', detail };
 }
@@ -130,9 +130,9 @@ export function confirmDeath(
   if (run.round !== null) context.log('warn', 'master.suspected', { group, replica, suspicion });
 }
 
-/** The process whose reign is active. */
-export function reigningIncarnation(group: BrokerGroup): Incarnation {
-  return must(group.reigns.at(-1), 'an active group has a reign').incarnation;
+/** The process whose epoch is active. */
+export function masterIncarnation(group: BrokerGroup): Incarnation {
+  return must(group.reigns.at(-1), 'an active group has an epoch').incarnation;
 }
 
 /** Takes in what the nodes made of it, once that is clear. */
@@ -169,7 +169,7 @@ function heedVerdict(
 
 function reasonFor(context: Context, group: BrokerGroup, master: Replica): 'masterLost' | 'masterRestarted' {
   const seen = context.seenIncarnation(group.key, master.id);
-  return seen !== null && seen !== reigningIncarnation(group) ? 'masterRestarted' : 'masterLost';
+  return seen !== null && seen !== masterIncarnation(group) ? 'masterRestarted' : 'masterLost';
 }
 
 type Left = Pick<Noted, 'candidates' | 'predictedLossBytes'> & {
@@ -225,7 +225,7 @@ function predictPromotion(
   // The master may be back as another process, with everything on its disk.
   const answering = reachableReads(context, group, run, now, null).filter(
     ({ replica, report }) =>
-      replica !== master.id || report.loading || report.incarnation !== reigningIncarnation(group),
+      replica !== master.id || report.loading || report.incarnation !== masterIncarnation(group),
   );
   const prediction = predictSet(group, answering, (id) => whyUnread(context, group, id, now));
   const restart = prediction.provable ? null : judgeRestart(asLastSeen(group, run), answering);
@@ -272,7 +272,7 @@ export function fence(
   run: GroupRun,
   order: FenceOrder,
   now: Instant,
-  asker: Asker | null = null,
+  requester: Requester | null = null,
 ): string {
   const current = highestEpoch(group);
   const recordId = context.newRecordId();
@@ -290,7 +290,7 @@ export function fence(
       epoch: group.epoch,
       floor: run.floor,
     } as const;
-    context.emit({ kind: 'propose', command, asker: null });
+    context.emit({ kind: 'propose', command, requester: null });
   }
   context.propose(
     run,
@@ -305,7 +305,7 @@ export function fence(
       wallMs: now.wallMs,
     },
     now,
-    asker,
+    requester,
   );
   return recordId;
 }

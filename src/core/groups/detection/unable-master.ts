@@ -1,6 +1,6 @@
 /**
  * A master that is there and does not serve. An alert names the cause. Once the group's patience is over, a script is
- * ended, and a master whose disk fails is moved like in a switchover, because it still replicates. What neither mends
+ * ended, and a master whose disk fails is moved like in a switchover, because it still replicates. What neither repairs
  * becomes a suspicion in `core/detection`.
  */
 
@@ -9,18 +9,18 @@ import { authorOf, lifting } from '../../context/brakes.ts';
 import type { Context } from '../../context/context.ts';
 import type { GroupRun } from '../../context/group-run.ts';
 import type { DiskFailure } from '../../detection/evidence.ts';
-import { isBusy, patienceEndsMs, type VantageInput } from '../../detection/suspicion.ts';
+import { isBusy, busyTimeoutEndsMs, type ObserverInput } from '../../detection/suspicion.ts';
 import { commandFor } from '../../primitives/command-line.ts';
 import type { ReplicaId } from '../../primitives/identifiers.ts';
 import type { Instant } from '../../primitives/instant.ts';
-import { PATIENCE_LEVEL, patienceOf } from '../../state/groups/settings.ts';
+import { BUSY_TIMEOUT_LEVEL, busyTimeoutOf } from '../../state/groups/settings.ts';
 import { isAutomaticStopped, masterOf } from '../../state/queries.ts';
 import type { BrokerGroup, Replica } from '../../state/state.ts';
 import { closedSites } from '../../state/tier/stops.ts';
 import { openMove, planMove } from '../planned-move.ts';
-import { issueUpkeep } from '../upkeep/tasks.ts';
-import { vantageOf } from './confirmation.ts';
-import { reigningIncarnation } from './suspicion.ts';
+import { issueMaintenance } from '../maintenance/tasks.ts';
+import { observerOf } from './confirmation.ts';
+import { masterIncarnation } from './suspicion.ts';
 
 /** One slow command wakes nobody. */
 const BUSY_ALERT_AFTER_MS = 2_000;
@@ -42,8 +42,8 @@ type Subject = {
 const TROUBLES = ['masterBusy', 'scriptRuns', 'cannotPersist'] as const;
 type Trouble = { readonly cause: (typeof TROUBLES)[number]; readonly message: string };
 
-/** Runs in every phase, so that the alert ends with the reign. */
-export function tendUnableMaster(context: Context, group: BrokerGroup, run: GroupRun, now: Instant): void {
+/** Runs in every phase, so that the alert ends with the epoch. */
+export function superviseUnableMaster(context: Context, group: BrokerGroup, run: GroupRun, now: Instant): void {
   const master = group.phase.kind === 'active' ? masterOf(group) : null;
   const trouble = master === null ? null : tend({ context, group, run, master, now });
   context.alerts.clear(TROUBLES, aboutGroup(group.key), trouble?.cause);
@@ -56,15 +56,15 @@ function tend(subject: Subject): Trouble | null {
   const ref = { group: group.key, replica: master.id };
   const evidence = context.evidenceStore.of(ref);
   if (evidence === null || (evidence.host === null && evidence.unable === null)) return null;
-  const vantage = vantageOf(context, group, { ref, incarnation: reigningIncarnation(group) }, now);
+  const observer = observerOf(context, group, { ref, incarnation: masterIncarnation(group) }, now);
   const silentMs = now.monotonicMs - (evidence.heardAtMs ?? 0);
-  if (silentMs >= BUSY_ALERT_AFTER_MS) return busyTrouble(subject, vantage);
+  if (silentMs >= BUSY_ALERT_AFTER_MS) return busyTrouble(subject, observer);
   const cause = evidence.unable?.cause;
   if (cause === undefined || cause === 'readOnly') return null;
   const isDue =
-    now.monotonicMs >= Math.max(patienceEndsMs(vantage), run.unable.dueMs) &&
+    now.monotonicMs >= Math.max(busyTimeoutEndsMs(observer), run.unable.dueMs) &&
     isAutomaticStopped(context.state(), group) === null;
-  return cause === 'script' ? tendScript(subject, isDue) : tendDisk(subject, DISK_FAILURES[cause], isDue);
+  return cause === 'script' ? tendScript(subject, isDue) : maintainDisk(subject, DISK_FAILURES[cause], isDue);
 }
 
 const nameOf = ({ id, endpoints }: Replica): string => `Master ${id} (${endpoints.client})`;
@@ -77,41 +77,41 @@ function outlook({ context, group }: Subject, remedy: string, afterMs: number): 
     : `Automatic action is stopped by ${authorOf(stop)}; ${lifting(stop, group)} lifts that.`;
 }
 
-function busyTrouble(subject: Subject, vantage: VantageInput): Trouble | null {
+function busyTrouble(subject: Subject, observer: ObserverInput): Trouble | null {
   const { context, group, master, now } = subject;
-  if (!isBusy(vantage) || context.freshReport(group, master.id, now) !== null) return null;
+  if (!isBusy(observer) || context.freshReport(group, master.id, now) !== null) return null;
   const message =
     `${nameOf(master)} is busy or frozen: its host is there, and the server does not answer. ` +
-    `${outlook(subject, 'replaces it', patienceOf(group).busyMs)} Wait, and read its SLOWLOG afterwards.`;
+    `${outlook(subject, 'replaces it', busyTimeoutOf(group).busyMs)} Wait, and read its SLOWLOG afterwards.`;
   return { cause: 'masterBusy', message };
 }
 
 function tendScript(subject: Subject, isDue: boolean): Trouble {
   const { context, group, run, master, now } = subject;
   const order = { server: master, task: { kind: 'endScript' }, onOutcome: () => undefined } as const;
-  if (isDue && context.state().featureLevel >= PATIENCE_LEVEL && issueUpkeep(context, group, order, now)) {
+  if (isDue && context.state().featureLevel >= BUSY_TIMEOUT_LEVEL && issueMaintenance(context, group, order, now)) {
     run.unable.dueMs = now.monotonicMs + END_SCRIPT_AGAIN_MS;
     context.log('warn', 'master.endingScript', { group: group.key, replica: master.id });
   }
   const message =
     `${nameOf(master)} runs a script and answers BUSY to everybody. ` +
-    `${outlook(subject, 'ends the script or replaces the master', patienceOf(group).unableMs)} ` +
+    `${outlook(subject, 'ends the script or replaces the master', busyTimeoutOf(group).unableMs)} ` +
     'SCRIPT KILL or FUNCTION KILL ends it now, unless it has written.';
   return { cause: 'scriptRuns', message };
 }
 
-function tendDisk(subject: Subject, failure: string, isDue: boolean): Trouble {
+function maintainDisk(subject: Subject, failure: string, isDue: boolean): Trouble {
   const { context, group, run, master, now } = subject;
   const to = successor(subject);
   if (isDue && to !== null && run.move === null && !context.awaitsProposal(run, now)) {
     run.unable.dueMs = now.monotonicMs + MOVE_AGAIN_MS;
-    run.move = openMove({ to, by: `pollux (the master ${failure})`, asker: null }, now);
+    run.move = openMove({ to, by: `pollux (the master ${failure})`, requester: null }, now);
     context.log('warn', 'master.unable', { group: group.key, replica: master.id, failure, to });
   }
   const next =
     to === null
       ? `No slave is fit to take over; see ${commandFor(group, 'group show')}.`
-      : outlook(subject, `moves the master to ${to} without loss`, patienceOf(group).unableMs);
+      : outlook(subject, `moves the master to ${to} without loss`, busyTimeoutOf(group).unableMs);
   const message = `${nameOf(master)} ${failure} and refuses every write. ${next} Free or repair its disk; its log names the error.`;
   return { cause: 'cannotPersist', message };
 }

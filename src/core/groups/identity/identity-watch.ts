@@ -6,17 +6,17 @@
 import { aboutServer } from '../../alerts/subject.ts';
 import type { Context } from '../../context/context.ts';
 import type { GroupRun, IdentityWatch } from '../../context/group-run.ts';
-import type { SteerDone } from '../../context/steering-dispatcher.ts';
+import type { ControlDone } from '../../context/control-dispatcher.ts';
 import { isLockedOut, type ReplicaEvidence } from '../../detection/evidence.ts';
 import type { ReplicaId } from '../../primitives/identifiers.ts';
 import { type Instant, pauseMs } from '../../primitives/instant.ts';
 import { judgeIdentity, type ServerIdentity } from '../../promotion/identity.ts';
-import { BLACKHOLE, type SteerOutcome } from '../../promotion/steering.ts';
+import { BLACKHOLE, type ControlOutcome } from '../../promotion/control.ts';
 import { IDENTITY_LEVEL, isBeingAdopted } from '../../state/groups/accounts.ts';
 import { isBeingRestored, isLostToOtherTier } from '../../state/queries.ts';
 import type { BrokerGroup, Replica } from '../../state/state.ts';
-import { holdingsText, lockedOutText, planAdvice, strangerAdvice, strangerText } from './stranger-texts.ts';
-import { lockedOutPeer, refOf, type Subject, steerSubject, takeServer } from './taking.ts';
+import { holdingsText, lockedOutText, planAdvice, unknownServerAdvice, unknownServerText } from './unknown-server-texts.ts';
+import { lockedOutPeer, refOf, type Subject, controlSubject, takeServer } from './taking.ts';
 
 /** Pauses between two questions while a doubt lasts. The longest is below the default time fence. */
 const ASK_AGAIN_MS = { first: 100, longest: 2_000 } as const;
@@ -48,7 +48,7 @@ export function watchIdentities(
 }
 
 /** A server that refuses an action for the mark of another tier still answers probes. */
-export function noteDispute(run: GroupRun, { ref, outcome }: SteerDone): void {
+export function noteDispute(run: GroupRun, { ref, outcome }: ControlDone): void {
   if (outcome.kind === 'failed' && outcome.detail.startsWith('otherTier:'))
     watchOf(run, ref.replica).isDisputed = true;
 }
@@ -64,7 +64,7 @@ function watchReplica(subject: Subject, run: GroupRun): void {
     if (now.monotonicMs < watch.dueMs || context.dispatcher.isBusy(ref)) return;
     watch.questions += 1;
     watch.dueMs = now.monotonicMs + pauseMs(ASK_AGAIN_MS, watch.questions);
-    steerSubject(subject, { kind: 'identify', isRequested: false }, (told, after) =>
+    controlSubject(subject, { kind: 'identify', isRequested: false }, (told, after) =>
       heed(after, watch, told),
     );
     return;
@@ -81,7 +81,7 @@ function watchReplica(subject: Subject, run: GroupRun): void {
   if (answers) noteStranger(subject, watch, null);
 }
 
-/** The server takes the probe's login, but another tier may steer it, or it may have booted without its fence. */
+/** The server takes the probe's login, but another tier may control it, or it may have booted without its fence. */
 function answersOddly({ group, replica }: Subject, run: GroupRun, { newest }: ReplicaEvidence): boolean {
   if (newest.outcome.kind !== 'answered' || isBeingRestored(group)) return false;
   const watch = watchOf(run, replica.id);
@@ -96,7 +96,7 @@ function answersOddly({ group, replica }: Subject, run: GroupRun, { newest }: Re
   return report.follows?.address !== `${BLACKHOLE.host}:${BLACKHOLE.port}`;
 }
 
-function heed(subject: Subject, watch: IdentityWatch, outcome: SteerOutcome): void {
+function heed(subject: Subject, watch: IdentityWatch, outcome: ControlOutcome): void {
   if (outcome.kind === 'identified') heedIdentity(subject, watch, outcome.identity);
   if (outcome.kind !== 'failed' || outcome.reason !== 'refused') return;
   const probed = subject.context.evidenceStore.of(refOf(subject))?.newest.outcome;
@@ -123,7 +123,7 @@ function isCutOffFromItsGroup(subject: Subject): boolean {
 function heedIdentity(subject: Subject, watch: IdentityWatch, identity: ServerIdentity): void {
   const { context, group, replica } = subject;
   const { incarnation } = identity.report;
-  // The committed process was steered by pollux, even if CONFIG RESETSTAT has erased the trace.
+  // The committed process was controlled by pollux, even if CONFIG RESETSTAT has erased the trace.
   const wasSteered = identity.wasSteered || incarnation === replica.incarnation;
   const verdict = judgeIdentity(group, { ...identity, wasSteered }, context.state().groups.values());
   const leftAlone = `${holdingsText(identity)} answers there and is left alone`;
@@ -135,7 +135,7 @@ function heedIdentity(subject: Subject, watch: IdentityWatch, identity: ServerId
     noteStranger(subject, watch, null);
   } else if (verdict.kind === 'stranger') {
     const { cause } = verdict;
-    const text = `${leftAlone}, because ${strangerText(verdict)}. ${strangerAdvice(group, replica, verdict)}`;
+    const text = `${leftAlone}, because ${unknownServerText(verdict)}. ${unknownServerAdvice(group, replica, verdict)}`;
     setAlert(subject, { name: cause, text });
     if (cause === 'otherTier') noteStranger(subject, watch, cause);
     else if (cause !== 'severalServers' && incarnation !== replica.incarnation)
@@ -200,5 +200,5 @@ function noteStranger(
   if (isNoted || now.monotonicMs < watch.proposeDueMs) return;
   watch.proposeDueMs = now.monotonicMs + PROPOSE_AGAIN_MS;
   const command = { type: 'group.noteStranger', key: group.key, replica: replica.id, stranger } as const;
-  context.emit({ kind: 'propose', command, asker: null });
+  context.emit({ kind: 'propose', command, requester: null });
 }

@@ -1,6 +1,6 @@
 /** Identifies and takes the server at a replica's address: the steps that the leader's watch and `replica take` share. */
 import type { Context } from '../../context/context.ts';
-import type { Asker } from '../../context/effects.ts';
+import type { Requester } from '../../context/effects.ts';
 import type { ClientReply, ClientRequest } from '../../context/requests.ts';
 import { isLockedOut, type ReplicaRef } from '../../detection/evidence.ts';
 import { commandFor } from '../../primitives/command-line.ts';
@@ -8,12 +8,12 @@ import type { Incarnation, NodeName } from '../../primitives/identifiers.ts';
 import type { Instant } from '../../primitives/instant.ts';
 import { accepted, type Result, refused } from '../../primitives/refusal.ts';
 import { type IdentityVerdict, judgeIdentity, type ServerIdentity } from '../../promotion/identity.ts';
-import type { SteerAction, SteerOutcome } from '../../promotion/steering.ts';
+import type { ControlAction, ControlOutcome } from '../../promotion/control.ts';
 import { isBeingAdopted } from '../../state/groups/accounts.ts';
 import { refuseUnknownReplica, refuseWatchOnly } from '../../state/groups/group-changes.ts';
 import { findGroup, findReplica } from '../../state/queries.ts';
 import type { BrokerGroup, Replica } from '../../state/state.ts';
-import { holdingsText, strangerAdvice, strangerText } from './stranger-texts.ts';
+import { holdingsText, unknownServerAdvice, unknownServerText } from './unknown-server-texts.ts';
 
 /** A replica as the state has it at `now`. `newest` tells the time when an outcome arrives. */
 export type Subject = {
@@ -34,21 +34,21 @@ export function lockedOutPeer(subject: Subject): NodeName | null {
   const { context, now } = subject;
   const ref = refOf(subject);
   if (context.evidenceStore.of(ref)?.newest.outcome.kind !== 'silent') return null;
-  const recent = context.vantages.of(ref).filter(({ seenMs }) => now.monotonicMs - seenMs < TOLD_WITHIN_MS);
+  const recent = context.observerReports.of(ref).filter(({ seenMs }) => now.monotonicMs - seenMs < TOLD_WITHIN_MS);
   return recent.find(({ said }) => isLockedOut(said))?.node ?? null;
 }
 
-type OnOutcome = (outcome: SteerOutcome, subject: Subject) => void;
+type OnOutcome = (outcome: ControlOutcome, subject: Subject) => void;
 
-const notDone = (detail: string): SteerOutcome => ({ kind: 'failed', reason: 'superseded', detail });
+const notDone = (detail: string): ControlOutcome => ({ kind: 'failed', reason: 'superseded', detail });
 
 /** `onOutcome` is called exactly once, whatever phase the group has by then. */
-export function steerSubject(subject: Subject, action: SteerAction, onOutcome: OnOutcome): void {
+export function controlSubject(subject: Subject, action: ControlAction, onOutcome: OnOutcome): void {
   const { context, group, replica, now, newest } = subject;
   const where = { ref: refOf(subject), address: replica.endpoints.client, broker: group.kind };
   const via = lockedOutPeer(subject) ?? context.viaFor(group, replica.id, now);
   const at = { term: context.leadership.term, nowMs: now.monotonicMs, via, phaseKey: 'any' };
-  const finish = (outcome: SteerOutcome): void => {
+  const finish = (outcome: ControlOutcome): void => {
     const current = findManaged(context, where.ref);
     if (current.ok) onOutcome(outcome, { ...subject, ...current.value, now: newest() });
     else onOutcome(notDone(current.refusal.message), subject);
@@ -73,8 +73,8 @@ function findManaged(context: Context, ref: ReplicaRef): Result<Pick<Subject, 'g
     : accepted({ group, replica });
 }
 
-/** Only a committed fencing ends a reign. So this process gets its users back, and keeps its role. */
-function isReigning({ phase, reigns }: BrokerGroup, process: Incarnation): boolean {
+/** Only a committed fencing ends an epoch. So this process gets its users back, and keeps its role. */
+function isCurrentMaster({ phase, reigns }: BrokerGroup, process: Incarnation): boolean {
   if (phase.kind === 'fencing') return false;
   return process === (phase.kind === 'promoting' ? phase : reigns.at(-1))?.incarnation;
 }
@@ -93,7 +93,7 @@ export function takeServer(
   onOutcome: OnOutcome,
 ): void {
   const { incarnation, role } = identity.report;
-  const keepsRole = isReigning(subject.group, incarnation);
+  const keepsRole = isCurrentMaster(subject.group, incarnation);
   const action = {
     kind: 'take',
     expectedIncarnation: incarnation,
@@ -101,7 +101,7 @@ export function takeServer(
     isRequested: request !== null,
     formerNames: request?.formerNames ?? [],
   } as const;
-  steerSubject(subject, action, (outcome, after) => {
+  controlSubject(subject, action, (outcome, after) => {
     const { context, group, replica, now } = after;
     if (outcome.kind === 'done') {
       const run = context.run(group.key, now);
@@ -120,7 +120,7 @@ export function takeServer(
         stranger: null,
         taken,
       } as const;
-      context.emit({ kind: 'propose', command, asker: null });
+      context.emit({ kind: 'propose', command, requester: null });
     }
     onOutcome(outcome, after);
   });
@@ -132,24 +132,24 @@ type Reply = (reply: ClientReply) => void;
 /** An operator's request, so the operator's login may go to the address. */
 export function takeReplica(
   context: Context,
-  asker: Asker,
+  requester: Requester,
   request: TakeReplica,
   newest: () => Instant,
 ): void {
-  const reply: Reply = (answer) => context.emit({ kind: 'reply', asker, reply: answer });
+  const reply: Reply = (answer) => context.emit({ kind: 'reply', requester, reply: answer });
   const found = findManaged(context, request);
   if (!found.ok) {
     reply(found);
     return;
   }
   const subject = { context, ...found.value, now: newest(), newest };
-  steerSubject(subject, { kind: 'identify', isRequested: true }, (outcome, after) => {
+  controlSubject(subject, { kind: 'identify', isRequested: true }, (outcome, after) => {
     if (outcome.kind === 'identified') takeIdentified(after, request, outcome.identity, reply);
     else reply(refusalOf(after, outcome));
   });
 }
 
-function refusalOf({ replica }: Subject, outcome: SteerOutcome): ClientReply {
+function refusalOf({ replica }: Subject, outcome: ControlOutcome): ClientReply {
   const { reason, detail } =
     outcome.kind === 'failed' ? outcome : { reason: 'refused', detail: outcome.kind };
   const message = `${replica.id} (${replica.endpoints.client}) cannot be taken: ${detail}`;
@@ -158,7 +158,7 @@ function refusalOf({ replica }: Subject, outcome: SteerOutcome): ClientReply {
 }
 
 function findingOf(verdict: IdentityVerdict): string {
-  if (verdict.kind === 'stranger') return strangerText(verdict);
+  if (verdict.kind === 'stranger') return unknownServerText(verdict);
   if (verdict.kind === 'proven') return verdict.proof;
   return verdict.kind === 'managed' ? 'pollux manages it already' : 'it is loading its data';
 }
@@ -192,7 +192,7 @@ function takeIdentified(
   const notTaken = `${replica.id} was not taken: ${finding}.`;
   if (verdict.kind === 'loading') reply(refused('busy', `${notTaken} Try again when it is done.`));
   else if (verdict.kind === 'stranger' && verdict.cause === 'severalServers')
-    reply(refused('preflightFailed', `${notTaken} ${strangerAdvice(group, replica, verdict)}.`));
+    reply(refused('preflightFailed', `${notTaken} ${unknownServerAdvice(group, replica, verdict)}.`));
   else if (request.planOnly || plan.managed) reply(accepted(plan));
   else if (plan.needsUnsafe && !request.unsafe) {
     const force = commandFor(group, 'replica take', replica.id, { unsafe: true });

@@ -75,7 +75,7 @@ export class MeasuredGaps {
     for (let first = 0; first < news.length; first += LIMITS.gapsPerCommand) {
       const gaps = news.slice(first, first + LIMITS.gapsPerCommand);
       const command = { type: 'report.noteGaps', reportId: this.#reportId, gaps } as const;
-      this.#context.emit({ kind: 'propose', command, asker: null });
+      this.#context.emit({ kind: 'propose', command, requester: null });
     }
     return news.length === 0;
   }

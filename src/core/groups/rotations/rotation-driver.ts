@@ -25,11 +25,11 @@ const LOOK_EVERY_MS = 40;
 /** A look of the guards goes through every server of the tier. */
 const GUARD_EVERY_MS = 250;
 /** A command that was not seen applied within this time is proposed again. */
-const PROPOSAL_PATIENCE_MS = 2_000;
+const PROPOSAL_TIMEOUT_MS = 2_000;
 /** Producers repeat their gaps. One that ended longer ago than this has had its say. */
 const STALL_IS_NEWS_MS = 2_000;
 /** A gap that never ends must not keep the report open. */
-const GAPS_PATIENCE_MS = 10_000;
+const GAPS_TIMEOUT_MS = 10_000;
 /** An evacuation, its hold and its return. */
 const STEPS_PER_IDC = 3;
 /** Findings that a plan names. */
@@ -112,12 +112,12 @@ export class RotationDriver {
     this.#lookedMs = now.monotonicMs;
     this.#wantsGaps = this.#gaps.openReport(now) !== null;
     const areGapsNoted = this.#gaps.note(now);
-    if (this.#proposed !== null && now.monotonicMs - this.#proposed.atMs < PROPOSAL_PATIENCE_MS) return;
+    if (this.#proposed !== null && now.monotonicMs - this.#proposed.atMs < PROPOSAL_TIMEOUT_MS) return;
     const rotation = runningRotation(this.#context.state());
     const command = (rotation && this.#next(rotation, areGapsNoted, now)) ?? this.#scheduler.next(now);
     if (command === null) return;
     this.#proposed = { type: command.type, atMs: now.monotonicMs };
-    this.#context.emit({ kind: 'propose', command, asker: null });
+    this.#context.emit({ kind: 'propose', command, requester: null });
   }
 
   #next(rotation: Rotation, areGapsNoted: boolean, now: Instant): Command | null {
@@ -127,7 +127,7 @@ export class RotationDriver {
     const named = { rotationId: rotation.id, wallMs: now.wallMs };
     if (step === undefined) {
       const isHeard = areGapsNoted && this.#areHeardUpTo(stepsEndedWallMs(rotation) ?? 0, now);
-      return isHeard || this.#seenForMs(now) > GAPS_PATIENCE_MS ? { type: 'rotation.end', ...named } : null;
+      return isHeard || this.#seenForMs(now) > GAPS_TIMEOUT_MS ? { type: 'rotation.end', ...named } : null;
     }
     const turn = this.#reasonToTurn(rotation, index, pause, now);
     if (turn !== null)

@@ -9,7 +9,7 @@ import { commandFor } from '../../primitives/command-line.ts';
 import type { NodeName } from '../../primitives/identifiers.ts';
 import { type Instant, pauseMs } from '../../primitives/instant.ts';
 import { LIMITS } from '../../primitives/limits.ts';
-import type { SteerAction, SteerOutcome } from '../../promotion/steering.ts';
+import type { ControlAction, ControlOutcome } from '../../promotion/control.ts';
 import { ADOPTION_REQUEST_MS, accountsOf } from '../../state/groups/accounts.ts';
 import { isSameServer } from '../../state/groups/releases.ts';
 import { including, pendingOf, type ReplicaNote } from '../../state/groups/server-changes.ts';
@@ -28,9 +28,9 @@ type Scope = {
   readonly now: Instant;
 };
 
-const FENCE: SteerAction = { kind: 'revoke', killClients: true, prepare: false };
+const FENCE: ControlAction = { kind: 'revoke', killClients: true, prepare: false };
 
-function actionsOf(group: BrokerGroup, { server, task }: PendingServer): readonly SteerAction[] {
+function actionsOf(group: BrokerGroup, { server, task }: PendingServer): readonly ControlAction[] {
   if (task.kind === 'giveBack') {
     // The heartbeats of a broker that is no replica are refused, so no order reaches it.
     if (group.kind === 'http') return [];
@@ -58,7 +58,7 @@ function setAlert({ context, group, task: { pending }, now }: Scope, why: string
     pending.task.kind === 'prepare'
       ? [
           'notAdded',
-          `was not added: ${why}. Mend that, and run the same command again. To give it up, run: ${remove}`,
+          `was not added: ${why}. Repair that, and run the same command again. To give it up, run: ${remove}`,
         ]
       : [
           'notGivenBack',
@@ -88,10 +88,10 @@ function note({ context, group, task, now }: Scope, stage: ReplicaNote['stage'],
     by: 'pollux',
     wallMs: now.wallMs,
   } as const;
-  context.emit({ kind: 'propose', command, asker: null });
+  context.emit({ kind: 'propose', command, requester: null });
 }
 
-function steer({ context, group, task, now }: Scope, action: SteerAction): void {
+function control({ context, group, task, now }: Scope, action: ControlAction): void {
   const { self, voters } = context.options;
   const { id, endpoints } = task.pending.server;
   const others = voters.map(({ node }) => node).filter((node) => node !== self && context.hears(node, now));
@@ -104,7 +104,7 @@ function steer({ context, group, task, now }: Scope, action: SteerAction): void 
     accounts,
   };
   const at = { term: context.leadership.term, nowMs: now.monotonicMs, via, phaseKey: 'any' };
-  const effect = context.dispatcher.issue(where, action, at, (outcome: SteerOutcome) => {
+  const effect = context.dispatcher.issue(where, action, at, (outcome: ControlOutcome) => {
     task.outcome = outcome;
     if (outcome.kind !== 'failed') task.actionsDone += 1;
     else {
@@ -123,14 +123,14 @@ function whyStopped({ context, task: { pending, outcome, failures, refusal }, no
   return now.wallMs < pending.requestedWallMs + ADOPTION_REQUEST_MS ? null : 'the request has expired';
 }
 
-function prepare(scope: Scope, action: SteerAction | undefined): void {
+function prepare(scope: Scope, action: ControlAction | undefined): void {
   const why = whyStopped(scope);
   if (action === undefined) note(scope, 'prepared', 'is prepared, and catches up');
-  else if (why === null) steer(scope, action);
+  else if (why === null) control(scope, action);
   else giveUp(scope, why);
 }
 
-function giveBack(scope: Scope, action: SteerAction | undefined, isAway: boolean): void {
+function giveBack(scope: Scope, action: ControlAction | undefined, isAway: boolean): void {
   const { actionsDone, refusal } = scope.task;
   const why = isAway ? null : whyStopped(scope);
   if (refusal?.startsWith('notPrepared') === true)
@@ -138,7 +138,7 @@ function giveBack(scope: Scope, action: SteerAction | undefined, isAway: boolean
   else if (action === undefined && isAway)
     giveUp(scope, actionsDone > 0 ? 'it was away. Now it answers, and is fenced' : null);
   else if (action === undefined) note(scope, 'givenBack', 'is given back, and follows nobody');
-  else if (why === null) steer(scope, action);
+  else if (why === null) control(scope, action);
   else if (refusal === null) note(scope, 'away', `is not given back: ${why}`);
   else giveUp(scope, why);
 }
@@ -158,7 +158,7 @@ function proceed(scope: Scope): void {
   else giveBack(scope, action, wanted.isAway);
 }
 
-export function tendPendingServers(context: Context, group: BrokerGroup, run: GroupRun, now: Instant): void {
+export function supervisePendingServers(context: Context, group: BrokerGroup, run: GroupRun, now: Instant): void {
   for (const [id, task] of run.pendingServers) {
     if (pendingOf(group).includes(task.pending)) continue;
     setAlert({ context, group, task, now }, null);

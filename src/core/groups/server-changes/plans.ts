@@ -1,6 +1,6 @@
 /** What operators ask for: add, replace, remove, drain or resume a server. Each request has a plan, and refusals come first. */
 import type { Context } from '../../context/context.ts';
-import type { Asker } from '../../context/effects.ts';
+import type { Requester } from '../../context/effects.ts';
 import type {
   ClientReply,
   ClientRequest,
@@ -16,7 +16,7 @@ import type { Instant } from '../../primitives/instant.ts';
 import { accepted, type Result, refused } from '../../primitives/refusal.ts';
 import { isSetAside, whyNeeded } from '../../promotion/draining.ts';
 import { survives } from '../../promotion/predict.ts';
-import type { Inspection, SteerOutcome } from '../../promotion/steering.ts';
+import type { Inspection, ControlOutcome } from '../../promotion/control.ts';
 import { publishedWaitCount, ruleOfMembers, waitCountForAnyMaster } from '../../promotion/write-rule.ts';
 import { checkCommand } from '../../state/command-codec.ts';
 import { addressesOf } from '../../state/groups/declare.ts';
@@ -34,7 +34,7 @@ import { inspectAll, planGroup, refusalOfPlan } from '../declare.ts';
 
 type AddReplica = Extract<ClientRequest, { type: 'addReplica' }>;
 type OrderReplica = Extract<ClientRequest, { type: 'orderReplica' }>;
-type Outcomes = ReadonlyMap<ReplicaId, SteerOutcome>;
+type Outcomes = ReadonlyMap<ReplicaId, ControlOutcome>;
 
 function requireManaged(context: Context, key: GroupKey): Result<BrokerGroup> {
   const found = requireGroup(context.state(), key);
@@ -133,8 +133,8 @@ function planOrder(
   return { ...plan, warnings };
 }
 
-export function orderReplica(context: Context, asker: Asker, request: OrderReplica, now: Instant): void {
-  const reply = (answer: ClientReply): void => context.emit({ kind: 'reply', asker, reply: answer });
+export function orderReplica(context: Context, requester: Requester, request: OrderReplica, now: Instant): void {
+  const reply = (answer: ClientReply): void => context.emit({ kind: 'reply', requester, reply: answer });
   const { group: key, replica, order, by } = request;
   const command = { type: 'replica.order', key, replica, order, by, wallMs: now.wallMs } as const;
   const found = requireManaged(context, key);
@@ -144,7 +144,7 @@ export function orderReplica(context: Context, asker: Asker, request: OrderRepli
   const plan = planOrder(context, found.value, ordered.value, command);
   const [problem] = plan.problems;
   if (request.planOnly) reply(accepted({ kind: 'plan', plan }));
-  else if (problem === undefined) proposeForClient(context, asker, command);
+  else if (problem === undefined) proposeForClient(context, requester, command);
   else reply(refused('preflightFailed', `Nothing was changed: ${problem.message}`, { field: 'replica' }));
 }
 
@@ -213,17 +213,17 @@ function checkAdd(context: Context, command: ReplicaAdd, now: Instant): Result<B
     if (!checked.ok) return checked;
   // A look at the master would hold up the grant that writers wait for.
   const { key } = command;
-  const isSteered =
+  const isControlled =
     context.dispatcher.isBusy({ group: key, replica: masterIn(found.value).id }) ||
     context.awaitsProposal(context.run(key, now), now);
-  return isSteered
-    ? refused('busy', `The master of ${key} is being steered; nothing was changed. Try again.`)
+  return isControlled
+    ? refused('busy', `The master of ${key} is being controlled; nothing was changed. Try again.`)
     : found;
 }
 
 /** Preflight looks at the new server and the master, then proves that the new server can write its file. */
-export function addReplica(context: Context, asker: Asker, request: AddReplica, newest: () => Instant): void {
-  const reply = (answer: ClientReply): void => context.emit({ kind: 'reply', asker, reply: answer });
+export function addReplica(context: Context, requester: Requester, request: AddReplica, newest: () => Instant): void {
+  const reply = (answer: ClientReply): void => context.emit({ kind: 'reply', requester, reply: answer });
   const began = newest();
   const checked = checkAdd(context, addCommand(request, null, began), began);
   if (!checked.ok) {
@@ -259,7 +259,7 @@ export function addReplica(context: Context, asker: Asker, request: AddReplica, 
       incarnation === null ? [] : [incarnation],
       newest().monotonicMs,
     );
-    if (rival === null) proposeForClient(context, asker, command);
+    if (rival === null) proposeForClient(context, requester, command);
     else
       reply(
         refused('replicaInOtherGroup', `That server is being added to ${rival}; nothing was changed.`, {

@@ -64,12 +64,12 @@ export function forgetRemoved(context: Context, group: BrokerGroup, id: ReplicaI
   const run = context.runs.get(group.key);
   if (run === undefined) return;
   // Every map of these is keyed by replica.
-  const { upkeep, comparison, users } = run;
+  const { maintenance, comparison, users } = run;
   const kept = [
     ...Object.values(run),
     ...Object.values(comparison),
-    upkeep.absences,
-    upkeep.admissions,
+    maintenance.absences,
+    maintenance.admissions,
     users.looks,
   ];
   for (const map of kept) if (map instanceof Map) map.delete(id);
@@ -90,7 +90,7 @@ export function successorOutsideDrainedIdc(context: Context, now: Instant): Node
   // A successor without broker access would hand leadership back.
   const hasAccess = (node: NodeName): boolean =>
     state.groups.size === 0 ||
-    [...context.vantages.all()].some((seen) => seen.node === node && seen.said.kind === 'answered');
+    [...context.observerReports.all()].some((seen) => seen.node === node && seen.said.kind === 'answered');
   const open = activeIdcs(state);
   const successor = voters.find(
     (voter) => open.includes(voter.site) && context.hears(voter.node, now) && hasAccess(voter.node),

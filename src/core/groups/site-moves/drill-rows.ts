@@ -9,7 +9,7 @@ import { ROTATIONS_LEVEL } from '../../state/state-parts.ts';
 /** Pause before the second try; each further one is twice as long. */
 const FIRST_RETRY_MS = 1_000;
 /** A note that was not seen applied within this time is made again. */
-const NOTE_PATIENCE_MS = 2_000;
+const NOTE_TIMEOUT_MS = 2_000;
 /** A row says what it waits for once that has lasted this long, and is brought up to date no more often. */
 const TELL_EVERY_MS = 1_000;
 
@@ -39,7 +39,7 @@ type Change = Pick<DrillMove, 'state' | 'detail'> &
   Partial<Pick<DrillMove, 'from' | 'to' | 'attempts' | 'epoch'>>;
 
 /** Who has asked for a move, as the history of failovers and elections says it. */
-export const askerOf = ({ by, kind, idc, id }: Drill): string =>
+export const requesterOf = ({ by, kind, idc, id }: Drill): string =>
   `${by}, ${kind} of ${idc} (${id})`.slice(0, LIMITS.textCharacters);
 
 export class DrillRows {
@@ -74,7 +74,7 @@ export class DrillRows {
   }
 
   isNoted(move: DrillMove, now: Instant): boolean {
-    return now.monotonicMs - this.of(move).notedMs < NOTE_PATIENCE_MS;
+    return now.monotonicMs - this.of(move).notedMs < NOTE_TIMEOUT_MS;
   }
 
   /** Writes of the group are acknowledged again. */
@@ -123,7 +123,7 @@ export class DrillRows {
         ...(isReported && { heldMs: heldSoFarMs(progress, now) }),
         wallMs: now.wallMs,
       },
-      asker: null,
+      requester: null,
     });
   }
 }

@@ -25,12 +25,12 @@ export type HomeView = {
   /** It follows the master as the committed process, link up, no resync under way. */
   readonly isLinked: (replica: ReplicaId) => boolean;
   /** How many nodes reach it at this moment. */
-  readonly vantages: (replica: ReplicaId) => number;
+  readonly observerReports: (replica: ReplicaId) => number;
   readonly voters: number;
 };
 
 /** One sentence; null where all is well. */
-export function whyNotWell({ group, idc, isLinked, vantages, voters }: HomeView): string | null {
+export function whyNotWell({ group, idc, isLinked, observerReports, voters }: HomeView): string | null {
   if (group.phase.kind !== 'active') return `${group.key} is ${group.phase.kind}`;
   const syncSet = activeSyncSet(group);
   if (syncSet === null || syncSet.degraded) return `the sync set of ${group.key} is degraded`;
@@ -40,7 +40,7 @@ export function whyNotWell({ group, idc, isLinked, vantages, voters }: HomeView)
     if (site !== idc || leaving || id === group.master) continue;
     if (!syncSet.members.some(({ replica }) => replica === id)) return `${id} is not in the sync set`;
     if (!isLinked(id)) return `${id} does not follow the master`;
-    const reached = vantages(id);
+    const reached = observerReports(id);
     if (2 * reached <= voters) return `${id} is reached by ${reached} of ${voters} nodes`;
   }
   return null;
@@ -50,7 +50,7 @@ const SAMPLE_EVERY_MS = 250;
 /** A health that was not looked at for longer than this is not known to have lasted. */
 const SAMPLE_GAP_MS = 1_500;
 /** A drill that was proposed and not seen to begin is proposed again after this time. */
-const BEGIN_PATIENCE_MS = 5_000;
+const BEGIN_TIMEOUT_MS = 5_000;
 /** The limits of a return that nobody asked for. */
 const AUTOMATIC = { parallel: 1, resyncs: 1 } as const;
 
@@ -110,7 +110,7 @@ export class ReturnWatch {
       group,
       idc,
       isLinked: (replica) => isLinkedTo(context, group, replica, now),
-      vantages: (replica) => this.#nodesThatReach(group, replica, now),
+      observerReports: (replica) => this.#nodesThatReach(group, replica, now),
       voters: context.options.voters.length,
     });
     const kept = this.#well.get(group.key);
@@ -144,7 +144,7 @@ export class ReturnWatch {
 
   /** Where a rule says so, groups that have been well at home for long enough are brought back. */
   proposeReturns(now: Instant): void {
-    if (!this.isDue(now) || now.monotonicMs - this.#proposedMs < BEGIN_PATIENCE_MS) return;
+    if (!this.isDue(now) || now.monotonicMs - this.#proposedMs < BEGIN_TIMEOUT_MS) return;
     const state = this.#context.state();
     const chosen: BrokerGroup[] = [];
     let idc: SiteName | null = null;
@@ -191,7 +191,7 @@ export class ReturnWatch {
         by: AUTOMATIC_BY,
         wallMs: now.wallMs,
       },
-      asker: null,
+      requester: null,
     });
   }
 

@@ -20,7 +20,7 @@ import type { Broker, BrokerSet } from '../../state/rocketmq/broker-set-state.ts
 import { formerMasterOf, movableSet, standingOfSet } from '../../state/site-moves/drill-queries.ts';
 import { type Drill, type DrillMove, movableKey } from '../../state/site-moves/drill-state.ts';
 import { GOVERNANCE_LEVEL } from '../../state/state-parts.ts';
-import { askerOf, type DrillRows } from './drill-rows.ts';
+import { requesterOf, type DrillRows } from './drill-rows.ts';
 import { hasTopicElsewhere } from './set-redirects.ts';
 
 /** The brokers of a set follow its new master by then, or it is left to itself. They try every five seconds. */
@@ -166,7 +166,7 @@ export class SetMoves {
       this.#rows.tell(drill, move, 'closed for writes; waits until producers have fetched their routes', now);
     } else {
       progress.begunAttempt = move.attempts;
-      this.#elections.begin(set, Number(move.to), askerOf(drill), now);
+      this.#elections.begin(set, Number(move.to), requesterOf(drill), now);
     }
   }
 

@@ -6,7 +6,7 @@
  */
 
 import type { Context } from '../../context/context.ts';
-import type { Asker } from '../../context/effects.ts';
+import type { Requester } from '../../context/effects.ts';
 import type { PlannedElections } from '../../context/planned-elections.ts';
 import type { ClientRequest, DrillPlanRow, DrillPreview } from '../../context/requests.ts';
 import { must } from '../../primitives/assert.ts';
@@ -26,7 +26,7 @@ import type { BrokerGroup } from '../../state/state.ts';
 import { progressText } from '../move-readiness.ts';
 import { abortMove, type MoveTarget, openMove, planMove } from '../planned-move.ts';
 import { beginErrorWatch, errorsSinceMove, isOnTrial } from '../program-errors.ts';
-import { askerOf, DrillRows } from './drill-rows.ts';
+import { requesterOf, DrillRows } from './drill-rows.ts';
 import { isLinkedTo, isSyncing, type ReturnWatch } from './return-watch.ts';
 import { SetMoves } from './set-moves.ts';
 
@@ -60,7 +60,7 @@ const LOOK_EVERY_MS = 40;
 /** The servers of a moved group follow its new master by then, or it is left to itself. */
 const SETTLE_MS = 10_000;
 /** A return waits so long for a group's servers to be well. */
-const RETURN_PATIENCE_MS = 600_000;
+const RETURN_TIMEOUT_MS = 600_000;
 /** Rows of a paused drill that are being ended at once. */
 const PAUSED_AT_ONCE = 64;
 
@@ -94,12 +94,12 @@ export class DrillDriver {
     if (/^(drill|rotation)\./.test(command.type)) this.#proceed(now);
   }
 
-  plan(asker: Asker, request: DrillPlan, now: Instant): void {
+  plan(requester: Requester, request: DrillPlan, now: Instant): void {
     const checked = checkDrillBegin(this.#context.state(), request);
     const reply = checked.ok
       ? accepted({ kind: 'drillPlan', ...this.preview(request, now) } as const)
       : checked;
-    this.#context.emit({ kind: 'reply', asker, reply });
+    this.#context.emit({ kind: 'reply', requester, reply });
   }
 
   /** What a drill would do with each group if it began now. */
@@ -174,7 +174,7 @@ export class DrillDriver {
     return isBrokerSet ? movableSet(this.#context.state(), group) : null;
   }
 
-  /** Writes stand still from the master's hold until the next reign is active, or until the move lets them go. */
+  /** Writes stand still from the master's hold until the next epoch is active, or until the move lets them go. */
   #measureHold(key: GroupKey, now: Instant): void {
     const move = this.#context.state().drillMoves.get(key);
     const [group, run] = [findGroup(this.#context.state(), key), this.#context.runs.get(key)];
@@ -266,7 +266,7 @@ export class DrillDriver {
     const why = this.#whyNotYet(drill, move, now);
     if (why === null) return false;
     progress.waitsSinceMs ??= now.monotonicMs;
-    if (now.monotonicMs - progress.waitsSinceMs > RETURN_PATIENCE_MS)
+    if (now.monotonicMs - progress.waitsSinceMs > RETURN_TIMEOUT_MS)
       this.#rows.note(drill, move, { state: 'failed', detail: why }, now);
     return true;
   }
@@ -314,7 +314,7 @@ export class DrillDriver {
     }
     const run = this.#context.run(group.key, now);
     if (drill.abort !== null) {
-      if (run.move?.asker === null) {
+      if (run.move?.requester === null) {
         const why = `the ${drill.kind} of ${drill.idc} was aborted by ${drill.abort.by}`;
         abortMove(this.#context, group, run, { code: 'busy', why }, now);
       }
@@ -358,7 +358,7 @@ export class DrillDriver {
     const progress = this.#rows.of(move);
     progress.begunAttempt = move.attempts;
     run.abortedMove = null;
-    run.move = openMove({ to: plan.value.to.id, by: askerOf(drill), asker: null }, now);
+    run.move = openMove({ to: plan.value.to.id, by: requesterOf(drill), requester: null }, now);
     progress.planned = run.move;
   }
 

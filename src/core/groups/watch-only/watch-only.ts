@@ -1,6 +1,6 @@
 /**
- * A group that somebody else steers, Sentinels as a rule. It is judged as any other, and followed: whoever is seen to
- * reign is taken over by a committed observation, with those that hold its data as the sync set that the judgement goes
+ * A group that somebody else controls, Sentinels as a rule. It is judged as any other, and followed: whoever is seen to
+ * epoch is taken over by a committed observation, with those that hold its data as the sync set that the judgement goes
  * by. Nothing is ever asked of its servers but what probes ask.
  */
 
@@ -45,17 +45,17 @@ export function superviseWatched(
     return;
   }
   if (inDoubt || noteLineage(context, group, run, now)) return;
-  const reigning = reads.find((read) => reigns(group, read));
-  if (reigning !== undefined && hasChanged(context, group, run, reigning, reads, now))
-    observe(context, group, run, reigning, reads, now);
+  const currentMaster = reads.find((read) => reigns(group, read));
+  if (currentMaster !== undefined && hasChanged(context, group, run, currentMaster, reads, now))
+    observe(context, group, run, currentMaster, reads, now);
 }
 
 const isMaster = ({ report }: ServerRead): boolean => report.role === 'master' && !report.loading;
 
-/** The process whose reign is known, still a master. */
+/** The process whose epoch is known, still a master. */
 const reigns = (group: BrokerGroup, read: ServerRead): boolean => {
-  const reign = group.reigns.at(-1);
-  return isMaster(read) && read.replica === reign?.master && read.report.incarnation === reign.incarnation;
+  const epochRecord = group.reigns.at(-1);
+  return isMaster(read) && read.replica === epochRecord?.master && read.report.incarnation === epochRecord.incarnation;
 };
 
 /** The only one; of several, the only one that others follow. */
@@ -67,7 +67,7 @@ function soleMaster(masters: readonly ServerRead[]): ServerRead | null {
 
 /**
  * Who reigns instead. As long as the known master does, nobody: whoever else calls itself one has been forgotten, or is
- * about to be turned round. Its own restart is a new reign once it was judged as what it is, a death.
+ * about to be turned round. Its own restart is a new epoch once it was judged as what it is, a death.
  */
 function successorIn(group: BrokerGroup, run: GroupRun, reads: readonly ServerRead[]): ServerRead | null {
   if (reads.some((read) => reigns(group, read))) return null;
@@ -154,7 +154,7 @@ function observe(
   const { rule, degraded } = ruleOf(group, replica, members);
   const next = group.phase.kind === 'active' ? epoch(group.epoch + 1) : group.phase.epoch;
   const names = members.map((member) => member.replica).join(', ');
-  const detail = `${replica} is seen to reign at offset ${report.offset}, followed by ${names || 'nobody'}`;
+  const detail = `${replica} is seen as master at offset ${report.offset}, followed by ${names || 'nobody'}`;
   context.log('info', 'group.observed', { group: group.key, detail });
   context.propose(
     run,

@@ -36,8 +36,8 @@ const ROOM_MARK_LEVEL = 4;
 /** An adoption counts as its operator's request for this long. `group add` waits half of it. */
 export const ADOPTION_REQUEST_MS = 120_000;
 
-/** The tier that steers. `claim` says why it may replace the mark of another tier, provided that one is gone. */
-export type SteeringTier = { readonly id: string; readonly claim: 'adoption' | 'restore' | null };
+/** The tier that controls. `claim` says why it may replace the mark of another tier, provided that one is gone. */
+export type ControllingTier = { readonly id: string; readonly claim: 'adoption' | 'restore' | null };
 
 /** What a driver has to know to log in at one server. */
 export type ServerAccounts = {
@@ -56,7 +56,7 @@ export type ServerAccounts = {
   /** Left out below {@link ROOM_MARK_LEVEL}. */
   readonly marksRoom?: boolean | undefined;
   /** Left out below {@link IDENTITY_LEVEL}. */
-  readonly tier?: SteeringTier | undefined;
+  readonly tier?: ControllingTier | undefined;
 };
 
 export const accountsVersionOf = ({ featureLevel }: Pick<MetadataState, 'featureLevel'>): AccountsVersion =>

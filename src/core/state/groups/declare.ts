@@ -23,7 +23,7 @@ import {
   groupDeclarationShape,
   type MetadataState,
   type MutableMetadata,
-  restoredReignsSchema,
+  restoredEpochsSchema,
   type Site,
 } from '../state.ts';
 import {
@@ -41,7 +41,7 @@ import { checkMasterName, FROM_SENTINELS_LEVEL, takeoverTermsSchema } from './fr
 import { refuseUnknownReplica, requireGroup } from './group-changes.ts';
 import { beginRelease, recordsAtAdoption } from './releases.ts';
 import { RESTARTS_LEVEL } from './restart-state.ts';
-import { changeText, groupChangeShape, PATIENCE_LEVEL, settingsAfter } from './settings.ts';
+import { changeText, groupChangeShape, BUSY_TIMEOUT_LEVEL, settingsAfter } from './settings.ts';
 import { USERS_LEVEL, userRecordSchema } from './user-record.ts';
 
 /** Declares a broker group. It starts fenced for its first epoch (adoption), with the history record of that. */
@@ -50,7 +50,7 @@ const groupAddSchema = z.strictObject({
   key: groupKeySchema,
   capabilities: capabilitiesSchema,
   ...groupDeclarationShape,
-  restored: restoredReignsSchema.optional(),
+  restored: restoredEpochsSchema.optional(),
   users: userRecordSchema.optional(),
   ...asFoundShape,
   recordId: recordIdSchema,
@@ -216,8 +216,8 @@ export function checkGroupAdd(store: MetadataState, command: GroupAdd): Result<n
 const adoptionText = ({ watchOnly, replicas }: GroupAdd): string =>
   watchOnly ? `${replicas.length} replicas are watched` : `adoption of ${replicas.length} replicas`;
 
-/** A group before its first reign. */
-const unreigned = {
+/** A group before its first epoch. */
+const withoutEpoch = {
   master: null,
   syncSets: [],
   reigns: [],
@@ -242,7 +242,7 @@ export function groupAdd(store: MutableMetadata, command: GroupAdd): Result<null
         ? { ...replica, incarnation: null }
         : beingAdopted(store, replica),
     ),
-    ...unreigned,
+    ...withoutEpoch,
     epoch: store.restoredEpoch,
     phase: { kind: 'fencing', epoch: first, reason, recordId, preferred: preferredMaster, unsafe: false },
   };
@@ -331,7 +331,7 @@ function groupSet(store: MutableMetadata, command: GroupSet): Result<null> {
 }
 
 /**
- * Ends watch-only. The reigns and sync sets that were seen prove nothing, because pollux did not steer them. So the group is
+ * Ends watch-only. The epochs and sync sets that were seen prove nothing, because pollux did not control them. So the group is
  * adopted like one that was just declared. Only its epochs go on, because history and clients know them.
  */
 const groupTakeSchema = z.strictObject({
@@ -353,7 +353,7 @@ export function checkGroupTake(store: MetadataState, command: GroupTake): Result
   if (!found.ok) return found;
   const group = found.value;
   if (!group.watchOnly) {
-    return refused('invalidRequest', `${group.key} is not watch-only; pollux steers it already.`, {
+    return refused('invalidRequest', `${group.key} is not watch-only; pollux controls it already.`, {
       field: 'key',
     });
   }
@@ -385,7 +385,7 @@ export function groupTake(store: MutableMetadata, command: GroupTake): Result<nu
     watchOnly: false,
     ...(command.users === undefined ? {} : { users: command.users }),
     replicas: group.replicas.map((replica) => beingAdopted(store, replica)),
-    ...unreigned,
+    ...withoutEpoch,
     epoch: store.restoredEpoch,
     phase: { kind: 'fencing', epoch: first, reason, recordId, preferred: preferredMaster, unsafe: false },
   });
@@ -415,7 +415,7 @@ export const DECLARATION_COMMANDS = [
       restored: 2,
       'restored.retained': RESTARTS_LEVEL,
       usersIn: AS_FOUND_LEVEL,
-      patienceMs: PATIENCE_LEVEL,
+      patienceMs: BUSY_TIMEOUT_LEVEL,
       users: USERS_LEVEL,
       asFound: AS_FOUND_LEVEL,
       includes: AS_FOUND_LEVEL,
@@ -424,7 +424,7 @@ export const DECLARATION_COMMANDS = [
   }),
   groupCommandRule(groupRemoveSchema, groupRemove, 'routes', { fields: { releasedWallMs: AS_FOUND_LEVEL } }),
   groupCommandRule(groupSetSchema, groupSet, 'routes', {
-    fields: { usersIn: AS_FOUND_LEVEL, patienceMs: PATIENCE_LEVEL },
+    fields: { usersIn: AS_FOUND_LEVEL, patienceMs: BUSY_TIMEOUT_LEVEL },
   }),
   groupCommandRule(groupTakeSchema, groupTake, 'phase', {
     fields: { users: USERS_LEVEL, asFound: AS_FOUND_LEVEL, terms: FROM_SENTINELS_LEVEL },

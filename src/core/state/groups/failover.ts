@@ -21,7 +21,7 @@ import {
   historyCandidateSchema,
   type MetadataState,
   type MutableMetadata,
-  type Reign,
+  type EpochRecord,
   type Replica,
   replicaIncarnationSchema,
   type SyncSet,
@@ -72,7 +72,7 @@ type Promoting = Extract<GroupPhase, { kind: 'promoting' }>;
 type Branch = { readonly epoch: number; readonly lineage: AbortedPromotion['lineage'] };
 
 /**
- * The group's aborted promotions once another fencing ends the phase under way. They are kept until the next reign is
+ * The group's aborted promotions once another fencing ends the phase under way. They are kept until the next epoch is
  * active, because a candidate may have been made a master all the same. A failover has to know which process that was, where
  * its stream branched off, and whom it let in.
  */
@@ -100,16 +100,16 @@ export const withBranches = (
   }));
 
 /**
- * The group's reigns once `reign`, out of `phase`, is the newest. Aborted promotions that its stream runs through become
+ * The group's reigns once `epochRecord`, out of `phase`, is the newest. Aborted promotions that its stream runs through become
  * short reigns; all others leave the history. Where it is not known what its stream goes on from, no older place can be
  * compared with it, and the history begins with it.
  */
-export function reignsWith(
+export function epochRecordsWith(
   group: Pick<BrokerGroup, 'reigns' | 'givenUp'>,
   phase: Promoting,
-  reign: Reign,
-): Reign[] {
-  const chain = [reign];
+  epochRecord: EpochRecord,
+): EpochRecord[] {
+  const chain = [epochRecord];
   let before = phase.cutEpoch;
   for (const promotion of group.givenUp.toReversed()) {
     if (promotion.epoch !== before || promotion.lineage === null) continue;
@@ -118,12 +118,12 @@ export function reignsWith(
     before = promotion.cutEpoch;
   }
   const isKnown = group.reigns.some((known) => known.epoch === before);
-  return [...(isKnown ? group.reigns : []), ...chain].slice(-LIMITS.reignsPerGroup);
+  return [...(isKnown ? group.reigns : []), ...chain].slice(-LIMITS.epochsPerGroup);
 }
 
 /**
- * FENCING(e+1): from this commit on, nothing may be done that helps an earlier reign to acknowledge writes. The group keeps
- * `epoch` and `master` of its last active reign until the next is activated.
+ * FENCING(e+1): from this commit on, nothing may be done that helps an earlier epoch to acknowledge writes. The group keeps
+ * `epoch` and `master` of its last active epoch until the next is activated.
  */
 const groupFenceSchema = z.strictObject({
   type: z.literal('group.fence'),
@@ -256,7 +256,7 @@ function groupFence(store: MutableMetadata, command: GroupFence): Result<null> {
 
 /**
  * PROMOTE(e+1): who becomes master, as which process, from which offset, and who may acknowledge beside it. The rules
- * of earlier reigns stay in force until they are settled, so that a promotion that fails leaves all of them standing.
+ * of earlier epochs stay in force until they are settled, so that a promotion that fails leaves all of them standing.
  */
 const groupPromoteSchema = z.strictObject({
   type: z.literal('group.promote'),
@@ -288,7 +288,7 @@ type GroupPromote = Replicated<typeof groupPromoteSchema>;
 type Fencing = Extract<GroupPhase, { kind: 'fencing' }>;
 
 /**
- * The last line of defence of the promise: on the lineage of the last reign, an offset below the floor lacks writes
+ * The last line of defence of the promise: on the lineage of the last epoch, an offset below the floor lacks writes
  * that an acknowledging set is known to hold. Where the rule in force asks for no acknowledgement at all, nothing was
  * promised; an unsafe fence is an operator's word that the loss is accepted.
  */
@@ -330,7 +330,7 @@ function checkPlace(group: BrokerGroup, command: GroupPromote): Result<null> {
   const { cutEpoch, branches } = command;
   const knows = (number: number): boolean => group.givenUp.some(({ epoch }) => epoch === number);
   if (cutEpoch !== null && !knows(cutEpoch) && !group.reigns.some(({ epoch }) => epoch === cutEpoch)) {
-    return refused('invalidRequest', `${group.key} remembers no reign or promotion ${cutEpoch}.`, {
+    return refused('invalidRequest', `${group.key} remembers no epoch or promotion ${cutEpoch}.`, {
       field: 'cutEpoch',
     });
   }
@@ -348,8 +348,8 @@ function checkOpen(
   phase: Fencing,
   command: GroupPromote,
 ): Result<null> {
-  const reign = group.reigns.at(-1);
-  const goesOn = reign?.master === command.candidate && reign.incarnation === command.incarnation;
+  const epochRecord = group.reigns.at(-1);
+  const goesOn = epochRecord?.master === command.candidate && epochRecord.incarnation === command.incarnation;
   const site = findReplica(group, command.candidate)?.site;
   if (goesOn || site === undefined || !closedSites(state, phase.reason).has(site)) return accepted(null);
   return refused(
@@ -438,7 +438,7 @@ function groupPromote(store: MutableMetadata, command: GroupPromote): Result<nul
 
 /**
  * ACTIVE(e+1, lineage): the candidate reigns. Offsets continue over a promotion, so the floor stays what it was. Only an
- * unsafe cut below the floor lowers it to the cut, because what lies beyond was written in a reign that is over.
+ * unsafe cut below the floor lowers it to the cut, because what lies beyond was written in an epoch that is over.
  */
 const groupActivateSchema = z.strictObject({
   type: z.literal('group.activate'),
@@ -477,7 +477,7 @@ function groupActivate(store: MutableMetadata, command: GroupActivate): Result<n
   }
   const { epoch, reason, candidate, incarnation, cut, recordId } = phase;
   const floorSinks = cut < group.floor;
-  const reign: Reign = { epoch, master: candidate, incarnation, lineage: command.lineage, cut };
+  const epochRecord: EpochRecord = { epoch, master: candidate, incarnation, lineage: command.lineage, cut };
   store.groups.set(group.key, {
     ...group,
     epoch,
@@ -486,7 +486,7 @@ function groupActivate(store: MutableMetadata, command: GroupActivate): Result<n
       replica.id === candidate ? { ...replica, incarnation } : replica,
     ),
     phase: { kind: 'active' },
-    reigns: reignsWith(group, phase, reign),
+    reigns: epochRecordsWith(group, phase, epochRecord),
     givenUp: [],
     floor: floorSinks ? cut : group.floor,
     cooldown: startsCooldown(reason) ? { recordId, sinceWallMs: command.wallMs } : null,

@@ -25,12 +25,12 @@ export const refuseUnknownReplica = (group: BrokerGroup, id: ReplicaId, field: s
 export const refuseStale = (group: BrokerGroup, found: string, expected: string): Refused =>
   refused('staleEpoch', `${group.key}: ${found}, expected ${expected}.`, { expected });
 
-/** Nothing is steered where pollux only watches, so nothing is committed either that would have it steered. */
+/** Nothing is controlled where pollux only watches, so nothing is committed either that would have it controlled. */
 export const refuseWatchOnly = (group: BrokerGroup): Refused =>
   refused('watchOnly', `${group.key} is watch-only; \`${commandFor(group, 'group take')}\` takes it over.`);
 
-/** Refuses unless the reign of that epoch is active and undisturbed. */
-export function requireReign(group: BrokerGroup, wanted: number): Result<null> {
+/** Refuses unless the epoch of that epoch is active and undisturbed. */
+export function requireEpoch(group: BrokerGroup, wanted: number): Result<null> {
   if (wanted !== group.epoch) return refuseStale(group, `epoch ${wanted}`, `epoch ${group.epoch}`);
   if (group.phase.kind === 'active') return accepted(null);
   return refused('notActive', `${group.key} is ${group.phase.kind} for epoch ${group.phase.epoch}.`);

@@ -1,4 +1,4 @@
-/** What is told of a broker group without steering it: the reigns of a watch-only group, and an operator's acknowledgement. */
+/** What is told of a broker group without control it: the epochs of a watch-only group, and an operator's acknowledgement. */
 import { z } from 'zod';
 import { MAX_EPOCH } from '../../primitives/identifiers.ts';
 import { LIMITS } from '../../primitives/limits.ts';
@@ -34,7 +34,7 @@ import {
 } from './group-changes.ts';
 
 /**
- * What a watch-only group was seen to be: who reigns, as which process, and who holds its data. Another tool steers the group
+ * What a watch-only group was seen to be: who reigns, as which process, and who holds its data. Another tool controls the group
  * without asking pollux, so this is committed afterwards. It binds nobody, but pollux judges the group by it.
  */
 const groupObserveSchema = z.strictObject({
@@ -54,14 +54,14 @@ const groupObserveSchema = z.strictObject({
 });
 type GroupObserve = Replicated<typeof groupObserveSchema>;
 
-/** The reign that is known already. */
+/** The epoch that is known already. */
 function goesOn({ phase, epoch, reigns }: BrokerGroup, command: GroupObserve): boolean {
-  const reign = reigns.at(-1);
+  const epochRecord = reigns.at(-1);
   return (
     phase.kind === 'active' &&
     command.epoch === epoch &&
-    reign?.master === command.master &&
-    reign.incarnation === command.incarnation
+    epochRecord?.master === command.master &&
+    epochRecord.incarnation === command.incarnation
   );
 }
 
@@ -75,7 +75,7 @@ function checkObservation(
   if (!group.watchOnly) {
     return refused(
       'invalidRequest',
-      `${group.key} is steered by pollux; its master is whom pollux promotes.`,
+      `${group.key} is controlled by pollux; its master is whom pollux promotes.`,
     );
   }
   if (!goesOn(group, command)) {
@@ -153,7 +153,7 @@ function groupObserve(store: MutableMetadata, command: GroupObserve): Result<nul
     ],
     reigns: isKnown
       ? group.reigns
-      : [...group.reigns, { epoch, master, incarnation, lineage, cut }].slice(-LIMITS.reignsPerGroup),
+      : [...group.reigns, { epoch, master, incarnation, lineage, cut }].slice(-LIMITS.epochsPerGroup),
   });
   return accepted(null);
 }

@@ -5,7 +5,7 @@ import type { ReplicaId } from '../../primitives/identifiers.ts';
 import { masterOf } from '../queries.ts';
 import type { BrokerGroup, Release } from '../state.ts';
 import type { IncludedUsers, ServerAsFound } from './as-found.ts';
-import type { ReleaseOrder } from './file-steering.ts';
+import type { ReleaseOrder } from './control-by-file.ts';
 import { asFoundOf, includedUsersOf } from './releases.ts';
 import { retainedOf } from './restarts.ts';
 
@@ -21,9 +21,9 @@ function roleOf(group: BrokerGroup, id: ReplicaId): ReleaseOrder['role'] {
   if (retainedOf(group).includes(id)) return { kind: 'unchanged' };
   const { phase, reigns, restored } = group;
   const master = masterOf(group);
-  const reign = reigns.at(-1);
-  if (phase.kind === 'active' && master !== null && master.id !== id && reign !== undefined)
-    return { kind: 'slave', masterAddress: master.endpoints.replication, lineage: reign.lineage };
+  const epochRecord = reigns.at(-1);
+  if (phase.kind === 'active' && master !== null && master.id !== id && epochRecord !== undefined)
+    return { kind: 'slave', masterAddress: master.endpoints.replication, lineage: epochRecord.lineage };
   const isBeingAdopted = phase.kind === 'fencing' && phase.reason === 'adoption' && restored === undefined;
   const found = asFoundOf(group, id);
   // After an aborted promotion another server may have taken writes.

@@ -2,7 +2,7 @@
 import { z } from 'zod';
 import { incarnationSchema, replicaIdSchema } from '../state-parts.ts';
 import { serverAsFoundSchema } from './as-found.ts';
-import { releaseOrderSchema } from './file-steering.ts';
+import { releaseOrderSchema } from './control-by-file.ts';
 import { settingValuesSchema } from './server-notes-state.ts';
 import { serverUsersSchema } from './user-record.ts';
 

@@ -35,7 +35,7 @@ import {
   refuseUnknownReplica,
   refuseWatchOnly,
   requireGroup,
-  requireReign,
+  requireEpoch,
 } from './group-changes.ts';
 import { releaseOrder } from './release-plan.ts';
 import { asFoundOf, isSameServer } from './releases.ts';
@@ -141,7 +141,7 @@ export function afterAdd(
 ): Result<BrokerGroup> {
   const { replaces } = preparation;
   const refusal = [
-    requireReign(group, group.epoch),
+    requireEpoch(group, group.epoch),
     replaces === null ? accepted(null) : checkSlave(group, replaces, 'replaces'),
     checkPlace(state, group, server),
   ].find((checked) => !checked.ok);
@@ -224,7 +224,7 @@ export function afterOrder(
       `${id} is being ${replica.leaving ? 'removed' : 'added'}. This shows how far it is: ${commandFor(group, 'group show')}`,
     );
   if (order === 'resume') return accepted(withReplica(group, id, ({ drainedBy: _ended, ...rest }) => rest));
-  for (const checked of [requireReign(group, group.epoch), checkSlave(group, id, 'replica')])
+  for (const checked of [requireEpoch(group, group.epoch), checkSlave(group, id, 'replica')])
     if (!checked.ok) return checked;
   return accepted(
     withReplica(group, id, (one) =>

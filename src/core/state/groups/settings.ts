@@ -4,7 +4,7 @@
  * later is `.optional()` in both shapes, because older logs and snapshots lack it.
  */
 import { z } from 'zod';
-import { DEFAULT_PATIENCE_MS, GROUP_DEFAULTS, LIMITS } from '../../primitives/limits.ts';
+import { DEFAULT_BUSY_TIMEOUT_MS, GROUP_DEFAULTS, LIMITS } from '../../primitives/limits.ts';
 import { accepted, type Result, refused } from '../../primitives/refusal.ts';
 import { detectionMsSchema, onShortageSchema, type Replicated } from '../state-parts.ts';
 import { usersInSchema } from './as-found.ts';
@@ -13,10 +13,10 @@ const writePolicySchema = z.enum(['async', 'any-one', 'majority', 'cross-idc', '
 
 const timeFenceSecondsSchema = z.int().min(0).max(LIMITS.timeFenceSeconds);
 const cooldownMsSchema = z.int().min(0).max(LIMITS.longestCooldownMs);
-const patienceMsSchema = z.int().min(LIMITS.shortestDetectionMs).max(LIMITS.longestPatienceMs);
+const busyTimeoutMsSchema = z.int().min(LIMITS.shortestDetectionMs).max(LIMITS.longestBusyTimeoutMs);
 
 /** The feature level from which a group can have `patienceMs`. */
-export const PATIENCE_LEVEL = 4;
+export const BUSY_TIMEOUT_LEVEL = 4;
 
 export const groupSettingsShape = {
   policy: writePolicySchema,
@@ -26,7 +26,7 @@ export const groupSettingsShape = {
   /** Silence after which the master is suspected. */
   detectionMs: detectionMsSchema,
   /** How long a master may be busy: its host accepts connections, and the server does not answer. */
-  patienceMs: patienceMsSchema.optional(),
+  patienceMs: busyTimeoutMsSchema.optional(),
   /** How long the group is left alone after an automatic failover; 0: not at all. */
   cooldownMs: cooldownMsSchema,
   usersIn: usersInSchema.optional(),
@@ -38,7 +38,7 @@ export const groupChangeShape = {
   onShortage: onShortageSchema.nullable(),
   timeFenceSeconds: timeFenceSecondsSchema.nullable(),
   detectionMs: detectionMsSchema.nullable(),
-  patienceMs: patienceMsSchema.optional(),
+  patienceMs: busyTimeoutMsSchema.optional(),
   cooldownMs: cooldownMsSchema.nullable(),
   usersIn: usersInSchema.optional(),
 } satisfies Record<keyof typeof groupSettingsShape, z.ZodType>;
@@ -50,7 +50,7 @@ export type GroupSettings = Replicated<typeof groupSettingsSchema>;
 type GroupChange = Replicated<typeof groupChangeSchema>;
 
 /** How long a group waits for a master that does not serve. */
-export type Patience = {
+export type BusyTimeout = {
   /** Its host is there, and it does not answer. */
   readonly busyMs: number;
   /** It answers, and cannot serve. */
@@ -63,21 +63,21 @@ export type Patience = {
  * A detection time that somebody has chosen holds for every kind of silence, unless a patience is set too. Released
  * clients fill the default in, so only another value counts as chosen.
  */
-export function patienceOf({
+export function busyTimeoutOf({
   detectionMs,
   patienceMs,
-}: Pick<GroupSettings, 'detectionMs' | 'patienceMs'>): Patience {
+}: Pick<GroupSettings, 'detectionMs' | 'patienceMs'>): BusyTimeout {
   const isChosen = detectionMs !== GROUP_DEFAULTS.detectionMs;
   return {
-    busyMs: Math.max(detectionMs, patienceMs ?? (isChosen ? detectionMs : DEFAULT_PATIENCE_MS)),
-    unableMs: Math.max(detectionMs, patienceMs ?? DEFAULT_PATIENCE_MS),
+    busyMs: Math.max(detectionMs, patienceMs ?? (isChosen ? detectionMs : DEFAULT_BUSY_TIMEOUT_MS)),
+    unableMs: Math.max(detectionMs, patienceMs ?? DEFAULT_BUSY_TIMEOUT_MS),
     hurriesWhenGone: !isChosen,
   };
 }
 
 /** For requests that may reach a leader of an older release. */
-export const checkPatience = (featureLevel: number, patienceMs: number | undefined): Result<null> =>
-  patienceMs === undefined || featureLevel >= PATIENCE_LEVEL
+export const checkBusyTimeout = (featureLevel: number, patienceMs: number | undefined): Result<null> =>
+  patienceMs === undefined || featureLevel >= BUSY_TIMEOUT_LEVEL
     ? accepted(null)
     : refused('upgradeUnfinished', 'Run `pollux upgrade finish` before you give a group a patience.', {
         field: 'patienceMs',

@@ -1,4 +1,4 @@
-/** Sync sets of the running reign, and what is learned of the reign while it runs. */
+/** Sync sets of the running epoch, and what is learned of the epoch while it runs. */
 import { z } from 'zod';
 import { must } from '../../primitives/assert.ts';
 import type { SiteName } from '../../primitives/identifiers.ts';
@@ -37,14 +37,14 @@ import {
   refuseUnknownReplica,
   refuseWatchOnly,
   requireGroup,
-  requireReign,
+  requireEpoch,
   rulesThatStay,
   withIncarnations,
 } from './group-changes.ts';
 import { SERVER_CHANGES_LEVEL } from './server-change-state.ts';
 
 /**
- * A new sync set of the running reign. It joins the rules in force before anyone may acknowledge under it; the older
+ * A new sync set of the running epoch. It joins the rules in force before anyone may acknowledge under it; the older
  * ones leave by `group.settleRules`, once nobody can acknowledge under them any more.
  */
 const groupChangeSyncSetSchema = z.strictObject({
@@ -62,8 +62,8 @@ const groupChangeSyncSetSchema = z.strictObject({
 type GroupChangeSyncSet = Replicated<typeof groupChangeSyncSetSchema>;
 
 function checkChange(group: BrokerGroup, command: GroupChangeSyncSet): Result<readonly Replica[]> {
-  const reign = requireReign(group, command.epoch);
-  if (!reign.ok) return reign;
+  const epochRecord = requireEpoch(group, command.epoch);
+  if (!epochRecord.ok) return epochRecord;
   const version = activeSyncSet(group)?.version ?? 0;
   if (command.expectedVersion !== version) {
     return refuseStale(group, `sync set ${command.expectedVersion}`, `sync set ${version}`);
@@ -76,7 +76,7 @@ function checkChange(group: BrokerGroup, command: GroupChangeSyncSet): Result<re
   const { master } = group;
   if (master === null) return refused('notActive', `${group.key} never had a master.`);
   if (command.incarnations.some(({ replica }) => replica === master)) {
-    return refused('invalidRequest', `${master} is the master; as another process its reign would be over.`, {
+    return refused('invalidRequest', `${master} is the master; as another process its epoch would be over.`, {
       field: 'incarnations',
     });
   }
@@ -106,7 +106,7 @@ function groupChangeSyncSet(store: MutableMetadata, command: GroupChangeSyncSet)
   return accepted(null);
 }
 
-/** Changes of a reign are kept in the record that it began with, as long as that has room. */
+/** Changes of an epoch are kept in the record that it began with, as long as that has room. */
 function recordChange(
   store: MutableMetadata,
   group: BrokerGroup,
@@ -126,7 +126,7 @@ function recordChange(
 }
 
 /**
- * Ends the force of older sync sets, only while the reign is active. During a failover every rule that could have acknowledged
+ * Ends the force of older sync sets, only while the epoch is active. During a failover every rule that could have acknowledged
  * must be met, so a command that arrives late is refused.
  */
 const groupSettleRulesSchema = z.strictObject({
@@ -141,8 +141,8 @@ function groupSettleRules(store: MutableMetadata, command: GroupSettleRules): Re
   const found = requireGroup(store, command.key);
   if (!found.ok) return found;
   const group = found.value;
-  const reign = requireReign(group, command.epoch);
-  if (!reign.ok) return reign;
+  const epochRecord = requireEpoch(group, command.epoch);
+  if (!epochRecord.ok) return epochRecord;
   const last = activeSyncSet(group)?.version ?? 0;
   if (command.keepFrom > last) {
     return refused('invalidRequest', `${group.key} has sync sets up to version ${last}.`, {
@@ -156,7 +156,7 @@ function groupSettleRules(store: MutableMetadata, command: GroupSettleRules): Re
 }
 
 /**
- * Members of the newest sync set that were seen to hold everything of the reigns before it. That stays true in every
+ * Members of the newest sync set that were seen to hold everything of the epochs before it. That stays true in every
  * phase, so it is accepted in every phase; epoch and version say which set is meant.
  */
 const groupMarkCaughtUpSchema = z.strictObject({
@@ -208,8 +208,8 @@ function groupMarkLeaving(
   const found = requireGroup(store, key);
   if (!found.ok) return found;
   const group = found.value;
-  const reign = requireReign(group, epoch);
-  if (!reign.ok) return reign;
+  const epochRecord = requireEpoch(group, epoch);
+  if (!epochRecord.ok) return epochRecord;
   const last = activeSyncSet(group);
   if (last?.version !== version || last.leaving !== undefined)
     return refuseStale(group, `sync set ${version}`, 'the newest one, which nobody leaves yet');
@@ -246,15 +246,15 @@ function groupRaiseFloor(store: MutableMetadata, command: GroupRaiseFloor): Resu
   const found = requireGroup(store, command.key);
   if (!found.ok) return found;
   const group = found.value;
-  const reign = requireReign(group, command.epoch);
-  if (!reign.ok) return reign;
+  const epochRecord = requireEpoch(group, command.epoch);
+  if (!epochRecord.ok) return epochRecord;
   if (command.floor > group.floor) store.groups.set(group.key, { ...group, floor: command.floor });
   return accepted(null);
 }
 
 /**
- * The master of the running reign goes on under another replication id. That happens when somebody ordered it to fail over,
- * without pollux, and the target did not let it in. It is still the same process with all its data. So the reign goes on as a
+ * The master of the running epoch goes on under another replication id. That happens when somebody ordered it to fail over,
+ * without pollux, and the target did not let it in. It is still the same process with all its data. So the epoch goes on as a
  * further one of the same epoch, which began where the new id did.
  */
 const groupNoteLineageSchema = z.strictObject({
@@ -272,20 +272,20 @@ function groupNoteLineage(store: MutableMetadata, command: GroupNoteLineage): Re
   const found = requireGroup(store, command.key);
   if (!found.ok) return found;
   const group = found.value;
-  const running = requireReign(group, command.epoch);
+  const running = requireEpoch(group, command.epoch);
   if (!running.ok) return running;
-  const reign = must(group.reigns.at(-1), 'an active group has a reign');
-  if (reign.incarnation !== command.incarnation)
-    return refuseStale(group, `process ${command.incarnation}`, reign.incarnation);
-  if (reign.lineage !== command.formerLineage)
-    return refuseStale(group, `lineage ${command.formerLineage}`, reign.lineage);
-  if (command.cut < reign.cut) {
-    return refused('invalidRequest', `${group.key}: the reign began at ${reign.cut}.`, { field: 'cut' });
+  const epochRecord = must(group.reigns.at(-1), 'an active group has an epoch');
+  if (epochRecord.incarnation !== command.incarnation)
+    return refuseStale(group, `process ${command.incarnation}`, epochRecord.incarnation);
+  if (epochRecord.lineage !== command.formerLineage)
+    return refuseStale(group, `lineage ${command.formerLineage}`, epochRecord.lineage);
+  if (command.cut < epochRecord.cut) {
+    return refused('invalidRequest', `${group.key}: the epoch began at ${epochRecord.cut}.`, { field: 'cut' });
   }
   const { lineage, cut } = command;
   store.groups.set(group.key, {
     ...group,
-    reigns: [...group.reigns, { ...reign, lineage, cut }].slice(-LIMITS.reignsPerGroup),
+    reigns: [...group.reigns, { ...epochRecord, lineage, cut }].slice(-LIMITS.epochsPerGroup),
   });
   return accepted(null);
 }

@@ -19,7 +19,7 @@ export const masterBrokerOf = (set: BrokerSet): Broker | null =>
  * Whether this broker may still believe that it is the master of its set, although another one is. It may where it lost id 0
  * by an election and has registered in no other role since, or where it is not registered at all.
  */
-export function claimsToReign(
+export function claimsToBeMaster(
   { registrations }: Pick<MetadataState, 'registrations'>,
   set: BrokerSet,
   { id, address }: Pick<Broker, 'id' | 'address'>,
@@ -29,13 +29,13 @@ export function claimsToReign(
   return registration?.name !== set.name || registration.brokerId === null;
 }
 
-export type Reign = { readonly brokerId: number; readonly epoch: number };
+export type EpochRecord = { readonly brokerId: number; readonly epoch: number };
 
 /** The last one before the one that runs, by another broker. */
-export function formerReign(
+export function formerMasterEpoch(
   { brokerSetHistory }: Pick<MetadataState, 'brokerSetHistory'>,
   { name, master, masterEpoch }: BrokerSet,
-): Reign | null {
+): EpochRecord | null {
   const record = brokerSetHistory.findLast(
     (kept) => kept.name === name && kept.masterEpoch < masterEpoch && kept.to !== null && kept.to !== master,
   );

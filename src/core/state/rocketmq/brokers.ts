@@ -114,7 +114,7 @@ function brokerSetApplyId(store: MutableMetadata, command: BrokerSetApplyId): Re
 
 /**
  * An operator removes brokers for good (1011), or a whole set. The listener has checked before whether one of them is alive.
- * The reigning master goes only with its whole set, and only where the operator insists. Brokers that still run then come
+ * The current master goes only with its whole set, and only where the operator insists. Brokers that still run then come
  * back by themselves, as a set that is adopted.
  */
 const brokerSetCleanSchema = z.strictObject({

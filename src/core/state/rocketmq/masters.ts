@@ -114,8 +114,8 @@ function lostBytesOf(store: MutableMetadata, set: BrokerSet, command: BrokerSetE
   return running === null || stepsDownSafely(store, running) ? 0n : null;
 }
 
-/** More changes of its sync state set than any reign sees. */
-const CHANGES_PER_REIGN = 65_536;
+/** More changes of its sync state set than any epoch sees. */
+const CHANGES_PER_EPOCH = 65_536;
 /** What is left to count up from there: the numbers are those of 32 bits. */
 const HIGHEST_LEAP = 2 ** 30;
 
@@ -125,7 +125,7 @@ const HIGHEST_LEAP = 2 ** 30;
  */
 function nextSyncStateSetEpoch(set: BrokerSet, { master, masterEpoch }: BrokerSetElect): number {
   const hadALifeBefore = set.brokers.get(master)?.registerCheckCode === null;
-  const leap = hadALifeBefore ? Math.min(masterEpoch * CHANGES_PER_REIGN, HIGHEST_LEAP) : 0;
+  const leap = hadALifeBefore ? Math.min(masterEpoch * CHANGES_PER_EPOCH, HIGHEST_LEAP) : 0;
   return Math.max(set.syncStateSetEpoch, leap) + 1;
 }
 
@@ -206,7 +206,7 @@ function brokerSetLoseMaster(store: MutableMetadata, command: BrokerSetLoseMaste
 
 /**
  * A broker was seen in an epoch above that of its set, which has no master: the next election will be above it. Where a
- * master reigns, only an election may go up, or two masters would reign in one epoch.
+ * master reigns, only an election may go up, or two masters would epoch in one epoch.
  */
 const brokerSetRaiseEpochSchema = z.strictObject({
   type: z.literal('brokerSet.raiseEpoch'),

@@ -74,7 +74,7 @@ export const homeOf = (
 export const hostsReplica = (group: BrokerGroup, idc: SiteName): boolean =>
   group.replicas.some(({ site }) => site === idc);
 
-/** Groups that an evacuation of this IDC has to move, or has to name because somebody else steers them. */
+/** Groups that an evacuation of this IDC has to move, or has to name because somebody else controls them. */
 export const groupsToEvacuate = (state: MetadataState, idc: SiteName): BrokerGroup[] =>
   [...state.groups.values()].filter((group) => masterOf(group)?.site === idc);
 

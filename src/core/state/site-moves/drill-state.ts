@@ -51,7 +51,7 @@ export const drillMoveSchema = z.strictObject({
   to: replicaIdSchema.nullable(),
   /** Tries so far, the one under way included. */
   attempts: countSchema,
-  /** Epoch of the reign that the last try was to end. */
+  /** Epoch of the epoch that the last try was to end. */
   epoch: epochSchema,
   detail: detailSchema,
   changedWallMs: wallMsSchema,

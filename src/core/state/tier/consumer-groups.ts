@@ -7,7 +7,7 @@ import { LIMITS } from '../../primitives/limits.ts';
 import { accepted, type Result, refused } from '../../primitives/refusal.ts';
 import { coversMember, type MemberPlace, pauseScopeText } from '../../streams/pauses.ts';
 import {
-  type ConsumerOrders,
+  type ConsumerAssignment,
   DEFAULT_RETRY_POLICY,
   type RetryPolicy,
 } from '../../streams/session-messages.ts';
@@ -66,7 +66,7 @@ export function termsOf(
   cluster: string,
   consumerGroup: string,
   member: MemberPlace,
-): Result<Omit<ConsumerOrders, 'queues'>> {
+): Result<Omit<ConsumerAssignment, 'queues'>> {
   const found = requireConsumerGroup(state, cluster, consumerGroup);
   if (!found.ok && state.refusesUndeclared) return found;
   const group: Partial<ConsumerGroup> = found.ok ? found.value : {};

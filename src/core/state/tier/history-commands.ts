@@ -3,7 +3,7 @@ import { z } from 'zod';
 import { LIMITS } from '../../primitives/limits.ts';
 import { accepted, type Result, refused } from '../../primitives/refusal.ts';
 import { commandRule } from '../command-rule.ts';
-import { requireGroup, requireReign } from '../groups/group-changes.ts';
+import { requireGroup, requireEpoch } from '../groups/group-changes.ts';
 import {
   historyCandidateSchema,
   keptTailSchema,
@@ -58,8 +58,8 @@ function historyNote(store: MutableMetadata, command: HistoryNote): Result<null>
   const found = requireGroup(store, command.key);
   if (!found.ok) return found;
   const group = found.value;
-  const reign = requireReign(group, command.epoch);
-  if (!reign.ok) return reign;
+  const epochRecord = requireEpoch(group, command.epoch);
+  if (!epochRecord.ok) return epochRecord;
   if (command.candidates.length > LIMITS.replicasPerGroup) {
     return refused('limitReached', `At most ${LIMITS.replicasPerGroup} candidates.`, { field: 'candidates' });
   }

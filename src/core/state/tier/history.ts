@@ -76,13 +76,13 @@ export function isNote<Kept extends Pick<HistoryRecord, 'outcome'>>(
   }
 }
 
-/** The newest note about the reign of `epoch`. */
+/** The newest note about the epoch of `epoch`. */
 export const findNote = (store: MetadataState, group: GroupKey, epoch: number): Note | null =>
   store.history.findLast(
     (record): record is Note => record.group === group && record.epoch === epoch && isNote(record),
   ) ?? null;
 
-/** The record of the move that the reign of `epoch` began with. */
+/** The record of the move that the epoch of `epoch` began with. */
 export const findMove = (store: MetadataState, group: GroupKey, epoch: number): HistoryRecord | null =>
   store.history.findLast((record) => record.group === group && record.epoch === epoch && !isNote(record)) ??
   null;

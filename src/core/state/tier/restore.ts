@@ -35,7 +35,7 @@ import {
 } from '../state-parts.ts';
 import { addChange, changeRecord, historyStep, withStep } from './history.ts';
 
-/** Servers refuse the steering user of a term below the newest that they have seen. */
+/** Servers refuse the control user of a term below the newest that they have seen. */
 export const lowestTerm = ({ restoredEpoch }: Pick<MetadataState, 'restoredEpoch'>): number =>
   restoredEpoch * LIMITS.countsPerRestoredEpoch;
 

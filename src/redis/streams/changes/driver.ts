@@ -4,15 +4,15 @@ import { accepted, type Result } from '../../../core/primitives/refusal.ts';
 import { findTopic, topicKey } from '../../../core/state/queries.ts';
 import type { Topic } from '../../../core/state/state.ts';
 import { type Catalog, sum } from '../catalog.ts';
-import { STREAM_LIMITS, type UpkeepTiming } from '../limits.ts';
+import { STREAM_LIMITS, type MaintenanceTiming } from '../limits.ts';
 import { type AccessSettings, MasterSession } from '../master-session.ts';
-import type { UpkeepPorts } from '../master-upkeep.ts';
+import type { MaintenancePorts } from '../master-maintenance.ts';
 import { workOn } from './phases.ts';
 import type { ChangingTopic } from './survey.ts';
 
-type Ports = UpkeepPorts & {
+type Ports = MaintenancePorts & {
   readonly settings: AccessSettings;
-  readonly timing: UpkeepTiming;
+  readonly timing: MaintenanceTiming;
   readonly catalog: Catalog;
 };
 
@@ -76,12 +76,12 @@ export class QueueChangeDriver {
 
   /** Goes through phases without a pause, because producers of an ordered topic wait in one of them. */
   async #advance({ cluster, name, queues }: Topic, run: Run): Promise<void> {
-    const { face, clock, timing, logger } = this.#ports;
+    const { nodeApi, clock, timing, logger } = this.#ports;
     run.dueAtMs = Number.POSITIVE_INFINITY;
     this.#stepsUnderWay += 1;
     let goesOn: Result<boolean> = accepted(true);
     while (goesOn.ok && goesOn.value && !this.#isClosed) {
-      const topic = findTopic(face.state(), cluster, name);
+      const topic = findTopic(nodeApi.state(), cluster, name);
       goesOn = isChanging(topic) ? await this.#step(topic, run) : accepted(false);
     }
     const failure = goesOn.ok ? null : goesOn.refusal.message;
@@ -100,14 +100,14 @@ export class QueueChangeDriver {
 
   /** True if the next phase can begin at once. */
   async #step(topic: ChangingTopic, run: Run): Promise<Result<boolean>> {
-    const { face, clock, timing, catalog } = this.#ports;
+    const { nodeApi, clock, timing, catalog } = this.#ports;
     const { cluster, name } = topic;
     const { sinceIndex } = topic.change;
     const nowMs = clock.now().monotonicMs;
     if (run.phase?.sinceIndex !== sinceIndex) run.phase = { sinceIndex, seenAtMs: nowMs };
     const next = await workOn({
       topic,
-      revision: { tierId: face.state().tierId ?? '', index: sinceIndex },
+      revision: { tierId: nodeApi.state().tierId ?? '', index: sinceIndex },
       declaredGroups: catalog.declaredFor(topic),
       sessionOf: (key) => this.#sessionOf(key),
       haveProducersChangedOver: nowMs - run.phase.seenAtMs >= timing.changeOverMs,
@@ -122,7 +122,7 @@ export class QueueChangeDriver {
       to: next.value,
       wallMs: clock.now().wallMs,
     } as const;
-    const committed = await face.submit({ type: 'propose', command });
+    const committed = await nodeApi.submit({ type: 'propose', command });
     return committed.ok ? accepted(next.value !== 'preparing') : committed;
   }
 

@@ -43,7 +43,7 @@ function questionIn(body: Buffer): Question | null {
 }
 
 function assign({ listener, request }: Call): Answer {
-  const state = listener.face.state();
+  const state = listener.nodeApi.state();
   // Nodes of an older release answer the same, so all members keep their former strategy until the upgrade is finished.
   if (state.featureLevel < GOVERNANCE_LEVEL) return notSupported(request.code);
   const question = questionIn(request.body);

@@ -54,7 +54,7 @@ export const getKeyValue: ListenerCommand = {
   code: REQUEST.getKvConfig,
   run: whileCurrent(({ listener, request: { fields } }) => {
     const [namespace = '', key = ''] = [fields.get('namespace'), fields.get('key')];
-    const value = listener.face.state().namespaces.get(namespace)?.get(key);
+    const value = listener.nodeApi.state().namespaces.get(namespace)?.get(key);
     return value === undefined
       ? failure(RESPONSE.queryNotFound, `No config item, Namespace: ${namespace} Key: ${key}`)
       : success({ value });
@@ -66,7 +66,7 @@ export const getKeyValues: ListenerCommand = {
   code: REQUEST.getKvListByNamespace,
   run: whileCurrent(({ listener, request }) => {
     const namespace = request.fields.get('namespace') ?? '';
-    const table = keyValueTable(listener.face.state().namespaces.get(namespace));
+    const table = keyValueTable(listener.nodeApi.state().namespaces.get(namespace));
     return table === null
       ? failure(RESPONSE.queryNotFound, `No config item, Namespace: ${namespace}`)
       : successBody(table);
@@ -178,7 +178,7 @@ export const updateNameServerConfiguration: ListenerCommand = {
 /** 1009. */
 export const updateControllerConfiguration: ListenerCommand = {
   code: REQUEST.updateControllerConfig,
-  run: ({ listener, request }) => answerUpdate(request.body, controllerProperties(listener.face.state())),
+  run: ({ listener, request }) => answerUpdate(request.body, controllerProperties(listener.nodeApi.state())),
 };
 
 /** 319. */
@@ -190,5 +190,5 @@ export const getNameServerConfiguration: ListenerCommand = {
 /** 1010. */
 export const getControllerConfiguration: ListenerCommand = {
   code: REQUEST.getControllerConfig,
-  run: ({ listener }) => showProperties(listener.options, controllerProperties(listener.face.state())),
+  run: ({ listener }) => showProperties(listener.options, controllerProperties(listener.nodeApi.state())),
 };

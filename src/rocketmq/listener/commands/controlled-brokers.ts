@@ -28,10 +28,10 @@ type Claim = SetNames & Pick<Broker, 'address'> & { readonly brokerId: number };
  * address. Null where no such heartbeats arrive here.
  */
 function livingHolder(
-  { face, knownBrokers }: Pick<ListenerView, 'face' | 'knownBrokers'>,
+  { nodeApi, knownBrokers }: Pick<ListenerView, 'nodeApi' | 'knownBrokers'>,
   { name, brokerId, address }: Claim,
 ): string | null {
-  for (const set of face.state().brokerSets.values()) {
+  for (const set of nodeApi.state().brokerSets.values()) {
     for (const broker of set.brokers.values()) {
       const isSelf = set.name === name && broker.id === brokerId;
       const isClaimed = isSelf ? broker.address !== address : broker.address === address;
@@ -75,13 +75,13 @@ export const registerControlledBroker: ListenerCommand = {
       address: address.value,
       site: brokerSite(call, address.value),
     };
-    if (!listener.gate.isCurrent() || !isKnown(listener.face.state(), registering)) {
+    if (!listener.gate.isCurrent() || !isKnown(listener.nodeApi.state(), registering)) {
       const holder = livingHolder(listener, registering);
       if (holder !== null) return failure(RESPONSE.controllerBrokerIdInvalid, holder);
       const done = await propose(listener, { type: 'brokerSet.registerBroker', ...registering });
       if (!done.ok) return controllerRefusal(done.refusal, REGISTER_CODES);
     }
-    return answerTo(listener.face.state(), registering);
+    return answerTo(listener.nodeApi.state(), registering);
   },
 };
 
@@ -118,7 +118,7 @@ export const getNextBrokerId: ListenerCommand = {
     const barrier = await readBarrier(listener);
     if (!barrier.ok) return controllerRefusal(barrier.refusal);
     const { cluster, name } = names.value;
-    const nextBrokerId = listener.face.state().brokerSets.get(name)?.nextBrokerId ?? FIRST_ID;
+    const nextBrokerId = listener.nodeApi.state().brokerSets.get(name)?.nextBrokerId ?? FIRST_ID;
     return success({ clusterName: cluster, brokerName: name, nextBrokerId });
   },
 };
@@ -171,7 +171,7 @@ function heartbeat(call: Call): NowOrLater<Answer> {
   if (!address.ok) return refusalAnswer(address.refusal);
   const broker = { ...names.value, address: address.value, channel: channel.id };
   if (!fields.has('brokerId')) {
-    const known = listener.face.state().registrations.get(address.value);
+    const known = listener.nodeApi.state().registrations.get(address.value);
     if (known !== undefined && known.name === names.value.name)
       listener.knownBrokers.heard({ ...broker, what: 'registered', brokerId: known.brokerId ?? 0 });
     return HEARD;
@@ -182,7 +182,7 @@ function heartbeat(call: Call): NowOrLater<Answer> {
       RESPONSE.controllerInvalidRequest,
       'brokerId is the id that the controller gave, at least 1',
     );
-  const set = listener.face.state().brokerSets.get(names.value.name);
+  const set = listener.nodeApi.state().brokerSets.get(names.value.name);
   // A running broker does not register with a set that is known. Yet it may be the master of one that waits to be adopted.
   if (set?.unproven === true && set.cluster === names.value.cluster && !set.brokers.has(brokerId)) {
     const claim = { ...names.value, brokerId, address: address.value, site: brokerSite(call, address.value) };

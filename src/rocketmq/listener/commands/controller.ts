@@ -5,8 +5,8 @@
 import { splitAddress } from '../../../core/primitives/address.ts';
 import { groupName } from '../../../core/primitives/identifiers.ts';
 import {
-  claimsToReign,
-  formerReign,
+  claimsToBeMaster,
+  formerMasterEpoch,
   masterBrokerOf,
 } from '../../../core/state/rocketmq/broker-set-queries.ts';
 import type { Broker, BrokerSet } from '../../../core/state/rocketmq/broker-set-state.ts';
@@ -64,7 +64,7 @@ export const electMaster: ListenerCommand = {
   run: async ({ listener, channel, request: { fields } }: Call): Promise<Answer> => {
     const brokerName = textIn(fields, 'brokerName');
     // Tools may leave the cluster out; the name alone is unique.
-    const known = listener.face.state().brokerSets.get(groupName(brokerName));
+    const known = listener.nodeApi.state().brokerSets.get(groupName(brokerName));
     const names = setNames(textIn(fields, 'clusterName') || (known?.cluster ?? ''), brokerName);
     if (!names.ok) return refusalAnswer(names.refusal);
     const asked = wholeIn(fields, 'brokerId') ?? NOT_DESIGNATED;
@@ -83,7 +83,7 @@ export const electMaster: ListenerCommand = {
         brokerId === null ? RESPONSE.controllerMasterNotAvailable : RESPONSE.controllerElectMasterFailed;
       return controllerRefusal(done.refusal, ELECTION_CODES, failed);
     }
-    const set = listener.face.state().brokerSets.get(names.value.name);
+    const set = listener.nodeApi.state().brokerSets.get(names.value.name);
     if (set === undefined || set.master === null)
       return failure(RESPONSE.controllerElectMasterFailed, 'the broker set has no master');
     // A success of its own kind: the master stays, and brokers read the same fields and body.
@@ -119,7 +119,7 @@ export const alterSyncStateSet: ListenerCommand = {
     const [masterBrokerId, masterEpoch] = [wholeIn(fields, 'masterBrokerId'), wholeIn(fields, 'masterEpoch')];
     if (masterBrokerId === null || masterEpoch === null)
       return failure(RESPONSE.controllerInvalidRequest, 'masterBrokerId and masterEpoch are needed');
-    const cluster = listener.face.state().brokerSets.get(name)?.cluster;
+    const cluster = listener.nodeApi.state().brokerSets.get(name)?.cluster;
     if (cluster === undefined) return failure(FAILED, `no broker set ${name} is known`);
     const done = await askLeader(listener, {
       kind: 'alterSyncStateSet',
@@ -130,7 +130,7 @@ export const alterSyncStateSet: ListenerCommand = {
       ...wanted.value,
     });
     if (!done.ok) return controllerRefusal(done.refusal, {}, FAILED);
-    const set = listener.face.state().brokerSets.get(name);
+    const set = listener.nodeApi.state().brokerSets.get(name);
     if (set === undefined) return failure(FAILED, `the broker set ${name} was cleaned away`);
     if (set.master !== masterBrokerId || set.masterEpoch !== masterEpoch)
       return failure(
@@ -158,12 +158,12 @@ function mayBeOf(broker: Broker, host: string, { brokers }: BrokerSet): boolean 
  * so no connection is kept from it for ever.
  */
 function stoppingAnswer({ listener, channel }: Call, set: BrokerSet): Answer | null {
-  const state = listener.face.state();
+  const state = listener.nodeApi.state();
   const said = listener.knownBrokers.saidOn(channel.id, set.name);
   // Before its first heartbeat a connection does not show which broker it belongs to.
-  const { brokerId, epoch } = said ?? formerReign(state, set) ?? NONE;
+  const { brokerId, epoch } = said ?? formerMasterEpoch(state, set) ?? NONE;
   const old = set.brokers.get(brokerId);
-  if (old === undefined || epoch >= set.masterEpoch || !claimsToReign(state, set, old)) return null;
+  if (old === undefined || epoch >= set.masterEpoch || !claimsToBeMaster(state, set, old)) return null;
   if (said === null && !mayBeOf(old, channel.host, set)) return null;
   // A guess may name the wrong epoch, so it does not count as the answer that a known old master has to get.
   const given = said === null ? listener.stoppedByGuess : listener.stopped;
@@ -180,7 +180,7 @@ function stoppingAnswer({ listener, channel }: Call, set: BrokerSet): Answer | n
 function notePoll({ listener, channel }: Call, { cluster, name, brokers }: BrokerSet): void {
   const address = brokers.get(listener.knownBrokers.saidOn(channel.id, name)?.brokerId ?? NO_BROKER)?.address;
   if (address !== undefined)
-    listener.face.brokerHeard({ cluster, name, address, channel: channel.id, what: 'polled' });
+    listener.nodeApi.brokerHeard({ cluster, name, address, channel: channel.id, what: 'polled' });
 }
 
 /** 1004: who the master of a set is. Every broker asks, by default every five seconds, in case it missed a role change. */
@@ -188,7 +188,7 @@ export const getReplicaInfo: ListenerCommand = {
   code: REQUEST.controllerGetReplicaInfo,
   run: whileCurrent((call) => {
     const name = groupName(textIn(call.request.fields, 'brokerName'));
-    const set = call.listener.face.state().brokerSets.get(name);
+    const set = call.listener.nodeApi.state().brokerSets.get(name);
     if (set === undefined) {
       return failure(RESPONSE.controllerBrokerMetadataNotExist, `no broker set ${name} is known`);
     }
@@ -205,7 +205,7 @@ export const getSyncStateData: ListenerCommand = {
     const names = request.body.length === 0 ? read([]) : decodeBrokerNames(request.body);
     if (names.kind === 'damaged') return unreadable(names.damage);
     if (names.value.length === 0) return failure(RESPONSE.systemError, 'not set any response code');
-    const { brokerSets } = listener.face.state();
+    const { brokerSets } = listener.nodeApi.state();
     const replicasInfoTable = Object.fromEntries(
       [...new Set(names.value)].flatMap((name) => {
         const set = brokerSets.get(groupName(name));
@@ -244,8 +244,8 @@ const GROUP = 'pollux';
  */
 export const getMetadataInfo: ListenerCommand = {
   code: REQUEST.controllerGetMetadataInfo,
-  run: whileCurrent(({ listener: { options, face }, channel }) => {
-    const { leader, role } = face.status();
+  run: whileCurrent(({ listener: { options, nodeApi }, channel }) => {
+    const { leader, role } = nodeApi.status();
     return success({
       group: GROUP,
       controllerLeaderId: leader ?? options.self,
@@ -268,7 +268,7 @@ export const cleanBrokerData: ListenerCommand = {
   run: whileCurrent(async ({ listener, channel, request: { fields } }: Call): Promise<Answer> => {
     const name = brokerNameIn(textIn(fields, 'brokerName'));
     if (!name.ok) return refusalAnswer(name.refusal, {}, REFUSED);
-    const set = listener.face.state().brokerSets.get(name.value);
+    const set = listener.nodeApi.state().brokerSets.get(name.value);
     if (set === undefined) return failure(REFUSED, `no broker set ${name.value} is known`);
     const idsText = textIn(fields, 'brokerControllerIdsToClean').trim();
     const brokerIds =

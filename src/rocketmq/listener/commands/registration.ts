@@ -104,7 +104,7 @@ const failedAnswer = (refusal: Refusal): Answer =>
  * elected and registers as a slave must not be told to follow itself.
  */
 function answerTo({ listener }: Call, { name, address, brokerId }: RegistrationHeader): Answer {
-  const state = listener.face.state();
+  const state = listener.nodeApi.state();
   const master = brokerId === 0 ? null : masterAddressesOf(state, name);
   const isOther = master !== null && master.address !== address;
   const body = keyValueTable(orderSettingsOf(state)) ?? undefined;
@@ -120,7 +120,7 @@ export const unregisterBroker: ListenerCommand = {
     if (!names.ok) return refusalAnswer(names.refusal);
     const { name } = names.value;
     const address = textIn(fields, 'brokerAddr');
-    const known = listener.face.state().registrations.get(address);
+    const known = listener.nodeApi.state().registrations.get(address);
     if (listener.gate.isCurrent() && known?.name !== name) return SUCCESS;
     const done = await propose(listener, { type: 'registration.remove', name, address });
     return done.ok ? SUCCESS : refusalAnswer(done.refusal);
@@ -140,7 +140,7 @@ export const queryDataVersion: ListenerCommand = {
     const version = decodeDataVersion(body);
     if (version.kind === 'damaged') return unreadable(version.damage);
     const address = textIn(fields, 'brokerAddr');
-    const state = listener.face.state();
+    const state = listener.nodeApi.state();
     const registration = state.registrations.get(address);
     if (registration?.name !== name || registration.cluster !== cluster) return success({ changed: true });
     const heard = { cluster, name, address, brokerId: registration.brokerId ?? 0, channel: channel.id };

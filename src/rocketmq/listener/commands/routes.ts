@@ -104,7 +104,7 @@ export const getRoute: ListenerCommand = {
   run: whileCurrent(({ listener, channel, request }: Call): Answer => {
     const topic = textIn(request.fields, 'topic');
     if (topic.length > LIMITS.rocketmqTopicCharacters) return NO_SUCH_TOPIC;
-    const state = listener.face.state();
+    const state = listener.nodeApi.state();
     const zone = zoneIn(request.fields);
     const site = requesterSite(state, zone.name, channel.siteByAddress);
     const storedOrder = orderSettingOf(state, topic);
@@ -136,7 +136,7 @@ function routeAnswer(state: MetadataState, query: RouteQuery): Answer {
 export const getClusterInfo: ListenerCommand = {
   code: REQUEST.getBrokerClusterInfo,
   run: whileCurrent(({ listener, request }) => {
-    const state = listener.face.state();
+    const state = listener.nodeApi.state();
     const numberKeys = numberKeysOf(request);
     // No route has this key: theirs contain line ends.
     const key = `cluster info, ${numberKeys}`;
@@ -158,7 +158,7 @@ export const getMemberGroup: ListenerCommand = {
       textIn(request.fields, 'clusterName'),
       textIn(request.fields, 'brokerName'),
     ];
-    const members = memberGroupOf(listener.face.state(), clusterName(cluster), groupName(brokerName));
+    const members = memberGroupOf(listener.nodeApi.state(), clusterName(cluster), groupName(brokerName));
     const brokerMemberGroup = { brokerAddrs: byId(members), brokerName, cluster };
     return successBody(encodeFastjson({ brokerMemberGroup }, numberKeysOf(request)));
   }),
@@ -168,7 +168,7 @@ export const getMemberGroup: ListenerCommand = {
 export const getAllTopics: ListenerCommand = {
   code: REQUEST.getAllTopicListFromNameserver,
   run: whileCurrent(({ listener }) =>
-    successBody(jsonBody({ topicList: registeredTopics(listener.face.state()) })),
+    successBody(jsonBody({ topicList: registeredTopics(listener.nodeApi.state()) })),
   ),
 };
 
@@ -177,7 +177,7 @@ export const getTopicsByCluster: ListenerCommand = {
   code: REQUEST.getTopicsByCluster,
   run: whileCurrent(({ listener, request }) => {
     const cluster = clusterName(textIn(request.fields, 'cluster'));
-    return successBody(jsonBody({ topicList: topicsOfCluster(listener.face.state(), cluster) }));
+    return successBody(jsonBody({ topicList: topicsOfCluster(listener.nodeApi.state(), cluster) }));
   }),
 };
 
@@ -185,7 +185,7 @@ export const getTopicsByCluster: ListenerCommand = {
 export const getSystemTopics: ListenerCommand = {
   code: REQUEST.getSystemTopicListFromNs,
   run: whileCurrent(({ listener }) => {
-    const { topics, brokerAddress } = systemTopicsOf(listener.face.state());
+    const { topics, brokerAddress } = systemTopicsOf(listener.nodeApi.state());
     const brokerAddr = brokerAddress === null ? {} : { brokerAddr: brokerAddress };
     return successBody(jsonBody({ ...brokerAddr, topicList: topics }));
   }),
@@ -194,7 +194,7 @@ export const getSystemTopics: ListenerCommand = {
 const unitTopicList = (code: RequestCode, isWanted: (flags: UnitFlags) => boolean): ListenerCommand => ({
   code,
   run: whileCurrent(({ listener }) =>
-    successBody(jsonBody({ topicList: topicsByUnitFlags(listener.face.state(), isWanted) })),
+    successBody(jsonBody({ topicList: topicsByUnitFlags(listener.nodeApi.state(), isWanted) })),
   ),
 });
 

@@ -32,7 +32,7 @@ export const deleteTopic: ListenerCommand = {
 function isFromBroker({ listener, channel }: Call): boolean {
   if (listener.knownBrokers.isOfBroker(channel.id)) return true;
   const host = channel.host.replace(/^::ffff:/, '');
-  return [...listener.face.state().registrations.keys()].some(
+  return [...listener.nodeApi.state().registrations.keys()].some(
     (address) => splitAddress(address).host === host,
   );
 }
@@ -72,7 +72,7 @@ const setWritePermission = (
     if (!name.ok) return refusalAnswer(name.refusal);
     const done = await propose(listener, { type: 'naming.setWritePermission', name: name.value, permission });
     if (!done.ok && done.refusal.code !== 'unknownBrokerSet') return refusalAnswer(done.refusal);
-    return success({ [countField]: listener.face.state().namedSets.get(name.value)?.topics ?? 0 });
+    return success({ [countField]: listener.nodeApi.state().namedSets.get(name.value)?.topics ?? 0 });
   },
 });
 

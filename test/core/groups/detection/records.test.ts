@@ -174,7 +174,7 @@ describe('unprovable', () => {
   test('whoever forces it stands in the record with the reason, beside what was predicted and what was measured', () => {
     const tier = stranded();
     assert.equal(force(tier, true, 'the rack is gone').ok, true);
-    tier.until(() => tier.phase() === 'active 2', 'a new reign', 5_000);
+    tier.until(() => tier.phase() === 'active 2', 'a new epoch', 5_000);
     const forced = tier.lastRecord;
     assert.deepEqual([forced.by, forced.to, forced.outcome], ['eve', B1, 'completed']);
     assert.equal(forced.steps[0]?.detail, 'operatorFailover, unsafe by operator, the rack is gone');
@@ -208,7 +208,7 @@ describe('unprovable', () => {
     assert.match(refused.refusal.message, holds);
     assert.equal(tier.phase(), 'active 1');
     assert.equal(tier.ask({ type: 'failover', group: KEY, to: B1, unsafe: true, by: 'eve' }).ok, true);
-    tier.until(() => tier.phase() === 'active 2', 'a new reign', 5_000);
+    tier.until(() => tier.phase() === 'active 2', 'a new epoch', 5_000);
     assert.equal(tier.group.master, B1);
   });
 
@@ -235,7 +235,7 @@ describe('unprovable', () => {
     for (const id of [A2, B1]) tier.servers.of(id).lags = true;
     tier.servers.write(30n);
     tier.servers.of(M).state = 'hung';
-    tier.until(() => tier.phase() === 'active 2', 'a new reign', 5_000);
+    tier.until(() => tier.phase() === 'active 2', 'a new epoch', 5_000);
     assert.equal(tier.lastRecord.loss.predictedBytes, 0n);
     tier.servers.of(M).state = 'up';
     tier.until(() => tier.lastRecord.loss.measuredBytes !== null, 'the old master is measured', 5_000);
@@ -247,7 +247,7 @@ describe('unprovable', () => {
   test('an old master under another stream id cannot be measured, and nothing is claimed of it', () => {
     const tier = adoptedGroup();
     tier.servers.kill(M);
-    tier.until(() => tier.phase() === 'active 2', 'a new reign', 5_000);
+    tier.until(() => tier.phase() === 'active 2', 'a new epoch', 5_000);
     tier.servers.restart(M);
     const line = () => tier.lastRecord.steps.find(({ step }) => step === 'oldMasterFenced');
     tier.until(() => line() !== undefined, 'the old master is fenced', 5_000);

@@ -22,7 +22,7 @@ test('a killed master is replaced before its silence is over, and the history sa
   tier.servers.write();
   tier.servers.kill(M);
   const killedMs = tier.tier.now.monotonicMs;
-  tier.until(() => tier.phase() === 'active 2', 'a new reign', 900);
+  tier.until(() => tier.phase() === 'active 2', 'a new epoch', 900);
   assert.ok(tier.tier.now.monotonicMs - killedMs < 900);
   assert.equal(tier.lastRecord.reason, 'masterLost');
   const said = tier.lastRecord.evidence.filter(({ detail }) => !detail.startsWith('suspected'));
@@ -46,15 +46,15 @@ test('nodes that have not asked the slaves since are asked again at once', () =>
   assert.equal(tier.phase(), 'active 1');
   for (const slave of [A2, B1]) tier.servers.of(slave).unreachableFrom.clear();
   const seenMs = tier.tier.now.monotonicMs;
-  tier.until(() => tier.phase() === 'active 2', 'a new reign', 1_000);
+  tier.until(() => tier.phase() === 'active 2', 'a new epoch', 1_000);
   const tookMs = tier.tier.now.monotonicMs - seenMs;
   assert.ok(tookMs < 200, `${tookMs} ms`);
 });
 
-test('a master that answers as another process has ended its reign, whatever it says', () => {
+test('a master that answers as another process has ended its epoch, whatever it says', () => {
   const tier = adoptedGroup();
   tier.servers.restart(M);
-  tier.until(() => tier.phase() === 'active 2', 'a new reign', 2_000);
+  tier.until(() => tier.phase() === 'active 2', 'a new epoch', 2_000);
   assert.equal(tier.lastRecord.reason, 'masterRestarted');
   assert.notEqual(tier.group.master, M);
   tier.settled(
@@ -68,17 +68,17 @@ test('a master that says nothing is given its detection time', () => {
   tier.servers.of(M).state = 'hung';
   tier.tier.run(900);
   assert.equal(tier.phase(), 'active 1');
-  tier.until(() => tier.phase() === 'active 2', 'a new reign', 3_000);
+  tier.until(() => tier.phase() === 'active 2', 'a new epoch', 3_000);
   assert.match(tier.lastRecord.evidence[0]?.detail ?? '', /nothing heard/);
 });
 
 test('what only the leader cannot see is not dead', () => {
   const tier = adoptedGroup();
   tier.servers.of(M).unreachableFrom.add(tier.leader);
-  const steered = tier.servers.done.length;
+  const controlled = tier.servers.done.length;
   tier.tier.run(6_000);
   assert.equal(tier.phase(), 'active 1');
-  assert.equal(tier.servers.done.length, steered);
+  assert.equal(tier.servers.done.length, controlled);
   assert.deepEqual(tier.servers.writable(), [M]);
 });
 
@@ -149,7 +149,7 @@ for (const scope of [
     tier.tier.run(4_000);
     assert.equal(tier.phase(), 'active 1');
     assert.equal(tier.ask(resume(scope)).ok, true);
-    tier.until(() => tier.phase() === 'active 2', 'a new reign', 4_000);
+    tier.until(() => tier.phase() === 'active 2', 'a new epoch', 4_000);
     tier.tier.run(200);
     assert.ok(!tier.alerts.includes('automaticStopped'));
   });
@@ -159,7 +159,7 @@ test('a stop elsewhere does not hold a group', () => {
   const tier = adoptedGroup();
   assert.equal(tier.ask(stop({ kind: 'idc', site: siteName('idc-b') })).ok, true);
   tier.servers.kill(M);
-  tier.until(() => tier.phase() === 'active 2', 'a new reign', 3_000);
+  tier.until(() => tier.phase() === 'active 2', 'a new epoch', 3_000);
 });
 
 /** Ends the leader and starts all nodes anew: none of them has watched anything yet. */
@@ -181,7 +181,7 @@ for (const spared of [0, 1] as const) {
     assert.match(tier.alert('held'), /pollux failover orders/);
     assert.equal(tier.phase(), 'active 1');
     tier.servers.restart(M);
-    tier.until(() => tier.phase() === 'active 2', 'a new reign', 6_000);
+    tier.until(() => tier.phase() === 'active 2', 'a new epoch', 6_000);
     tier.tier.run(1_000);
     assert.ok(!tier.alerts.includes('held'));
   });
@@ -194,6 +194,6 @@ test('nodes that have just begun to watch abstain for one detection time', () =>
   tier.until(() => tier.tier.leader() !== null, 'a leader');
   tier.tier.run(300);
   tier.servers.kill(M);
-  tier.until(() => tier.phase() === 'active 2', 'a new reign', 10_000);
+  tier.until(() => tier.phase() === 'active 2', 'a new epoch', 10_000);
   assert.ok(tier.tier.now.monotonicMs - startedMs >= 4_000);
 });

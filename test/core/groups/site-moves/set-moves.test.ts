@@ -61,7 +61,7 @@ test('an evacuation elects the broker that its preview names, and a return bring
   assert.ok(move?.heldMs != null && move.heldMs > 0 && move.heldMs <= 1_200, `${move?.heldMs} ms`);
   propose(world, drillBegin({ drillId: 'back', kind: 'return', healthyMs: 1_000 }));
   assert.equal(outcomeOf(world), 'completed');
-  assert.deepEqual([world.reigning.site, world.state.evacuatedSets.size], [IDC_A, 0]);
+  assert.deepEqual([world.currentMaster.site, world.state.evacuatedSets.size], [IDC_A, 0]);
   world.judge();
 });
 
@@ -74,7 +74,7 @@ test('an id that was given out and never used keeps no set from returning', () =
   propose(world, { type: 'brokerSet.clean', name, brokerIds: [5], by: 'eve', wallMs: 0 });
   propose(world, command('rotation.begin'));
   assert.equal(outcomeOf(world), 'completed');
-  assert.equal(world.reigning.site, IDC_A);
+  assert.equal(world.currentMaster.site, IDC_A);
 });
 
 test('the alert about a known fault holds no rotation back', () => {

@@ -49,7 +49,7 @@ function outcomeOf(world: BrokerTier): string | undefined {
 }
 
 /** The set is closed, and the slave is asked next. */
-function withCopy(copy: BrokerTier['reigning']['copy']): BrokerTier {
+function withCopy(copy: BrokerTier['currentMaster']['copy']): BrokerTier {
   const world = evacuating(true);
   world.broker(2).copy = copy;
   world.until(() => copyQuestions(world).length > 0, 'the slave is asked');

@@ -67,9 +67,9 @@ function withStock(change: Partial<GroupDeclaration> = {}): {
     servers.probe = (address, node) => (isStock(address) ? stock.probe(address, node) : probe(address, node));
   });
   stock.nowMs = () => tier.tier.now.monotonicMs;
-  const { steer } = tier;
-  tier.steer = (request, node) =>
-    isStock(request.target.address) ? stock.steer(request, node) : steer(request, node);
+  const { control } = tier;
+  tier.control = (request, node) =>
+    isStock(request.target.address) ? stock.control(request, node) : control(request, node);
   const replicas = declaration().replicas.map((replica, position) => {
     const id = must([N, N2, O1][position], 'three');
     return {
@@ -227,15 +227,15 @@ test('an abort lets a held master go on, and the IDC is active again', () => {
 
 test('an abort takes a fenced group back: its old master reigns again', () => {
   const tier = adoptedGroup();
-  const answered = tier.steer;
-  tier.steer = (request, node) =>
+  const answered = tier.control;
+  tier.control = (request, node) =>
     request.action.kind === 'revoke' && request.target.replica === B1
       ? { kind: 'failed', reason: 'unreachable', detail: 'slow' }
       : answered(request, node);
   propose(tier, begin());
   tier.until(() => tier.phase() === 'fencing 2', 'fenced', 2_000);
   propose(tier, { type: 'drill.abort', idc: IDC_A, by: 'eve', wallMs: 2 });
-  tier.steer = answered;
+  tier.control = answered;
   ended(tier, 'aborted', 10_000);
   assert.equal(moveOf(tier).state, 'takenBack');
   assert.deepEqual([tier.group.master, tier.lastRecord.outcome], [M, 'reinstated']);

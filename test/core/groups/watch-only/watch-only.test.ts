@@ -1,4 +1,4 @@
-/** Groups that somebody else steers: judged, followed, never touched, and taken over when an operator says so. */
+/** Groups that somebody else controls: judged, followed, never touched, and taken over when an operator says so. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { lineage, type ReplicaId } from '../../../../src/core/primitives/identifiers.ts';
@@ -80,7 +80,7 @@ test('slaves that know their master by another address than the declared one tes
   assert.match(JSON.stringify(tier.notes.at(-1)?.evidence), /link down at/);
 });
 
-test('what the Sentinels do is followed: the new master is the next reign, by somebody else', () => {
+test('what the Sentinels do is followed: the new master is the next epoch, by somebody else', () => {
   const tier = watchedGroup();
   tier.servers.kill(M);
   tier.until(() => tier.alerts.includes('wouldHave'), 'alert', 5_000);
@@ -95,7 +95,7 @@ test('what the Sentinels do is followed: the new master is the next reign, by so
   assert.deepEqual([tier.phase(), tier.servers.done], ['active 2', []]);
 });
 
-test('a second death is written of the second reign, and a restart is a reign of its own', () => {
+test('a second death is written of the second epoch, and a restart is an epoch of its own', () => {
   const tier = watchedGroup();
   switchTo(tier, B1);
   tier.until(() => tier.phase() === 'active 2', 'observed', 5_000);
@@ -121,7 +121,7 @@ test('moves are refused, removal gives nothing back, and there is no plan of wat
   assert.equal(codeOf(tier.ask(addRequest({ watchOnly: true }, true))), 'invalidRequest');
 });
 
-test('take ends it by the ordinary adoption of the master that is seen to reign', () => {
+test('take ends it by the ordinary adoption of the master that is seen to epoch', () => {
   const tier = watchedGroup();
   switchTo(tier, SLAVE);
   tier.until(() => tier.phase() === 'active 2', 'observed', 5_000);
@@ -130,10 +130,10 @@ test('take ends it by the ordinary adoption of the master that is seen to reign'
   assert.equal(plan.value.plan.master, SLAVE);
   assert.deepEqual([tier.servers.done, tier.group.watchOnly], [[], true]);
   const proven: string[] = [];
-  tier.steer = (request, node) => {
+  tier.control = (request, node) => {
     if (request.action.kind === 'inspect' && request.action.proveWritable === true)
       proven.push(request.target.replica);
-    return tier.servers.steer(request, node);
+    return tier.servers.control(request, node);
   };
   assert.equal(tier.ask({ ...takeRequest(true), proveWritable: true }).ok, true);
   assert.deepEqual([proven.sort(), tier.group.watchOnly], [[SLAVE, B1, M], true]);

@@ -26,7 +26,7 @@ import {
   labelsOf,
   MAIN,
   ORDERS,
-  reigning,
+  currentMaster,
   set,
 } from '../ledger.ts';
 
@@ -34,7 +34,7 @@ describe('group add', () => {
   const [one, two, three] = addGroup().replicas;
   const replicas = [must(one, 'one'), must(two, 'two'), must(three, 'three')] as const;
 
-  test('a declared group is fenced for its first reign, on the record', () => {
+  test('a declared group is fenced for its first epoch, on the record', () => {
     const ledger = new Ledger().accept(
       bootstrap,
       addGroup('orders', 7_101, { preferredMaster: replicas[2].id }),
@@ -208,7 +208,7 @@ describe('group remove', () => {
   const remove = { type: 'group.remove', key: ORDERS } as const;
 
   test('a group that carries topics stays', () => {
-    const ledger = reigning().accept(addTopic());
+    const ledger = currentMaster().accept(addTopic());
     ledger.refuse(remove, 'groupNotEmpty', 'key');
     ledger.accept({ type: 'topic.remove', cluster: MAIN, name: topicName('created') }, remove);
     assert.equal(ledger.store.groups.size, 0);
@@ -226,7 +226,7 @@ describe('group remove', () => {
         type: 'automatic.stop',
         stop: { scope, by: 'operator', reason: 'work', sinceWallMs: 1, untilWallMs: null },
       }) as const;
-    const ledger = reigning().accept(stop({ kind: 'all' }), stop({ kind: 'group', group: ORDERS }), remove);
+    const ledger = currentMaster().accept(stop({ kind: 'all' }), stop({ kind: 'group', group: ORDERS }), remove);
     assert.deepEqual(
       ledger.store.stops.map(({ scope }) => scope.kind),
       ['all'],
@@ -238,7 +238,7 @@ describe('group remove', () => {
 
 describe('group set', () => {
   test('a policy is a wish: the rule in force stays until a sync set is committed', () => {
-    const ledger = reigning();
+    const ledger = currentMaster();
     const { syncSets } = ledger.group();
     ledger.accept(set({ policy: 'cross-idc', onShortage: 'block' }));
     const group = ledger.group();
@@ -249,7 +249,7 @@ describe('group set', () => {
   });
 
   test('what is not named stays as it is', () => {
-    const ledger = reigning();
+    const ledger = currentMaster();
     const before = ledger.group();
     ledger.accept(set({ detectionMs: 800 }));
     assert.deepEqual(ledger.group(), { ...before, detectionMs: 800 });
@@ -261,8 +261,8 @@ describe('group set', () => {
   });
 
   test('every change is kept, with who made it and from what to what', () => {
-    const ledger = reigning().accept(set({ policy: 'all', detectionMs: 800 }));
-    const { policy } = reigning().group();
+    const ledger = currentMaster().accept(set({ policy: 'all', detectionMs: 800 }));
+    const { policy } = currentMaster().group();
     assert.deepEqual(ledger.store.changes, [
       {
         scope: { kind: 'group', group: ORDERS },
@@ -339,8 +339,8 @@ describe('group take', () => {
     assert.equal(ledger.group().phase.kind, 'fencing');
   });
 
-  test('what pollux steers already cannot be taken, nor a group or by a master that is not there', () => {
-    reigning().refuse(take(), 'invalidRequest', 'key');
+  test('what pollux controls already cannot be taken, nor a group or by a master that is not there', () => {
+    currentMaster().refuse(take(), 'invalidRequest', 'key');
     new Ledger().accept(bootstrap).refuse(take(), 'unknownGroup', 'key');
     const ledger = watched();
     ledger.refuse(take({ preferredMaster: replicaId('nobody') }), 'unknownReplica', 'preferredMaster');

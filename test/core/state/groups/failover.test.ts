@@ -24,13 +24,13 @@ import {
   member,
   ORDERS,
   promote,
-  reigning,
+  currentMaster,
   set,
 } from '../ledger.ts';
 
 describe('group fence', () => {
-  test('fencing keeps epoch and master of the reign that ends', () => {
-    const ledger = reigning().accept(fence(2, { preferred: replicaId('orders-2') }));
+  test('fencing keeps epoch and master of the epoch that ends', () => {
+    const ledger = currentMaster().accept(fence(2, { preferred: replicaId('orders-2') }));
     const group = ledger.group();
     assert.deepEqual([group.epoch, group.master], [1, 'orders-1']);
     assert.deepEqual(group.phase, {
@@ -46,7 +46,7 @@ describe('group fence', () => {
   });
 
   test('the epoch is exactly one above the highest ever given out', () => {
-    const ledger = reigning();
+    const ledger = currentMaster();
     ledger.refuse(fence(1), 'staleEpoch');
     ledger.refuse(fence(3), 'staleEpoch');
     ledger.refuse(fence(3, { expectedEpoch: epoch(1) }), 'staleEpoch');
@@ -57,7 +57,7 @@ describe('group fence', () => {
   });
 
   test('the last epoch is the last', () => {
-    const ledger = reigning();
+    const ledger = currentMaster();
     ledger.store.groups.set(ORDERS, { ...ledger.group(), epoch: epoch(MAX_EPOCH - 1) });
     ledger.accept(fence(MAX_EPOCH));
     const beyond = fence(MAX_EPOCH + 1, { reason: 'promotionFailed' });
@@ -67,7 +67,7 @@ describe('group fence', () => {
   });
 
   test('fencing again supersedes the record of the phase under way', () => {
-    for (const ledger of [reigning().accept(fence(2)), reigning().accept(fence(2), promote(2, 2))]) {
+    for (const ledger of [currentMaster().accept(fence(2)), currentMaster().accept(fence(2), promote(2, 2))]) {
       ledger.accept(fence(3, { reason: 'promotionFailed', wallMs: 35 }));
       const record = ledger.record('move-2');
       assert.equal(record.outcome, 'superseded');
@@ -81,8 +81,8 @@ describe('group fence', () => {
     }
   });
 
-  test('a promotion that ends without a reign is remembered with its process, its place and whom it let in', () => {
-    const ledger = reigning().accept(fence(2), promote(2, 2, { cut: 1_500n }));
+  test('a promotion that ends without an epoch is remembered with its process, its place and whom it let in', () => {
+    const ledger = currentMaster().accept(fence(2), promote(2, 2, { cut: 1_500n }));
     ledger.accept(fence(3, { reason: 'promotionFailed' }));
     assert.deepEqual(ledger.group().givenUp, [
       {
@@ -104,7 +104,7 @@ describe('group fence', () => {
   });
 
   test('aborted promotions are remembered up to their limit, oldest dropped first', () => {
-    const ledger = reigning();
+    const ledger = currentMaster();
     // Nothing can be acknowledged under these, so their rules do not pile up.
     const none = { members: [], rule: { kind: 'anyOf', k: 1 }, cutEpoch: epoch(1) } as const;
     ledger.accept(fence(2));
@@ -123,19 +123,19 @@ describe('group fence', () => {
     }
     ledger.refuse(fence(2, { reason: 'adoption' }), 'invalidRequest', 'reason');
     ledger.accept(fence(2, { reason: 'operatorFailover', unsafe: true }));
-    reigning().refuse(fence(2, { reason: 'promotionFailed' }), 'staleEpoch');
-    reigning().refuse(fence(2, { reason: 'adoption' }), 'invalidRequest', 'reason');
+    currentMaster().refuse(fence(2, { reason: 'promotionFailed' }), 'staleEpoch');
+    currentMaster().refuse(fence(2, { reason: 'adoption' }), 'invalidRequest', 'reason');
   });
 
   test('group, preferred replica and record have to fit', () => {
-    const ledger = reigning();
+    const ledger = currentMaster();
     ledger.refuse(fence(2, { key: groupKey(MAIN, groupName('stock')) }), 'unknownGroup', 'key');
     ledger.refuse(fence(2, { preferred: replicaId('orders-9') }), 'unknownReplica', 'preferred');
     ledger.refuse(fence(2, { recordId: 'orders-adoption' }), 'duplicateName', 'recordId');
   });
 
   test('a long answer of a server is cut and holds no failover up', () => {
-    const ledger = reigning().accept(fence(2), promote(2, 2));
+    const ledger = currentMaster().accept(fence(2), promote(2, 2));
     const note = 'x'.repeat(LIMITS.textCharacters + 1);
     const { steps } = ledger.accept(fence(3, { reason: 'promotionFailed', note })).record('move-3');
     assert.equal(steps[0]?.detail.length, LIMITS.textCharacters);
@@ -150,7 +150,7 @@ describe('group fence', () => {
       wallMs: 5,
     };
     const evidence = Array.from({ length: LIMITS.evidencePerRecord + 1 }, () => line);
-    const record = reigning().accept(fence(2, { evidence })).record('move-2');
+    const record = currentMaster().accept(fence(2, { evidence })).record('move-2');
     assert.equal(record.evidence.length, LIMITS.evidencePerRecord);
     assert.equal(record.evidence[0]?.detail.length, LIMITS.textCharacters);
   });
@@ -166,18 +166,18 @@ describe('group fence', () => {
         untilWallMs: null,
       },
     } as const;
-    reigning().accept(stop).refuse(fence(2), 'automaticStopped');
-    reigning().accept(stop, fence(2, { reason: 'operatorFailover' }));
-    reigning().accept(fence(2), stop, fence(3, { reason: 'promotionFailed' }));
+    currentMaster().accept(stop).refuse(fence(2), 'automaticStopped');
+    currentMaster().accept(stop, fence(2, { reason: 'operatorFailover' }));
+    currentMaster().accept(fence(2), stop, fence(3, { reason: 'promotionFailed' }));
   });
 });
 
 describe('group promote', () => {
-  const fenced = (): Ledger => reigning().accept(fence(2));
+  const fenced = (): Ledger => currentMaster().accept(fence(2));
   const raiseFloor = (floor: bigint) =>
     ({ type: 'group.raiseFloor', key: ORDERS, epoch: epoch(1), floor }) as const;
 
-  test('a promotion adds the rule of the new reign to those in force', () => {
+  test('a promotion adds the rule of the new epoch to those in force', () => {
     const candidates = [
       {
         replica: replicaId('orders-2'),
@@ -219,7 +219,7 @@ describe('group promote', () => {
   });
 
   test('it comes only out of fencing for the same epoch', () => {
-    reigning().refuse(promote(2, 2), 'staleEpoch');
+    currentMaster().refuse(promote(2, 2), 'staleEpoch');
     fenced().refuse(promote(1, 2), 'staleEpoch');
     fenced().refuse(promote(3, 2), 'staleEpoch');
     fenced().accept(promote(2, 2)).refuse(promote(2, 3), 'staleEpoch');
@@ -289,7 +289,7 @@ describe('group promote', () => {
 
   test('an offset below the floor of the same lineage is not promoted, unless an operator accepts the loss', () => {
     const beyond = (unsafe: boolean) =>
-      reigning().accept(raiseFloor(1_001n), fence(2, { unsafe, reason: 'operatorFailover' }));
+      currentMaster().accept(raiseFloor(1_001n), fence(2, { unsafe, reason: 'operatorFailover' }));
     beyond(false).refuse(promote(2, 2), 'unprovable', 'cut');
     beyond(false).accept(promote(2, 2, { cut: 1_001n }));
     beyond(false).accept(promote(2, 2, { cutLineage: lineage('another') }));
@@ -303,7 +303,7 @@ describe('group promote', () => {
   });
 
   test('a promotion leaves rules behind that nothing could be acknowledged under, so they never pile up', () => {
-    const ledger = reigning();
+    const ledger = currentMaster();
     const none = { members: [], rule: { kind: 'anyOf', k: 1 } } as const;
     for (let at = 2; at < 2 + LIMITS.rulesInForce; at += 1)
       ledger.accept(fence(at), promote(at, (at % 2) + 1, none), activate(at));
@@ -314,7 +314,7 @@ describe('group promote', () => {
   });
 
   test('rules in force are limited; an unsafe promotion gives up the oldest', () => {
-    const ledger = reigning();
+    const ledger = currentMaster();
     for (let version = 1; version < LIMITS.rulesInForce; version += 1)
       ledger.accept(changeSyncSet(1, version));
     ledger.accept(fence(2)).refuse(promote(2, 2), 'limitReached');
@@ -351,12 +351,12 @@ describe('group promote', () => {
       },
     } as const;
     const inB =
-      reigning()
+      currentMaster()
         .group()
         .replicas.findIndex(({ site }) => site === 'idc-b') + 1;
-    reigning().accept(fence(2), stop).refuse(promote(2, inB), 'automaticStopped', 'candidate');
-    reigning().accept(fence(2, { reason: 'operatorFailover' }), stop, promote(2, inB));
-    const other = reigning().accept(
+    currentMaster().accept(fence(2), stop).refuse(promote(2, inB), 'automaticStopped', 'candidate');
+    currentMaster().accept(fence(2, { reason: 'operatorFailover' }), stop, promote(2, inB));
+    const other = currentMaster().accept(
       fence(2, { reason: 'operatorFailover' }),
       promote(2, inB),
       activate(2),
@@ -368,7 +368,7 @@ describe('group promote', () => {
 
   test('a weaker rule is not begun with where an operator has taken that back meanwhile', () => {
     const block = set({ onShortage: 'block' });
-    const ledger = reigning().accept(block, fence(2));
+    const ledger = currentMaster().accept(block, fence(2));
     ledger.refuse(promote(2, 2, { degraded: true }), 'staleEpoch');
     ledger.accept(promote(2, 2, { degraded: false }));
   });
@@ -376,7 +376,7 @@ describe('group promote', () => {
 
 describe('group activate', () => {
   test('the candidate reigns from the cut, as the process that was read; the floor says no more than before', () => {
-    const ledger = reigning().accept({
+    const ledger = currentMaster().accept({
       type: 'group.raiseFloor',
       key: ORDERS,
       epoch: epoch(1),
@@ -405,15 +405,15 @@ describe('group activate', () => {
 
   test('it comes only out of promoting for the same epoch', () => {
     declared().refuse(activate(1), 'staleEpoch');
-    reigning().refuse(activate(1), 'staleEpoch');
-    reigning().accept(fence(2), promote(2, 2)).refuse(activate(1), 'staleEpoch');
-    reigning()
+    currentMaster().refuse(activate(1), 'staleEpoch');
+    currentMaster().accept(fence(2), promote(2, 2)).refuse(activate(1), 'staleEpoch');
+    currentMaster()
       .accept(fence(2), promote(2, 2), fence(3, { reason: 'promotionFailed' }))
       .refuse(activate(2), 'staleEpoch');
   });
 
   test('a floor above an unsafe cut does not outlive it', () => {
-    const ledger = reigning().accept(
+    const ledger = currentMaster().accept(
       { type: 'group.raiseFloor', key: ORDERS, epoch: epoch(1), floor: 5_000n },
       fence(2, { unsafe: true }),
       promote(2, 2),
@@ -423,15 +423,15 @@ describe('group activate', () => {
   });
 
   test('a master that is reinstated is recorded as that', () => {
-    const ledger = reigning().accept(fence(2), promote(2, 1), activate(2, { reinstated: true }));
+    const ledger = currentMaster().accept(fence(2), promote(2, 1), activate(2, { reinstated: true }));
     assert.equal(ledger.record('move-2').outcome, 'reinstated');
   });
 
-  const reigns = (ledger: ReturnType<typeof reigning>) =>
+  const reigns = (ledger: ReturnType<typeof currentMaster>) =>
     ledger.group().reigns.map(({ epoch: number, lineage: name, cut }) => [number, name, cut]);
 
-  test('an aborted promotion, whose stream the reign goes on from, was a reign; others are forgotten', () => {
-    const ledger = reigning().accept(fence(2), promote(2, 2), fence(3, { reason: 'promotionFailed' }));
+  test('an aborted promotion, whose stream the epoch goes on from, was an epoch; others are forgotten', () => {
+    const ledger = currentMaster().accept(fence(2), promote(2, 2), fence(3, { reason: 'promotionFailed' }));
     ledger.accept(
       promote(3, 3, { cutEpoch: epoch(1), cut: 1_100n }),
       fence(4, { reason: 'promotionFailed' }),
@@ -447,8 +447,8 @@ describe('group activate', () => {
     assert.deepEqual(ledger.group().givenUp, []);
   });
 
-  test('a reign that goes on past an aborted promotion forgets it', () => {
-    const ledger = reigning().accept(fence(2), promote(2, 2), fence(3, { reason: 'promotionFailed' }));
+  test('an epoch that goes on past an aborted promotion forgets it', () => {
+    const ledger = currentMaster().accept(fence(2), promote(2, 2), fence(3, { reason: 'promotionFailed' }));
     ledger.accept(promote(3, 3, { cutEpoch: epoch(1), cut: 1_100n }), activate(3));
     assert.deepEqual(
       reigns(ledger).map(([number]) => number),
@@ -457,11 +457,11 @@ describe('group activate', () => {
     assert.deepEqual(ledger.group().givenUp, []);
   });
 
-  test('where nobody knows what a reign goes on from, the history begins with it', () => {
-    const ledger = reigning().accept(fence(2, { unsafe: true }), promote(2, 2, { cutEpoch: null }));
+  test('where nobody knows what an epoch goes on from, the history begins with it', () => {
+    const ledger = currentMaster().accept(fence(2, { unsafe: true }), promote(2, 2, { cutEpoch: null }));
     ledger.accept(activate(2));
     assert.deepEqual(reigns(ledger), [[2, 'lineage-2', 1_000n]]);
-    const lost = reigning().accept(fence(2), promote(2, 2, { cutEpoch: null }));
+    const lost = currentMaster().accept(fence(2), promote(2, 2, { cutEpoch: null }));
     lost.accept(fence(3, { reason: 'promotionFailed' }));
     const branches = [{ epoch: epoch(2), lineage: lineage('branch') }];
     lost.accept(promote(3, 2, { cutEpoch: epoch(2), branches }), activate(3));
@@ -472,14 +472,14 @@ describe('group activate', () => {
   });
 
   test('reigns are remembered up to their limit, newest last', () => {
-    const ledger = reigning();
-    for (let number = 2; number <= LIMITS.reignsPerGroup + 2; number += 1) {
+    const ledger = currentMaster();
+    for (let number = 2; number <= LIMITS.epochsPerGroup + 2; number += 1) {
       ledger.accept(fence(number), promote(number, 1 + (number % 3)), activate(number));
       const keepFrom = ledger.group().syncSets.at(-1)?.version ?? 0;
       ledger.accept({ type: 'group.settleRules', key: ORDERS, epoch: epoch(number), keepFrom });
     }
     const { reigns } = ledger.group();
-    assert.equal(reigns.length, LIMITS.reignsPerGroup);
-    assert.deepEqual([reigns[0]?.epoch, reigns.at(-1)?.epoch], [3, LIMITS.reignsPerGroup + 2]);
+    assert.equal(reigns.length, LIMITS.epochsPerGroup);
+    assert.deepEqual([reigns[0]?.epoch, reigns.at(-1)?.epoch], [3, LIMITS.epochsPerGroup + 2]);
   });
 });

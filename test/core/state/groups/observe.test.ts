@@ -20,7 +20,7 @@ import {
   MAIN,
   ORDERS,
   promote,
-  reigning,
+  currentMaster,
 } from '../ledger.ts';
 
 describe('group observe', () => {
@@ -44,7 +44,7 @@ describe('group observe', () => {
     rule: { kind: 'anyOf', k: 1 },
     degraded: false,
     recordId: 'seen-1',
-    detail: 'orders-1 is seen to reign',
+    detail: 'orders-1 is seen to epoch',
     wallMs: 20,
     ...change,
   });
@@ -71,7 +71,7 @@ describe('group observe', () => {
     assert.equal(ledger.store.history.length, 1);
   });
 
-  test('of the same process it tells who holds its data; of another one it is the next reign', () => {
+  test('of the same process it tells who holds its data; of another one it is the next epoch', () => {
     const members = [{ replica: THREE, incarnation: incarnation('three') }];
     const ledger = watched().accept(observe(), observe({ members }));
     assert.deepEqual([ledger.group().reigns.length, ledger.group().syncSets.length], [1, 1]);
@@ -79,7 +79,7 @@ describe('group observe', () => {
     assert.equal(ledger.store.history.length, 1);
     ledger.accept(second);
     assert.deepEqual(
-      ledger.group().reigns.map((reign) => [reign.epoch, reign.master, reign.cut]),
+      ledger.group().reigns.map((epochRecord) => [epochRecord.epoch, epochRecord.master, epochRecord.cut]),
       [
         [1, ONE, 0n],
         [2, TWO, 70n],
@@ -89,8 +89,8 @@ describe('group observe', () => {
     assert.deepEqual([reason, from, to, by], ['observed', ONE, TWO, 'somebody else']);
   });
 
-  test('it is refused for a group that pollux steers, out of order, and with members that cannot be', () => {
-    reigning().refuse(observe(), 'invalidRequest');
+  test('it is refused for a group that pollux controls, out of order, and with members that cannot be', () => {
+    currentMaster().refuse(observe(), 'invalidRequest');
     watched().refuse(second, 'staleEpoch');
     const ledger = watched().accept(observe());
     ledger.refuse({ ...second, epoch: epoch(3) }, 'staleEpoch');
@@ -104,7 +104,7 @@ describe('group observe', () => {
     ledger.refuse({ ...second, epoch: epoch(MAX_EPOCH) }, 'limitReached', 'epoch');
   });
 
-  test('nothing is committed for a watched group that would have it steered', () => {
+  test('nothing is committed for a watched group that would have it controlled', () => {
     watched().accept(observe()).refuse(fence(2), 'watchOnly');
     watched().refuse(promote(1, 1), 'watchOnly');
     watched().accept(observe()).refuse(changeSyncSet(1, 1), 'watchOnly');
@@ -127,7 +127,7 @@ describe('group acknowledge', () => {
   });
 
   test('an automatic failover starts a cool-down, and acknowledging ends it and says so in its record', () => {
-    const ledger = reigning();
+    const ledger = currentMaster();
     assert.equal(ledger.group().cooldown, null);
     ledger.accept(fence(2), promote(2, 2), activate(2));
     assert.deepEqual(ledger.group().cooldown, { recordId: 'move-2', sinceWallMs: 40 });
@@ -141,14 +141,14 @@ describe('group acknowledge', () => {
   });
 
   test('an operator who moves the master has looked at the group', () => {
-    const ledger = reigning().accept(fence(2), promote(2, 2), activate(2));
+    const ledger = currentMaster().accept(fence(2), promote(2, 2), activate(2));
     assert.notEqual(ledger.group().cooldown, null);
     ledger.accept(fence(3, { reason: 'operatorFailover' }), promote(3, 1), activate(3));
     assert.equal(ledger.group().cooldown, null);
   });
 
   test('nothing to acknowledge is no error, an unknown group is one', () => {
-    const ledger = reigning();
+    const ledger = currentMaster();
     const before = ledger.group();
     ledger.accept(acknowledge());
     assert.deepEqual(ledger.group(), before);

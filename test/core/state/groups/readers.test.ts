@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { checkLevel } from '../../../../src/core/state/command.ts';
 import type { Reader } from '../../../../src/core/state/state.ts';
-import { addGroup, type CommandOf, ORDERS, reigning } from '../ledger.ts';
+import { addGroup, type CommandOf, ORDERS, currentMaster } from '../ledger.ts';
 
 const ADDRESS = 'reports:6379';
 const REPORTS: Reader = {
@@ -19,7 +19,7 @@ const set = (change: Partial<Reader> = {}): CommandOf<'reader.set'> => ({
   by: 'ann',
   wallMs: 1,
 });
-const withReports = () => reigning().accept({ type: 'tier.raiseLevel', level: 3 }, set());
+const withReports = () => currentMaster().accept({ type: 'tier.raiseLevel', level: 3 }, set());
 
 test('a reader needs a finished upgrade, and an address of its own', () => {
   assert.equal(checkLevel(set(), 2).ok, false);

@@ -11,13 +11,13 @@ import {
   member,
   ORDERS,
   promote,
-  reigning,
+  currentMaster,
   set,
 } from '../ledger.ts';
 
 describe('group change sync set', () => {
   test('a changed sync set joins the rules in force', () => {
-    const ledger = reigning().accept(changeSyncSet(1, 1));
+    const ledger = currentMaster().accept(changeSyncSet(1, 1));
     const sets = ledger.group().syncSets;
     assert.deepEqual(
       sets.map((set) => [set.version, set.epoch, set.degraded, set.members.map(({ replica }) => replica)]),
@@ -29,24 +29,24 @@ describe('group change sync set', () => {
     assert.equal(ledger.record('orders-adoption').steps.at(-1)?.detail, 'version 2: orders-3 left');
   });
 
-  test('a change is told in the record of its own reign', () => {
-    const ledger = reigning().accept(fence(2), promote(2, 1), activate(2), changeSyncSet(2, 2));
+  test('a change is told in the record of its own epoch', () => {
+    const ledger = currentMaster().accept(fence(2), promote(2, 1), activate(2), changeSyncSet(2, 2));
     assert.equal(ledger.record('move-2').steps.at(-1)?.step, 'syncSet');
     assert.equal(ledger.record('orders-adoption').steps.at(-1)?.step, 'active');
   });
 
-  test('it belongs to the active reign and follows the last version', () => {
-    reigning().refuse(changeSyncSet(2, 1), 'staleEpoch');
-    reigning().refuse(changeSyncSet(1, 0), 'staleEpoch');
-    reigning().refuse(changeSyncSet(1, 2), 'staleEpoch');
-    reigning().accept(fence(2)).refuse(changeSyncSet(1, 1), 'notActive');
-    reigning().accept(fence(2), promote(2, 2)).refuse(changeSyncSet(1, 2), 'notActive');
+  test('it belongs to the active epoch and follows the last version', () => {
+    currentMaster().refuse(changeSyncSet(2, 1), 'staleEpoch');
+    currentMaster().refuse(changeSyncSet(1, 0), 'staleEpoch');
+    currentMaster().refuse(changeSyncSet(1, 2), 'staleEpoch');
+    currentMaster().accept(fence(2)).refuse(changeSyncSet(1, 1), 'notActive');
+    currentMaster().accept(fence(2), promote(2, 2)).refuse(changeSyncSet(1, 2), 'notActive');
     declared().refuse(changeSyncSet(1, 0), 'staleEpoch');
   });
 
   test('a step down that was on its way when an operator took that back is not made', () => {
     const block = set({ onShortage: 'block' });
-    const ledger = reigning().accept(block);
+    const ledger = currentMaster().accept(block);
     ledger.refuse(changeSyncSet(1, 1, { degraded: true }), 'staleEpoch');
     ledger.accept(changeSyncSet(1, 1, { degraded: false }));
   });
@@ -54,7 +54,7 @@ describe('group change sync set', () => {
   test('a returned replica joins as its new process; the master stays the process that it is', () => {
     const back = { replica: replicaId('orders-3'), incarnation: incarnation('run-3b') };
     const members = [member(2), { ...back, caughtUp: false }];
-    const ledger = reigning().accept(changeSyncSet(1, 1, { members, incarnations: [back] }));
+    const ledger = currentMaster().accept(changeSyncSet(1, 1, { members, incarnations: [back] }));
     assert.equal(ledger.group().replicas[2]?.incarnation, 'run-3b');
     const usurper = { replica: replicaId('orders-1'), incarnation: incarnation('run-1b') };
     ledger.refuse(changeSyncSet(1, 2, { incarnations: [usurper] }), 'invalidRequest', 'incarnations');
@@ -64,7 +64,7 @@ describe('group change sync set', () => {
 
   test('a rule that asks for more than it has was never acknowledged under, and goes when another one follows', () => {
     const none = { members: [], rule: { kind: 'anyOf', k: 1 } } as const;
-    const ledger = reigning().accept(changeSyncSet(1, 1, none));
+    const ledger = currentMaster().accept(changeSyncSet(1, 1, none));
     const versions = (): number[] => ledger.group().syncSets.map((set) => set.version);
     assert.deepEqual(versions(), [1, 2], 'the newest says that nothing is acknowledged');
     ledger.accept(changeSyncSet(1, 2, none), changeSyncSet(1, 3));
@@ -72,7 +72,7 @@ describe('group change sync set', () => {
   });
 
   test('rules in force are limited, and so are the steps that changes leave on the record', () => {
-    const ledger = reigning();
+    const ledger = currentMaster();
     for (let version = 1; version < LIMITS.rulesInForce; version += 1)
       ledger.accept(changeSyncSet(1, version));
     ledger.refuse(changeSyncSet(1, LIMITS.rulesInForce), 'limitReached');
@@ -101,7 +101,7 @@ describe('group settle rules', () => {
   });
 
   test('older rules leave, the last always stays', () => {
-    const ledger = reigning().accept(changeSyncSet(1, 1), changeSyncSet(1, 2));
+    const ledger = currentMaster().accept(changeSyncSet(1, 1), changeSyncSet(1, 2));
     const versions = () => ledger.group().syncSets.map((set) => set.version);
     ledger.accept(settle(2));
     assert.deepEqual(versions(), [2, 3]);
@@ -113,7 +113,7 @@ describe('group settle rules', () => {
   });
 
   test('during a failover every rule stays in force', () => {
-    const ledger = reigning().accept(changeSyncSet(1, 1));
+    const ledger = currentMaster().accept(changeSyncSet(1, 1));
     ledger.refuse(settle(2, 2), 'staleEpoch');
     ledger.accept(fence(2)).refuse(settle(2), 'notActive');
   });
@@ -143,14 +143,14 @@ describe('group mark caught up', () => {
     );
   });
 
-  test('what was seen of a set stays true while the next reign is prepared', () => {
+  test('what was seen of a set stays true while the next epoch is prepared', () => {
     const ledger = lagging().accept(fence(2), mark(1, 'orders-2'));
     assert.equal(ledger.group().syncSets[0]?.members[0]?.caughtUp, true);
   });
 
   test('another set than the last, or a replica outside of it, is not marked', () => {
     declared().refuse(mark(0, 'orders-2'), 'staleEpoch');
-    const ledger = reigning().accept(changeSyncSet(1, 1));
+    const ledger = currentMaster().accept(changeSyncSet(1, 1));
     ledger.refuse(mark(1, 'orders-2'), 'staleEpoch');
     ledger.refuse(mark(2, 'orders-2', 2), 'staleEpoch');
     ledger.refuse(mark(2, 'orders-3'), 'unknownReplica', 'replicas.0');
@@ -167,15 +167,15 @@ describe('group raise floor', () => {
 
   test('the floor rises and never falls, beyond what a double can hold', () => {
     const high = 2n ** 60n + 1n;
-    const ledger = reigning().accept(raise(high));
+    const ledger = currentMaster().accept(raise(high));
     assert.equal(ledger.group().floor, high);
     ledger.accept(raise(high - 1n));
     assert.equal(ledger.group().floor, high);
   });
 
-  test('only the active reign has a floor to raise', () => {
+  test('only the active epoch has a floor to raise', () => {
     declared().refuse(raise(5n), 'staleEpoch');
-    const ledger = reigning();
+    const ledger = currentMaster();
     ledger.refuse(raise(5_000n, 2), 'staleEpoch');
     ledger.accept(fence(2)).refuse(raise(5_000n), 'notActive');
   });
@@ -183,9 +183,9 @@ describe('group raise floor', () => {
 
 describe('group note lineage', () => {
   const first = () => {
-    const [reign] = reigning().group().reigns;
-    assert.ok(reign !== undefined);
-    return reign;
+    const [epochRecord] = currentMaster().group().reigns;
+    assert.ok(epochRecord !== undefined);
+    return epochRecord;
   };
 
   const note = (change: Partial<CommandOf<'group.noteLineage'>> = {}): CommandOf<'group.noteLineage'> => ({
@@ -199,8 +199,8 @@ describe('group note lineage', () => {
     ...change,
   });
 
-  test('the reign goes on as a further one of the same epoch, and what it was stays known', () => {
-    const group = reigning().accept(note()).group();
+  test('the epoch goes on as a further one of the same epoch, and what it was stays known', () => {
+    const group = currentMaster().accept(note()).group();
     assert.deepEqual(group.reigns, [
       first(),
       { ...first(), lineage: lineage('another'), cut: first().cut + 500n },
@@ -208,25 +208,25 @@ describe('group note lineage', () => {
     assert.deepEqual(group.phase, { kind: 'active' });
   });
 
-  test('it is the running reign, its process and its lineage that go on, and not from before they began', () => {
-    const ledger = reigning();
+  test('it is the running epoch, its process and its lineage that go on, and not from before they began', () => {
+    const ledger = currentMaster();
     ledger.refuse(note({ epoch: epoch(2) }), 'staleEpoch');
     ledger.refuse(note({ incarnation: incarnation('somebody-else') }), 'staleEpoch');
     ledger.refuse(note({ formerLineage: lineage('unknown') }), 'staleEpoch');
-    const begun = reigning()
+    const begun = currentMaster()
       .accept(note())
       .accept(note({ formerLineage: lineage('another'), lineage: lineage('third') }));
     begun.refuse(note({ formerLineage: lineage('third'), cut: first().cut }), 'invalidRequest', 'cut');
     ledger.accept(note()).refuse(note(), 'staleEpoch');
-    reigning().accept(fence(2)).refuse(note(), 'notActive');
+    currentMaster().accept(fence(2)).refuse(note(), 'notActive');
   });
 
   test('however often it changes, no more reigns are remembered than ever', () => {
-    const ledger = reigning();
-    for (let number = 1; number <= LIMITS.reignsPerGroup + 3; number += 1) {
+    const ledger = currentMaster();
+    for (let number = 1; number <= LIMITS.epochsPerGroup + 3; number += 1) {
       const formerLineage = number === 1 ? first().lineage : lineage(`name-${number - 1}`);
       ledger.accept(note({ formerLineage, lineage: lineage(`name-${number}`) }));
     }
-    assert.equal(ledger.group().reigns.length, LIMITS.reignsPerGroup);
+    assert.equal(ledger.group().reigns.length, LIMITS.epochsPerGroup);
   });
 });

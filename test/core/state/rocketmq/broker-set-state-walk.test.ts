@@ -230,9 +230,9 @@ class Chronicle {
   note(state: MetadataState, command: BrokerSetCommand, isAccepted: boolean): void {
     for (const { name, master, masterEpoch } of state.brokerSets.values()) {
       if (master === null) continue;
-      const reign = `${name}/${masterEpoch}`;
-      assert.equal(this.#masters.get(reign) ?? master, master, `two masters in one epoch: ${reign}`);
-      this.#masters.set(reign, master);
+      const epochRecord = `${name}/${masterEpoch}`;
+      assert.equal(this.#masters.get(epochRecord) ?? master, master, `two masters in one epoch: ${epochRecord}`);
+      this.#masters.set(epochRecord, master);
     }
     if (command.type === 'brokerSet.clean' && !state.brokerSets.has(command.name)) {
       for (const key of this.#given.keys()) if (key.startsWith(`${command.name}/`)) this.#given.delete(key);

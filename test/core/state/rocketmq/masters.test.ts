@@ -22,7 +22,7 @@ describe('broker set elect', () => {
     Object.fromEntries(ledger.store.namedSets.get(BROKER_A)?.addresses ?? []);
 
   /** Master 1 of epoch 1 with brokers 2 and 3, all in the sync state set and registered. */
-  const reigning = () =>
+  const currentMaster = () =>
     new Ledger().accept(
       applyId(1),
       applyId(2),
@@ -43,7 +43,7 @@ describe('broker set elect', () => {
   });
 
   test('a successor is of the sync state set, unless an operator accepts the loss', () => {
-    const ledger = reigning().accept(alterSyncStateSet([1, 2], { syncStateSetEpoch: 2 }));
+    const ledger = currentMaster().accept(alterSyncStateSet([1, 2], { syncStateSetEpoch: 2 }));
     ledger.refuse(elect(3, 1), 'notInSyncStateSet', 'master');
     ledger.refuse(elect(3, 1, { reason: 'adoption' }), 'notInSyncStateSet', 'master');
     ledger.refuse(elect(9, 1, { unsafe: true }), 'invalidReplicas', 'master');
@@ -55,7 +55,7 @@ describe('broker set elect', () => {
   });
 
   test('each election is above the epoch that it goes on from, which it names', () => {
-    const ledger = reigning();
+    const ledger = currentMaster();
     ledger.refuse(elect(2, 0), 'fencedMasterEpoch', 'expectedMasterEpoch');
     ledger.refuse(elect(2, 2), 'fencedMasterEpoch', 'expectedMasterEpoch');
     ledger.refuse(elect(2, 1, { masterEpoch: 1 }), 'fencedMasterEpoch', 'masterEpoch');
@@ -70,7 +70,7 @@ describe('broker set elect', () => {
     adopted.accept(elect(1, 0, { reason: 'adoption', masterEpoch: 6 }));
     assert.equal(setOf(adopted).syncStateSetEpoch, 6 * 65_536 + 1);
     adopted.accept(alterSyncStateSet([1, 2], { masterEpoch: 6, syncStateSetEpoch: 6 * 65_536 + 1 }));
-    // Its tier is lost once more, two reigns later: what it knows by then is below what the next one begins with.
+    // Its tier is lost once more, two epochs later: what it knows by then is below what the next one begins with.
     adopted.accept(elect(2, 6, { masterEpoch: 7 }), elect(2, 7, { masterEpoch: 8, unsafe: true }));
     const before = setOf(adopted).syncStateSetEpoch;
     const again = new Ledger().accept(registerBroker(2), elect(2, 0, { reason: 'adoption', masterEpoch: 9 }));
@@ -81,7 +81,7 @@ describe('broker set elect', () => {
   });
 
   test('at the same commit the new master has id 0, and the old one no id', () => {
-    const ledger = reigning().accept(elect(2, 1));
+    const ledger = currentMaster().accept(elect(2, 1));
     assert.deepEqual(addresses(ledger), { 0: addressOf(2), 3: addressOf(3) });
     const ids = [1, 2].map((number) => ledger.store.registrations.get(addressOf(number))?.brokerId);
     assert.deepEqual(ids, [null, 0]);
@@ -89,7 +89,7 @@ describe('broker set elect', () => {
   });
 
   test('a new master that is not registered leaves id 0 open', () => {
-    const ledger = reigning().accept(
+    const ledger = currentMaster().accept(
       { type: 'registration.remove', name: BROKER_A, address: addressOf(2) },
       elect(2, 1),
     );
@@ -97,7 +97,7 @@ describe('broker set elect', () => {
   });
 
   test('the history keeps who saw what, who could have been chosen, and what it may have cost', () => {
-    const ledger = reigning().accept(elect(2, 1));
+    const ledger = currentMaster().accept(elect(2, 1));
     const record = ledger.store.brokerSetHistory.at(-1);
     const { evidence, candidates } = elect(2, 1);
     assert.deepEqual(record, {
@@ -119,7 +119,7 @@ describe('broker set elect', () => {
   });
 
   test('the history is bounded, oldest first', () => {
-    const ledger = reigning();
+    const ledger = currentMaster();
     const [first] = ledger.store.brokerSetHistory;
     assert.ok(first);
     ledger.store.brokerSetHistory = Array.from({ length: LIMITS.brokerSetRecords }, (_, number) => ({
@@ -190,7 +190,7 @@ describe('broker set raise epoch', () => {
 
 describe('broker set alter sync state set', () => {
   /** Master 1 in idc-a, brokers 2 in idc-b and 3 in idc-a. */
-  const reigning = () => new Ledger().accept(applyId(1), applyId(2), applyId(3), elect(1, 0));
+  const currentMaster = () => new Ledger().accept(applyId(1), applyId(2), applyId(3), elect(1, 0));
   const setOf = (ledger: Ledger) => ledger.store.brokerSets.get(BROKER_A) ?? assert.fail();
   const policy = (onShortage: 'block' | 'degrade', kind: 'cross-idc' | 'all' = 'cross-idc') =>
     ({
@@ -204,13 +204,13 @@ describe('broker set alter sync state set', () => {
     }) as const;
 
   test('a new set is one epoch on, in order and without repeats', () => {
-    const ledger = reigning().accept(alterSyncStateSet([3, 1, 3, 2]));
+    const ledger = currentMaster().accept(alterSyncStateSet([3, 1, 3, 2]));
     assert.deepEqual([setOf(ledger).syncStateSet, setOf(ledger).syncStateSetEpoch], [[1, 2, 3], 2]);
     assert.equal(setOf(ledger).masterEpoch, 1);
   });
 
   test('what is wrong is told in the order of the protocol', () => {
-    const ledger = reigning();
+    const ledger = currentMaster();
     const everything = { masterBrokerId: 2, masterEpoch: 9, syncStateSetEpoch: 9 };
     const unknown = alterSyncStateSet([1, 2], { name: groupName('nobody') });
     ledger.refuse(unknown, 'unknownBrokerSet', 'name');
@@ -223,7 +223,7 @@ describe('broker set alter sync state set', () => {
   });
 
   test('a master of an earlier epoch changes nothing, nor one that is lost', () => {
-    const ledger = reigning().accept(alterSyncStateSet([1, 2]), elect(2, 1));
+    const ledger = currentMaster().accept(alterSyncStateSet([1, 2]), elect(2, 1));
     ledger.refuse(alterSyncStateSet([1, 2], { syncStateSetEpoch: 3 }), 'notTheMaster');
     ledger.accept(loseMaster(2));
     ledger.refuse(
@@ -232,8 +232,8 @@ describe('broker set alter sync state set', () => {
     );
   });
 
-  test('what the same master asked for before its last change, or in its last reign, comes too late', () => {
-    const ledger = reigning().accept(alterSyncStateSet([1, 2]));
+  test('what the same master asked for before its last change, or in its last epoch, comes too late', () => {
+    const ledger = currentMaster().accept(alterSyncStateSet([1, 2]));
     ledger.refuse(alterSyncStateSet([1, 3], { syncStateSetEpoch: 1 }), 'fencedSyncStateSetEpoch');
     ledger.accept(elect(1, 1, { reason: 'epochAhead' }));
     const late = { masterEpoch: 1, syncStateSetEpoch: setOf(ledger).syncStateSetEpoch };
@@ -241,7 +241,7 @@ describe('broker set alter sync state set', () => {
   });
 
   test('block keeps the last member outside of the IDC of the master; degrade lets it go and says so', () => {
-    const ledger = reigning().accept(policy('block'), alterSyncStateSet([1, 2, 3]));
+    const ledger = currentMaster().accept(policy('block'), alterSyncStateSet([1, 2, 3]));
     ledger.refuse(alterSyncStateSet([1, 3], { syncStateSetEpoch: 2 }), 'lastRemoteMember', 'syncStateSet');
     ledger.accept(alterSyncStateSet([1, 2], { syncStateSetEpoch: 2 }));
     ledger.refuse(alterSyncStateSet([1], { syncStateSetEpoch: 3 }), 'lastRemoteMember', 'syncStateSet');
@@ -251,10 +251,10 @@ describe('broker set alter sync state set', () => {
   });
 
   test('the policy all leaves it to the master; without a remote member block takes nothing away', () => {
-    const all = reigning().accept(policy('block', 'all'), alterSyncStateSet([1, 2, 3]));
+    const all = currentMaster().accept(policy('block', 'all'), alterSyncStateSet([1, 2, 3]));
     all.accept(alterSyncStateSet([1], { syncStateSetEpoch: 2 }));
     assert.equal(setOf(all).degraded, false);
-    const near = reigning().accept(policy('block'), alterSyncStateSet([1, 3]));
+    const near = currentMaster().accept(policy('block'), alterSyncStateSet([1, 3]));
     assert.equal(setOf(near).degraded, true);
     near.accept(alterSyncStateSet([1], { syncStateSetEpoch: 2 }));
   });

@@ -11,10 +11,10 @@ import { restoreSnapshot } from '../../../../src/core/state/snapshot.ts';
 import { ROTATIONS_LEVEL } from '../../../../src/core/state/state-parts.ts';
 import { applyId, elect, IDC_A, IDC_B, registration } from '../broker-set-fixture.ts';
 import { encodeSnapshot } from '../encoded-state.ts';
-import { contentOf, drillBegin, drillNote, type Ledger, ORDERS, reigning } from '../ledger.ts';
+import { contentOf, drillBegin, drillNote, type Ledger, ORDERS, currentMaster } from '../ledger.ts';
 import { command, everyRotationCommand, NIGHTLY, ROTATION, scheduleRule, terms } from './rotation-fixture.ts';
 
-const upgraded = (): Ledger => reigning().accept({ type: 'tier.raiseLevel', level: ROTATIONS_LEVEL });
+const upgraded = (): Ledger => currentMaster().accept({ type: 'tier.raiseLevel', level: ROTATIONS_LEVEL });
 const evacuating = (): Ledger => upgraded().accept(command('rotation.begin'), command('rotation.step'));
 const reportOf = ({ store }: Ledger) => must(store.reports.at(-1), 'a report');
 const firstMove = drillNote({ drillId: `${ROTATION}-1` });
@@ -30,7 +30,7 @@ test('nothing of rotations reaches the log or a snapshot before their level', ()
       [false, true],
       said.type,
     );
-  const older = reigning().accept({ type: 'tier.raiseLevel', level: 5 }, drillBegin(), drillNote());
+  const older = currentMaster().accept({ type: 'tier.raiseLevel', level: 5 }, drillBegin(), drillNote());
   assert.doesNotMatch(contentOf(older.store), /report|schedules|evacuatedSets|rotation/i);
 });
 

@@ -20,7 +20,7 @@ import {
   MAIN,
   ORDERS,
   promote,
-  reigning,
+  currentMaster,
 } from '../ledger.ts';
 
 describe('drill begin', () => {
@@ -28,7 +28,7 @@ describe('drill begin', () => {
   const IDC_B = siteName('idc-b');
 
   test('an evacuation concerns the groups whose master stands there, and the IDC drains', () => {
-    const { store } = reigning().accept(addGroup('stock', 9_101), drillBegin());
+    const { store } = currentMaster().accept(addGroup('stock', 9_101), drillBegin());
     assert.deepEqual(
       [...store.drillMoves.values()].map(({ group, state, from, attempts }) => [
         group,
@@ -43,27 +43,27 @@ describe('drill begin', () => {
   });
 
   test('an IDC without a master is drained at once', () => {
-    const { store } = reigning().accept(drillBegin({ idc: IDC_B }));
+    const { store } = currentMaster().accept(drillBegin({ idc: IDC_B }));
     assert.deepEqual([store.drills.at(-1)?.outcome, store.idcStates.get(IDC_B)], ['completed', 'drained']);
   });
 
   test('one drill at a time, and one IDC is always left', () => {
-    const ledger = reigning().accept(drillBegin());
+    const ledger = currentMaster().accept(drillBegin());
     ledger.refuse(drillBegin({ drillId: 'drill-2' }), 'busy');
-    const other = reigning().accept(drillBegin({ idc: IDC_B }));
+    const other = currentMaster().accept(drillBegin({ idc: IDC_B }));
     other.refuse(drillBegin({ drillId: 'drill-2' }), 'noActiveIdc', 'idc');
     other.refuse(drillBegin({ kind: 'return', idc: IDC_A }), 'duplicateName', 'drillId');
   });
 
   test('what is not there is refused', () => {
-    reigning().refuse(drillBegin({ idc: siteName('witness') }), 'unknownSite', 'idc');
-    reigning().refuse(drillBegin({ idc: siteName('idc-z') }), 'unknownSite', 'idc');
+    currentMaster().refuse(drillBegin({ idc: siteName('witness') }), 'unknownSite', 'idc');
+    currentMaster().refuse(drillBegin({ idc: siteName('idc-z') }), 'unknownSite', 'idc');
     const unknown = groupKey(MAIN, groupName('none'));
-    reigning().refuse(drillBegin({ groups: [ORDERS, unknown] }), 'unknownGroup', 'groups.1');
+    currentMaster().refuse(drillBegin({ groups: [ORDERS, unknown] }), 'unknownGroup', 'groups.1');
   });
 
   test('a return opens the IDC, and brings back what was taken out of it and what prefers it', () => {
-    const ledger = reigning().accept(
+    const ledger = currentMaster().accept(
       drillBegin(),
       drillNote(),
       fence(2),
@@ -79,23 +79,23 @@ describe('drill begin', () => {
   });
 
   test('a return without groups only opens the IDC', () => {
-    const ledger = reigning().accept(drillBegin({ idc: IDC_B }));
+    const ledger = currentMaster().accept(drillBegin({ idc: IDC_B }));
     ledger.accept(drillBegin({ drillId: 'drill-2', kind: 'return', idc: IDC_B, groups: [] }));
     assert.deepEqual([ledger.store.drills.at(-1)?.outcome, ledger.store.idcStates.size], ['completed', 0]);
   });
 
   test('a group that is named is returned whatever its rule says, unless it stands there', () => {
     const named = { kind: 'return', groups: [ORDERS] } as const;
-    const away = reigning().accept(drillBegin({ ...named, idc: IDC_B }));
+    const away = currentMaster().accept(drillBegin({ ...named, idc: IDC_B }));
     assert.deepEqual([...away.store.drillMoves.keys()], [ORDERS]);
-    const home = reigning().accept(drillBegin({ ...named, idc: IDC_A }));
+    const home = currentMaster().accept(drillBegin({ ...named, idc: IDC_A }));
     assert.equal(home.store.drillMoves.size, 0);
     const without = declared().accept(drillBegin({ ...named, idc: IDC_B }));
     assert.equal(without.store.drillMoves.size, 0);
   });
 
   test('a return concerns no group that is only watched, unless it is named', () => {
-    const ledger = reigning();
+    const ledger = currentMaster();
     ledger.store.groups.set(ORDERS, { ...ledger.group(), watchOnly: true });
     const rule = { preferredIdc: IDC_B, returnAfterMs: null };
     ledger.accept({ type: 'return.setRule', scope: { kind: 'all' }, rule, by: 'eve', wallMs: 1 });
@@ -113,7 +113,7 @@ describe('drill note', () => {
 
   /** Two groups with their masters in idc-a. */
   const twoGroups = () => {
-    const ledger = reigning().accept(addGroup('stock', 9_101));
+    const ledger = currentMaster().accept(addGroup('stock', 9_101));
     const members = [2, 3].map((number) => ({
       replica: replicaId(`stock-${number}`),
       incarnation: promote(1).incarnation,
@@ -131,7 +131,7 @@ describe('drill note', () => {
   });
 
   test('a note of an older row, of another drill or of an end is refused', () => {
-    const ledger = reigning().accept(drillBegin());
+    const ledger = currentMaster().accept(drillBegin());
     ledger.refuse(drillNote({ drillId: 'drill-2' }), 'staleEpoch');
     ledger.refuse(drillNote({ expected: { state: 'waiting', attempts: 1 } }), 'staleEpoch');
     ledger.refuse(drillNote({ group: STOCK }), 'staleEpoch');
@@ -144,7 +144,7 @@ describe('drill note', () => {
   });
 
   const ended = (state: DrillMoveState, withMove: boolean) => {
-    const ledger = reigning().accept(drillBegin(), drillNote());
+    const ledger = currentMaster().accept(drillBegin(), drillNote());
     if (withMove) ledger.accept(fence(2), promote(2, 3), activate(2));
     const { store } = ledger.accept(drillNote({ ...moving, state, detail: 'so it ended', wallMs: 120 }));
     const { outcome, troubles, endedWallMs } = store.drills.at(-1) ?? assert.fail('a drill');
@@ -169,7 +169,7 @@ describe('drill note', () => {
   });
 
   test('a group that is removed leaves its drill, which may end with it', () => {
-    const { store } = reigning().accept(drillBegin(), { type: 'group.remove', key: ORDERS });
+    const { store } = currentMaster().accept(drillBegin(), { type: 'group.remove', key: ORDERS });
     assert.deepEqual([store.drillMoves.size, store.drills.at(-1)?.outcome], [0, 'completed']);
   });
 });
@@ -178,7 +178,7 @@ describe('drill abort', () => {
   const abort = { type: 'drill.abort', idc: siteName('idc-a'), by: 'eve', wallMs: 200 } as const;
 
   test('a group that was not begun is not begun, and the IDC is active again', () => {
-    const { store } = reigning().accept(drillBegin(), abort);
+    const { store } = currentMaster().accept(drillBegin(), abort);
     assert.equal(store.drillMoves.get(ORDERS)?.state, 'notBegun');
     const { outcome, abort: said, endedWallMs } = store.drills.at(-1) ?? assert.fail('a drill');
     assert.deepEqual([outcome, said, endedWallMs], ['aborted', { by: 'eve', wallMs: 200 }, 200]);
@@ -186,7 +186,7 @@ describe('drill abort', () => {
   });
 
   test('a fenced move is taken back; no further one is begun', () => {
-    const ledger = reigning().accept(
+    const ledger = currentMaster().accept(
       drillBegin(),
       drillNote(),
       fence(2, { reason: 'switchover', preferred: replicaId('orders-3') }),
@@ -200,7 +200,7 @@ describe('drill abort', () => {
   });
 
   test('a failed try that was proposed before the abort leaves no row to wait under it', () => {
-    const ledger = reigning().accept(drillBegin(), drillNote(), abort);
+    const ledger = currentMaster().accept(drillBegin(), drillNote(), abort);
     const failed = { expected: { state: 'moving', attempts: 1 }, detail: 'it lagged' } as const;
     ledger.refuse(drillNote({ ...failed, state: 'waiting' }), 'busy');
     ledger.accept(drillNote({ ...failed, state: 'takenBack' }));
@@ -208,13 +208,13 @@ describe('drill abort', () => {
   });
 
   test('a failover that is none of the drill is left alone', () => {
-    const ledger = reigning().accept(drillBegin(), drillNote(), fence(2), abort);
+    const ledger = currentMaster().accept(drillBegin(), drillNote(), fence(2), abort);
     assert.equal(isTakenBack(ledger.store, ledger.group()), false);
   });
 
   test('there is nothing to abort where nothing runs', () => {
-    reigning().refuse(abort, 'notRunning', 'idc');
-    reigning()
+    currentMaster().refuse(abort, 'notRunning', 'idc');
+    currentMaster()
       .accept(drillBegin())
       .refuse({ ...abort, idc: siteName('idc-b') }, 'notRunning', 'idc');
   });
@@ -232,7 +232,7 @@ describe('return set rule', () => {
   const own = { kind: 'group', group: ORDERS } as const;
 
   test('the rule of a group goes before that of the tier, until it is taken away', () => {
-    const ledger = reigning().accept(rule({ kind: 'all' }, 'idc-a'), rule(own, 'idc-b'));
+    const ledger = currentMaster().accept(rule({ kind: 'all' }, 'idc-a'), rule(own, 'idc-b'));
     assert.equal(homeOf(ledger.store, ORDERS), 'idc-b');
     ledger.accept(rule(own, null));
     assert.equal(homeOf(ledger.store, ORDERS), 'idc-a');
@@ -241,13 +241,13 @@ describe('return set rule', () => {
   });
 
   test('a rule names an IDC that exists and hosts the group', () => {
-    reigning().refuse(rule({ kind: 'all' }, 'witness'), 'unknownSite', 'rule.preferredIdc');
+    currentMaster().refuse(rule({ kind: 'all' }, 'witness'), 'unknownSite', 'rule.preferredIdc');
     const unknown = groupKey(MAIN, groupName('none'));
-    reigning().refuse(rule({ kind: 'group', group: unknown }, 'idc-a'), 'unknownGroup', 'key');
+    currentMaster().refuse(rule({ kind: 'group', group: unknown }, 'idc-a'), 'unknownGroup', 'key');
   });
 
   test('the rule of a group goes with the group', () => {
-    const { store } = reigning().accept(rule(own, 'idc-b'), { type: 'group.remove', key: ORDERS });
+    const { store } = currentMaster().accept(rule(own, 'idc-b'), { type: 'group.remove', key: ORDERS });
     assert.equal(store.returnRules.size, 0);
   });
 });

@@ -3,7 +3,7 @@ import { describe, test } from 'node:test';
 import { groupKey, groupName, nodeName, siteName } from '../../../../src/core/primitives/identifiers.ts';
 import { LIMITS } from '../../../../src/core/primitives/limits.ts';
 import { LEFT_ALONE } from '../../../../src/core/state/tier/history.ts';
-import { activate, type CommandOf, declared, fence, MAIN, note, promote, reigning } from '../ledger.ts';
+import { activate, type CommandOf, declared, fence, MAIN, note, promote, currentMaster } from '../ledger.ts';
 
 describe('history note', () => {
   const evidence = (detail: string) => [
@@ -11,7 +11,7 @@ describe('history note', () => {
   ];
 
   test('a suspicion begins a record and goes on in it, with its newest evidence', () => {
-    const ledger = reigning().accept(
+    const ledger = currentMaster().accept(
       note(1, { evidence: evidence('first') }),
       note(1, { outcome: 'unprovable', step: 'unprovable', detail: 'b', evidence: evidence('second') }),
       note(1, { outcome: 'unprovable', step: 'answersAgain', detail: 'c' }),
@@ -28,8 +28,8 @@ describe('history note', () => {
     assert.equal(record.evidence[0]?.detail, 'second');
   });
 
-  test('it is about the reign that runs, and about no record of a move', () => {
-    const ledger = reigning();
+  test('it is about the epoch that runs, and about no record of a move', () => {
+    const ledger = currentMaster();
     ledger.refuse(note(2), 'staleEpoch');
     ledger.refuse(note(1, { recordId: 'orders-adoption' }), 'duplicateName', 'recordId');
     ledger.refuse(note(1, { key: groupKey(MAIN, groupName('stock')) }), 'unknownGroup', 'key');
@@ -38,20 +38,20 @@ describe('history note', () => {
 
   test('a move that follows a death that was left alone says so there; one that was refuted has its end', () => {
     for (const outcome of LEFT_ALONE) {
-      const left = reigning().accept(note(1, { outcome, step: outcome }), fence(2));
+      const left = currentMaster().accept(note(1, { outcome, step: outcome }), fence(2));
       assert.equal(left.record('note-1').outcome, 'carriedOut', outcome);
     }
     const dead = { outcome: 'unprovable', step: 'unprovable' } as const;
-    const followed = reigning().accept(note(1, dead), fence(2));
+    const followed = currentMaster().accept(note(1, dead), fence(2));
     assert.equal(followed.record('note-1').outcome, 'carriedOut');
     assert.equal(followed.record('note-1').steps.at(-1)?.detail, 'by move-2: masterLost');
-    const again = reigning().accept(note(1, dead), note(1, { ...dead, step: 'answersAgain' }), fence(2));
+    const again = currentMaster().accept(note(1, dead), note(1, { ...dead, step: 'answersAgain' }), fence(2));
     assert.equal(again.record('note-1').outcome, 'unprovable');
-    assert.equal(reigning().accept(note(1), fence(2)).record('note-1').outcome, 'refuted');
+    assert.equal(currentMaster().accept(note(1), fence(2)).record('note-1').outcome, 'refuted');
   });
 
   test('steps are limited, and notes push out notes, never a move', () => {
-    const ledger = reigning().accept(note(1));
+    const ledger = currentMaster().accept(note(1));
     while (ledger.record('note-1').steps.length < LIMITS.stepsPerRecord) ledger.accept(note(1));
     ledger.refuse(note(1), 'limitReached');
     for (let count = 2; count <= LIMITS.historyNotes + 5; count += 1)
@@ -62,8 +62,8 @@ describe('history note', () => {
     assert.equal(history[1]?.id, 'note-6');
   });
 
-  test('a record of a suspicion is not taken for the one of the reign', () => {
-    const ledger = reigning().accept(note(1, { outcome: 'unprovable' }), fence(2), promote(2, 2));
+  test('a record of a suspicion is not taken for the one of the epoch', () => {
+    const ledger = currentMaster().accept(note(1, { outcome: 'unprovable' }), fence(2), promote(2, 2));
     assert.equal(ledger.record('move-2').loss.predictedBytes, 0n);
     assert.equal(ledger.record('note-1').loss.predictedBytes, null);
   });
@@ -80,7 +80,7 @@ describe('history add step', () => {
   });
 
   test('a step is added to a kept record, in order', () => {
-    const ledger = reigning().accept(addStep('attached again'));
+    const ledger = currentMaster().accept(addStep('attached again'));
     assert.deepEqual(ledger.record('orders-adoption').steps.at(-1), {
       step: 'oldMasterBack',
       wallMs: 99,
@@ -98,7 +98,7 @@ describe('history add step', () => {
   });
 
   test('a long detail is cut', () => {
-    const ledger = reigning().accept(addStep('x'.repeat(10_000)));
+    const ledger = currentMaster().accept(addStep('x'.repeat(10_000)));
     assert.equal(ledger.record('orders-adoption').steps.at(-1)?.detail.length, LIMITS.textCharacters);
   });
 });

@@ -4,13 +4,13 @@ import { epoch, groupKey, groupName } from '../../../../src/core/primitives/iden
 import { LIMITS } from '../../../../src/core/primitives/limits.ts';
 import type { HistoryRecord } from '../../../../src/core/state/state.ts';
 import { addRecord, changeRecord, findRecord } from '../../../../src/core/state/tier/history.ts';
-import { fence, type Ledger, MAIN, promote, reigning } from '../ledger.ts';
+import { fence, type Ledger, MAIN, promote, currentMaster } from '../ledger.ts';
 
 const other = groupKey(MAIN, groupName('removed'));
 
 /** A record of a group that is no more: nothing needs it. */
 const dispensable = (number: number): HistoryRecord => ({
-  ...reigning().record('orders-adoption'),
+  ...currentMaster().record('orders-adoption'),
   id: `old-${number}`,
   group: other,
 });
@@ -22,7 +22,7 @@ function fill(ledger: Ledger): void {
 }
 
 test('the history is bounded, oldest first', () => {
-  const ledger = reigning();
+  const ledger = currentMaster();
   fill(ledger);
   addRecord(ledger.store, dispensable(5_000));
   assert.equal(ledger.store.history.length, LIMITS.historyRecords);
@@ -31,7 +31,7 @@ test('the history is bounded, oldest first', () => {
 });
 
 test('a running move is kept; an aborted one is for people only', () => {
-  const ledger = reigning().accept(fence(2), promote(2, 2), fence(3, { reason: 'promotionFailed' }));
+  const ledger = currentMaster().accept(fence(2), promote(2, 2), fence(3, { reason: 'promotionFailed' }));
   fill(ledger);
   for (let number = 0; number < LIMITS.historyRecords; number += 1) {
     addRecord(ledger.store, dispensable(10_000 + number));
@@ -43,7 +43,7 @@ test('a running move is kept; an aborted one is for people only', () => {
 });
 
 test('where every record is needed the bound holds all the same, and the phase goes on without its record', () => {
-  const ledger = reigning().accept(fence(2));
+  const ledger = currentMaster().accept(fence(2));
   const running = ledger.record('move-2');
   for (let number = 0; number < LIMITS.historyRecords; number += 1) {
     addRecord(ledger.store, { ...running, id: `running-${number}`, epoch: epoch(2) });
@@ -54,7 +54,7 @@ test('where every record is needed the bound holds all the same, and the phase g
 });
 
 test('a reader may keep a record: changes make another', () => {
-  const ledger = reigning();
+  const ledger = currentMaster();
   const { history } = ledger.store;
   const kept = ledger.record('orders-adoption');
   changeRecord(ledger.store, kept.id, (record) => ({ ...record, by: 'another' }));

@@ -63,7 +63,7 @@ export const STEPS = {
   restartMaster: {
     name: `master back in ${STRUCK}`,
     act: async (ground) => {
-      await ground.mend();
+      await ground.repair();
       await ground.whole();
       await pollux(ground, 'return', STRUCK, STRUCK_SET, '--cluster', CLUSTER, '--healthy-seconds', '1');
       await hasMasterIn(ground, STRUCK);

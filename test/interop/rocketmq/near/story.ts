@@ -3,7 +3,7 @@
 import { setTimeout as pause } from 'node:timers/promises';
 import { allocationPlanAnswerSchema } from '../../../../src/contract/allocation-plan.ts';
 import { brokerSetListAnswerSchema } from '../../../../src/contract/broker-sets.ts';
-import { eventually, PATIENCE_MS } from '../../../support/eventually.ts';
+import { eventually, WAIT_LIMIT_MS } from '../../../support/eventually.ts';
 import { CLIENT_IDC, type RocketmqGround } from '../ground.ts';
 import { type Fleet, isAcknowledged, type Message } from './fleet.ts';
 import { pollux, polluxOf, QUEUES_PER_SET } from './ground.ts';
@@ -129,7 +129,7 @@ async function takeStep(ground: RocketmqGround, fleet: Fleet, step: Step): Promi
     if (unread > 0) throw new Error(`${unread} earlier messages are unread`);
     return { messages, masterIdcs: expectation.masterIdcs };
   };
-  const patienceMs = PATIENCE_MS + (step.isSilent === true ? SILENCE_MS : 0);
+  const patienceMs = WAIT_LIMIT_MS + (step.isSilent === true ? SILENCE_MS : 0);
   const { messages, masterIdcs } = await eventually(
     `traffic settles after '${step.name}'`,
     judge,

@@ -1,5 +1,5 @@
-/** What befalls brokers and nodes while messages are sent. Each row mends what it did; the last one counts. */
-import { eventually, PATIENCE_MS } from '../../../support/eventually.ts';
+/** What befalls brokers and nodes while messages are sent. Each row repairs what it did; the last one counts. */
+import { eventually, WAIT_LIMIT_MS } from '../../../support/eventually.ts';
 import type { Broker } from '../broker.ts';
 import { type RocketmqGround, SETS, type SetName, SITES, type Site, type TierNode } from '../ground.ts';
 import type { Findings, Row } from '../row.ts';
@@ -29,9 +29,9 @@ type FaultPlan = {
   /** What comes immediately before it, while messages are sent. */
   readonly justBefore?: (scene: Scene) => Promise<void>;
   readonly act: (scene: Scene, fromMs: number) => Promise<void>;
-  /** Sets that have to go on before anything is mended. */
+  /** Sets that have to go on before anything is repaired. */
   readonly goOn: readonly SetName[];
-  /** After the rest has gone on, until it is mended. */
+  /** After the rest has gone on, until it is repaired. */
   readonly lasts?: (scene: Scene, fromMs: number) => Promise<void>;
 };
 
@@ -67,18 +67,18 @@ async function tryFault(
     const actedMs = Date.now();
     for (const flow of [...plan.goOn.map((set) => traffic.of(set)), traffic.everywhere])
       findings.expect(
-        await traffic.goesOn(flow, actedMs, PATIENCE_MS),
+        await traffic.goesOn(flow, actedMs, WAIT_LIMIT_MS),
         `${flow.name} does not go on while it lasts`,
       );
     told('messages go on');
     await plan.lasts?.(scene, fromMs);
-    await ground.mend();
+    await ground.repair();
     const byHand = await ground.settle();
     if (byHand.length > 0) findings.figure('restarted by hand', byHand.length);
     told('all is whole');
     await traffic.allGoOn(fromMs, Date.now(), findings);
   } finally {
-    await ground.mend();
+    await ground.repair();
   }
 }
 
@@ -177,7 +177,7 @@ async function restoreTier(scene: Scene, fromMs: number): Promise<void> {
   if (loseAndRestore === undefined) throw new Error('this tier has no backups');
   await scene.masters['set-a'].kill();
   await failsOver(scene, 'set-a', fromMs);
-  await ground.mend();
+  await ground.repair();
   await ground.settle();
   const before = await ground.state('set-a');
   await loseAndRestore();

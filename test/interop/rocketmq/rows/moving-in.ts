@@ -202,8 +202,8 @@ async function moveIn(move: Move, master: Broker): Promise<Broker> {
   await eventually(
     'every broker is shown, and none is master while automatic action is stopped',
     async () => {
-      const { brokers, controlled, master: reigning } = await shownHere(move);
-      findings.expect(reigning === null, 'it got a master although automatic action is stopped');
+      const { brokers, controlled, master: currentMaster } = await shownHere(move);
+      findings.expect(currentMaster === null, 'it got a master although automatic action is stopped');
       const ids = brokers.filter(({ id }) => id !== null).length;
       return ids === IDCS.length && controlled?.unproven === true && controlled.automaticStopped;
     },
@@ -216,7 +216,7 @@ async function moveIn(move: Move, master: Broker): Promise<Broker> {
   });
   findings.figure('master after the resume', Date.now() - resumedMs, 'ms');
   findings.expect(shown.elections[0]?.reason === 'adoption', JSON.stringify(shown.elections));
-  const reigning = await whole(move, ground.tier);
+  const currentMaster = await whole(move, ground.tier);
   findings.figure('whole again after', Date.now() - stoppedMs, 'ms');
   const after = await stateAt(move, ground.tier);
   findings.expect(idsOf(after) === idsOf(before), `ids were ${idsOf(before)} and are ${idsOf(after)}`);
@@ -226,7 +226,7 @@ async function moveIn(move: Move, master: Broker): Promise<Broker> {
   );
   await everythingIsThere(move, 'moved in');
   await send(move, 'after');
-  return reigning;
+  return currentMaster;
 }
 
 /** What it moved for: the master is killed, and nothing that was acknowledged is gone. */
@@ -240,10 +240,10 @@ async function failOver(move: Move, master: Broker): Promise<Broker> {
   });
   findings.figure('failed over after', Date.now() - killedMs, 'ms');
   await master.start();
-  const reigning = await whole(move, ground.tier);
+  const currentMaster = await whole(move, ground.tier);
   await everythingIsThere(move, 'failed over');
   await send(move, 'failed-over');
-  return reigning;
+  return currentMaster;
 }
 
 async function clean(move: Move, tier: RocketmqTier, ids: readonly number[]): Promise<void> {
@@ -297,8 +297,8 @@ async function movingIn(ground: RocketmqGround, findings: Findings): Promise<voi
   try {
     const first = await nameAtBoth(move);
     const moved = await moveIn(move, first);
-    const reigning = await failOver(move, moved);
-    await goBack(move, reigning);
+    const currentMaster = await failOver(move, moved);
+    await goBack(move, currentMaster);
     findings.figure('sent', COUNT * move.senders.length);
   } finally {
     await Promise.all(move.brokers.map((broker) => broker.kill()));

@@ -189,7 +189,7 @@ const LOOKING: readonly Command[] = [
   },
   {
     command: 'getBrokerEpoch',
-    what: 'the reigns that each broker of a set knows of',
+    what: 'the epochs that each broker of a set knows of',
     run: async (_ground, mqadmin, findings) => {
       const text = await mqadmin('-b', 'set-a');
       findings.expect(times(text, /#brokerAddr/g) === BROKERS_PER_SET, text);

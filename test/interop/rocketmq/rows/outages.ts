@@ -141,7 +141,7 @@ async function tryOutage(outage: Outage, ground: RocketmqGround, findings: Findi
     await outage.strike(ground, master);
     await watch(outage, traffic, fromMs, findings);
   } finally {
-    await ground.mend();
+    await ground.repair();
   }
   const byHand = await ground.settle();
   if (byHand.length > 0) findings.figure('restarted by hand', byHand.length);

@@ -115,7 +115,7 @@ async function withFirstAcl(ground: RocketmqGround, findings: Findings): Promise
   const accounts = [{ ...NODES, admin: false, defaultTopicPerm: 'DENY', defaultGroupPerm: 'DENY' }];
   for (const { home } of ground.brokers)
     written(join(home, 'conf/plain_acl.yml'), stringify({ globalWhiteRemoteAddresses: hosts, accounts }));
-  await ground.mend();
+  await ground.repair();
   await killMasters(ground, findings);
 }
 
@@ -146,7 +146,7 @@ async function makeAccount(ground: RocketmqGround, resources: string, actions: s
   const agent = ground.agents[CLIENT_IDC];
   const { pollux } = ground.tier;
   written(join(ground.directory, `${agent.host.name}-home/conf/tools.yml`), stringify(ADMIN));
-  await ground.mend();
+  await ground.repair();
   if (pollux !== null)
     await eventually('an alert names the account', async () =>
       (await statusesOf(pollux)).includes(UNKNOWN_ACCOUNT),

@@ -5,13 +5,13 @@
  */
 import { Queue, Worker } from 'bullmq';
 import { z } from 'zod';
-import { PATIENCE_MS } from '../../../support/eventually.ts';
+import { WAIT_LIMIT_MS } from '../../../support/eventually.ts';
 import { callOf, pause, say, WRITE_INTERVAL_MS } from '../client-line.ts';
 import { detailsOf } from '../sentinel-question.ts';
 
 const WAIT_TIMEOUT_MS = 300;
 /** Whoever started this process waits twice as long for its last word. */
-const SETTLE_TIMEOUT_MS = PATIENCE_MS / 2;
+const SETTLE_TIMEOUT_MS = WAIT_LIMIT_MS / 2;
 const WORKERS = 2;
 
 const { master, key, sentinels } = callOf(process.argv.slice(2));

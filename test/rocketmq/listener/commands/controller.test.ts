@@ -150,7 +150,7 @@ describe('alter sync state set', () => {
       assert.deepEqual(node.state().brokerSets.get(groupName('broker-a'))?.syncStateSet, [1, 2]);
     });
 
-    it('is never answered with that of the next reign, which the old master would go on with', async (t) => {
+    it('is never answered with that of the next epoch, which the old master would go on with', async (t) => {
       const { a, node } = await opened(t);
       const { answer } = node;
       node.answer = async (request) => {

@@ -50,16 +50,16 @@ export function brakesHold({ tier }: Case): BrokerOracle {
     const nowWallMs = WALL_ORIGIN_MS + tier().world.nowMs;
     if (cooldown === null || nowWallMs > cooldown.sinceWallMs + cooldownMs * SURELY) return;
     counts.movesWhileCooling += 1;
-    const reign = was.reigns.at(-1);
+    const epochRecord = was.reigns.at(-1);
     const process =
       tier()
         .group(group.key)
-        ?.byReplica.get(reign?.master ?? '')?.process ?? null;
+        ?.byReplica.get(epochRecord?.master ?? '')?.process ?? null;
     const site = siteOf(was, was.master);
     const words = record.evidence.filter(({ detail }) => !detail.startsWith('suspected'));
     const dead = words.filter(({ verdict }) => verdict === 'dead');
     demand(
-      process?.runId !== reign?.incarnation ||
+      process?.runId !== epochRecord?.incarnation ||
         dead.some(({ detail }) => !detail.startsWith('silent')) ||
         !words.some((word) => word.site === site),
       'a group in its cool-down is not moved for silence',
@@ -69,8 +69,8 @@ export function brakesHold({ tier }: Case): BrokerOracle {
 
   const promoted = (group: BrokerGroup, candidate: string, runId: string, record: HistoryRecord): void => {
     if (!isAutomatic(record) && record.reason !== 'promotionFailed') return;
-    const reign = group.reigns.at(-1);
-    if (reign?.master === candidate && reign.incarnation === runId) return;
+    const epochRecord = group.reigns.at(-1);
+    if (epochRecord?.master === candidate && epochRecord.incarnation === runId) return;
     const site = siteOf(group, candidate);
     demand(
       !inForce.some(({ scope }) => scope.kind === 'idc' && scope.site === site),

@@ -48,7 +48,7 @@ export function versionIn(user: string | undefined): number | null {
   return match === null ? null : Number(match[1]);
 }
 
-/** The hand in the name of a steering user, `ns-<term>` or `ns-<term>-<path>`; null for any other name. */
+/** The hand in the name of a control user, `ns-<term>` or `ns-<term>-<path>`; null for any other name. */
 export function sessionIn(user: string | undefined): { readonly term: number; readonly path: number } | null {
   const match = /^ns-(\d+)(?:-(\d+))?$/.exec(user ?? '');
   return match === null ? null : { term: Number(match[1]), path: Number(match[2] ?? 0) };

@@ -71,17 +71,17 @@ export function noDeposedMaster(facts: Case, probeIntervalMs: number): BrokerOra
   const counts = { provenMasters: 0 };
   /** Until when each `group replica` may be named. */
   const untilMs = new Map<string, number>();
-  const reigning = new Map<string, { readonly master: string; readonly setChangedMs: number }>();
+  const currentMaster = new Map<string, { readonly master: string; readonly setChangedMs: number }>();
 
   facts.committed.onChange((key, before, { now }) => {
     if (now.phase.kind !== 'active') return;
     const nowMs = overview.nowMs();
     const master = `${key} ${now.master}`;
-    const last = reigning.get(key);
+    const last = currentMaster.get(key);
     untilMs.set(master, Number.POSITIVE_INFINITY);
-    if (last?.master !== master) reigning.set(key, { master, setChangedMs: Number.NEGATIVE_INFINITY });
+    if (last?.master !== master) currentMaster.set(key, { master, setChangedMs: Number.NEGATIVE_INFINITY });
     else if (before?.version !== now.syncSets.at(-1)?.version)
-      reigning.set(key, { master, setChangedMs: nowMs });
+      currentMaster.set(key, { master, setChangedMs: nowMs });
     if (last === undefined || last.master === master) return;
     const ageMs = nowMs - last.setChangedMs < GRANT_AGE_MS ? GRANT_AGE_MS : probeIntervalMs + PROOF_SLACK_MS;
     // An operator who accepts a loss promotes without the slaves that a proof relies on.
@@ -122,7 +122,7 @@ export function noEarlyMaster(facts: Case): BrokerOracle {
   const counts = { mastersHeldBack: 0 };
   /** By `group replica`. */
   const unwritable = new Map<string, { readonly process: ServerProcess; readonly sinceMs: number }>();
-  /** A snapshot does not tell a node that a reign is new. */
+  /** A snapshot does not tell a node that an epoch is new. */
   const restoredMs = new Map<string, number>();
 
   const isTooEarly = (node: SimulatedNode, { key, master, phase, syncSets }: BrokerGroup): boolean => {

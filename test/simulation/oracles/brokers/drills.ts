@@ -11,7 +11,7 @@ import type { BrokerOracle, Case } from './broker-oracle.ts';
 
 type Phase = BrokerGroup['phase'];
 
-/** Moves that pollux decides upon by itself: nobody has named who is to reign. */
+/** Moves that pollux decides upon by itself: nobody has named who is to epoch. */
 const OF_ITS_OWN_ACCORD: readonly string[] = ['masterLost', 'masterRestarted', 'promotionFailed'];
 
 const siteOf = ({ replicas }: BrokerGroup, id: string | null) => replicas.find((one) => one.id === id)?.site;

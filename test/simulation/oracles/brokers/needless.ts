@@ -1,10 +1,10 @@
 /**
- * Nobody is deposed needlessly. A master that was the process of its reign and called itself master, and that a majority
+ * Nobody is deposed needlessly. A master that was the process of its epoch and called itself master, and that a majority
  * of the nodes heard all along, is not taken for dead, whatever the others believe. An operator's word, and a move, may
  * depose anybody.
  *
  * A verdict counts when it is first written to a disk, whenever it is committed. `LONG_MS` covers what may lie between a
- * testimony and that: the round, a confirmed death that waits for a proof, and a leader that stands still on the way.
+ * probe result and that: the round, a confirmed death that waits for a proof, and a leader that stands still on the way.
  * `GAP_MS` is the silence that a node may bring forward against a master that it has just heard.
  */
 
@@ -41,7 +41,7 @@ export function nobodyNeedlessly({ tier, committed }: Case): BrokerOracle {
     else byNode.set(node, { sinceMs: nowMs, lastMs: nowMs });
   };
 
-  const reigning = (key: GroupKey, { master, reigns }: BrokerGroup): ServerProcess | null => {
+  const currentMaster = (key: GroupKey, { master, reigns }: BrokerGroup): ServerProcess | null => {
     const server = tier()
       .group(key)
       ?.byReplica.get(master ?? '');
@@ -57,7 +57,7 @@ export function nobodyNeedlessly({ tier, committed }: Case): BrokerOracle {
   /** Why the master should not be deposed now, or null. */
   const objection = (key: GroupKey): string | null => {
     const now = committed.of(key)?.now;
-    const process = now === undefined ? null : reigning(key, now);
+    const process = now === undefined ? null : currentMaster(key, now);
     if (process === null) {
       counts.deposedGone += 1;
       return null;

@@ -27,7 +27,7 @@ export function noLoss(facts: Case): BrokerOracle {
         const { phase, epoch } = committed.now;
         const newest = phase.kind === 'active' ? epoch : phase.epoch;
         const promotion = committed.promotions.findLast(({ candidate }) => candidate === replica);
-        // An order for an earlier epoch that comes late makes a master of nobody's reign.
+        // An order for an earlier epoch that comes late makes a master of nobody's epoch.
         if (promotion?.epoch === newest) holdsAll(key, process);
       },
     },

@@ -8,12 +8,12 @@ import type { Session } from '../../redis/session.ts';
 import { demand } from '../../world/violation.ts';
 import { type BrokerOracle, type Case, sessionIn, standingOf, versionIn } from './broker-oracle.ts';
 
-type Reign = { readonly process: ServerProcess; readonly atMs: number; readonly epoch: number };
+type EpochRecord = { readonly process: ServerProcess; readonly atMs: number; readonly epoch: number };
 
 const PROPERTY = 'one writable epoch a group';
 
 export function oneWritable(facts: Case): BrokerOracle {
-  const reigns = new Map<GroupKey, Reign>();
+  const reigns = new Map<GroupKey, EpochRecord>();
   const wroteAtMs = new WeakMap<Session, number>();
 
   const acknowledges = (process: ServerProcess, session: Session, count: number): void => {
@@ -21,14 +21,14 @@ export function oneWritable(facts: Case): BrokerOracle {
     if (version === null) return;
     const { key, committed } = standingOf(facts, process);
     const set = committed?.sets.get(version);
-    const reign = reigns.get(key);
-    if (committed == null || set === undefined || reign === undefined || reign.process === process) return;
+    const epochRecord = reigns.get(key);
+    if (committed == null || set === undefined || epochRecord === undefined || epochRecord.process === process) return;
     if (committed.now.policy === 'async' || version < committed.givenUpBelow || count < set.waitCount) return;
     demand(
-      (wroteAtMs.get(session) ?? 0) <= reign.atMs,
+      (wroteAtMs.get(session) ?? 0) <= epochRecord.atMs,
       PROPERTY,
       () =>
-        `${process.host.address} acknowledged under version ${version} what was written after epoch ${reign.epoch} began on ${reign.process.host.address}`,
+        `${process.host.address} acknowledged under version ${version} what was written after epoch ${epochRecord.epoch} began on ${epochRecord.process.host.address}`,
     );
   };
 
@@ -41,7 +41,7 @@ export function oneWritable(facts: Case): BrokerOracle {
           (one) => one.candidate === replica && one.runId === process.runId,
         );
         const epoch = promotion?.epoch ?? 0;
-        // A late order for an earlier epoch makes nobody else's reign end.
+        // A late order for an earlier epoch makes nobody else's epoch end.
         if ((reigns.get(key)?.epoch ?? -1) <= epoch)
           reigns.set(key, { process, epoch, atMs: process.nowMs() });
       },

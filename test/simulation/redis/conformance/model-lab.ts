@@ -10,7 +10,7 @@ import type { Lab, LabReply } from './lab.ts';
 
 const FIRST_PORT = 7_101;
 /** A command that is not answered within this virtual time never is. */
-const PATIENCE_MS = 30_000;
+const WAIT_LIMIT_MS = 30_000;
 
 function asLabReply(reply: AnyReply): LabReply {
   if (reply instanceof ErrorReply) return { error: reply.message };
@@ -31,7 +31,7 @@ export function modelLab(seed: number, version: string): Lab {
   const pace = { transferMs: () => 2, loadMs: () => 1 };
   const serverOf = (name: string): ModelServer => must(byName.get(name), name);
   const runUntil = (done: () => boolean): void => {
-    const endMs = ground.nowMs() + PATIENCE_MS;
+    const endMs = ground.nowMs() + WAIT_LIMIT_MS;
     while (!done() && ground.step(endMs));
   };
   const open = (server: string): ModelClient => {
@@ -55,7 +55,7 @@ export function modelLab(seed: number, version: string): Lab {
     const target = client(server, connection);
     const replies: (LabReply | undefined)[] = commands.map(() => undefined);
     commands.forEach((command, index) => {
-      target.send([command], PATIENCE_MS, (answer) => {
+      target.send([command], WAIT_LIMIT_MS, (answer) => {
         replies[index] = answer.ok ? asLabReply(answer.value[0] ?? null) : 'LOST';
       });
     });
@@ -94,7 +94,7 @@ export function modelLab(seed: number, version: string): Lab {
     },
     sendAndLeave: async (server, commands) => {
       const leaving = open(server);
-      leaving.send(commands, PATIENCE_MS, () => undefined);
+      leaving.send(commands, WAIT_LIMIT_MS, () => undefined);
       leaving.close();
     },
     fileLines: (server) => {

@@ -8,7 +8,7 @@ import type { Lab, LabReply } from './lab.ts';
 import { QUIET } from './lab.ts';
 import type { Script, Step } from './script.ts';
 
-const PATIENCE_MS = 10_000;
+const WAIT_LIMIT_MS = 10_000;
 const LOOK_AGAIN_MS = 20;
 
 type Seen = readonly unknown[];
@@ -77,7 +77,7 @@ export async function runScript(lab: Lab, { name, steps }: Script): Promise<Seen
     return fields;
   };
   const waitFor = async (what: string, server: string, met: (fields: Map<string, string>) => boolean) => {
-    for (let waitedMs = 0; waitedMs < PATIENCE_MS; waitedMs += LOOK_AGAIN_MS) {
+    for (let waitedMs = 0; waitedMs < WAIT_LIMIT_MS; waitedMs += LOOK_AGAIN_MS) {
       if (met(await info(server))) return;
       await lab.pause(LOOK_AGAIN_MS);
     }

@@ -1,0 +1,52 @@
+/** What operators are told of a server that pollux leaves alone: what it is, and the safest next step. */
+import { LOCKED_OUT } from '../../detection/evidence.ts';
+import { unreachable } from '../../primitives/assert.ts';
+import { commandFor } from '../../primitives/command-line.ts';
+import type { ServerIdentity, ForeignProtocol } from '../../promotion/identity.ts';
+import type { BrokerGroup, Replica } from '../../state/state.ts';
+
+export const holdingsText = ({ report, keys }: ServerIdentity): string =>
+  `a ${report.role} with ${keys} ${keys === 1 ? 'key' : 'keys'}`;
+
+export function unknownServerText(stranger: ForeignProtocol): string {
+  switch (stranger.cause) {
+    case 'otherGroup':
+      return `it holds the data of group ${stranger.group}`;
+    case 'otherTier':
+      return `it belongs to another tier (${stranger.tier})`;
+    case 'otherReplica':
+      return "it holds this group's data, but not this replica's password: two servers have swapped addresses, or its users were replaced";
+    case 'otherLogin':
+      return 'it is managed under another name, or needs the login of an administrator';
+    case 'unknownData':
+      return "nothing shows that its data is this group's";
+    case 'steeredByHand':
+      return 'somebody else has set its role, and it may hold newer writes than the group';
+    case 'severalServers':
+      return 'several servers answer at this address';
+    default:
+      return unreachable(stranger);
+  }
+}
+
+export const planAdvice = (group: BrokerGroup, { id }: Replica): string =>
+  `See what taking it would cost: ${commandFor(group, 'replica take', id, { plan: true })}`;
+
+export function unknownServerAdvice(group: BrokerGroup, replica: Replica, { cause }: ForeignProtocol): string {
+  switch (cause) {
+    case 'otherGroup':
+      return 'Move it back to its own address: it may hold the only copy';
+    case 'otherTier':
+      return `If that tier has replaced this one, stop this one. If that tier is gone: ${commandFor(group, 'replica take', replica.id, { plan: true })}`;
+    case 'severalServers':
+      return 'Let the address lead to one server, without a load balancer or a round-robin name';
+    case 'steeredByHand':
+      return `To keep those writes, follow "Back to pollux" in deploy/redis/break-glass.md. ${planAdvice(group, replica)}`;
+    default:
+      return planAdvice(group, replica);
+  }
+}
+
+export const lockedOutText = (group: BrokerGroup, replica: Replica): string =>
+  `${LOCKED_OUT}. Another server listens there, or its file was put back and it may take writes. ` +
+  `This logs in with your account, and takes the server only if it is the group's: ${commandFor(group, 'replica take', replica.id)}`;

@@ -1,0 +1,170 @@
+/**
+ * Why a slave does not acknowledge, and what an operator can do. Redis writes the reason for a failed resync only into
+ * its log. So the cause is inferred from the counters of both ends, and each text names the figures that it rests on.
+ */
+
+import type { LinkFindings } from '../../context/maintenance-run.ts';
+import type { ProbeOutcome, ServerReport } from '../../detection/evidence.ts';
+import { isReceiving, silentLinkForMs } from '../../detection/suspicion.ts';
+import { commandFor } from '../../primitives/command-line.ts';
+import type { LinkEnd } from '../../promotion/maintenance.ts';
+import type { BrokerGroup, Replica } from '../../state/state.ts';
+import { isFullError } from './link-repair.ts';
+
+/** Each cause, with the words that follow the server's name. Operators may match on the keys. */
+export const ABSENCE_SUMMARIES = {
+  noAnswer: 'does not answer',
+  answersError: 'answers with an error',
+  loading: 'is loading its data',
+  resyncQueued: 'waits for its turn to resync',
+  notAttached: 'follows no server of its group',
+  catchingUp: 'is catching up',
+  silentLink: 'receives nothing on a link that says "up"',
+  resyncing: 'is in a full resync',
+  outputBuffer: 'resyncs without end, because the output buffer is too small',
+  backlog: 'resyncs without end, because the backlog is too small',
+  replTimeout: 'resyncs without end, probably because repl-timeout is too short',
+  snapshotNotMade: 'gets no snapshot, because its upstream cannot make one',
+  snapshotNotLoaded: 'resyncs without end, probably because it cannot store or load the snapshot',
+  upstreamFull: 'is turned away, because its upstream is at maxclients',
+  loginRefused: 'cannot log in at its upstream',
+  upstreamUnreachable: 'cannot reach its upstream',
+  linkDown: 'has no link to its upstream',
+} as const;
+
+export type Diagnosis = { readonly cause: keyof typeof ABSENCE_SUMMARIES; readonly advice: string };
+
+type Group = Pick<BrokerGroup, 'name' | 'cluster'>;
+
+const MEGABYTE = 1024 * 1024;
+/** A value is advised that is this many times what was too small. */
+const HEADROOM = 4;
+/** Redis's default. An attempt that was cut short does not show what a whole one needs, so no less is advised. */
+const DEFAULT_OUTPUT_LIMIT_BYTES = 256 * MEGABYTE;
+const JOINS_BY_ITSELF = 'It joins by itself afterwards';
+
+const megabytes = (bytes: number): string => `${Math.ceil(bytes / MEGABYTE)}mb`;
+
+/** `default` may not configure a managed server, so a setting is changed through pollux. */
+const setCommand = (group: Group, setting: string): string =>
+  commandFor(group, 'group align', { set: setting });
+
+/** For a server of which no node has a report. `outcome`: the leader's newest probe. */
+export function diagnoseProbe(outcome: ProbeOutcome | null): Diagnosis {
+  if (outcome?.kind === 'answeredError') {
+    const remedy = isFullError(outcome.error)
+      ? 'Move clients away from it, then raise maxclients'
+      : 'See its log';
+    return { cause: 'answersError', advice: `It says: ${outcome.error}. ${remedy}` };
+  }
+  if (outcome?.kind === 'refused' && !outcome.error.includes('ECONNREFUSED')) {
+    const advice = `Something listens there, and ends new connections (${outcome.error}). Check its log, its TLS settings and any proxy before it`;
+    return { cause: 'noAnswer', advice };
+  }
+  const seen =
+    outcome?.kind === 'refused'
+      ? 'It refuses connections: start it'
+      : 'No node hears it: check its process, its host and the network';
+  return { cause: 'noAnswer', advice: `${seen}. ${JOINS_BY_ITSELF}` };
+}
+
+/** For a server that answers, and follows nobody of its group. */
+export function diagnoseDetached(report: ServerReport, isQueued: boolean): Diagnosis {
+  if (report.loading) return { cause: 'loading', advice: JOINS_BY_ITSELF };
+  return isQueued
+    ? { cause: 'resyncQueued', advice: `Other servers of the tier resync first. ${JOINS_BY_ITSELF}` }
+    : { cause: 'notAttached', advice: 'pollux keeps trying. The log of the leading node says what fails' };
+}
+
+/** The number of waiting bytes at which an upstream gives a replica up; infinite without a limit. */
+function outputLimitBytes({ outputLimit, backlogBytes }: LinkEnd, seconds: number): number {
+  const { hardBytes, softBytes, softSeconds } = outputLimit;
+  // Redis treats a hard limit below the size of the backlog as that size.
+  const hard = hardBytes === 0 ? Infinity : Math.max(hardBytes, backlogBytes);
+  return Math.min(hard, softBytes > 0 && seconds >= softSeconds ? softBytes : Infinity);
+}
+
+/** Null until a resync has failed. */
+function diagnoseResyncs(
+  group: Group,
+  upstream: Replica,
+  { resyncs, slave, cameUp }: LinkFindings,
+): Diagnosis | null {
+  if (resyncs === null || resyncs.count < 2) return null;
+  const { first, last } = resyncs;
+  const attempts = Math.max(1, last.fullResyncs - first.fullResyncs);
+  const seconds = (last.atMs - first.atMs) / 1_000 / (resyncs.count - 1);
+  const writtenBytes = Number(last.offset - first.offset) / attempts;
+  const limitBytes = outputLimitBytes(last, seconds);
+  // Readings do not fall on the start of an attempt, so the figure is rough.
+  if (writtenBytes >= limitBytes / 2) {
+    const tooSmallBytes = Math.max(writtenBytes, limitBytes, last.outputLimit.hardBytes);
+    const wantedBytes = Math.max(HEADROOM * tooSmallBytes, DEFAULT_OUTPUT_LIMIT_BYTES);
+    const command = setCommand(group, `client-output-buffer-limit=replica ${megabytes(wantedBytes)} 0 0`);
+    return {
+      cause: 'outputBuffer',
+      advice: `About ${megabytes(writtenBytes)} are written during each attempt, and ${upstream.id} gives up at ${megabytes(limitBytes)}. If the hosts have the memory, raise the limit: ${command}`,
+    };
+  }
+  if (last.cannotSave)
+    return {
+      cause: 'snapshotNotMade',
+      advice: `Check the disk, the free memory and the log of ${upstream.id}`,
+    };
+  if (cameUp) {
+    const wanted = megabytes(HEADROOM * Math.max(writtenBytes, last.backlogBytes));
+    return {
+      cause: 'backlog',
+      advice: `Its link comes up and breaks, and ${upstream.id} no longer has what it missed. Check the network, and raise the size: ${setCommand(group, `repl-backlog-size=${wanted}`)}`,
+    };
+  }
+  const timeoutSeconds = Math.min(last.timeoutSeconds, (slave ?? last).timeoutSeconds);
+  if (seconds >= timeoutSeconds && slave?.cannotSave !== true) {
+    const command = setCommand(group, `repl-timeout=${HEADROOM * Math.ceil(seconds)}`);
+    return {
+      cause: 'replTimeout',
+      advice: `An attempt ends after about ${Math.round(seconds)} s, and the limit is ${timeoutSeconds} s. Unless its log names another reason, raise the limit: ${command}`,
+    };
+  }
+  return {
+    cause: 'snapshotNotLoaded',
+    advice: `Its log has the reason. Check its disk and its directory, and that it has the version and the modules of ${upstream.id}`,
+  };
+}
+
+function diagnoseFull(group: Group, { id }: Replica, { upstream, upstreamError }: LinkFindings): Diagnosis {
+  const command = setCommand(group, `maxclients=${upstream === null ? 'NUMBER' : 2 * upstream.maxClients}`);
+  const tried =
+    upstreamError === null ? 'pollux tries to make room' : `pollux could make no room (${upstreamError})`;
+  return {
+    cause: 'upstreamFull',
+    advice: `${tried}. Move clients away from ${id}, or raise its limit of open files and then: ${command}`,
+  };
+}
+
+/** For a slave that follows a server which has a stream to pass on. */
+export function diagnoseLink(
+  group: Group,
+  report: ServerReport,
+  upstream: Replica,
+  findings: LinkFindings,
+): Diagnosis {
+  const route = `Check the network from its host to ${upstream.id} (${upstream.endpoints.replication})`;
+  if (silentLinkForMs(report) > 0) return { cause: 'silentLink', advice: route };
+  if (findings.isFull) return diagnoseFull(group, upstream, findings);
+  if (isReceiving(report))
+    return { cause: 'catchingUp', advice: `It receives from ${upstream.id}. ${JOINS_BY_ITSELF}` };
+  const endless = diagnoseResyncs(group, upstream, findings);
+  if (endless !== null) return endless;
+  if (report.loading) return { cause: 'loading', advice: JOINS_BY_ITSELF };
+  if (report.follows?.syncing === true || findings.resyncs !== null)
+    return { cause: 'resyncing', advice: `It gets a snapshot from ${upstream.id}. ${JOINS_BY_ITSELF}` };
+  if (findings.upstream === null) return { cause: 'linkDown', advice: `Its log has the reason. ${route}` };
+  if (findings.upstream.login !== 'valid') {
+    return {
+      cause: 'loginRefused',
+      advice: `Its user on ${upstream.id} is ${findings.upstream.login}. pollux restores it. Find out what changes the users there`,
+    };
+  }
+  return { cause: 'upstreamUnreachable', advice: `${route}, and tls-replication if the servers use TLS` };
+}

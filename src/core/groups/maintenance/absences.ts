@@ -1,0 +1,162 @@
+/**
+ * Names each slave that does not acknowledge, in an alert of its own. That also holds while the policy is met, because
+ * the group then survives less than its plan said.
+ */
+
+import { isNamed } from '../../alerts/board.ts';
+import { aboutGroup, aboutServer } from '../../alerts/subject.ts';
+import type { Context } from '../../context/context.ts';
+import type { GroupRun } from '../../context/group-run.ts';
+import type { Absence } from '../../context/maintenance-run.ts';
+import { LOCKED_OUT, type ServerReport, wasNotAsked } from '../../detection/evidence.ts';
+import { isReceiving, silentLinkForMs } from '../../detection/suspicion.ts';
+import { commandFor } from '../../primitives/command-line.ts';
+import type { ReplicaId } from '../../primitives/identifiers.ts';
+import type { Instant } from '../../primitives/instant.ts';
+import { isMember } from '../../promotion/change-view.ts';
+import { isSetAside } from '../../promotion/draining.ts';
+import { activeSyncSet } from '../../state/queries.ts';
+import type { BrokerGroup, Replica } from '../../state/state.ts';
+import {
+  ABSENCE_SUMMARIES,
+  type Diagnosis,
+  diagnoseDetached,
+  diagnoseLink,
+  diagnoseProbe,
+} from './absence-causes.ts';
+import { canFeed, NO_FINDINGS, reportBeforeStall, upstreamOf } from './link-repair.ts';
+import { pacedMs } from './tasks.ts';
+
+/** A quick restart raises no alert. */
+const ALERT_AFTER_MS = 5_000;
+const REWORD_EVERY_MS = 1_000;
+/** A slave that is absent again within this time continues its absence, so that a link which flaps is diagnosed. */
+const STABLE_AFTER_MS = 2_000;
+
+const acknowledges = (group: BrokerGroup, replica: ReplicaId, report: ServerReport | null): boolean =>
+  report !== null &&
+  isReceiving(report) &&
+  upstreamOf(group, report)?.id === group.master &&
+  isMember(group, { replica, incarnation: report.incarnation });
+
+/** A drained server that goes on copying is where its operator wants it. */
+const isDrained = (group: BrokerGroup, replica: ReplicaId, report: ServerReport | null): boolean =>
+  report !== null && isReceiving(report) && isSetAside(group, { replica, incarnation: report.incarnation });
+
+const newAbsence = (nowMs: number): Absence => ({
+  seenMs: nowMs,
+  silence: null,
+  repair: null,
+  queuedMs: null,
+  shown: null,
+  alertDueMs: nowMs + ALERT_AFTER_MS,
+});
+
+/** Begins and ends the absences of an active group, and keeps their alerts true. */
+export function noteAbsences(context: Context, group: BrokerGroup, run: GroupRun, now: Instant): void {
+  const { absences } = run.maintenance;
+  const nowMs = now.monotonicMs;
+  for (const slave of group.replicas) {
+    if (slave.id === group.master) continue;
+    const report = context.freshReport(group, slave.id, now);
+    const isPresent = acknowledges(group, slave.id, report) || isDrained(group, slave.id, report);
+    if (isPresent && !absences.has(slave.id)) continue;
+    const absence = absences.get(slave.id) ?? newAbsence(nowMs);
+    absences.set(slave.id, absence);
+    if (report !== null) noteSilence(absence, report, nowMs);
+    if (isPresent) {
+      clearAlert(context, group, slave.id, absence);
+      if (nowMs - absence.seenMs >= STABLE_AFTER_MS) absences.delete(slave.id);
+      continue;
+    }
+    absence.seenMs = nowMs;
+    const answersAgain = report !== null && absence.shown?.cause === 'noAnswer';
+    if (answersAgain || nowMs >= absence.alertDueMs) reword(context, group, slave, absence, now);
+  }
+}
+
+function noteSilence(absence: Absence, report: ServerReport, nowMs: number): void {
+  const silentMs = silentLinkForMs(report);
+  if (silentMs > 0) absence.silence ??= { sinceMs: nowMs - silentMs, noticedMs: nowMs };
+  else if (isReceiving(report)) absence.silence = null;
+}
+
+/** Null where the cause is not this server's, or has an alert of its own. */
+function diagnose(
+  context: Context,
+  group: BrokerGroup,
+  id: ReplicaId,
+  absence: Absence,
+  now: Instant,
+): Diagnosis | null {
+  const hasResynced = (absence.repair?.findings.resyncs ?? null) !== null;
+  const report =
+    context.freshReport(group, id, now) ??
+    (hasResynced ? reportBeforeStall(context, group, id, now) : null);
+  if (report === null) {
+    const outcome = context.evidenceStore.of({ group: group.key, replica: id })?.newest.outcome ?? null;
+    if (wasNotAsked(outcome)) return null;
+    return outcome?.kind === 'refused' && outcome.error.startsWith(LOCKED_OUT)
+      ? null
+      : diagnoseProbe(outcome);
+  }
+  const upstream = upstreamOf(group, report);
+  const source = upstream?.id ?? group.master;
+  if (source === null || !canFeed(context.freshReport(group, source, now))) return null;
+  if (upstream === null)
+    return diagnoseDetached(report, now.monotonicMs - (absence.queuedMs ?? -Infinity) < REWORD_EVERY_MS);
+  const findings = absence.repair?.upstream === upstream.id ? absence.repair.findings : NO_FINDINGS;
+  return diagnoseLink(group, report, upstream, findings);
+}
+
+/** Whether another alert says what keeps the server out of the sync set. */
+const isExplained = (context: Context, { key }: BrokerGroup, id: ReplicaId): boolean =>
+  context.alerts
+    .about(aboutServer(key, id))
+    .some((alert) => alert.code === 'brokerRefused' || isNamed(alert, 'retained', 'cannotLoadSnapshot'));
+
+function reword(context: Context, group: BrokerGroup, slave: Replica, absence: Absence, now: Instant): void {
+  const { id, endpoints } = slave;
+  absence.alertDueMs = now.monotonicMs + pacedMs(context, REWORD_EVERY_MS);
+  const diagnosis = diagnose(context, group, id, absence, now);
+  if (diagnosis === null || (diagnosis.cause !== 'noAnswer' && isExplained(context, group, id))) {
+    clearAlert(context, group, id, absence);
+    return;
+  }
+  const { cause, advice } = diagnosis;
+  if (absence.shown?.cause !== cause) clearAlert(context, group, id, absence);
+  const summary = ABSENCE_SUMMARIES[cause];
+  absence.shown = { cause, summary };
+  const isKept = activeSyncSet(group)?.members.some(({ replica }) => replica === id) === true;
+  const standing = isKept ? 'acknowledges nothing' : 'is outside of the sync set';
+  const message = `${id} (${endpoints.client}) ${standing}: it ${summary}. ${advice}`;
+  context.alerts.raise(cause, aboutServer(group.key, id), message, now);
+}
+
+function clearAlert(context: Context, group: BrokerGroup, replica: ReplicaId, absence: Absence): void {
+  if (absence.shown === null) return;
+  context.alerts.clear(absence.shown.cause, aboutServer(group.key, replica));
+  absence.shown = null;
+}
+
+/** Between two epochs no slave has a link, and the alerts of the failover say who is missing. */
+export function forgetAbsences(context: Context, group: BrokerGroup, run: GroupRun): void {
+  for (const [id, absence] of run.maintenance.absences) clearAlert(context, group, id, absence);
+  run.maintenance.absences.clear();
+  context.alerts.clear(['degraded', 'shortage', 'masterFull'], aboutGroup(group.key));
+}
+
+/** Who is missing and why, for the alerts about the whole group. */
+export function absencesText({ maintenance }: GroupRun, now: Instant): string {
+  const lines = [...maintenance.absences]
+    .filter(([, { seenMs }]) => seenMs === now.monotonicMs)
+    .map(([id, { shown }]) => `${id} ${shown?.summary ?? 'does not acknowledge'}`);
+  return lines.length > 0 ? lines.join('; ') : 'No server of the group is missing';
+}
+
+/** The same where writes wait, with the way to let them go on. */
+export function shortageText(group: BrokerGroup, run: GroupRun, now: Instant): string {
+  if (group.onShortage !== 'block') return absencesText(run, now);
+  const degrade = commandFor(group, 'group set', { 'on-shortage': 'degrade' });
+  return `${absencesText(run, now)}. Writes go on by themselves once enough slaves acknowledge. If they cannot wait, accept fewer copies: ${degrade}`;
+}

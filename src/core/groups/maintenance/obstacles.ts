@@ -1,0 +1,96 @@
+/**
+ * Names what keeps a node from connecting to a server, and makes room for a node that a full server turns away. Standing
+ * connections hide such trouble until a failover needs a new one.
+ */
+import { aboutServer } from '../../alerts/subject.ts';
+import type { Context } from '../../context/context.ts';
+import type { GroupRun } from '../../context/group-run.ts';
+import type { Obstacle } from '../../detection/evidence.ts';
+import type { NodeName } from '../../primitives/identifiers.ts';
+import type { Instant } from '../../primitives/instant.ts';
+import type { BrokerGroup, Replica } from '../../state/state.ts';
+import { hasMaintenance, issueMaintenance, pacedMs } from './tasks.ts';
+
+const LOOK_EVERY_MS = 500;
+/** A first lookup, or the making of room, is over by then. */
+const ALERT_AFTER_MS = 2_500;
+const ROOM_EVERY_MS = 10_000;
+
+/** A node of a later release may report an obstacle that this one does not know. */
+const alertNameOf = (cause: string) =>
+  (['nameNotResolved', 'certificate', 'serverFull', 'noDescriptor'] as const).find(
+    (name) => name === cause,
+  ) ?? 'cannotConnect';
+
+type Blocked = Obstacle & { readonly node: NodeName };
+
+function blockedNodes(
+  context: Context,
+  group: BrokerGroup,
+  { id }: Replica,
+  now: Instant,
+): readonly Blocked[] {
+  const ref = { group: group.key, replica: id };
+  const own = { node: context.options.self, said: context.evidenceStore.of(ref)?.newest.outcome };
+  const isReached = context.freshReport(group, id, now) !== null;
+  const isWitness = (node: NodeName): boolean => {
+    const site = context.state().members.get(node)?.site;
+    return site !== undefined && context.state().sites.get(site)?.kind === 'witness';
+  };
+  return (
+    [own, ...context.observerReports.of(ref).filter(({ node }) => context.hears(node, now))]
+      .flatMap(({ node, said }) => (said?.obstacle === undefined ? [] : [{ ...said.obstacle, node }]))
+      // A proxy in front of a dead server drops connections, too.
+      .filter(({ cause }) => cause !== 'serverFull' || isReached)
+      // A witness needs no access to servers, and often does not know their names.
+      .filter(({ cause, node }) => cause !== 'nameNotResolved' || !isWitness(node) || node === own.node)
+  );
+}
+
+export function watchObstacles(context: Context, group: BrokerGroup, run: GroupRun, now: Instant): void {
+  const nowMs = now.monotonicMs;
+  const { obstacles } = run.maintenance;
+  if (group.kind !== 'redis' || nowMs < obstacles.dueMs) return;
+  obstacles.dueMs = nowMs + LOOK_EVERY_MS;
+  const former = obstacles.servers;
+  obstacles.servers = new Map();
+  for (const server of group.replicas) {
+    const blocked = blockedNodes(context, group, server, now);
+    if (blocked[0] === undefined) continue;
+    const { cause, detail } = blocked[0];
+    const known = former.get(server.id);
+    const watch = known?.cause === cause ? known : { cause, sinceMs: nowMs, roomDueMs: nowMs };
+    obstacles.servers.set(server.id, watch);
+    const needsRoom = blocked.some((one) => one.cause === 'serverFull') && nowMs >= watch.roomDueMs;
+    if (needsRoom && makeRoom(context, group, run, server, now))
+      watch.roomDueMs = nowMs + pacedMs(context, ROOM_EVERY_MS);
+    if (nowMs - watch.sinceMs < ALERT_AFTER_MS) continue;
+    const nodes = blocked.filter((one) => one.detail === detail).map(({ node }) => node);
+    const message = `${nodes.sort().join(', ')} cannot open a connection to ${server.id} (${server.endpoints.client}): ${detail}`;
+    context.alerts.raise(alertNameOf(cause), aboutServer(group.key, server.id), message, now);
+  }
+  for (const [replica, { cause }] of former)
+    if (obstacles.servers.get(replica)?.cause !== cause)
+      context.alerts.clear(alertNameOf(cause), aboutServer(group.key, replica));
+}
+
+/** Room takes a second of the server's queue of actions, so a failover and a move go first. */
+function makeRoom(
+  context: Context,
+  group: BrokerGroup,
+  run: GroupRun,
+  server: Replica,
+  now: Instant,
+): boolean {
+  if (
+    !hasMaintenance(context, group) ||
+    group.phase.kind !== 'active' ||
+    group.master === null ||
+    run.move !== null
+  )
+    return false;
+  if (run.round !== null || context.freshReport(group, group.master, now) === null) return false;
+  // No server is its own slave, so the room stays open for its whole time.
+  const task = { kind: 'makeRoom', slave: server.id } as const;
+  return issueMaintenance(context, group, { server, task, onOutcome: () => undefined }, now);
+}

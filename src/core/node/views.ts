@@ -1,0 +1,97 @@
+/** What a node has measured of a group, in the form that `core/what-if` asks for. */
+
+import { type GroupName, groupKey, replicaId } from '../primitives/identifiers.ts';
+import type { Steps } from '../primitives/steps.ts';
+import { periodsOfRows } from '../rocketmq-sets/evidence.ts';
+import type { BrokerGroup, MetadataState } from '../state/state.ts';
+import type { ServerView, View } from '../what-if/present.ts';
+import type { NodeApi } from './node-api.ts';
+import type { GroupFigures, ServerFigures, ServerHealth } from './server-health.ts';
+
+/** Long enough that one burst does not decide whether an IDC can carry the load. */
+const LOAD_OVER_MS = 10_000;
+
+const NO_ANSWER: ReadonlySet<ServerHealth['state']> = new Set(['down', 'silent', 'unknown']);
+
+const seenAs = ({ id, site, address, state }: ServerHealth) => ({
+  id,
+  site,
+  address,
+  isUp: !NO_ANSWER.has(state),
+});
+
+/** `servers`: the figures of the group, for a caller that has them already. */
+export const viewOfGroup = (
+  figures: GroupFigures,
+  group: BrokerGroup,
+  servers = figures.ofGroup(group),
+): View => ({
+  kind: 'group',
+  group,
+  servers: servers.map(({ health }) => ({
+    ...seenAs(health),
+    reachedBy: figures.reachedBy(group.key, replicaId(health.id)),
+    report: figures.reportOf(group.key, replicaId(health.id)),
+    heartbeat: null,
+  })),
+  bytesPerSecond: figures.bytesPerSecond(group.key, LOAD_OVER_MS),
+});
+
+function brokerView(figures: GroupFigures, { health }: ServerFigures): ServerView {
+  const rows = figures.brokerEvidence({
+    cluster: health.cluster,
+    name: health.group,
+    address: health.address,
+  });
+  const { heartbeat = null, priority = null } = rows[0] ?? {};
+  return {
+    ...seenAs(health),
+    reachedBy: rows.map(({ observer }) => observer),
+    report: null,
+    heartbeat: heartbeat === null ? null : { ...heartbeat, priority },
+    periods: periodsOfRows(rows),
+  };
+}
+
+/** Null where the tier knows no RocketMQ broker set of that name. */
+export function viewOfBrokerSet(
+  figures: GroupFigures,
+  { brokerSets, namedSets }: Pick<MetadataState, 'brokerSets' | 'namedSets'>,
+  name: GroupName,
+  brokers = figures.ofBrokerSet(name),
+): View | null {
+  const servers = brokers.map((broker) => brokerView(figures, broker));
+  const set = brokerSets.get(name);
+  if (set !== undefined) {
+    const bytesPerSecond = figures.bytesPerSecond(set.key, LOAD_OVER_MS);
+    return {
+      kind: 'brokerSet',
+      set,
+      servers,
+      bytesPerSecond,
+      isUnaskable: figures.hasUnaskableBrokers(set.key),
+    };
+  }
+  const cluster = namedSets.get(name)?.cluster;
+  if (cluster === undefined) return null;
+  const master = brokers.find(({ health }) => health.role === 'master')?.health.id ?? null;
+  return { kind: 'routesOnly', set: { key: groupKey(cluster, name), cluster, name }, servers, master };
+}
+
+/** Of all groups and broker sets. It pauses after each, and counts its work in groups. */
+export function* viewsOf(nodeApi: Pick<NodeApi, 'state' | 'figures'>): Steps<View[]> {
+  const { groups, brokerSets, namedSets } = nodeApi.state();
+  const setNames = new Set([...brokerSets.keys(), ...namedSets.keys()]);
+  const views: View[] = [];
+  for (const key of [...groups.keys()]) {
+    const group = nodeApi.state().groups.get(key);
+    if (group !== undefined) views.push(viewOfGroup(nodeApi.figures(), group));
+    yield 1;
+  }
+  for (const name of setNames) {
+    const view = viewOfBrokerSet(nodeApi.figures(), nodeApi.state(), name);
+    if (view !== null) views.push(view);
+    yield 1;
+  }
+  return views;
+}

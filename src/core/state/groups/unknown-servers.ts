@@ -1,0 +1,46 @@
+/** Addresses at which another server answers than the declared one. They are committed, so that no node sends clients there. */
+import { z } from 'zod';
+import { accepted, type Result } from '../../primitives/refusal.ts';
+import { groupCommandRule } from '../command-rule.ts';
+import { findReplica } from '../queries.ts';
+import { type MutableMetadata, unknownServerKindSchema } from '../state.ts';
+import {
+  detailSchema,
+  groupKeySchema,
+  type Replicated,
+  replicaIdSchema,
+  textSchema,
+  wallMsSchema,
+} from '../state-parts.ts';
+import { addChange } from '../tier/history.ts';
+import { IDENTITY_LEVEL } from './accounts.ts';
+import { refuseUnknownReplica, requireGroup } from './group-changes.ts';
+
+const noteUnknownServerSchema = z.strictObject({
+  type: z.literal('group.noteStranger'),
+  key: groupKeySchema,
+  replica: replicaIdSchema,
+  /** Null: the server at the address is the replica again. */
+  stranger: unknownServerKindSchema.nullable(),
+  /** A line for the history, where the server was taken. */
+  taken: z.strictObject({ by: textSchema, detail: detailSchema, wallMs: wallMsSchema }).optional(),
+});
+
+function noteStranger(store: MutableMetadata, command: Replicated<typeof noteUnknownServerSchema>): Result<null> {
+  const { key, stranger, taken } = command;
+  const found = requireGroup(store, key);
+  if (!found.ok) return found;
+  const group = found.value;
+  const before = findReplica(group, command.replica);
+  if (before === null) return refuseUnknownReplica(group, command.replica, 'replica');
+  const { stranger: _former, ...declared } = before;
+  const after = stranger === null ? declared : { ...declared, stranger };
+  store.groups.set(key, { ...group, replicas: group.replicas.map((one) => (one === before ? after : one)) });
+  if (taken !== undefined)
+    addChange(store, { scope: { kind: 'group', group: key }, change: 'groupSet', ...taken });
+  return accepted(null);
+}
+
+export const UNKNOWN_SERVER_COMMANDS = [
+  groupCommandRule(noteUnknownServerSchema, noteStranger, 'routes', { command: IDENTITY_LEVEL }),
+] as const;

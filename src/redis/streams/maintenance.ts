@@ -1,0 +1,75 @@
+/** Keeps the Streams of all managed Redis groups while this node leads. A new leader needs nothing of its predecessor. */
+
+import type { GroupKey } from '../../core/primitives/identifiers.ts';
+import { isManagedRedis } from '../../core/state/queries.ts';
+import { CONSUMERS_LEVEL, GOVERNANCE_LEVEL } from '../../core/state/state-parts.ts';
+import { catalogOf, sum } from './catalog.ts';
+import { QueueChangeDriver } from './changes/driver.ts';
+import { STREAM_LIMITS, MAINTENANCE_TIMING, type MaintenanceTiming } from './limits.ts';
+import type { AccessSettings } from './master-session.ts';
+import { MasterMaintenance, type MaintenancePorts } from './master-maintenance.ts';
+
+export function startStreamMaintenance(
+  settings: AccessSettings & { readonly timing?: Partial<MaintenanceTiming> },
+  ports: MaintenancePorts,
+): { close(): Promise<void> } {
+  const { nodeApi, timers } = ports;
+  const timing = { ...MAINTENANCE_TIMING, ...settings.timing };
+  const catalog = catalogOf(() => nodeApi.state());
+  const masters = new Map<GroupKey, MasterMaintenance>();
+  const topicsOn = (key: GroupKey): number => catalog.topicsByGroup().get(key)?.length ?? 0;
+  let topicsOnAll = 1;
+  let carrierCount = 1;
+  const carriers = (): number => carrierCount;
+  // One half is shared equally, so that a master with many topics starves no other.
+  const shareOf = (key: GroupKey): number =>
+    (1 / carrierCount + Math.min(1, topicsOn(key) / topicsOnAll)) / 2;
+  const keepOnly = (keys: readonly GroupKey[]): void => {
+    topicsOnAll = Math.max(1, sum(keys.map(topicsOn)));
+    carrierCount = Math.max(1, keys.filter((key) => topicsOn(key) > 0).length);
+    const wanted = new Set(keys);
+    for (const [key, master] of masters)
+      if (!wanted.has(key)) {
+        master.close();
+        masters.delete(key);
+      }
+    const added = keys.flatMap((key) => (masters.has(key) ? [] : (nodeApi.state().groups.get(key) ?? [])));
+    // Masters without topics begin a few at a time, which spreads their later visits too.
+    const idle = added.filter(({ key }) => topicsOn(key) === 0).slice(0, STREAM_LIMITS.idleMastersPerRound);
+    for (const group of [...added.filter(({ key }) => topicsOn(key) > 0), ...idle])
+      masters.set(
+        group.key,
+        new MasterMaintenance(group, { ...ports, settings, timing, catalog, masters, shareOf, carriers }),
+      );
+  };
+  let lastTerm = 0;
+  let changes: QueueChangeDriver | null = null;
+  const follow = (): void => {
+    const { role, term } = nodeApi.status();
+    // Alerts end with a term, and so does the notice that they gave.
+    if (term !== lastTerm) keepOnly([]);
+    lastTerm = term;
+    // Nodes of lower levels would take the user of the maintenance for one of the operator's.
+    const isInCharge = role === 'leader' && nodeApi.state().featureLevel >= CONSUMERS_LEVEL;
+    const { groups, featureLevel } = nodeApi.state();
+    const keys = isInCharge
+      ? [...(featureLevel >= GOVERNANCE_LEVEL ? groups : catalog.topicsByGroup()).keys()]
+      : [];
+    keepOnly(keys.filter((key) => isManagedRedis(nodeApi.state(), key)));
+    if (isInCharge) changes ??= new QueueChangeDriver({ ...ports, settings, timing, catalog });
+    else {
+      changes?.close();
+      changes = null;
+    }
+    changes?.tick();
+    stopTimer = timers.after(timing.roundMs, follow);
+  };
+  let stopTimer = timers.after(timing.roundMs, follow);
+  return {
+    close: async () => {
+      stopTimer();
+      keepOnly([]);
+      changes?.close();
+    },
+  };
+}
