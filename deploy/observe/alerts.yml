@@ -90,7 +90,7 @@ groups:
         annotations:
           summary: "A group has failed over by itself in the last 10 minutes."
           description: >-
-            Read what happened with `pollux history list`. `pollux acknowledge GROUP` ends the cool-down, in which a
+            Read what happened with `pollux history list`. `pollux group acknowledge GROUP` ends the cool-down, in which a
             master that is only silent is not replaced.
 
       - alert: PolluxBrokerSetFailedOver
@@ -140,7 +140,7 @@ groups:
         annotations:
           summary: "Automatic failover has been stopped for an hour (scope {{ $labels.scope }})."
           description: >-
-            `pollux stop-automatic --list` says who stopped it, and why. Lift the stop if that work is over.
+            `pollux automation list` says who stopped it, and why. Lift the stop if that work is over.
 
   # The nodes themselves.
   - name: pollux-nodes
@@ -211,7 +211,7 @@ groups:
         annotations:
           summary: "The newest scheduled backup is {{ $value | humanizeDuration }} old."
           description: >-
-            The log of the node that has `backups` in its configuration says why. `pollux backup FILE` takes one by
+            The log of the node that has `backups` in its configuration says why. `pollux tier backup FILE` takes one by
             hand.
 
       - alert: PolluxStateNearlyFull

@@ -18,7 +18,7 @@ import type { MutableMetadata } from '../core/state/state.ts';
 import { countSchema, nodeNameSchema, opaqueSchema } from '../core/state/state-parts.ts';
 import { syncDirectoryAside } from '../platform/disk-log/durable-names.ts';
 
-const NAME = 'pollux backup ';
+const NAME = 'pollux tier backup ';
 const FIRST_LINE = `${NAME}1\n`;
 const lastLine = (sha256: string): string => `sha256 ${sha256}\n`;
 const LAST_LINE_BYTES = lastLine('0'.repeat(64)).length;
@@ -79,7 +79,7 @@ function whyNoBackup(head: Buffer): string {
     return 'it was saved as text, which changed its line ends, spaces or encoding; copy the original byte for byte';
   return text.startsWith(NAME)
     ? 'it has the format of a later release; restore it with that release'
-    : 'it is no backup of pollux; `pollux backup FILE` makes one';
+    : 'it is no backup of pollux; `pollux tier backup FILE` makes one';
 }
 
 /** Checks a backup chunk by chunk, and keeps only its two ends. */

@@ -160,7 +160,7 @@ function* readers(sides: Sides): Generator<Item> {
       (reader) => ({
         // Its password may have been withdrawn on purpose.
         add: isSameTier
-          ? 'it was changed or removed; `pollux reader add` sets it'
+          ? 'it was changed or removed; `pollux group reader add` sets it'
           : { type: 'reader.set', key, reader, ...sides.author },
       }),
     );
@@ -371,7 +371,7 @@ function* brakes(sides: Sides): Generator<Item> {
       add:
         runningRotation(sides.saved) === null
           ? { type: 'restore.closedIdc', idc, state }
-          : `a rotation had closed it, and does not go on; \`${commandLine('return', [idc])}\` brings its masters back`,
+          : `a rotation had closed it, and does not go on; \`${commandLine('idc return', [idc])}\` brings its masters back`,
     }),
   );
   yield* itemsOf(

@@ -153,7 +153,7 @@ export class PauseWatch {
     const warnings = [
       ...(this.#hasSeenMembers
         ? []
-        : ["the pause covers no member that is connected; 'pollux clients' lists them"]),
+        : ["the pause covers no member that is connected; 'pollux topic clients' lists them"]),
       ...(unheard.length === 0
         ? []
         : [`taken for dead, as neither the tier nor Redis hears from them: ${namesOf(unheard)}`]),

@@ -137,7 +137,7 @@ export function stopTable(paint: Paint, stops: readonly StopAnswer[]): string {
       reason,
     ]),
   );
-  return `${rows}\n'pollux stop-automatic --resume' with --all, --idc or --group lifts a stop`;
+  return `${rows}\n'pollux automation resume' with --all, --idc or --group lifts a stop`;
 }
 
 export function groupTable(paint: Paint, groups: readonly GroupSummary[]): string {

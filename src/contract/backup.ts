@@ -20,7 +20,7 @@ export const backupEndpoints = {
     ...write,
     ...bare,
     path: '/v1/restore',
-    summary: 'Commit steps that `pollux restore` has planned; their form belongs to the release',
+    summary: 'Commit steps that `pollux tier restore` has planned; their form belongs to the release',
     body: z.strictObject({
       /** Of the tier for which the plan was made. */
       tierId: z.string().max(LIMITS.opaqueCharacters),

@@ -63,7 +63,7 @@ export function configuredTokenWarning(
   if (isMade || [...tokens.values()].some(({ sha256 }) => sha256 === record.sha256)) return null;
   return (
     'operatorToken is not a token of this tier, and no node accepts it: the setting counts only when a tier is founded. ' +
-    'Remove the setting, or make the token valid with `pollux token rotate NAME --from FILE`.'
+    'Remove the setting, or make the token valid with `pollux tier token rotate NAME --from FILE`.'
   );
 }
 

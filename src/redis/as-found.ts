@@ -80,7 +80,7 @@ function namedUserWarnings({ target }: ActionContext, { users }: Server): Findin
   const more = names.length > USERS_NAMED ? ` and ${names.length - USERS_NAMED} more` : '';
   const consequence =
     target.usersIn === undefined
-      ? 'If it is an included file, the server will not start again. In that case run `pollux upgrade finish` first.'
+      ? 'If it is an included file, the server will not start again. In that case run `pollux tier upgrade finish` first.'
       : 'pollux keeps them in the main file as saved copies, and restores them after a restart. They reconnect whenever that file is written. If no included file declares them, add --users-in main-file.';
   const message = `Redis does not say which file declares these users: ${names.slice(0, USERS_NAMED).join(', ')}${more}. ${consequence}`;
   return [{ code: 'usersMayBeIncluded', message }];

@@ -12,7 +12,7 @@ import { systemTier, systemTime } from './system-ports.ts';
 const NOT_UPGRADED: Refusal = {
   code: 'upgradeUnfinished',
   message:
-    'This tier would never deliver a delayed message. Upgrade its nodes, then run `pollux upgrade finish`.',
+    'This tier would never deliver a delayed message. Upgrade its nodes, then run `pollux tier upgrade finish`.',
 };
 
 const unconfirmed = (why: string): string =>

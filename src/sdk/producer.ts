@@ -46,7 +46,7 @@ export type SendOptions = {
 
 /** What a {@link Producer} is made with. */
 export type ProducerOptions<Schemas extends TopicSchemas = Record<never, never>> = RouteClientOptions & {
-  /** Shown by `pollux clients`; by default the name of the npm package, or of the script. */
+  /** Shown by `pollux topic clients`; by default the name of the npm package, or of the script. */
   readonly application?: string;
   /** The bodies of these topics are checked, and travel as JSON. */
   readonly schemas?: Schemas;

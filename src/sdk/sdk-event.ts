@@ -36,7 +36,7 @@ export type SdkEvent =
       readonly error: unknown;
       readonly attempt?: number;
     }
-  /** A message was put aside; `pollux dead-letters` shows it. */
+  /** A message was put aside; `pollux topic dead-letters` shows it. */
   | {
       readonly type: 'deadLetter';
       readonly id: string;
@@ -79,7 +79,7 @@ function failureOf(event: SdkEvent): string | null {
     case 'handlerFailed':
       return `The handler failed on message ${event.id}, attempt ${event.attempt ?? 1}: ${describeError(event.error)}`;
     case 'deadLetter':
-      return `Message ${event.id} of topic ${event.topic} was put aside; \`pollux dead-letters list\` shows it. ${event.reason}`;
+      return `Message ${event.id} of topic ${event.topic} was put aside; \`pollux topic dead-letters list\` shows it. ${event.reason}`;
     case 'malformedEntry':
       return `Entry ${event.entryId} in queue ${event.queue} of ${event.group} is no message, and was skipped.`;
     case 'connected':

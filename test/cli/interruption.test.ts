@@ -36,7 +36,7 @@ const CASES: readonly (readonly [line: string, answers: readonly FakeAnswer[], s
   [
     'evacuate idc-a',
     [drillStarted],
-    /evacuation of idc-a goes on in the tier; 'pollux drill show drill-1' follows it, 'pollux evacuate idc-a --abort' ends it$/,
+    /evacuation of idc-a goes on in the tier; 'pollux drill show drill-1' follows it, 'pollux idc evacuate idc-a --abort' ends it$/,
   ],
   ['evacuate idc-b', [], /no answer yet, and the tier may still carry it out/],
   [
@@ -44,7 +44,7 @@ const CASES: readonly (readonly [line: string, answers: readonly FakeAnswer[], s
     [drillStarted, json({ ...drillDetail, outcome: 'completed' })],
     /goes on draining it; 'pollux status' says when/,
   ],
-  ['return idc-a', [drillStarted], /goes on in the tier; .*'pollux return idc-a --abort' ends it$/],
+  ['return idc-a', [drillStarted], /goes on in the tier; .*'pollux idc return idc-a --abort' ends it$/],
   [
     'drill rotation',
     [json({ kind: 'rotationStarted', rotationId: 'rotation-1' }, 202)],
@@ -80,7 +80,7 @@ const CASES: readonly (readonly [line: string, answers: readonly FakeAnswer[], s
   [
     'password change orders-a --from-env NEW_PASSWORD',
     [json({ groups: [summary], stale: false }), committed],
-    /goes on in the tier; 'pollux password list orders-a' follows it$/,
+    /goes on in the tier; 'pollux group password list orders-a' follows it$/,
   ],
   ['consumer-group pause billing --wait', [committed], /'pollux consumer-group resume billing' lifts that$/],
   ['broker-set elect broker-a --to 2', [], /the tier may still carry it out/],

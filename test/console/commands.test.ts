@@ -13,8 +13,8 @@ describe('command lines', () => {
 describe('commands in a sentence', () => {
   it('end where the sentence goes on', () => {
     const cases = {
-      'Lift that with pollux stop-automatic --resume --group orders, or move by hand with pollux failover orders.':
-        ['pollux stop-automatic --resume --group orders', 'pollux failover orders'],
+      'Lift that with pollux automation resume --group orders, or move by hand with pollux group failover orders.':
+        ['pollux automation resume --group orders', 'pollux group failover orders'],
       'pollux broker-set elect b.1 --to ID --unsafe makes any of its brokers the master': [
         'pollux broker-set elect b.1 --to ID --unsafe',
       ],

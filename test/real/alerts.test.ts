@@ -200,11 +200,11 @@ const WALKS: Readonly<Record<AlertCode, (name: string) => Promise<void>>> = {
   },
   held: async (name) => {
     await addGroup(name);
-    await type(`pollux stop-automatic --group ${name} --reason test`);
+    await type(`pollux automation pause --group ${name} --reason test`);
     await callAs(server(`${name}-1`), ADMINISTRATOR, `REPLICAOF 127.0.0.1 ${server(`${name}-2`).port}`);
     await type(await told(name, /Stop what controls it.*: (pollux .*)$/));
     await takesWrites(name);
-    await type(`pollux stop-automatic --group ${name} --resume`);
+    await type(`pollux automation pause --group ${name} --resume`);
   },
   shortage: async (name) => {
     await addGroup(name, { onShortage: 'block' });
@@ -228,7 +228,7 @@ const WALKS: Readonly<Record<AlertCode, (name: string) => Promise<void>>> = {
   },
   automaticStopped: async (name) => {
     await addGroup(name);
-    await type(`pollux stop-automatic --group ${name} --reason test`);
+    await type(`pollux automation pause --group ${name} --reason test`);
     await server(`${name}-1`).kill();
     await type(await told(name, /Lift that with (pollux .*?), or/));
     await takesWrites(name);

@@ -59,7 +59,7 @@ test('a killed master is replaced although the group cools down, a silent one on
   await eventually('the first failover', epochIs(2));
   await first.redis.start();
   await eventually('everybody is back', async () => isWhole(await ground.group(GROUP)));
-  assert.match(await pollux('group', 'show', GROUP), /cool-down: +until .*pollux acknowledge orders-a/);
+  assert.match(await pollux('group', 'show', GROUP), /cool-down: +until .*pollux group acknowledge orders-a/);
   const second = await master();
   await second.redis.kill();
   await eventually('a process that ended is no flapping', epochIs(3));
@@ -90,7 +90,7 @@ test('where nothing can be proven the command line says what is missing, what it
   for (const said of [
     new RegExp(`${gone.id}: does not answer`),
     /worst case \d+ bytes/,
-    /pollux failover orders-a --unsafe --reason/,
+    /pollux group failover orders-a --unsafe --reason/,
   ])
     assert.match(refused.stderr, said);
   const forced = await pollux('failover', GROUP, '--unsafe', '--reason', 'both are in the river');

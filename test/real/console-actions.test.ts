@@ -109,7 +109,7 @@ describe('an operator at the console', () => {
     await keyboard.press('ArrowDown');
     await reads(
       dialog(),
-      /The plan: from orders-a-1 to orders-a-2.*pollux switchover orders-a --to orders-a-2/,
+      /The plan: from orders-a-1 to orders-a-2.*pollux group switchover orders-a --to orders-a-2/,
     );
     await tabTo(dialog().getByLabel('Operator token'));
     await keyboard.type('not-the-token\n');
@@ -184,12 +184,12 @@ describe('an operator at the console', () => {
     await allWhole();
     await goTo(tab.page, '#/drills');
     await click('Evacuate idc-b');
-    await reads(dialog(), /orders-b-3 in idc-a.*pollux evacuate idc-b/);
+    await reads(dialog(), /orders-b-3 in idc-a.*pollux idc evacuate idc-b/);
     await confirm('Start the evacuation');
     await reads(main(), /Evacuate idc-b (just now|\d+ \w+ ago) Completed/);
     await eventually('idc-b has no master', async () => (await mastersOf())[1] === 'orders-b-3');
     await click('Return to idc-b');
-    await reads(dialog(), 'pollux return idc-b');
+    await reads(dialog(), 'pollux idc return idc-b');
     await confirm('Start the return');
     await eventually('idc-b is open again', async () =>
       taken(await ground.admin.call('status', {}), 'status').idcs.every(({ state }) => state === 'active'),
@@ -221,7 +221,7 @@ describe('an operator at the console', () => {
     await page.getByRole('link', { name: 'See what helps' }).click();
     await reads(
       main().locator('.command code'),
-      /^pollux stop-automatic --resume --group orders-a pollux failover orders-a/,
+      /^pollux automation resume --group orders-a pollux group failover orders-a/,
     );
     await reads(main().getByRole('row'), REASON);
     assert.deepEqual(await barriersOf(page), []);

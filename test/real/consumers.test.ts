@@ -84,7 +84,7 @@ const sharedAmong = (members: number, fromMs = monotonicMs()): Promise<Handling[
     return handlings;
   });
 
-test('ten consumers read two queues each, in their own IDC, and `pollux clients` lists them', async (t) => {
+test('ten consumers read two queues each, in their own IDC, and `pollux topic clients` lists them', async (t) => {
   const handlings = await sharedAmong(10);
   for (const { idc, group } of handlings) assert.equal(group, idc.replace('idc', 'orders'));
   const withoutGeneration = new Set(

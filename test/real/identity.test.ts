@@ -158,7 +158,7 @@ describe('one tier', { concurrency: 4 }, () => {
     const servers = await groupFor(t, 'locked', ['user default off']);
     const [, , slave] = servers;
     await restartWith(slave, slave.template);
-    assert.match(await alertOf('locked', 'lockedOut'), /pollux replica take locked locked-3$/);
+    assert.match(await alertOf('locked', 'lockedOut'), /pollux server take locked locked-3$/);
     assert.match(await pollux('replica take locked locked-3'), TAKEN);
     await becomesWhole('locked', servers);
     const lines = await pollux(

@@ -89,7 +89,7 @@ describe('a changed password', { concurrency: true }, () => {
     assert.match(await printed('password list both'), /^default +2 .*Z +- +both-1$/m);
     assert.match(
       said,
-      /both-1: in memory, .*pollux switchover both.*\n {2}both-2: in memory and in its file/,
+      /both-1: in memory, .*pollux group switchover both.*\n {2}both-2: in memory and in its file/,
     );
     for (const server of [master, slave]) assert.deepEqual(await valid(server), [OLD, NEW]);
     assert.deepEqual(await valid(master, await producerOf('both')), [OLD, NEW]);

@@ -116,7 +116,7 @@ test('a dead machine is replaced by one command; the new server is like the mast
 
 test('a removed server that returns is given back on request, and takes no write', async () => {
   await server(3).start();
-  assert.match(await pollux('group show orders'), /orders-3 .* away .*pollux replica remove orders orders-3/);
+  assert.match(await pollux('group show orders'), /orders-3 .* away .*pollux server remove orders orders-3/);
   await pollux('replica remove orders orders-3');
   assert.doesNotMatch(server(3).fileText(), /user pollux/);
   await assert.rejects(server(3).client().set('stray', '1'), /READONLY/);

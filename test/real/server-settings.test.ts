@@ -212,7 +212,7 @@ describe('settings of servers', { concurrency: 3 }, () => {
     await fill(master, 1);
     await master.kill();
     far.signal('SIGCONT');
-    await group.alerts(/replica-priority 0.*pollux failover never --to never-2$/);
+    await group.alerts(/replica-priority 0.*pollux group failover never --to never-2$/);
     assert.match(await order('failover', { to: 'never-2' }), /moveStarted/);
     assert.equal(await group.nextMaster(), near.address);
     assert.equal(await near.client().dbsize(), KEYS);

@@ -64,13 +64,13 @@ async function adopted() {
 
 test('mistaken orders are refused, and a drain is named until it is resumed', async () => {
   const { master, spare, until, isWhole, alert, order, add } = await adopted();
-  assert.match(await order('remove', 's1'), /s1 is the master.*pollux switchover/);
+  assert.match(await order('remove', 's1'), /s1 is the master.*pollux group switchover/);
   assert.match(await order('forget', 's2'), /still a replica/);
   assert.match(await order('drain', 's9'), /no replica s9/);
   assert.match(await add(master.address), /is s1 already/);
   assert.match(await add(spare.address, 'witness'), /not an IDC/);
   assert.equal(await order('drain', 's2'), 'ok');
-  await until(() => /s2 is drained.*pollux replica resume orders s2/.test(alert('outOfService')));
+  await until(() => /s2 is drained.*pollux server resume orders s2/.test(alert('outOfService')));
   assert.equal(await order('resume', 's2'), 'ok');
   await until(() => isWhole() && alert('outOfService') === '');
 });
@@ -99,7 +99,7 @@ test('a deposed master that was removed while it was cut off is fenced when it r
   const followedPort = () => master.process?.link.master?.port;
   assert.equal(followedPort(), undefined);
   network.healAll();
-  await until(() => /s1 .* is fenced.*pollux replica remove orders s1/.test(alert('notGivenBack')));
+  await until(() => /s1 .* is fenced.*pollux server remove orders s1/.test(alert('notGivenBack')));
   assert.equal(followedPort(), 1);
   assert.equal(await order('remove', 's1'), 'ok');
   await until(() => now().pendingServers === undefined && alert('notGivenBack') === '');

@@ -50,7 +50,7 @@ test('a fast clock and a server that could never join are refused; nothing is al
   near.clockAheadMs = 60_000;
   master.version = '7.4.7';
   assert.match(await refusalOfAdding(false), /s2: its clock is 60 s ahead.*s3: it could never join/);
-  assert.match(await refusalOfAdding(true), /pollux upgrade finish/);
+  assert.match(await refusalOfAdding(true), /pollux tier upgrade finish/);
 });
 
 test('the alert about clocks names the server that is off, be it the master', async () => {

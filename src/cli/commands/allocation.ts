@@ -1,4 +1,4 @@
-/** `pollux allocation` and `pollux plan allocation`: who would read which queues. Nothing is stored. */
+/** `pollux topic allocation` and `pollux topic plan-allocation`: who would read which queues. Nothing is stored. */
 
 import { readFileSync } from 'node:fs';
 import { Command, InvalidArgumentError, Option } from 'commander';
@@ -156,7 +156,7 @@ type PlanOptions = {
 };
 
 /**
- * `pollux plan allocation`. For Streams: which queues would move if members came or went. For RocketMQ: what its stock
+ * `pollux topic plan-allocation`. For Streams: which queues would move if members came or went. For RocketMQ: what its stock
  * strategies would give each consumer by the route that it gets here, and which queues nobody, or more than one, would read.
  */
 const planAllocation = (register: Register): Command =>
@@ -267,7 +267,7 @@ async function planRocketmqGroup(
   ];
   const unknown = leave.find((name) => !members.some(({ clientId }) => clientId === name));
   if (unknown !== undefined)
-    return failed('usage', `${unknown} is no member; 'pollux clients' lists their client ids`);
+    return failed('usage', `${unknown} is no member; 'pollux topic clients' lists their client ids`);
   const staying = members.filter(
     ({ clientId, idc }) => !leave.includes(clientId) && !leaveIdc.includes(idc ?? ''),
   );

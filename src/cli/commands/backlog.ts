@@ -1,4 +1,4 @@
-/** `pollux backlog`: what topics hold, and who has not acknowledged it. */
+/** `pollux topic backlog`: what topics hold, and who has not acknowledged it. */
 import { Command } from 'commander';
 import type { AnswerOf, QueryInputOf } from '../../contract/endpoints.ts';
 import type { BacklogAnswer } from '../../contract/streams.ts';

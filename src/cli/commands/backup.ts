@@ -1,4 +1,4 @@
-/** `pollux backup` and `pollux restore`. A restore is planned here, so that no node has to parse a whole state. */
+/** `pollux tier backup` and `pollux tier restore`. A restore is planned here, so that no node has to parse a whole state. */
 import { createReadStream } from 'node:fs';
 import { setTimeout as pause } from 'node:timers/promises';
 import { Option } from 'commander';

@@ -1,4 +1,4 @@
-/** `pollux clients`: the producers and consumers that the leader hears from, and those at RocketMQ's masters. */
+/** `pollux topic clients`: the producers and consumers that the leader hears from, and those at RocketMQ's masters. */
 import type { ClientListAnswer } from '../../contract/sessions.ts';
 import { commandFor } from '../../core/primitives/command-line.ts';
 import { counted, runsText } from '../../core/primitives/figure-text.ts';

@@ -164,7 +164,7 @@ export const resume = (register: Register): Command =>
       const shown =
         `${head}\n${section(paint, 'STILL PAUSED (--all lifts every pause)', pauseTable(paint, { pauses: left }))}`.trimEnd();
       if (!options.wait) return done(answer.value, shown);
-      invocation.interruption.say(`${head}; 'pollux clients' shows which members read`);
+      invocation.interruption.say(`${head}; 'pollux topic clients' shows which members read`);
       const watch = new PauseWatch(invocation, consumerGroup, scope);
       const following = follow(invocation, options.waitSeconds, () => watch.reading());
       return outcomeOf(

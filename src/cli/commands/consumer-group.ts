@@ -153,7 +153,7 @@ const remove = (register: Register): Command =>
       if (!answer.ok) return failureOutcome(answer.failure);
       const lines = [
         `consumer group ${cluster}/${name} is no longer declared`,
-        `Streams that it has read keep their messages for it until '${commandLine('backlog forget', ['TOPIC', name], { cluster })}'`,
+        `Streams that it has read keep their messages for it until '${commandLine('topic backlog forget', ['TOPIC', name], { cluster })}'`,
         'RocketMQ brokers keep the group until mqadmin deleteSubGroup',
       ];
       return done(answer.value, lineList(lines));

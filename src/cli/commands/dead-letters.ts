@@ -1,4 +1,4 @@
-/** `pollux dead-letters`: messages that a consumer group has put aside. */
+/** `pollux topic dead-letters`: messages that a consumer group has put aside. */
 import { isUtf8 } from 'node:buffer';
 import { Command } from 'commander';
 import type { DeadLetterAnswer } from '../../contract/streams.ts';
@@ -40,7 +40,7 @@ async function overview(invocation: Invocation, topic: string | undefined): Prom
     { counts, problems: answer.value.problems },
     counts.length === 0
       ? 'found no dead letters'
-      : `${rows}\n'pollux dead-letters list TOPIC CONSUMER-GROUP' lists them`,
+      : `${rows}\n'pollux topic dead-letters list TOPIC CONSUMER-GROUP' lists them`,
   );
 }
 
@@ -73,7 +73,7 @@ const list = (register: Register): Command =>
       if (found.length === 0)
         return doneAsFarAsRead(answer.value, `found no ${total > 0 ? 'further ' : ''}dead letters`);
       const rows = table(paint, ['ID', 'PUT ASIDE', 'ATTEMPTS', 'MESSAGE', 'REASON'], found.map(rowOf));
-      const more = commandFor({ name: topic, cluster }, 'dead-letters list', consumerGroup, {
+      const more = commandFor({ name: topic, cluster }, 'topic dead-letters list', consumerGroup, {
         after: next ?? undefined,
       });
       return doneAsFarAsRead(

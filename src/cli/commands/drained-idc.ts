@@ -1,4 +1,4 @@
-/** Says whether an evacuated IDC can be switched off: at the end of `pollux evacuate`, and in `pollux status`. */
+/** Says whether an evacuated IDC can be switched off: at the end of `pollux idc evacuate`, and in `pollux status`. */
 import { setTimeout as pause } from 'node:timers/promises';
 import type { IdcAnswer } from '../../contract/drills.ts';
 import { commandLine } from '../../core/primitives/command-line.ts';
@@ -38,7 +38,7 @@ export async function evacuatedOutcome(
   shown: string,
 ): Promise<Outcome> {
   invocation.interruption.say(
-    `all masters have left ${name}, and the tier goes on draining it; 'pollux status' says when it can be switched off, '${commandLine('return', [name])}' undoes the evacuation`,
+    `all masters have left ${name}, and the tier goes on draining it; 'pollux status' says when it can be switched off, '${commandLine('idc return', [name])}' undoes the evacuation`,
   );
   const idc = await invocation.progress.during(
     `waiting until nothing needs ${name}`,

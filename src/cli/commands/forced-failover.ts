@@ -1,4 +1,4 @@
-/** The table that `pollux failover` shows with `--plan` or `--unsafe`, and `pollux replica release`. */
+/** The table that `pollux group failover` shows with `--plan` or `--unsafe`, and `pollux server resync`. */
 import { Command } from 'commander';
 import type { FailoverPlanAnswer } from '../../contract/forced-failover.ts';
 import { commandFor } from '../../core/primitives/command-line.ts';
@@ -40,7 +40,7 @@ export function failoverPlanText(
       ['new master', `${chosen ?? 'none'} (${detail})`],
       ...retained.map(
         (id) =>
-          ['retained', `${id} keeps its data until '${commandFor(group, 'replica release', id)}'`] as const,
+          ['retained', `${id} keeps its data until '${commandFor(group, 'server resync', id)}'`] as const,
       ),
       ...(blocked ? [['writes', `wait until enough slaves follow, or until '${degrade}'`] as const] : []),
     ]),

@@ -96,7 +96,7 @@ function cooldownText(paint: Paint, { name, cluster, cooldown }: GroupDetail, co
   const rule = cooldownMs === 0 ? 'none' : `${durationText(cooldownMs)} after an automatic failover`;
   if (cooldown === null) return rule;
   const until = paint.warning(`until ${timeText(cooldown.untilWallMs)} after ${cooldown.recordId}`);
-  return `${until}; '${commandLine('acknowledge', [name], { cluster })}' ends it`;
+  return `${until}; '${commandLine('group acknowledge', [name], { cluster })}' ends it`;
 }
 
 function addressText({ client, announced }: GroupReplica['endpoints'], isHidden: boolean): string {

@@ -1,4 +1,4 @@
-/** `pollux failover`, `switchover` and `acknowledge`: the master of one group. */
+/** `pollux group failover`, `switchover` and `acknowledge`: the master of one group. */
 
 import { setTimeout as pause } from 'node:timers/promises';
 import type { MovePlan } from '../../contract/endpoints.ts';
@@ -133,7 +133,7 @@ function planOutcome(invocation: Invocation, group: string, plan: FailoverPlanAn
   };
 }
 
-/** `pollux failover`: moves a master by force; without `--unsafe` only where no acknowledged write can be lost. */
+/** `pollux group failover`: moves a master by force; without `--unsafe` only where no acknowledged write can be lost. */
 export const failover: Complete = (command, register) =>
   register<FailoverOptions>(
     command
@@ -194,7 +194,7 @@ async function followToTheFence(
   }
 }
 
-/** `pollux switchover`: moves a master as planned, without loss. */
+/** `pollux group switchover`: moves a master as planned, without loss. */
 export const switchover: Complete = (command, register) =>
   register<Following & { readonly to?: string; readonly plan?: boolean }>(
     command
@@ -242,7 +242,7 @@ function movePlanText(group: string, { from, to, lagBytes, steps, waitsFor }: Mo
   return `${head}\n\n${steps.map((step, index) => `${index + 1}. ${step}`).join('\n')}`;
 }
 
-/** `pollux acknowledge`: an operator has looked at a group's last automatic failover, and its cool-down is over. */
+/** `pollux group acknowledge`: an operator has looked at a group's last automatic failover, and its cool-down is over. */
 export const acknowledge: Complete = (command, register) =>
   register<{ readonly note?: string }>(
     command.argument('<group>').option('--note <text>', 'what was found; kept in the history'),

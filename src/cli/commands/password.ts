@@ -1,4 +1,4 @@
-/** `pollux password`: passwords of the operator's users on the servers of groups. */
+/** `pollux group password`: passwords of the operator's users on the servers of groups. */
 import { setTimeout as pause } from 'node:timers/promises';
 import { Command, Option } from 'commander';
 import type { UserPasswords } from '../../contract/passwords.ts';
@@ -110,8 +110,8 @@ function groupLines(
   { user, formerEndWallMs, servers }: UserPasswords,
 ): string[] {
   const subject = { name: group, cluster: invocation.cluster };
-  const finish = commandFor(subject, 'password finish', { user: user !== 'default' && user });
-  const switchover = commandFor(subject, 'switchover');
+  const finish = commandFor(subject, 'group password finish', { user: user !== 'default' && user });
+  const switchover = commandFor(subject, 'group switchover');
   return [
     `${group}: user ${user} takes ${formerEndWallMs === null ? 'only the new password' : 'the new password and the former ones'}`,
     ...servers.map((server) => `  ${server.replica}: ${serverText(server, switchover)}`),
@@ -146,11 +146,11 @@ async function order(
     const notBegun = groups.value.length - committed.length;
     const rest = notBegun === 0 ? '' : `; not confirmed: ${counted(notBegun, 'further group')}`;
     invocation.interruption.say(
-      `${committedText()}, and goes on in the tier; '${commandFor({ cluster: invocation.cluster, name: group }, 'password list')}' follows it${rest}`,
+      `${committedText()}, and goes on in the tier; '${commandFor({ cluster: invocation.cluster, name: group }, 'group password list')}' follows it${rest}`,
     );
   }
   if (!wait)
-    return done({ committed }, `${committedText()}; 'pollux password list GROUP' shows how far it is`);
+    return done({ committed }, `${committedText()}; 'pollux group password list GROUP' shows how far it is`);
   const deadlineMs = performance.now() + waitSeconds * 1_000;
   const shown: (UserPasswords & { readonly group: string })[] = [];
   const late: string[] = [];

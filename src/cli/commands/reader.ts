@@ -1,4 +1,4 @@
-/** `pollux reader`: accounts for replicas, backups and exporters that are no members. A password is never printed. */
+/** `pollux group reader`: accounts for replicas, backups and exporters that are no members. A password is never printed. */
 
 import { Command, Option } from 'commander';
 import type { AnswerOf } from '../../contract/endpoints.ts';
@@ -36,7 +36,7 @@ function addedText(options: Options, { user, pointer }: AnswerOf<'readerAdd'>): 
   const file = options.out ?? options.from;
   const login = `it logs in as ${user}, with the password in ${file}`;
   if (options.exporter) return `${login}, on every server`;
-  if (options.stream) return `${login}, on the slaves that 'pollux reader list' shows`;
+  if (options.stream) return `${login}, on the slaves that 'pollux group reader list' shows`;
   const kept = `pollux keeps ${options.replica} attached to a slave`;
   if (file === undefined) return kept;
   return [
@@ -100,7 +100,7 @@ const readerList = (register: Register): Command =>
       if (!answer.ok) return failureOutcome(answer.failure);
       const { readers, sources } = answer.value;
       if (readers.length === 0)
-        return done(answer.value, `${group} has no readers; 'pollux reader add' adds one`);
+        return done(answer.value, `${group} has no readers; 'pollux group reader add' adds one`);
       const rows = readers.map(({ name, role, user, address }) => [name, role, user, address ?? '-']);
       const lines = [
         table(paint, ['NAME', 'ROLE', 'USER', 'ADDRESS'], rows),

@@ -1,4 +1,4 @@
-/** `pollux replica`: single servers of a group. */
+/** `pollux server`: single servers of a group. */
 import { readFileSync } from 'node:fs';
 import { Command } from 'commander';
 import type { ReplicaPlan } from '../../contract/replica-take.ts';
@@ -89,7 +89,7 @@ const replicaConfig = (register: Register): Command =>
       if (!upgrade.value.finished)
         return failed(
           'usage',
-          "older nodes cannot control a server with these lines: run 'pollux upgrade finish' first",
+          "older nodes cannot control a server with these lines: run 'pollux tier upgrade finish' first",
         );
       const status = await client.call('status', {});
       if (!status.ok) return failureOutcome(status.failure);

@@ -1,4 +1,4 @@
-/** What `pollux topic` and `pollux route` do for a topic of RocketMQ. */
+/** What `pollux topic` and `pollux topic route` do for a topic of RocketMQ. */
 import type { AnswerOf } from '../../contract/endpoints.ts';
 import type { RocketmqTopicAnswer } from '../../contract/rocketmq-topics.ts';
 import type { AdminAnswer, AdminFailure } from '../../sdk/admin-client.ts';

@@ -181,7 +181,7 @@ export const beginRotation = (register: Register): Command =>
   );
 
 const NONE_UNDER_WAY =
-  "No rotation is under way. 'pollux evacuate IDC --abort' ends an evacuation or a return.";
+  "No rotation is under way. 'pollux idc evacuate IDC --abort' ends an evacuation or a return.";
 
 /** Acts on the rotation that is named, or else on the one under way. */
 async function onRotation(

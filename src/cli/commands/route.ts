@@ -1,4 +1,4 @@
-/** `pollux route`: where a client of an IDC writes and reads a topic. */
+/** `pollux topic route`: where a client of an IDC writes and reads a topic. */
 
 import { Option } from 'commander';
 import { CONSISTENCIES } from '../../contract/choices.ts';

@@ -1,4 +1,4 @@
-/** `pollux replica add`, `replace`, `remove`, `drain` and `resume`: each asks for its plan, begins, and follows the change to its end. */
+/** `pollux server add`, `replace`, `remove`, `drain` and `resume`: each asks for its plan, begins, and follows the change to its end. */
 
 import { setTimeout as pause } from 'node:timers/promises';
 import { Command } from 'commander';

@@ -1,5 +1,5 @@
 /**
- * `pollux evacuate`, `return` and `return-rule`: masters leave an IDC and come back, group by group. A drill is one such
+ * `pollux idc evacuate`, `return` and `return-rule`: masters leave an IDC and come back, group by group. A drill is one such
  * evacuation or return, or a rotation of them (`rotation.ts`).
  */
 
@@ -321,9 +321,9 @@ export const evacuate: Complete = (command, register) =>
     },
   );
 
-/** `pollux return`. */
+/** `pollux idc return`. */
 const BELONGING = `
-A master belongs to the IDC that an evacuation took it out of, else to the one that 'pollux return-rule' prefers;
+A master belongs to the IDC that an evacuation took it out of, else to the one that 'pollux idc return-rule' prefers;
 groups that are named are moved whatever their rule says. Each is moved once its servers there have been healthy for a while.`;
 
 export const returnTo: Complete = (command, register) =>
@@ -368,7 +368,7 @@ export const returnTo: Complete = (command, register) =>
     },
   );
 
-/** `pollux return-rule`: where masters are to stand when all is well, and whether they come back by themselves. */
+/** `pollux idc return-rule`: where masters are to stand when all is well, and whether they come back by themselves. */
 type RuleOptions = {
   readonly all?: boolean;
   readonly group?: string;
@@ -415,7 +415,7 @@ function scopeOf({ all, group }: RuleOptions): ReturnRuleScope | null {
 const ruleRow = ({ scope, preferredIdc, returnAfterMs }: ReturnRuleAnswer): string[] => [
   scopeText(scope),
   preferredIdc,
-  returnAfterMs === null ? "by 'pollux return'" : `after ${durationText(returnAfterMs)} of health`,
+  returnAfterMs === null ? "by 'pollux idc return'" : `after ${durationText(returnAfterMs)} of health`,
 ];
 
 async function listRules({ client, paint, progress }: Invocation): Promise<Outcome> {
@@ -440,7 +440,7 @@ async function setRule(
   if (!answer.ok) return failureOutcome(answer.failure);
   const how =
     returnAfterMs === null
-      ? "'pollux return' brings masters back"
+      ? "'pollux idc return' brings masters back"
       : `masters come back by themselves after ${durationText(returnAfterMs)} of health`;
   return done(answer.value, `${preferredIdc} is preferred; ${how}`);
 }

@@ -1,4 +1,4 @@
-/** `pollux stop-automatic`: stops, lists and lifts automatic action. Nodes go on probing. */
+/** `pollux automation pause`: stops, lists and lifts automatic action. Nodes go on probing. */
 import { Option } from 'commander';
 import type { StopScopeRequest } from '../../contract/stops.ts';
 import { durationText } from '../../core/primitives/figure-text.ts';

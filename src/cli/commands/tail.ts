@@ -1,4 +1,4 @@
-/** `pollux tail`: what old masters wrote beyond the cut. */
+/** `pollux group tail`: what old masters wrote beyond the cut. */
 import { Command } from 'commander';
 import type { TailAnswer } from '../../contract/tails.ts';
 import { must } from '../../core/primitives/assert.ts';
@@ -69,7 +69,7 @@ function commandText(
     if (shown.gone)
       return `${keeper} kept the file and has it no more: newer tails take the place of older ones`;
     const options = { cluster, epoch: shown.epoch, node: shown.keeperUrl ?? 'URL' };
-    return `the file is on ${keeper}; ask there: ${commandLine('tail show', [group], options)}`;
+    return `the file is on ${keeper}; ask there: ${commandLine('group tail show', [group], options)}`;
   }
   const lines = shown.commands.map((command) => command.map((word) => JSON.stringify(word)).join(' '));
   if (shown.commandsLeft > 0)

@@ -1,5 +1,5 @@
 /**
- * `pollux token`: operator tokens. A new token is on disk before the tier hears of it, and is never printed. So neither a lost
+ * `pollux tier token`: operator tokens. A new token is on disk before the tier hears of it, and is never printed. So neither a lost
  * answer nor a closed terminal loses a token that the tier has taken.
  */
 
@@ -60,7 +60,7 @@ async function sendToken(
   const outcome = failureOutcome(failure);
   const metBug = failure.kind === 'refused' && failure.refusal.code === 'internalError';
   if (outcome.exit === EXIT.outcomeUnknown || metBug) {
-    const check = `keep ${file}: '${commandLine('token list', [], { 'token-file': file })}' works if the tier took the token`;
+    const check = `keep ${file}: '${commandLine('tier token list', [], { 'token-file': file })}' works if the tier took the token`;
     return { ...outcome, text: `${outcome.text}\n  ${check}` };
   }
   // A proxy may have sent a request twice. The second one is then refused in these ways, and the token counts.
@@ -138,7 +138,7 @@ const tokenRevoke = (register: Register): Command =>
       if (!answer.ok) return failureOutcome(answer.failure);
       return done(
         answer.value,
-        `${name} is revoked; tokens that it added stay, and 'pollux token list' shows all`,
+        `${name} is revoked; tokens that it added stay, and 'pollux tier token list' shows all`,
       );
     },
   );

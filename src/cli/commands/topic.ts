@@ -164,7 +164,7 @@ async function addTopic(
     query: { cluster },
     body: { ...topic, queues, near: near ?? 'prefer', retention },
   });
-  const shows = `'${commandLine('route', [name], { idc: 'IDC', cluster })}' shows its route${writeOnlyQueuesWarning({ cluster, paint }, name, queues)}`;
+  const shows = `'${commandLine('topic route', [name], { idc: 'IDC', cluster })}' shows its route${writeOnlyQueuesWarning({ cluster, paint }, name, queues)}`;
   if (answer.ok)
     return done(
       answer.value,
@@ -302,11 +302,11 @@ Rules:
   strict      clients see near sets only, and get an error where there is none
   everywhere  all sets, whatever the client asks for, and also while a set is moved
   none        the topic has no rule of its own: that of '*' holds, else 'client'
-'strict' and zone mode hide queues from consumers, and can leave some without a reader: ask 'pollux plan allocation'.
+'strict' and zone mode hide queues from consumers, and can leave some without a reader: ask 'pollux topic plan-allocation'.
 No rule changes the route of an ordered topic.`;
 
 const STRICT_WARNING =
-  "\nwarning: its consumers see near queues only, and may leave some unread; 'pollux plan allocation' shows which";
+  "\nwarning: its consumers see near queues only, and may leave some unread; 'pollux topic plan-allocation' shows which";
 
 const topicNear = (register: Register): Command =>
   register(

@@ -1,4 +1,4 @@
-/** `pollux upgrade`: which release runs on each node, what to do next, and the end of an upgrade. */
+/** `pollux tier upgrade`: which release runs on each node, what to do next, and the end of an upgrade. */
 import { Command } from 'commander';
 import type { UpgradeAnswer } from '../../contract/upgrade.ts';
 import { LIMITS } from '../../core/primitives/limits.ts';

@@ -1,4 +1,4 @@
-/** `pollux what-if`: what a failure would cost now. `pollux capacity`: what an IDC can carry, for that answer. */
+/** `pollux what-if`: what a failure would cost now. `pollux idc capacity`: what an IDC can carry, for that answer. */
 import { capacityKey, type FAILURE_KINDS } from '../../contract/choices.ts';
 import type { GroupForecastAnswer, WhatIfAnswer } from '../../contract/what-if.ts';
 import { DEFAULT_CLUSTER } from '../../core/primitives/command-line.ts';
@@ -201,7 +201,7 @@ export const capacity: Complete = (command, register) =>
       .option('--remove', 'take the declaration of the IDC away'),
     async (invocation, { positionals: [idc, rate], options: { remove = false } }) => {
       if (remove && (idc === undefined || rate !== undefined))
-        return failed('usage', '--remove takes an IDC and no rate: pollux capacity IDC --remove');
+        return failed('usage', '--remove takes an IDC and no rate: pollux idc capacity IDC --remove');
       const { client, paint, progress } = invocation;
       // Without DNS no master moves, so this answer has the present load of every IDC.
       const asked = client.call('whatIf', { query: { failure: 'dnsGone', limit: '0' } });

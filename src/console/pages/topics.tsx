@@ -169,7 +169,7 @@ function StreamsRoute({
           />
         )}
       </Loaded>
-      <Command line={commandLine('route', [name], { idc, cluster })} />
+      <Command line={commandLine('topic route', [name], { idc, cluster })} />
     </Card>
   );
 }
@@ -191,7 +191,7 @@ function RocketmqRoute({ topic, idc }: { readonly topic: string; readonly idc: s
           </>
         )}
       </Loaded>
-      <Command line={commandLine('route', [topic], { idc })} />
+      <Command line={commandLine('topic route', [topic], { idc })} />
     </Card>
   );
 }

@@ -38,7 +38,7 @@ function Switchover({ group }: OfGroup) {
     <Action
       title={`Move the master of ${name}`}
       confirm="Move the master"
-      command={commandLine('switchover', [name], { to: to ?? wanted, cluster })}
+      command={commandLine('group switchover', [name], { to: to ?? wanted, cluster })}
       run={
         to === undefined
           ? null
@@ -113,7 +113,7 @@ export function Acknowledge({ group: { cluster, name } }: OfGroup) {
     <Action
       title={`Acknowledge the failover of ${name}`}
       confirm="Acknowledge"
-      command={commandLine('acknowledge', [name], { note, cluster })}
+      command={commandLine('group acknowledge', [name], { note, cluster })}
       run={(origin, token) => request(origin, 'groupAcknowledge', call, token)}
     >
       <p>
@@ -166,7 +166,7 @@ export function StopAutomatic({ scopes }: { readonly scopes: readonly [Scope, ..
     <Action
       title={`Stop automatic failover ${scopeText(scope)}`}
       confirm="Stop it"
-      command={commandLine('stop-automatic', [], { ...options, reason, for: duration, ...query })}
+      command={commandLine('automation pause', [], { ...options, reason, for: duration, ...query })}
       run={(origin, token) => request(origin, 'stopAdd', { query, body }, token)}
     >
       <Callout tone="warning" title={STOP_EFFECTS[scope.kind]}>
@@ -196,7 +196,7 @@ export function ResumeAutomatic({ scope }: { readonly scope: Scope }) {
     <Action
       title={`Lift the stop ${scopeText(scope)}`}
       confirm="Lift the stop"
-      command={commandLine('stop-automatic', [], { ...options, resume: true, ...query })}
+      command={commandLine('automation resume', [], { ...options, ...query })}
       run={(origin, token) => request(origin, 'stopResume', { query, body: { scope: asked } }, token)}
     >
       <p>

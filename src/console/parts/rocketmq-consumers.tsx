@@ -104,11 +104,11 @@ export function RocketmqConsumers({ topic, cluster }: Place) {
     <>
       <Card title="Backlog">
         <Loaded answer={backlogs}>{(answer) => <Backlogs answer={answer} cluster={cluster} />}</Loaded>
-        <Command line={commandLine('backlog', [topic], { cluster })} />
+        <Command line={commandLine('topic backlog', [topic], { cluster })} />
       </Card>
       <Card title="Consumers">
         <Loaded answer={clients}>{(answer) => <Members answer={answer} topic={topic} />}</Loaded>
-        <Command line={commandLine('clients', [], { queues: true, cluster })} />
+        <Command line={commandLine('topic clients', [], { queues: true, cluster })} />
       </Card>
     </>
   );

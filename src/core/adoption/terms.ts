@@ -67,7 +67,7 @@ export async function nameFor(order: AdoptionOrder, ports: AdoptionPorts): Promi
   if (!found.ok) return found;
   const { featureLevel, groups } = ports.nodeApi.state();
   if (found.value !== master && featureLevel < FROM_SENTINELS_LEVEL) {
-    const why = `${master} would become group ${found.value}, and its clients would not find it. Run \`pollux upgrade finish\` first.`;
+    const why = `${master} would become group ${found.value}, and its clients would not find it. Run \`pollux tier upgrade finish\` first.`;
     return refused('upgradeUnfinished', why, { field: 'master' });
   }
   const named = { cluster: terms.cluster, name: found.value, fromSentinels: { name: master } };
@@ -173,14 +173,14 @@ function optionFindings({ order, watched, featureLevel }: Sources, terms: Adopti
   if (terms.watchOnly && order.alignSettings === true)
     messages.push('Watching changes no server. Give --align-settings when you take the group over.');
   if (order.terms.patienceMs !== undefined && featureLevel < BUSY_TIMEOUT_LEVEL)
-    messages.push('Run `pollux upgrade finish` before you give --patience-ms.');
+    messages.push('Run `pollux tier upgrade finish` before you give --patience-ms.');
   if (watched !== null && featureLevel < FROM_SENTINELS_LEVEL) {
     const changed = Object.entries({ ...terms, watchOnly: true })
       .filter(([name, value]) => JSON.stringify(value) !== JSON.stringify(Reflect.get(watched, name)))
       .map(([name]) => name);
     if (changed.length > 0)
       messages.push(
-        `The watched group differs in ${changed.join(', ')}. First run \`pollux upgrade finish\`, or \`${commandFor(watched, 'group release')}\`, which changes no server.`,
+        `The watched group differs in ${changed.join(', ')}. First run \`pollux tier upgrade finish\`, or \`${commandFor(watched, 'group release')}\`, which changes no server.`,
       );
   }
   return messages.map((message) => ({ code: 'optionRefused', message, forbids: 'everything' }));

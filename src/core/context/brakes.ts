@@ -19,11 +19,11 @@ export type Brake = { readonly outcome: 'automaticStopped' | 'coolingDown'; read
 export function lifting({ scope }: AutomaticStop, group: Pick<BrokerGroup, 'cluster' | 'name'>): string {
   switch (scope.kind) {
     case 'all':
-      return 'pollux stop-automatic --all --resume';
+      return 'pollux automation resume --all';
     case 'idc':
-      return commandLine('stop-automatic', [], { idc: scope.site, resume: true });
+      return commandLine('automation resume', [], { idc: scope.site });
     case 'group':
-      return commandLine('stop-automatic', [], { resume: true, group: group.name, cluster: group.cluster });
+      return commandLine('automation resume', [], { group: group.name, cluster: group.cluster });
     default:
       return unreachable(scope);
   }
@@ -37,7 +37,7 @@ export function stopBrake(group: BrokerGroup, fate: string, stop: AutomaticStop)
     outcome: 'automaticStopped',
     message:
       `${fate}, but automatic action is stopped by ${authorOf(stop)}. ` +
-      `Lift that with ${lifting(stop, group)}, or move by hand with ${commandFor(group, 'failover')}.`,
+      `Lift that with ${lifting(stop, group)}, or move by hand with ${commandFor(group, 'group failover')}.`,
   };
 }
 
@@ -63,7 +63,7 @@ export function closedBrake(
     message:
       `Master ${group.master} needs a successor, but whoever holds everything (${furthest.join(', ')}) stands where automatic action ` +
       `is stopped by ${authorOf(stop)}. Lift that with ${lifting(stop, group)}, or move by hand with ` +
-      `${commandFor(group, 'failover')}.`,
+      `${commandFor(group, 'group failover')}.`,
   };
 }
 
@@ -86,7 +86,7 @@ export function cooldownBrake(
     message:
       `Master ${death.replica} is silent, and a promotion would be lossless; but the group has just failed over ` +
       `(${commandLine('history show', [cooldown.recordId])}) and nothing shows that the process ended, so it is left alone for another ` +
-      `${Math.ceil(leftMs / 1_000)} s. ${commandFor(group, 'acknowledge')} lets it go on at once.`,
+      `${Math.ceil(leftMs / 1_000)} s. ${commandFor(group, 'group acknowledge')} lets it go on at once.`,
   };
 }
 

@@ -334,6 +334,6 @@ export function checkAlignmentLevel(request: ClientRequest, featureLevel: number
     request.type === 'alignGroup' || ('alignSettings' in request && request.alignSettings === true);
   if (!aligns || featureLevel >= SERVER_NOTES_LEVEL) return accepted(null);
   const why =
-    'The tier aligns no servers before its upgrade is finished: run `pollux upgrade finish`, then try again.';
+    'The tier aligns no servers before its upgrade is finished: run `pollux tier upgrade finish`, then try again.';
   return refused('upgradeUnfinished', why);
 }

@@ -35,7 +35,7 @@ const subjectOf = ({ group, part, topic }: Place) =>
   }) as const;
 
 const planCommand = ({ group, topic }: Place): string =>
-  commandLine('plan allocation', [topic], { 'consumer-group': group.name, cluster: group.cluster });
+  commandLine('topic plan-allocation', [topic], { 'consumer-group': group.name, cluster: group.cluster });
 
 /** Where holders are unknown, as behind a proxy, the broker still shows that nobody fetches. */
 function hasNoReader({ group, part, topic }: Place, { queue, behind, inFlight }: SampledQueue): boolean {

@@ -177,7 +177,7 @@ function missingText(group: BrokerGroup, run: GroupRun, now: Instant): string {
   const drained = group.replicas.flatMap(({ id, site, drainedBy }) => {
     if (drainedBy === undefined || id === group.master) return [];
     const command =
-      drainedBy === 'operator' ? commandFor(group, 'replica resume', id) : commandLine('return', [site]);
+      drainedBy === 'operator' ? commandFor(group, 'server resume', id) : commandLine('idc return', [site]);
     return [`${id} is drained until it restarts, or until: ${command}`];
   });
   return [absencesText(run, now), ...drained].join('. ');

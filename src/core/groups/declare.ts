@@ -524,7 +524,7 @@ function refuseUnderWay(context: Context, group: BrokerGroup): ClientReply {
   const stands = context.alerts.find('unprovable', aboutGroup(group.key));
   if (stands !== null) return refused('unprovable', `Nothing was done: ${stands.message}`);
   const to = isBeingRestored(group) && 'SERVER';
-  const force = commandFor(group, 'failover', { unsafe: true, to, reason: 'why the loss is accepted' });
+  const force = commandFor(group, 'group failover', { unsafe: true, to, reason: 'why the loss is accepted' });
   return refused(
     'busy',
     `${group.key} is ${group.phase.kind} already; should it stand still, this forces it on: ${force}`,

@@ -186,7 +186,7 @@ function choose(context: Context, group: BrokerGroup, phase: Fencing, run: Group
 }
 
 const closedText = (group: BrokerGroup, detail: string): string =>
-  `${detail}. 'pollux stop-automatic --list' says by whom. Lift that stop, and ${group.name} goes on without loss`;
+  `${detail}. 'pollux automation list' says by whom. Lift that stop, and ${group.name} goes on without loss`;
 
 /** What acknowledged writes the choice may cost: nothing where it was proven. */
 function predictedLossBytes(

@@ -143,7 +143,7 @@ function showErrors(context: Context, group: BrokerGroup, run: GroupRun, now: In
   const remedies = lastingErrors(run.errorWatch).map(([code]) => remedyFor(group, code));
   const from = record?.from ?? group.master;
   if (from !== null && from !== group.master)
-    remedies.push(`Or move back: ${commandFor(group, 'switchover', { to: from })}`);
+    remedies.push(`Or move back: ${commandFor(group, 'group switchover', { to: from })}`);
   const message = `Programs get errors: ${detail}. ${remedies.join(' ')}`;
   if (context.alerts.raise('errorsAfterMove', subject, message, now))
     addStep(context, record, { step: PROGRAM_STEPS.after, detail, measuredLossBytes: null }, now);

@@ -27,7 +27,7 @@ export function seekRestoredMaster(context: Context, group: BrokerGroup, run: Gr
   // Probes have only just begun.
   if (now.monotonicMs - run.phaseSinceMs < group.detectionMs) return;
   const seen = servers.map((server) => standingText(group, server)).join('; ') || 'no server answers';
-  const force = commandFor(group, 'failover', { unsafe: true, to: 'SERVER', reason: 'why' });
+  const force = commandFor(group, 'group failover', { unsafe: true, to: 'SERVER', reason: 'why' });
   const unread = group.replicas
     .map(({ id }) => id)
     .filter((id) => !servers.some(({ replica }) => replica === id));

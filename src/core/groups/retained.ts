@@ -29,7 +29,7 @@ function alertText(context: Context, group: BrokerGroup, { id, endpoints }: Repl
     ...(isBlocked
       ? [`Too few slaves are left to acknowledge any write; '${degrade}' lets writes go on meanwhile.`]
       : []),
-    `Copy what you need from it, then let it be overwritten: ${commandFor(group, 'replica release', id)}`,
+    `Copy what you need from it, then let it be overwritten: ${commandFor(group, 'server resync', id)}`,
   ].join(' ');
 }
 

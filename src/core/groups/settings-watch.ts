@@ -256,7 +256,7 @@ const fileFinding = (group: BrokerGroup, replica: ReplicaId): Finding => ({
   mended: false,
   advice:
     replica === group.master
-      ? `do not restart it; make it a slave, and its file is put right: ${commandFor(group, 'switchover')}`
+      ? `do not restart it; make it a slave, and its file is put right: ${commandFor(group, 'group switchover')}`
       : 'do not restart it until this is put right',
 });
 

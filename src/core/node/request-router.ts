@@ -162,7 +162,7 @@ export class RequestRouter {
     if (applied.state().featureLevel < CONSUMERS_LEVEL) {
       // A node that is behind must not send clients back to reading without a session.
       if (!isCurrent(now)) return refused('noLeader', NO_LEADER);
-      const why = 'The tier keeps no sessions before its upgrade is finished: run `pollux upgrade finish`.';
+      const why = 'The tier keeps no sessions before its upgrade is finished: run `pollux tier upgrade finish`.';
       return refused('upgradeUnfinished', why);
     }
     const status = raft.status();

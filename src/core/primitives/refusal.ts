@@ -18,7 +18,7 @@ export const REFUSAL_MEANINGS = {
   unknownRecord: 'No history record of that id is kept.',
   unknownKey: 'No key-value pair of that name is kept.',
   unknownToken: 'The tier has no operator token of that name.',
-  ownToken: 'A token cannot revoke itself; use another one, or `pollux token rotate`.',
+  ownToken: 'A token cannot revoke itself; use another one, or `pollux tier token rotate`.',
   duplicateName: 'Something of that name exists already.',
   replicaInOtherGroup: 'The replica or its address already belongs to another broker group.',
   groupNotEmpty: 'The broker group still carries topics.',
@@ -29,7 +29,7 @@ export const REFUSAL_MEANINGS = {
   overloaded: 'Too many requests wait; nothing was changed. Try again shortly.',
   timedOut: 'The outcome was not known in time; read back before trying again.',
   stale: 'This node cannot confirm that it is current.',
-  automaticStopped: 'Automatic action is stopped here; `pollux stop-automatic --resume` lifts that.',
+  automaticStopped: 'Automatic action is stopped here; `pollux automation resume` lifts that.',
   busy: 'Another move of the same broker group is under way.',
   noActiveIdc: 'No other IDC is active, so masters would have nowhere to go.',
   watchOnly: 'The broker group is only watched; `pollux group take` takes it over.',
@@ -62,10 +62,10 @@ export const REFUSAL_MEANINGS = {
   staleRegistration: 'The broker registers as the master of an earlier epoch.',
   singleTopicRegistration: 'A broker that is not registered yet registers a single topic.',
   upgradeUnfinished:
-    'The tier does not use this before its upgrade is finished; `pollux upgrade finish` does that.',
-  memberOutdated: 'A node of the tier runs an older release; `pollux upgrade` shows which.',
+    'The tier does not use this before its upgrade is finished; `pollux tier upgrade finish` does that.',
+  memberOutdated: 'A node of the tier runs an older release; `pollux tier upgrade` shows which.',
   memberUnreachable:
-    'A node of the tier is not connected to the node that was asked; `pollux upgrade` shows which.',
+    'A node of the tier is not connected to the node that was asked; `pollux tier upgrade` shows which.',
   noWritableGroup: 'No broker group of the topic can take writes at the moment.',
   unknownConsumerGroup:
     'No consumer group of that name is declared; `pollux consumer-group add` declares one.',

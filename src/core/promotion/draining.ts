@@ -40,7 +40,7 @@ export function whyNeeded(
   }
   const reader = group.readers?.find(({ role }) => role !== 'exporter');
   if (reader === undefined || rest.length > 0) return null;
-  return `reader ${reader.name} has no other slave than ${replica.id}. Add a replica, or run: ${commandFor(group, 'reader remove', reader.name)}`;
+  return `reader ${reader.name} has no other slave than ${replica.id}. Add a replica, or run: ${commandFor(group, 'group reader remove', reader.name)}`;
 }
 
 /** What needs a replica that is drained or leaving; null if it can be stopped. `report` is null if it does not answer. */
@@ -94,9 +94,9 @@ function needInIdc(
   if (id !== group.master && (drainedBy ?? leaving) !== undefined)
     return needOfReplica(group, replica, reportOf(group.key, id));
   if (id !== group.master && !isNamedByRules(group, id)) return null;
-  const first = state.featureLevel < SERVER_CHANGES_LEVEL ? 'pollux upgrade finish, then ' : '';
+  const first = state.featureLevel < SERVER_CHANGES_LEVEL ? 'pollux tier upgrade finish, then ' : '';
   return lastingNeed(
-    `${id} is ${id === group.master ? 'the master' : 'in the sync set'}. Run: ${first}${commandLine('evacuate', [site])}`,
+    `${id} is ${id === group.master ? 'the master' : 'in the sync set'}. Run: ${first}${commandLine('idc evacuate', [site])}`,
   );
 }
 

@@ -70,8 +70,8 @@ type Barred = Omit<Exclude<Choice, Promotion>, 'kind'> & { readonly kind: 'barre
 
 export const overrulingText = (group: BrokerGroup, id: ReplicaId, { losesData }: Bar): string =>
   losesData
-    ? `accept that loss: ${commandFor(group, 'failover', { to: id, unsafe: true, reason: 'why' })}`
-    : `promote it without loss: ${commandFor(group, 'failover', { to: id })}`;
+    ? `accept that loss: ${commandFor(group, 'group failover', { to: id, unsafe: true, reason: 'why' })}`
+    : `promote it without loss: ${commandFor(group, 'group failover', { to: id })}`;
 
 export const barredText = (group: BrokerGroup, id: ReplicaId, bar: Bar): string =>
   `No eligible slave is proven to hold every acknowledged write. ${id} (${findReplica(group, id)?.endpoints.client}) ` +

@@ -233,7 +233,7 @@ function withTier({ nodeSites }: Layout, judged: Judged, lostSite: SiteName | nu
   if (judged.outcome !== 'zeroLoss' || new Set(left).size > 1) return judged;
   return {
     outcome: 'stop',
-    detail: 'the nodes of one site cannot confirm a death; `pollux failover` promotes without loss',
+    detail: 'the nodes of one site cannot confirm a death; `pollux group failover` promotes without loss',
   };
 }
 

@@ -441,7 +441,7 @@ function giveUp(
     if (waits.length > 0) {
       const message =
         `Master ${set.master} of broker set ${set.name} is dead, and whoever could follow it ` +
-        `(${waits.map(({ id, site }) => `${id} in ${site}`).join(', ')}) stands where automatic action is stopped. 'pollux stop-automatic --list' says by whom: lift that stop.`;
+        `(${waits.map(({ id, site }) => `${id} in ${site}`).join(', ')}) stands where automatic action is stopped. 'pollux automation list' says by whom: lift that stop.`;
       sets.context.alerts.raise('automaticStopped', aboutBrokerSet(set.key), message, now);
       noteSuspicion(sets, set, run, { outcome: 'automaticStopped', detail: message }, now);
       run.search = null;

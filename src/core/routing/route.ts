@@ -240,6 +240,6 @@ function refuseNoGroup(topic: Topic, idc: SiteName | null): Result<Route> {
   return refused(
     'noWritableGroup',
     `Topic ${topic.name} is \`near: strict\` and no broker group that carries it has its master in ${idc}. ` +
-      `Move one there with \`pollux switchover\`, add a group of ${idc} to the topic, or declare it \`near: prefer\`.`,
+      `Move one there with \`pollux group switchover\`, add a group of ${idc} to the topic, or declare it \`near: prefer\`.`,
   );
 }

@@ -130,7 +130,7 @@ function changedMembers(before: readonly Named[], topic: string, change: Change)
   const names = new Set(members.map(({ member }) => member));
   const unknown = change.leave.find((name) => !names.has(name));
   if (unknown !== undefined) {
-    const why = `${unknown} is no active member of the consumer group; \`pollux clients\` lists them.`;
+    const why = `${unknown} is no active member of the consumer group; \`pollux topic clients\` lists them.`;
     return refused('invalidRequest', why, { field: `leave.${change.leave.indexOf(unknown)}` });
   }
   const leaving = new Set(

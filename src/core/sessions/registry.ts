@@ -249,7 +249,7 @@ export class SessionRegistry {
       return accepted(null);
     }
     this.#totals.refusedClients += 1;
-    const why = `The leader keeps ${this.#used.clients} clients with ${this.#used.bytes} bytes of reports, and has no room for this one; \`pollux clients\` lists them.`;
+    const why = `The leader keeps ${this.#used.clients} clients with ${this.#used.bytes} bytes of reports, and has no room for this one; \`pollux topic clients\` lists them.`;
     return refused('limitReached', why);
   }
 

@@ -171,7 +171,7 @@ export class Roster {
     if (this.#unsharedTopic !== undefined) {
       const message =
         `Only some members of consumer group ${this.name} subscribe to ${this.#unsharedTopic}, and only they read it. ` +
-        `Give all members the same topics; \`${commandLine('clients', [], { 'consumer-group': this.name, cluster: this.cluster })}\` shows them.`;
+        `Give all members the same topics; \`${commandLine('topic clients', [], { 'consumer-group': this.name, cluster: this.cluster })}\` shows them.`;
       problems.push({ code: 'subscriptionMismatch', message });
     }
     const unread = report.topics.find((topic) => this.#last.topicsOverLimit.has(topic));

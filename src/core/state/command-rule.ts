@@ -78,7 +78,7 @@ export function checkLevels<Of extends { readonly type: string }>(
   const what = ofCommand > featureLevel || field === undefined ? command.type : `${field} of ${command.type}`;
   return refused(
     'upgradeUnfinished',
-    `The tier does not use ${beyond ?? what} before its upgrade is finished: run \`pollux upgrade finish\`, then try again.`,
+    `The tier does not use ${beyond ?? what} before its upgrade is finished: run \`pollux tier upgrade finish\`, then try again.`,
     field === undefined ? {} : { field },
   );
 }

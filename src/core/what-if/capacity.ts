@@ -56,7 +56,7 @@ function judgeLoad(
   const seen = proven === null ? 'Nothing is proven yet' : `It was seen to carry ${rateText(proven)} at most`;
   return [
     'unknown',
-    `${carries}. ${seen}; '${commandLine('capacity', [idc, 'RATE'])}' declares what it can carry.`,
+    `${carries}. ${seen}; '${commandLine('idc capacity', [idc, 'RATE'])}' declares what it can carry.`,
   ];
 }
 

@@ -223,7 +223,7 @@ function notesOf({ present, failure }: Aftermath, views: readonly View[]): strin
     [down > 0, `${counted(down, 'server does', 'servers do')} not answer already.`],
     [
       present.stops.length > 0,
-      `Automatic action is stopped somewhere; 'pollux stop-automatic --list' says where.`,
+      `Automatic action is stopped somewhere; 'pollux automation list' says where.`,
     ],
     [idcs.length === 2, 'Applications reach only the masters of their own IDC while the link is cut.'],
     [

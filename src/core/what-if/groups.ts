@@ -141,7 +141,7 @@ function unconfirmed(scene: Scene, leader: NodeView, knownTo: readonly NodeName[
   const { outcome, command, loss } = choose(scene, leader, 0);
   return outlook('staysDown', 'notConfirmed', why, {
     loss,
-    command: outcome === 'staysDown' ? command : commandFor(group, 'failover'),
+    command: outcome === 'staysDown' ? command : commandFor(group, 'group failover'),
   });
 }
 
@@ -183,7 +183,7 @@ function replace(scene: Scene, leader: NodeView, fate: Fate, death: DeathKind): 
   }
   if (coolingMs <= confirmedMs || chosen.outcome !== 'failsOver') return chosen;
   const detail = `It has just failed over, so a silent master is waited for until the cool-down ends. ${chosen.detail}`;
-  return { ...chosen, cause: 'coolingDown', detail, command: commandFor(group, 'acknowledge') };
+  return { ...chosen, cause: 'coolingDown', detail, command: commandFor(group, 'group acknowledge') };
 }
 
 const isFollowing = ({ group }: Scene, { report }: ServerRead): boolean =>
@@ -248,7 +248,7 @@ function unprovable(scene: Scene, reads: readonly ServerRead[], why: string, bes
   }
   return outlook('staysDown', 'unprovable', `No slave is proven to hold every acknowledged write: ${why}.`, {
     loss: { kind: 'ifForced', bytes: bytesAtStake(scene, best) },
-    command: commandFor(group, 'failover', { unsafe: true, plan: true }),
+    command: commandFor(group, 'group failover', { unsafe: true, plan: true }),
   });
 }
 
@@ -288,7 +288,7 @@ function barred(
   const detail = `Only ${id} is proven to hold every acknowledged write. It is not promoted, because ${bar.why}.`;
   return outlook('staysDown', 'barred', detail, {
     loss: bar.losesData ? { kind: 'ifForced', bytes: null } : NO_LOSS,
-    command: commandFor(group, 'failover', { to: id, unsafe: bar.losesData, plan: bar.losesData }),
+    command: commandFor(group, 'group failover', { to: id, unsafe: bar.losesData, plan: bar.losesData }),
   });
 }
 
@@ -467,7 +467,7 @@ function lag({ group, master }: Scene, slave: ServerView, isNeeded: boolean, deg
     return outlook('unaffected', 'slaveSpared', detail, { nextMaster: master, degraded });
   }
   const detail = `Every acknowledgement waits for ${slave.id}, for as long as it lags. It stays in the sync set while it receives anything.`;
-  const command = commandFor(group, 'replica drain', slave.id, { plan: true });
+  const command = commandFor(group, 'server drain', slave.id, { plan: true });
   return outlook('goesOn', 'slaveLags', detail, { nextMaster: master, degraded, pauseMs: 0, command });
 }
 

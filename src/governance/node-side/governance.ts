@@ -174,7 +174,7 @@ export class Governance implements GovernancePort {
     const { nodeApi } = this.#ports;
     const current = await nodeApi.submit({ type: 'readBarrier' });
     return current.ok && nodeApi.state().featureLevel < level
-      ? refused('upgradeUnfinished', 'Nodes do this only after `pollux upgrade finish`.')
+      ? refused('upgradeUnfinished', 'Nodes do this only after `pollux tier upgrade finish`.')
       : current;
   }
 

@@ -15,7 +15,7 @@ export const backup = serve(ENDPOINTS.backup, async ({ query, ports }) => {
   if (stale && query.allowStale === 'false') {
     return refused(
       'noLeader',
-      'No majority confirms that this node is current. If the others are lost, `pollux backup FILE --allow-stale` takes what it has.',
+      'No majority confirms that this node is current. If the others are lost, `pollux tier backup FILE --allow-stale` takes what it has.',
     );
   }
   const sending = SENDING.get(ports) ?? new Set();
@@ -71,7 +71,7 @@ export const restore = serveBody(ENDPOINTS.restore, async ({ body, by, ports }) 
   for (const [position, step] of body.steps.entries()) {
     const { data: command } = commandSchema.safeParse(step);
     if (command === undefined || !isStep(command)) {
-      const why = 'This is no step of a restore; use the `pollux restore` of the release that the nodes run.';
+      const why = 'This is no step of a restore; use the `pollux tier restore` of the release that the nodes run.';
       return refused('invalidRequest', why, { field: `steps.${position}` });
     }
     commands.push('by' in command ? { ...command, by } : command);

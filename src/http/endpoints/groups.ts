@@ -423,7 +423,7 @@ export const replicaTake = serveBody(
   ENDPOINTS.replicaTake,
   async ({ parameters, query, body, by, ports }) => {
     const { featureLevel } = ports.nodeApi.state();
-    const known = checkLevels({ type: 'replica take' }, { command: IDENTITY_LEVEL }, featureLevel);
+    const known = checkLevels({ type: 'server take' }, { command: IDENTITY_LEVEL }, featureLevel);
     if (!known.ok) return known;
     const reply = await ports.nodeApi.submit({
       type: 'takeReplica',

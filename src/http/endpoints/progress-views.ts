@@ -69,7 +69,7 @@ function pendingProgress(
   if (task.kind === 'prepare')
     return { stage: 'preparing', ...unless('it gets its users, its fence and its file') };
   if (!task.isAway) return { stage: 'releasing', ...unless('it is removed, and is being given back') };
-  const remove = commandFor(group, 'replica remove', server.id);
+  const remove = commandFor(group, 'server remove', server.id);
   return {
     stage: 'away',
     ...unless(

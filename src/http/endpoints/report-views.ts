@@ -107,7 +107,7 @@ function mastersText(report: Report, { away, groups }: Totals, rows: readonly Re
   if (!isRotation(report)) return `${report.steps[0]?.moved} of ${counted(groups, 'master')} moved.`;
   if (away === 0) return 'Every master is where it began.';
   const home = rows.find((row) => isAway(row) && row.latest?.site !== row.began.site)?.began.site;
-  const next = home === undefined ? '' : ` (${commandLine('return', [home])})`;
+  const next = home === undefined ? '' : ` (${commandLine('idc return', [home])})`;
   return `${counted(away, 'master is not where it began', 'masters are not where they began')}${next}.`;
 }
 

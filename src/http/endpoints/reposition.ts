@@ -134,7 +134,7 @@ async function reposition(
   const current = await readBarrier(ports);
   if (!current.ok) return current;
   if (ports.nodeApi.state().featureLevel < GOVERNANCE_LEVEL)
-    return refused('upgradeUnfinished', 'Nodes rewind and skip only after `pollux upgrade finish`.');
+    return refused('upgradeUnfinished', 'Nodes rewind and skip only after `pollux tier upgrade finish`.');
   const names = body.topics === undefined ? await topicsReadBy(call) : accepted(body.topics);
   const topics = names.ok ? byKind(ports.nodeApi.state(), query.cluster, names.value) : names;
   if (!topics.ok) return topics;

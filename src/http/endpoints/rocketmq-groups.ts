@@ -39,7 +39,7 @@ export function checkCluster(state: MetadataState, cluster: string, name: string
       ? accepted(null)
       : refused(
           'upgradeUnfinished',
-          'The tier gives RocketMQ brokers groups and pauses only after `pollux upgrade finish`.',
+          'The tier gives RocketMQ brokers groups and pauses only after `pollux tier upgrade finish`.',
         );
   }
   if (home === undefined || hasStreams(state, cluster)) return accepted(null);

@@ -12,7 +12,7 @@ import { listClients } from './sessions.ts';
 
 const checkStreamsLevel = ({ nodeApi }: HttpListenerPorts): Result<null> =>
   nodeApi.state().featureLevel < CONSUMERS_LEVEL
-    ? refused('upgradeUnfinished', 'Nodes read Streams only after `pollux upgrade finish`.')
+    ? refused('upgradeUnfinished', 'Nodes read Streams only after `pollux tier upgrade finish`.')
     : accepted(null);
 
 const isRocketmqTopic = (state: MetadataState, cluster: string, topic: string): boolean =>
@@ -73,7 +73,7 @@ async function checkAbandoned(
     ? accepted(null)
     : refused(
         'invalidRequest',
-        `${consumerGroup} is not abandoned: its member ${running.member} runs. Stop its consumers first; \`pollux clients\` lists them.`,
+        `${consumerGroup} is not abandoned: its member ${running.member} runs. Stop its consumers first; \`pollux topic clients\` lists them.`,
       );
 }
 

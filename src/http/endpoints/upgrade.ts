@@ -13,7 +13,7 @@ const membersOf = ({ nodeApi, version, peers }: HttpListenerPorts): readonly Mem
   memberReleases(nodeApi.state(), { node: nodeApi.status().node, release: version }, peers());
 
 const FINISH =
-  'Run `pollux upgrade finish` once the new release has proven itself. No node can go back to its former release after that.';
+  'Run `pollux tier upgrade finish` once the new release has proven itself. No node can go back to its former release after that.';
 
 const TRIMMING =
   `From then on, messages that all consumer groups have acknowledged are trimmed when they are ${LIMITS.defaultKeepAcknowledgedMs / 60_000} minutes old. ` +
@@ -29,7 +29,7 @@ function afterFinish(state: MetadataState): string {
   const more = left.length > SERVERS_NAMED ? ` and ${left.length - SERVERS_NAMED} more` : '';
   return (
     `The files of these Redis servers still hold the former passwords: ${left.slice(0, SERVERS_NAMED).join(', ')}${more}. ` +
-    'A slave gets its new file once it is in the sync set. For a master, run `pollux switchover GROUP`.'
+    'A slave gets its new file once it is in the sync set. For a master, run `pollux group switchover GROUP`.'
   );
 }
 

@@ -75,7 +75,7 @@ const holderText = (state: MetadataState, topic: Topic, hold: Hold | null): stri
     : `Consumer group ${named(state, topic, hold.consumerGroup)} has not acknowledged its oldest messages.`;
 
 const heldText = (state: MetadataState, topic: Topic, hold: Hold): string =>
-  `${holderText(state, topic, hold)} Start, resume or add consumers. Only if the group is abandoned: ${commandFor(topic, 'backlog forget', hold.consumerGroup ?? 'CONSUMER-GROUP')}`;
+  `${holderText(state, topic, hold)} Start, resume or add consumers. Only if the group is abandoned: ${commandFor(topic, 'topic backlog forget', hold.consumerGroup ?? 'CONSUMER-GROUP')}`;
 
 function whyKept(state: MetadataState, { topic, hold, hasReaders }: TopicFindings): string {
   if (!hasReaders)
@@ -101,7 +101,7 @@ function memoryReason({ state, topics, delayedBytes }: Findings, usedBytes: numb
       ...one.deadLetters.map(({ consumerGroup, bytes }) => ({
         bytes,
         text: () =>
-          `Dead letters of ${named(state, one.topic, consumerGroup)} take ${sizeText(bytes)}: ${commandFor(one.topic, 'dead-letters list', consumerGroup)}`,
+          `Dead letters of ${named(state, one.topic, consumerGroup)} take ${sizeText(bytes)}: ${commandFor(one.topic, 'topic dead-letters list', consumerGroup)}`,
       })),
     ]),
   ];
@@ -137,7 +137,7 @@ function limited<Case>(cases: readonly Case[], alertOf: (one: Case) => StreamAle
   const more = cases.length - alerts.length;
   return alerts.map((alert) =>
     more > 0 && alert === alerts.at(-1)
-      ? { ...alert, message: `${alert.message} ; ${more} more have no alert of their own: pollux backlog` }
+      ? { ...alert, message: `${alert.message} ; ${more} more have no alert of their own: pollux topic backlog` }
       : alert,
   );
 }
@@ -219,7 +219,7 @@ export function alertsOf(findings: Findings): StreamAlert[] {
     ...limited(findings.dropped, ({ topic, messages: count }) => ({
       name: 'messagesDropped',
       subject: aboutTopic(topic),
-      message: `The retention limit of topic ${topic.name} has dropped ${count} of its unacknowledged messages. See who lags: ${commandFor(topic, 'backlog')}`,
+      message: `The retention limit of topic ${topic.name} has dropped ${count} of its unacknowledged messages. See who lags: ${commandFor(topic, 'topic backlog')}`,
     })),
     ...limited(findings.stalls, ({ topic, consumerGroup, message }) => ({
       name: 'queueStalled',
@@ -229,7 +229,7 @@ export function alertsOf(findings: Findings): StreamAlert[] {
     ...limited(piles, ({ topic, consumerGroup, count }) => ({
       name: 'deadLettersPileUp',
       subject: aboutConsumerGroup(topic, consumerGroup),
-      message: `Consumer group ${named(state, topic, consumerGroup)} has ${count} dead letters of topic ${topic.name}. Read their reasons, then resend or drop them: ${commandFor(topic, 'dead-letters list', consumerGroup)}`,
+      message: `Consumer group ${named(state, topic, consumerGroup)} has ${count} dead letters of topic ${topic.name}. Read their reasons, then resend or drop them: ${commandFor(topic, 'topic dead-letters list', consumerGroup)}`,
     })),
   ];
 }

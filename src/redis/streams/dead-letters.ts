@@ -95,7 +95,7 @@ export async function listDeadLetters(
 export const refuseUnknownDeadLetter = ({ topic, consumerGroup }: Subscription, id: string): Result<never> =>
   refused(
     'unknownDeadLetter',
-    `${consumerGroup} has no dead letter ${id} of topic ${topic.name}, so nothing was changed. \`pollux dead-letters list\` shows what there is.`,
+    `${consumerGroup} has no dead letter ${id} of topic ${topic.name}, so nothing was changed. \`pollux topic dead-letters list\` shows what there is.`,
   );
 
 export async function findDeadLetter(

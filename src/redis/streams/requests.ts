@@ -150,7 +150,7 @@ async function change(changes: readonly Change[]): Promise<Result<number>> {
 const refuseUnknownGroup = ({ topic, consumerGroup }: Subscription): Result<never> =>
   refused(
     'unknownConsumerGroup',
-    `No queue of topic ${topic.name} has a consumer group ${consumerGroup}; \`${commandFor(topic, 'backlog')}\` shows all.`,
+    `No queue of topic ${topic.name} has a consumer group ${consumerGroup}; \`${commandFor(topic, 'topic backlog')}\` shows all.`,
   );
 
 async function forget(
@@ -171,7 +171,7 @@ async function forget(
   if (sum(letters.value) > 0)
     return refused(
       'invalidRequest',
-      `${consumerGroup} still has dead letters of topic ${topic.name}. Look at them, and drop them first: ${commandFor(topic, 'dead-letters drop', consumerGroup, { all: true })}`,
+      `${consumerGroup} still has dead letters of topic ${topic.name}. Look at them, and drop them first: ${commandFor(topic, 'topic dead-letters drop', consumerGroup, { all: true })}`,
     );
   const queues = parts.value.flatMap(({ session, streams }) =>
     streams

@@ -107,7 +107,7 @@ const notSet = (name: string, advice: string): Finding => ({
 
 const OTHER_SECRET =
   'a node with another redis.steeringSecret took the new password: give all nodes the same, and change the password again';
-const WENT_BACK = 'ACL LOAD or somebody set a former password; to go back to it, use pollux password change';
+const WENT_BACK = 'ACL LOAD or somebody set a former password; to go back to it, use pollux group password change';
 
 /** `revision` is that of the record, or null if the server could not be given it. */
 type Renewed = { readonly revision: number | null; readonly findings: readonly Finding[] };

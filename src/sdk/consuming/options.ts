@@ -25,7 +25,7 @@ export type ConsumerInit<Value = unknown> = RouteClientOptions & {
   readonly consumerGroup: string;
   /** Names this consumer to operators; default: the host name. Several consumers may share a name. */
   readonly member?: string;
-  /** Shown by `pollux clients`; default: the name of the package or script. */
+  /** Shown by `pollux topic clients`; default: the name of the package or script. */
   readonly application?: string;
   /** All members, this one included. Only a tier whose upgrade is not finished uses it. */
   readonly members?: readonly Member[];

@@ -639,7 +639,7 @@ export class QueueReader implements PooledQueue {
       meter.count('deadLetters');
       settings.onEvent({ type: 'deadLetter', id: job.message.id, ...this.place, attempts, reason });
     } else if (answer === 'full') {
-      const message = `The dead letters of ${settings.consumerGroup} for topic ${topic} on ${group} are full, so message ${job.message.id} is tried again. Make room with \`pollux dead-letters resend\` or \`drop\`.`;
+      const message = `The dead letters of ${settings.consumerGroup} for topic ${topic} on ${group} are full, so message ${job.message.id} is tried again. Make room with \`pollux topic dead-letters resend\` or \`drop\`.`;
       tell({ code: 'limitReached', message });
     }
     return answer !== 'full' && answer !== 'unable';
@@ -654,7 +654,7 @@ export class QueueReader implements PooledQueue {
 
   #tellTrimmed(count: number): void {
     if (count === 0) return;
-    const backlog = commandLine('backlog', [this.place.topic], { cluster: this.#context.settings.cluster });
+    const backlog = commandLine('topic backlog', [this.place.topic], { cluster: this.#context.settings.cluster });
     this.#context.tell({
       code: 'messagesTrimmed',
       message: `${count === 1 ? '1 message was' : `${count} messages were`} removed from ${this.#name()} before ${this.#context.settings.consumerGroup} had handled all. Reading goes on. \`${backlog}\` shows whether a retention limit has dropped any.`,

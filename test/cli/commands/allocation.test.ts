@@ -1,4 +1,4 @@
-/** `pollux allocation`, word for word. */
+/** `pollux topic allocation`, word for word. */
 import assert from 'node:assert/strict';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -9,7 +9,7 @@ import { json } from '../../sdk/fake-node.ts';
 import { lines, runAgainst } from '../run-against.ts';
 
 describe('allocation', () => {
-  test('pollux allocation prints runs of queues, a member a line', async () => {
+  test('pollux topic allocation prints runs of queues, a member a line', async () => {
     const queue = (group: string, number: number) => ({ group, queue: number, idc: 'idc-a' });
     const answer = {
       topic: 'orders',
@@ -47,7 +47,7 @@ describe('allocation', () => {
   });
 });
 
-/** `pollux plan allocation`, word for word. */
+/** `pollux topic plan-allocation`, word for word. */
 describe('plan allocation', () => {
   const queues = (set: string, ...numbers: readonly number[]) => numbers.map((queue) => ({ set, queue }));
 
@@ -94,7 +94,7 @@ describe('plan allocation', () => {
     doubleOwned: queues('a', 0, 1).map((queue) => ({ ...queue, always: false, owners: ['c1', 'c2'] })),
   };
 
-  test('pollux plan allocation shows shares, orphans and double owners, and exits 1 where there are any', async () => {
+  test('pollux topic plan-allocation shows shares, orphans and double owners, and exits 1 where there are any', async () => {
     const said = await runAgainst(
       () => json(plan),
       ['plan', 'allocation', 'TopicA', '--consumers', '10.0.0.1@7#1@idc-a:zone,c2@idc-b,c3@'],

@@ -1,4 +1,4 @@
-/** `pollux failover`: followed by its record to the end, whichever end that is. */
+/** `pollux group failover`: followed by its record to the end, whichever end that is. */
 import assert from 'node:assert/strict';
 import { describe, it, test } from 'node:test';
 import { json, refusal } from '../../sdk/fake-node.ts';
@@ -17,7 +17,7 @@ describe('failover', () => {
     candidates: [],
   });
 
-  describe('pollux failover', () => {
+  describe('pollux group failover', () => {
     it('follows the move and prints its record', async () => {
       const said = await runAgainst(inTurn(accepted, running, running, json(record)), line);
       assert.equal(said.exit, 0, said.stderr);
@@ -102,7 +102,7 @@ describe('failover', () => {
   });
 });
 
-/** `pollux switchover --plan`, word for word. */
+/** `pollux group switchover --plan`, word for word. */
 describe('switchover', () => {
   test('a move that has no record yet says what it waits for', async () => {
     const plan = {
@@ -133,7 +133,7 @@ describe('switchover', () => {
     assert.equal(said.exit, 1);
   });
 
-  test('pollux switchover --plan shows the steps and moves nothing', async () => {
+  test('pollux group switchover --plan shows the steps and moves nothing', async () => {
     const plan = {
       kind: 'movePlan',
       from: 'orders-a-1',

@@ -1,4 +1,4 @@
-/** `pollux route`, word for word. */
+/** `pollux topic route`, word for word. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { RouteAnswer } from '../../../src/contract/routes.ts';
@@ -41,7 +41,7 @@ const route: RouteAnswer = {
   ],
 };
 
-test('pollux route prints the nearest group first', async () => {
+test('pollux topic route prints the nearest group first', async () => {
   const said = await runAgainst(() => json(route), ['route', 'orders', '--idc', 'idc-b']);
   assert.equal(said.exit, 0, said.stderr);
   const url = said.requests[0]?.url;

@@ -1,4 +1,4 @@
-/** `pollux evacuate`, word for word: the preview, the run that is followed, and the abort. */
+/** `pollux idc evacuate`, word for word: the preview, the run that is followed, and the abort. */
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
 import type { DrillPlanAnswer } from '../../../src/contract/drills.ts';
@@ -134,7 +134,7 @@ describe('evacuate', () => {
   });
 });
 
-/** `pollux return`: what is asked of the tier. */
+/** `pollux idc return`: what is asked of the tier. */
 describe('return', () => {
   async function askedBy(...line: readonly string[]): Promise<unknown> {
     const started = json({ kind: 'drillStarted', drillId: 'drill-1' }, 202);
@@ -155,7 +155,7 @@ describe('return', () => {
   });
 });
 
-/** `pollux return-rule`: what is asked of the tier, and what cannot be understood. */
+/** `pollux idc return-rule`: what is asked of the tier, and what cannot be understood. */
 describe('return rule', () => {
   const committed = () => json({ kind: 'committed', index: 7 });
   const bodyOf = (said: { readonly requests: readonly { readonly body: string }[] }): unknown =>
@@ -164,7 +164,7 @@ describe('return rule', () => {
   test('sets and removes the rule of the tier or of a group', async () => {
     const tier = await runAgainst(committed, ['return-rule', '--all', '--prefer', 'idc-a']);
     assert.deepEqual(bodyOf(tier), { scope: { kind: 'all' }, preferredIdc: 'idc-a', returnAfterMs: null });
-    assert.match(tier.stdout, /'pollux return' brings masters back/);
+    assert.match(tier.stdout, /'pollux idc return' brings masters back/);
     const line = ['return-rule', '--group', 'orders-a', '--prefer', 'idc-a', '--after-seconds', '600'];
     const group = await runAgainst(committed, line);
     const scope = { kind: 'group', group: 'orders-a' };
@@ -188,7 +188,7 @@ describe('return rule', () => {
       said.stdout,
       lines(
         'SCOPE                PREFERRED  COMES BACK',
-        "everywhere           idc-a      by 'pollux return'",
+        "everywhere           idc-a      by 'pollux idc return'",
         'group default/stock  idc-b      after 60.0 s of health',
       ),
     );

@@ -118,7 +118,7 @@ test('pollux status prints the tier on one page', async () => {
       'AUTOMATIC ACTION',
       'STOPPED                 SINCE                     UNTIL         BY        REASON',
       'group default/orders-a  2030-01-02 00:00:00.000Z  until lifted  operator  drill',
-      "'pollux stop-automatic --resume' with --all, --idc or --group lifts a stop",
+      "'pollux automation resume' with --all, --idc or --group lifts a stop",
       '',
       'NEEDS AN OPERATOR',
       '! default/orders-a held since 2030-01-02 03:04:05.000Z (warning)',

@@ -1,4 +1,4 @@
-/** `pollux stop-automatic`: what each form asks of the tier. */
+/** `pollux automation pause`: what each form asks of the tier. */
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import { json } from '../../sdk/fake-node.ts';
@@ -26,7 +26,7 @@ const forms = [
   },
 ] as const;
 
-describe('pollux stop-automatic', () => {
+describe('pollux automation pause', () => {
   for (const { line, path, body, said } of forms) {
     it(line.join(' '), async () => {
       const ended = await runAgainst(committed, ['stop-automatic', ...line]);

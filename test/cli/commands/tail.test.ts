@@ -25,7 +25,7 @@ const answerWith =
   () =>
     json({ tails, shown });
 
-describe('pollux tail show', () => {
+describe('pollux group tail show', () => {
   it('prints the commands where the node has the file', async () => {
     const commands = [
       ['SELECT', '0'],
@@ -53,7 +53,7 @@ describe('pollux tail show', () => {
     const asked = await runAgainst(answerWith(elsewhere), ['tail', 'show', 'orders-a']);
     assert.match(
       asked.stdout,
-      /on pollux-b; ask there: pollux tail show orders-a --epoch 4 --node http:\/\/b/,
+      /on pollux-b; ask there: pollux group tail show orders-a --epoch 4 --node http:\/\/b/,
     );
     const other = await runAgainst(answerWith(elsewhere), [
       ...['--cluster', 'east', 'tail', 'show', 'orders-a'],

@@ -13,7 +13,7 @@ test('pollux topic add sends the declaration as it was typed', async () => {
   assert.equal(said.exit, 0, said.stderr);
   assert.equal(
     said.stdout,
-    "topic default/orders is declared; 'pollux route orders --idc IDC' shows its route\n",
+    "topic default/orders is declared; 'pollux topic route orders --idc IDC' shows its route\n",
   );
   assert.deepEqual(JSON.parse(said.requests[0]?.body ?? ''), {
     name: 'orders',

@@ -1,4 +1,4 @@
-/** `pollux upgrade`, word for word. */
+/** `pollux tier upgrade`, word for word. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { UpgradeAnswer } from '../../../src/contract/upgrade.ts';

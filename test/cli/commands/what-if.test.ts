@@ -1,4 +1,4 @@
-/** `pollux what-if` and `pollux capacity`, through a real listener. */
+/** `pollux what-if` and `pollux idc capacity`, through a real listener. */
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';

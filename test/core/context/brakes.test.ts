@@ -54,7 +54,7 @@ test('a group that has just failed over is left alone when its master falls sile
   tier.until(() => tier.alerts.includes('coolingDown'), 'alert', 4_000);
   assert.match(
     tier.alert('coolingDown'),
-    /pollux history show \S+.*pollux acknowledge orders --cluster main/,
+    /pollux history show \S+.*pollux group acknowledge orders --cluster main/,
   );
   assert.deepEqual(tier.notes.at(-1)?.outcome, 'coolingDown');
   tier.tier.run(10_000);

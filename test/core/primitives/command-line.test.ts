@@ -35,12 +35,12 @@ test('a name with a pipe stays one word, also where the quotes of the sentence a
 
 test('options that are not set are left out, and a leading hyphen does not make a value an option', () => {
   assert.equal(
-    commandLine('acknowledge', ['a'], { note: '', cluster: 'default', stay: false }),
-    'pollux acknowledge a',
+    commandLine('group acknowledge', ['a'], { note: '', cluster: 'default', stay: false }),
+    'pollux group acknowledge a',
   );
   assert.equal(
-    commandLine('acknowledge', ['-a'], { note: '-x y', cluster: 'c' }),
-    'pollux acknowledge --note="-x y" --cluster c -- -a',
+    commandLine('group acknowledge', ['-a'], { note: '-x y', cluster: 'c' }),
+    'pollux group acknowledge --note="-x y" --cluster c -- -a',
   );
   assert.equal(
     commandLine('group add', ['g'], { replica: ['x', 'y'] }),

@@ -190,7 +190,7 @@ test('a strict topic lists only groups of the IDC, and is refused where there is
   const result = routeOf(stateOf(onlyB, [topicOver(onlyB, { near: 'strict' })]), QUERY, AT);
   assert.ok(!result.ok);
   assert.equal(result.refusal.code, 'noWritableGroup');
-  assert.match(result.refusal.message, /idc-a.*pollux switchover/);
+  assert.match(result.refusal.message, /idc-a.*pollux group switchover/);
 });
 
 test('a topic without queues is refused, not answered with an empty list', () => {

@@ -17,7 +17,7 @@ test('a command may be proposed from its level on', () => {
   const early = checkLevels(pause, levels, 1);
   assert.ok(!early.ok);
   assert.equal(early.refusal.code, 'upgradeUnfinished');
-  assert.match(early.refusal.message, /does not use topic\.pause .* `pollux upgrade finish`/);
+  assert.match(early.refusal.message, /does not use topic\.pause .* `pollux tier upgrade finish`/);
   assert.ok(checkLevels(pause, levels, 2).ok);
 });
 

@@ -45,7 +45,7 @@ test('what an async group loses is its lag, and what is written between two prob
 
 test('a slave that is down already leaves no proof', () => {
   const row = rowOf(view([A2, B1], { policy: 'any-one' }, { b1: { isUp: false } }), 'm');
-  assert.equal(brief(row), 'staysDown unprovable pollux failover orders --unsafe --plan --cluster main');
+  assert.equal(brief(row), 'staysDown unprovable pollux group failover orders --unsafe --plan --cluster main');
   assert.equal(row.loss.kind, 'ifForced');
 });
 
@@ -53,7 +53,7 @@ test('a barred slave is passed over, unless only it can be proven to hold everyt
   assert.equal(brief(rowOf(view([A2, B1], DEGRADE, { a2: traits(0) }), 'm')), 'failsOver masterLost b1');
   assert.equal(
     brief(rowOf(view([B1], DEGRADE, { b1: traits(0) }), 'm')),
-    'staysDown barred pollux failover orders --to b1 --cluster main',
+    'staysDown barred pollux group failover orders --to b1 --cluster main',
   );
   const { outcome, race } = rowOf(view([A2, B1], { policy: 'any-one' }, { a2: traits(0) }), 'm');
   assert.equal(outcome, 'staysDown');
@@ -67,11 +67,11 @@ test('a stop holds a failover back, also that of the IDC where the successor sta
   const stopped = (scope: Parameters<typeof stopOf>[0]) => present({ stops: [stopOf(scope)] });
   assert.equal(
     brief(rowOf(view([B1], DEGRADE), 'm', stopped({ kind: 'all' }))),
-    'staysDown automaticStopped pollux stop-automatic --all --resume',
+    'staysDown automaticStopped pollux automation resume --all',
   );
   assert.equal(
     brief(rowOf(view([B1], DEGRADE), 'm', stopped({ kind: 'idc', site: SITE_B }))),
-    'staysDown automaticStopped pollux stop-automatic --idc idc-b --resume',
+    'staysDown automaticStopped pollux automation resume --idc idc-b',
   );
   assert.equal(rowOf(view([B1], DEGRADE), 'b1', stopped({ kind: 'all' })).outcome, 'goesOn');
 });
@@ -83,7 +83,7 @@ test('a cool-down waits with silence, but not with a process or an IDC that is g
     cooldown: { recordId: 'r', sinceWallMs: WALL_MS - 20_000 },
   });
   const frozen = rowOf(cooling, { failure: 'frozen', target: 'm' });
-  assert.equal(brief(frozen), 'failsOver coolingDown a2|b1 pollux acknowledge orders --cluster main');
+  assert.equal(brief(frozen), 'failsOver coolingDown a2|b1 pollux group acknowledge orders --cluster main');
   assert.equal(frozen.pauseMs, 40_100);
   for (const target of ['m', 'idc-a']) assert.equal(rowOf(cooling, target).cause, 'masterLost');
 });

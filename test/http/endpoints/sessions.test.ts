@@ -32,7 +32,7 @@ test('a report needs no token, and its address stands in for a missing IDC', asy
   );
 });
 
-test('a polling consumer is answered its share, and `pollux allocation` never becomes a member', async () => {
+test('a polling consumer is answered its share, and `pollux topic allocation` never becomes a member', async () => {
   const { ask, world, pollux } = await served();
   world.join('new');
   world.poll('old', ['old'], 'idc-b');
@@ -50,7 +50,7 @@ test('a polling consumer is answered its share, and `pollux allocation` never be
     );
 });
 
-test('`pollux clients` and the metrics show what clients report', async () => {
+test('`pollux topic clients` and the metrics show what clients report', async () => {
   const { world, pollux } = await served();
   world.join('new');
   world.poll('old', ['old'], 'idc-b');
@@ -109,7 +109,7 @@ test('`pollux clients` and the metrics show what clients report', async () => {
     assert.ok(text.includes(`${line}\n`), line);
 });
 
-test('`pollux plan allocation` says what the leader then does', async () => {
+test('`pollux topic plan-allocation` says what the leader then does', async () => {
   const { world, pollux } = await served();
   world.join('a1');
   const leaver = world.join('b1', { idc: 'idc-b' });

@@ -35,7 +35,7 @@ describe('/v1/upgrade', () => {
     const node = fakeNode();
     node.peers = new Map([other, witness].map((name) => [name, current]));
     const { ask, refusal } = await openListener(node);
-    assert.match((await ask(ENDPOINTS.upgrade, '/v1/upgrade')).nextStep, /Run `pollux upgrade finish`/);
+    assert.match((await ask(ENDPOINTS.upgrade, '/v1/upgrade')).nextStep, /Run `pollux tier upgrade finish`/);
     await refusal('unauthorized', '/v1/upgrade/finish', { ...post, token: false });
     await ask(ENDPOINTS.upgradeFinish, '/v1/upgrade/finish', post);
     assert.equal(node.store.featureLevel, FEATURE_LEVEL);
@@ -43,6 +43,6 @@ describe('/v1/upgrade', () => {
     await ask(ENDPOINTS.upgradeFinish, '/v1/upgrade/finish', post);
     const { featureLevel, finished, nextStep } = await ask(ENDPOINTS.upgrade, '/v1/upgrade');
     assert.deepEqual([featureLevel, finished], [FEATURE_LEVEL, true]);
-    assert.match(nextStep, /still hold the former passwords: orders-a-1 .*pollux switchover/);
+    assert.match(nextStep, /still hold the former passwords: orders-a-1 .*pollux group switchover/);
   });
 });

@@ -179,7 +179,7 @@ class Operator {
         this.#ask(this.#ordering('remove', server.id));
     }
     const advice = alerts.find(({ name }) => name === 'outOfService')?.message ?? '';
-    if (advice.includes('pollux switchover'))
+    if (advice.includes('pollux group switchover'))
       this.#ask({ type: 'switchover', group: key, to: null, planOnly: false, by: 'operator' });
     // A layout that has lost an IDC cannot meet every policy.
     if (

@@ -116,7 +116,7 @@ function driftText({ context, group }: Scope, differences: readonly Difference[]
     .slice(0, DIFFERENCES_PER_ALERT)
     .map(({ message, remedy }) => (remedy === null ? message : `${message}; ${remedy}`));
   if (differences.length > lines.length) lines.push(`${differences.length - lines.length} more differ`);
-  const first = context.state().featureLevel < SERVER_NOTES_LEVEL ? 'pollux upgrade finish, then ' : '';
+  const first = context.state().featureLevel < SERVER_NOTES_LEVEL ? 'pollux tier upgrade finish, then ' : '';
   if (differences.some(isCarried))
     lines.push(`Give it what the master has: ${first}${commandFor(group, 'group align')}`);
   return lines.join('. ');

@@ -30,7 +30,7 @@ export function heldAdvice(context: Context, group: BrokerGroup, now: Instant): 
   const { id, endpoints } = must(masterOf(group), 'an active group has a master');
   const move = group.watchOnly
     ? 'leave the failover to whoever controls the group'
-    : `move the master, which is refused if writes could be lost: ${commandFor(group, 'failover')}`;
+    : `move the master, which is refused if writes could be lost: ${commandFor(group, 'group failover')}`;
   const report = context.freshReport(group, id, now);
   if (report !== null && report.incarnation !== group.reigns.at(-1)?.incarnation)
     return `It was restarted. See in 'pollux status' that all nodes are up, or ${move}`;

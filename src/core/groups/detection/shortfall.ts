@@ -120,12 +120,12 @@ export function shortfallText(
     ...restartText(group, reads),
   ].join(' ');
   const force = (to?: string): string =>
-    commandFor(group, 'failover', { unsafe: true, to, reason: 'why the loss is accepted' });
+    commandFor(group, 'group failover', { unsafe: true, to, reason: 'why the loss is accepted' });
   const held = (servers: readonly ServerRead[]): string =>
     servers.map((read) => holdingsText(group, read)).join('; ');
   const loading = reads.filter(({ report }) => report.loading).map(({ replica }) => replica);
   if (loading.length > 0)
-    return `${known} Wait: ${loading.join(' and ')} may hold everything, which shows once the data is loaded. '${commandFor(group, 'failover', { plan: true })}' shows the choices meanwhile`;
+    return `${known} Wait: ${loading.join(' and ')} may hold everything, which shows once the data is loaded. '${commandFor(group, 'group failover', { plan: true })}' shows the choices meanwhile`;
   const equals = toBeNamed(context, group, shortfall, reads);
   if (equals !== null) {
     const name = knowsRestarts(context)
@@ -133,7 +133,7 @@ export function shortfallText(
       : 'Name the server whose data is kept, the others are emptied';
     return `${known} ${equals.why}: ${held(equals.among)}. ${name}: ${force('SERVER')}`;
   }
-  const plan = commandFor(group, 'failover', { unsafe: true, plan: true });
+  const plan = commandFor(group, 'group failover', { unsafe: true, plan: true });
   const choices =
     knowsRestarts(context) && reads.length > 0 ? ` ${held(reads)}. '${plan}' compares them.` : '';
   const failing = silent.filter((id) => answersWithError(context, group, id));

@@ -150,7 +150,7 @@ function takeBack(subject: Subject, identity: ServerIdentity, why: string): void
   takeServer(subject, { identity, why, request: null }, (outcome, after) => {
     if (outcome.kind === 'done') setAlert(after, null);
     if (outcome.kind !== 'failed' || outcome.reason !== 'refused') return;
-    const text = `its file was put back, and it could not be prepared anew (${outcome.detail}). It takes writes after each start until its file has the lines of 'pollux replica config'`;
+    const text = `its file was put back, and it could not be prepared anew (${outcome.detail}). It takes writes after each start until its file has the lines of 'pollux server config'`;
     setAlert(after, { name: 'notTaken', text });
   });
 }

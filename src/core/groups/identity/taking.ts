@@ -1,4 +1,4 @@
-/** Identifies and takes the server at a replica's address: the steps that the leader's watch and `replica take` share. */
+/** Identifies and takes the server at a replica's address: the steps that the leader's watch and `server take` share. */
 import type { Context } from '../../context/context.ts';
 import type { Requester } from '../../context/effects.ts';
 import type { ClientReply, ClientRequest } from '../../context/requests.ts';
@@ -195,7 +195,7 @@ function takeIdentified(
     reply(refused('preflightFailed', `${notTaken} ${unknownServerAdvice(group, replica, verdict)}.`));
   else if (request.planOnly || plan.managed) reply(accepted(plan));
   else if (plan.needsUnsafe && !request.unsafe) {
-    const force = commandFor(group, 'replica take', replica.id, { unsafe: true });
+    const force = commandFor(group, 'server take', replica.id, { unsafe: true });
     reply(
       refused('unprovable', `${notTaken} It is ${holdingsText(identity)}. This accepts their loss: ${force}`),
     );

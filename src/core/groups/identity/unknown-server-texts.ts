@@ -30,14 +30,14 @@ export function unknownServerText(stranger: ForeignProtocol): string {
 }
 
 export const planAdvice = (group: BrokerGroup, { id }: Replica): string =>
-  `See what taking it would cost: ${commandFor(group, 'replica take', id, { plan: true })}`;
+  `See what taking it would cost: ${commandFor(group, 'server take', id, { plan: true })}`;
 
 export function unknownServerAdvice(group: BrokerGroup, replica: Replica, { cause }: ForeignProtocol): string {
   switch (cause) {
     case 'otherGroup':
       return 'Move it back to its own address: it may hold the only copy';
     case 'otherTier':
-      return `If that tier has replaced this one, stop this one. If that tier is gone: ${commandFor(group, 'replica take', replica.id, { plan: true })}`;
+      return `If that tier has replaced this one, stop this one. If that tier is gone: ${commandFor(group, 'server take', replica.id, { plan: true })}`;
     case 'severalServers':
       return 'Let the address lead to one server, without a load balancer or a round-robin name';
     case 'steeredByHand':
@@ -49,4 +49,4 @@ export function unknownServerAdvice(group: BrokerGroup, replica: Replica, { caus
 
 export const lockedOutText = (group: BrokerGroup, replica: Replica): string =>
   `${LOCKED_OUT}. Another server listens there, or its file was put back and it may take writes. ` +
-  `This logs in with your account, and takes the server only if it is the group's: ${commandFor(group, 'replica take', replica.id)}`;
+  `This logs in with your account, and takes the server only if it is the group's: ${commandFor(group, 'server take', replica.id)}`;

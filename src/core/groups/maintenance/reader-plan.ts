@@ -60,7 +60,7 @@ export const readerAddCommand = (
   group: Pick<Declared, 'cluster' | 'name'>,
   { name, role, address }: Pick<Reader, 'name' | 'role' | 'address'>,
 ): string =>
-  commandFor(group, 'reader add', name, address === null ? { [role]: true } : { replica: address }, {
+  commandFor(group, 'group reader add', name, address === null ? { [role]: true } : { replica: address }, {
     out: 'FILE',
   });
 
@@ -91,7 +91,7 @@ function outsiderText(state: MetadataState, declaration: Declared, address: stri
     reader.role === 'replica' ? `The replica ${address}` : `A program on ${splitAddress(address).host}`;
   const found = `${who} replicates from it and is no member.`;
   if (state.featureLevel < READERS_LEVEL)
-    return `${found} It will be cut off. To keep it, first run: pollux upgrade finish`;
+    return `${found} It will be cut off. To keep it, first run: pollux tier upgrade finish`;
   if (reader.role === 'stream')
     return `${found} It will be cut off, with an alert, until it reads from a slave with an account of its own: ${command}`;
   const login =

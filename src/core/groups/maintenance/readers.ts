@@ -172,7 +172,7 @@ function pointReader(
 }
 
 const removalText = (group: BrokerGroup, { name }: Reader): string =>
-  `If it is no longer needed: ${commandFor(group, 'reader remove', name)}`;
+  `If it is no longer needed: ${commandFor(group, 'group reader remove', name)}`;
 
 /** The words that follow the reader's name in its alert; null while nothing is known to be wrong. */
 function troubleOf(

@@ -53,7 +53,7 @@ function actionsOf(group: BrokerGroup, { server, task }: PendingServer): readonl
 
 function setAlert({ context, group, task: { pending }, now }: Scope, why: string | null): void {
   const { id, endpoints } = pending.server;
-  const remove = commandFor(group, 'replica remove', id);
+  const remove = commandFor(group, 'server remove', id);
   const [name, text]: readonly ['notAdded' | 'notGivenBack', string] =
     pending.task.kind === 'prepare'
       ? [

@@ -95,7 +95,7 @@ function planLayout(
         : [
             finding(
               'stillNeeded',
-              `${why}. To keep all copies, replace it by a server in ${removed?.site}: ${commandFor(group, 'replica replace', removed?.id ?? '', `HOST:PORT@${removed?.site}`)}`,
+              `${why}. To keep all copies, replace it by a server in ${removed?.site}: ${commandFor(group, 'server replace', removed?.id ?? '', `HOST:PORT@${removed?.site}`)}`,
             ),
           ],
     warnings,

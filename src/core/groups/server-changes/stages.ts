@@ -43,7 +43,7 @@ function setAsideText(group: BrokerGroup, replica: Replica): string | null {
     return `${id} is not ${leaving ? 'removed' : 'drained'} yet: ${need.message}`;
   return need !== null || leaving
     ? null
-    : `${id} is drained, so the group survives less. Restart it, or run: ${commandFor(group, 'replica resume', id)}`;
+    : `${id} is drained, so the group survives less. Restart it, or run: ${commandFor(group, 'server resume', id)}`;
 }
 
 /** A drain that somebody forgot, or a removal that cannot go on, must not stay unseen. */

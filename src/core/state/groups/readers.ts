@@ -108,7 +108,7 @@ function removeReader(store: MutableMetadata, command: Replicated<typeof readerR
   if (!found.ok) return found;
   const { readers = [] } = found.value;
   if (!readers.some((one) => one.name === name)) {
-    const list = commandFor(found.value, 'reader list');
+    const list = commandFor(found.value, 'group reader list');
     return refused('invalidRequest', `${key} has no reader ${name}; \`${list}\` shows all.`, {
       field: 'name',
     });

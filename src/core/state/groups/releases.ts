@@ -46,7 +46,7 @@ export function usersInOf(group: BrokerGroup, id: ReplicaId): UsersIn | 'unknown
 export const checkUsersIn = (state: MetadataState, usersIn: UsersIn | undefined): Result<null> =>
   usersIn === undefined || state.featureLevel >= AS_FOUND_LEVEL
     ? accepted(null)
-    : refused('upgradeUnfinished', 'Run `pollux upgrade finish` before you say where users are declared.', {
+    : refused('upgradeUnfinished', 'Run `pollux tier upgrade finish` before you say where users are declared.', {
         field: 'usersIn',
       });
 

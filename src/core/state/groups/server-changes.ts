@@ -102,9 +102,9 @@ const asLeaving = ({ joining: _ended, ...replica }: Replica): Replica => ({ ...r
 /** Why the replica cannot be taken out of service now, with what helps; null if it can. */
 export function whyIrremovable(group: BrokerGroup, id: ReplicaId): string | null {
   if (id === group.master)
-    return `${id} is the master. Move it first, or wait for the failover if it is dead: ${commandFor(group, 'switchover')}`;
+    return `${id} is the master. Move it first, or wait for the failover if it is dead: ${commandFor(group, 'group switchover')}`;
   if (!retainedOf(group).includes(id)) return null;
-  return `${id} may hold writes that the master lacks. To give them up, run: ${commandFor(group, 'replica release', id)}`;
+  return `${id} may hold writes that the master lacks. To give them up, run: ${commandFor(group, 'server resync', id)}`;
 }
 
 function checkSlave(group: BrokerGroup, id: ReplicaId, field: string): Result<null> {
@@ -118,7 +118,7 @@ function checkPlace(state: MetadataState, group: BrokerGroup, server: ReplicaAdd
   if (same !== undefined) {
     const next =
       same.joining === undefined
-        ? `An empty server at that address joins by itself. For any other, run: ${commandFor(group, 'replica take', same.id, { plan: true })}`
+        ? `An empty server at that address joins by itself. For any other, run: ${commandFor(group, 'server take', same.id, { plan: true })}`
         : `It is catching up: ${commandFor(group, 'group show')}`;
     return refused('duplicateName', `${server.endpoints.client} is ${same.id} already. ${next}`, {
       field: 'server.endpoints',
@@ -150,7 +150,7 @@ export function afterAdd(
     (one) => (one.server.id === server.id) !== isSameServer(one.server, server),
   )?.server;
   if (clash !== undefined) {
-    const forget = commandFor(group, 'replica remove', clash.id, { forget: true });
+    const forget = commandFor(group, 'server remove', clash.id, { forget: true });
     const why = `${clash.endpoints.client} is still known as ${clash.id}. Leave the id out, or first run: ${forget}`;
     return refused('duplicateName', why, { field: 'server.id' });
   }
@@ -216,7 +216,7 @@ export function afterOrder(
   if (order === 'forget')
     return refused(
       'invalidRequest',
-      `${id} is still a replica. First run: ${commandFor(group, 'replica remove', id)}`,
+      `${id} is still a replica. First run: ${commandFor(group, 'server remove', id)}`,
     );
   if (order !== 'remove' && (replica.leaving ?? replica.joining) !== undefined)
     return refused(

@@ -79,7 +79,7 @@ export function busyTimeoutOf({
 export const checkBusyTimeout = (featureLevel: number, patienceMs: number | undefined): Result<null> =>
   patienceMs === undefined || featureLevel >= BUSY_TIMEOUT_LEVEL
     ? accepted(null)
-    : refused('upgradeUnfinished', 'Run `pollux upgrade finish` before you give a group a patience.', {
+    : refused('upgradeUnfinished', 'Run `pollux tier upgrade finish` before you give a group a patience.', {
         field: 'patienceMs',
       });
 

@@ -133,7 +133,7 @@ function changePassword(
   const overlap = keepOldMs === 0 ? null : { totalMs: keepOldMs, leftMs: keepOldMs, notedWallMs: wallMs };
   const passwords = addPasswords(overlap === null ? [] : user.value.passwords, [password.hash]);
   if (passwords.length > LIMITS.passwordsPerUser) {
-    const finish = commandFor(group.value, 'password finish');
+    const finish = commandFor(group.value, 'group password finish');
     return refused(
       'limitReached',
       `A user has at most ${LIMITS.passwordsPerUser} passwords. End the former ones first: ${finish}`,
@@ -164,7 +164,7 @@ function finishPassword(
   if (!user.ok) return user;
   const { change, name } = user.value;
   if (change === null) {
-    const list = commandFor(group.value, 'password list');
+    const list = commandFor(group.value, 'group password list');
     return refused('invalidRequest', `The password of ${name} is not being changed; see \`${list}\`.`, {
       field: 'user',
     });

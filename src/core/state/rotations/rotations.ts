@@ -76,7 +76,7 @@ export function checkRotationBegin(state: MetadataState, terms: RotationTerms): 
     ? accepted(null)
     : refused(
         'noActiveIdc',
-        `${closed} is evacuated; \`${commandLine('return', [closed])}\` opens it for a rotation.`,
+        `${closed} is evacuated; \`${commandLine('idc return', [closed])}\` opens it for a rotation.`,
       );
 }
 

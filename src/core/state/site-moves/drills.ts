@@ -168,7 +168,7 @@ export function checkDrillBegin(
   if (kind === 'evacuation' && activeIdcs(state).every((other) => other === idc)) {
     return refused(
       'noActiveIdc',
-      `No other IDC is active, so masters would have nowhere to go; pollux return IDC opens one again.`,
+      `No other IDC is active, so masters would have nowhere to go; pollux idc return IDC opens one again.`,
       { field: 'idc' },
     );
   }

@@ -27,7 +27,7 @@ const TOKEN_REVOKED = refused(
 );
 
 const unknownToken = (id: string): Result<null> =>
-  refused('unknownToken', `No token is named ${id}; \`pollux token list\` shows all.`, { field: 'name' });
+  refused('unknownToken', `No token is named ${id}; \`pollux tier token list\` shows all.`, { field: 'name' });
 
 /** A token with two names would stay valid when one of them is revoked. */
 function checkUnused({ tokens }: MutableMetadata, sha256: string): Result<null> {
@@ -106,7 +106,7 @@ function tokenRevoke(store: MutableMetadata, command: Replicated<typeof tokenRev
   if (id === by.id) {
     return refused(
       'ownToken',
-      `${id} is the token of this request, and you could lock yourself out. Revoke it with another token, or replace it with \`pollux token rotate\`.`,
+      `${id} is the token of this request, and you could lock yourself out. Revoke it with another token, or replace it with \`pollux tier token rotate\`.`,
       { field: 'name' },
     );
   }

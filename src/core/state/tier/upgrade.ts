@@ -78,7 +78,7 @@ export function planRaise(members: readonly MemberRelease[]): Result<RaiseLevel>
   if (older.length > 0) {
     return refused(
       'memberOutdated',
-      `An older release runs on ${namesOf(older)}. Replace it, then run \`pollux upgrade finish\`.`,
+      `An older release runs on ${namesOf(older)}. Replace it, then run \`pollux tier upgrade finish\`.`,
     );
   }
   const away = members.filter(({ connected }) => !connected);
@@ -86,7 +86,7 @@ export function planRaise(members: readonly MemberRelease[]): Result<RaiseLevel>
     return refused(
       'memberUnreachable',
       `The node that was asked has no connection to ${namesOf(away)}, and cannot tell which release runs there. ` +
-        'Start it or restore the connection, then run `pollux upgrade finish`.',
+        'Start it or restore the connection, then run `pollux tier upgrade finish`.',
     );
   }
   return accepted({ type: 'tier.raiseLevel', level });

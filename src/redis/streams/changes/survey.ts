@@ -141,7 +141,7 @@ export function obstaclesOf(topic: Topic, survey: Survey): string[] {
     ...reading,
     ...survey.withDeadLetters.map(
       (name) =>
-        `${name} has dead letters on a broker group that the topic leaves; resend or drop them: ${commandFor(topic, 'dead-letters list', name)}`,
+        `${name} has dead letters on a broker group that the topic leaves; resend or drop them: ${commandFor(topic, 'topic dead-letters list', name)}`,
     ),
   ];
 }

@@ -113,7 +113,7 @@ const nameServerProperties = (options: RocketmqListenerOptions): Properties => (
     instead: inFile('rocketmq.deleteTopicWithBrokerRegistration'),
   },
   enableControllerInNamesrv: { value: true, instead: 'every node is a controller too, on the same port' },
-  kvConfigPath: { instead: 'key-values are replicated; save them with `pollux backup`' },
+  kvConfigPath: { instead: 'key-values are replicated; save them with `pollux tier backup`' },
 });
 
 const controllerProperties = ({ brokerSets }: MetadataState): Properties => ({

@@ -141,7 +141,7 @@ describe('failover record', () => {
 /** What operators are told where no promotion can be proven: everywhere the same, with a command to copy. */
 describe('unprovable', () => {
   const SAYS =
-    /sync set 1 of epoch 1 takes 1 of 2.*a2: does not answer.*Missing: m, a2; worst case 30 bytes .*pollux failover orders --unsafe --reason ".*" --cluster main$/;
+    /sync set 1 of epoch 1 takes 1 of 2.*a2: does not answer.*Missing: m, a2; worst case 30 bytes .*pollux group failover orders --unsafe --reason ".*" --cluster main$/;
 
   /** m dies with 30 bytes that b1, which lags, does not have; a2, which has them, is gone too. */
   function stranded(): GroupTier {
@@ -196,7 +196,7 @@ describe('unprovable', () => {
     for (const id of [M, A2, B1]) tier.servers.restart(id);
     for (const id of [M, B1]) tier.servers.of(id).keys = 1000n;
     const holds =
-      /m \(last master\) holds 1000 keys.*a2 \(not in the last sync set\) holds 0 keys.*b1 \(in the last sync set\) holds 1000 keys.*pollux failover orders --unsafe --to SERVER --reason/;
+      /m \(last master\) holds 1000 keys.*a2 \(not in the last sync set\) holds 0 keys.*b1 \(in the last sync set\) holds 1000 keys.*pollux group failover orders --unsafe --to SERVER --reason/;
     tier.until(() => tier.alerts.includes('unprovable'), 'alert', 6_000);
     tier.until(() => holds.test(tier.alert('unprovable')), 'all are listed', 6_000);
     const refused = force(tier, true);
@@ -222,7 +222,7 @@ describe('unprovable', () => {
     assert.equal(step.length, 1);
     assert.match(
       step[0]?.detail ?? '',
-      /m: does not answer; a2: does not answer.*pollux failover orders --unsafe/,
+      /m: does not answer; a2: does not answer.*pollux group failover orders --unsafe/,
     );
     const refused = force(tier, false);
     assert.ok(!refused.ok);

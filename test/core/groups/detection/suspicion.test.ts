@@ -101,7 +101,7 @@ test('a master that its slaves still hear is held, loudly, and no longer than th
   }
   assert.equal(tier.phase(), 'active 1');
   assert.deepEqual(tier.alerts, ['held']);
-  assert.match(tier.alert('held'), /received from it.*pollux failover orders --cluster main$/);
+  assert.match(tier.alert('held'), /received from it.*pollux group failover orders --cluster main$/);
   tier.servers.of(M).unreachableFrom.clear();
   tier.tier.run(500);
   assert.deepEqual(tier.alerts, []);
@@ -112,7 +112,7 @@ test('where nothing could be proven the group is not fenced, and a master that c
   tier.servers.kill(A2);
   tier.servers.of(M).state = 'hung';
   tier.until(() => tier.alerts.includes('unprovable'), 'alert', 5_000);
-  assert.match(tier.alert('unprovable'), /pollux failover orders --unsafe/);
+  assert.match(tier.alert('unprovable'), /pollux group failover orders --unsafe/);
   assert.match(tier.alert('unprovable'), /a2/);
   tier.tier.run(3_000);
   assert.equal(tier.phase(), 'active 1');
@@ -178,7 +178,7 @@ for (const spared of [0, 1] as const) {
     for (const node of away) tier.tier.start(node);
     const isAlerted = (): boolean => tier.tier.leader() !== null && tier.alerts.includes('held');
     tier.until(isAlerted, 'an alert', 12_000);
-    assert.match(tier.alert('held'), /pollux failover orders/);
+    assert.match(tier.alert('held'), /pollux group failover orders/);
     assert.equal(tier.phase(), 'active 1');
     tier.servers.restart(M);
     tier.until(() => tier.phase() === 'active 2', 'a new epoch', 6_000);

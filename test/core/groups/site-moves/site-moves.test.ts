@@ -175,7 +175,7 @@ test('errors that begin with a move pause the evacuation; moving back ends their
     assert.deepEqual([drillOf(tier).outcome, moveOf(tier, STOCK).state], ['incomplete', 'notBegun']);
     assert.match(moveOf(tier, STOCK).detail, new RegExp(`^paused, .* b1 has answered ${code} `));
     assert.ok(tier.lastRecord.steps.some(({ step }) => step === 'programErrors'));
-    assert.match(tier.alert('deviation'), /move back: pollux switchover orders --to m/);
+    assert.match(tier.alert('deviation'), /move back: pollux group switchover orders --to m/);
     assert.ok(tier.ask({ type: 'switchover', group: KEY, to: M, planOnly: false, by: 'eve' }).ok);
     tier.until(() => !tier.alerts.includes('deviation'), 'the alert ends', 1_000);
   }
