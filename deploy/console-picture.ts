@@ -1,4 +1,4 @@
-/** Takes `deploy/console.png`: the console, after a real master was killed under traffic. */
+/** Takes `docs/console.png`: the console, after a real master was killed under traffic. */
 import { statSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
@@ -29,9 +29,9 @@ async function takePicture(
     say('it is started again, and becomes a slave');
     await master.start();
     await reads(page.getByRole('main'), /All well\. Any one site.*Old master is a slave/);
-    const path = join(repositoryRoot, 'deploy/console.png');
+    const path = join(repositoryRoot, 'docs/console.png');
     await page.screenshot({ path, fullPage: true });
-    say(`deploy/console.png: ${Math.round(statSync(path).size / 1_000)} kB`);
+    say(`docs/console.png: ${Math.round(statSync(path).size / 1_000)} kB`);
   } finally {
     await load.stop();
     await browser.close();

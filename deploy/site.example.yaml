@@ -63,11 +63,11 @@ redis:
   # admin: { username: admin, password: { file: /etc/pollux/redis-admin } }
   # What applications log in with as `default`; leave it out where they need no password.
   # applicationPassword: { file: /etc/pollux/redis-application }
-  # Sends these logins unasked, also without TLS, to a server whose file was put back (deploy/server-identity.md).
+  # Sends these logins unasked, also without TLS, to a server whose file was put back (docs/guides/server-identity.md).
   # trustAddresses: true
   # The login of real Sentinels, where they ask for one: only for `pollux group adopt`.
   # sentinels: { password: { file: /etc/pollux/sentinels } }
-  # Renewed files need no restart. For certificates without the server's name: deploy/reaching-servers.md.
+  # Renewed files need no restart. For certificates without the server's name: docs/guides/reaching-servers.md.
   # tls: { caFile: /etc/pollux/redis-ca.pem, certificateFile: /etc/pollux/redis.pem, keyFile: /etc/pollux/redis.key }
   probeIntervalMs: 100
 

@@ -131,7 +131,7 @@ function* groups(sides: Sides): Generator<Item> {
   }
   for (const [key, release] of saved.tierId === held.tierId ? [] : saved.releases) {
     const left = notGivenBack(release).map(({ endpoints }) => endpoints.client);
-    const add = `not given back: ${left.join(', ')}; see deploy/redis/release.md`;
+    const add = `not given back: ${left.join(', ')}; see docs/guides/release-group.md`;
     if (left.length > 0) yield { kind: 'release', name: key, saved: left, held: undefined, add };
   }
 }
@@ -145,7 +145,7 @@ function* serverChanges({ saved, held }: Sides): Generator<Item> {
     const names = [...changing, ...pendingServers.map(({ server }) => server)].map(
       ({ id, endpoints }) => `${id} (${endpoints.client})`,
     );
-    const add = `being added, drained or removed: ${names.join(', ')}; see deploy/change-servers.md`;
+    const add = `being added, drained or removed: ${names.join(', ')}; see docs/guides/change-servers.md`;
     if (names.length > 0) yield { kind: 'change of servers', name: key, saved: names, held: undefined, add };
   }
 }

@@ -34,7 +34,7 @@ export function weakSecretsOf(configuration: Configuration): readonly WeakSecret
 }
 
 export const weakSecretWarning = ({ setting, weakness, remedy }: WeakSecret): string =>
-  `${setting} ${weakness}. A tier that has it goes on; deploy/secrets.md says how to replace it. ` +
+  `${setting} ${weakness}. A tier that has it goes on; docs/guides/secrets.md says how to replace it. ` +
   `A new tier needs ${DEMAND}: ${remedy}.`;
 
 /**

@@ -16,7 +16,7 @@ import { polluxEntry } from '../support/pollux-process.ts';
 import { repositoryRoot } from '../support/repository.ts';
 
 const GROUP = 'orders-a';
-const PAGE = join(repositoryRoot, 'deploy/redis/break-glass.md');
+const PAGE = join(repositoryRoot, 'docs/guides/break-glass.md');
 const WRITES = 200;
 
 /** Text of every shell block of the page, by the name that it carries. */

@@ -82,7 +82,7 @@ test("every command of the operator's page works, and adopts a group whose membe
     /NOT DECLARED.*billing.*nightly/s.test(await pollux('consumer-group list')),
   );
   await pollux('consumer-group undeclared refuse', 1);
-  const page = readFileSync(join(repositoryRoot, 'deploy/consumer-groups.md'), 'utf8');
+  const page = readFileSync(join(repositoryRoot, 'docs/guides/consumer-groups.md'), 'utf8');
   for (const [, line = ''] of page.matchAll(/^ {4}pollux ([^#\n]+)/gm)) await pollux(line.trim());
   await eventually('the shared sample no longer has the forgotten group', async () =>
     /nightly .* platform\n\nthe tier refuses/.test(await pollux('consumer-group list')),

@@ -58,7 +58,7 @@ test('a deposed leader stays out after its successor has written the file', asyn
 
 test('the break-glass page restores saved users without pollux', async (t) => {
   const server = await serverFor(t, { config: [SHOP.replace('shop', 'pollux-saved:shop')] });
-  const page = readFileSync(join(repositoryRoot, 'deploy/redis/break-glass.md'), 'utf8');
+  const page = readFileSync(join(repositoryRoot, 'docs/guides/break-glass.md'), 'utf8');
   const block = /```sh users\n([^`]*)```/.exec(page)?.[1];
   execFileSync('bash', ['-c', `SERVERS=${server.port}; by_hand() { redis-cli -p "$@"; }; ${block}`]);
   assert.deepEqual(await server.client().call('ACL', 'USERS'), ['default', 'shop']);

@@ -47,7 +47,7 @@ export const ALERTS = {
     meaning: 'No failover can be proven lossless',
     remedy:
       'Wait for a server that is loading, and bring back one that is gone. Only if that is impossible, accept the loss with the command in the alert.',
-    page: 'failures.md',
+    page: 'guides/failures.md',
     code: 'unprovable',
   },
   masterless: {
@@ -55,7 +55,7 @@ export const ALERTS = {
     subjects: ['brokerSet'],
     meaning: 'The broker set has no master',
     remedy: 'Start a member of its sync state set, or use `pollux broker-set elect`.',
-    page: 'rocketmq-failover.md',
+    page: 'guides/rocketmq-failover.md',
     code: 'masterless',
   },
   automaticStopped: {
@@ -64,7 +64,7 @@ export const ALERTS = {
     meaning: "An operator's stop holds the failover back",
     remedy:
       '`pollux automation list` shows the stops. Lift the one that applies, or fail over by hand.',
-    page: 'planned-work.md',
+    page: 'guides/planned-work.md',
     code: 'automaticStopped',
   },
   coolingDown: {
@@ -72,7 +72,7 @@ export const ALERTS = {
     subjects: ['group', 'brokerSet'],
     meaning: 'The master is silent, and the cool-down holds the failover back',
     remedy: 'Check for a flapping network. Then wait, or run the command in the alert.',
-    page: 'failures.md',
+    page: 'guides/failures.md',
     code: 'coolingDown',
   },
   wouldHave: {
@@ -80,7 +80,7 @@ export const ALERTS = {
     subjects: ['group'],
     meaning: 'The master of a watch-only group is dead',
     remedy: 'Check that its Sentinels replace it. The alert says what pollux would have done.',
-    page: 'from-sentinel.md',
+    page: 'guides/from-sentinel.md',
     code: 'wouldHave',
   },
   shortage: {
@@ -89,7 +89,7 @@ export const ALERTS = {
     meaning: 'Too few slaves are left to acknowledge writes',
     remedy:
       'Bring back the slaves that the alert names, or accept fewer copies with `--on-shortage degrade`.',
-    page: 'failures.md#writes-wait-shortage',
+    page: 'guides/failures.md#writes-wait-shortage',
     code: 'shortage',
     recheckMs: 30_000,
   },
@@ -98,14 +98,14 @@ export const ALERTS = {
     subjects: ['brokerSet'],
     meaning: 'The master refuses writes, because fewer brokers are in sync than its minInSyncReplicas',
     remedy: 'Start its slaves. After an election they join within seconds.',
-    page: 'rocketmq-near.md#producers',
+    page: 'guides/rocketmq-near.md#producers',
   },
   masterBusy: {
     severity: 'critical',
     subjects: ['group'],
     meaning: 'The master has not answered for 2 s, and its host is up',
     remedy: 'Wait, then read its `SLOWLOG`. pollux replaces it after the busy timeout.',
-    page: 'failures.md#busy-gone-or-unable-to-serve',
+    page: 'guides/failures.md#busy-gone-or-unable-to-serve',
     code: 'held',
   },
   scriptRuns: {
@@ -113,7 +113,7 @@ export const ALERTS = {
     subjects: ['group'],
     meaning: 'The master runs a script and answers BUSY',
     remedy: 'Wait, or send `SCRIPT KILL` or `FUNCTION KILL`.',
-    page: 'failures.md#busy-gone-or-unable-to-serve',
+    page: 'guides/failures.md#busy-gone-or-unable-to-serve',
     code: 'held',
   },
   cannotPersist: {
@@ -121,7 +121,7 @@ export const ALERTS = {
     subjects: ['group'],
     meaning: 'The master refuses writes, because it cannot write to its disk',
     remedy: 'Free or repair its disk.',
-    page: 'failures.md#busy-gone-or-unable-to-serve',
+    page: 'guides/failures.md#busy-gone-or-unable-to-serve',
     code: 'held',
   },
   masterFull: {
@@ -129,7 +129,7 @@ export const ALERTS = {
     subjects: ['group'],
     meaning: 'The master refuses writes, because it has reached maxmemory',
     remedy: 'Delete keys, or raise the limit with `pollux group align GROUP --set maxmemory=BYTES`.',
-    page: 'server-settings.md',
+    page: 'guides/server-settings.md',
   },
   held: {
     severity: 'warning',
@@ -137,7 +137,7 @@ export const ALERTS = {
     meaning: 'The master is in doubt, and pollux does not replace it',
     remedy:
       'The alert gives the reason, often the network between nodes and master. If its clients fail too, move the master with the command in the alert.',
-    page: 'failures.md',
+    page: 'guides/failures.md',
     code: 'held',
   },
   degraded: {
@@ -145,7 +145,7 @@ export const ALERTS = {
     subjects: ['group', 'brokerSet'],
     meaning: 'Writes have fewer copies than the policy asks for',
     remedy: 'Bring back the missing slaves. One more failure may lose writes.',
-    page: 'missing-slaves.md',
+    page: 'guides/missing-slaves.md',
     code: 'degraded',
   },
   errorsAfterMove: {
@@ -154,14 +154,14 @@ export const ALERTS = {
     meaning: 'Programs get NOSCRIPT, OOM or NOPERM since a planned move',
     remedy:
       'Load the scripts, give memory or the missing right, or move back. The alert clears 10 s after the last error.',
-    page: 'planned-work.md#what-programs-notice-of-a-move',
+    page: 'guides/planned-work.md#what-programs-notice-of-a-move',
   },
   retained: {
     severity: 'warning',
     subjects: ['server'],
     meaning: 'The server may hold writes that the master lacks, so it follows nobody',
     remedy: 'Copy what you need from it, then run `pollux server resync`.',
-    page: 'failures.md',
+    page: 'guides/failures.md',
   },
 
   // A slave that has acknowledged nothing for 5 s, by the cause.
@@ -170,119 +170,119 @@ export const ALERTS = {
     subjects: ['server'],
     meaning: 'No node gets an answer from the slave',
     remedy: 'Start it, repair its host or network, or replace it.',
-    page: 'missing-slaves.md',
+    page: 'guides/missing-slaves.md',
   },
   answersError: {
     severity: 'warning',
     subjects: ['server'],
     meaning: 'The slave answers with an error',
     remedy: 'The alert quotes the error. Usually the slave is at `maxclients`, or runs a long script.',
-    page: 'missing-slaves.md',
+    page: 'guides/missing-slaves.md',
   },
   loading: {
     severity: 'warning',
     subjects: ['server'],
     meaning: 'The slave is loading its data',
     remedy: 'Wait. It joins by itself.',
-    page: 'missing-slaves.md',
+    page: 'guides/missing-slaves.md',
   },
   resyncing: {
     severity: 'warning',
     subjects: ['server'],
     meaning: 'The slave is in a full resync',
     remedy: 'Wait. It joins by itself.',
-    page: 'missing-slaves.md',
+    page: 'guides/missing-slaves.md',
   },
   catchingUp: {
     severity: 'warning',
     subjects: ['server'],
     meaning: 'The slave is catching up',
     remedy: 'Wait. It joins by itself.',
-    page: 'missing-slaves.md',
+    page: 'guides/missing-slaves.md',
   },
   resyncQueued: {
     severity: 'warning',
     subjects: ['server'],
     meaning: 'The slave waits, because eight servers of the tier resync already',
     remedy: 'Wait. It joins by itself.',
-    page: 'missing-slaves.md',
+    page: 'guides/missing-slaves.md',
   },
   outputBuffer: {
     severity: 'warning',
     subjects: ['server'],
     meaning: "Each resync fails, because the upstream's output buffer overflows",
     remedy: 'Raise `client-output-buffer-limit`.',
-    page: 'missing-slaves.md',
+    page: 'guides/missing-slaves.md',
   },
   backlog: {
     severity: 'warning',
     subjects: ['server'],
     meaning: 'Each break of the link costs a full resync',
     remedy: 'Raise `repl-backlog-size`.',
-    page: 'missing-slaves.md',
+    page: 'guides/missing-slaves.md',
   },
   replTimeout: {
     severity: 'warning',
     subjects: ['server'],
     meaning: 'Each resync fails after the replication timeout',
     remedy: 'Raise `repl-timeout`.',
-    page: 'missing-slaves.md',
+    page: 'guides/missing-slaves.md',
   },
   snapshotNotMade: {
     severity: 'warning',
     subjects: ['server'],
     meaning: "The slave's upstream cannot fork or save a snapshot",
     remedy: 'Free memory or disk on the upstream.',
-    page: 'missing-slaves.md',
+    page: 'guides/missing-slaves.md',
   },
   snapshotNotLoaded: {
     severity: 'warning',
     subjects: ['server'],
     meaning: 'Each resync fails early',
     remedy: "Check the slave's disk, version and modules.",
-    page: 'missing-slaves.md',
+    page: 'guides/missing-slaves.md',
   },
   upstreamFull: {
     severity: 'warning',
     subjects: ['server'],
     meaning: "The slave's upstream is at maxclients, and pollux could not make room",
     remedy: 'Move clients away, or raise `maxclients`.',
-    page: 'missing-slaves.md',
+    page: 'guides/missing-slaves.md',
   },
   loginRefused: {
     severity: 'warning',
     subjects: ['server'],
     meaning: 'The slave cannot log in at its upstream',
     remedy: 'Find out what changes its user on the upstream.',
-    page: 'missing-slaves.md',
+    page: 'guides/missing-slaves.md',
   },
   upstreamUnreachable: {
     severity: 'warning',
     subjects: ['server'],
     meaning: 'The slave cannot connect to its upstream',
     remedy: 'Check the network between the two servers, and `tls-replication`.',
-    page: 'missing-slaves.md',
+    page: 'guides/missing-slaves.md',
   },
   silentLink: {
     severity: 'warning',
     subjects: ['server'],
     meaning: 'The slave receives nothing on a link that is reported as up',
     remedy: 'Check the network between the two servers, and `tls-replication`.',
-    page: 'missing-slaves.md',
+    page: 'guides/missing-slaves.md',
   },
   linkDown: {
     severity: 'warning',
     subjects: ['server'],
     meaning: 'The slave has no link to its upstream',
     remedy: "Read the slave's log. Check the network between the two servers, and `tls-replication`.",
-    page: 'missing-slaves.md',
+    page: 'guides/missing-slaves.md',
   },
   notAttached: {
     severity: 'warning',
     subjects: ['server'],
     meaning: 'The slave follows no server of its group',
     remedy: "pollux keeps trying. The leader's log says what fails.",
-    page: 'missing-slaves.md',
+    page: 'guides/missing-slaves.md',
   },
 
   // Settings, users and files of Redis servers.
@@ -298,7 +298,7 @@ export const ALERTS = {
     subjects: ['group'],
     meaning: 'Somebody has changed a setting, user or file that a failover depends on',
     remedy: 'pollux has restored what it could. The alert says what is left to do.',
-    page: 'manage-redis.md',
+    page: 'guides/manage-redis.md',
     recheckMs: SERVER_CHECK_MS,
   },
   settingsDiffer: {
@@ -306,7 +306,7 @@ export const ALERTS = {
     subjects: ['server'],
     meaning: "The slave's settings differ from its master's",
     remedy: 'Run `pollux group align`, with `--plan` first. The alert names what needs a restart instead.',
-    page: 'server-settings.md',
+    page: 'guides/server-settings.md',
     recheckMs: SERVER_CHECK_MS,
   },
   clockDiffers: {
@@ -314,28 +314,28 @@ export const ALERTS = {
     subjects: ['server'],
     meaning: "The clocks of a master and a slave differ, and this server's is further from the nodes' time",
     remedy: 'Synchronise the clocks of the hosts.',
-    page: 'server-settings.md',
+    page: 'guides/server-settings.md',
   },
   cannotLoadSnapshot: {
     severity: 'warning',
     subjects: ['server'],
     meaning: "The slave's version cannot load the master's snapshot",
     remedy: "Restart the slave with the master's version.",
-    page: 'server-settings.md',
+    page: 'guides/server-settings.md',
   },
   incompleteCopy: {
     severity: 'warning',
     subjects: ['server'],
     meaning: 'The slave may lack keys, so it is not promoted',
     remedy: 'Fix the cause that the alert names, and restart the slave without its data files.',
-    page: 'server-settings.md',
+    page: 'guides/server-settings.md',
   },
   usersNotKept: {
     severity: 'warning',
     subjects: ['group'],
     meaning: 'The group has more ACL users than pollux can store',
     remedy: 'Delete unused users with `ACL DELUSER`, or release unused groups.',
-    page: 'redis-users.md',
+    page: 'guides/redis-users.md',
     recheckMs: SERVER_CHECK_MS,
   },
   bootsUnfenced: {
@@ -343,7 +343,7 @@ export const ALERTS = {
     subjects: ['server'],
     meaning: 'The server booted without its fence',
     remedy: 'Remove the `replicaof` that overrides the fence, and restart the server while it is a slave.',
-    page: 'redis/files.md',
+    page: 'guides/server-files.md',
     recheckMs: UNTIL_CLEARED,
   },
   readerCutOff: {
@@ -351,7 +351,7 @@ export const ALERTS = {
     subjects: ['server'],
     meaning: 'A reader of the group receives nothing',
     remedy: 'Follow the advice in the alert, or remove the reader.',
-    page: 'readers.md',
+    page: 'guides/readers.md',
   },
 
   // Servers that are added, removed or released.
@@ -360,21 +360,21 @@ export const ALERTS = {
     subjects: ['group'],
     meaning: 'A slave is drained, or its drain or removal cannot go on',
     remedy: 'Restart or resume the slave, or run the command in the alert.',
-    page: 'change-servers.md',
+    page: 'guides/change-servers.md',
   },
   notAdded: {
     severity: 'warning',
     subjects: ['server'],
     meaning: 'The new server restarted, refused a command, or was not reached within two minutes',
     remedy: 'Fix the cause and add the server again, or remove it.',
-    page: 'change-servers.md',
+    page: 'guides/change-servers.md',
   },
   notGivenBack: {
     severity: 'warning',
     subjects: ['server'],
     meaning: 'The removed server refused a command, or has come back',
     remedy: 'Run `pollux server remove` again.',
-    page: 'change-servers.md',
+    page: 'guides/change-servers.md',
   },
   notReleased: {
     severity: 'warning',
@@ -382,7 +382,7 @@ export const ALERTS = {
     meaning: 'A server of a released group still boots fenced',
     remedy:
       'Run `pollux group release` again once the server is ready, with `--forget` if it is gone for good.',
-    page: 'redis/release.md',
+    page: 'guides/release-group.md',
   },
 
   // An address at which pollux does not find the server that it manages.
@@ -391,7 +391,7 @@ export const ALERTS = {
     subjects: ['server'],
     meaning: 'The server does not know AUTH or INFO',
     remedy: 'Remove its `rename-command`, and restart it.',
-    page: 'server-identity.md',
+    page: 'guides/server-identity.md',
     code: 'brokerRefused',
   },
   lockedOut: {
@@ -399,7 +399,7 @@ export const ALERTS = {
     subjects: ['server'],
     meaning: 'The server needs a password that pollux does not have',
     remedy: "Run `pollux server take`, which takes the server only if it is the group's.",
-    page: 'server-identity.md',
+    page: 'guides/server-identity.md',
     code: 'brokerRefused',
   },
   probeRefused: {
@@ -408,14 +408,14 @@ export const ALERTS = {
     meaning:
       'The server refuses the login of pollux, and an unfinished upgrade keeps pollux from finding out why',
     remedy: 'Run `pollux tier upgrade finish`.',
-    page: 'server-identity.md',
+    page: 'guides/server-identity.md',
   },
   otherGroup: {
     severity: 'warning',
     subjects: ['server'],
     meaning: 'A server with the data of another group answers at this address',
     remedy: 'Move it back: it may hold the only copy.',
-    page: 'server-identity.md',
+    page: 'guides/server-identity.md',
     code: 'brokerRefused',
   },
   otherReplica: {
@@ -423,7 +423,7 @@ export const ALERTS = {
     subjects: ['server'],
     meaning: 'Another server of this group answers at this address',
     remedy: 'Swap the addresses back, or run `pollux server take`.',
-    page: 'server-identity.md',
+    page: 'guides/server-identity.md',
     code: 'brokerRefused',
   },
   otherLogin: {
@@ -431,7 +431,7 @@ export const ALERTS = {
     subjects: ['server'],
     meaning: 'An empty server that pollux may not administrate answers at this address',
     remedy: 'Run `pollux server take`.',
-    page: 'server-identity.md',
+    page: 'guides/server-identity.md',
     code: 'brokerRefused',
   },
   unknownData: {
@@ -439,7 +439,7 @@ export const ALERTS = {
     subjects: ['server'],
     meaning: 'A server with keys of unknown origin answers at this address',
     remedy: 'Find its owner.',
-    page: 'server-identity.md',
+    page: 'guides/server-identity.md',
     code: 'brokerRefused',
   },
   steeredByHand: {
@@ -447,7 +447,7 @@ export const ALERTS = {
     subjects: ['server'],
     meaning: 'Somebody has sent REPLICAOF to the server',
     remedy: 'Give the group back to pollux by the steps of the break-glass page.',
-    page: 'redis/break-glass.md#back-to-pollux',
+    page: 'guides/break-glass.md#back-to-pollux',
     code: 'brokerRefused',
   },
   otherTier: {
@@ -455,7 +455,7 @@ export const ALERTS = {
     subjects: ['server'],
     meaning: 'Another tier has taken the server',
     remedy: 'Stop the tier that was replaced.',
-    page: 'server-identity.md#two-tiers',
+    page: 'guides/server-identity.md#two-tiers',
     code: 'brokerRefused',
   },
   notPrepared: {
@@ -463,7 +463,7 @@ export const ALERTS = {
     subjects: ['server'],
     meaning: 'Another tier may have released the server',
     remedy: '`pollux server take --plan` shows what taking it back would cost.',
-    page: 'server-identity.md#two-tiers',
+    page: 'guides/server-identity.md#two-tiers',
     code: 'brokerRefused',
   },
   severalServers: {
@@ -471,7 +471,7 @@ export const ALERTS = {
     subjects: ['server'],
     meaning: 'Several servers answer at this address, as behind a load balancer',
     remedy: 'Give each server an address of its own.',
-    page: 'server-identity.md',
+    page: 'guides/server-identity.md',
     code: 'brokerRefused',
   },
   notTaken: {
@@ -479,7 +479,7 @@ export const ALERTS = {
     subjects: ['server'],
     meaning: "The server's file cannot be written, so the server is fenced only in memory",
     remedy: 'Put the lines of `pollux server config` into its file, and restart it.',
-    page: 'server-identity.md',
+    page: 'guides/server-identity.md',
     code: 'brokerRefused',
     recheckMs: UNTIL_CLEARED,
   },
@@ -490,35 +490,35 @@ export const ALERTS = {
     subjects: ['server'],
     meaning: "A node cannot resolve the server's name",
     remedy: "Correct the name, DNS or the node's hosts file. A witness counts only while it leads.",
-    page: 'reaching-servers.md',
+    page: 'guides/reaching-servers.md',
   },
   certificate: {
     severity: 'warning',
     subjects: ['server'],
     meaning: 'TLS between a node and the server fails',
     remedy: 'The alert says whose certificate fails, why, and which setting helps.',
-    page: 'reaching-servers.md',
+    page: 'guides/reaching-servers.md',
   },
   serverFull: {
     severity: 'warning',
     subjects: ['server'],
     meaning: 'The server turns new connections of a node away',
     remedy: "Move clients away, or raise `maxclients` and the server's limit of open files.",
-    page: 'reaching-servers.md',
+    page: 'guides/reaching-servers.md',
   },
   noDescriptor: {
     severity: 'warning',
     subjects: ['server'],
     meaning: 'A node has no file descriptor left to connect to the server',
     remedy: "Raise the node's limit of open files.",
-    page: 'listeners.md',
+    page: 'guides/listeners.md',
   },
   cannotConnect: {
     severity: 'warning',
     subjects: ['server'],
     meaning: 'A node cannot connect to the server for another reason',
     remedy: 'The alert gives the reason.',
-    page: 'reaching-servers.md',
+    page: 'guides/reaching-servers.md',
   },
 
   // RocketMQ.
@@ -535,7 +535,7 @@ export const ALERTS = {
     subjects: ['brokerSet'],
     meaning: 'A broker refuses the requests of the nodes, so failovers take longer',
     remedy: "Give the nodes the brokers' credentials and TLS settings.",
-    page: 'rocketmq-failover.md#brokers-that-the-nodes-cannot-ask',
+    page: 'guides/rocketmq-failover.md#brokers-that-the-nodes-cannot-ask',
     recheckMs: 60_000,
   },
   brokerUnreachable: {
@@ -543,7 +543,7 @@ export const ALERTS = {
     subjects: ['brokerSet'],
     meaning: 'No node reaches a broker, so failovers take longer',
     remedy: 'Open `brokerIP1:listenPort` to the nodes.',
-    page: 'rocketmq-failover.md#brokers-that-the-nodes-cannot-ask',
+    page: 'guides/rocketmq-failover.md#brokers-that-the-nodes-cannot-ask',
     recheckMs: 60_000,
   },
   topicsLeftOut: {
@@ -551,21 +551,21 @@ export const ALERTS = {
     subjects: ['brokerSet'],
     meaning: 'Topics of the broker set are in no route',
     remedy: 'Correct or delete the topics that the alert names, with `mqadmin`.',
-    page: 'rocketmq-topics.md',
+    page: 'guides/rocketmq-topics.md',
   },
   writePermissionWiped: {
     severity: 'warning',
     subjects: ['brokerSet'],
     meaning: 'An operator has wiped the write permission of the broker set',
     remedy: 'Give it back with `mqadmin addWritePerm` when the work is over.',
-    page: 'rocketmq-topics.md',
+    page: 'guides/rocketmq-topics.md',
   },
   knownFault: {
     severity: 'notice',
     subjects: ['brokerSet'],
     meaning: 'A broker runs a release of RocketMQ with a known fault',
     remedy: 'Upgrade the brokers to the release that the alert names.',
-    page: 'rocketmq-failover.md#releases-with-known-faults',
+    page: 'guides/rocketmq-failover.md#releases-with-known-faults',
   },
 
   // Queues on Redis Streams.
@@ -574,7 +574,7 @@ export const ALERTS = {
     subjects: ['topic'],
     meaning: 'A retention limit has dropped unacknowledged messages in the last 10 minutes',
     remedy: 'Tell the owners of the consumer groups. `pollux topic backlog` has the total.',
-    page: 'retention.md',
+    page: 'guides/retention.md',
     recheckMs: 600_000,
   },
   messagesVanished: {
@@ -584,7 +584,7 @@ export const ALERTS = {
       'Something other than pollux has deleted a queue with unacknowledged messages in the last 10 minutes',
     remedy:
       'Find who ran `FLUSHALL` or `DEL`, or whether the master evicts keys. Tell the owners of the consumer groups.',
-    page: 'retention.md',
+    page: 'guides/retention.md',
     recheckMs: 600_000,
   },
   undeclaredStreams: {
@@ -592,7 +592,7 @@ export const ALERTS = {
     subjects: ['topic'],
     meaning: 'Streams that no topic declares hold unread messages',
     remedy: 'Declare their queues with the command in the alert, or delete the Streams.',
-    page: 'retention.md',
+    page: 'guides/retention.md',
     recheckMs: STREAMS_CHECK_MS,
   },
   writeOnlyQueues: {
@@ -600,7 +600,7 @@ export const ALERTS = {
     subjects: ['topic'],
     meaning: 'The topic has more write queues than read queues, so messages stay unread',
     remedy: 'Run `pollux topic set TOPIC --queues GROUP=COUNT`.',
-    page: 'retention.md',
+    page: 'guides/retention.md',
     recheckMs: STREAMS_CHECK_MS,
   },
   retentionNearLimit: {
@@ -608,7 +608,7 @@ export const ALERTS = {
     subjects: ['topic'],
     meaning: "Unacknowledged messages have reached 80% of the topic's limit",
     remedy: 'Start or add consumers, or raise the limit.',
-    page: 'retention.md',
+    page: 'guides/retention.md',
     recheckMs: STREAMS_CHECK_MS,
   },
   queueStalled: {
@@ -616,7 +616,7 @@ export const ALERTS = {
     subjects: ['consumerGroup'],
     meaning: 'A queue has an owner and waiting messages, and has not advanced for 2 minutes',
     remedy: 'Look for a handler that hangs or keeps failing in the member that the alert names.',
-    page: 'consumer-groups.md#a-queue-that-does-not-advance',
+    page: 'guides/consumer-groups.md#a-queue-that-does-not-advance',
     recheckMs: STREAMS_CHECK_MS,
   },
   retentionHeld: {
@@ -624,7 +624,7 @@ export const ALERTS = {
     subjects: ['consumerGroup'],
     meaning: 'The consumer group has held trimming back for an hour',
     remedy: 'Start its consumers. If it is abandoned, run `pollux topic backlog forget`.',
-    page: 'retention.md',
+    page: 'guides/retention.md',
     recheckMs: STREAMS_CHECK_MS,
   },
   deadLettersPileUp: {
@@ -632,7 +632,7 @@ export const ALERTS = {
     subjects: ['consumerGroup'],
     meaning: 'The consumer group has 100 dead letters of a topic on one master, or 16 MiB',
     remedy: 'Read them with `pollux topic dead-letters list`, then resend or drop them.',
-    page: 'dead-letters.md',
+    page: 'guides/dead-letters.md',
     recheckMs: STREAMS_CHECK_MS,
   },
   memoryNearLimit: {
@@ -640,7 +640,7 @@ export const ALERTS = {
     subjects: ['group'],
     meaning: "The master uses 80% of maxmemory, or of its host's memory",
     remedy: 'Give it memory, or free what the alert names as the largest part.',
-    page: 'retention.md',
+    page: 'guides/retention.md',
     recheckMs: STREAMS_CHECK_MS,
   },
   evictsQueues: {
@@ -648,7 +648,7 @@ export const ALERTS = {
     subjects: ['group'],
     meaning: 'The master is near maxmemory, and its policy would evict whole queues',
     remedy: 'Run `pollux group align GROUP --set maxmemory-policy=noeviction`.',
-    page: 'retention.md',
+    page: 'guides/retention.md',
     recheckMs: STREAMS_CHECK_MS,
   },
   upkeepFails: {
@@ -656,7 +656,7 @@ export const ALERTS = {
     subjects: ['group'],
     meaning: 'Trimming, delayed delivery or the scan for undeclared Streams has failed for 30 s',
     remedy: 'Fix what the alert names, such as a renamed `EVAL`.',
-    page: 'retention.md',
+    page: 'guides/retention.md',
     recheckMs: STREAMS_CHECK_MS,
   },
 
@@ -667,7 +667,7 @@ export const ALERTS = {
     meaning: 'A queue has unread messages, and no member of the consumer group reads it',
     remedy:
       'Start the consumers. If they run, `pollux topic plan-allocation TOPIC --consumer-group GROUP` shows why they skip the queue.',
-    page: 'rocketmq-consumers.md#alerts',
+    page: 'guides/rocketmq-consumers.md#alerts',
     recheckMs: SAMPLING_MS,
   },
   queueWithTwoReaders: {
@@ -675,7 +675,7 @@ export const ALERTS = {
     subjects: ['consumerGroup'],
     meaning: 'Two members of the consumer group read the same queue',
     remedy: 'Give all members the same strategy and the same zone mode.',
-    page: 'rocketmq-consumers.md#alerts',
+    page: 'guides/rocketmq-consumers.md#alerts',
     recheckMs: SAMPLING_MS,
   },
   subscriptionsDiffer: {
@@ -684,7 +684,7 @@ export const ALERTS = {
     meaning: 'The members of the consumer group subscribe to different topics or tags',
     remedy:
       'Give all members the same subscriptions, or use separate groups. Until then messages are skipped.',
-    page: 'rocketmq-consumers.md#alerts',
+    page: 'guides/rocketmq-consumers.md#alerts',
     recheckMs: SAMPLING_MS,
   },
   consumersUneven: {
@@ -692,7 +692,7 @@ export const ALERTS = {
     subjects: ['consumerGroup'],
     meaning: 'Each consumer in one IDC gets far more messages than those in the other',
     remedy: 'Start more consumers in the IDC that the alert names.',
-    page: 'rocketmq-consumers.md#alerts',
+    page: 'guides/rocketmq-consumers.md#alerts',
     recheckMs: SAMPLING_MS,
   },
   declarationsNotApplied: {
@@ -700,7 +700,7 @@ export const ALERTS = {
     subjects: ['brokerSet'],
     meaning: 'The master has not taken the topics, groups or pauses that the tier keeps',
     remedy: "Fix what the alert names, often a right that the nodes' account lacks.",
-    page: 'rocketmq-consumers.md#what-the-tier-keeps',
+    page: 'guides/rocketmq-consumers.md#what-the-tier-keeps',
     recheckMs: SAMPLING_MS,
   },
   brokerSetNotSampled: {
@@ -709,7 +709,7 @@ export const ALERTS = {
     meaning: 'No node can read the consumers and backlogs of the broker set',
     remedy:
       "Fix what the alert names, often a right that the nodes' account lacks. Until then unread queues go unnoticed.",
-    page: 'rocketmq-consumers.md#the-sampler',
+    page: 'guides/rocketmq-consumers.md#the-sampler',
     recheckMs: SAMPLING_MS,
   },
 
@@ -719,28 +719,28 @@ export const ALERTS = {
     subjects: ['node'],
     meaning: 'The node hears too few other nodes',
     remedy: 'Ask the other nodes, and start those that do not run.',
-    page: 'failures.md',
+    page: 'guides/failures.md',
   },
   noLeader: {
     severity: 'critical',
     subjects: ['node'],
     meaning: 'A majority is up, and has had no leader for 3 s',
     remedy: 'Check the network, disks and logs of the nodes.',
-    page: 'failures.md',
+    page: 'guides/failures.md',
   },
   nodeStalled: {
     severity: 'critical',
     subjects: ['node'],
     meaning: 'The node has been stalled for 3 s',
     remedy: 'Check its disk and its host.',
-    page: 'failures.md',
+    page: 'guides/failures.md',
   },
   nodeSilent: {
     severity: 'warning',
     subjects: ['node'],
     meaning: 'No node hears this node',
     remedy: 'Start it, or repair its network. Stop no other node meanwhile.',
-    page: 'failures.md',
+    page: 'guides/failures.md',
   },
   nodeLinkCut: {
     severity: 'warning',
@@ -753,21 +753,21 @@ export const ALERTS = {
     subjects: ['node'],
     meaning: "The node's steeringSecret is not that of the others",
     remedy: 'Give it the secret with which the groups were added, and restart it.',
-    page: 'secrets.md',
+    page: 'guides/secrets.md',
   },
   configurationDiffers: {
     severity: 'warning',
     subjects: ['node'],
     meaning: 'A shared setting of the node differs from that of the others',
     remedy: 'Make the files alike, and restart one node at a time.',
-    page: 'configuration.md',
+    page: 'guides/configuration.md',
   },
   brokerAccessRefused: {
     severity: 'warning',
     subjects: ['node'],
     meaning: "RocketMQ brokers refuse the node's account, or TLS with them fails",
     remedy: 'Change the setting that the alert names.',
-    page: 'rocketmq-security.md',
+    page: 'guides/rocketmq-security.md',
   },
   nodeClockDiffers: {
     severity: 'warning',

@@ -119,7 +119,7 @@ export function noteLockedOut(context: Context, group: BrokerGroup, now: Instant
     // From that level on, `identity/` says who answers there.
     if (outcome !== undefined && isLockedOut(outcome) && context.state().featureLevel < IDENTITY_LEVEL) {
       const advice =
-        'Another server listens there, or its file was replaced: see Passwords in deploy/manage-redis.md';
+        'Another server listens there, or its file was replaced: see Passwords in docs/guides/manage-redis.md';
       context.alerts.raise(
         'probeRefused',
         aboutServer(group.key, id),

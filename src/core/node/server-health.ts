@@ -35,7 +35,7 @@ import type { BrokerGroup, Replica } from '../state/state.ts';
 import { msAgo } from './node-health.ts';
 import { SHARE_INTERVAL_MS, SHARED_AT_ONCE } from './watching.ts';
 
-/** `deploy/metrics-and-alerts.md` says what each means. */
+/** `docs/guides/monitoring.md` says what each means. */
 export const SERVER_STATES = [
   'up',
   'down',

@@ -1,7 +1,7 @@
 /**
  * What becomes of a RocketMQ broker set under one leader, by the rules of `core/rocketmq-sets`. The master keeps the sync
  * state set, and its own settings decide what it acknowledges. The tier does not see them, so the forecast takes them to be
- * those of `deploy/from-rocketmq.md`.
+ * those of `docs/guides/from-rocketmq.md`.
  */
 
 import { authorOf, lifting } from '../context/brakes.ts';

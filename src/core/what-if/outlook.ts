@@ -2,7 +2,7 @@
 
 import type { ServerView } from './present.ts';
 
-/** Best first. `deploy/what-if.md` says what each means. */
+/** Best first. `docs/guides/what-if.md` says what each means. */
 export const OUTCOMES = ['unaffected', 'goesOn', 'failsOver', 'unknown', 'blocked', 'staysDown'] as const;
 export type Outcome = (typeof OUTCOMES)[number];
 

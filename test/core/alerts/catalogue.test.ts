@@ -12,10 +12,10 @@ const read = (file: string): string => readFileSync(path.join(repositoryRoot, fi
 const entries = Object.entries<AlertEntry>(ALERTS);
 
 test('the manual has every alert as the catalogue describes it', () => {
-  const page = read('deploy/alerts.md');
+  const page = read('docs/reference/alerts.md');
   const lacking = entries.flatMap(([name]) => (page.includes(`| \`${name}\` |`) ? [] : name));
   assert.deepEqual(lacking, [], "run 'npm run -s docs:alerts'");
-  assert.ok(page === alertsPage(), "deploy/alerts.md is outdated: run 'npm run -s docs:alerts'");
+  assert.ok(page === alertsPage(), "docs/reference/alerts.md is outdated: run 'npm run -s docs:alerts'");
 });
 
 test('each entry points to a page and a heading that exist', () => {

@@ -27,7 +27,7 @@ const USAGE = `usage: npm run -s interop -- rocketmq [OPTIONS]
   --keep             what brokers and nodes wrote stays on this machine
   --json             one object as the last line
   --record           keep what was found of these rows, and write the tables in src/rocketmq/listener/README.md
-                     and deploy/two-datacentres.md
+                     and docs/concepts/two-datacentres.md
 `;
 
 function parseCall(parameters: readonly string[]) {

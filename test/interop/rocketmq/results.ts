@@ -32,7 +32,7 @@ const resultsSchema = z.object({
 type Results = z.infer<typeof resultsSchema>;
 
 const README = resolve(repositoryRoot, 'src/rocketmq/listener/README.md');
-const LAYOUT_PAGE = resolve(repositoryRoot, 'deploy/two-datacentres.md');
+const LAYOUT_PAGE = resolve(repositoryRoot, 'docs/concepts/two-datacentres.md');
 const BEGIN = '<!-- interop: written by `npm run -s interop -- rocketmq [--stock] --record` -->';
 const END = '<!-- end of interop -->';
 

@@ -41,7 +41,7 @@ export function unknownServerAdvice(group: BrokerGroup, replica: Replica, { caus
     case 'severalServers':
       return 'Let the address lead to one server, without a load balancer or a round-robin name';
     case 'steeredByHand':
-      return `To keep those writes, follow "Back to pollux" in deploy/redis/break-glass.md. ${planAdvice(group, replica)}`;
+      return `To keep those writes, follow "Back to pollux" in docs/guides/break-glass.md. ${planAdvice(group, replica)}`;
     default:
       return planAdvice(group, replica);
   }

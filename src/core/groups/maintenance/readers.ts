@@ -190,7 +190,7 @@ function troubleOf(
   if (outcome?.kind === 'failed')
     return `${failureText(group, reader, outcome)}. ${removalText(group, reader)}`;
   if (outcome?.kind === 'originRead')
-    return 'is not attached, because its former login could not be stored. The tier may be full: see deploy/limits.md';
+    return 'is not attached, because its former login could not be stored. The tier may be full: see docs/reference/limits.md';
   const report = outcome?.kind === 'done' ? outcome.report : null;
   if (report === null || isReceiving(report)) return null;
   return report.loading || report.follows?.syncing === true

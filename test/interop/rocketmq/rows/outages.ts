@@ -1,5 +1,5 @@
 /**
- * What each failure costs the layout of `deploy/two-datacentres.md`. Every outage strikes the first set or its IDC, and lasts
+ * What each failure costs the layout of `docs/concepts/two-datacentres.md`. Every outage strikes the first set or its IDC, and lasts
  * until the producers go on or have waited for a long time. The page's table is made of these rows.
  */
 import { setTimeout as pause } from 'node:timers/promises';

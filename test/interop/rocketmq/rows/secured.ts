@@ -141,7 +141,7 @@ const secondAclGround = (directory: string): GroundPlan => ({
   client: { properties: { 'rocketmq.zone': '' } },
 });
 
-/** The account is made while the brokers run, with the commands of deploy/rocketmq-security.md. */
+/** The account is made while the brokers run, with the commands of docs/guides/rocketmq-security.md. */
 async function makeAccount(ground: RocketmqGround, resources: string, actions: string): Promise<void> {
   const agent = ground.agents[CLIENT_IDC];
   const { pollux } = ground.tier;
