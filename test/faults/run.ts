@@ -3,17 +3,14 @@
  * every row is green, 1 where one is not, 2 for a command line that is none, 3 where it cannot be tried here (1 in
  * continuous integration, which has to be a place where it can). Progress goes to standard error.
  */
-import { writeFileSync } from 'node:fs';
-import { join } from 'node:path';
 import { parseArgs } from 'node:util';
-import { repositoryRoot } from '../support/repository.ts';
 import { whyNoSites } from '../support/sites.ts';
 import type { Row } from './attempt.ts';
 import { FAMILIES, FAULTS, PLANTED_FAULTS } from './catalogue.ts';
 import { describeOutage, runOutage } from './consumers/outage.ts';
 import type { Fault } from './fault.ts';
 import { CI_FAULTS, SERVER_FAMILIES } from './selections.ts';
-import { pageOf, tableOf } from './table.ts';
+import { tableOf } from './table.ts';
 import { tryFaults } from './try-faults.ts';
 
 const USAGE = `usage: npm run -s faults [-- OPTIONS]
@@ -26,7 +23,6 @@ const USAGE = `usage: npm run -s faults [-- OPTIONS]
   --outage       instead of the table: IDC A is gone for 30 s under producers and consumers, with plots
   --list         say which there are
   --json         one object as the last line
-  --record       keep the result in test/faults/last-result.md
 `;
 const EXIT_RED = 1;
 const EXIT_USAGE = 2;
@@ -57,7 +53,6 @@ function parseCall() {
         outage: { type: 'boolean', default: false },
         list: { type: 'boolean', default: false },
         json: { type: 'boolean', default: false },
-        record: { type: 'boolean', default: false },
       },
     }).values;
   } catch (error) {
@@ -105,9 +100,6 @@ const tookS = Math.round((performance.now() - startedMs) / 1_000);
 if (!call.json) process.stdout.write(`${tableOf(rows)}\n`);
 for (const { fault, wrong } of rows)
   for (const sentence of wrong) process.stderr.write(`${fault}: ${sentence}\n`);
-const summary = `${green} of ${rows.length} green, ${tookS} s`;
-process.stderr.write(`${summary}\n`);
-if (call.record)
-  writeFileSync(join(repositoryRoot, 'test/faults/last-result.md'), pageOf(rows, summary, new Date()));
+process.stderr.write(`${green} of ${rows.length} green, ${tookS} s\n`);
 if (call.json) process.stdout.write(`${JSON.stringify({ rows, green, tookS })}\n`);
 process.exit(green === rows.length && rows.length > 0 ? 0 : EXIT_RED);

@@ -1,12 +1,11 @@
 /** `npm run -s interop -- rocketmq`: RocketMQ's own brokers, clients and mqadmin at our nodes, or at its stock tier. */
-import { availableParallelism, cpus } from 'node:os';
 import { parseArgs } from 'node:util';
 import { whyNoSites } from '../../support/sites.ts';
 import type { InteropCommand, Outcome, Progress } from '../outcome.ts';
 import { keepAnswers } from './answers.ts';
 import { findJars } from './jars.ts';
 import { startPolluxTier } from './pollux-tier.ts';
-import { record, tableOf } from './results.ts';
+import { tableOf } from './results.ts';
 import { printedLines } from './rows/mqadmin.ts';
 import { CI_ROWS, chosenRows, ROWS } from './rows.ts';
 import { CONTROLLERS, startPlannedStockTier, startStockTier } from './stock-tier.ts';
@@ -26,8 +25,7 @@ const USAGE = `usage: npm run -s interop -- rocketmq [OPTIONS]
   --controller KIND  of a stock tier: ${CONTROLLERS.join(' or ')}
   --keep             what brokers and nodes wrote stays on this machine
   --json             one object as the last line
-  --record           keep what was found of these rows, and write the tables in src/rocketmq/listener/README.md
-                     and docs/concepts/two-datacentres.md
+  --record           with --stock: write what mqadmin prints there into the fixture stock-answers.json
 `;
 
 function parseCall(parameters: readonly string[]) {
@@ -52,11 +50,13 @@ function parseCall(parameters: readonly string[]) {
   for (const name of [...values.only, ...values.except])
     if (!ROWS.some((row) => row.name.includes(name))) throw new Error(`there is no row ${name}`);
   if (values.ci && values['not-ci']) throw new Error('--ci and --not-ci exclude each other');
+  const stock = values.stock || values.real;
+  if (values.record && !stock) throw new Error('--record needs --stock');
   const share = values.ci ? 'ci' : values['not-ci'] ? 'notCi' : 'all';
   const lanes = Number(values.lanes);
   if (!(Number.isInteger(lanes) && lanes >= 1 && lanes <= MOST_LANES))
     throw new Error(`--lanes takes 1 to ${MOST_LANES}`);
-  return { ...values, stock: values.stock || values.real, controller, share, lanes } as const;
+  return { ...values, stock, controller, share, lanes } as const;
 }
 
 async function run(parameters: readonly string[], progress: Progress): Promise<Outcome> {
@@ -87,12 +87,7 @@ async function run(parameters: readonly string[], progress: Progress): Promise<O
   const green = rows.filter(({ verdict }) => verdict === 'green').length;
   const tookS = Math.round((performance.now() - startedMs) / 1_000);
   process.stderr.write(`${green} of ${rows.length} green, ${tookS} s\n`);
-  const machine = `${availableParallelism()} x ${cpus()[0]?.model.trim() ?? 'unknown processor'}, Node ${process.version}`;
-  if (call.record) {
-    if (call.stock) keepAnswers(printedLines);
-    const source = `${tier}, measured on ${new Date().toISOString().slice(0, 10)}, ${machine}`;
-    record(call.stock ? 'stock' : 'pollux', source, rows);
-  }
+  if (call.record) keepAnswers(printedLines);
   if (call.json) process.stdout.write(`${JSON.stringify({ tier, rows, green, of: rows.length, tookS })}\n`);
   // A stock tier is judged by its makers: what it does not do is only shown.
   return { kind: rows.length > 0 && (call.stock || green === rows.length) ? 'green' : 'red' };

@@ -1,5 +1,4 @@
 /** `npm run -s interop -- sentinel`: unmodified Redis clients at the Sentinel listener while faults are tried. */
-import { availableParallelism, cpus } from 'node:os';
 import { parseArgs } from 'node:util';
 import { whyNoSites } from '../../support/sites.ts';
 import type { InteropCommand, Outcome, Progress } from '../outcome.ts';
@@ -7,7 +6,7 @@ import { CLIENTS } from './clients.ts';
 import { FAULTS } from './faults.ts';
 import { prepareNodeGround } from './node-ground.ts';
 import { prepareSentinelGround } from './sentinel-ground.ts';
-import { markdownOf, record, tableOf } from './table.ts';
+import { tableOf } from './table.ts';
 import { tryClients } from './try-clients.ts';
 
 /** A connection that breaks, a move that may lose nothing, and a master and a node that fall silent. */
@@ -21,7 +20,6 @@ const USAGE = `usage: npm run -s interop -- sentinel [OPTIONS]
   --not-ci       the other faults
   --real         at real Sentinels instead of our nodes: nothing is judged, for it is not ours
   --json         one object as the last line
-  --record       keep the table in src/sentinel/README.md
 `;
 
 function parseCall(parameters: readonly string[]) {
@@ -34,7 +32,6 @@ function parseCall(parameters: readonly string[]) {
       'not-ci': { type: 'boolean', default: false },
       real: { type: 'boolean', default: false },
       json: { type: 'boolean', default: false },
-      record: { type: 'boolean', default: false },
     },
   });
   for (const name of values.only)
@@ -42,9 +39,6 @@ function parseCall(parameters: readonly string[]) {
   const fault = [...values.fault, ...(values.ci ? CI_FAULTS : []), ...(values['not-ci'] ? OTHER_FAULTS : [])];
   for (const name of fault)
     if (!FAULTS.some((known) => known.name === name)) throw new Error(`there is no fault ${name}`);
-  const isWhole = values.only.length === 0 && fault.length === 0;
-  if (values.record && !isWhole)
-    throw new Error('--record keeps the whole table: choose no clients or faults');
   return { ...values, fault };
 }
 
@@ -69,8 +63,6 @@ async function run(parameters: readonly string[], progress: Progress): Promise<O
   for (const { client, fault, wrong } of cells)
     for (const sentence of wrong) process.stderr.write(`${client}, ${fault}: ${sentence}\n`);
   process.stderr.write(`${green} of ${cells.length} green, ${tookS} s\n`);
-  const machine = `${availableParallelism()} x ${cpus()[0]?.model.trim() ?? 'unknown processor'}, Node ${process.version}`;
-  if (values.record) record(markdownOf(rows, listeners, machine, new Date()), listeners);
   if (values.json) {
     const shown = rows.map(({ client, found, cells: tried }) => ({
       client: client.name,
