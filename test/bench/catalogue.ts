@@ -1,4 +1,4 @@
-/** Every benchmark by the name it is asked for. README.md of this folder has a section for each, which a test compares. */
+/** Every benchmark by the name it is asked for. README.md of this folder has a row for each, which a test compares. */
 
 import { allocation } from './allocation.ts';
 import type { Benchmark } from './benchmark.ts';

@@ -43,8 +43,8 @@ test('with --json the last line is one object with figure, peer, ratio, unit and
   assert.equal(kinds.get('met'), 'boolean');
 });
 
-test('the README has a section for each benchmark and for nothing else', async () => {
+test('the README has a row for each benchmark and for nothing else', async () => {
   const text = await readFile(path.join(repositoryRoot, 'test/bench/README.md'), 'utf8');
-  const sections = [...text.matchAll(/^## `(.+)`$/gm)].map((match) => match[1]);
-  assert.deepEqual(sections.sort(), [...names].sort());
+  const rows = [...text.matchAll(/^\| `([a-z-]+)` \|/gm)].map((match) => match[1]);
+  assert.deepEqual(rows.sort(), [...names].sort());
 });

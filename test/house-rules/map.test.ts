@@ -31,6 +31,8 @@ const MOST_FILES = {
   'A failover, function by function': 20,
   'A topic, function by function': 15,
   'A RocketMQ registration, function by function': 15,
+  'A consumer that joins, function by function': 10,
+  'An alert, function by function': 10,
 } as const;
 const FAILOVER = 'A failover, function by function';
 

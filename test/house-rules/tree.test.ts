@@ -30,6 +30,12 @@ describe('the tree', () => {
     assert.deepEqual(without, []);
   });
 
+  it('keeps the manual in docs, and only READMEs elsewhere', () => {
+    const pages = files.filter((file) => /^(src|test|deploy)\/.*\.md$/.test(file));
+    const misplaced = pages.filter((file) => !file.endsWith('/README.md'));
+    assert.deepEqual(misplaced, []);
+  });
+
   it('has a source file behind every test that mirrors one', () => {
     const mirrors = /^test\/(core|http|sentinel|redis|rocketmq|platform|contract|sdk|cli|console|main)\//;
     // `a-damage.test.ts` is another test of `a.ts`.
