@@ -1,7 +1,7 @@
 /**
- * Users of a managed server and their rights. Two standing users are in the server's file and can neither replicate
- * nor configure. Every user that grants something (`ns-`, `repl-`, `w-`) exists in memory only, so a restart revokes
- * it.
+ * The ACL users of a managed server, and their rights. Two permanent users, the keeper and the probe user,
+ * are in the server's file and can neither replicate nor configure. Every user that grants something (`ns-`,
+ * `repl-`, `w-`) exists in memory only, so a restart revokes it.
  */
 
 import { createHash, createHmac } from 'node:crypto';
@@ -14,9 +14,10 @@ import { EXPORTER_USER_PREFIX, READER_USER_PREFIX } from '../core/state/groups/r
 export type AccountScope = ReplicaRef & { readonly version: AccountsVersion };
 
 /**
- * The password of a user that pollux creates: 64 hexadecimal characters, an HMAC-SHA256 under the steering secret. So no
- * password is stored, replicated or sent between nodes. It covers the version, the server that checks the password, and
- * the user's name, so it opens nothing else. It does not cover the tier: a restored tier takes its servers back.
+ * The password of a user that pollux creates: 64 hexadecimal characters, an HMAC-SHA256 under the steering
+ * secret. No password therefore has to be stored, replicated or sent between nodes. The HMAC covers the
+ * version, the server that checks the password, and the user's name, so the password is valid for no other
+ * server or user. It does not cover the tier's id, so that a tier restored from a backup can still log in.
  */
 export function derivePassword(
   steeringSecret: string,
@@ -27,32 +28,38 @@ export function derivePassword(
   return createHmac('sha256', steeringSecret).update(`pollux-redis-user:${subject}`).digest('hex');
 }
 
-/** The form of `ACL SETUSER` and `ACL LIST`. No password travels to a server or its file. */
+/** A password as `ACL SETUSER` and `ACL LIST` write its hash. Users are always declared by hash. */
 export const passwordHashRule = (password: string): string =>
   `#${createHash('sha256').update(password).digest('hex')}`;
 
-/** Standing user: creates the control user of a term, and probes while the probe user is missing. */
+/**
+ * Permanent user that administers the ACL. It creates the control user of each term, and probes log in with
+ * it while the probe user is missing.
+ */
 export const KEEPER_USER = 'pollux-keeper';
-/** Standing user: runs PING and INFO. Its presence also shows that the server's file was written safely. */
+/** Permanent user: runs PING and INFO. Its presence also shows that the server's file was written safely. */
 export const PROBE_USER = 'pollux-probe';
 /**
  * Writes the file while a server is prepared. It disables itself in the same transaction, because `CONFIG REWRITE`
  * persists every existing user. The line that stays in the file has no password and is off.
  */
 export const WRITER_USER = 'pollux-writer';
-/** Begins the name under which a file holds a user that an included file may declare too (`server-file.ts`). */
+/** Prefix of the saved copy of a user that an included file may declare too (`server-file.ts`). */
 export const SAVED_USER_PREFIX = 'pollux-saved:';
 export const isSavedUser = (userName: string): boolean => userName.startsWith(SAVED_USER_PREFIX);
-/** Looks at a server for a moment, beside the session that controls it. */
+/** Temporary user for inspecting a server without ending the control connection that a leader has there. */
 export const VISITOR_USER = 'pollux-visitor';
 /** Trims and reads the Streams on a master (`streams/`). */
 export const STREAMS_USER = 'pollux-streams';
-/** With a tier's id, the name of the disabled user that marks its servers. */
+/** Followed by a tier's id, this names the disabled user that marks the servers of that tier. */
 export const TIER_MARK_PREFIX = 'pollux-tier-';
-/** Begins the name of the disabled user that marks a raised `maxclients` (`actions/room.ts`). */
+/** Prefix of the disabled user that records a temporarily raised `maxclients` (`actions/room.ts`). */
 export const ROOM_MARK_PREFIX = 'pollux-room-';
 
-/** Orders sessions: the later term controls, and within a term the session on the path that the leader used last. */
+/**
+ * Orders control connections. The higher Raft term wins, and within a term the higher path number. A path is
+ * a route from the leader to the server, direct or through another node.
+ */
 export type SessionOrder = { readonly term: Term; readonly path: number };
 
 export const controlUser = ({ term, path }: SessionOrder): string =>
@@ -60,13 +67,13 @@ export const controlUser = ({ term, path }: SessionOrder): string =>
 export const replicationUser = (replica: ReplicaId): string => `repl-${replica}`;
 export const producerUser = (syncSetVersion: number): string => `w-${syncSetVersion}`;
 
-/** The session that a control user's name stands for; null for any other name. */
+/** The term and path in a control user's name; null for any other name. */
 export function sessionOrderOf(userName: string): SessionOrder | null {
   const match = /^ns-(\d{1,15})(?:-(\d{1,15}))?$/.exec(userName);
   return match === null ? null : { term: term(Number(match[1])), path: Number(match[2] ?? 0) };
 }
 
-/** The version that a producers' user stands for; null for any other name. */
+/** The sync set version in the name of a producers' user; null for any other name. */
 export function syncSetVersionOf(userName: string): number | null {
   const match = /^w-(\d{1,15})$/.exec(userName);
   return match === null ? null : Number(match[1]);
@@ -118,8 +125,8 @@ export const DANGEROUS_TO_REPLICATION: readonly string[] = [
 ];
 
 /**
- * Taken from every user that does not belong to pollux, the administrator included. A client that attaches to a
- * master satisfies its WAIT, so only members may attach.
+ * Taken from every user that does not belong to pollux, the administrator included. Any client that
+ * replicates from a master counts towards its WAIT, so only members may replicate.
  */
 export const MAY_NOT_REPLICATE: readonly string[] = ['-psync', '-sync', '-replconf'];
 
@@ -148,8 +155,8 @@ export const HARMLESS_ADMIN_COMMANDS: readonly (readonly string[])[] = [
 const allow = (command: readonly string[]): string => `+${command.join('|')}`;
 
 /**
- * What changes for `default`. Its keys, channels and passwords stay as the operator set them. `kept` are the {@link
- * HARMLESS_ADMIN_COMMANDS} that it could run before.
+ * The rules that pollux adds to `default`. Its keys, channels and passwords stay as the operator set them.
+ * `kept` are the {@link HARMLESS_ADMIN_COMMANDS} that it could run before.
  */
 export const restrictedRules = (kept: readonly (readonly string[])[]): readonly string[] => [
   ...DANGEROUS_TO_REPLICATION,

@@ -1,8 +1,10 @@
 /**
- * Reads the answers of a server (RESP2) within limits. Client libraries trust their server: they gather a text of any
- * length, and allocate an array of any announced size. A node also talks to whatever listens at a server's address.
+ * Reads the answers of a server (RESP2) within limits. Client libraries trust their server: they buffer a
+ * string of any length, and allocate an array of any announced size. A node also talks to whatever listens at
+ * a server's address.
  *
- * Invariant: memory and work for one answer are linear in its limit. An announced length is judged before its bytes come.
+ * Invariant: memory and work for one answer are linear in its limit. An announced length is checked before
+ * its bytes are read.
  */
 import { REDIS_LIMITS } from './limits.ts';
 
@@ -12,7 +14,7 @@ type Value = string | number | null | readonly Value[];
 
 export type WholeAnswer = {
   readonly kind: 'whole';
-  /** An error stands in it as null. */
+  /** An error reply appears as null in this value. */
   readonly value: Value;
   /** The first error, and its position in the outermost list; null where the whole answer is the error. */
   readonly error: { readonly text: string; readonly position: number | null } | null;
@@ -22,7 +24,7 @@ type Reading = WholeAnswer | Broken | { readonly kind: 'unfinished' };
 
 const UNFINISHED = { kind: 'unfinished' } as const;
 const broken = (why: string): Broken => ({ kind: 'broken', why });
-const NOT_REDIS = broken('what answers there does not speak the Redis protocol');
+const NOT_REDIS = broken('the program at this address does not speak the Redis protocol');
 const tooLong = ({ bytes }: AnswerLimit): Broken => broken(`its answer is longer than ${bytes} bytes`);
 const LINE_FEED = 0x0a;
 const LINE_END = Buffer.from('\r\n');
@@ -31,9 +33,9 @@ const NOTHING = Buffer.alloc(0);
 
 export class AnswerReader {
   #unread: Buffer = NOTHING;
-  /** The text that is under way, with room for its line end. */
+  /** The bulk string being read, with room for its line end. */
   #text: { readonly bytes: Buffer; filled: number } | null = null;
-  /** The lists that are under way, the outermost first. */
+  /** The arrays being read, the outermost first. */
   readonly #lists: { readonly length: number; readonly values: Value[] }[] = [];
   #used = { bytes: 0, values: 0 };
   #error: WholeAnswer['error'] = null;
@@ -51,7 +53,7 @@ export class AnswerReader {
     return this.#unread.length > 0;
   }
 
-  /** Goes on with the current answer. Nothing can be read after a broken one. */
+  /** Continues parsing the current answer. After a `broken` result the reader is unusable. */
   next(limit: AnswerLimit): Reading {
     for (;;) {
       const reading = this.#text === null ? this.#readLine(limit) : this.#readText(this.#text);

@@ -1,4 +1,7 @@
-/** Adds to an inspection what a release will need of the server, and what its operator has to know about its files. */
+/**
+ * Extends an inspection with a record of the server's original settings and users, from which a release
+ * restores them, and with warnings about included configuration files.
+ */
 import type { Inspection } from '../core/promotion/control.ts';
 import { AS_FOUND_BYTES, type ServerAsFound, serverAsFoundSchema } from '../core/state/groups/as-found.ts';
 import {
@@ -25,12 +28,12 @@ const CHANGED_SETTINGS = ['min-replicas-to-write', ...MANAGED_SETTINGS.map(([nam
 const USERS_NAMED = 5;
 /** What `ACL LIST` shows of a `default` that no file declares, apart from its password. */
 const BUILT_IN_RULES = ['on', 'nopass', 'sanitize-payload', '~*', '&*', 'alldbs', '+@all'];
-/** These are part of the server's program, and no file loads them. */
+/** These modules are compiled into the server, so no `loadmodule` line loads them. */
 const BUILT_IN_MODULES = ['vectorset', 'lua'];
 
 const jsonBytes = (value: unknown): number => Buffer.byteLength(JSON.stringify(value));
 
-/** The users that matter most come first, for a record that has no room for all. */
+/** Sorted by importance, because the record has a size limit and may drop users from the end. */
 function recordedUsers(users: readonly AccessEntry[]): ServerAsFound['users'] {
   const rank = (user: AccessEntry): number =>
     Number(user.name === 'default') * 2 + Number(concernReplication(commandRulesOf(user)));
@@ -42,7 +45,7 @@ function recordedUsers(users: readonly AccessEntry[]): ServerAsFound['users'] {
     }));
 }
 
-/** Null if the server's answers are out of all bounds. */
+/** Null if the server's settings do not fit the record's size limit or schema. */
 function recordOf(
   context: ActionContext,
   { report }: Inspection,
@@ -58,7 +61,7 @@ function recordOf(
     wasFenced: follows === blackholeAddress(context.settings.blackhole),
     settings: CHANGED_SETTINGS.map((name) => {
       const value = settings.get(name);
-      // A master that got a fence back would take no write.
+      // Never record the fence value: a master that got it back on release would refuse all writes.
       return [name, name === 'min-replicas-to-write' && value === MIN_REPLICAS_OUT_OF_REACH ? '0' : value];
     }),
     login: hasLogin ? sealLogin(context.settings.steeringSecret, login) : null,
@@ -125,7 +128,7 @@ export async function withAsFound(
   if (!users.ok) return users;
   if (!settings.ok) return settings;
   if (!modules.ok) return modules;
-  // A prepared server shows pollux's changes, and not what its operator had set.
+  // A server that is already prepared shows pollux's changes, so its original state cannot be recorded.
   if (namesOf(users.value).includes(KEEPER_USER)) return taken(inspection);
   const server = { users: users.value.filter(({ name }) => !isPolluxUser(name)), settings: settings.value };
   const { usersIn } = context.target;
@@ -136,7 +139,7 @@ export async function withAsFound(
     if (usersIn === 'include') problems.push(...defaultFindings(server));
     if ((usersIn ?? 'unknown') === 'unknown') warnings.push(...defaultFindings(server));
   }
-  // A leader of an older release would show the record in its answer.
+  // `usersIn` is missing if the leader runs an older release, which would expose the record in its answer.
   const asFound = usersIn === undefined ? null : recordOf(context, inspection, server);
   if (usersIn !== undefined) warnings.push(...recordWarnings(asFound, server));
   return taken({

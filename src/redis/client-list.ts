@@ -13,14 +13,14 @@ export type ClientEntry = {
   /** The server's end of the connection. */
   readonly localAddress: string;
   readonly address: string;
-  /** Its last command. */
+  /** The last command that the client ran. */
   readonly command: string;
-  /** Since the last byte in either direction. */
+  /** Seconds since the last byte in either direction. */
   readonly idleSeconds: number;
   readonly hasUnsentReplies: boolean;
 };
 
-/** The value of `name=value` among words that `separator` divides; empty if it is missing. */
+/** The value of the field `name=value` in a line whose fields `separator` divides; empty if it is missing. */
 const valueIn = (line: string, separator: string, name: string): string =>
   line.split(`${separator}${name}=`, 2)[1]?.split(separator, 1)[0] ?? '';
 

@@ -59,7 +59,7 @@ export async function readCategories(
   );
   const categories = new Map<string, ReadonlySet<string>>();
   for (const [name, commands] of await Promise.all(asked)) {
-    // A category goes with the module that brought it.
+    // The category no longer exists if the module that defined it was unloaded.
     if (!commands.ok && /unknown category/i.test(commands.detail)) continue;
     if (!commands.ok) return commands;
     categories.set(name, new Set(commands.value));
@@ -83,7 +83,7 @@ const allowTheSame = (one: CommandRules, other: CommandRules, categories: Catego
 const harmlessAmong = (rules: CommandRules, categories: Categories) =>
   HARMLESS_ADMIN_COMMANDS.filter((command) => allows(rules, command.join('|'), categories));
 
-/** The rules once pollux has restricted them. */
+/** The rules that the user has after pollux has restricted it. */
 const asManaged = (name: string, rules: CommandRules, categories: Categories): CommandRules => [
   ...rules,
   ...(name === 'default' ? restrictedRules(harmlessAmong(rules, categories)) : MAY_NOT_REPLICATE),
@@ -97,7 +97,7 @@ function fromRecord(
 ): CommandRules {
   const managed = asManaged(name, found, categories);
   if (allowTheSame(now, managed, categories)) return found;
-  // The operator has changed the user. The change stays, and only what pollux took is added.
+  // The operator has changed the user since adoption. Keep that change, and add only what pollux removed.
   const administrative = [...(categories.get('@admin') ?? [])];
   const administrates = (rules: CommandRules): boolean =>
     administrative.some((command) => allows(rules, command, categories));
@@ -112,14 +112,20 @@ function fromRecord(
   return [...now, ...missing.map((command) => `+${command}`)];
 }
 
-/** `default` has kept the harmless administrative commands only if it had them. Nothing else hints at its former rights. */
+/**
+ * Guesses the original rules of `default`. pollux leaves it the harmless administrative commands only if it
+ * had them before, so these are the only hint that it was an administrator.
+ */
 function defaultWithoutRecord(now: CommandRules, categories: Categories): CommandRules {
   if (harmlessAmong(now, categories).length < HARMLESS_ADMIN_COMMANDS.length) return now;
   if (allowTheSame(now, asManaged('default', ['+@all'], categories), categories)) return ['+@all'];
   return [...now, ...DANGEROUS_TO_REPLICATION.map((rule) => `+${subjectOf(rule)}`)];
 }
 
-/** A user that may change users could give itself replication, so it gains nothing. */
+/**
+ * Lifts the ban on replication only where that adds no privilege: the user may run `ACL SETUSER` anyway, or
+ * its other rules do not allow replication.
+ */
 function otherWithoutRecord(now: CommandRules, categories: Categories): CommandRules {
   const unrestricted = now.filter((rule) => !MAY_NOT_REPLICATE.includes(rule));
   const isSafe = allows(now, 'acl|setuser', categories) || !concernReplication(unrestricted);

@@ -1,7 +1,8 @@
 /**
  * One connection to one server. It never reconnects, resends or queues. So a command was either sent on the
- * connection that it was meant for, or it failed. A connection that did not answer in time is closed, because its
- * command may still take effect. So is one whose answer exceeds its limit, or that says something unasked.
+ * connection that it was meant for, or it failed. A connection that did not answer in time is closed, because
+ * its command may still take effect. The connection is also closed if an answer exceeds its limit, or if the
+ * server sends data that was not requested.
  */
 
 import type { Socket } from 'node:net';
@@ -25,9 +26,9 @@ export type ConnectionSettings = {
   readonly credentials: Credentials;
   readonly tls: ConnectionOptions | null;
   readonly timeoutMs: number;
-  /** Which of a name's addresses is tried first; by default the one that worked last. */
+  /** Which of the host name's IP addresses is tried first; by default the one that worked last. */
   readonly addressIndex?: number | undefined;
-  /** Answers hold data of applications: they may be longer, and each character of a text is one byte. */
+  /** Answers carry application data: they get a larger limit, and strings are decoded as latin1. */
   readonly readsData?: boolean;
 };
 
@@ -36,7 +37,7 @@ export type Connection = {
   /** MULTI, the commands, EXEC. An error in any of them is a failure that names the command, never its arguments. */
   transaction(commands: readonly Command[], timeoutMs: number): Promise<Answer<readonly Reply[]>>;
   isOpen(): boolean;
-  /** Whether the other host is known to have acknowledged all that was sent. */
+  /** True if the server's host has acknowledged, at the TCP level, every byte that was sent. */
   isDelivered?(): Promise<boolean>;
   /**
    * Called once when the other side ends the connection, or at once if it has ended. Not called for {@link
@@ -60,7 +61,7 @@ export function parseAddress(address: string): { readonly host: string; readonly
 export const failure = (kind: CallFailure['kind'], detail: string): CallFailure => ({
   ok: false,
   kind,
-  // A server repeats the arguments of a command that it does not know, passwords too.
+  // Redis echoes the arguments of an unknown command, including passwords, so they are cut off.
   detail: detail.replace(/, with args beginning with.*/s, '').slice(0, REDIS_LIMITS.errorCharacters),
 });
 
@@ -121,7 +122,7 @@ function connectFailure(error: Error | null, timeoutMs: number): CallFailure {
 type Batch = {
   readonly commands: readonly Command[];
   readonly answers: WholeAnswer[];
-  /** Gets the answers, or why the connection ended before them. */
+  /** Receives the answers, or the reason why the connection ended before they arrived. */
   settle(result: readonly WholeAnswer[] | string): void;
 };
 
@@ -174,14 +175,14 @@ class Exchange {
     this.#reader.take(chunk);
     for (let [batch] = this.#batches; batch !== undefined; [batch] = this.#batches) {
       const { commands, answers } = batch;
-      // Before EXEC a transaction is answered by one line for each command.
+      // Before EXEC, Redis answers each command of a transaction with a single line.
       const isQueued = answers.length < commands.length - 1;
       const reading = this.#reader.next(isQueued ? ONE_LINE : this.#limitOf(commands.at(-1) ?? []));
       if (reading.kind === 'broken') this.#end(reading.why, true);
       if (reading.kind !== 'whole') return;
       if (answers.push(reading) === commands.length) this.#batches.shift()?.settle(answers);
     }
-    if (this.#reader.hasUnread()) this.#end('it answers what nobody has asked', true);
+    if (this.#reader.hasUnread()) this.#end('the server sent an answer that was not requested', true);
   }
 
   #end(why: string, isLost: boolean): void {
@@ -242,7 +243,7 @@ async function connectAndLogIn(socket: Socket, settings: ConnectionSettings): Pr
   if (login.ok || (credentials === null && login.kind === 'answeredError'))
     return { ok: true, value: connection };
   connection.close();
-  // A server that closes before it answered the login took the connection from its backlog only to drop it.
+  // A connection that closes before the login is answered was accepted only to be dropped: a refusal.
   return login.kind === 'disconnected' ? failure('connectionRefused', login.detail) : login;
 }
 

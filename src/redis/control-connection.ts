@@ -1,11 +1,12 @@
 /**
- * The control connection of a server. Redis compares no epochs, so its access list has to stop delayed commands. Every
- * term, and within a term every path to a server, controls as a user of its own. A later session deletes the earlier
- * users, which resets their connections. A session that is opened again also deletes its own user first, so that
- * commands on its earlier connection never arrive among later ones.
+ * The control connection to a server. Redis knows nothing of terms or epochs, so its ACL has to stop the
+ * delayed commands of an old leader. Each term, and within a term each path to the server, logs in as its own
+ * user. A newer control connection deletes the older users, which makes Redis close their connections. A
+ * reopened connection first deletes its own user, so that delayed commands from its predecessor cannot run
+ * among its own.
  *
- * The order protects against two sessions that arrive at once. A session first creates its user, then looks for
- * others. The one that looks second sees the other, and the older one gives way.
+ * Two control connections may be opened at once. Each first creates its user and then lists the others. At
+ * least the one that lists second sees both users, and the older of the two gives way.
  */
 
 import type { ConnectionOptions } from 'node:tls';
@@ -45,7 +46,7 @@ export type ControlConnection = {
   askForStrings(command: Command): Promise<Step<readonly string[]>>;
   transact(commands: readonly Command[]): Promise<Step<readonly Reply[]>>;
   info(sections: readonly string[]): Promise<Step<InfoFields>>;
-  /** The answer that a report is made from. */
+  /** The INFO fields from which a report is built. */
   reportFields(): Promise<Step<InfoFields>>;
   report(): Promise<Step<ServerReport>>;
   isOpen(): boolean;
@@ -57,21 +58,24 @@ export type SessionSettings = {
   readonly tls: ConnectionOptions | null;
   /** The account for servers that are not prepared yet. */
   readonly owner: Credentials;
-  /** The operator allows that account to go to any declared address. */
+  /** The operator allows that account's password to be sent to any declared address. */
   readonly trustAddresses?: boolean;
 };
 
-/** The server, the path to it, and whether the session's term is still the newest that this node knows. */
+/** The server, the path to it, and whether the caller's term is still the newest that this node knows. */
 export type SessionTarget = SessionOrder &
   ReplicaRef &
   Omit<ServerAccounts, 'requestedUntilWallMs'> & {
-    /** An operator has asked for this action, so the operator's own login may go out. */
+    /** An operator has requested this action, so the operator's own login may be sent to the server. */
     readonly isRequested: boolean;
-    /** The action only looks at a server that another tier may control, so it leaves that tier's session alone. */
+    /**
+     * The action only inspects a server that another tier may control, and must not end that tier's control
+     * connection.
+     */
     readonly isVisit?: boolean;
     readonly address: string;
     readonly openConnection: OpenConnection;
-    /** Gives the connection that this node keeps to the server. Without it a session opens a new one. */
+    /** Borrows this node's standing connection to the server. If absent, a new connection is opened. */
     readonly openStanding?: OpenConnection;
     readonly addressIndex?: number;
     isCurrent(): boolean;
@@ -81,7 +85,7 @@ const superseded = (target: SessionTarget) =>
   stop(
     'superseded',
     'superseded',
-    `a newer session than that of term ${target.term} controls ${target.address}`,
+    `a newer control connection than that of term ${target.term} controls ${target.address}`,
   );
 
 export function reportFrom(fields: InfoFields): Step<ServerReport> {
@@ -150,28 +154,37 @@ const derived = (settings: SessionSettings, target: SessionTarget, username: str
   password: derivePassword(settings.steeringSecret, target, username),
 });
 
-/** Without the check of its name, any client's certificate would pass for a server's. */
+/**
+ * True if TLS authenticates the server. Without the name check, any client certificate of the same authority
+ * would pass as the server's.
+ */
 const provesServer = (tls: ConnectionOptions | null): boolean =>
   tls !== null && tls.rejectUnauthorized !== false && tls.checkServerIdentity === undefined;
 
-/** The operator's account opens other servers too. It goes out during a request, behind a verified certificate, or by a setting. */
+/**
+ * The operator's login, or null where sending it is unsafe: it is valid on other servers too. It is sent only
+ * during an operator's request, to a server with a verified certificate, or with `trustAddresses`.
+ */
 export const ownerLogin = (
   { owner, tls, trustAddresses }: SessionSettings,
   isRequested: boolean,
 ): Credentials => (isRequested || trustAddresses === true || provesServer(tls) ? owner : null);
 
-/** Uses the operator's account, or none where it may not go out, for servers without the standing users. */
+/**
+ * Connects to a server that has no pollux users yet: with the operator's login where {@link ownerLogin}
+ * allows it, otherwise without a login.
+ */
 export const openOwner = (settings: SessionSettings, target: SessionTarget): Promise<Step<ControlConnection>> =>
   openAs(settings, target, ownerLogin(settings, target.isRequested));
 
-/** The same for a server of unknown origin, whose file may lack the operator's account. */
+/** Like {@link openOwner}, for a server of unknown origin whose file may lack the operator's account. */
 export async function openUnprepared(
   settings: SessionSettings,
   target: SessionTarget,
 ): Promise<Step<ControlConnection>> {
   const owner = await openOwner(settings, target);
   if (owner.ok || owner.code !== 'wrongPassword') return owner;
-  // Nobody has restored the saved users of a server that booted at another address.
+  // A server that booted at another address has not had its users restored, so try the saved copy.
   const login = ownerLogin(settings, target.isRequested);
   const saved =
     login === null || login.username === 'default'
@@ -181,8 +194,9 @@ export async function openUnprepared(
 }
 
 /**
- * Sets the login of this server at the one that it follows. It sends that login to whoever listens at `address`, so the
- * password opens no other member. An address outside of the group gets none.
+ * The command that sets `masteruser` and `masterauth` for following `address`. The server sends that login to
+ * whatever listens there, so the password is valid only at that one upstream. For an address outside the
+ * group the login is cleared.
  */
 export function upstreamLogin(settings: SessionSettings, target: SessionTarget, address: string): Command {
   const upstream =
@@ -192,7 +206,10 @@ export function upstreamLogin(settings: SessionSettings, target: SessionTarget, 
   return ['CONFIG', 'SET', 'masteruser', login.username, 'masterauth', login.password];
 }
 
-/** Gives those of `users` that outlive a session the passwords and rights of the target's version, and no others. */
+/**
+ * Commands that reset the keeper, probe and replication users among `users` to the passwords and rights of
+ * the target's accounts version.
+ */
 export const accountCommands = (
   settings: SessionSettings,
   target: SessionTarget,
@@ -207,7 +224,10 @@ export const accountCommands = (
     return isReplicationUser(name) ? set(replicationRules) : [];
   });
 
-/** Renews all accounts in memory in one transaction. Links and probes go on; whoever is logged in as keeper is cut off. */
+/**
+ * Moves all in-memory accounts to the current version in one transaction. Replication links and probes stay
+ * connected; clients logged in as the keeper are disconnected.
+ */
 async function renewAccounts(
   session: ControlConnection,
   settings: SessionSettings,
@@ -223,7 +243,7 @@ async function renewAccounts(
   ]);
 }
 
-/** Uses an existing replication user; only to start a stream, never to hold data. */
+/** Logs in as an existing replication user. It serves only to make a master create its backlog. */
 export const openReplica = (
   settings: SessionSettings,
   target: SessionTarget,
@@ -249,7 +269,10 @@ function knowsNewerSession(users: readonly string[], target: SessionTarget): boo
   return sessions.some((session) => isNewerSession(session, target));
 }
 
-/** A session outside of the order of terms. Its user takes no second login, and is deleted when it closes. */
+/**
+ * Opens a connection as the visitor user, which takes no part in the ordering of terms. The user is disabled
+ * right after the login, and deleted when the connection is closed.
+ */
 async function openVisitor(
   keeper: ControlConnection,
   settings: SessionSettings,
@@ -269,7 +292,10 @@ async function openVisitor(
   return taken({ ...visitor, close: () => void visitor.ask(leave).then(visitor.close) });
 }
 
-/** The commands that give the server this tier's mark. It changes nothing on the server of a tier that lives. */
+/**
+ * The commands that put this tier's mark on the server. Refuses if another tier that is still running manages
+ * the server.
+ */
 async function markCommands(
   keeper: ControlConnection,
   settings: SessionSettings,
@@ -301,14 +327,18 @@ async function markCommands(
     const living = refuseLivingTier(String(clients.value), tier.id);
     if (living !== null) return living;
   }
-  // A restore promises clients higher epochs than any before. A later term on a server shows that it began too low.
+  // A restore promises clients higher epochs than any before. A higher term on the server shows that the
+  // restored tier started too low.
   if (tier.claim === 'restore' && knowsNewerSession(sessions, target)) return superseded(target);
-  // Terms of different tiers do not compare, so the sessions of the lost tier go with its mark.
+  // Terms of different tiers are not comparable, so delete the lost tier's control users with its mark.
   const former = [...marks, ...sessions];
   return taken(former.length === 0 ? [mark] : [['ACL', 'DELUSER', ...former], mark]);
 }
 
-/** Creates this session's user, and deletes its earlier connection and all older users. */
+/**
+ * Creates the control user of this term and path, and deletes its earlier connection and all older control
+ * users.
+ */
 async function takeOver(
   keeper: ControlConnection,
   settings: SessionSettings,
@@ -319,7 +349,7 @@ async function takeOver(
   if (!marking.ok) return marking;
   const [marked, dropped, created, users] = await Promise.all([
     Promise.all(marking.value.map(keeper.ask)),
-    // A writer that has looked already would put the new user into the file.
+    // Delete the writer too: if it has already listed the users, it would write the new one into the file.
     keeper.ask(['ACL', 'DELUSER', own.username, WRITER_USER]),
     keeper.ask(['ACL', 'SETUSER', own.username, ...controlRules(own.password)]),
     keeper.askForStrings(['ACL', 'USERS']),
@@ -338,7 +368,7 @@ async function takeOver(
   return deleted.ok ? taken(null) : deleted;
 }
 
-/** Turns the keeper's connection into that of the session, so that control needs one place at the server. */
+/** Logs the keeper's connection in as the control user, so that control needs only one client slot. */
 async function becomeSession(
   keeper: ControlConnection,
   settings: SessionSettings,
@@ -349,20 +379,24 @@ async function becomeSession(
   const { username, password } = derived(settings, target, controlUser(target));
   const login = await keeper.ask(['AUTH', username, password]);
   if (login.ok) return taken(keeper);
-  // The user existed a moment ago, and only a newer session deletes it.
+  // The user existed a moment ago, and only a newer control connection deletes it.
   return login.code === 'wrongPassword' ? superseded(target) : login;
 }
 
-/** Opens the control connection of a session. `notPrepared` if the server has no standing users of this secret. */
+/**
+ * Opens the control connection. Fails with `notPrepared` if the server has no keeper with the password
+ * derived from this secret.
+ */
 export async function openSession(
   settings: SessionSettings,
   target: SessionTarget,
 ): Promise<Step<ControlConnection>> {
-  // A visitor asks who answers at the address now, which only a new connection shows.
+  // A visitor has to learn which server answers at the address now, and only a new connection shows that.
   const standing = target.isVisit === true ? undefined : target.openStanding;
   const path = { ...target, openConnection: standing ?? target.openConnection };
   const current = await openKeeper(settings, path);
-  // Anybody can refuse a password. Only the committed version of the file allows an older one.
+  // An impostor could refuse the password to provoke a downgrade. So fall back only to the accounts version
+  // that the replicated state records for the server's file.
   const isOlder = !current.ok && current.code === 'notPrepared' && target.fileVersion < target.version;
   const keeper = isOlder ? await openKeeper(settings, path, target.fileVersion) : current;
   if (!keeper.ok) return keeper;
@@ -379,7 +413,7 @@ export async function openSession(
   return renewed;
 }
 
-/** Creates the standing keeper with the operator's account, on a server that does not know it. */
+/** Creates the keeper user on a server that lacks it, using the operator's account. */
 export const createKeeper = (
   owner: ControlConnection,
   settings: SessionSettings,
@@ -393,8 +427,9 @@ export const createKeeper = (
   ]);
 
 /**
- * Runs `work` as the user that may write the server's file. It creates that user first and then looks for others, as
- * a session does. So it sees a newer session, or that one deletes this user with its connection.
+ * Runs `work` as the user that may write the server's file. Like a control connection, it creates its user
+ * first and then lists the others. So either it sees a newer control user and stops, or the newer control
+ * connection deletes the writer, which closes this connection.
  */
 export async function withWriter<Value>(
   settings: SessionSettings,

@@ -1,9 +1,10 @@
 /**
- * The mark in a group's data: a library with one function that does nothing, whose description names tier and group. A
- * server that boots from an AOF with its file put back has no other proof of whose data it holds. A library is replicated
- * and saved as keys are, but `SCAN`, `DBSIZE`, eviction and `FLUSHALL` do not touch it.
+ * The mark in a group's data: a library with one function that does nothing, whose description names tier and
+ * group. If a server boots from an AOF after its configuration file was replaced, nothing else proves which
+ * group its data belongs to. A library is replicated and saved as keys are, but `SCAN`, `DBSIZE`, eviction
+ * and `FLUSHALL` do not touch it.
  *
- * No action fails for the mark. Without it, such a server waits for an operator.
+ * A failure to write the mark never fails an action. Without the mark, such a server waits for an operator.
  */
 import type { ActionContext } from './actions/context.ts';
 import { type Step, taken } from './outcome.ts';
@@ -26,7 +27,7 @@ export async function readDataMark(session: ControlConnection): Promise<Step<Dat
   return taken(group === undefined || tierId === undefined ? null : { group, tierId });
 }
 
-/** For a master. One that refuses writes now gets the mark with its next grant or check. */
+/** Writes the mark on a master. If the master refuses writes now, the next grant or check tries again. */
 export async function markData({ target: { tier, group }, session: open }: ActionContext): Promise<void> {
   if (tier === undefined) return;
   const session = await open();
@@ -36,7 +37,7 @@ export async function markData({ target: { tier, group }, session: open }: Actio
   await session.value.ask(['FUNCTION', 'LOAD', 'REPLACE', libraryOf({ tierId: tier.id, group })]);
 }
 
-/** For a server that is being released. Slaves get the deletion from their master. */
+/** Deletes the mark on a master that is being released. Replication carries the deletion to its slaves. */
 export async function unmarkData(context: ActionContext): Promise<void> {
   if (context.target.tier === undefined) return;
   const session = await context.session();

@@ -1,4 +1,4 @@
-/** Tells why a connection did not come about, where the server's death is not the reason. */
+/** Explains failed connection attempts whose cause is not a dead server: DNS, TLS or file descriptors. */
 
 import type { Socket } from 'node:net';
 import type { Obstacle } from '../core/detection/evidence.ts';
@@ -45,7 +45,7 @@ const unresolvedName = (why: string): Obstacle => ({
   detail: `${why}. Check the name, and DNS or the hosts file on the node's machine`,
 });
 
-/** Listens to a new socket. The result adds to its failure what the socket has shown. */
+/** Observes a new socket. The returned function adds the observed cause to a connection failure. */
 export function followDial(socket: Socket, usesTls: boolean): (failure: CallFailure) => CallFailure {
   let obstacle: Obstacle | null = null;
   let isInHandshake = false;
@@ -63,10 +63,13 @@ export function followDial(socket: Socket, usesTls: boolean): (failure: CallFail
     if (unresolved !== null) return blockedBy(unresolvedName(unresolved));
     if (obstacle !== null) return blockedBy(obstacle);
     if (!isInHandshake || failure.kind !== 'silent') return failure;
-    return { ...failure, detail: 'it answers no TLS handshake: it is busy, or this is not its tls-port' };
+    return { ...failure, detail: 'no answer to the TLS handshake: the server is busy, or this is not its tls-port' };
   };
 }
 
-/** A full server says so and closes. The reset may overtake its words, and with TLS it says nothing. */
+/**
+ * A server at `maxclients` sends an error and closes the connection. The reset may arrive before that error,
+ * and with TLS no error is sent.
+ */
 export const isTurnedAway = (detail: string): boolean =>
   /max number of clients|ECONNRESET|EPIPE|closed by the server/.test(detail);

@@ -1,6 +1,6 @@
 /**
- * Reads which sync set a master lets its producers write under, for a node that cannot ask a leader. It logs in as the
- * keeper and only lists the users. A control connection would end that of the leader.
+ * Reads which sync set a master lets its producers write under, for a node that cannot ask a leader. It logs
+ * in as the keeper and only lists the users. Opening a control connection instead would end the leader's.
  */
 
 import type { Observation } from '../core/detection/evidence.ts';

@@ -1,6 +1,7 @@
 /**
- * Tells a busy server from one whose host is gone, once a probe is overdue. The kernel of a busy server still accepts
- * connections and acknowledges bytes. The check uses bare TCP, because a TLS handshake or a login needs the server itself.
+ * When a probe is overdue, distinguishes a busy server from one whose host is unreachable. The kernel of a
+ * busy server still accepts connections and acknowledges bytes. The check uses bare TCP, because a TLS
+ * handshake or a login needs the server itself.
  */
 import type { HostState, ProbeOutcome } from '../core/detection/evidence.ts';
 import type { TimerPort } from '../core/node/ports.ts';
@@ -10,7 +11,10 @@ const OVERDUE_MS = 50;
 /** Each attempt is a connection of its own, because a kernel repeats a lost SYN only after a second. */
 const ATTEMPTS_AT_MS = [0, 60, 120] as const;
 const CHECK_MS = 200;
-/** A distant server gets twice its last answer time on top of both times, up to this much. */
+/**
+ * For a distant server, `OVERDUE_MS` and `CHECK_MS` each grow by twice its last answer time, up to this
+ * limit.
+ */
 const LONGEST_ALLOWANCE_MS = 150;
 /** Bounds the sockets when a whole IDC falls silent. Further hosts are checked with their next probe. */
 const CHECKS_AT_ONCE = 64;
@@ -24,7 +28,7 @@ type Probe = {
 
 type Ports = { readonly timers: TimerPort; readonly openConnection: OpenConnection };
 
-/** Is told of the probes of one server. */
+/** The prober reports the start and the outcome of each probe of one server here. */
 export type HostWatch = {
   probing(connection: Connection | null): void;
   probed(outcome: ProbeOutcome): void;
@@ -40,7 +44,8 @@ export class HostChecks {
   }
 
   watch(address: string, found: (host: HostState) => void): HostWatch {
-    // Null while checks would be wasted: the server never answered, or not since its host was found gone.
+    // Null while checks would be wasted: the server has never answered, or not since a check found its host
+    // unreachable.
     let lastAnswerMs: number | null = null;
     let cancel: (() => void) | null = null;
     const stop = (): void => {
@@ -111,7 +116,7 @@ export class HostChecks {
     ]);
     if (opened.ok) opened.value.close();
     if (opened.ok || isDelivered === true) return 'there';
-    // A node that could not even try has learned nothing.
+    // A local obstacle, such as a lack of file descriptors, says nothing about the host.
     return opened.kind === 'silent' && !('obstacle' in opened) ? 'gone' : null;
   }
 }

@@ -1,6 +1,7 @@
 /**
- * Turns an `INFO` answer into a report. Unknown lines are ignored, because the answer differs between versions and
- * roles. A missing line gets the weakest meaning, unless a guess would make the report wrong.
+ * Turns an `INFO` answer into a report. Unknown lines are ignored, because the answer differs between
+ * versions and roles. A missing line gets a conservative default. Where a guess could make the report wrong,
+ * there is no report.
  */
 import type { DiskFailure, ServerReport, ServerTraits } from '../core/detection/evidence.ts';
 import { incarnation, lineage } from '../core/primitives/identifiers.ts';
@@ -44,9 +45,10 @@ function follows(fields: InfoFields): ServerReport['follows'] {
 }
 
 /**
- * A slave's offset is what it has processed of its master's stream. Its own counter keeps the old value while a full
- * resync runs. A slave that never synchronised claims 1 although it has no place in any stream. Its own
- * counter is 0 then, but for Redis 8 after a start from an append-only file: that counts on under a new id.
+ * A slave's offset is how much of its master's stream it has processed (`slave_repl_offset`). Its
+ * `master_repl_offset` keeps the old value during a full resync. A slave that has never synchronised reports
+ * 1 although it holds nothing of any stream, so that counts as 0. Its `master_repl_offset` is 0 then, except
+ * on Redis 8 after a start from an append-only file, where it continues under a new replication id.
  */
 function offsetOf(fields: InfoFields, role: ServerReport['role']): bigint | null {
   const own = integerField(fields, 'master_repl_offset');
@@ -62,8 +64,8 @@ function offsetOf(fields: InfoFields, role: ServerReport['role']): bigint | null
 export const hasBacklog = (fields: InfoFields): boolean => isSet(fields, 'repl_backlog_active');
 
 /**
- * True if other nodes and the log can carry the report. The answer may come from something that is no Redis. A value
- * out of all bounds would break the connections between the nodes.
+ * True if the report fits the limits of peer messages and of the log. The answer may come from a program that
+ * is not Redis, and a value outside those limits would break the connections between the nodes.
  */
 const isSound = ({ incarnation, lineage, secondLineage, follows, ...numbers }: ServerReport): boolean =>
   [incarnation, lineage, secondLineage ?? '', follows?.address ?? ''].every(
@@ -85,8 +87,9 @@ const LARGEST_OFFSET = 2n ** 63n - 1n;
 const hasSecondLineage = (id: string | undefined): id is string => id !== undefined && /[^0]/.test(id);
 
 /**
- * When the data was last saved, only for a server from which a person may have to choose a master. In all other
- * reports it would waste memory and traffic. Redis counts its start as a save, so only a later save matters.
+ * Key count and time of the last save, which help an operator to choose a master by hand. They are reported
+ * only for a slave whose link is down, to save memory and traffic. Redis reports its start time as a save, so
+ * only a later save counts.
  */
 function holdings(fields: InfoFields, report: ServerReport): Pick<ServerReport, 'holds'> {
   if (report.follows === null || report.follows.linkUp || report.loading) return {};
@@ -100,14 +103,14 @@ function holdings(fields: InfoFields, report: ServerReport): Pick<ServerReport, 
   };
 }
 
-/** Left out where a number is missing or impossible: these numbers get into the log. */
+/** Omitted if a number is missing or impossible, because these numbers are written to the Raft log. */
 function disk(fields: InfoFields): Pick<ServerReport, 'disk'> {
   const count = (name: string): number => Number(fields.get(name));
   const keys = Number(countKeys(fields));
   const unsavedChanges = count('rdb_changes_since_last_save');
   const appendOnlyFile = isSet(fields, 'aof_enabled')
     ? {
-        // The offset counts what still waits in the buffer, too.
+        // The replication offset includes writes that are still in the AOF buffer, so count those too.
         bytes: count('aof_current_size') + count('aof_buffer_length'),
         baseBytes: count('aof_base_size'),
         isRewriting: isSet(fields, 'aof_rewrite_in_progress') || isSet(fields, 'aof_rewrite_scheduled'),
@@ -169,7 +172,9 @@ export function countKeys(fields: InfoFields): bigint {
 export const majorVersion = (fields: InfoFields): number =>
   Number.parseInt(fields.get('redis_version') ?? '', 10) || 0;
 
-/** Valkey keeps `redis_version` at 7.2.4 for old clients, and names its own version apart. */
+/**
+ * Valkey keeps `redis_version` at 7.2.4 for old clients, and reports its real version in `valkey_version`.
+ */
 export function versionOf(fields: InfoFields): string {
   const valkey = fields.get('valkey_version');
   const version = valkey === undefined ? (fields.get('redis_version') ?? '') : `${VALKEY}${valkey}`;

@@ -14,25 +14,30 @@ export const REDIS_LIMITS = {
   clientsAnswer: { bytes: 32 * 1024 * 1024, values: 0 },
   /** An answer with messages of applications. One message has at most 1 MB. */
   dataAnswer: { bytes: 4 * 1024 * 1024, values: 160_000 },
-  /** A status or an error; also all that a server says before it streams. */
+  /**
+   * One status or error line. Also bounds all that a server may send before its replication stream begins.
+   */
   answerLineBytes: 4 * 1024,
-  /** Lists within each other in one answer. */
+  /** Maximum nesting depth of arrays in one answer. */
   answerDepth: 8,
-  /** Further lines of an `INFO` are not read, nor are longer ones. */
+  /** Lines of an `INFO` answer beyond this count or this length are ignored. */
   infoLines: 20_000,
   infoLineCharacters: 4_200,
-  /** How often a new master is asked for its backlog, and the time between two questions. */
+  /** How many times a new master is polled until it has a backlog, and the interval between polls. */
   backlogChecks: 200,
   backlogCheckIntervalMs: 2,
-  /** How much of an old master's tail is read at most, and the time for it. */
+  /** Size and time limits for reading an old master's unreplicated writes (its tail). */
   tailBytes: 64 * 1024 * 1024,
   tailReadTimeoutMs: 5_000,
-  /** An unused session ends after this time. Its connection rests as the probe user. */
+  /** An unused control connection is given up after this time. Its socket stays open as the probe user. */
   handIdleMs: 30_000,
-  /** Pings keep a standing connection from a server's `timeout`, and from a firewall's. */
+  /** Pings keep the server's `timeout` and firewalls from closing an idle standing connection. */
   standingPingEveryMs: 2_000,
   standingAnswerTimeoutMs: 60_000,
-  /** Between two attempts to open it. A full server has room for longer than two of these. */
+  /**
+   * Interval between attempts to open a standing connection. A raised `maxclients` (`actions/room.ts`) lasts
+   * longer than two intervals.
+   */
   standingRetryMs: 400,
   /** How much of a server's error text is passed on. */
   errorCharacters: 300,

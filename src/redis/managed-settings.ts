@@ -10,12 +10,12 @@ export const MANAGED_SETTINGS: readonly (readonly [name: string, value: string])
   // Otherwise the replication id of a master without slaves changes after an hour, and its members need a full
   // resync.
   ['repl-backlog-ttl', '0'],
-  // The master measures how long ago a slave confirmed anything. A ping a second keeps that time short.
+  // A slave measures how long ago it last heard from its master. A ping every second keeps that time short.
   ['repl-ping-replica-period', PING_PERIOD.running],
   // With 0, `min-replicas-to-write` would have no effect. A master gets the value of its group instead.
   ['min-replicas-max-lag', '1'],
   ['replica-read-only', 'yes'],
-  // Otherwise a slave evicts by itself, and lacks keys that its offset promises.
+  // Otherwise a slave evicts keys by itself, and then lacks data that its offset claims it has.
   ['replica-ignore-maxmemory', 'yes'],
   // A fenced server follows nobody and still has to answer reads.
   ['replica-serve-stale-data', 'yes'],
@@ -25,13 +25,16 @@ export const MANAGED_SETTINGS: readonly (readonly [name: string, value: string])
 export const isAsManaged = (name: string, wanted: string, found: string | undefined): boolean =>
   found === wanted || (name === 'min-replicas-max-lag' && Number(found) >= 1);
 
-/** The fence of a server that is no master: no number of slaves satisfies it. */
+/** The fence of a server that is not a master: it demands more slaves than can exist. */
 export const FENCED_SETTINGS = [
   ['min-replicas-to-write', MIN_REPLICAS_OUT_OF_REACH],
   ['min-replicas-max-lag', '1'],
 ] as const;
 
-/** The time fence of a master. Without one it never stops by itself. */
+/**
+ * A master's time fence: it refuses writes when too few slaves have confirmed recently. With null it never
+ * stops writes by itself.
+ */
 export const timeFenceSettings = (fence: TimeFence | null): readonly (readonly [string, string])[] => [
   ['min-replicas-to-write', String(fence?.minimumSlaves ?? 0)],
   ['min-replicas-max-lag', String(fence?.maximumLagSeconds ?? 1)],

@@ -1,6 +1,7 @@
 /**
- * The commands that a managed server has to know, and what an operator is told where one is renamed or forbidden.
- * `rename-command` takes a command with all its subcommands, and holds for the life of a process.
+ * The commands that a managed server has to know, and what an operator is told where one is renamed or
+ * forbidden. `rename-command` affects a command with all its subcommands, and lasts for the life of a
+ * process.
  */
 import { LIMITS } from '../core/primitives/limits.ts';
 import type { Inspection, ControlOutcome } from '../core/promotion/control.ts';
@@ -53,7 +54,7 @@ export const WATCH_ADVICE = 'A managed service fails over by itself, and can be 
 export const unknownCommandIn = (error: string): string | null =>
   /ERR (?:unknown command|Command) ['`](\w{1,32})['`]/.exec(error)?.[1]?.toUpperCase() ?? null;
 
-/** The names of those that the server does not know. None of them is run. */
+/** The names of those `commands` that the server does not know. It uses dry runs, so none of them is run. */
 async function unknownAmong(session: ControlConnection, commands: readonly Command[]): Promise<Step<string[]>> {
   const answers = await Promise.all(commands.map((one) => session.ask(['ACL', 'DRYRUN', 'default', ...one])));
   const errors = answers.filter((answer) => !answer.ok);
@@ -61,7 +62,7 @@ async function unknownAmong(session: ControlConnection, commands: readonly Comma
   const other = errors.find(({ detail }) => unknownCommandIn(detail) === null);
   if (other === undefined && !unknown.includes('ACL')) return taken(unknown);
   if (other !== undefined && other.reason !== 'refused') return other;
-  // Dry runs themselves are missing or forbidden.
+  // `ACL DRYRUN` itself is missing or forbidden, so ask `COMMAND INFO` instead.
   return taken(
     (await unlistedAmong(
       session,
@@ -70,7 +71,7 @@ async function unknownAmong(session: ControlConnection, commands: readonly Comma
   );
 }
 
-/** Undefined where the server does not say. */
+/** The `names` that `COMMAND INFO` does not list; undefined if that command fails. */
 async function unlistedAmong(
   session: ControlConnection,
   names: readonly string[],
@@ -80,7 +81,7 @@ async function unlistedAmong(
   return Array.isArray(entries) ? names.filter((_, at) => entries[at] === null) : undefined;
 }
 
-/** The answer is long, and stays true for as long as its connection lasts. */
+/** Cached per connection: the answer is long, and cannot change without a restart of the server. */
 const renamedWrites = new WeakMap<ControlConnection, readonly string[] | undefined>();
 
 /** The renamed commands among those that a master sends its slaves. `ACL CAT` still has their standard names. */
@@ -97,7 +98,10 @@ export async function readRenamedWrites(session: ControlConnection): Promise<rea
 const lackText = (names: readonly string[]): string =>
   `it does not know ${names.join(', ')}, which a failover needs`;
 
-/** No field of `INFO` names a provider reliably. But providers keep both configuration and replication to themselves. */
+/**
+ * No field of `INFO` reliably identifies a managed service. But such services disable both CONFIG and
+ * REPLICAOF.
+ */
 export const lackProblem = (names: readonly string[]): Finding =>
   names.includes('CONFIG') && names.includes('REPLICAOF')
     ? {
@@ -142,8 +146,9 @@ export async function tryCommands(
 }
 
 /**
- * Fails the revocation of a server that lacks a command, after fencing it as far as it can be. Every new process is revoked
- * before it joins or is promoted, so such a server does neither. The questions cost a failover no round trip.
+ * Wraps `revoke` so that it fails on a server that lacks a needed command, after fencing the server as far as
+ * possible. Every new process is revoked before it joins or is promoted, so such a server does neither. The
+ * dry runs are pipelined with the revocation, and add no round trip to a failover.
  */
 export async function withCommandsTried(
   context: ActionContext,

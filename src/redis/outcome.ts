@@ -11,7 +11,7 @@ export type CallFailure = {
   readonly ok: false;
   readonly kind: 'connectionRefused' | 'silent' | 'disconnected' | 'answeredError';
   readonly detail: string;
-  /** With `silent`: the server was never asked. */
+  /** Set with `silent` if an obstacle, such as DNS or a certificate, kept the command from being sent. */
   readonly obstacle?: Obstacle;
 };
 

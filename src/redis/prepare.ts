@@ -1,9 +1,11 @@
 /**
- * Prepares a server by writing its file. From then on it boots as a read-only replica of nobody, keeps its data, and
- * knows only the standing users. The file never holds grants, so a restart revokes them.
+ * Prepares a server by writing its file. From then on it boots as a read-only replica of nobody, keeps its
+ * data, and knows only the permanent users (keeper and probe). The file never holds grants, so a restart
+ * revokes them.
  *
- * The file is written while the server follows the blackhole and no grant is in memory. The file of a running master
- * in a prepared group is never written, because that would remove its fence from the file.
+ * The file is written while the server follows the blackhole (an address that refuses connections) and no
+ * grant is in memory. The file of a running master in a prepared group is never written, because that would
+ * remove its fence from the file.
  */
 
 import { z } from 'zod';
@@ -63,7 +65,7 @@ export const mayRun = async (
   return answer.ok ? taken(answer.value === 'OK') : answer;
 };
 
-/** Asks all questions in one round trip, because a server may have hundreds of users and stand in another IDC. */
+/** Pipelines all dry runs, because a server may have hundreds of users and be in another IDC. */
 async function allowedAmong<Item>(
   items: readonly Item[],
   ask: (item: Item) => Promise<Step<boolean>>,
@@ -92,7 +94,7 @@ function dryRunForm(command: Command): Command {
   }
 }
 
-/** Users outside of pollux that would lose rights on a managed server, each with the reason. */
+/** The rights that preparing the server would take from the operator's users, one line each. */
 async function openAccounts(
   session: ControlConnection,
   users: readonly string[],
@@ -110,16 +112,17 @@ async function openAccounts(
 }
 
 /**
- * Has an unprepared server write its file as it runs now. That proves that the file is writable before anything is
- * changed.
+ * Makes an unprepared server rewrite its file with its current settings. That proves that the file is
+ * writable before anything is changed.
  */
 export async function proveWritable(context: ActionContext, owner: ControlConnection): Promise<Step<null>> {
   const users = await owner.askForStrings(['ACL', 'USERS']);
   if (!users.ok) return users;
-  // A managed server may be a running master. This would remove its fence from the file.
+  // A managed server may be a running master. A rewrite would remove the fence from its file.
   if (users.value.includes(KEEPER_USER)) return taken(null);
   const { settings, target } = context;
-  // Nobody restores saved users if the group is refused. So only the operator's word keeps users out of this file.
+  // If the group is then refused, nothing would restore saved users. So users are left out of this file only
+  // if the operator has said that an included file declares them.
   const write = await planFileWrite(owner, () => savesUsers(target) && target.usersIn !== 'unknown');
   if (!write.ok) return write;
   const { commands, leftOut } = write.value;
@@ -133,7 +136,10 @@ export async function proveWritable(context: ActionContext, owner: ControlConnec
   return taken(null);
 }
 
-/** A user that deletes itself cannot finish its transaction. */
+/**
+ * Writes the file as a temporary user, because the operator's own user has to be deleted during the write,
+ * and a user that deletes itself cannot finish its transaction.
+ */
 async function writeInOwnersPlace(
   { settings, target }: ActionContext,
   owner: ControlConnection,
@@ -163,7 +169,7 @@ export async function adoptServer(context: ActionContext): Promise<Step<null>> {
       "The operator's login is sent only while a group is being added: remove the group and add it again";
     return { ...adopted, detail: `${adopted.detail}. ${advice}` };
   }
-  // A tier of 793f217 may have prepared it, and was lost.
+  // The first release used shared passwords. Such a tier may have prepared the server and then been lost.
   const renewed = await openSession(settings, { ...target, fileVersion: SHARED_ACCOUNTS });
   if (!renewed.ok) return adopted;
   renewed.value.close();
@@ -178,7 +184,7 @@ async function adoptAsOwner(context: ActionContext): Promise<Step<null>> {
     if (!users.ok) return users;
     const foreign = foreignUsers(users.value);
     if (foreign !== null) return foreign;
-    // Preflight has tried the file. Another try could declare an included user a second time.
+    // Preflight has already tested the file. A second rewrite could declare an included user twice.
     const writable = savesUsers(context.target) ? taken(null) : await proveWritable(context, owner.value);
     if (!writable.ok) return writable;
     const created = await createKeeper(owner.value, context.settings, context.target);
@@ -208,7 +214,9 @@ export async function makeFileSafe(context: ActionContext, session: ControlConne
   return written.ok ? verifyPrepared(context) : written;
 }
 
-/** Reads back by commands what the file was written from. */
+/**
+ * Verifies the preparation. Redis cannot show its file, so this reads the in-memory state that was written.
+ */
 async function verifyPrepared(context: ActionContext): Promise<Step<null>> {
   const session = await context.session();
   if (!session.ok) return session;

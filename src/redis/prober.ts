@@ -1,11 +1,11 @@
 /**
- * Watches servers with one connection each, which gets one question an interval and never two at once. The end of a
- * connection is reported at once and a new one is tried, because a dead process shows itself that way long before a
- * timeout. The rest of its group is then asked a few times as well: its slaves see their own connections end just as
- * fast, and their word counts for whether a master is dead.
+ * Probes servers over one connection each: one `INFO` per interval, and never two at once. A closed
+ * connection is reported and reopened at once, because it reveals a dead process long before a timeout would.
+ * The other servers of the group are then probed a few extra times: slaves lose their link just as fast, and
+ * their reports count as evidence that the master is dead.
  *
- * Invariant: every question becomes exactly one observation: answered, answered with an error, refused, or silent. An
- * overdue question may be preceded by an observation of the server's host.
+ * Invariant: every probe yields exactly one observation: answered, answered with an error, refused, or
+ * silent. An overdue probe may first yield an observation of the server's host (`host-check.ts`).
  */
 
 import type { ConnectionOptions } from 'node:tls';
@@ -31,7 +31,7 @@ import { nameProbe } from './tier-mark.ts';
 export type ProberSettings = {
   readonly steeringSecret: string;
   readonly tls: ConnectionOptions | null;
-  /** Used for watched groups, and where {@link ownerLogin} allows it. */
+  /** The operator's login. It is used for watch-only groups, and where {@link ownerLogin} allows it. */
   readonly owner: Credentials;
   readonly probeIntervalMs: number;
   readonly probeTimeoutMs: number;
@@ -50,26 +50,32 @@ type ProberPorts = {
   readonly clock: ClockPort;
   readonly timers: TimerPort;
   readonly openConnection: OpenConnection;
-  /** A watcher has opened a new connection. What ended its former one, a firewall say, may have hit others too. */
+  /**
+   * Called when a probe has reconnected. The cause, a firewall for example, may also have broken this node's
+   * other connections to the server.
+   */
   readonly onReconnected?: (address: string) => void;
 };
 type Login = NonNullable<Credentials>;
 type Asked = { readonly outcome: ProbeOutcome; readonly configFile?: string | undefined };
 type Probed = Asked & { readonly connection: Connection | null };
 type Watcher = {
-  /** Its accounts change while the connection stays. */
+  /** Mutable, because the target's accounts can change while the connection stays open. */
   readonly current: { target: WatchTarget; configFile: string | null };
   readonly group: GroupKey;
   readonly replica: ReplicaId;
-  /** Asks out of turn, unless the last answer already said that the server has lost its master. */
+  /** Probes ahead of schedule, unless the last answer already showed that the server has lost its master. */
   look(): void;
   stop(): void;
 };
 
-/** When the rest of a group is asked after a connection died. Slaves may notice a moment later than this node. */
+/**
+ * Delays of the extra probes of a group after a connection to one of its servers closed. Slaves may notice a
+ * dead master slightly later than this node.
+ */
 const LOOKS_AFTER_MS = [1, 10, 30, 70] as const;
 
-/** Longer than any question takes, so that it is a question which finds a server silent. */
+/** Longer than any probe timeout, so that a silent server is detected by a probe and not by this command. */
 const NAMING_TIMEOUT_MS = 30_000;
 
 function outcomeOf(failure: CallFailure, elapsedMs: number): ProbeOutcome {
@@ -97,7 +103,7 @@ async function ask(connection: Connection, timeoutMs: number, clock: ClockPort):
   const configFile = fields.get('config_file');
   const diskFailure = failedFile(fields);
   if (diskFailure === null) return { outcome: { kind: 'answered', answerMs, report }, configFile };
-  // A server refuses PING exactly when it refuses writes for its disk.
+  // Redis answers PING with MISCONF exactly when a disk error makes it refuse writes.
   const ping = await connection.call(['PING'], timeoutMs);
   const bothMs = clock.now().monotonicMs - askedMs;
   if (!ping.ok && ping.kind !== 'answeredError') return { outcome: outcomeOf(ping, bothMs) };
@@ -117,7 +123,8 @@ function movingToProbeUser(connection: Connection, { username, password }: Login
     ...connection,
     call: (command, timeoutMs) => {
       if (login === 'due' && unanswered === 0) {
-        // The question has the shorter timeout, so its own end is what is observed of a silent server.
+        // The probe has the shorter timeout, so a silent server shows as a probe timeout, not as a closed
+        // connection.
         void connection.call(['AUTH', username, password], 2 * timeoutMs).then(({ ok }) => {
           if (ok) login = 'done';
         });
@@ -134,14 +141,17 @@ function movingToProbeUser(connection: Connection, { username, password }: Login
 const needsOwnLogin = ({ accounts }: ControlTarget): boolean =>
   accounts?.tier !== undefined && accounts.tier.claim !== 'adoption';
 
-/** A server of the group answers a login with no other error than that it is full. Other programs and old servers do. */
+/**
+ * A managed server answers a login with no error other than a wrong password or `maxclients`. Any other error
+ * comes from another program or an old Redis.
+ */
 const isStrangeLoginError = (error: string): boolean =>
   error.includes('ERR unknown command') ||
   (error.startsWith('AUTH') && !error.includes('max number of clients'));
 
 /**
- * The logins to try, in order. A server may refuse them all just to hear them. So none of them
- * opens another server, unless the committed state allows it.
+ * The logins to try, in order. An impostor could refuse each one just to collect them all. So none of them is
+ * valid on another server, unless the committed state allows such a login.
  */
 function loginsFor(
   settings: ProberSettings,
@@ -168,8 +178,9 @@ function loginsFor(
 }
 
 /**
- * A group that is only watched has no probe user, and an attempt would appear in the server's log of refused logins. A
- * managed server that takes no login counts as refusing: a stranger at a dead master's address must not keep it alive.
+ * A watch-only group has no probe user, and trying it would fill the server's ACL LOG. A managed server that
+ * accepts none of the logins counts as refusing connections: an unknown server at a dead master's address
+ * must not make that master look alive.
  */
 async function probeOnNewConnection(
   ports: ProberPorts,
@@ -208,7 +219,10 @@ async function probeOnNewConnection(
 
 const namedConnections = new WeakSet<Connection>();
 
-/** The name goes out before the first question, so that a tier never mistakes its own probe for that of another. */
+/**
+ * Names the connection before its first probe, so that a tier never mistakes its own probe for another
+ * tier's.
+ */
 function nameAfterTier(connection: Connection, { accounts }: ControlTarget): void {
   if (accounts?.tier === undefined || namedConnections.has(connection)) return;
   namedConnections.add(connection);
@@ -274,10 +288,10 @@ function watchServer(
   };
 
   const probeEstablished = async (established: Connection): Promise<void> => {
-    // The connection may be older than the feature level that brings its name.
+    // The connection may have been opened before the feature level that introduced connection names.
     if (!target.watchOnly) nameAfterTier(established, current.target);
     const { outcome } = await ask(established, settings.probeTimeoutMs, ports.clock);
-    // The end of the connection is observed once, where it is noticed.
+    // A closed connection is reported by `lost`, and must not be reported twice.
     if (stopped || outcome.kind === 'disconnected') return;
     if (!established.isOpen() && connection === established) connection = null;
     seen(false, outcome);

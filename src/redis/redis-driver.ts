@@ -1,6 +1,6 @@
 /**
- * Watches and controls Redis servers without an agent beside them. One queue for each server keeps actions in order.
- * The newest known term ends the actions of all older ones, also those that are under way.
+ * Watches and controls Redis servers without an agent beside them. One queue for each server keeps actions in
+ * order. Once a newer Raft term is known, the actions of all older terms stop, including running ones.
  */
 
 import type { ConnectionOptions } from 'node:tls';
@@ -42,14 +42,19 @@ import { openSession, type SessionTarget, type ControlConnection } from './contr
 import { withChangedLogins } from './users/changed-logins.ts';
 
 export type RedisDriverOptions = {
-  /** From a file. The passwords of all users that pollux creates follow from it. */
+  /**
+   * The shared secret, read from a file. The passwords of all users that pollux creates are derived from it.
+   */
   readonly steeringSecret: string;
   /** Used only to inspect and adopt servers that are not prepared. Without it `default` is used. */
   readonly admin: { readonly username: string; readonly password: string } | null;
   /** Password of `default` and of the producers' users; null if applications need none. */
   readonly applicationPassword: string | null;
   readonly tls: ConnectionOptions | null;
-  /** The operator's login may go to a declared address unasked, also without TLS. */
+  /**
+   * Allows sending the operator's login to any declared address, without an operator's request and without
+   * TLS.
+   */
   readonly trustAddresses?: boolean;
   readonly probeIntervalMs?: number;
   readonly probeTimeoutMs?: number;
@@ -70,7 +75,7 @@ export type RedisDriverPorts = {
   /** Real connections by default. */
   readonly openConnection?: OpenConnection;
   readonly readStream?: ReadStream;
-  /** Where tails of old masters are kept. By default they are discarded. */
+  /** Stores the unreplicated writes (tails) of old masters. By default they are discarded. */
   readonly tails?: TailPort;
 };
 
@@ -131,7 +136,9 @@ function perform(context: ActionContext, action: ControlAction, prober: Prober):
 
 const isPreflight = (action: ControlAction): boolean => action.kind === 'inspect' && action.readGrant !== true;
 
-/** Performs an action together with what it has to do about the server's address and the mark in its data. */
+/**
+ * Performs an action, plus the check of the server's address and the update of the data mark that go with it.
+ */
 async function performWithIdentity(
   context: ActionContext,
   action: ControlAction,
@@ -141,7 +148,7 @@ async function performWithIdentity(
   if (isPreflight(action)) return vetAddress(context, await act());
   if (action.kind === 'release') await unmarkData(context);
   const outcome = await (action.kind === 'check' ? checkWithAddress(context, act) : act());
-  // After a grant that awaits a joiner, the session answers nothing until that one is attached.
+  // After a grant that awaits a joining slave, the connection is blocked in WAIT until that slave attaches.
   const isOnMaster =
     (action.kind === 'grant' && action.producer !== null && action.awaitsJoiner !== true) ||
     (action.kind === 'check' && action.master !== null);
@@ -149,7 +156,7 @@ async function performWithIdentity(
   return outcome;
 }
 
-/** A visitor's session is opened when it is first needed, and ends with its action. */
+/** Runs an action as the visitor user. The connection is opened on first use and closed with the action. */
 async function performAsVisitor(
   context: ActionContext,
   action: ControlAction,
@@ -166,7 +173,10 @@ async function performAsVisitor(
   return outcome;
 }
 
-/** Open control connections, one for each server. A session of another term, path, replica or version is never reused. */
+/**
+ * Caches one open control connection per server. It is reused only for the same term, path, replica, accounts
+ * version and tier.
+ */
 function createSessionHolder(settings: DriverSettings, timers: TimerPort) {
   const held = new Map<string, HeldSession>();
   const drop = (key: string): void => {
@@ -179,7 +189,7 @@ function createSessionHolder(settings: DriverSettings, timers: TimerPort) {
   const startIdling = (key: string): (() => void) => timers.after(REDIS_LIMITS.handIdleMs, () => drop(key));
   return {
     close: () => [...held.keys()].forEach(drop),
-    /** A session that does not answer closes itself, so that the next action does not wait for it. */
+    /** A connection that does not answer the PING closes itself, so the next action does not wait for it. */
     test: (address: string): void => void held.get(address)?.session.ask(['PING']),
     take: async (target: SessionTarget) => {
       const key = target.address;
@@ -252,11 +262,11 @@ function logOutcome(
 ): void {
   const { group, replica, address } = request.target;
   const fields = { group, replica, address, action: request.action.kind, term: request.term, tookMs };
-  // A stranger is asked again and again for as long as it stays. Its alert is logged once.
+  // An unknown server is identified repeatedly for as long as it holds the address. Only its alert is logged.
   if (request.action.kind === 'identify') return;
   if (outcome.kind === 'failed')
-    logger.warn({ ...fields, reason: outcome.reason, detail: outcome.detail }, 'control failed');
-  else logger.info(fields, 'steered');
+    logger.warn({ ...fields, reason: outcome.reason, detail: outcome.detail }, 'control action failed');
+  else logger.info(fields, 'control action done');
 }
 
 /** Runs the actions on one server in their order. */
@@ -278,7 +288,7 @@ function queuedByServer(run: (request: ControlRequest) => Promise<ControlOutcome
       lane.waiting -= 1;
       if (lane.waiting === 0) lanes.delete(key);
     };
-    // An action's failure goes to its caller, and not to the actions behind it.
+    // A failed action rejects for its own caller only. The actions queued after it still run.
     lane.tail = outcome.then(leave, leave);
     return outcome;
   };
@@ -313,7 +323,7 @@ export function createRedisDriver(options: RedisDriverOptions, ports: RedisDrive
     };
     if (!target.isCurrent()) {
       return failed(
-        stop('superseded', 'superseded', `term ${newestTerm} controls, this is of term ${request.term}`),
+        stop('superseded', 'superseded', `term ${newestTerm} has superseded this action's term ${request.term}`),
       );
     }
     const replica: ReplicaId = request.target.replica;

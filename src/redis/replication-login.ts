@@ -1,6 +1,6 @@
 /**
- * The login with which a released slave follows its master. The one that it was found with may be of no use: a former
- * master had none, and passwords change.
+ * The login with which a released slave follows its master. Its login from before adoption may not work any
+ * more: a former master had none, and passwords change.
  */
 import { z } from 'zod';
 import { type GroupKey, replicaId } from '../core/primitives/identifiers.ts';
@@ -14,10 +14,13 @@ export type ReplicationLogin = Readonly<z.infer<typeof loginSchema>>;
 
 export const NO_LOGIN: ReplicationLogin = { user: '', password: '' };
 
-/** Stays on the servers if no known login works. Its name is not reserved, so they can be adopted again. */
+/**
+ * A user that a release leaves on the servers if no known login works. Its name is not reserved, so the
+ * servers can be adopted again.
+ */
 export const FALLBACK_USER = 'released-replica';
 
-/** It names no group, because a record follows its server into another group. */
+/** The purpose names no group, because a sealed login moves with its server into another group. */
 const PURPOSE = 'replication login';
 
 export const sealLogin = (steeringSecret: string, login: ReplicationLogin): string =>

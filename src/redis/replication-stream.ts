@@ -1,6 +1,7 @@
 /**
- * Reads a piece of a server's replication stream from its backlog, as a replica would ask for it. It never confirms
- * anything, so it satisfies no WAIT. It never takes a snapshot, and closes if a server offers nothing else.
+ * Reads a piece of a server's replication stream from its backlog, as a replica would ask for it. It sends no
+ * acknowledgements, so it never counts towards WAIT. If the server offers only a full resync, it closes the
+ * connection.
  */
 
 import type { ConnectionOptions } from 'node:tls';
@@ -24,12 +25,12 @@ export type StreamRequest = {
   readonly timers: TimerPort;
 };
 
-/** What arrived in time. It may be shorter than what was asked for. */
+/** Returns the bytes that arrived in time, which may be fewer than requested. */
 export type ReadStream = (request: StreamRequest) => Promise<Answer<Buffer>>;
 
 /**
- * Collects what the server sends: lines that answer the questions, then the stream. `ready`: the last question may be
- * sent.
+ * Collects what the server sends: one line each for AUTH, REPLCONF and PSYNC, then the stream. `ready` is
+ * called when PSYNC may be sent.
  */
 class Reader {
   readonly #request: StreamRequest;
@@ -47,7 +48,7 @@ class Reader {
     this.#finish = finish;
   }
 
-  /** The bytes, if the stream had begun, otherwise why it had not. */
+  /** Finishes with the bytes read so far, or with `why` if the stream had not begun. */
   end(why: CallFailure): void {
     if (this.#awaited.length > 0) this.#finish(why);
     else this.#finish({ ok: true, value: Buffer.concat(this.#chunks) });

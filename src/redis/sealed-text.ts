@@ -27,8 +27,8 @@ function applyKeyStream(steeringSecret: string, purpose: string, tag: Buffer, by
 }
 
 /**
- * Returns ASCII that JSON does not escape, a third longer than the text plus 25 characters. `purpose` says what the
- * text is and whose, such as a group's name. The text opens for no other purpose.
+ * Returns ASCII that JSON does not escape, a third longer than the text plus 25 characters. `purpose` says
+ * what the text is and whose, such as a group's name. Decryption with any other purpose fails.
  */
 export function sealText(steeringSecret: string, purpose: string, text: string): string {
   const plain = Buffer.from(text);

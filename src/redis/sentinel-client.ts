@@ -1,6 +1,7 @@
 /**
- * Asks real Sentinels what they watch, and tells them to stop. Each request has a connection of its own. Answers are
- * bounded before they are used, because they may not come from a Sentinel.
+ * A client of real Sentinels (6.2 or newer), for adoption: it lists their masters and removes them. Each
+ * request has a connection of its own. Answers are bounded before they are used, because they may not come
+ * from a Sentinel.
  */
 import type { ConnectionOptions } from 'node:tls';
 import { z } from 'zod';
@@ -42,7 +43,7 @@ export const slavesOf = (
 ): Promise<Result<readonly string[]>> =>
   ask(open, account, master, ['INFO', 'replication'], (text) => slavesIn(master, text));
 
-/** Sentinels begin the names of their connections with this. */
+/** The ids of the Sentinels connected to a server. A Sentinel names its connections `sentinel-<id>-…`. */
 const watchersOf = (
   open: OpenConnection,
   account: Account,
@@ -79,7 +80,7 @@ async function ask<Value>(
   }
 }
 
-/** The end of a sentence. */
+/** Ends `detail` with exactly one full stop. */
 const withDot = (detail: string): string => `${detail.trim().replace(/\.+$/, '')}.`;
 
 function undeclaredRefusal(master: string, { kind, detail }: CallFailure) {
@@ -107,7 +108,7 @@ function slavesIn(master: string, text: string): Result<readonly string[]> {
     );
     const address = addressIn(parts.get('ip'), parts.get('port'));
     if (address === null || slaves.length >= LIMITS.slavesPerMaster)
-      return refused('brokerRefused', `${master} names its slaves as no master does.`);
+      return refused('brokerRefused', `${master} returned an invalid list of slaves.`);
     slaves.push(address);
   }
   // Valkey lists a slave twice while it fetches a snapshot on a second channel.
@@ -128,7 +129,7 @@ type SentinelClientPorts = {
   readonly openConnection?: OpenConnection;
 };
 
-/** Removes characters that a terminal would take for commands. */
+/** Rejects control characters, which a terminal would interpret. */
 const word = z
   .string()
   .max(LIMITS.opaqueCharacters)
@@ -145,11 +146,14 @@ const recordSchema = z
 type Fields = z.output<typeof recordSchema>;
 
 const recordsSchema = (most: number) => z.array(recordSchema).max(most);
-/** A record begins with the name. Any name is listed, so that one which cannot be adopted hides no other. */
+/**
+ * A record begins with the master's name. Any name is accepted, so that one invalid name does not hide the
+ * rest.
+ */
 const masterNameSchema = z
   .tuple([z.literal('name'), z.string()], z.unknown())
   .transform(([, name]) => name.slice(0, LIMITS.opaqueCharacters));
-/** Further ones are not read. */
+/** Masters beyond the limit are counted in `leftOff`, but not parsed. */
 const mastersSchema = z
   .array(z.unknown())
   .transform((all) => ({ first: all.slice(0, LIMITS.mastersPerSentinel), leftOff: all.length }))
@@ -179,7 +183,7 @@ function otherIn(fields: Fields): SentinelSeen | null {
   return address === null || !id.success ? null : { address, id: id.data };
 }
 
-/** Null as soon as one of them is invalid. */
+/** Reads all records; null if any of them is invalid. */
 function allOf<Value>(records: readonly Fields[], read: (fields: Fields) => Value | null): Value[] | null {
   const values = records.flatMap((fields) => read(fields) ?? []);
   return values.length === records.length ? values : null;
@@ -196,7 +200,7 @@ function refusalOf(sentinel: string, master: string | null, failure: CallFailure
   if (/NOAUTH|WRONGPASS|invalid password/.test(detail)) {
     return refused(
       'brokerRefused',
-      `Sentinel ${sentinel} asks for another password: give it to the nodes, redis.sentinels in their configuration.`,
+      `Sentinel ${sentinel} asks for another password. Set it as redis.sentinels in the configuration of every node.`,
     );
   }
   if (/NOPERM/.test(detail))
@@ -207,13 +211,13 @@ function refusalOf(sentinel: string, master: string | null, failure: CallFailure
   if (/unknown command/i.test(detail))
     return refused(
       'brokerRefused',
-      `${sentinel} is no Sentinel: it knows no such command. A data server does not.`,
+      `${sentinel} is no Sentinel: it does not know the SENTINEL command. It may be a data server.`,
     );
   return refused('brokerRefused', `Sentinel ${sentinel} answers: ${withDot(detail)}`);
 }
 
 const unreadable = (sentinel: string, command: string) =>
-  refused('brokerRefused', `${sentinel} answers ${command} as no Sentinel does.`);
+  refused('brokerRefused', `${sentinel} gave an answer to ${command} that a Sentinel would not give.`);
 
 export function createSentinelClient(
   options: SentinelClientOptions,

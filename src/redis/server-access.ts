@@ -1,6 +1,7 @@
 /**
- * This node's access to the servers that it watches. Any node may have to control next, just when a server takes no new
- * connection. So every node keeps one standing beside that of its probes, and reports what keeps it from connecting.
+ * This node's connections to the servers that it watches. Any node may become the leader just when a server
+ * accepts no new connections. So every node keeps a standing connection to each server, in addition to that
+ * of its probes, and reports the obstacles that keep it from connecting.
  */
 import type { ConnectionOptions } from 'node:tls';
 import type { WatchTarget } from '../core/context/effects.ts';
@@ -39,10 +40,13 @@ const SERVER_FULL: Obstacle = {
     'the server turns new connections away, as it does at maxclients. Move clients away from it, or raise maxclients and its limit of open files',
 };
 
-/** A server that rejects a certificate resets the connection, which may overtake its reason. The last reason holds so long. */
+/**
+ * A server that rejects a certificate resets the connection, and the reset may arrive before the TLS alert.
+ * Resets within this time of a certificate error are attributed to that error.
+ */
 const REASON_HOLDS_MS = 2_000;
 
-/** Only then does the server certainly know the probe user. */
+/** Only a server whose adoption is complete is certain to have the probe user. */
 const isManaged = ({ watchOnly, accounts }: WatchTarget): boolean =>
   !watchOnly && accounts?.tier !== undefined && accounts.tier.claim !== 'adoption';
 
@@ -79,7 +83,7 @@ export class ServerAccess {
       if (this.#byAddress.get(server.target.address) !== server) giveUpPlace(server);
   }
 
-  /** Always a new connection. */
+  /** Opens a new connection, and records why that failed. */
   readonly openNew: OpenConnection = async (settings) => {
     const opened = await this.#ports.openConnection(settings);
     const server = this.#byAddress.get(settings.address);
@@ -93,7 +97,9 @@ export class ServerAccess {
     return opened;
   };
 
-  /** The standing connection; or a new one, which stands from then on. */
+  /**
+   * Lends out the standing connection. If it is not free, opens a new one, which becomes the standing one.
+   */
   readonly openForSession: OpenConnection = async (settings) => {
     const { address, credentials, timeoutMs } = settings;
     const server = this.#byAddress.get(address);
@@ -111,7 +117,10 @@ export class ServerAccess {
     return opened.ok ? taken(lend(this.#keep(server, opened.value))) : opened;
   };
 
-  /** A probe gives its connection up after a silence. If a client has taken its place, it asks over the standing one. */
+  /**
+   * A probe closes its connection after a timeout. If a client has since taken that slot on a full server,
+   * the probe uses the standing connection.
+   */
   readonly openForProbe: OpenConnection = async (settings) => {
     const opened = await this.openNew(settings);
     const standing = this.#byAddress.get(settings.address)?.standing;
@@ -127,14 +136,14 @@ export class ServerAccess {
           });
         }),
       transaction: async () => opened,
-      // So the probe goes on trying for a connection of its own.
+      // Reported as closed, so that the prober keeps trying to open a connection of its own.
       isOpen: () => false,
       onLost: () => undefined,
       close: () => undefined,
     });
   };
 
-  /** Looks after the standing connection, and adds to the observation what keeps this node from connecting. */
+  /** Maintains the standing connection, and adds to the observation any obstacle to connecting. */
   observed(observation: Observation): Observation {
     const server = this.#byReplica.get(replicaKey(observation.ref));
     if (server === undefined) return observation;
@@ -153,12 +162,12 @@ export class ServerAccess {
   }
 
   #tend(server: Server, incarnation: Incarnation): void {
-    // The address leads to another process now, while the former one may live on.
+    // Another process answers at the address now. The standing connection may still lead to the old one.
     if (server.incarnation !== null && server.incarnation !== incarnation) giveUpPlace(server);
     server.incarnation = incarnation;
     const nowMs = this.#nowMs();
     if (!this.#needsPlace(server)) {
-      // Nobody would try again, so the failure would be reported for ever.
+      // No further attempt will be made, so clear the failure, or it would be reported for ever.
       server.failed = null;
       return;
     }

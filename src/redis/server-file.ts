@@ -1,9 +1,10 @@
 /**
- * Has a server write its files. Nothing else in pollux sends `CONFIG REWRITE`.
+ * Makes a server rewrite its configuration and ACL files. Nothing else in pollux sends `CONFIG REWRITE`.
  *
- * That command puts every user in memory into the main file, and Redis does not start with a user that an included file
- * declares too. No command shows where a user is declared. So a user that may be included is deleted for the moment of
- * writing, and the file gets a saved copy under a reserved name. After a restart the copy restores a user that is missing.
+ * That command puts every user in memory into the main file, and Redis does not start with a user that an
+ * included file declares too. No command shows where a user is declared. So a user that may be included is
+ * deleted for the moment of writing, and the file gets a saved copy under a reserved name. After a restart
+ * the copy restores a user that is missing.
  */
 import { type IncludedUsers, includedUsersSchema } from '../core/state/groups/as-found.ts';
 import {
@@ -26,7 +27,7 @@ import { MANAGED_SETTINGS, setCommand } from './managed-settings.ts';
 import { type Step, stop, taken } from './outcome.ts';
 import { accountCommands, type ControlConnection, upstreamLogin, withWriter } from './control-connection.ts';
 
-/** The line that the writer leaves in the file opens nothing. */
+/** Disables the writer, so that the line which it leaves in the file allows no login. */
 export const DISABLE_WRITER: Command = ['ACL', 'SETUSER', WRITER_USER, 'off', 'resetpass'];
 
 export const deleteUsers = (names: readonly string[]): readonly Command[] =>
@@ -50,7 +51,10 @@ export async function readUsers(session: ControlConnection): Promise<Step<readon
   return lines.ok ? taken(lines.value.flatMap((line) => parseAccessEntry(line) ?? [])) : lines;
 }
 
-/** Replaces the saved copies by their users. Returns the users that existed already; null if there was no copy. */
+/**
+ * Restores users from their saved copies, and deletes the copies. Returns the users that existed already,
+ * which an included file must have declared; null if there was no copy.
+ */
 export async function restoreSavedUsers(session: ControlConnection): Promise<Step<IncludedUsers | null>> {
   const users = await readUsers(session);
   if (!users.ok) return users;
@@ -60,7 +64,8 @@ export async function restoreSavedUsers(session: ControlConnection): Promise<Ste
   const missing = copies
     .map(({ name, rules }) => ({ name: name.slice(SAVED_USER_PREFIX.length), rules }))
     .filter((user) => isNamedUser(user) && !included.includes(user.name));
-  // One transaction: a restored user beside a copy would count as included at the next try.
+  // One transaction, because after a partial restore the next try would take restored users for included
+  // ones.
   const restored = await session.transact([
     ...createUsers(missing),
     ...closeOtherAccounts(included),
@@ -70,9 +75,9 @@ export async function restoreSavedUsers(session: ControlConnection): Promise<Ste
 }
 
 export type FileWrite = {
-  /** For one transaction. They leave all users in memory as they were. */
+  /** To be run in one transaction. Afterwards the users in memory are the same as before. */
   readonly commands: readonly Command[];
-  /** The connections of these users end. */
+  /** Users that are deleted during the write, which closes their connections. */
   readonly leftOut: readonly AccessEntry[];
 };
 
@@ -92,7 +97,8 @@ export async function planFileWrite(
   if (accessFile !== '') return taken({ commands: [rewrite, ['ACL', 'SAVE']], leftOut: [] });
   const leftOut = users.value.filter((user) => isNamedUser(user) && isIncluded(user.name));
   if (leftOut.length === 0) return taken({ commands: [rewrite], leftOut });
-  // A transaction goes on after an error. So the server has to accept each user's rules before that user is deleted.
+  // Redis continues a transaction after an error. So test first that it accepts each user's rules, or a
+  // deleted user might not be recreated.
   const copies = leftOut.map(savedCopyOf);
   const tried = await session.transact([...createUsers(copies), ...deleteUsers(namesOf(copies))]);
   if (!tried.ok) return tried;
@@ -106,7 +112,7 @@ const WRITE_ADVICE: readonly (readonly [error: RegExp, advice: string])[] = [
   [/permission denied|not permitted/i, 'The user that runs Redis has to write the file and its directory'],
 ];
 
-/** Gives an error answer to a write its own code, and says what helps. */
+/** Maps the error of a file write to a specific code, and adds advice. */
 export function explainWrite(written: Step<unknown>): Step<null> {
   if (written.ok) return taken(null);
   const { code, detail } = written;
@@ -117,11 +123,12 @@ export function explainWrite(written: Step<unknown>): Step<null> {
 }
 
 /**
- * Writes the file of a managed server that is no master, so that it boots fenced. A slave of `followed` follows nobody
- * only within one transaction, so a partial resync is enough. Closes `session`: its user must not get into the file.
+ * Writes the file of a managed server that is not a master, so that it boots fenced. A slave of `followed` is
+ * detached only within one transaction, so it needs only a partial resync. Closes `session`, because the
+ * control user must not get into the file.
  *
- * Without `followed` the server has to be fenced already. The probe user shows that the file is safe. A failed write of
- * the `first` file therefore deletes it.
+ * Without `followed` the server has to be fenced already. The presence of the probe user means that the file
+ * is safe, so a failed write of the `first` file deletes that user.
  */
 export async function writeServerFile(
   { settings, target }: ActionContext,
@@ -161,7 +168,7 @@ export async function writeServerFile(
       ...createUsers(copies),
       ...write.value.commands,
       ...deleteUsers(namesOf(copies)),
-      // A deposed leader gives way only while it sees the name of a newer session.
+      // Recreate the control users, disabled: a deposed leader stops only if it sees a newer user's name.
       ...createUsers(sessions.map((name) => ({ name, rules: ['off'] }))),
       ...followAgain,
     ]);

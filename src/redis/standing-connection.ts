@@ -1,6 +1,7 @@
 /**
- * A connection that keeps this node's place at a server. It rests as the probe user, which can control nothing and which no
- * new term deletes. A session borrows it and logs in as it would on a new connection, so the order of terms holds.
+ * A connection that reserves a client slot for this node at a server. While idle it is logged in as the probe
+ * user, which can control nothing and which no new term deletes. A control connection borrows it and logs in
+ * as it would on a new connection, so the ordering of terms still applies.
  */
 import type { Command, Connection, Credentials, Reply } from './connections.ts';
 import { failure } from './connections.ts';
@@ -18,10 +19,10 @@ export class StandingConnection {
   #unanswered = 0;
   /** Settles when everything that was sent so far is answered. */
   #answered: Promise<unknown> = Promise.resolve();
-  /** The same for the last login. */
+  /** Settles when the last login is answered. */
   #loggedIn: Promise<unknown> = Promise.resolve();
   #pingDueMs = 0;
-  /** The open ping, and when the server first answered another connection since. */
+  /** The unanswered ping, and when the server first answered a probe after that ping was sent. */
   #ping: { overtakenMs: number | null } | null = null;
 
   constructor(connection: Connection, restingLogin: () => Login) {
@@ -37,12 +38,18 @@ export class StandingConnection {
     return this.isOpen() && !this.#isLent;
   }
 
-  /** A question that every user may ask. A busy server gets much time, because a timeout would give the place away. */
+  /**
+   * Sends a command that every user may run. The timeout is long, because a timeout closes the connection and
+   * loses the slot.
+   */
   ask(command: Command): Promise<Answer<Reply>> {
     return this.#call(command, REDIS_LIMITS.standingAnswerTimeoutMs);
   }
 
-  /** Call it when the server has answered a probe. A connection that stays silent beside such answers is dead. */
+  /**
+   * Call this when the server has answered a probe. If the server answers probes but not this connection's
+   * ping, the connection is dead and is closed.
+   */
   keepAlive(nowMs: number): void {
     if (this.#ping !== null) {
       this.#ping.overtakenMs ??= nowMs;
@@ -56,7 +63,9 @@ export class StandingConnection {
     }
   }
 
-  /** Closing the result gives the connection back, if it `isWanted` by then. */
+  /**
+   * Lends the connection. Closing the result returns it, or really closes it if `isWanted` is false by then.
+   */
   lend(isWanted: () => boolean): Connection {
     this.#isLent = true;
     let isOver = false;
@@ -78,7 +87,7 @@ export class StandingConnection {
     };
   }
 
-  /** A session that has borrowed the connection goes on. */
+  /** Leaves a borrowed connection open until its borrower closes it. */
   closeIfFree(): void {
     if (!this.#isLent) this.#connection.close();
   }
@@ -89,11 +98,14 @@ export class StandingConnection {
     if (!login.ok) this.closeIfFree();
   }
 
-  /** From Redis 7.2 on, a refused login gets no answer while other answers are pending. So a login travels alone. */
+  /**
+   * From Redis 7.2 on, a refused login gets no answer while other answers are pending. So AUTH is never
+   * pipelined with other commands.
+   */
   #call(command: Command, timeoutMs: number): Promise<Answer<Reply>> {
     const send = () => this.#connection.call(command, timeoutMs);
     if (command[0] !== 'AUTH') return this.#after(this.#loggedIn, send);
-    // The ping holds earlier questions to the login's time limit.
+    // The login waits for the pending commands. This PING bounds that wait by the login's timeout.
     if (this.#unanswered > 0) void this.#call(['PING'], timeoutMs);
     const login = this.#after(this.#answered, send);
     this.#loggedIn = login;

@@ -2,7 +2,7 @@
 import { readFile } from 'node:fs/promises';
 import type { Socket } from 'node:net';
 
-/** Connections that ask at the same time share one reading of their table. */
+/** Concurrent callers share one read of the kernel's table. */
 const readings = new Map<string, Promise<string>>();
 
 function readTable(path: string): Promise<string> {
@@ -17,7 +17,7 @@ function readTable(path: string): Promise<string> {
 
 const hexPort = (port: number): string => port.toString(16).toUpperCase().padStart(4, '0');
 
-/** False also where the system does not tell. */
+/** Also false where the system does not provide the table. */
 export async function isDelivered({ localPort, remotePort, remoteFamily }: Socket): Promise<boolean> {
   if (localPort === undefined || remotePort === undefined) return false;
   const table = await readTable(`/proc/self/net/${remoteFamily === 'IPv6' ? 'tcp6' : 'tcp'}`);

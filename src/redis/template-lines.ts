@@ -1,4 +1,7 @@
-/** Lines for a redis.conf that a tool writes. With them a server boots fenced, and knows pollux without any other login. */
+/**
+ * Lines for a redis.conf that configuration management generates. With them a server boots fenced, and pollux
+ * can log in without any other account.
+ */
 import type { ReplicaRef } from '../core/detection/evidence.ts';
 import { BLACKHOLE } from '../core/promotion/control.ts';
 import { OWN_ACCOUNTS } from '../core/state/groups/accounts.ts';
@@ -18,7 +21,7 @@ export type TemplateLines = {
   readonly settings: readonly string[];
   /** With hashes, never passwords. */
   readonly users: readonly string[];
-  /** The end of the operator's own line for `default`. */
+  /** Rules to append to the operator's own `user default` line. */
   readonly defaultRules: string;
 };
 

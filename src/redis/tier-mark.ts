@@ -1,12 +1,13 @@
 /**
- * Tells tiers apart that have the same steering secret, as after a copied configuration. A server carries the mark of the
- * tier that controls it: a disabled user. A tier's probes carry the same name, which shows whether that tier still lives.
+ * Tells tiers apart that have the same steering secret, as after a copied configuration. A server carries the
+ * mark of the tier that controls it: a disabled user. A tier names its probe connections after that mark,
+ * which shows whether the tier is still running.
  */
 import { PROBE_USER, TIER_MARK_PREFIX } from './access-rules.ts';
 import type { Command } from './connections.ts';
 import { type Stop, stop } from './outcome.ts';
 
-/** A machine that is gone leaves its connections open. A probe that has asked nothing for longer counts as gone. */
+/** A dead machine leaves its connections open, so a probe connection that is idle for longer is ignored. */
 const PROBE_IDLE_SECONDS = 10;
 const ADDRESSES_SHOWN = 3;
 const TIER_ID_CHARACTERS = 64;
@@ -22,7 +23,10 @@ export const tierOfMark = (mark: string): string =>
 /** Every user may send `HELLO`, so the probe user needs no further right. */
 export const nameProbe = (tierId: string): Command => ['HELLO', '2', 'SETNAME', tierMark(tierId)];
 
-/** A refusal if the answer to `CLIENT LIST` shows probes of another tier. Those of older releases have no name. */
+/**
+ * A refusal if the answer to `CLIENT LIST` shows probes of another tier. Probes of older releases have no
+ * name, and count as another tier's.
+ */
 export function refuseLivingTier(clientList: string, tierId: string): Stop | null {
   const addresses = clientList.split('\n').flatMap((line) => {
     if (!line.includes(` user=${PROBE_USER} `)) return [];

@@ -19,7 +19,8 @@ async function restore(context: ActionContext, report: ServerReport): Promise<Co
   const isFenced = report.follows?.address === blackholeAddress(settings.blackhole);
   const hasNoIncludes = includedUsers !== 'all' && includedUsers.length === 0;
   if (isFenced && hasNoIncludes && (target.usersIn === 'unknown' || target.usersIn === 'main-file')) {
-    // From now on the users boot under their own names. If this fails, the file keeps the copies, which is safe.
+    // No included file declares users, so write them under their own names. If this fails, the file keeps the
+    // saved copies, which is safe.
     await writeServerFile({ ...context, target: { ...target, usersIn: 'main-file' } }, session.value, {});
   }
   return { kind: 'done', report, includedUsers };
@@ -45,8 +46,9 @@ async function readBoot({ settings }: ActionContext, session: ControlConnection)
 }
 
 /**
- * Every restarted server is revoked before it is attached or promoted, so its users are restored here at the latest.
- * The questions travel with the first command of `revoke`, and cost a failover no round trip.
+ * Every restarted server is revoked before it is attached or promoted, so its users are restored here at the
+ * latest. The extra reads are pipelined with the first command of `revoke`, and add no round trip to a
+ * failover.
  */
 export async function withUsersRestored(
   context: ActionContext,

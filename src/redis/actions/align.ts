@@ -25,7 +25,7 @@ import { carryUsers, readAccessList, serverUsers } from '../users/server-users.t
 import { type ActionContext, expectIncarnation } from './context.ts';
 
 const PROFILE_NAMES = [...COMPARED_NAMES, ...OTHER_SETTINGS.obeyed, 'replica-ignore-maxmemory'];
-/** These come with a release, so the comparison of versions covers them. */
+/** These modules are part of the server's release, so comparing versions covers them. */
 const BUILT_IN_MODULES = ['lua', 'vectorset'];
 
 const countField = (fields: InfoFields, name: string): number =>
@@ -36,7 +36,7 @@ const dataBytesOf = (fields: InfoFields): number =>
   countField(fields, 'mem_not_counted_for_evict') -
   countField(fields, 'mem_clients_normal');
 
-/** Only the names that were asked for, and no longer than other nodes accept. */
+/** Keeps only the requested names, and only values short enough for a peer message. */
 async function readValues(session: ControlConnection, names: readonly string[]): Promise<Step<SettingValues>> {
   const found = await readSettings(session, names);
   if (!found.ok) return found;
@@ -53,7 +53,7 @@ const modulesIn = (info: string): ServerProfile['modules'] =>
     .filter(({ name }) => !BUILT_IN_MODULES.includes(name))
     .slice(0, LIMITS.modulesPerServer);
 
-/** `further`: settings to read beside those that are compared. */
+/** `further` names settings to read in addition to the compared ones. */
 export async function readProfile(
   context: ActionContext,
   session: ControlConnection,
@@ -97,13 +97,16 @@ export async function applyCarry(
   return set.ok ? carryUsers(context, session, carry.users ?? []) : set;
 }
 
-/** One command each, so that a value which this release refuses keeps no other out. A later look names the difference. */
+/**
+ * One command per setting, so that a value which this Redis version refuses does not block the others. A
+ * later check reports the remaining difference.
+ */
 export async function setEach(session: ControlConnection, missed: SettingValues): Promise<Step<unknown>> {
   const answers = await Promise.all(Object.entries(missed).map((pair) => session.ask(setCommand([pair]))));
   return answers.find((answer) => !answer.ok && answer.reason !== 'refused') ?? taken(null);
 }
 
-/** The profile for the ten-second look, after the server has got the aligned settings that it had missed. */
+/** Applies the aligned settings that the server has missed, then reads its profile for the periodic check. */
 export async function lookAtProfile(
   context: ActionContext,
   session: ControlConnection,
@@ -127,12 +130,16 @@ export async function align(
   return profile.ok ? { kind: 'profiled', profile: profile.value } : failed(profile);
 }
 
-/** A slave of a full cache holds about its limit. One that holds more than this shows that its master had a higher one. */
+/**
+ * A slave of a full cache holds about as much as its `maxmemory`. If it holds more than this margin allows,
+ * its master must have had a higher limit.
+ */
 const OVER_LIMIT = { factor: 1.25, slackBytes: 1024 * 1024 } as const;
 
 /**
- * The settings that a candidate has to get before it is promoted, because a master evicts at once. Its memory limit is never
- * below the last master's. That one may have been raised since the last look, so the data in memory is a second bound.
+ * The settings that a candidate needs before it is promoted, because a master starts evicting at once. Its
+ * memory limit must not be below the old master's. That limit may have been raised since the last check, so
+ * the amount of data in memory serves as a second lower bound.
  */
 export async function settingsForPromotion(
   session: ControlConnection,

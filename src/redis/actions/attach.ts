@@ -1,6 +1,6 @@
 /**
- * Lets a replica follow a master as its own user there. The action is done when the server accepted the order. Probes
- * show whether the link comes up, which may take a full resync.
+ * Makes a replica follow a master, logging in there as its own replication user. The action is done when the
+ * server has accepted `REPLICAOF`. Probes show whether the link comes up, which may take a full resync.
  */
 
 import type { ControlAction, ControlOutcome, TimeFence } from '../../core/promotion/control.ts';
@@ -29,7 +29,8 @@ export async function attach(context: ActionContext, action: Attach): Promise<Co
   const session = opened.value;
   const before = await expectIncarnation(session, action.expectedIncarnation);
   if (!before.ok) return failed(before);
-  // A master's tail may be the only copy of acknowledged writes. So it is revoked and read before it follows anybody.
+  // A master may hold the only copy of acknowledged writes. So it must be revoked, and its offset read,
+  // before it follows another server.
   if (before.value.role === 'master')
     return failed(stop('mismatch', 'isMaster', 'it is a master and not revoked'));
   const renewed = await renewUsersIfBehind(context, session, action.expectedIncarnation);
@@ -70,22 +71,24 @@ export async function grant(context: ActionContext, action: Grant): Promise<Cont
   ]);
   if (laterFence !== null) raiseFenceAfterJoin(session, laterFence);
   const [changed, granted, report] = await answers;
-  // Nobody was let in, so the fence must not rise. Waiting commands end with their connection.
+  // The joining slave got no user, so the fence must not be raised. Closing the connection cancels the queued
+  // commands.
   if (!changed.ok && laterFence !== null) session.close();
   if (!changed.ok) return failed(changed);
   if (!granted.ok) return failed(granted);
-  // The server closes the links of deleted users only after it has answered what was sent together.
+  // Redis closes the links of deleted users only after answering the whole pipeline, so read again.
   const after =
     report.ok && report.value.connectedSlaves > action.members.length ? await session.report() : report;
   return after.ok ? done(after.value) : failed(after);
 }
 
-/** A joiner that has caught up attaches within this time. */
+/** A joining slave that has caught up attaches within this time. */
 const JOINS_WITHIN_MS = 300;
 
 /**
- * Both commands wait on the master, so it raises its fence even if it is cut off now. Later actions queue behind them.
- * Nobody awaits the answers, because the joiner is attached only after this action. The next grant confirms the fence.
+ * Queues WAIT and the new fence on the master, so the master raises its fence even if it is cut off now.
+ * Later actions queue behind the two commands. Their answers are not awaited, because the joining slave is
+ * attached only after this action returns. The next grant confirms the fence.
  */
 function raiseFenceAfterJoin(session: ControlConnection, fence: TimeFence): void {
   void session.ask(['WAIT', String(fence.minimumSlaves), String(JOINS_WITHIN_MS)]);

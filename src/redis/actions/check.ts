@@ -1,9 +1,10 @@
 /**
- * Checks whether a server of a running group still has what the group's promise needs: settings, users, replicas and
- * Sentinels. What is in memory and safe to repair is repaired at once; the rest is reported.
+ * The periodic check that a server of a running group is still configured as safe failover requires:
+ * settings, users, replicas and Sentinels. What is in memory and safe to repair is repaired at once; the rest
+ * is reported.
  *
- * It grants nothing that the leader did not name. Inbound users and producers are those of the action, which the
- * leader takes from the master's last confirmation.
+ * It grants nothing that the leader did not name. The replication and producer users are those of the action,
+ * which the leader takes from the master's last confirmation.
  */
 
 import { LIMITS } from '../../core/primitives/limits.ts';
@@ -53,12 +54,12 @@ async function readCounters(
 }
 
 type Check = Extract<ControlAction, { kind: 'check' }>;
-/** What is wrong, and the commands that repair it. There are none if no command in memory can. */
+/** A deviation, and the commands that repair it. `repair` is empty if no command can. */
 type Deviation = Omit<Finding, 'mended'> & { readonly repair: readonly Command[] };
 
 const PUT_RIGHT = 'find out who changed it';
 
-/** A master has the time fence of its group, any other server one that nothing satisfies. */
+/** A master has its group's time fence. Any other server has a `min-replicas-to-write` that cannot be met. */
 const settingsOf = ({ master }: Check): readonly (readonly [string, string])[] => [
   ...MANAGED_SETTINGS.filter(([name]) => name !== 'min-replicas-max-lag'),
   ...(master === null ? FENCED_SETTINGS : timeFenceSettings(master.producer.timeFence)),
@@ -116,7 +117,8 @@ async function rightDeviations(
     expected: 'no administrative commands',
     found: 'may administrate',
     advice: PUT_RIGHT,
-    // The standing users may have gone since they were read. An open `default` is the last way in then.
+    // Recreate the keeper and the probe user first. If they were deleted since they were read, restricting
+    // `default` would lock pollux out.
     repair: [
       ...accountCommands(settings, target, [KEEPER_USER, PROBE_USER]),
       ['ACL', 'SETUSER', 'default', ...restrictedRules(kept.value)],
@@ -241,7 +243,7 @@ async function repair(session: ControlConnection, deviations: readonly Deviation
   const findings: Finding[] = [];
   for (const { repair: commands, ...finding } of deviations) {
     const mended = commands.length === 0 ? null : await session.transact(commands);
-    const refused = mended?.ok === false ? ` (putting it right failed: ${mended.detail})` : '';
+    const refused = mended?.ok === false ? ` (the repair failed: ${mended.detail})` : '';
     findings.push({ ...finding, advice: `${finding.advice}${refused}`, mended: mended?.ok === true });
   }
   return findings;
@@ -288,12 +290,12 @@ export async function check(context: ActionContext, action: Check): Promise<Cont
   if (!action.writeFile || follows === null) return checked(found);
   const fileWrites = await writeFile(context, session, follows);
   if (fileWrites.ok) return checked({ ...found, fileWrites: fileWrites.value, fileWritten: true });
-  // Whoever controls now checks the server himself.
+  // A newer leader controls the server now, and will check it itself.
   if (fileWrites.reason === 'superseded') return failed(fileWrites);
   return checked({ ...found, findings: [fileNotWritten(fileWrites), ...findings] });
 }
 
-/** As much as one message between nodes may carry. */
+/** Truncates the lists to what one peer message may carry. */
 const checked = ({ findings, administrators, ...file }: ServerCheck): ControlOutcome => ({
   kind: 'checked',
   check: {
@@ -311,7 +313,9 @@ const fileNotWritten = ({ code, detail }: Stop): Finding => ({
   advice: `${code}: ${detail}`,
 });
 
-/** Returns how often the file had been written by then. `follows`: the slave's master. */
+/**
+ * Writes the file, and returns the server's count of file writes afterwards. `follows` is the slave's master.
+ */
 async function writeFile(
   context: ActionContext,
   session: ControlConnection,

@@ -37,7 +37,7 @@ export type ActionContext = {
   readonly target: SessionTarget;
   readonly replica: ReplicaId;
   readonly timers: TimerPort;
-  /** Null on a node that keeps no tails of old masters. */
+  /** Null on a node that does not store the unreplicated writes of old masters. */
   readonly tails: TailPort | null;
   readonly readStream: ReadStream;
   /** The control connection of this term. It is opened if there is none. */
@@ -51,7 +51,7 @@ export const pause = (timers: TimerPort, delayMs: number): Promise<void> =>
     timers.after(delayMs, resolve);
   });
 
-/** The server's report, if it is still the process that the leader means. */
+/** The server's report, provided that its run id is still the one that the leader expects. */
 export async function expectIncarnation(
   session: ControlConnection,
   expected: Incarnation,
@@ -73,7 +73,10 @@ export async function transactAndReport(
   return ordered.ok ? report : ordered;
 }
 
-/** The users that a grant replaces. One without producers goes to a slave, whose readers stay. */
+/**
+ * True for the users that a grant replaces. A grant without `producer` goes to a slave, which keeps the users
+ * of its readers.
+ */
 const isReplaced = (name: string, producer: ProducerGrant | null): boolean =>
   isGrant(name) && !(producer === null && isReaderUser(name));
 
@@ -81,8 +84,8 @@ const isReplaced = (name: string, producer: ProducerGrant | null): boolean =>
 export type GrantChange = { readonly removals: readonly Command[]; readonly additions: readonly Command[] };
 
 /**
- * Makes the inbound users exactly those of `members` and the producers' users exactly `producer`. Nobody else may
- * replicate. Deleting a user resets its connections; setting an existing one keeps them.
+ * Makes the replication users exactly those of `members` and the producers' users exactly `producer`. Nobody
+ * else may replicate. Deleting a user resets its connections; setting an existing one keeps them.
  */
 export function grantChange(
   { settings, target }: { readonly settings: DriverSettings; readonly target: AccountScope },
@@ -127,8 +130,8 @@ export async function verifyGrants(
 }
 
 /**
- * Connections that replicate from this server as anybody but `members`, such as a replica that was attached by hand.
- * The connections of readers are left out: they end with their users.
+ * Commands that kill every replica connection whose user is not that of one of `members`, such as a replica
+ * that was attached by hand. The connections of readers are left out: they end with their users.
  */
 export async function killUnknownClients(
   session: ControlConnection,

@@ -1,6 +1,7 @@
 /**
- * Revokes a server: afterwards it acknowledges nothing and helps no other server to acknowledge. One transaction does
- * it, so it never holds half. The report is read afterwards, because an earlier offset may still grow.
+ * Revokes a server: afterwards it acknowledges nothing and helps no other server to acknowledge. One
+ * transaction does it, so the fence is never half applied. The report is read afterwards, because an earlier
+ * offset may still grow.
  */
 import type { ServerReport } from '../../core/detection/evidence.ts';
 import type { ControlAction, ControlOutcome } from '../../core/promotion/control.ts';
@@ -23,12 +24,12 @@ type FenceOptions = {
 };
 
 /**
- * `min-replicas-to-write` out of reach is a second lock: it also refuses writes if somebody makes this server a
- * master by hand. Inbound connections are killed by type as well, because one that logged in as `default` before
- * would go on replicating.
+ * An unreachable `min-replicas-to-write` is a second lock: it also refuses writes if somebody makes this
+ * server a master by hand. Replica connections are killed by type as well, because one that logged in as
+ * `default` before would go on replicating.
  *
- * `killClients` ends the connections of every user that does not belong to pollux. Programs may use the operator's
- * account too, and an open connection would keep them at the old master.
+ * `killClients` ends the connections of every user that does not belong to pollux. Programs may use the
+ * operator's account too, and an open connection would keep them at the old master.
  */
 export function fenceCommands(settings: DriverSettings, options: FenceOptions): readonly Command[] {
   const grants = options.users.filter(endsWithFence);
@@ -47,7 +48,8 @@ export function fenceCommands(settings: DriverSettings, options: FenceOptions): 
     ['CLIENT', 'KILL', 'TYPE', 'replica'],
     ['CLIENT', 'UNPAUSE'],
   );
-  // A delayed CONFIG REWRITE of an older leader ends with its connection.
+  // While preparing, kill the administrator's connections: one may carry an older leader's delayed CONFIG
+  // REWRITE.
   const isPreparing = options.restrictDefaultTo !== null;
   const ended = applications.filter(
     (name) => options.killClients || (isPreparing && name === settings.adminUsername),
@@ -108,16 +110,17 @@ const pauseCommand = (forMs: number): Command => [
 const UNPAUSE: Command = ['CLIENT', 'UNPAUSE'];
 const RESUME: readonly Command[] = [UNPAUSE, setPingPeriod(PING_PERIOD.running)];
 
-/** Well below the time after which a silent connection is closed. */
+/** Well below the command timeout, which closes the connection. */
 const TAKE_BACK_AFTER_MS = 1_000;
 
 /**
- * Held writes wait; they are neither refused nor lost. The server lets them go by itself after `forMs`. Pings to the
- * slaves are held back as well, because each would move the offset that the chosen slave has to reach. Whatever ends
- * the move resumes them: resume, revoke, promote, or the next leader's grant.
+ * Pauses writes for a planned move. Paused writes wait; they are neither refused nor lost, and the server
+ * resumes by itself after `forMs`. Pings to the slaves are suspended too, because each would advance the
+ * offset that the chosen slave has to reach. Any action that ends the move restores them: resume, revoke,
+ * promote, or the next leader's grant.
  *
- * A busy server finds the order in its socket later, even if the connection is closed by then. So an order without an
- * answer is taken back on the same connection, and the server reads both together.
+ * A busy server executes the pause later, even if the connection is closed by then. So an unanswered pause is
+ * cancelled on the same connection, and the server reads both commands together.
  */
 export async function pauseWrites(context: ActionContext, forMs: number): Promise<ControlOutcome> {
   const session = await context.session();
@@ -142,8 +145,8 @@ export async function resumeWrites(context: ActionContext): Promise<ControlOutco
 }
 
 /**
- * A leader's move ends with its term, so the next leader's first grant ends the hold. The ping period tells such a hold from a
- * pause that an operator has ordered.
+ * A planned move ends with its leader's term, so the next leader's first grant ends a leftover write pause.
+ * The ping period distinguishes such a pause from an operator's own `CLIENT PAUSE`.
  */
 export async function endingLeftoverHold(
   context: ActionContext,
@@ -159,7 +162,10 @@ export async function endingLeftoverHold(
   return outcome;
 }
 
-/** The transaction that is sent with this pause ends it. The time counts only if that one is lost or refused. */
+/**
+ * The transaction that is pipelined with this pause ends it. This duration matters only if that transaction
+ * is lost or refused.
+ */
 const QUEUEING_PAUSE_MS = 500;
 
 const isFull = ({ detail }: { readonly detail: string }): boolean =>
@@ -177,8 +183,9 @@ const pausingToQueue = (session: ControlConnection): ControlConnection => ({
 });
 
 /**
- * A Redis master at `maxmemory` that cannot evict queues no command of a transaction. While writes are paused it does not look
- * at its memory. The whole action is repeated, because what it read behind the refused transaction is void.
+ * Retries an action that failed with OOM. A master at `maxmemory` that cannot evict refuses every command
+ * within MULTI, but skips that check while writes are paused. The whole action is repeated, because the reads
+ * that were pipelined after the refused transaction are invalid.
  */
 export async function evenIfFull(
   context: ActionContext,
@@ -193,7 +200,7 @@ export async function evenIfFull(
   return act({ ...context, session });
 }
 
-/** The same for one transaction on another connection than the control connection. */
+/** Like {@link evenIfFull}, for a single transaction on a connection other than the control connection. */
 export async function transactEvenIfFull(
   session: ControlConnection,
   commands: readonly Command[],

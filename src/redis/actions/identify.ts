@@ -1,6 +1,7 @@
 /**
- * Reads who answers at an address, for `core/promotion/identity.ts` to judge. Preflight and the periodic check ask a part of
- * it: whether the address leads to one server, and whether another tier lives there. Nothing here disturbs a session.
+ * Collects facts about the server that answers at an address; `core/promotion/identity.ts` judges them.
+ * Preflight and the periodic check use a subset: whether the address leads to exactly one server, and whether
+ * another running tier manages it. Nothing here ends a control connection.
  */
 import { LIMITS } from '../../core/primitives/limits.ts';
 import type { ServerIdentity } from '../../core/promotion/identity.ts';
@@ -16,7 +17,9 @@ import type { ActionContext } from './context.ts';
 
 /** New connections whose run ids are compared. Two expose a round robin; more also expose most random choices. */
 const SAMPLES = { preflight: 8, identify: 3, check: 2 } as const;
-/** Writes of this first time are given up with a server that started empty. */
+/**
+ * A server that started empty counts as empty for this long. Writes that it accepted meanwhile are discarded.
+ */
 const JUST_STARTED_SECONDS = 10n;
 
 const ONE_SERVER_ADVICE =
@@ -36,7 +39,7 @@ async function sampleProcesses(
   return (await Promise.all(Array.from({ length: count }, sample))).flat();
 }
 
-/** No field tells how many keys a server has replayed from an AOF, so such a server never counts. */
+/** No field of INFO gives the number of keys loaded from an AOF, so a server with an AOF never qualifies. */
 function hasJustStartedEmpty(fields: InfoFields, lastConfigFile: string | null): boolean {
   const uptimeSeconds = integerField(fields, 'uptime_in_seconds');
   return (
@@ -48,7 +51,7 @@ function hasJustStartedEmpty(fields: InfoFields, lastConfigFile: string | null):
   );
 }
 
-/** Refused attempts are counted apart from `calls`. */
+/** True if the process has run REPLICAOF. Redis does not count refused attempts in `calls`. */
 const wasSteered = (fields: InfoFields): boolean =>
   ['cmdstat_replicaof', 'cmdstat_slaveof'].some((name) => /^calls=[1-9]/.test(fields.get(name) ?? ''));
 
@@ -61,7 +64,7 @@ type Visit = {
   readonly lastConfigFile: string | null;
 };
 
-/** `INFO` comes first: a server that has finished loading by then can show the mark in its data. */
+/** `INFO` is sent first: if it shows that loading has finished, the data mark read after it is reliable. */
 async function readIdentity(
   { settings, target }: ActionContext,
   { session, knowsKeeper, lastConfigFile }: Visit,
@@ -98,7 +101,7 @@ async function readIdentity(
   });
 }
 
-/** `lastConfigFile` is the path that the replica's last process named to this node's probe. */
+/** `lastConfigFile` is the `config_file` that this node's probe last saw for the replica. */
 export async function identify(context: ActionContext, lastConfigFile: string | null): Promise<ControlOutcome> {
   const visitor = await context.session();
   const isUnprepared = !visitor.ok && visitor.code === 'notPrepared';
@@ -122,7 +125,7 @@ async function findLivingTier(context: ActionContext, tierId: string): Promise<S
   return clients.ok ? refuseLivingTier(String(clients.value), tierId) : null;
 }
 
-/** Adds to the outcome of an inspection what speaks against the address, and the marks that the server would get. */
+/** Adds to an inspection the problems with the address, and the marks that the server would get. */
 export async function vetAddress(context: ActionContext, outcome: ControlOutcome): Promise<ControlOutcome> {
   const { settings, target } = context;
   if (target.tier === undefined || outcome.kind !== 'inspected') return outcome;
@@ -155,7 +158,10 @@ const SEVERAL_SERVERS: Finding = {
   advice: ONE_SERVER_ADVICE,
 };
 
-/** Probes and sessions keep their connections. Only a new one shows where the address leads clients now. */
+/**
+ * Runs the check, and verifies that the address still leads to one server. Probes and control keep their
+ * connections, so only a new connection shows where clients would arrive now.
+ */
 export async function checkWithAddress(
   context: ActionContext,
   check: () => Promise<ControlOutcome>,
@@ -168,9 +174,10 @@ export async function checkWithAddress(
     check(),
     sampleProcesses(SAMPLES.check, (addressIndex) => openKeeper(settings, { ...target, addressIndex })),
   ]);
-  // A keeper that this check has repaired refused the samples, too.
+  // If the check had to repair the keeper, the samples' logins failed too, and prove nothing.
   if (outcome.kind !== 'checked' || outcome.check.findings.some(({ mended }) => mended)) return outcome;
-  // The session still answers afterwards, so another run id does not come from a restart.
+  // If the control connection still answers, the server has not restarted, so another run id means another
+  // server.
   const report = await session.value.report();
   if (!report.ok || processes.every((process) => process === report.value.incarnation)) return outcome;
   const findings = [SEVERAL_SERVERS, ...outcome.check.findings].slice(0, LIMITS.findingsPerCheck);

@@ -95,13 +95,16 @@ function changesFor(
 
 type Looking = {
   readonly session: ControlConnection;
-  /** The inspection has opened the session, and closes it. */
+  /** True if the inspection opened the connection, and has to close it. */
   readonly owned: boolean;
-  /** The operator's account, if the session is logged in with it. */
+  /** The operator's user name, if the connection is logged in with it. */
   readonly owner: string | null;
 };
 
-/** The account for inspecting: the operator's, or the session's if the operator's has already lost its rights. */
+/**
+ * Connects for an inspection: with the operator's account, or as a pollux user if that account has already
+ * lost its rights.
+ */
 async function openForLooking(context: ActionContext): Promise<Step<Looking>> {
   const owner = await openOwner(context.settings, context.target);
   const allowed = owner.ok ? await owner.value.ask(['CONFIG', 'GET', 'save']) : owner;
@@ -119,7 +122,8 @@ async function openForLooking(context: ActionContext): Promise<Step<Looking>> {
   const session = await context.session();
   if (session.ok) return taken({ session: session.value, owned: false, owner: null });
   if (session.code !== 'notPrepared' || allowed.ok) return session;
-  // A tier of 793f217 may have prepared it, and was lost. A look renews nothing.
+  // The first release used shared passwords. Such a tier may have prepared the server and then been lost. An
+  // inspection does not renew the accounts.
   const older = await openSession(context.settings, { ...context.target, version: SHARED_ACCOUNTS });
   if (older.ok) return taken({ session: older.value, owned: true, owner: null });
   const advice = allowed.code === 'wrongPassword' ? PASSWORD_ADVICE : RIGHTS_ADVICE;
@@ -208,7 +212,7 @@ async function withWritableFile(
   session: ControlConnection,
   inspection: Inspection,
 ): Promise<Step<Inspection>> {
-  // Sentinels have servers write their files, too.
+  // A Sentinel is no reason to skip the test, because Sentinels make servers rewrite their files anyway.
   const others = inspection.problems.filter(({ code }) => code !== 'watchedBySentinel');
   if (inspection.prepared || others.length > 0) return taken(inspection);
   const written = await proveWritable(context, session);
@@ -218,7 +222,10 @@ async function withWritableFile(
   return taken({ ...inspection, problems: [...inspection.problems, { code: written.code, message }] });
 }
 
-/** A server of another group takes no login under this group's name. Its run id still tells the leader whose it is. */
+/**
+ * A server of another group refuses the logins derived from this group's name. Add its run id to the failure,
+ * so that the leader can tell which group it belongs to.
+ */
 async function withProcess(
   { settings, target }: ActionContext,
   stopped: Extract<Step<never>, { ok: false }>,
@@ -232,7 +239,7 @@ async function withProcess(
     : outcome;
 }
 
-/** Without `AUTH` or `INFO`, a look fails before any command can be tried. */
+/** If `AUTH` or `INFO` is renamed, the inspection fails before the dry runs, so explain that failure here. */
 function explained(stopped: Stop): Stop {
   const name = unknownCommandIn(stopped.detail);
   return name === null ? stopped : stop('refused', 'commandMissing', lackProblem([name]).message);

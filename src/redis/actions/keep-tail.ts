@@ -1,10 +1,11 @@
 /**
- * Saves what an old master wrote beyond the cut of the next epoch, before the server is fenced. A server that follows
- * nobody gives its stream to nobody, and once it follows the new master it discards the tail.
+ * Saves an old master's unreplicated writes (its tail: everything beyond the offset at which the next epoch
+ * began) before the server is fenced. Later is too late: a fenced server answers PSYNC with NOMASTERLINK, and
+ * it discards the tail when it follows the new master.
  *
- * First the server is disarmed in one transaction: no slave confirms any more, no write is accepted, clients are cut
- * off. So the tail grows no further, and reading it first loses nothing. The leader fences the server next, whether
- * or not the tail could be read.
+ * First one transaction disarms the server: it disconnects slaves and clients, and refuses writes. The tail
+ * then cannot grow, so delaying the fence loses nothing. There is one attempt per process, and the leader
+ * fences the server next whether or not the tail could be read.
  */
 
 import type { ServerReport } from '../../core/detection/evidence.ts';
@@ -23,7 +24,9 @@ import { type ActionContext, expectIncarnation } from './context.ts';
 
 type KeepTail = Extract<ControlAction, { kind: 'keepTail' }>;
 
-/** The user is the server's own name, because no server replicates from itself. */
+/**
+ * `username` is the server's own replication user, which is free because no server replicates from itself.
+ */
 async function disarm(
   session: ControlConnection,
   context: ActionContext,
@@ -45,7 +48,7 @@ async function disarm(
 
 function expectTail(report: ServerReport, { lineage, cut }: KeepTail): Step<null> {
   if (report.role !== 'master')
-    return stop('mismatch', 'notVerified', 'it is fenced already, and gives its stream to nobody');
+    return stop('mismatch', 'notVerified', 'it is fenced already, so its backlog cannot be read');
   if (report.lineage !== lineage)
     return stop('mismatch', 'notVerified', `its history is ${report.lineage} now, ${lineage} was expected`);
   return report.offset > cut ? taken(null) : stop('mismatch', 'behind', 'it holds nothing beyond the cut');
@@ -128,7 +131,7 @@ export async function keepTail(context: ActionContext, action: KeepTail): Promis
   return { kind: 'tailKept', tail: outcome };
 }
 
-/** A full or read-only disk costs the tail, and nothing else of this node. */
+/** A full or read-only disk loses the tail, but must not harm the node. */
 async function putAside(
   tails: TailPort,
   note: TailNote,

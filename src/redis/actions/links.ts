@@ -14,7 +14,7 @@ import { type ControlConnection, upstreamLogin } from '../control-connection.ts'
 import { type ActionContext, expectIncarnation, pause } from './context.ts';
 import { withRoom } from './room.ts';
 
-/** A slave tries to connect once a second. The places stay open for a little longer than that. */
+/** A slave tries to connect once a second, so `maxclients` stays raised for a little longer than that. */
 const ROOM_OPEN = { checks: 12, intervalMs: 100 } as const;
 
 /** 0 for anything that is no count, so that peers can parse the outcome. */
@@ -88,8 +88,9 @@ export async function dropLink(session: ControlConnection, slave: ReplicaId): Pr
 }
 
 /**
- * Redis ignores an order to follow the server that it follows already. So the slave follows nobody first, in the same
- * transaction. That ends a link, a handshake and a transfer alike, and keeps its place for a partial resync.
+ * Redis ignores `REPLICAOF` for the server that it follows already. So the same transaction first points the
+ * slave at the blackhole. That aborts a link, a handshake or a transfer, and keeps the offset for a partial
+ * resync.
  */
 export async function reconnect(
   { settings, target }: ActionContext,
@@ -123,7 +124,10 @@ async function waitForSlave(
   }
 }
 
-/** Keeps a full server open until the slave has connected. Nodes that lack a connection get in meanwhile, too. */
+/**
+ * Raises `maxclients` on a full server until the slave has connected. Nodes without a connection can connect
+ * meanwhile, too.
+ */
 export async function makeRoom(
   context: ActionContext,
   session: ControlConnection,

@@ -1,4 +1,4 @@
-/** Hands each task of maintenance to its function. */
+/** Dispatches maintenance tasks. */
 
 import { unreachable } from '../../core/primitives/assert.ts';
 import type { ControlOutcome } from '../../core/promotion/control.ts';
@@ -11,7 +11,10 @@ import { dropLink, makeRoom, readLink, reconnect } from './links.ts';
 import { readPrograms } from './programs.ts';
 import { admitReaders, pointReader, releaseReader } from './readers.ts';
 
-/** A server that runs a script takes a login, but creates no user. Without a session, this logs in as its last user. */
+/**
+ * A server that is busy with a script accepts AUTH, but not ACL SETUSER. So if no control connection can be
+ * opened, this logs in as the existing control user of this term.
+ */
 async function endScript(context: ActionContext): Promise<ControlOutcome> {
   const { settings, target } = context;
   const username = controlUser(target);

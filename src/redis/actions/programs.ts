@@ -1,4 +1,7 @@
-/** Reads what a planned move has to know of a master's programs: their errors, and replies that are still being sent. */
+/**
+ * Reads what a planned move has to know about a master's client applications ("programs"): the errors that
+ * they got, and replies that are still being sent to them.
+ */
 import { LIMITS } from '../../core/primitives/limits.ts';
 import { PROGRAM_ERRORS, type Receiver } from '../../core/promotion/programs.ts';
 import type { ControlOutcome } from '../../core/promotion/control.ts';
@@ -6,11 +9,11 @@ import { type ClientEntry, listClients } from '../client-list.ts';
 import { failed, taken } from '../outcome.ts';
 import type { ControlConnection } from '../control-connection.ts';
 
-/** A program that has taken no byte for this long hangs. Waiting for it would forbid every move. */
+/** A client that has read nothing for this long is considered hung. Waiting for it would block every move. */
 const HANGS_AFTER_SECONDS = 10;
 const NEARLY_FULL_SHARE = 0.8;
 
-/** Commands whose reply a program cannot ask for again. */
+/** Commands whose reply a client cannot request again. */
 const TAKES_DATA =
   /pop|^(b?lmove|getdel|hgetdel|getset|set|xreadgroup|x(auto)?claim|eval(sha)?|fcall|exec|wait)$/;
 /** Replicas, monitors and subscribers get a stream without an end. */
@@ -22,7 +25,7 @@ const receiversAmong = (clients: readonly ClientEntry[]): Receiver[] =>
       (one) =>
         one.hasUnsentReplies && one.idleSeconds < HANGS_AFTER_SECONDS && !STREAMING_FLAGS.test(one.flags),
     )
-    // A blocked client shows the command that waits, and not the one that is being answered.
+    // For a blocked client, `cmd` is the blocking command, and not the one whose reply is being sent.
     .map(({ id, address, command, flags }) => ({
       id,
       address,
@@ -31,12 +34,18 @@ const receiversAmong = (clients: readonly ClientEntry[]): Receiver[] =>
     .sort((one, other) => Number(other.takesData) - Number(one.takesData))
     .slice(0, LIMITS.receiversPerMove);
 
-/** A slave whose login is refused goes on as `default`, and is denied these. Every slave that has just left the sync set is. */
+/**
+ * A slave whose login is refused continues as `default`, and is denied these commands. That happens to every
+ * slave that has just left the sync set.
+ */
 const SLAVE_HANDSHAKE = ['replconf', 'psync', 'sync'];
 /** Client libraries send these on every new connection, and ignore a denial. So do consumers of earlier releases. */
 const CLIENT_HANDSHAKE = ['client|setname', 'client|setinfo'];
 
-/** Denials that are no error of a program. Where `default` has a password, such commands are refused with NOAUTH instead. */
+/**
+ * Counts the NOPERM errors that come from handshakes, and so are not errors of an application. Where
+ * `default` has a password, such commands are refused with NOAUTH instead.
+ */
 function deniedHandshakes(fields: ReadonlyMap<string, string>, refusedLogins: number): number {
   const rejected = [...SLAVE_HANDSHAKE, ...CLIENT_HANDSHAKE].map((command) =>
     Number(/rejected_calls=(\d{1,15})/.exec(fields.get(`cmdstat_${command}`) ?? '')?.[1] ?? 0),

@@ -28,10 +28,10 @@ import {
 import { openWithRoom } from './room.ts';
 
 /**
- * With these settings Redis forks no snapshot while the stream is open. They are also Redis's defaults, should the
- * restoring command be lost.
+ * With these settings Redis delays the snapshot, so it does not fork during the short-lived PSYNC. They are
+ * also Redis's defaults, in case the command that restores the old values is lost.
  */
-const PATIENT_SYNC = ['repl-diskless-sync', 'yes', 'repl-diskless-sync-delay', '5'] as const;
+const DELAYED_SYNC = ['repl-diskless-sync', 'yes', 'repl-diskless-sync-delay', '5'] as const;
 
 /**
  * Opens the stream and waits for the backlog. It does not wait for the answer to PSYNC, which comes only with a
@@ -62,9 +62,10 @@ const configSet = (settings: ReadonlyMap<string, string>): Command => [
 
 /**
  * Gives a new master its final lineage, if it has no backlog. A master that never had a replica gets a new
- * replication id when the first one attaches (measured on 7.0.15). The committed lineage has to be the one that its
- * members will have, so pollux itself attaches for a moment. It never acknowledges, because its link never gets
- * beyond waiting for a snapshot. The user is the server's own name, because no server replicates from itself.
+ * replication id when the first one attaches (measured on 7.0.15). The committed lineage has to be the one
+ * that its members will have, so pollux itself attaches for a moment. It never acknowledges, because its link
+ * never gets beyond waiting for a snapshot. It logs in as the server's own replication user, which is free
+ * because no server replicates from itself.
  */
 async function startBacklog(session: ControlConnection, context: ActionContext): Promise<Step<null>> {
   const fields = await session.info(['replication']);
@@ -75,7 +76,7 @@ async function startBacklog(session: ControlConnection, context: ActionContext):
   const username = replicationUser(context.replica);
   const password = derivePassword(context.settings.steeringSecret, context.target, username);
   const opened = await session.transact([
-    ['CONFIG', 'SET', ...PATIENT_SYNC],
+    ['CONFIG', 'SET', ...DELAYED_SYNC],
     ['ACL', 'SETUSER', username, ...replicationRules(password)],
   ]);
   if (!opened.ok) return opened;
@@ -107,7 +108,7 @@ function expectCandidate(report: ServerReport, action: Promote, blackhole: strin
   return taken(null);
 }
 
-/** What the server has to be after the transaction. */
+/** Verifies the server's state after the promotion. */
 function expectMaster(before: ServerReport, after: ServerReport, action: Promote): Step<null> {
   if (after.role !== 'master')
     return stop('mismatch', 'notVerified', 'it is not a master after its promotion');
@@ -134,7 +135,7 @@ function promotionCommands(
   ];
 }
 
-/** Questions before the transaction. The process that was revoked and read has to answer them. */
+/** The reads before the promotion. They fail unless the process is still the one that was revoked. */
 async function look(session: ControlConnection, action: Promote): Promise<Step<Looked>> {
   const [before, users, unknownPeers] = await Promise.all([
     expectIncarnation(session, action.expectedIncarnation),
@@ -156,8 +157,8 @@ type Looked = {
 };
 
 /**
- * All questions after the transaction are sent together with it, because clients wait for a master meanwhile. Only a
- * server without a backlog is asked again, once its stream has begun.
+ * The verifying reads are pipelined with the transaction, because clients are waiting for a master. Only a
+ * server without a backlog is read again, after its backlog was started.
  */
 async function makeMaster(
   session: ControlConnection,
@@ -194,7 +195,7 @@ export async function promote(context: ActionContext, action: Promote): Promise<
   if (!fit.ok) return failed(fit);
   const renewed = await renewUsersIfBehind(context, session, before.incarnation);
   if (!renewed.ok) return failed(renewed);
-  // One connection keeps the order, so the settings hold before the promotion and cost no round trip.
+  // Commands on one connection run in order, so the settings apply before the promotion without a round trip.
   const [, after] = await Promise.all([
     setEach(session, inherited.value),
     makeMaster(session, context, action, looked.value),

@@ -22,7 +22,7 @@ type Finding = Inspection['problems'][number];
 
 /** A server connects at once, and again every second. */
 const TRIAL = { withinMs: 2_500, intervalMs: 10 } as const;
-/** A server stands still while it waits for DNS. The order that ends the trial has to outlast that. */
+/** Redis blocks while it waits for DNS. The command that ends the trial has to outlast that. */
 const TRIAL_ANSWER_TIMEOUT_MS = 120_000;
 const READ_REFUSED_LOGINS: Command = ['ACL', 'LOG', '32'];
 
@@ -33,7 +33,8 @@ function tlsProblem(
   settings: ReadonlyMap<string, string>,
   others: readonly DeclaredServer[],
 ): Finding | null {
-  // Of a separate address for replication, only a trial tells what it speaks.
+  // Only a client address is known to use TLS or not. For a separate replication address, only a trial shows
+  // it.
   const known = others.find(({ client, replication }) => client === replication);
   if (known === undefined || usesTls === (settings.get('tls-replication') === 'yes')) return null;
   const message = usesTls
@@ -49,7 +50,7 @@ function nameWarning({ replication }: DeclaredServer): Finding {
     addresses.length > 1 ? ` They try only one of its addresses (${addresses.slice(0, 4).join(', ')}).` : '';
   return {
     code: 'followedByName',
-    message: `Its slaves resolve ${host} themselves, and stand still while DNS is silent.${several} Put the name into their hosts files, or declare an IP address.`,
+    message: `Its slaves resolve ${host} themselves, and are blocked while DNS does not answer.${several} Put the name into their hosts files, or declare an IP address.`,
   };
 }
 
@@ -70,7 +71,7 @@ async function comesTrue({ timers }: ActionContext, isSo: () => Promise<boolean>
   }
 }
 
-/** `unknown`: this node cannot read the other's log, or the server does not take the order. */
+/** `unknown` means that this node cannot read the other server's ACL LOG, or that REPLICAOF was refused. */
 async function tryToFollow(
   context: ActionContext,
   own: Connection,
@@ -86,7 +87,7 @@ async function tryToFollow(
     ]);
     if (!log.ok || !kept.ok || kept.value.get('acllog-max-len') === '0') return 'unknown';
     const user = `pollux-trial-${randomUUID()}`;
-    // With its own login the server might get the other's data. So this has to be confirmed first.
+    // With its real login the server might resync from the other one. So wait until the fake login is set.
     const login = await own.call(
       setCommand([
         ['masteruser', user],
@@ -132,7 +133,10 @@ const notTried = (others: readonly DeclaredServer[]): readonly Finding[] =>
     message: `pollux cannot try whether it reaches ${replica} at ${replication}. Check that on its host.`,
   }));
 
-/** The trial has a connection of its own, so that neither a short timeout nor a newer term keeps the server from going back. */
+/**
+ * The trial has its own connection, so that neither a short timeout nor a newer term can prevent the commands
+ * that restore the server's upstream and login.
+ */
 async function runTrial(
   context: ActionContext,
   session: ControlConnection,
@@ -166,10 +170,10 @@ async function runTrial(
   const answers = Promise.all(goBack.map((command) => own.call(command, TRIAL_ANSWER_TIMEOUT_MS))).finally(
     own.close,
   );
-  // A server that waits for DNS answers later than the leader waits.
+  // A server that is blocked on DNS would answer after the leader's timeout, so bound the wait.
   const back = await (hasMissed ? Promise.race([answers, pause(context.timers, TRIAL.withinMs)]) : answers);
   for (const answer of back ?? []) if (!answer.ok) return stopFrom(answer);
-  // The next slave's trial waits for this link, so a master misses one slave at a time.
+  // Wait until the link is up again, so that the trials take only one slave from a master at a time.
   if (inspection.report.follows?.linkUp === true)
     await comesTrue(context, async () => {
       const report = await session.report();
@@ -178,13 +182,17 @@ async function runTrial(
   return taken(result);
 }
 
-/** A trial would make a master refuse writes, and a full resync begin anew. */
+/**
+ * True if a trial is harmless. It would make a master in use refuse writes, and would restart a full resync.
+ */
 const bearsTrial = ({ report, keys, prepared }: Inspection): boolean =>
   !prepared &&
   report.connectedSlaves === 0 &&
   (report.follows === null ? keys === 0n : !report.follows.syncing);
 
-/** Adds what speaks against this server following the others. Without `mayTry` it only reads. */
+/**
+ * Adds the problems that would keep this server from following the others. Without `mayTry` it only reads.
+ */
 export async function withReach(
   context: ActionContext,
   session: ControlConnection,

@@ -1,8 +1,9 @@
 /**
  * Readers: their users on a group's servers, and the upstream of outside replicas.
  *
- * Invariant: a master has no user of a reader that may replicate. Whoever replicates from a master counts for `WAIT` and
- * `min-replicas-to-write`. These users are grants: only a slave gets them, and every fence and promotion deletes them.
+ * Invariant: a master has no user of a reader that may replicate. Any client that replicates from a master
+ * counts for `WAIT` and `min-replicas-to-write`. These users are grants: only a slave gets them, and every
+ * fence and promotion deletes them.
  */
 
 import type { ServerReport } from '../../core/detection/evidence.ts';
@@ -112,7 +113,7 @@ export async function admitReaders(
   return failure === undefined ? done(null) : failed(failure);
 }
 
-/** Whom a replica follows, and with which login. */
+/** The address that a replica follows, and its login there. */
 type Upstream = { readonly address: string; readonly username: string; readonly password: string };
 
 type OutsideReplica = {
@@ -179,7 +180,10 @@ async function follow(
   return after.ok ? done(after.value) : failed(after);
 }
 
-/** Addresses are given out again, and a new upstream overwrites a server's data. Null for a replica of this group. */
+/**
+ * Why the server must not be repointed; null if it is a replica of this group. Addresses get reused, and a
+ * new upstream overwrites a server's data.
+ */
 function whyUnknownServer(
   { settings }: ActionContext,
   { report, upstream, origin }: OutsideReplica,
@@ -196,7 +200,7 @@ function whyUnknownServer(
 }
 
 function noteOrigin({ settings, group }: ActionContext, upstream: Upstream): ControlOutcome {
-  // A reader that was removed and added again has a login of pollux, which is worth nothing after a release.
+  // A reader that was removed and added again still has a pollux login, which is invalid after a release.
   const origin = isReaderUser(upstream.username) ? { ...upstream, username: '', password: '' } : upstream;
   const sealedOrigin = sealText(
     settings.steeringSecret,
@@ -208,12 +212,15 @@ function noteOrigin({ settings, group }: ActionContext, upstream: Upstream): Con
     : failed(stop('refused', 'answeredError', 'its masterauth is too long to be remembered'));
 }
 
-/** Points an outside replica to a slave, unless it receives. It stays with the slave that it follows, if that is offered. */
+/**
+ * Points an outside replica at a slave, unless it is already replicating. Its current upstream is preferred
+ * if that is among the sources.
+ */
 export const pointReader = (context: ActionContext, task: MaintenanceTask<'pointReader'>): Promise<ControlOutcome> =>
   withOutsideReplica(context, task.reader, async (replica) => {
     const { report, upstream } = replica;
-    const stranger = whyUnknownServer(context, replica, task);
-    if (stranger !== null) return failed(stop('mismatch', 'notVerified', stranger));
+    const whyUnknown = whyUnknownServer(context, replica, task);
+    if (whyUnknown !== null) return failed(stop('mismatch', 'notVerified', whyUnknown));
     if (replica.origin === null) return noteOrigin(context, upstream);
     const current = task.sources.find(({ address }) => address === upstream.address);
     const source = current ?? task.sources[0];
@@ -237,12 +244,15 @@ export const releaseReader = (
     return follow(context, replica, { ...origin, address: task.masterAddress });
   });
 
-/** Null where the parts make no address that the state could hold. */
+/** Null if host and port do not form a valid address. */
 function addressOf(host: string, port: string): string | null {
   return addressSchema.safeParse(`${host.includes(':') ? `[${host}]` : host}:${port}`).data ?? null;
 }
 
-/** For preflight. Exporters and backups connect for a moment only, so the server's counters of commands tell of them. */
+/**
+ * For preflight: the replicas, exporters and backups that use this server. Exporters and backups connect only
+ * briefly, so they are detected from the command statistics.
+ */
 export async function readAudience(session: ControlConnection): Promise<Step<Audience>> {
   const [info, clients, announced] = await Promise.all([
     session.info(['server', 'replication', 'commandstats']),

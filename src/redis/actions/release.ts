@@ -55,7 +55,7 @@ import { type ActionContext, blackholeAddress } from './context.ts';
 import { transactEvenIfFull } from './fence.ts';
 import { closeRoomLeftOpen } from './room.ts';
 
-/** A leader sends no order while the tier's upgrade is unfinished. */
+/** The default for a request without a `ReleaseOrder`, which a leader omits during an unfinished upgrade. */
 const WITHOUT_ORDER: ReleaseOrder = {
   asFound: null,
   login: null,
@@ -69,7 +69,7 @@ const NOTES = {
     'It follows nobody, because it may hold data that no other server has. Check its data, then run REPLICAOF and CONFIG REWRITE there.',
   writerLine: `Its file keeps the line of the disabled user ${WRITER_USER}. You can delete that line.`,
   noKeeper:
-    'It takes no login of pollux, so nothing was changed. It was given back before, was never prepared, or has another file.',
+    'It takes no login of pollux, so nothing was changed. It was released before, was never prepared, or was started with another configuration file.',
 } as const;
 
 type Accounts = {
@@ -130,7 +130,7 @@ export async function chooseLogins(
   return { kind: 'done', report: null, logins };
 }
 
-/** Whom the server follows before and after its release; null for a master. */
+/** The server's upstream before and after its release; null for a master. */
 type RoleChange = { readonly before: string | null; readonly after: string | null };
 
 /** A release overwrites no data that may be the only copy, and leaves no second master writable. */
@@ -150,7 +150,7 @@ async function planRole(
   if (role.kind === 'asFound')
     return taken({ before, after: incarnation === role.incarnation ? role.follows : before });
   if (before === null) {
-    // A master without producers was made by hand, on purpose.
+    // A master without a producers' user was promoted by hand, on purpose, so it stays a master.
     const isDeposed = grants.some((name) => syncSetVersionOf(name) !== null);
     return taken({ before, after: isDeposed ? blackholeAddress(context.settings.blackhole) : null });
   }
@@ -178,7 +178,7 @@ function loginOf(
   return ordered ?? accounts.loginFor([]);
 }
 
-/** Returns the notes for the operator. */
+/** Restores users, settings and role in memory. Returns the notes for the operator. */
 async function giveBackInMemory(
   context: ActionContext,
   session: ControlConnection,
@@ -232,7 +232,8 @@ async function writeLastFile(
       await transactEvenIfFull(writer, createUsers(ours.filter(({ name }) => sessionOrderOf(name) === null)));
     return written;
   };
-  // Whoever writes gets into the file. So only the operator's account leaves no line of pollux there.
+  // CONFIG REWRITE saves the user that runs it. So only the operator's account leaves no pollux user in the
+  // file.
   if (!namesOf(write.value.leftOut).includes(settings.adminUsername ?? 'default')) {
     const owner = await openOwner(settings, { ...target, isRequested: true });
     const written = owner.ok ? await writeAs(owner.value, []).finally(() => owner.value.close()) : owner;
@@ -246,7 +247,10 @@ async function writeLastFile(
   });
 }
 
-/** The address may belong to another server by now, so the operator's login does not go there. */
+/**
+ * The address may belong to another server by now, so this does not count as an operator's request for the
+ * purpose of sending the operator's login.
+ */
 async function withoutKeeper({ settings, target }: ActionContext): Promise<ControlOutcome> {
   const opened = await openOwner(settings, { ...target, isRequested: false });
   if (!opened.ok)
@@ -269,7 +273,7 @@ export async function release(context: ActionContext, order = WITHOUT_ORDER): Pr
   const session = opened.value;
   const before = await session.report();
   if (!before.ok) return failed(before);
-  // Its role depends on the data that it holds.
+  // The server's role after the release depends on its data, so wait until that is loaded.
   if (before.value.loading && order !== WITHOUT_ORDER)
     return failed(stop('refused', 'loading', 'the server is loading its data set'));
   const lowered = await closeRoomLeftOpen(session);

@@ -1,8 +1,10 @@
 /**
- * Makes room at a full server: raises `maxclients` for a moment, and sets it back. Freeing a place instead would cost an
- * application its connection, and another client would take the place first.
+ * Lets a connection into a server that is at `maxclients`, by raising the limit briefly ("opening a room").
+ * Freeing a slot instead would cost an application its connection, and another client would take the slot
+ * first.
  *
- * A disabled user names both limits meanwhile. So whoever controls next sets the limit back, if this node cannot.
+ * Meanwhile the name of a disabled user records both limits. So if this node dies, the next leader can
+ * restore the original.
  */
 
 import type { ControlOutcome } from '../../core/promotion/control.ts';
@@ -15,10 +17,13 @@ import { readSettings } from '../prepare.ts';
 import type { ControlConnection } from '../control-connection.ts';
 import type { ActionContext } from './context.ts';
 
-/** A full server gets this many further places. Clients that were turned away rush in too, so a few would not do. */
+/**
+ * How far the limit is raised. Clients that were turned away reconnect too, so a few slots would not be
+ * enough.
+ */
 const FURTHER_PLACES = 1_000;
 
-/** What a master that is full at its promotion frees for its slaves and its writers. */
+/** How many slots a master that is full at its promotion frees for its slaves and writers. */
 const FREED = { share: 0.1, least: 16 } as const;
 
 type Room = { readonly limit: number; readonly raised: number };
@@ -34,7 +39,7 @@ async function readLimit(session: ControlConnection): Promise<Step<number>> {
   return settings.ok ? taken(Number(settings.value.get('maxclients'))) : settings;
 }
 
-/** Returns the limit in force. One that an operator has set meanwhile stays. */
+/** Restores the limit, unless an operator has changed it meanwhile. Returns the limit now in force. */
 async function closeRoom(session: ControlConnection, room: Room): Promise<Step<number>> {
   const current = await readLimit(session);
   if (!current.ok) return current;
@@ -44,7 +49,7 @@ async function closeRoom(session: ControlConnection, room: Room): Promise<Step<n
   return unmarked.ok ? taken(isRaised ? room.limit : current.value) : unmarked;
 }
 
-/** Sets a limit back that an interrupted action has left raised. */
+/** Restores a limit that an interrupted action has left raised. */
 export async function closeRoomLeftOpen(session: ControlConnection): Promise<Step<unknown>> {
   const users = await session.askForStrings(['ACL', 'USERS']);
   if (!users.ok) return users;
@@ -59,7 +64,7 @@ async function openRoom(context: ActionContext, session: ControlConnection, room
   const set = marked.ok ? await setLimit(session, room.raised) : marked;
   if (set.ok) return taken(room);
   await closeRoom(session, room);
-  // The server names the most that its limit of open files allows.
+  // The error names the highest value that the server's limit of open files allows.
   const most = Number(/try with (\d+)/.exec(set.detail)?.[1]);
   const isFirstTry = room.raised === room.limit + FURTHER_PLACES;
   return isFirstTry && most > room.limit && most < room.raised
@@ -67,7 +72,7 @@ async function openRoom(context: ActionContext, session: ControlConnection, room
     : set;
 }
 
-/** Ends the newest connections of applications beyond the limit, as far as `mayEnd` allows. */
+/** Kills the newest application connections beyond the limit, among those that `mayEnd` allows. */
 async function endSurplus(
   session: ControlConnection,
   limit: number,
@@ -82,7 +87,7 @@ async function endSurplus(
   return session.transact(surplus.map(killCommand));
 }
 
-/** Keeps the room open until `enter` has ended. */
+/** Keeps the limit raised until `enter` has finished. */
 export async function withRoom(
   context: ActionContext,
   session: ControlConnection,
@@ -102,8 +107,9 @@ export async function withRoom(
 }
 
 /**
- * Readers that have filled a slave would keep slaves and writers out of the new master. So the newest of them go, just
- * before the others learn of it. The question travels with those of `promote`, and costs no round trip.
+ * A slave that read-only clients have filled would turn away slaves and writers once it is the master. So its
+ * newest clients are disconnected right after the promotion, before the new master is announced. The client
+ * count is pipelined with the reads of `promote`, and costs no round trip.
  */
 export async function withPlacesFreed(
   context: ActionContext,
@@ -121,7 +127,7 @@ export async function withPlacesFreed(
   return outcome;
 }
 
-/** Opens a further connection beside `session`, also at a full server. */
+/** Opens a second connection next to `session`, raising `maxclients` if the server is full. */
 export async function openWithRoom(
   context: ActionContext,
   session: ControlConnection,

@@ -1,6 +1,7 @@
 /**
- * Takes the process that was identified: it gets this replica's keeper, is fenced, and is prepared anew. The fence comes
- * before the file, so a server with a read-only file stops taking writes, too.
+ * Takes over a process that was identified at a replica's address: it gets this replica's keeper, is fenced,
+ * and is prepared again. The fence comes before the file write, so even a server with a read-only file stops
+ * taking writes.
  */
 import type { ControlAction, ControlOutcome } from '../../core/promotion/control.ts';
 import { SHARED_ACCOUNTS } from '../../core/state/groups/accounts.ts';
@@ -43,7 +44,10 @@ async function giveKeeper(
   }
 }
 
-/** A server that was prepared under another name obeys only that keeper. Such a login opens another server, so it needs a request. */
+/**
+ * A server that was prepared under another group or replica name accepts only the keeper password of that
+ * name. That password is valid on another server too, so it is sent only at an operator's request.
+ */
 async function gainAccess(context: ActionContext, action: Take): Promise<Step<unknown>> {
   const { settings, target } = context;
   const asOwner = await giveKeeper(context, action, await openUnprepared(settings, target));
@@ -65,7 +69,8 @@ export async function take(context: ActionContext, action: Take): Promise<Contro
   if (!session.ok) return failed(session);
   const same = await expectIncarnation(session.value, action.expectedIncarnation);
   if (!same.ok) return failed(same);
-  // A session may have outlived the keeper. A server that is prepared gets its probe user with its file.
+  // Recreate the keeper, which may have been deleted while the control connection stayed open. A server that
+  // is prepared below gets its probe user when its file is written.
   const users = action.keepsRole ? [KEEPER_USER, PROBE_USER] : [KEEPER_USER];
   const report = await transactAndReport(
     session.value,

@@ -1,4 +1,4 @@
-/** What the maintenance of one master has found, as alerts. */
+/** Turns the findings of one master's maintenance into alerts. */
 import { aboutGroup } from '../../core/alerts/subject.ts';
 import type { MaintenanceRequest } from '../../core/context/session-requests.ts';
 import { commandFor } from '../../core/primitives/command-line.ts';
@@ -14,7 +14,7 @@ import { type Hold, limitsOf, type Retained } from './retention.ts';
 import type { Stall } from './stalls.ts';
 import type { UndeclaredQueues } from './undeclared.ts';
 
-/** What the last look found of a topic that has Streams on this master. */
+/** What the last round found for a topic that has Streams on this master. */
 export type TopicFindings = Pick<Retained, 'hold' | 'nearLimit'> & {
   readonly topic: Topic;
   readonly hasReaders: boolean;
@@ -52,7 +52,7 @@ type Findings = {
   readonly failure: string | null;
 };
 
-/** Null while there is enough. */
+/** Null while the master has enough memory. */
 export function shortMemoryOf(info: InfoFields): ShortMemory | null {
   const bytes = (name: string): number => Number(info.get(name) ?? 0);
   const usedBytes = bytes('used_memory') - bytes('mem_not_counted_for_evict');
@@ -86,7 +86,7 @@ function whyKept(state: MetadataState, { topic, hold, hasReaders }: TopicFinding
   return `It keeps acknowledged messages for ${Math.round(keepMs / 1_000)} s. Shorten that: ${commandFor(topic, 'topic set', { 'keep-acknowledged': 'TIME' })}`;
 }
 
-/** Names the largest user of the memory. */
+/** Names the largest consumer of the memory. */
 function memoryReason({ state, topics, delayedBytes }: Findings, usedBytes: number): string {
   const users = [
     {
@@ -131,7 +131,7 @@ const evictionText = ({ group, memory }: Findings): string | null =>
 
 type StreamAlert = Extract<MaintenanceRequest, { type: 'streamAlerts' }>['alerts'][number];
 
-/** One alert for each of the first cases. The last one says how many more there are. */
+/** One alert for each case, up to `alertsPerName`. The last alert says how many cases were left out. */
 function limited<Case>(cases: readonly Case[], alertOf: (one: Case) => StreamAlert): StreamAlert[] {
   const alerts = cases.slice(0, STREAM_LIMITS.alertsPerName).map(alertOf);
   const more = cases.length - alerts.length;
@@ -152,7 +152,7 @@ function masterAlerts(findings: Findings): StreamAlert[] {
   return messages.flatMap(([name, message]) => (message === null ? [] : { name, subject, message }));
 }
 
-/** Where the declarations and the master's Streams disagree. */
+/** Alerts for disagreements between the declared topics and the master's Streams. */
 function mismatchAlerts({ state, group, declared, undeclared, vanished }: Findings): StreamAlert[] {
   const about = (topic: string) => ({ kind: 'topic', group: group.key, topic }) as const;
   const declare = (name: TopicName, count: number): string => {
@@ -168,7 +168,7 @@ function mismatchAlerts({ state, group, declared, undeclared, vanished }: Findin
     ...limited(undeclared, ({ topic, queues }) => ({
       name: 'undeclaredStreams',
       subject: about(topic),
-      message: `${group.name} holds unread messages of topic ${topic} in queues that are not declared (${runsText(queues)}), so no consumer gets them. Take them back: ${declare(topic, Math.max(...queues) + 1)}`,
+      message: `${group.name} holds unread messages of topic ${topic} in queues that are not declared (${runsText(queues)}), so no consumer gets them. Declare those queues: ${declare(topic, Math.max(...queues) + 1)}`,
     })),
     ...limited(writeOnly, ({ name, readQueues, writeQueues }) => ({
       name: 'writeOnlyQueues',

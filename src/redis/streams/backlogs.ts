@@ -1,6 +1,6 @@
 /**
- * What consumer groups have not acknowledged. Entries are counted, because Redis before 7.4 does not replicate what its own
- * `lag` is made of: that figure is wrong after a failover.
+ * Measures the backlog of consumer groups. Entries are counted, because Redis before 7.4 does not replicate
+ * the counters behind its own `lag` field, which is therefore wrong after a failover.
  */
 import { z } from 'zod';
 import type { ConsumerBacklog, StreamsBacklog } from '../../core/governance/samples.ts';
@@ -29,7 +29,10 @@ type BacklogTask = {
   readonly topic: Topic;
   readonly streams: readonly FoundStream[];
   readonly consumerGroups: readonly Pick<ConsumerBacklog, 'consumerGroup' | 'owner'>[];
-  /** Runs few counts at a time, so that other clients of the master are served in between. Null once the time is up. */
+  /**
+   * Limits how many counts run at once, so that the master serves other clients in between. Null after the
+   * deadline.
+   */
   inTurn<Value>(count: () => Promise<Value>): Promise<Value | null>;
 };
 
@@ -51,7 +54,10 @@ const countedReply = z.tuple([integerReply, entryIdReply.nullable(), integerRepl
 
 const spanMs = (from: string, to: string): number => wallMsOf(to) - wallMsOf(from) + 1;
 
-/** Counts the side of `firstUnread` that spans less time. What is left at the deadline is taken as evenly spread. */
+/**
+ * Counts the entries on whichever side of `firstUnread` spans less time. At the deadline, the rest is
+ * estimated by assuming that entries are spread evenly over time.
+ */
 async function countUnread(
   task: BacklogTask,
   stream: Extent,

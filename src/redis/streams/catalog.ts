@@ -1,4 +1,6 @@
-/** Which Streams exist and who reads them, by the replicated state and by the servers. */
+/**
+ * Which Streams exist and which consumer groups read them, according to the replicated state and the servers.
+ */
 import { z } from 'zod';
 import type { QueueSeen } from '../../core/context/session-requests.ts';
 import type { GroupKey } from '../../core/primitives/identifiers.ts';
@@ -22,7 +24,10 @@ export function queueCountOn(topic: Topic, key: GroupKey): number {
 export const ownerOf = (state: MetadataState, { cluster }: Topic, consumerGroup: string): string | null =>
   state.consumerGroups.get(`${cluster}/${consumerGroup}`)?.owner ?? null;
 
-/** Groups the values of a map of the state. Values are replaced when they change, so comparing them saves most rebuilds. */
+/**
+ * A cached index over a map of the state. The state replaces a value when it changes, so comparing identities
+ * avoids most rebuilds.
+ */
 function indexOf<Value, Key>(
   state: () => MetadataState,
   mapOf: (state: MetadataState) => ReadonlyMap<string, Value>,
@@ -93,11 +98,14 @@ const groupsReply = z.array(
     .pipe(z.object({ name: textReply, pending: integerReply, lastDeliveredId: entryIdReply })),
 );
 
-/** The Streams that a topic has on one master. It provokes no error there, and an unused topic costs one command. */
+/**
+ * The Streams that a topic has on one master. It causes no error reply there, and an unused topic costs one
+ * command.
+ */
 export const findStreams = (session: MasterSession, topic: Topic): Promise<Result<FoundStream[]>> =>
   findQueues(session, topic, [...Array(queueCountOn(topic, session.group.key)).keys()]);
 
-/** The same for any queues of a topic, declared or not. */
+/** Like {@link findStreams}, for any queue numbers, whether they are declared or not. */
 export async function findQueues(
   session: MasterSession,
   topic: Topic,
@@ -132,7 +140,7 @@ export const consumerGroupsOn = (streams: readonly FoundStream[]): readonly stri
   ...new Set(streams.flatMap(({ consumerGroups }) => consumerGroups.map(({ name }) => name))),
 ];
 
-/** A count that is nil where its key is missing. */
+/** A count; the nil reply for a missing key becomes 0. */
 export const countReply = z.coerce.number().int().min(0);
 
 export const measure = (

@@ -27,7 +27,10 @@ async function readClock(session: MasterSession): Promise<Result<{ record: Clock
   return record.ok ? accepted({ record: record.value, masterMs: masterMs.value }) : record;
 }
 
-/** For readers that do not have the nodes' time. It is wrong between a jump and the leader's next round. */
+/**
+ * The master's time corrected by its recorded offset, for callers that do not have the nodes' time. It is
+ * wrong between a clock jump and the leader's next round.
+ */
 export async function recordedTime(session: MasterSession): Promise<Result<MasterTime>> {
   if (!session.hasKeys) return accepted(timeOf(RIGHT_CLOCK, 0));
   const read = await readClock(session);
@@ -36,7 +39,7 @@ export async function recordedTime(session: MasterSession): Promise<Result<Maste
 
 export class ClockWatch {
   readonly #clock: ClockPort;
-  /** When the master's clock last agreed with its record. A new leader does not know. */
+  /** When the master's clock last agreed with its recorded offset; 0 at a new leader, which does not know. */
   #agreedMs = 0;
 
   constructor(clock: ClockPort) {

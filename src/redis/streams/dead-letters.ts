@@ -110,7 +110,9 @@ export async function findDeadLetter(
   return found.value[0] === undefined ? refuseUnknownDeadLetter(of, id) : accepted(found.value[0]);
 }
 
-/** The command answers 1, or 0 if somebody else was faster. */
+/**
+ * The command that resends or drops a dead letter. It answers 1, or 0 if another request has already done so.
+ */
 export function settleCommand(
   { group }: MasterSession,
   of: Subscription,

@@ -20,8 +20,8 @@ export async function hasDelayedMessages(session: MasterSession): Promise<Result
 }
 
 /**
- * Answers what is left. It only reads while nothing is due. `nodesMs` gives the nodes' time, or null while jumps of the master's
- * clock cannot be recorded; then that clock decides alone.
+ * Moves the due messages, and returns what is left. While nothing is due it only reads. `nodesMs` gives the
+ * nodes' time, or null while clock jumps cannot be recorded; the master's clock then decides alone.
  */
 export async function moveDueMessages(
   session: MasterSession,
@@ -32,7 +32,7 @@ export async function moveDueMessages(
   if (!exists.value) return accepted('none');
   const run = <Value>(source: string, reply: z.ZodType<Value>): Promise<Result<Value>> =>
     session.ask(script(source, delayedKeys(session.group.cluster), [String(nodesMs() ?? '')]), reply);
-  // Several scripts travel together, because the master may stand in the other IDC.
+  // The scripts are pipelined, because the master may be in the other IDC.
   const runFor = <Value>(messages: number, source: string, reply: z.ZodType<Value>) => {
     const length = Math.min(Math.ceil(messages / DELAYED_LIMITS.messagesPerMove), STREAM_LIMITS.movesAtOnce);
     return allOf(Array.from({ length }, () => run(source, reply)));

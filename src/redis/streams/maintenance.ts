@@ -1,4 +1,7 @@
-/** Keeps the Streams of all managed Redis groups while this node leads. A new leader needs nothing of its predecessor. */
+/**
+ * Maintains the Streams of all managed Redis groups while this node leads. A new leader needs no state from
+ * its predecessor.
+ */
 
 import type { GroupKey } from '../../core/primitives/identifiers.ts';
 import { isManagedRedis } from '../../core/state/queries.ts';
@@ -21,7 +24,8 @@ export function startStreamMaintenance(
   let topicsOnAll = 1;
   let carrierCount = 1;
   const carriers = (): number => carrierCount;
-  // One half is shared equally, so that a master with many topics starves no other.
+  // Half of the budget is shared equally and half by topic count, so a master with many topics starves no
+  // other.
   const shareOf = (key: GroupKey): number =>
     (1 / carrierCount + Math.min(1, topicsOn(key) / topicsOnAll)) / 2;
   const keepOnly = (keys: readonly GroupKey[]): void => {
@@ -34,7 +38,7 @@ export function startStreamMaintenance(
         masters.delete(key);
       }
     const added = keys.flatMap((key) => (masters.has(key) ? [] : (nodeApi.state().groups.get(key) ?? [])));
-    // Masters without topics begin a few at a time, which spreads their later visits too.
+    // Masters without topics are started a few at a time, which also spreads out their later visits.
     const idle = added.filter(({ key }) => topicsOn(key) === 0).slice(0, STREAM_LIMITS.idleMastersPerRound);
     for (const group of [...added.filter(({ key }) => topicsOn(key) > 0), ...idle])
       masters.set(
@@ -46,10 +50,10 @@ export function startStreamMaintenance(
   let changes: QueueChangeDriver | null = null;
   const follow = (): void => {
     const { role, term } = nodeApi.status();
-    // Alerts end with a term, and so does the notice that they gave.
+    // Alerts are cleared when the term changes, so the notice period before a drop has to start again.
     if (term !== lastTerm) keepOnly([]);
     lastTerm = term;
-    // Nodes of lower levels would take the user of the maintenance for one of the operator's.
+    // Nodes at a lower feature level would mistake `pollux-streams` for one of the operator's users.
     const isInCharge = role === 'leader' && nodeApi.state().featureLevel >= CONSUMERS_LEVEL;
     const { groups, featureLevel } = nodeApi.state();
     const keys = isInCharge

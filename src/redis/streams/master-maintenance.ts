@@ -41,7 +41,7 @@ type Shared = MaintenancePorts & {
   readonly settings: AccessSettings;
   readonly timing: MaintenanceTiming;
   readonly catalog: Catalog;
-  /** This one among them. */
+  /** The maintenance of all masters, including this one. */
   readonly masters: ReadonlyMap<GroupKey, MasterMaintenance>;
   /** A master's part of the tier's budget, from 0 to 1. */
   shareOf(key: GroupKey): number;
@@ -57,7 +57,7 @@ type TopicRun = {
   findings: TopicFindings | null;
   progress: readonly Progress[];
   failure: Refusal | null;
-  /** Since when the leader shows that the topic is near a limit. */
+  /** Since when the leader has shown the alert that the topic is near a retention limit. */
   warnedSinceMs: number | null;
   dropped: { readonly messages: number; readonly atMs: number } | null;
 };
@@ -81,7 +81,10 @@ export class MasterMaintenance {
   readonly #clock: ClockWatch;
   readonly #scan: UndeclaredScan;
   readonly #vanishWatch: VanishWatch;
-  /** A topic whose settings change is a new value, so it starts afresh and gets a new notice. */
+  /**
+   * Keyed by the topic object, which a change of settings replaces. Such a topic starts afresh, with a new
+   * notice period.
+   */
   readonly #runs = new Map<Topic, TopicRun>();
   /** Topics that were seen to have no Stream here. */
   readonly #unused = new WeakSet<Topic>();
@@ -97,7 +100,7 @@ export class MasterMaintenance {
   #delayedFailure: { readonly text: string; readonly atMs: number } | null = null;
   #scanFailure: Refusal | null = null;
   #failingSinceMs: number | null = null;
-  /** Counts only while the master carries no topic. */
+  /** No round runs before this time, as long as the master carries no topic. */
   #idleUntilMs = -Infinity;
   #hasAlerts = false;
   #isClosed = false;
@@ -171,7 +174,8 @@ export class MasterMaintenance {
       timing.idleMs,
       (masters.size / STREAM_LIMITS.idleMastersPerRound) * timing.roundMs,
     );
-    // Asking for a group without a master costs nothing, and a group that is being adopted is scanned as soon as it has one.
+    // A group without a master is retried every round. That costs nothing, and a group that is being adopted
+    // is then scanned as soon as it has a master.
     const hasNoMaster = this.#session === null && this.#failure?.code === 'notActive';
     this.#idleUntilMs = this.#nowMs() + (hasNoMaster ? 0 : this.#hasAlerts ? timing.scanMs : idleMs);
     this.#isEmpty = false;
@@ -187,7 +191,7 @@ export class MasterMaintenance {
     return opened;
   }
 
-  /** Answers whether work is left for the next round, apart from that on topics. */
+  /** Runs one round. Returns true if the master has topics, delayed messages or an unfinished scan. */
   async #maintainMaster(): Promise<Result<boolean>> {
     const opened = await this.#connect();
     if (!opened.ok) return opened;
@@ -208,7 +212,7 @@ export class MasterMaintenance {
     this.#delayedBytes =
       memory === null ? 0 : await this.#bytesOf(session, [delayedKey(session.group.cluster)]);
     const topics = this.#dueTopics();
-    // Delayed messages need the clock's record in a round without topics too.
+    // Runs at least once, because delayed messages need the clock record even when no topic is due.
     for (let at = 0; at === 0 || at < topics.length; at += STREAM_LIMITS.topicsAtOnce) {
       const askedMs = this.#nowMs();
       const time = await this.#clock.read(session, this.#areAllNodesUpgraded());
@@ -220,13 +224,16 @@ export class MasterMaintenance {
     return hasWork;
   }
 
-  /** A scan that fails holds no trimming back. */
+  /** A failed scan is recorded for an alert, but does not prevent trimming. */
   async #scanFor(session: MasterSession): Promise<void> {
     const advanced = await this.#scan.advance(session);
     this.#scanFailure = advanced.ok ? this.#scan.refusal : advanced.refusal;
   }
 
-  /** Busy topics, and the next part of the sweep over all. Each has this master's share of the tier's budget. */
+  /**
+   * The topics for this round: the busy ones, and the next part of the sweep over all topics. Each of the two
+   * lists is limited to this master's share of the tier's budget.
+   */
   #dueTopics(): readonly Topic[] {
     const { shareOf, timing } = this.#shared;
     const budget = STREAM_LIMITS.queuesPerRound * this.#stretch() * shareOf(this.#key);
@@ -268,7 +275,7 @@ export class MasterMaintenance {
     run.failure = maintained.ok ? null : maintained.refusal;
   }
 
-  /** The consumer groups on all masters of the topic. Null while one of them has not had its first look. */
+  /** The consumer groups on all masters of the topic. Null until each of those masters has been read once. */
   #foundGroups(topic: Topic): Result<readonly string[] | null> {
     const found: (readonly string[] | null)[] = [];
     for (const key of managedGroupsOf(this.#shared.nodeApi.state(), topic)) {
@@ -277,7 +284,8 @@ export class MasterMaintenance {
       const run = other.#runs.get(topic);
       const names = other.#isEmpty || other.#unused.has(topic) ? [] : (run?.consumerGroups ?? null);
       const failure = other === this ? null : other.#failure;
-      // Without a master nobody can make a consumer group, so the last look still holds.
+      // No consumer group can be created while a broker group has no master, so the last reading is still
+      // valid.
       if (failure !== null && (names === null || failure.code !== 'notActive'))
         return refused(failure.code, `Its consumer groups on ${key} are not known. ${failure.message}`);
       found.push(names);
@@ -329,7 +337,7 @@ export class MasterMaintenance {
     return found.ok ? retained : found;
   }
 
-  /** On all its masters, because trimming here depends on the consumer groups there. */
+  /** Marks the topic busy on all its masters, because trimming here depends on the consumer groups there. */
   #markBusy(topic: Topic): void {
     for (const { group } of topic.queues) {
       const master = this.#shared.masters.get(group);
@@ -337,7 +345,9 @@ export class MasterMaintenance {
     }
   }
 
-  /** The leader learns from them which consumers without a session really read. */
+  /**
+   * Reports the read positions, from which the leader learns which consumers read without having a session.
+   */
   #tellPositions(topic: Topic, streams: readonly FoundStream[], lastIds: Retained['lastIds']): void {
     const queues = streams.flatMap(({ key, queue, length, consumerGroups }) => {
       const lastId = length === 0 ? '0-0' : lastIds.get(key);
@@ -352,7 +362,7 @@ export class MasterMaintenance {
     this.#shared.logger.warn(fields, 'a retention limit dropped unacknowledged messages');
   }
 
-  /** Only alerts need it, so a failure counts as no size. */
+  /** Only alerts need the size, so a failure counts as 0. */
   async #bytesOf(session: MasterSession, keys: readonly string[]): Promise<number> {
     const sizes = await measure(session, keys, STREAM_LIMITS.sizeSamples.estimate);
     return sizes.ok ? sum(sizes.value) : 0;
@@ -398,7 +408,8 @@ export class MasterMaintenance {
       if (failure !== null) return `Topic ${name} is not trimmed. ${failure.message}`;
     if (this.#scanFailure !== null && this.#topics().length > 0)
       return `Undeclared Streams may be missed. ${this.#scanFailure.message}`;
-    // A refused message is tried again only after a pause, so its failure has to outlast that.
+    // A refused delayed message is retried only after a pause, so the failure is remembered across that
+    // pause.
     const delayed = this.#delayedFailure;
     return delayed !== null && this.#nowMs() - delayed.atMs < this.#shared.timing.failingMs / 2
       ? delayed.text
@@ -436,7 +447,10 @@ export class MasterMaintenance {
     for (const [topic, run] of runs) this.#noteWarning(topic, run, shown.ok);
   }
 
-  /** Only the first topics get an alert, so the log names each. */
+  /**
+   * Starts the notice period, and logs the topic, because only the first few topics get an alert of their
+   * own.
+   */
   #noteWarning(topic: Topic, run: TopicRun, isShown: boolean): void {
     const limit = run.findings?.nearLimit ?? null;
     if (limit === null) run.warnedSinceMs = null;

@@ -1,6 +1,7 @@
 /**
- * A connection to the master of a managed group, as the user that may touch the keys `pollux:*`. The keeper makes that user
- * in memory, and only on the very process that reigns for this tier. A server without keys gets no user.
+ * A connection to the master of a managed group, as the user that may access the keys `pollux:*`. The keeper
+ * creates that user in memory, and only on the process that is this tier's master of the current epoch. A
+ * server without keys does not get the user.
  */
 import type { ConnectionOptions } from 'node:tls';
 import { z } from 'zod';
@@ -26,7 +27,7 @@ export type AccessPorts = {
   readonly openConnection: OpenConnection;
 };
 
-/** As much of a node as a session reads. The governance worker has no more. */
+/** The part of the node API that this connection needs. The governance worker can offer no more. */
 type SessionPorts = Omit<AccessPorts, 'nodeApi'> & {
   readonly nodeApi: Pick<NodeApi, 'isCurrent'> & {
     state(): Pick<MetadataState, 'tierId' | 'featureLevel' | 'groups'>;
@@ -55,7 +56,10 @@ export async function allOf<Value>(work: readonly Promise<Result<Value>>[]): Pro
   return accepted(values);
 }
 
-/** Scripts are sent in full. A missed hash would count as an error of programs after a planned move. */
+/**
+ * Scripts are sent in full, not by EVALSHA. A NOSCRIPT error would be counted as an application's error after
+ * a planned move.
+ */
 export const script = (source: string, keys: readonly string[], values: readonly string[]): Command => [
   'EVAL',
   source,
@@ -78,7 +82,7 @@ function refusalOf(
   if (kind !== 'answeredError')
     return refused('brokerUnreachable', `${nodeApi.status().node} gets no answer from ${server}: ${detail}.`);
   if (/\bOOM\b/.test(detail))
-    return refused('brokerFull', `The memory of ${server}, is full; \`pollux status\` says what helps.`);
+    return refused('brokerFull', `The memory of ${server}, is full. For what to do, run \`pollux status\`.`);
   const advice = /unknown (Redis )?command/i.test(detail) ? ` ${RENAME_ADVICE}.` : '';
   return refused('brokerRefused', `${server}, refuses ${detail.replace(/\.$/, '')}.${advice}`);
 }
@@ -125,7 +129,9 @@ export class MasterSession {
     return this.#epochRecord.group;
   }
 
-  /** False until a look has found a key. No key may be asked for until then. */
+  /**
+   * False until {@link MasterSession.look} has found a key. Until then the connection may not access keys.
+   */
   get hasKeys(): boolean {
     return this.#hasKeys;
   }
@@ -138,7 +144,10 @@ export class MasterSession {
     this.#connection.close();
   }
 
-  /** Reads the server's `INFO`, and gains access to its keys once it has any, or at once for a caller that creates some. */
+  /**
+   * Reads the server's `INFO`. Logs in as the Streams user once the server has keys, or at once with
+   * `createsKeys`.
+   */
   async look({ createsKeys = false } = {}): Promise<Result<InfoFields>> {
     const text = await this.ask(['INFO', 'server', 'replication', 'memory', 'keyspace'], textReply);
     if (!text.ok) return text;
@@ -149,7 +158,10 @@ export class MasterSession {
     return entered.ok ? accepted(info) : entered;
   }
 
-  /** Sends nothing once the epoch has ended, the group is released, or this node cannot tell. */
+  /**
+   * Refuses to send if the epoch has ended, the group was released, or this node cannot confirm that it is
+   * current.
+   */
   async ask<Value>(command: Command, reply: z.ZodType<Value>): Promise<Result<Value>> {
     if (this.#currentGroup() === null) return notActive(this.group.key);
     if (!this.#ports.nodeApi.isCurrent())
@@ -162,7 +174,7 @@ export class MasterSession {
       : refused('brokerRefused', `${this.#epochRecord.master.id} answers ${command[0]} in an unknown form.`);
   }
 
-  /** By the master's own clock, which makes the entry ids. */
+  /** The time on the master's own clock, from which entry ids are made. */
   wallMs(): Promise<Result<number>> {
     return this.ask(['TIME'], timeReply);
   }

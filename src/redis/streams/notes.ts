@@ -1,4 +1,7 @@
-/** What the leader keeps on a master, as JSON in a field of a hash. It reaches the next master and the next leader that way. */
+/**
+ * Notes that the leader stores on a master, as JSON in a hash field. Replication carries them to the next
+ * master, where the next leader finds them.
+ */
 import type { z } from 'zod';
 import { accepted, type Result } from '../../core/primitives/refusal.ts';
 import type { NotePlace } from '../../core/streams/keys.ts';

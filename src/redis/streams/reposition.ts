@@ -25,7 +25,7 @@ import {
   wallMsOf,
 } from './master-session.ts';
 
-/** An entry id that is further ahead of this node's clock is no usable time. */
+/** An entry id that is further ahead of this node's clock cannot be used as a time. */
 const FUTURE_ID_MS = 60_000;
 
 type Masters = AccessPorts & {
@@ -90,7 +90,7 @@ async function queuesOf(masters: Masters, topic: Topic, consumerGroup: string): 
     : accepted(queues);
 }
 
-/** Counts the entries after one id and up to another, until the time is over. */
+/** Counts the entries after one id and up to another, until the deadline. */
 async function countBetween(
   { session, stream }: Queue,
   [after, upTo]: readonly [string, string],
@@ -137,7 +137,10 @@ async function plan(queue: Queue, order: Reposition, hasTime: () => boolean): Pr
   return accepted({ ...queue, target, lastId, row });
 }
 
-/** Returns what has failed. Each master runs one script at a time, so that it serves its other clients in between. */
+/**
+ * Moves the positions, and returns the failures. Each master runs one script at a time, so that it serves its
+ * other clients in between.
+ */
 async function move(queues: readonly PlannedQueue[], order: Reposition): Promise<Refusal[]> {
   const atMaster = async (session: MasterSession): Promise<Result<null>> => {
     for (const queue of queues.filter((one) => one.session === session)) {
@@ -149,7 +152,7 @@ async function move(queues: readonly PlannedQueue[], order: Reposition): Promise
       ? accepted(null)
       : refused(
           'timedOut',
-          `The master of ${session.group.name} has done it, but too few slaves have confirmed that. A failover may undo it.`,
+          `The master of ${session.group.name} has made the change, but too few slaves have confirmed it. A failover may undo it.`,
         );
   };
   const results = await Promise.all([...new Set(queues.map(({ session }) => session))].map(atMaster));

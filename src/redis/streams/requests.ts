@@ -1,4 +1,7 @@
-/** Serves what operators ask of Streams, at any node. Each request has connections of its own, which end with it. */
+/**
+ * Serves operators' requests about Streams, at any node. Each request opens its own connections and closes
+ * them.
+ */
 
 import type {
   DeadLetterPage,
@@ -44,7 +47,7 @@ import { reposition } from './reposition.ts';
 
 type Work<Value> = (session: MasterSession) => Promise<Result<Value>>;
 
-/** What one request works with. */
+/** The ports and connections of one request. */
 type Visit = AccessPorts & {
   readonly catalog: Catalog;
   atMaster<Value>(key: GroupKey, work: Work<Value>): Promise<Result<Value>>;
@@ -122,7 +125,7 @@ const partsOf = (visit: Visit, topic: Topic): Promise<Result<Part>>[] =>
 
 type Change = { readonly session: MasterSession; readonly command: Command };
 
-/** Returns the sum of the answers, once the changes would survive a failover. */
+/** Runs the commands, and returns the sum of their answers once enough slaves have confirmed them. */
 async function change(changes: readonly Change[]): Promise<Result<number>> {
   const answers = await Promise.all(
     changes.map(({ session, command }) => session.ask(command, integerReply)),
@@ -135,14 +138,14 @@ async function change(changes: readonly Change[]): Promise<Result<number>> {
       ? { ok: false, refusal }
       : refused(
           'timedOut',
-          `${refusal.message} A part may be done: look at what is left, and repeat it for that.`,
+          `${refusal.message} The change may be partly done. Check what is left, and repeat the command for that.`,
         );
   const sessions = [...new Set(changes.map(({ session }) => session))];
   const confirmed = await Promise.all(sessions.map((session) => session.isConfirmed()));
   return confirmed.includes(false)
     ? refused(
         'timedOut',
-        'The master has done it, but too few slaves have confirmed that. A failover may undo it.',
+        'The master has made the change, but too few slaves have confirmed it. A failover may undo it.',
       )
     : accepted(count);
 }
@@ -180,7 +183,7 @@ async function forget(
   );
   if (queues.length === 0) return refuseUnknownGroup({ topic, consumerGroup });
   const deadLetters = deadLettersKey(topic.cluster, topic.name, consumerGroup);
-  // The group goes last, so that a second try finds what an interrupted one has left.
+  // Destroy the consumer group last, so that a retry still finds the queues of an interrupted attempt.
   const changed = await change(
     queues.flatMap(({ session, key }) => [
       { session, command: ['DEL', ownerKey(key, consumerGroup), deadLetters] },
@@ -208,7 +211,7 @@ async function deadLetters(
   if (parts.length === 0 && problems[0] !== undefined) return { ok: false, refusal: problems[0] };
   const total = sum(parts.map((part) => part.total));
   const isKnown = total > 0 || ownerOf(visit.nodeApi.state(), of.topic, of.consumerGroup) !== null;
-  // An empty list for a mistyped name would read as good news.
+  // Check that the consumer group exists: an empty list for a mistyped name would look like good news.
   const found = isKnown ? null : await allOf(partsOf(visit, of.topic));
   if (
     found?.ok &&
@@ -232,7 +235,7 @@ async function atMasterOf<Value>(
   return key === undefined ? refuseUnknownDeadLetter(of, id) : visit.atMaster(key, work);
 }
 
-/** Finds all of them before it changes any. */
+/** Resends or drops dead letters. It finds all of them before it changes any. */
 async function settle(
   visit: Visit,
   of: Subscription,

@@ -32,16 +32,16 @@ type Size = { readonly bytes: number; readonly dueMs: number };
 export type RetentionTask = {
   readonly session: MasterSession;
   readonly topic: Topic;
-  /** Those that hold messages. */
+  /** The keys of the Streams that hold messages. */
   readonly streams: readonly string[];
   readonly time: MasterTime;
-  /** Since `time` was asked for. */
+  /** Time since `time` was read. */
   elapsedMs(): number;
   readonly nowMs: number;
   readonly lastSize: Size | null;
-  /** Asked before each script, so that a new declaration holds at once. */
+  /** Called before each script, so that a newly declared consumer group takes effect at once. */
   knownGroups(): readonly string[];
-  /** Whether operators have had their notice. */
+  /** True once the alert has warned operators for the whole notice period. */
   mayDrop(): boolean;
   onDropped(messages: number): void;
 };
@@ -52,7 +52,7 @@ export type Hold = { readonly consumerGroup: string | null; readonly ageMs: numb
 type Trimmed = {
   readonly removed: number;
   readonly hold: Hold | null;
-  /** By Stream. */
+  /** Both maps are keyed by Stream. */
   readonly lastIds: ReadonlyMap<string, string>;
   readonly sightings: ReadonlyMap<string, Sightings>;
 };
@@ -91,7 +91,9 @@ async function trimBelow(task: RetentionTask, stream: string, id: string) {
   }
 }
 
-/** Empty unless the Stream ends with an id from the future. */
+/**
+ * When the leader first saw entry ids that lie in the future. Empty unless the Stream ends with such an id.
+ */
 export const readSightings = async (
   session: MasterSession,
   time: MasterTime,
@@ -183,7 +185,10 @@ function queueAllowance(sizes: readonly number[], maxBytes: number): number {
   return Infinity;
 }
 
-/** Near the size limit, acknowledged messages give way before their time. Returns the sizes after that. */
+/**
+ * Near the size limit, trims acknowledged messages before their retention time is over. Returns the new
+ * sizes.
+ */
 async function makeRoom(task: RetentionTask, maxBytes: number): Promise<Result<readonly number[]>> {
   if (maxBytes === Infinity) return accepted([]);
   const sizes = () => measure(task.session, task.streams, STREAM_LIMITS.sizeSamples.exact);

@@ -1,6 +1,6 @@
 /**
- * Finds queues that have an owner and do not advance. A member renews its lease and reports to the tier while its handlers hang,
- * so only the group's position on the Stream shows progress.
+ * Finds queues that have an owner and do not advance. A member renews its lease and reports to the tier while
+ * its handlers hang, so only the consumer group's position on the Stream shows progress.
  */
 import { z } from 'zod';
 import { commandLine } from '../../core/primitives/command-line.ts';
@@ -32,7 +32,7 @@ type Look = {
   readonly session: MasterSession;
   readonly topic: Topic;
   readonly streams: readonly FoundStream[];
-  /** By Stream. */
+  /** The last entry id of each Stream. */
   readonly lastIds: ReadonlyMap<string, string>;
   readonly timing: MaintenanceTiming;
   readonly nowMs: number;
@@ -42,7 +42,9 @@ export type Stall = { readonly topic: Topic; readonly consumerGroup: string; rea
 
 const fieldsReply = z.array(textReply.nullable());
 
-/** Null without an owner, and for a queue that waits at its cut for other queues. */
+/**
+ * The member that owns the queue. Null without an owner, or if the queue waits at its cut for other queues.
+ */
 async function ownerAtFault({ session, topic }: Look, one: Progress): Promise<Result<string | null>> {
   const { stream, consumerGroup, pending } = one;
   const owner = await session.ask(['HMGET', ownerKey(stream, consumerGroup), 'member'], fieldsReply);
@@ -63,7 +65,10 @@ async function judge(look: Look, one: Progress): Promise<Result<Progress>> {
   return accepted(owner.value === null ? { ...one, sinceMs: nowMs } : { ...one, stalledAt: owner.value });
 }
 
-/** Compares a topic's Streams on one master with the last look. It asks the master only about queues that are overdue. */
+/**
+ * Compares a topic's Streams on one master with the previous round. It asks the master only about queues that
+ * are overdue.
+ */
 export function followProgress(look: Look, before: readonly Progress[]): Promise<Result<Progress[]>> {
   const known = new Map(
     before.map((one) => [`${one.queue} ${one.consumerGroup} ${one.position}`, one.sinceMs]),
@@ -80,7 +85,7 @@ export function followProgress(look: Look, before: readonly Progress[]): Promise
   return allOf(open.map((one) => judge(look, one)));
 }
 
-/** One for each consumer group. */
+/** One stall for each consumer group that has stalled queues. */
 export function stallsOf(topic: Topic, progress: readonly Progress[], timing: MaintenanceTiming): Stall[] {
   const stalled = progress.filter(({ stalledAt }) => stalledAt !== null);
   return [...new Set(stalled.map(({ consumerGroup }) => consumerGroup))].map((consumerGroup) => {

@@ -1,6 +1,6 @@
 /**
- * Finds the Streams of one master that hold unread messages and that no topic declares. Nothing but a scan of the keys shows them
- * all. The master does the scanning, a few steps in each round, and answers only with the names of Streams under the prefix.
+ * Finds the Streams of one master that hold unread messages and that no topic declares. Only a SCAN finds
+ * them all. It runs a few steps in each round, and is filtered to Streams under the prefix.
  */
 import { z } from 'zod';
 import type { ClusterName, TopicName } from '../../core/primitives/identifiers.ts';
@@ -26,11 +26,11 @@ const undeclaredSchema = z.array(
 );
 export type UndeclaredQueues = z.output<typeof undeclaredSchema>[number];
 
-/** What the leader has last found. Some of it may be declared by now. */
+/** The leader's last findings. Some of those queues may have been declared since. */
 export const readUndeclared = (session: MasterSession): Promise<Result<UndeclaredQueues[]>> =>
   readNote(session, undeclaredNote(session.group.cluster), undeclaredSchema, []);
 
-/** Stands in for a declaration, with no queue anywhere. */
+/** A stand-in for an undeclared topic, without any queues. */
 export const placeholderTopic = (cluster: ClusterName, name: TopicName): Topic => ({
   ...{ cluster, name, queues: [], permission: 'readWrite', order: false, near: 'prefer' },
   ...{ source: 'declared', owner: '', labels: {}, attributes: {} },
@@ -44,16 +44,16 @@ const NO_TOPICS: readonly Topic[] = [];
 const { scan: SCAN } = STREAM_LIMITS;
 
 export class UndeclaredScan {
-  /** Why the last step of the scan failed. It outlasts the rest that follows. */
+  /** Why the last step of the scan failed. It stays set during the pause that follows. */
   refusal: Refusal | null = null;
   readonly #group: Pick<BrokerGroup, 'key' | 'cluster'>;
   readonly #ports: Ports;
   #topics = NO_TOPICS;
   #queueCounts = new Map<TopicName, number>();
-  /** Both by key: the Streams that are still to be looked at, and those that hold unread messages. */
+  /** Both by key: the Streams that still have to be checked, and those found to hold unread messages. */
   readonly #candidates = new Map<string, Queue>();
   readonly #found = new Map<string, Queue>();
-  /** A cursor is valid on one server only. */
+  /** The epoch in which the scan began, because a cursor is valid on one server only. */
   #epoch: number | null = null;
   #pass: { cursor: string; steps: number } | null = null;
   #passDueMs = -Infinity;
@@ -81,7 +81,10 @@ export class UndeclaredScan {
     }));
   }
 
-  /** Queues that have just lost their declaration are looked at without a scan. Answers whether there are any. */
+  /**
+   * Makes queues that have just lost their declaration candidates, without a scan. Returns true if there are
+   * any.
+   */
   followDeclarations(): boolean {
     const topics = this.#ports.catalog.topicsByGroup().get(this.#group.key) ?? NO_TOPICS;
     if (topics === this.#topics) return false;
@@ -126,7 +129,7 @@ export class UndeclaredScan {
       this.#candidates.set(streamKey(this.#group.cluster, one.topic, one.queue), one);
   }
 
-  /** A pass over a large master takes long, so what this leader or an earlier one has found is looked at apart from it. */
+  /** A scan of a large master takes long, so the earlier findings of any leader are rechecked separately. */
   async #recheck(session: MasterSession): Promise<Result<unknown>> {
     const noted = await readUndeclared(session);
     if (!noted.ok) return noted;
@@ -176,7 +179,7 @@ export class UndeclaredScan {
     return positions;
   }
 
-  /** The samplers of all nodes read the note, so that none of them has to scan. */
+  /** Stores the findings on the master, where the samplers of all nodes read them instead of scanning. */
   async #store(session: MasterSession): Promise<Result<unknown>> {
     const { found } = this;
     const text = JSON.stringify(found);

@@ -1,7 +1,7 @@
 /**
- * Notices that a queue's Stream was deleted with unacknowledged messages in it, by FLUSHALL, DEL or eviction. Producers and
- * consumers make the key again at once, so its absence is not the only sign. A Stream counts the entries that were ever added,
- * and trimming never lowers that count.
+ * Notices that a queue's Stream was deleted with unacknowledged messages in it, by FLUSHALL, DEL or eviction.
+ * Producers and consumers recreate the key at once, so its absence is not the only sign. A Stream counts the
+ * entries that were ever added, and trimming never lowers that count.
  */
 import { z } from 'zod';
 import { accepted, type Result } from '../../core/primitives/refusal.ts';
@@ -16,7 +16,7 @@ import type { MaintenanceTiming } from './limits.ts';
 import { allOf, entryIdReply, integerReply, type MasterSession, script } from './master-session.ts';
 import { limitsOf } from './retention.ts';
 
-/** `lastId` is null where no script has looked. Then `added` is a lower bound. */
+/** `lastId` is null if the extent was not read by a script. `added` is then only a lower bound. */
 type Extent = {
   readonly added: number;
   readonly firstId: string | null;
@@ -37,7 +37,10 @@ function isGone(before: Extent, now: Extent | undefined): boolean {
   return hasNoFormerEntry && now.added - now.length < before.added;
 }
 
-/** Null for a Stream that has just gone. A topic that is never trimmed gets a script only when a Stream has become shorter. */
+/**
+ * Null for a Stream that was just deleted. For a topic that is never trimmed, the script runs only when a
+ * Stream has become shorter.
+ */
 async function lookAt(
   session: MasterSession,
   { key, length, consumerGroups }: FoundStream,
@@ -73,7 +76,10 @@ type Ports = {
 
 export class VanishWatch {
   readonly #ports: Ports;
-  /** A changed topic starts afresh. So does a new master, which may lack writes that were never acknowledged. */
+  /**
+   * The comparison restarts when the topic changes, and with a new master, which may lack unacknowledged
+   * writes.
+   */
   readonly #seen = new WeakMap<
     Topic,
     { readonly epoch: number; readonly streams: ReadonlyMap<string, Seen> }
@@ -92,7 +98,7 @@ export class VanishWatch {
     return [...this.#losses.values()];
   }
 
-  /** Compares a topic's Streams with those of the last look. */
+  /** Compares a topic's Streams with those of the previous round. */
   async look(
     session: MasterSession,
     topic: Topic,

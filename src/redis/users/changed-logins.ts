@@ -1,6 +1,6 @@
 /**
- * The passwords that an operator has changed, in clear. Only a release uses them: the configuration of the nodes and of the
- * servers may still name former ones.
+ * The passwords that an operator has changed, decrypted. Only a release needs them, because the configuration
+ * of nodes and servers may still contain the old ones.
  */
 
 import { recordOf } from '../../core/state/groups/user-record.ts';
@@ -19,7 +19,7 @@ export function changedPassword(context: ActionContext, name: string): string | 
   return change === null ? null : openPassword(context, change.password);
 }
 
-/** The context of a node that is configured with the changed passwords. */
+/** The context as it would be if the node were configured with the changed passwords. */
 export function withChangedLogins(context: ActionContext): ActionContext {
   const { settings } = context;
   const username = settings.adminUsername ?? 'default';
@@ -29,7 +29,10 @@ export function withChangedLogins(context: ActionContext): ActionContext {
   return { ...context, settings: { ...settings, owner, applicationPassword } };
 }
 
-/** Gives a server what it has missed, and lets its `requirepass` name the password that `default` really has. */
+/**
+ * Applies the user changes that a server has missed, and sets its `requirepass` to the current password of
+ * `default`.
+ */
 export async function settleUsersForRelease(
   context: ActionContext,
   session: ControlConnection,
@@ -45,7 +48,7 @@ export async function settleUsersForRelease(
   ]);
   if (!entries.ok) return entries;
   if (!found.ok) return found;
-  // Setting it ends all other passwords of `default`.
+  // Setting `requirepass` removes all other passwords of `default`.
   const isOnlyOne =
     userAmong(context, entries.value, 'default').passwords.join() ===
     changeOf(context, 'default')?.password.hash;

@@ -1,6 +1,7 @@
 /**
- * Gives a server the changes of its group's users that it has missed, or has lost with a restart. This happens before it
- * is attached or promoted, and at every check. What somebody changed on this server alone stays, and the leader names it.
+ * Gives a server the changes of its group's users that it has missed, or has lost with a restart. This
+ * happens before it is attached or promoted, and at every check. A manual change on this server alone is left
+ * in place, and the leader reports it.
  */
 
 import type { Incarnation } from '../../core/primitives/identifiers.ts';
@@ -42,12 +43,13 @@ type Server = UserProgress & { readonly isRestarted: boolean };
 function wantedPasswords(user: RecordedUser, found: readonly string[], server: Server): readonly string[] {
   const { change, passwords, passwordsRevision } = user;
   const isFormer = user.formerPasswords.some((former) => areSamePasswords(former, found));
-  // `ACL LOAD` takes a new password away without a restart.
+  // `ACL LOAD` can revert a new password without a restart.
   const lacksNew = change !== null && !found.includes(change.password.hash);
   if (isFormer && (server.isRestarted || lacksNew)) return passwords;
   const heldRevision = server.isRestarted && change !== null ? server.fileRevision : server.revision;
   if (heldRevision >= passwordsRevision) return found;
-  // Somebody may have set a password by hand since the last check. Its applications get the same time as all others.
+  // Somebody may have set a password by hand since the last check. Keep it during the overlap, so that its
+  // applications get the same time to switch as all others.
   return change?.overlap == null ? passwords : addPasswords(found, [...passwords, change.password.hash]);
 }
 
@@ -107,9 +109,9 @@ const notSet = (name: string, advice: string): Finding => ({
 
 const OTHER_SECRET =
   'a node with another redis.steeringSecret took the new password: give all nodes the same, and change the password again';
-const WENT_BACK = 'ACL LOAD or somebody set a former password; to go back to it, use pollux group password change';
+const WENT_BACK = 'ACL LOAD or a manual change restored a former password; to return to that password, use pollux group password change';
 
-/** `revision` is that of the record, or null if the server could not be given it. */
+/** `revision` is that of the user record, or null if it could not be applied to the server. */
 type Renewed = { readonly revision: number | null; readonly findings: readonly Finding[] };
 
 /** A user that the server refuses is a finding and no failure, because it must not hold up a failover. */
@@ -143,7 +145,10 @@ export async function renewUsers(
   return taken({ revision: unreadable.length === 0 ? record.revision : null, findings });
 }
 
-/** For a server that clients are about to be sent to. It costs no round trip if its process is known to be up to date. */
+/**
+ * Renews the users of a server that is about to get clients. It costs no round trip if the process is known
+ * to be up to date.
+ */
 export async function renewUsersIfBehind(
   context: Renewing,
   session: ControlConnection,

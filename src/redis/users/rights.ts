@@ -13,7 +13,7 @@ const DIGEST_CHARACTERS = 16;
 const isNoise = (word: string): boolean => word === 'resetchannels' || word.endsWith('sanitize-payload');
 const isCommandRule = (word: string): boolean => word.startsWith('+') || word.startsWith('-');
 
-/** The words of the user itself, and each selector with its parentheses. */
+/** Splits rules into the user's own words and its selectors, each with its parentheses. */
 function splitRules(rules: string): { readonly own: string[]; readonly selectors: string[] } {
   const [own = '', ...selectors] = rules.split(/ (?=\()/);
   return { own: own.split(' '), selectors };
@@ -40,7 +40,7 @@ function allowedBy(words: readonly string[]): ReadonlySet<string> {
   return allowed;
 }
 
-/** The user's own words, followed by what a managed server takes from it. */
+/** The user's own rules, followed by the restrictions that pollux adds on a managed server. */
 function restricted(name: string, own: readonly string[]): readonly string[] {
   if (name !== 'default') return [...own, ...MAY_NOT_REPLICATE];
   const allowed = allowedBy(own);
@@ -51,7 +51,7 @@ function restricted(name: string, own: readonly string[]): readonly string[] {
 const meaningOf = (words: readonly string[]): string =>
   [...words.filter((word) => !isCommandRule(word) && !isNoise(word)), ...allowedBy(words)].sort().join(' ');
 
-/** Equal for users that may do the same once their servers are managed. */
+/** A digest that is equal for users with the same effective rights on a managed server. */
 export function digestRights(name: string, rules: string): string {
   const { own, selectors } = splitRules(rules);
   const ofSelectors = selectors.map((selector) => meaningOf(selector.slice(1, -1).split(' '))).sort();

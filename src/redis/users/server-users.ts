@@ -23,7 +23,10 @@ import { openSealedText, sealText } from '../sealed-text.ts';
 import type { ControlConnection } from '../control-connection.ts';
 import { digestRights, rightsArguments } from './rights.ts';
 
-/** The part of an action's context that sealing needs. What is sealed for one group opens for no other. */
+/**
+ * The part of an action's context that sealing needs. Text that is sealed for one group cannot be decrypted
+ * for another.
+ */
 export type Sealing = {
   readonly settings: { readonly steeringSecret: string };
   readonly target: { readonly group: GroupKey };
@@ -71,7 +74,7 @@ export function userAmong(sealing: Sealing, entries: readonly AccessEntry[], nam
   return entry === undefined ? userNamed([], name) : serverUser(sealing, entry);
 }
 
-/** Null if they are more than the tier compares and keeps. */
+/** Null if there are more users, or longer rules, than the tier compares and stores. */
 export function serverUsers(sealing: Sealing, entries: readonly AccessEntry[]): readonly ServerUser[] | null {
   const own = entries.filter(({ name }) => !isPolluxUser(name));
   const isTooLong = (value: unknown): boolean => Buffer.byteLength(JSON.stringify(value)) > LIMITS.usersBytes;
@@ -81,8 +84,8 @@ export function serverUsers(sealing: Sealing, entries: readonly AccessEntry[]): 
 }
 
 /**
- * Turns `found` into `wanted`; the user's connections stay. Passwords have a command of their own, so that they arrive
- * on a server that refuses a rule of a later version.
+ * The commands that turn `found` into `wanted` without closing the user's connections. Passwords have their
+ * own command, so that they are set even on a server that refuses a rule of a later Redis version.
  */
 export function userCommands(
   sealing: Sealing,

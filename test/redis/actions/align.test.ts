@@ -45,10 +45,10 @@ test('every setting of the server is weighed', async (t) => {
   for (const [name] of MANAGED_SETTINGS) assert.equal(treatmentOf(name), 'managed', name);
 });
 
-test('the README has the same table, and names tests that exist', () => {
+test('the reference page has the same table', () => {
   const textOf = (file: string): string => readFileSync(join(repositoryRoot, file), 'utf8');
   const quoted = (cell = ''): string[] => [...cell.matchAll(/`([^`]+)`/g)].map(([, word = '']) => word);
-  const [, section = ''] = textOf('src/redis/README.md').split('### Every setting');
+  const [, section = ''] = textOf('docs/reference/redis-servers.md').split('## Every setting');
   const rows = (section.split('\n#')[0] ?? '')
     .split('\n')
     .filter((line) => line.startsWith('| `'))
@@ -59,7 +59,6 @@ test('the README has the same table, and names tests that exist', () => {
   );
   for (const [position, { effect }] of COMPARED_SETTINGS.entries())
     assert.ok(rows[position]?.[1]?.includes(effect), effect);
-  for (const file of rows.flatMap((row) => quoted(row.at(-1)))) textOf(`test/${file}.test.ts`);
 });
 
 test('every compared setting is found to differ, and is carried over unless it needs a restart', async (t) => {

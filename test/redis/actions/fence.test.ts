@@ -164,7 +164,7 @@ describe('hold writes', () => {
     assert.equal(await reader.get('a'), '2');
   });
 
-  test('a master that holds writes back sends no pings, so that its offset stands still; resumed, it sends them again', async (t) => {
+  test('a master that holds writes back sends no pings, so that its offset does not move; resumed, it sends them again', async (t) => {
     const { driver, masterTarget } = await managedGroup(t);
     const paused = await controlDone(driver, masterTarget, { kind: 'pauseWrites', forMs: 60_000 });
     await new Promise((done) => setTimeout(done, 2_200));

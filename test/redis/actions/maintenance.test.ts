@@ -59,7 +59,7 @@ test('a reader stays at a slave through a grant, and has no user on any master',
   await assert.rejects(slave.client().auth('pollux-reader-backup', 'secret'), /WRONGPASS/);
 });
 
-test("a stranger at a reader's address is left alone", async (t) => {
+test("an unknown server at a reader's address is left alone", async (t) => {
   const [driver, stranger] = [createTestDriver(t), await serverFor(t)];
   const [other, target, client] = [await serverFor(t), targetOf(stranger, 'reader'), stranger.client()];
   const reader: Reader = {

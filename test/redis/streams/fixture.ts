@@ -64,7 +64,7 @@ async function masterFor(t: TestContext, node: FakeNode, name: string, options: 
   return { server, client };
 }
 
-/** It also has the patience of tests. */
+/** It also applies the longer timeouts of tests. */
 const recording =
   (address: string, sent: Command[]): OpenConnection =>
   async (settings) => {

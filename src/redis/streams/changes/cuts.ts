@@ -15,7 +15,7 @@ import {
 import { allOf, integerReply, type MasterSession, script } from '../master-session.ts';
 import { type ChangingTopic, type QueueSurvey, type Survey, streamKeysOn } from './survey.ts';
 
-/** On whose behalf a script runs: a tier, and a place in its log. */
+/** The tier and the log index on whose behalf a script runs. */
 export type Revision = { readonly tierId: string; readonly index: number };
 
 type Call = {
@@ -41,7 +41,10 @@ export async function confirm(session: MasterSession): Promise<Result<unknown>> 
     : refused('timedOut', `Too few slaves of ${session.group.name} confirm writes.`);
 }
 
-/** From now on the master refuses writes by older routes, also after a failover. With `isCut` it notes where each queue ends. */
+/**
+ * Raises the route fence: from now on the master refuses writes that use an older route, also after a
+ * failover. With `isCut` it also records the last entry of each queue (its cut).
+ */
 export async function seal(
   session: MasterSession,
   topic: Topic,
@@ -53,7 +56,10 @@ export async function seal(
   return sealed.ok ? confirm(session) : sealed;
 }
 
-/** The cuts beyond which a consumer group may read, because it has finished the old queues of all keys there. */
+/**
+ * The queues in which a consumer group may read beyond the cut, because it has finished the old queues of
+ * every key that now maps there.
+ */
 function passableCuts(topic: ChangingTopic, { queues }: Survey, consumerGroup: string): QueueSurvey[] {
   // A producer of a strict topic counts only the queues of its own IDC, so any two queues may share a key.
   const classOf = (side: 'from' | 'to', queue: QueueSurvey): number | null =>
@@ -63,7 +69,7 @@ function passableCuts(topic: ChangingTopic, { queues }: Survey, consumerGroup: s
       .filter(({ cut }) => cut?.unfinished.includes(consumerGroup))
       .map((queue) => classOf('from', queue)),
   );
-  // A queue that took no writes may hold any key from earlier times.
+  // A read-only queue may hold any key from an earlier layout, so it blocks all queues.
   if (held.has(null)) return [];
   return queues.filter(
     (queue) => queue.cut?.passed.includes(consumerGroup) === false && !held.has(classOf('to', queue)),

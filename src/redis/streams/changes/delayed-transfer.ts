@@ -1,4 +1,4 @@
-/** Delayed messages may wait for a year, so a queue that retires hands its own to a queue that stays. */
+/** Delayed messages may wait for a year, so those of a retiring queue are moved to a queue that remains. */
 import { z } from 'zod';
 import { must } from '../../../core/primitives/assert.ts';
 import { accepted, type Result } from '../../../core/primitives/refusal.ts';
@@ -10,11 +10,14 @@ import { allOf, integerReply, type MasterSession, script } from '../master-sessi
 import { confirm } from './cuts.ts';
 import type { ChangingTopic, QueueSurvey, SessionOf } from './survey.ts';
 
-/** Members are bytes, one character each. */
+/** The members are binary, decoded as one character per byte. */
 const pageReply = z.tuple([z.string(), z.array(z.tuple([z.string(), z.string()]))]);
 const prefixOf = (stream: string): string => `${stream.length}:${stream}`;
 
-/** Each message is confirmed at its new place before it leaves the old one. An interruption may repeat it, and never loses it. */
+/**
+ * Each message is confirmed by the target's slaves before it is removed from the source. An interruption may
+ * duplicate a message, but never loses one.
+ */
 export async function transferDelayed(
   topic: ChangingTopic,
   source: MasterSession,
@@ -64,7 +67,7 @@ export async function transferDelayed(
       found.map(([member]) => source.ask(script(WITH_BYTES_SCRIPT, [key], ['ZREM', member]), integerReply)),
     );
     if (!removed.ok) return removed;
-    // Cursor 0 also comes back with a part of the first page.
+    // The script also returns cursor 0 for an incomplete first page, so that case needs another pass.
     if (next === '0' && (cursor !== '0' || found.length === 0)) return accepted(null);
     cursor = next;
   }

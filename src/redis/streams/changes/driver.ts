@@ -40,7 +40,7 @@ export class QueueChangeDriver {
     this.#ports = ports;
   }
 
-  /** Begins the steps that are due. While topics change, it calls itself again. */
+  /** Starts the steps that are due, and reschedules itself while any topic is changing. */
   tick(): void {
     const { catalog, timers, timing, clock } = this.#ports;
     this.#stopTimer?.();
@@ -74,7 +74,10 @@ export class QueueChangeDriver {
     this.#sessions.clear();
   }
 
-  /** Goes through phases without a pause, because producers of an ordered topic wait in one of them. */
+  /**
+   * Runs consecutive phases without a pause, because producers of an ordered topic are blocked during
+   * `sealing`.
+   */
   async #advance({ cluster, name, queues }: Topic, run: Run): Promise<void> {
     const { nodeApi, clock, timing, logger } = this.#ports;
     run.dueAtMs = Number.POSITIVE_INFINITY;
@@ -88,7 +91,7 @@ export class QueueChangeDriver {
     if (failure !== null && failure !== run.failure && !this.#isClosed)
       logger.warn(
         { event: 'queueChange.delayed', topic: topicKey(cluster, name), failure },
-        'a change of queues has to try again',
+        'a step of a queue change failed and will be retried',
       );
     run.failure = failure;
     this.#stepsUnderWay -= 1;

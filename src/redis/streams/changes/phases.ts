@@ -1,4 +1,7 @@
-/** The work of each phase of a queue change. All of it can be repeated, so a new leader or master needs no memory. */
+/**
+ * The work of each phase of a queue change. Every step is idempotent, so a new leader or master can simply
+ * repeat it.
+ */
 
 import { z } from 'zod';
 import { unreachable } from '../../../core/primitives/assert.ts';
@@ -27,11 +30,11 @@ export type Step = {
   readonly revision: Revision;
   readonly declaredGroups: readonly string[];
   readonly sessionOf: SessionOf;
-  /** No producer that has the old route writes past the fence any more. */
+  /** True once no producer with the old route can still write without checking the fence. */
   readonly haveProducersChangedOver: boolean;
 };
 
-/** Null: the phase goes on. */
+/** The next phase; null if the current one is not finished. */
 type Progress = Promise<Result<NextPhase | null>>;
 
 /** Existing consumer groups get the new queues from their first message, whatever `startFrom` their code has. */
@@ -58,7 +61,10 @@ async function prepare({ topic, sessionOf }: Step): Progress {
   return prepared.ok ? accepted(needsCut(topic, topic.change) ? 'sealing' : 'draining') : prepared;
 }
 
-/** Producers wait meanwhile, so a master that fails sends the change back at once, and they write to the old queues again. */
+/**
+ * Producers are blocked during this phase. So if any master fails, the change returns to `preparing` at once,
+ * and they write to the old queues again.
+ */
 async function sealAll({ topic, revision, sessionOf }: Step): Progress {
   const sealed = await allOf(
     topic.queues.map(async ({ group }) => {
@@ -116,7 +122,7 @@ async function drain(step: Step): Progress {
     if (!opened.ok) return opened;
     if (isNeeded) return accepted(null);
   }
-  // A second cut would hide the first one, so an ordered topic turns round only here.
+  // A second cut would overwrite the first, so an abort of an ordered topic's change takes effect only here.
   if (topic.change.abort === 'requested') return accepted('reversed');
   if (retiringOf(survey).length === 0) return accepted('finished');
   return step.haveProducersChangedOver && !isHeldUp(survey) ? retire(step, survey) : accepted(null);

@@ -1,4 +1,7 @@
-/** Reads how far the consumer groups are with the old queues of a topic that changes. The driver and operators ask this. */
+/**
+ * Reads how far the consumer groups have got with the old queues of a changing topic, for the driver and for
+ * `topic show`.
+ */
 
 import { z } from 'zod';
 import { commandFor } from '../../../core/primitives/command-line.ts';
@@ -112,7 +115,7 @@ export async function surveyOf(
     ),
   );
   if (!queues.ok) return queues;
-  // After the queues, because a consumer moves a message from its queue to the dead letters.
+  // Count dead letters after the queues, or a message that a consumer moves there in between would be missed.
   const left = masters.value.filter(
     ({ session }) => countsOn(topic.change.to, session.group.key).readQueues === 0,
   );
@@ -128,7 +131,7 @@ export async function surveyOf(
 export const lacksReaders = ({ consumerGroups, queues }: Survey): boolean =>
   consumerGroups.length === 0 && queues.some(({ length }) => length > 0);
 
-/** What keeps the change from ending, for operators. */
+/** The reasons why the change cannot finish, worded for operators. */
 export function obstaclesOf(topic: Topic, survey: Survey): string[] {
   const reading = survey.consumerGroups.flatMap((name) => {
     const { length } = survey.queues.filter((one) =>
