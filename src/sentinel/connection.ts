@@ -1,7 +1,7 @@
 /**
- * One client's connection. It turns bytes into requests and replies into bytes, strictly in order. A command that
- * takes time delays what comes behind it on its own connection. While a client does not read its replies, nothing
- * more is read from it, and once too many bytes wait for it, it is cut off.
+ * One client's connection. It turns bytes into requests and replies into bytes, strictly in order. A slow
+ * command delays only the later requests of its own connection. While a client does not read its replies, the
+ * connection reads no further requests. If too many bytes queue up for the client, it is disconnected.
  */
 
 import type { Socket } from 'node:net';
@@ -29,7 +29,7 @@ const NO_LOGIN = error('NOAUTH Authentication required.');
 /** How much of an unknown command an error repeats. */
 const SHOWN_CHARACTERS = 128;
 
-/** By the word behind `SENTINEL`, so that no request has to join names. */
+/** Keyed by the word after `SENTINEL`, so that no request has to concatenate names. */
 const BARE_SUBCOMMANDS: ReadonlyMap<string, Command> = new Map(
   [...SUBCOMMANDS].map(([name, command]) => [name.slice('sentinel|'.length), command]),
 );
@@ -89,7 +89,10 @@ function findSubcommand(request: readonly string[]): Found | Reply {
 
 /** How long a client may take to read the rest when its connection ends. */
 const ENDING_MS = 5_000;
-/** Client libraries need fewer. Further subscriptions count towards the listener's budget, at their longest. */
+/**
+ * Client libraries need fewer subscriptions. Each further one is charged to the listener's budget at the
+ * maximum name length.
+ */
 const FREE_SUBSCRIPTIONS = 16;
 const BUG = error('ERR this node met a bug of its own; its log says more');
 
@@ -105,11 +108,11 @@ export class Connection {
   readonly #socket: Socket;
   readonly #ports: ConnectionPorts;
   readonly #reader = new RequestReader();
-  /** Null if the listener had no place; the socket is closed then. */
+  /** Null if the listener's budget had no slot; the socket is then already closed. */
   readonly #account: Account | null;
   /** A command is under way. */
   #isBusy = false;
-  /** The client has not read what was written last. */
+  /** Backpressure: the client has not yet read the last write. */
   #isFull = false;
   #subscriber: (Subscriber & { readonly key: string }) | null = null;
 
@@ -151,7 +154,7 @@ export class Connection {
     return this.#subscriber;
   }
 
-  /** Sends messages of subscriptions. A client that lets too many wait is cut off. */
+  /** Sends pub/sub messages. A client that lets too many bytes queue up is disconnected. */
   push(bytes: Buffer): void {
     if (isRevoked(this.#ports.listener, this.session.user ?? NOBODY)) this.end();
     else if (this.#socket.writableLength + bytes.length > LIMITS.sentinelClientBytes)
@@ -215,7 +218,10 @@ export class Connection {
     return BUG;
   }
 
-  /** A command may have changed who the client is and what it subscribes to. */
+  /**
+   * Encodes a reply, and refreshes the cached state: the command may have changed the login or the
+   * subscriptions.
+   */
   #encoded(reply: Reply): string {
     if (reply.kind === 'error') this.#ports.listener.totals.errors += 1;
     // A user without a password accepts any, so a wrong token shows only here.
@@ -231,7 +237,7 @@ export class Connection {
     if (text !== '' && !this.#socket.destroyed && !this.#socket.write(text, 'latin1')) this.#isFull = true;
   }
 
-  /** Reads on only once the earlier requests are served. */
+  /** Closes, pauses or resumes the socket. Reading resumes only when the earlier requests are served. */
   #settle(): void {
     if (this.session.isEnding && !this.#isBusy) {
       this.#socket.setTimeout(ENDING_MS, () => this.#socket.destroy());

@@ -1,8 +1,9 @@
 /**
- * Glob patterns of PSUBSCRIBE: `*`, `?`, classes such as `[-+]sdown`, `[^a-c]`, and `\` before a literal character.
- * Bytes are compared, and case counts.
+ * Glob patterns of PSUBSCRIBE: `*`, `?`, classes such as `[-+]sdown`, `[^a-c]`, and `\` before a literal
+ * character. Bytes are compared, and case counts.
  *
- * Only the last star is ever tried again, so the cost is at most the length of the pattern times that of the text.
+ * It backtracks only to the last star, so the cost is at most the length of the pattern times that of the
+ * text.
  */
 export function matchesGlob(pattern: string, text: string): boolean {
   let inPattern = 0;

@@ -17,15 +17,16 @@ export class GroupDirectory {
     this.#defaultCluster = defaultCluster;
   }
 
-  /** As bytes, like every text of this listener. */
+  /** Returns UTF-8 bytes as a latin1 string, like all text in this listener. */
   nameOf(group: Pick<BrokerGroup, 'cluster' | 'name' | 'fromSentinels'>): string {
     const name = masterNameOf(group, this.#defaultCluster);
     return /[^ -~]/.test(name) ? Buffer.from(name).toString('latin1') : name;
   }
 
   /**
-   * Only Redis groups that have had a master are served. A group that is only watched is left to its Sentinels: this
-   * node would report a switch later than they do, and applications would hear two different answers.
+   * Only Redis groups that have had a master are served. A group that is only watched is left to its
+   * Sentinels: this node would report a switch later than they do, and applications would get two different
+   * answers.
    */
   serves(group: BrokerGroup): boolean {
     return group.kind === 'redis' && group.master !== null && !group.watchOnly;

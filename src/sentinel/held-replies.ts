@@ -1,4 +1,7 @@
-/** Replies that wait for something. One timer serves all of them. A connection has at most one, which bounds their number. */
+/**
+ * Replies that are held until a condition is true. One timer polls all of them. A connection has at most one,
+ * which bounds their number.
+ */
 
 import type { ClockPort } from '../core/node/ports.ts';
 
@@ -24,7 +27,7 @@ export class HeldReplies {
     });
   }
 
-  /** Drops what is held, for its connections have ended. */
+  /** Drops all held replies, because their connections have been closed. */
   close(): void {
     this.#held.clear();
   }

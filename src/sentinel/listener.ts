@@ -28,7 +28,7 @@ export type SentinelListener = {
   close(): Promise<void>;
 };
 
-/** After this long a silence the kernel checks whether a client is still there. */
+/** After this much idle time, TCP keep-alive checks whether the client is still there. */
 const KEEP_ALIVE_MS = 60_000;
 
 function viewOf(
@@ -87,7 +87,7 @@ export function createSentinelListener(
   const staleWatch = new StaleWatch({
     nodeApi,
     clock,
-    patienceMs: options.subscriberTimeoutMs,
+    timeoutMs: options.subscriberTimeoutMs,
     provenMasters: () => provenMasters(nodeApi),
     endSubscribers: () => endSubscribers(connections.values()),
     onEnded: ports.onSubscribersEnded,
@@ -131,7 +131,7 @@ function sessionOf(id: number, socket: Socket, listener: ListenerView): Session 
     localAddress: `${socket.localAddress ?? ''}:${socket.localPort ?? 0}`,
     sinceMs: nowMs,
     protocol: 2,
-    user: listener.users.stranger,
+    user: listener.users.anonymous,
     name: '',
     library: '',
     libraryVersion: '',
@@ -155,7 +155,10 @@ function publishTo(connections: Iterable<Connection>, publications: readonly Pub
   }
 }
 
-/** The number of connections that can end at once without delaying consensus, which runs on the same thread. */
+/**
+ * Closes subscribers' connections, and returns how many. The batch is limited so that it does not delay
+ * consensus, which runs on the same thread.
+ */
 function endSubscribers(connections: Iterable<Connection>): number {
   let ended = 0;
   for (const connection of connections) {

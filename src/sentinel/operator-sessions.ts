@@ -10,15 +10,21 @@ import type { SentinelUser } from './users.ts';
 
 const REVOKED = error('NOAUTH the operator token of this connection was revoked or rotated');
 
-/** By the state of this node as it is. */
+/** Judged by this node's applied state, without asking the leader. */
 export const isRevoked = ({ nodeApi }: ListenerView, { operator, tokenSha256 = '' }: SentinelUser): boolean =>
   operator !== null && !isTokenValid(nodeApi.state(), { id: operator, sha256: tokenSha256 });
 
-/** Applications log in with the passwords of the configuration, and never wait for the leader. */
+/**
+ * True if a word could be an operator token. Applications use configured passwords, and so never wait for the
+ * leader.
+ */
 const mayPresentToken = ({ listener, words }: Call): boolean =>
   words.some((word) => word.length >= LIMITS.shortestSecretCharacters && !listener.users.hasPassword(word));
 
-/** Runs a command. Where a token matters, the node first learns of all changes of tokens. */
+/**
+ * Runs a command. If it depends on an operator token, the node first catches up with all committed token
+ * changes.
+ */
 export function runWithCurrentTokens(command: Command, call: Call): Reply | Promise<Reply> {
   const { listener, user } = call;
   const { tokenBarrier, nodeApi } = listener;
@@ -29,7 +35,7 @@ export function runWithCurrentTokens(command: Command, call: Call): Reply | Prom
   if (user.operator === null) return command.run(call);
   const run = (): Reply | Promise<Reply> =>
     isRevoked(listener, user) ? sendAway(call, REVOKED) : command.run(call);
-  // PING tells nothing, and a health check should outlast an election.
+  // PING reveals nothing, and a health check should survive an election.
   if (command.name === 'ping' || !tokenBarrier.isNeeded()) return run();
   if (!nodeApi.isCurrent()) return sendAway(call, NOT_CURRENT);
   return tokenBarrier.pass().then((passed) => (passed.ok ? run() : sendAway(call, NOT_CURRENT)));

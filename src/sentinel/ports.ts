@@ -20,15 +20,15 @@ export type SentinelListenerPorts = {
   readonly nodeApi: NodeApi;
   readonly clock: ClockPort;
   readonly guard: ListenerGuard;
-  /** Asks servers of groups that are not declared yet. */
+  /** Reads the slaves of a master that is not declared yet, for SENTINEL MONITOR. */
   readonly sentinels: Pick<SentinelPort, 'slavesOf'>;
   /** IDC of an IP address by the node's table of ranges; null if no range fits. */
   readonly idcOfAddress: (address: string) => SiteName | null;
   /** Called for a bug in a command. The client gets an error without the detail. */
   readonly onBug: (error: Error, command: string) => void;
   /**
-   * Called when this node has sent its subscribers away, because it could not confirm for too long that it is
-   * current.
+   * Called when this node has disconnected its subscribers, because for too long it could not confirm that it
+   * is current.
    */
   readonly onSubscribersEnded: (subscribers: number, staleMs: number) => void;
 };
@@ -65,7 +65,7 @@ export type SentinelUserSettings = {
 export const nodeId = (tierId: string, node: string): string =>
   createHash('sha256').update(`${tierId}/${node}`).digest('hex').slice(0, 40);
 
-/** For how long evidence is reused, because a client may ask for many records at once. */
+/** How long the evidence is cached, because a client may ask for many records at once. */
 export const SIGHTINGS_AGE_MS = 100;
 
 export type Sighting = {
@@ -79,8 +79,9 @@ export type Sighting = {
 type OfGroup = Map<ReplicaId, { readonly row: EvidenceRow; readonly isOwn: boolean }>;
 
 /**
- * What is known of each server, by group. This node's own evidence counts if it has ever reached the server.
- * Otherwise, as at a witness without access to the brokers, the newest evidence of another node counts.
+ * The latest probe evidence for each server, by group. This node's own evidence is used if it has ever
+ * reached the server. Otherwise, as at a witness without access to the brokers, the newest evidence of
+ * another node is used.
  */
 export class Sightings {
   readonly #nodeApi: NodeApi;

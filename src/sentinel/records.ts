@@ -22,7 +22,7 @@ type Common = {
   readonly flags: readonly string[];
   /** Null outside of a failover. */
   readonly failoverState: string | null;
-  /** Time since the last answer; 0 while a question is under way. */
+  /** Time since the last answer; 0 while a probe is pending. */
   readonly ageMs: number;
   readonly isDown: boolean;
   readonly isDownForAll: boolean;
@@ -55,12 +55,11 @@ function commonFields(common: Common): Fields {
   ];
 }
 
-/**
- * Settings of a Sentinel that pollux decides itself, under the names that tools look for. Full resyncs of one group
- * run one at a time.
- */
+/** Reported as `parallel-syncs` for tools that read it. Full resyncs of one group run one at a time. */
 const PARALLEL_SYNCS = 1;
-/** How long a Sentinel lets a failover take. Here no phase is aborted for its age. */
+/**
+ * Sentinel's default `failover-timeout`, reported for tools. pollux never aborts a phase for taking too long.
+ */
 const FAILOVER_TIMEOUT_MS = 180_000;
 
 /** What a Sentinel calls `down-after-milliseconds`. */
@@ -106,8 +105,9 @@ function failoverState(phase: GroupPhase): string | null {
 }
 
 /**
- * While an epoch ends or begins the address stays that of the last master, and the flags say not to use it. Clients
- * that read flags wait, the others find a fenced server. The flags disappear once the new master takes writes.
+ * The record of a master. During a failover it keeps the last master's address, with flags that mark it as
+ * down. Clients that read flags wait; the others reach a fenced server. The flags are cleared once the new
+ * master takes writes.
  */
 export function masterRecord(seen: MasterSeen): Fields {
   const { group, sighting } = seen;
@@ -149,14 +149,14 @@ export function masterRecord(seen: MasterSeen): Fields {
   ];
 }
 
-/** Fields of our own. They come after those of a Sentinel, where no known client looks. */
+/** pollux's own fields. They follow Sentinel's, where known clients ignore them. */
 function promises(group: BrokerGroup, master: Replica): Fields {
   const waitCount = waitCountForAnyMaster(group);
   return [
     ['idc', master.site],
     ['group-epoch', String(group.epoch)],
     ['policy', group.policy],
-    // Nothing can be acknowledged now, so no count would be right.
+    // Empty while no write can be acknowledged, because no count would be right.
     ['wait-count', waitCount === null ? '' : String(waitCount)],
   ];
 }
@@ -223,12 +223,15 @@ export function slaveRecord(group: BrokerGroup, slave: Replica, sighting: Sighti
   ];
 }
 
-/** The default of a Sentinel's setting. Nodes watch each other in their own way. */
+/**
+ * The `down-after-milliseconds` shown for other nodes. It has no effect: nodes monitor each other through
+ * their own protocol.
+ */
 const DOWN_AFTER_MS = 1_000;
 
 /**
- * The record of another node, where clients may go next. Nodes do not vote by this protocol, so those fields say
- * nothing.
+ * The record of another node, which clients may use as a fallback. Nodes do not vote through this protocol,
+ * so the voting fields are placeholders.
  */
 export function sentinelRecord(peer: SentinelPeer, tierId: string, isConnected: boolean): Fields {
   const id = nodeId(tierId, peer.node);

@@ -2,8 +2,8 @@
  * Turns bytes into requests: arrays of bulk strings from client libraries, or lines of words typed by people.
  * Existing libraries parse replies, not requests, and have no limits.
  *
- * Invariant: at most `LIMITS.sentinelRequestBytes` and one piece are kept, whatever a client sends. After `broken`
- * the reader is useless, because nobody knows where the next request begins.
+ * Invariant: at most `LIMITS.sentinelRequestBytes` and one chunk are buffered, whatever a client sends. After
+ * `broken` the reader is useless, because nobody knows where the next request begins.
  */
 import { LIMITS } from '../core/primitives/limits.ts';
 
@@ -94,7 +94,7 @@ type ReadOutcome =
 const INCOMPLETE: ReadOutcome = { kind: 'incomplete' };
 const EMPTY = Buffer.alloc(0);
 const NO_WORDS: string[] = [];
-/** What the heap takes for a word beside its characters. */
+/** Heap overhead of one word, in addition to its characters. */
 const WORD_OVERHEAD_BYTES = 32;
 const NEWLINE = 0x0a;
 const CARRIAGE_RETURN = 0x0d;
@@ -126,7 +126,7 @@ export class RequestReader {
     this.#isTrusted = isTrusted;
   }
 
-  /** Memory for requests that were not handed out yet. */
+  /** Memory held by requests that `next` has not returned yet. */
   get heldBytes(): number {
     if (this.#missing === null) return this.#bytes.length;
     const wordsBytes = this.#requestBytes - (this.#wordBytes ?? 0) + this.#words.length * WORD_OVERHEAD_BYTES;
@@ -218,7 +218,7 @@ export class RequestReader {
     return COUNT.test(line.slice(1)) ? Number(line.slice(1)) : Number.NaN;
   }
 
-  /** The same for a number in its usual form, without creating a text. Most of the time goes here. */
+  /** Fast path of `#takeCount` for plain digits, which creates no string. This is the parser's hot spot. */
   #takePlainCount(): number | null {
     const bytes = this.#bytes;
     const first = this.#at + 1;

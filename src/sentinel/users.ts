@@ -1,7 +1,7 @@
 /**
- * Users of the Sentinel listener, and what each may see. The node's configuration names them. A client whose password
- * is an operator token may also change something. All password hashes are compared in constant time, so that the
- * duration reveals nothing.
+ * Users of the Sentinel listener, and what each may see. They come from the node's configuration. A client
+ * whose password is an operator token may also run commands that change state. All password hashes are
+ * compared in constant time, so that the duration reveals nothing.
  */
 import { createHash, timingSafeEqual } from 'node:crypto';
 import type { SiteName } from '../core/primitives/identifiers.ts';
@@ -16,9 +16,9 @@ export type SentinelUser = {
   readonly name: string;
   readonly groups: readonly string[];
   readonly idc: SiteName | null;
-  /** Id of the operator token that was used as the password; null for a user who may only look. */
+  /** Id of the operator token that was used as the password; null for a read-only user. */
   readonly operator: string | null;
-  /** Of that token, by which a rotation shows. */
+  /** The hash of that token, so that a rotation is detected. */
   readonly tokenSha256?: string;
 };
 
@@ -40,8 +40,8 @@ export class UserRegistry {
       : [...named, { user: open, hash: null }];
   }
 
-  /** The user of a client that has not logged in; null if it has to. */
-  get stranger(): SentinelUser | null {
+  /** The user of an unauthenticated client; null if a login is required. */
+  get anonymous(): SentinelUser | null {
     return this.#known.find(({ user, hash }) => user.name === DEFAULT_USER && hash === null)?.user ?? null;
   }
 

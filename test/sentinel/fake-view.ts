@@ -24,7 +24,7 @@ export function viewOf(node: FakeNode = fakeNode()): {
     localAddress: '127.0.0.1:26379',
     sinceMs: 0,
     protocol: 2,
-    user: users.stranger,
+    user: users.anonymous,
     name: '',
     library: '',
     libraryVersion: '',

@@ -267,7 +267,7 @@ describe('Sentinel listener: SENTINEL SET', () => {
     assert.equal(node.store.groups.get(keyOf('orders-a'))?.detectionMs, 2_500);
   });
 
-  it('sets the patience of the group, and shows it', async (t) => {
+  it('sets the busy timeout of the group, and shows it', async (t) => {
     const { node, set, client } = await asOperator(t);
     node.store.featureLevel = BUSY_TIMEOUT_LEVEL;
     assert.equal(await set('down-after-milliseconds', '90000'), '+OK\r\n');

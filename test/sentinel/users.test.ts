@@ -10,13 +10,13 @@ const shop = { name: 'shop', password: 'secret', groups: ['orders-*'], idc: site
 
 describe('UserRegistry', () => {
   it('lets everybody look at everything where nothing is said', () => {
-    const { stranger } = new UserRegistry([]);
-    assert.ok(stranger !== null && sees(stranger, 'anything') && stranger.operator === null);
+    const { anonymous } = new UserRegistry([]);
+    assert.ok(anonymous !== null && sees(anonymous, 'anything') && anonymous.operator === null);
   });
 
   it('makes everybody log in where `default` has a password', () => {
     const users = new UserRegistry([{ name: 'default', password: 'x', groups: ['*'], idc: null }]);
-    assert.equal(users.stranger, null);
+    assert.equal(users.anonymous, null);
     assert.equal(users.authenticate('default', 'y', tokens), null);
     assert.equal(users.authenticate('default', 'x', tokens)?.name, 'default');
   });

@@ -1,21 +1,29 @@
-/** Which brokers keep this node out at present, and why. It is for operators only: no decision rests on it. */
+/**
+ * Tracks which brokers refuse this node access, and why. It serves only an alert: no decision depends on it.
+ */
 import { type BrokerAnswer, type BrokerAsk, hasAnswered } from '../../core/context/rocketmq-port.ts';
 import { LIMITS } from '../../core/primitives/limits.ts';
 import { LACKS_A_RIGHT } from './broker-access.ts';
 
 export const REFUSAL_LIMITS = {
-  /** A broker that dies closes connections too, but not for this long. */
+  /** Closed connections count as a refusal only after this long, because a dying broker closes them too. */
   closingMs: 5_000,
-  /** Without a further refusal. Longer than the pause between two probes of an address that never answered. */
+  /**
+   * A refusal expires after this time unless it is repeated. This is longer than the probe interval of an
+   * address that never answered.
+   */
   keptMs: 600_000,
-  /** In one message. */
+  /** Most causes, and most brokers per cause, that one message names. */
   namedCauses: 3,
   namedBrokers: 3,
 } as const;
 
 type Refusal = {
   readonly advice: string;
-  /** If not, an answered probe does not end it: an account may have the right to ask, and not that to change a role. */
+  /**
+   * True if a successful probe clears the refusal. An account may have the right to probe, but not to change
+   * a role.
+   */
   readonly isOfProbes: boolean;
   /** The refusal counts once it was repeated at or after this moment. */
   readonly countsFromMs: number;
@@ -31,7 +39,7 @@ export class AccessRefusals {
   /** By address. */
   readonly #refusals = new Map<string, Refusal>();
 
-  /** `advice`: what to change, if the answer may be a refusal. */
+  /** Records an answer. `advice` says what to change, and is null if the answer is not a refusal. */
   note(
     address: string,
     kind: BrokerAsk['kind'],
@@ -41,7 +49,8 @@ export class AccessRefusals {
   ): void {
     const before = this.#refusals.get(address);
     if (advice === null) {
-      // Silence says nothing. A broker that is down keeps nobody out.
+      // A timeout leaves the entry as it is. A refused connection clears it, because the broker is simply
+      // down.
       const isOver = hasAnswered(answer)
         ? kind !== 'probe' || before?.isOfProbes === true
         : answer.kind === 'refused';
@@ -57,7 +66,7 @@ export class AccessRefusals {
     this.#refusals.set(address, { advice, isOfProbes, countsFromMs, lastMs: nowMs });
   }
 
-  /** Null if no broker keeps this node out. */
+  /** The text of the alert; null if no broker refuses this node. */
   text(nowMs: number, isKnown: (address: string) => boolean): string | null {
     const byAdvice = new Map<string, Set<string>>();
     for (const [address, { advice, countsFromMs, lastMs }] of this.#refusals) {

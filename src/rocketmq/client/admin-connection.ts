@@ -1,4 +1,7 @@
-/** One connection of the governance worker to a broker, for many requests. It counts what they cost. */
+/**
+ * One connection of the governance worker to a broker, for many requests. It counts the requests and the
+ * bytes of their answers.
+ */
 import type { AddressFilter } from '../../connections/address-ranges.ts';
 import { accepted, type Result, refused } from '../../core/primitives/refusal.ts';
 import { visibleText } from '../../core/primitives/visible-text.ts';
@@ -35,7 +38,10 @@ export type AdminRequest = {
   readonly emptyCode?: number;
 };
 
-/** Anybody can register an address and read this, so it does not tell a closed port from another service. */
+/**
+ * Anybody can register an address and read this message. So it does not distinguish a closed port from
+ * another service, which would allow port scans.
+ */
 const noAnswer = (address: string): Result<never> =>
   refused('brokerUnreachable', `No broker answers at ${address}.`);
 

@@ -1,4 +1,7 @@
-/** How this node gets in at a broker: its account and TLS. And, where a broker keeps it out, which setting has to change. */
+/**
+ * This node's account and TLS settings for brokers, and advice on which setting to change when a broker
+ * refuses it.
+ */
 import { createHmac } from 'node:crypto';
 import type { ConnectionOptions } from 'node:tls';
 import { type TlsFailure, tlsFailureOf } from '../../dialing/tls-failures.ts';
@@ -11,7 +14,7 @@ export type BrokerAccount = { readonly accessKey: string; readonly secretKey: st
 export type BrokerAccess = {
   readonly account: BrokerAccount | null;
   readonly tls: ConnectionOptions | null;
-  /** Where the configuration has either, or would have it. */
+  /** The configuration keys of the account and of TLS, for use in messages. */
   readonly settings: { readonly account: string; readonly tls: string };
 };
 
@@ -28,10 +31,13 @@ export function signed(request: RequestContent, account: BrokerAccount | null): 
   return { ...request, fields: fields.set('Signature', hmac.digest('base64')) };
 }
 
-/** Part of the one advice that an answered probe does not refute: probes need no right. */
+/** Marks the only advice that a successful probe does not disprove, because probes need no permission. */
 export const LACKS_A_RIGHT = 'lacks a right at the broker';
 
-/** Null unless the broker's ACL has refused the request. Version 1.0 has no code for that: it names its exception. */
+/**
+ * Null unless the broker's ACL has refused the request. ACL 1.0 has no response code for that, and names its
+ * exception in the remark.
+ */
 export function accountAdvice(
   { code, remark }: Pick<RemotingCommand, 'code' | 'remark'>,
   { account, settings: { account: setting } }: BrokerAccess,
@@ -74,7 +80,7 @@ export function tlsAdvice({ code = '' }: NodeJS.ErrnoException, { settings }: Br
   return failure === null ? null : `${TLS_ADVICE[failure](settings.tls)} (${code})`;
 }
 
-/** A broker that wants the other of TLS and plain text closes the connection without a word. */
+/** If only one side uses TLS, the broker closes the connection without an answer. */
 export const closedAdvice = ({ tls, settings }: BrokerAccess): string =>
   tls === null
     ? `connections are closed without an answer. If the broker has tls.server.mode=enforcing, set ${settings.tls}`

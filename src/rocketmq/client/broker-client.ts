@@ -1,9 +1,10 @@
 /**
- * Probes RocketMQ brokers and changes their roles. Each request opens a connection of its own and closes it afterwards. So
- * an answer comes from the process that has the port now, and a refused connection differs from a cut one.
+ * Probes RocketMQ brokers and changes their roles. Each request opens a connection of its own and closes it
+ * afterwards. So an answer comes from the process that has the port now, whereas a kept connection could be
+ * half dead and report neither a refusal nor a reset in time.
  *
- * Invariant: each request gets exactly one answer, by its deadline, and the number of connections is bounded. A request
- * that was never sent is answered as a silence of 0 ms, which is no evidence.
+ * Invariant: each request gets exactly one answer, by its deadline, and the number of connections is bounded.
+ * A request that was never sent yields `silent` with `waitedMs` 0, which is no evidence about the broker.
  */
 
 import type { Socket } from 'node:net';
@@ -34,11 +35,13 @@ import { DialBackoff } from './dial-backoff.ts';
 
 /** `DialGuard.mostRequests` bounds the requests to all brokers together. */
 export const ROCKETMQ_LIMITS = {
-  /** Connections at once to one broker: a role change that takes its time must not keep probes out. */
+  /**
+   * Most connections to one broker at once. More than one, so that a slow role change does not block probes.
+   */
   connectionsPerBroker: 8,
   /** Bytes that are read from a broker for one request; the longest answer is its epoch file. */
   answerBytes: 4 * 1024 * 1024,
-  /** The same for all requests together. */
+  /** Bytes that are buffered for all requests together. */
   allAnswersBytes: 64 * 1024 * 1024,
   /** Share of all requests that may go to addresses which never answered; the rest is kept for known brokers. */
   unansweredShare: 1 / 2,
@@ -88,9 +91,10 @@ function answerOf(ask: BrokerAsk, answer: RemotingCommand, answerMs: number): Br
   const read = decodeBrokerEpochCache(answer.body);
   if (read.kind === 'damaged') return { ...NOTHING_SAID, answerMs };
   const { epochList, maxOffset, brokerId } = read.value;
-  // The name goes to other nodes and into logs. One character too many keeps it apart from every real one.
+  // The name goes to other nodes and into logs, so truncate it. One character beyond the limit keeps it from
+  // matching a valid name.
   const brokerName = read.value.brokerName.slice(0, LIMITS.nameCharacters + 1);
-  // Only the newest epochs decide where logs part.
+  // Only the newest epochs determine where two logs diverge.
   const epochs = epochList.slice(-LIMITS.brokerEpochs);
   return { kind: 'answered', answerMs, epochs, maxOffset, brokerId, brokerName };
 }
@@ -100,7 +104,7 @@ type WithheldReason = (typeof WITHHELD_REASONS)[number];
 
 export type DialGuard = {
   readonly mayDial: AddressFilter;
-  /** To all brokers together; each takes a file descriptor. */
+  /** Most concurrent requests to all brokers together; each takes a file descriptor. */
   readonly mostRequests: number;
   readonly onWithheld: (address: string, reason: WithheldReason) => void;
 };
@@ -111,7 +115,7 @@ type BrokerClientPorts = {
   readonly accessOf: (address: string) => BrokerAccess;
 };
 
-/** One request on its way. `advice` is set once the broker or its certificate has kept this node out. */
+/** One request in flight. `advice` is set if an ACL or a certificate problem has denied this node access. */
 type Attempt = {
   readonly ask: SingleAsk;
   readonly access: BrokerAccess;
@@ -120,7 +124,9 @@ type Attempt = {
   advice: string | null;
 };
 
-/** Says nothing of the bytes: they may be the greeting of another service, and anybody can read the history. */
+/**
+ * Does not quote the bytes: they may be the greeting of another service, and anybody can read the history.
+ */
 const NO_FRAME: BrokerAnswer = { kind: 'disconnected', error: 'what it sent is no frame' };
 
 const NEVER_SENT: BrokerAnswer = { kind: 'silent', waitedMs: 0 };
@@ -145,7 +151,10 @@ export class BrokerClient implements RocketmqPort {
   readonly #accessOf: BrokerClientPorts['accessOf'];
   readonly #backoff = new DialBackoff();
   readonly #refusals = new AccessRefusals();
-  /** Sockets that were cut for what all answers took together. That is no evidence about their brokers. */
+  /**
+   * Sockets that were closed because all answers together exceeded the budget. That is no evidence about
+   * their brokers.
+   */
   readonly #cut = new WeakSet<Socket>();
   readonly #budget = new ConnectionBudget({
     mostConnections: () => Number.POSITIVE_INFINITY,
@@ -189,7 +198,9 @@ export class BrokerClient implements RocketmqPort {
     return answer;
   }
 
-  /** Which brokers keep this node out, and what to change; null if none does. Unknown addresses are forgotten. */
+  /**
+   * Which brokers refuse this node, and what to change; null if none does. Unknown addresses are forgotten.
+   */
   refusalsText(isKnown: (address: string) => boolean): string | null {
     return this.#refusals.text(this.#nowMs(), isKnown);
   }
@@ -199,7 +210,7 @@ export class BrokerClient implements RocketmqPort {
     return NEVER_SENT;
   }
 
-  /** Requests that wait for their answer end as never sent. */
+  /** Pending requests end as if they had never been sent. */
   async close(): Promise<void> {
     this.#isClosed = true;
     await Promise.all(
@@ -238,7 +249,7 @@ export class BrokerClient implements RocketmqPort {
 
   async #askOn(socket: Socket, attempt: Attempt): Promise<BrokerAnswer> {
     const { ask, access, startedMs, timeoutMs } = attempt;
-    // The request's own deadline limits the time.
+    // The budget limits only the bytes. The request's own deadline limits the time.
     const account = this.#budget.admit(socket, {
       heldBytes: () => socket.bytesRead,
       awaitsRest: () => false,

@@ -1,17 +1,21 @@
 /**
- * Slows down connections to addresses at which no broker has ever answered this node. Anybody can register such an
- * address, and could otherwise make the nodes flood it.
+ * Slows down connections to addresses at which no broker has ever answered this node. Anybody can register
+ * such an address, and could otherwise make the nodes flood it.
  *
- * An address that has answered once is never held back, so the failover of a real broker does not wait. Any other has a
- * token bucket for each kind of request. That of probes fills faster than routine questions empty it, so a node that
- * only hears a broker, and cannot reach it, still testifies at once.
+ * An address that has answered once is never held back, so the failover of a real broker does not wait. Any
+ * other address has a token bucket for each kind of request. The bucket for probes refills faster than
+ * routine probes drain it. So a node that gets a broker's heartbeats but cannot connect to it can still probe
+ * at once when the leader asks for confirmation.
  */
 import type { BrokerAsk } from '../../core/context/rocketmq-port.ts';
 import { LIMITS } from '../../core/primitives/limits.ts';
 
 type Kind = Exclude<BrokerAsk['kind'], 'awaitCopy'>;
 
-/** The time for a token doubles with each connection beyond the burst. Brokers ask for their role themselves, too. */
+/**
+ * The refill time of a token doubles with each connection beyond the burst. Role changes can be slow, because
+ * brokers also poll for their role.
+ */
 export const UNANSWERED_LIMITS = {
   probe: { atOnce: 3, burst: 12, firstTokenMs: 500, longestTokenMs: 2_000 },
   changeRole: { atOnce: 1, burst: 4, firstTokenMs: 2_000, longestTokenMs: 60_000 },
@@ -21,7 +25,10 @@ export const UNANSWERED_LIMITS = {
 type Bucket = { tokens: number; filledAtMs: number; dials: number; open: number };
 
 export class DialBackoff {
-  /** In both, what was used longest ago comes first. They are apart, so that silent addresses push out no broker. */
+  /**
+   * Both are in least-recently-used order. They are separate, so that silent addresses cannot evict a real
+   * broker.
+   */
   readonly #answered = new Set<string>();
   readonly #buckets = new Map<string, Bucket>();
 
@@ -35,7 +42,10 @@ export class DialBackoff {
     forgetOldest(this.#answered);
   }
 
-  /** Null if the address has to be left alone for now. Otherwise the result is called when the connection has ended. */
+  /**
+   * Null if the address must not be dialled now. Otherwise call the returned function when the connection has
+   * ended.
+   */
   begin(address: string, kind: Kind, nowMs: number): (() => void) | null {
     if (this.#answered.has(address)) return () => undefined;
     const { atOnce, burst, firstTokenMs, longestTokenMs } = UNANSWERED_LIMITS[kind];

@@ -7,8 +7,8 @@ import { messageOf } from '../../core/primitives/error-message.ts';
 import { OutOfRangeError, resolver } from '../../dialing/resolver.ts';
 
 /**
- * A new connection to a broker, or why there is none. Only a refusal of the broker's host is evidence about the broker. A
- * failure of the network, or of this node, is not.
+ * A new connection to a broker, or why there is none. Only a refusal by the broker's host is evidence about
+ * the broker. A failure of the network, or of this node, is not.
  */
 type Dialled =
   | { readonly kind: 'connected'; readonly socket: Socket }
@@ -62,7 +62,7 @@ export function dial(
       settle({ kind: resolver.whyUnresolved(socket) === null ? 'unreachable' : 'notTried' });
       socket.destroy();
     };
-    // After a stall of this process timers run before socket events, which may bring the connection.
+    // After a stall of this process, timers run before socket events. Let a pending `connect` event go first.
     const timer = setTimeout(() => setImmediate(late), timeoutMs);
     socket.once('connect', () => {
       if (phase === 'connecting') phase = 'handshake';

@@ -18,7 +18,7 @@ export const success = (values: Readonly<Record<string, FieldValue>>, body?: Buf
 
 export const successBody = (body: Buffer): Answer => ({ code: RESPONSE.success, body });
 
-/** A remark may repeat what a broker registered, and `mqadmin` prints it. */
+/** Escapes the remark, because it may repeat what a broker registered, and `mqadmin` prints it. */
 export const failure = (code: ResponseCode, remark: string): Answer => ({
   code,
   remark: visibleText(remark),
@@ -48,7 +48,10 @@ const EVERYWHERE: Codes = {
   unknownBrokerSet: RESPONSE.controllerBrokerMetadataNotExist,
 };
 
-/** `codes`: those of this request, which go before the common ones. `otherwise`: for a refusal that has neither. */
+/**
+ * `codes` are specific to this request and override the common ones. `otherwise` is for a refusal in neither
+ * table.
+ */
 export const refusalAnswer = (
   { code, message }: Refusal,
   codes: Codes = {},

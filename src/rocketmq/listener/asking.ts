@@ -1,7 +1,8 @@
 /**
- * Submits requests of commands to the node. Callers cut their connection after three seconds, which ends everything else
- * that is under way on it. So they get an answer before that, if need be that the change is still under way. The node
- * carries on, and the next attempt finds the change done.
+ * Submits the listener's requests to the node. RocketMQ's callers close their connection after three seconds,
+ * which fails all their other requests on it. So they always get an answer before that, if necessary an error
+ * which says that the change is still in progress. The node carries on, and the caller's retry finds the
+ * change done.
  */
 import type { BrokerSetRequest, ClientReply, ClientRequest } from '../../core/context/requests.ts';
 import { InvariantError } from '../../core/primitives/assert.ts';
@@ -17,10 +18,10 @@ const REGISTRATION_TIMEOUT_MS = 15_000;
 
 const AGAIN_AFTER_MS = 100;
 
-type Terms = { readonly patienceMs: number; readonly repeated: readonly RefusalCode[] };
-const BRIEFLY: Terms = { patienceMs: WAIT_LIMIT_MS, repeated: ['noLeader'] };
-const PATIENTLY: Terms = {
-  patienceMs: REGISTRATION_TIMEOUT_MS,
+type Terms = { readonly timeoutMs: number; readonly repeated: readonly RefusalCode[] };
+const SHORT_WAIT: Terms = { timeoutMs: WAIT_LIMIT_MS, repeated: ['noLeader'] };
+const LONG_WAIT: Terms = {
+  timeoutMs: REGISTRATION_TIMEOUT_MS,
   repeated: ['noLeader', 'notLeader', 'overloaded'],
 };
 
@@ -33,38 +34,41 @@ const LATE = refused(
 
 /** Resolves once the change is applied to this node's state. */
 export async function propose(listener: ListenerView, command: Command): Promise<Result<Done>> {
-  return done(await inTime(listener, { type: 'propose', command, untilApplied: true }, BRIEFLY));
+  return done(await inTime(listener, { type: 'propose', command, untilApplied: true }, SHORT_WAIT));
 }
 
-/** Registrations may be applied twice, so they are proposed again after a change of the leader. */
+/** Registrations are idempotent, so they are proposed again after a change of leader. */
 export async function proposeRegistration(listener: ListenerView, command: Command): Promise<Result<Done>> {
-  return done(await inTime(listener, { type: 'propose', command, untilApplied: true }, PATIENTLY));
+  return done(await inTime(listener, { type: 'propose', command, untilApplied: true }, LONG_WAIT));
 }
 
 export async function askLeader(listener: ListenerView, request: BrokerSetRequest): Promise<Result<Done>> {
-  return done(await inTime(listener, { type: 'brokerSet', request }, BRIEFLY));
+  return done(await inTime(listener, { type: 'brokerSet', request }, SHORT_WAIT));
 }
 
-/** Resolves once this node's state is at least as new as now. */
+/** Resolves once this node has applied everything that was committed before the call. */
 export async function readBarrier(listener: ListenerView): Promise<Result<null>> {
-  const reply = await inTime(listener, { type: 'readBarrier' }, BRIEFLY);
+  const reply = await inTime(listener, { type: 'readBarrier' }, SHORT_WAIT);
   return reply.ok ? accepted(null) : reply;
 }
 
 function inTime(
   listener: ListenerView,
   request: ClientRequest,
-  { patienceMs, repeated }: Terms,
+  { timeoutMs, repeated }: Terms,
 ): Promise<ClientReply> {
   return new Promise((resolve, reject) => {
-    const cancel = listener.timers.after(patienceMs, () => resolve(LATE));
-    repeat(listener, request, listener.clock.now().monotonicMs + patienceMs, repeated)
+    const cancel = listener.timers.after(timeoutMs, () => resolve(LATE));
+    repeat(listener, request, listener.clock.now().monotonicMs + timeoutMs, repeated)
       .finally(cancel)
       .then(resolve, reject);
   });
 }
 
-/** Repeats the request between two leaders: a broker that gets an error comes back only after many seconds. */
+/**
+ * Retries the request during a leader election, because a broker that gets an error retries only after many
+ * seconds.
+ */
 async function repeat(
   listener: ListenerView,
   request: ClientRequest,
@@ -99,10 +103,10 @@ function sentElsewhere({ listener, channel, request }: Call): Answer {
 }
 
 /**
- * Runs a command only while this node can confirm that its state is current. Otherwise the command waits for a moment, and
- * then the caller is sent elsewhere. The Java client asks the same server again after an error, and turns to the next one
- * only when its connection breaks. So a client's connection is closed behind the error. A broker's connection stays,
- * because a broker speaks to all servers anyway.
+ * Runs a command only while this node can confirm that its state is current. Otherwise the command waits for
+ * a moment, and then the caller is sent elsewhere. The Java client retries the same server after an error,
+ * and moves to the next one only when its connection breaks. So a client's connection is closed after the
+ * error. A broker's connection stays open, because a broker talks to all servers anyway.
  */
 export const whileCurrent =
   (run: Run): Run =>

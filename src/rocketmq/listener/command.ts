@@ -19,23 +19,26 @@ export type Channel = {
   readonly id: number;
   /** IP address of the other side. */
   readonly host: string;
-  /** Where the address ranges place that; null where none holds it. */
+  /** The site whose address range contains `host`; null if there is none. */
   readonly siteByAddress: SiteName | null;
-  /** `host:port` at which the other side came in: it can reach this node there. */
+  /**
+   * The local `host:port` to which the other side connected, and at which it can therefore reach this node.
+   */
   readonly cameInAt: string;
-  /** Ends the connection once what was answered is written. */
+  /** Closes the connection once the pending answers are written. */
   closeSoon(why: string): void;
 };
 
-/** Callers cut their connection after 3 s at the earliest, so the answer has to come before that. */
+/** Callers close their connection after 3 s at the earliest, so the answer has to come before that. */
 export const CURRENT_TIMEOUT_MS = 2_000;
 const LOOK_EVERY_MS = 25;
 
 type Waiting = { readonly untilMs: number; readonly resolve: (isCurrent: boolean) => void };
 
 /**
- * Delays requests while this node cannot confirm that its state is current, as between two leaders. An answer a second
- * later is better than an error, after which a client keeps its old route for half a minute. Bounded in time and number.
+ * Delays requests while this node cannot confirm that its state is current, for example during a leader
+ * election. An answer a second later is better than an error, after which a client keeps its old route for
+ * half a minute. Both the wait and the number of waiting requests are bounded.
  */
 export class CurrentGate {
   readonly #nodeApi: Pick<NodeApi, 'isCurrent'>;
@@ -53,7 +56,7 @@ export class CurrentGate {
     return this.#nodeApi.isCurrent();
   }
 
-  /** Whether the node is current, at the latest when the patience is over. */
+  /** Resolves with true as soon as the node is current, and with false after the timeout. */
   whenCurrent(): Promise<boolean> {
     if (this.#nodeApi.isCurrent()) return Promise.resolve(true);
     if (this.#waiting.length >= LIMITS.rocketmqWaitingForCurrent) return Promise.resolve(false);
@@ -100,8 +103,8 @@ export class Turns {
 }
 
 /**
- * Parses long bodies one at a time, and lets the node do its other work between two that follow each other closely, as
- * when fifty brokers with thousands of topics each come back at once.
+ * Parses long bodies one at a time, and yields to the event loop between two that arrive close together. That
+ * keeps the node responsive when fifty brokers with thousands of topics each reconnect at once.
  */
 export class Parsing {
   readonly #clock: ClockPort;
@@ -142,12 +145,17 @@ export type ListenerView = {
   readonly routes: ReadyAnswers;
   readonly bodies: ReadBodies;
   readonly leftOut: LeftOutTopics;
-  /** Of registrations, by the broker's address. */
+  /** Serialises registrations by the broker's address. */
   readonly turns: Turns;
   readonly parsing: Parsing;
-  /** The master epoch in which a connection got the answer that stops an old master. */
+  /**
+   * For each connection, the master epoch in which it got the answer that stops an old master
+   * (`stoppingAnswer`).
+   */
   readonly stopped: WeakMap<Channel, number>;
-  /** The same for a connection that had carried no heartbeat, so that its broker was guessed. */
+  /**
+   * Like `stopped`, for a connection that had carried no heartbeat yet, so that its broker had to be guessed.
+   */
   readonly stoppedByGuess: WeakMap<Channel, number>;
 };
 
@@ -165,7 +173,10 @@ export type ListenerCommand = {
   readonly run: Run;
   /** Names what the request does if only operators may do it, as in `delete a topic`. Null if anybody may. */
   readonly operatorAction?: (call: Call) => string | null;
-  /** Asked for a long request once the beginning of its body is there. If true, the rest is dropped as it arrives. */
+  /**
+   * Called for a long request once the start of its body has arrived. If true, the rest is discarded as it
+   * arrives.
+   */
   readonly passesOver?: (begun: Call) => boolean;
 };
 

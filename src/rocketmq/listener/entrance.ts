@@ -1,6 +1,6 @@
 /**
- * The beginning of a connection. Its first byte tells plain frames from TLS, so one port takes both, as at stock servers.
- * Whatever else arrives is turned away with a reason for the log.
+ * Accepts a new connection. Its first byte distinguishes plain frames from TLS, so one port serves both, as
+ * on stock servers. Any other protocol is rejected, with a reason for the log.
  */
 import { constants } from 'node:crypto';
 import type { Socket } from 'node:net';
@@ -8,17 +8,19 @@ import { createServer, type Server, type TLSSocket } from 'node:tls';
 import { IDLE_MS } from '../wire/connection.ts';
 import { type ListenerTls, foreignProtocolOf, type TurnedAway } from './ports.ts';
 
-/** At most one of the two is called. The socket of who is turned away is closed. */
+/** At most one of the two is called. A rejected socket is closed. */
 type Arrival = {
-  /** With the socket that carries frames; none of them has been read. */
+  /** Gets the socket that carries the frames, none of which has been read yet. */
   readonly onOpen: (stream: Socket) => void;
   readonly onTurnedAway: (reason: TurnedAway) => void;
 };
 
-/** A resumed session would show no certificate, and would outlast a change of the authorities. */
+/**
+ * Disables resumption: a resumed session shows no certificate, and would survive a change of the authorities.
+ */
 const SECURE_OPTIONS = constants.SSL_OP_NO_TICKET | constants.SSL_OP_NO_RENEGOTIATION;
 
-/** The same for a socket and for the TLS socket above it. */
+/** A key that is equal for a socket and for the TLS socket that wraps it. */
 const endsOf = ({ remoteAddress, remotePort, localAddress }: Socket): string =>
   `${remoteAddress} ${remotePort} ${localAddress}`;
 
@@ -32,7 +34,9 @@ function certificateProblem(stream: TLSSocket, { clientCertificates }: ListenerT
 
 export class Entrance {
   readonly #tls: ListenerTls | null;
-  /** By the ends of their sockets. The listener's budget bounds their number and their time. */
+  /**
+   * Handshakes in progress, by {@link endsOf}. The listener's budget bounds their number and their duration.
+   */
   readonly #handshakes = new Map<string, Arrival>();
   #server: { readonly handshaker: Server; readonly certificates: object } | null = null;
 
@@ -73,8 +77,8 @@ export class Entrance {
   }
 
   /**
-   * A server that listens nowhere: only a server has Node verify the certificates of clients. Its handlers destroy the TLS
-   * socket alone. Node crashes if they destroy the one below it first.
+   * A TLS server that listens on no port, because Node verifies client certificates only in a server. Its
+   * handlers destroy only the TLS socket: Node crashes if they destroy the underlying socket first.
    */
   #handshaker(tls: ListenerTls): Server {
     const certificates = tls.certificates();
@@ -83,7 +87,7 @@ export class Entrance {
       ...certificates,
       secureOptions: SECURE_OPTIONS,
       requestCert: tls.clientCertificates !== 'none',
-      // Judged below, so that the log can say why.
+      // The certificate is checked below instead, so that the log can give the reason.
       rejectUnauthorized: false,
     });
     handshaker.on('secureConnection', (stream) => {

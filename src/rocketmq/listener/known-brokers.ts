@@ -1,7 +1,7 @@
 /**
- * Knows which brokers speak on which connection, and until when each counts as alive. Whatever they say goes to the
- * node as evidence, and so does the end of their connection. Nothing is decided here. `isAlive` informs operators and
- * protects a living broker from being removed by mistake.
+ * Tracks which brokers use which connection, and until when each counts as alive. Their heartbeats,
+ * registrations and closed connections go to the node as evidence; nothing is decided here. `isAlive` informs
+ * operators, and protects a running broker from being removed by mistake.
  */
 
 import type { NodeApi } from '../../core/node/node-api.ts';
@@ -10,14 +10,14 @@ import type { GroupName } from '../../core/primitives/identifiers.ts';
 import { LIMITS } from '../../core/primitives/limits.ts';
 import type { BrokerHeard } from '../../core/rocketmq-sets/evidence.ts';
 
-/** For a broker that does not say how long it may be silent. */
+/** The default for a broker that states no heartbeat timeout. */
 const HEARTBEAT_TIMEOUT_MS = 10_000;
 
-/** The parts of a split registration follow each other more closely. */
+/** The parts of a split registration arrive closer together than this. */
 const ONE_REGISTRATION_MS = 50;
 
 type Identity = Pick<BrokerHeard, 'cluster' | 'name' | 'address'>;
-/** What a broker last said of itself to a controller. */
+/** What a broker reported in its last controller heartbeat. */
 export type Said = { readonly brokerId: number; readonly epoch: number };
 type Spoken = Identity & { said: Said | null; registeredAtMs?: number };
 type Living = { untilMs: number; channel: number };
@@ -28,7 +28,7 @@ export class KnownBrokers {
   readonly #nodeApi: Pick<NodeApi, 'brokerHeard'>;
   readonly #clock: ClockPort;
   readonly #ofChannel = new Map<number, Map<string, Spoken>>();
-  /** The broker that was heard longest ago comes first. */
+  /** Ordered by last heartbeat, the oldest first. */
   readonly #living = new Map<string, Living>();
 
   constructor(nodeApi: Pick<NodeApi, 'brokerHeard'>, clock: ClockPort) {
@@ -53,7 +53,7 @@ export class KnownBrokers {
     this.#nodeApi.brokerHeard(heard);
   }
 
-  /** A body of a registration. The parts of a split one count as one sign. */
+  /** Records a registration. The parts of a split registration count as one sign of life. */
   registered(sign: Extract<BrokerHeard, { what: 'registered' }>): void {
     const spokenOn = (): Spoken | undefined => this.#ofChannel.get(sign.channel)?.get(identityKey(sign));
     const nowMs = this.#clock.now().monotonicMs;
@@ -73,7 +73,7 @@ export class KnownBrokers {
     }
   }
 
-  /** What the broker of that set last said on this connection. */
+  /** The id and epoch in the last heartbeat that a broker of that set sent on this connection. */
   saidOn(channel: number, name: GroupName): Said | null {
     for (const spoken of this.#ofChannel.get(channel)?.values() ?? [])
       if (spoken.name === name && spoken.said !== null) return spoken.said;

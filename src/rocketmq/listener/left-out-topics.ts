@@ -1,7 +1,7 @@
 /**
- * Collects the topics that could not be taken from the registrations of each broker set, for its alert. A body may hold
- * only some topics of a broker. So a topic counts as left out until a body with all topics lacks it, or until no body has
- * had it for a while.
+ * Collects, for an alert, the topics that were rejected from the registrations of each broker set. A
+ * registration may hold only some of a broker's topics. So a topic stays listed until a complete registration
+ * no longer has the problem, or until no registration has contained it for a while.
  */
 
 import type { GroupName } from '../../core/primitives/identifiers.ts';
@@ -13,7 +13,7 @@ import { canonicalJson } from '../../core/state/tagged-json.ts';
 
 /** Brokers register all their topics at least once a minute. */
 const REMEMBERED_MS = 150_000;
-/** Of one set. The alert says "at least". */
+/** Most topics that are tracked for one set. The alert says "at least". */
 const MOST_TOPICS = 100;
 const SHOWN_CHARACTERS = 100;
 
@@ -33,7 +33,9 @@ const beginningOf = (topic: string, characters: number): string =>
 export class LeftOutTopics {
   readonly #ofSet = new Map<GroupName, Collected>();
 
-  /** What the state should say of the set after this registration; undefined where it need not change. */
+  /**
+   * The set's new `leftOut` note after this registration; null to clear it, undefined to leave it unchanged.
+   */
   noteAfter(
     state: MetadataState,
     set: NamedSet,
@@ -54,7 +56,7 @@ export class LeftOutTopics {
     }
     if (topics.size === 0 && set.leftOut === undefined) return undefined;
     this.#keep(name, collected);
-    // A node that has just begun to listen does not know of all parts yet.
+    // A node that has just started has not seen all parts of a split registration yet.
     const knowsAll = isWhole || nowMs - collected.sinceMs >= REMEMBERED_MS;
     if (!knowsAll && topics.size <= (set.leftOut?.count ?? 0)) return undefined;
     const note = noteOf(topics);

@@ -1,7 +1,7 @@
 /**
- * The RocketMQ listener: NameServer and Controller on one port of every node. Brokers register and send heartbeats, clients
- * ask for routes, operators' tools look and change. Queries are answered from applied state. Changes are submitted to the
- * node, and what brokers say of themselves goes to it as evidence.
+ * The RocketMQ listener: NameServer and Controller on one port of every node. Brokers register and send
+ * heartbeats, clients ask for routes, and operators' tools read and change settings. Queries are answered
+ * from applied state. Changes are submitted to the node, and brokers' heartbeats go to it as evidence.
  */
 
 import { createServer, type Server, type Socket } from 'node:net';
@@ -142,7 +142,7 @@ function dispatchWithinBudget(
 }
 
 export type RocketmqListener = {
-  /** Starts to listen and answers the port; 0 takes a free one. Rejects when the port is taken. */
+  /** Starts to listen and returns the port; 0 takes a free one. Rejects when the port is taken. */
   listen(at: { readonly host: string; readonly port: number }): Promise<number>;
   /** Ends all connections and stops listening. */
   close(): Promise<void>;

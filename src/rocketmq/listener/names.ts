@@ -1,6 +1,6 @@
 /**
- * Reads the fields of requests, which are all text. RocketMQ's own servers accept any name and address. This listener
- * refuses those that no terminal, path or key could carry.
+ * Reads the fields of requests, which are all text. RocketMQ's own servers accept any name and address. This
+ * listener refuses those that would be unsafe in a terminal, a path or a key.
  */
 import {
   type ClusterName,
@@ -90,7 +90,7 @@ export function offsetIn(fields: Fields, name: string): bigint | null {
   return offset >= 0n && offset <= LARGEST_OFFSET ? offset : null;
 }
 
-/** For how long a broker may be silent. A missing or impossible time counts as the default. */
+/** A broker's heartbeat timeout. A missing or impossible value counts as the default. */
 export function timeoutIn(fields: Fields, name: string, defaultMs: number): number {
   const namedMs = wholeIn(fields, name) ?? 0;
   return namedMs > 0 ? namedMs : defaultMs;
@@ -114,7 +114,7 @@ type Zone = {
   readonly isStrict: boolean;
 };
 
-/** Every request of release 5 may name a zone in two fields beside its own. */
+/** Every request of release 5 may carry a zone in two extra header fields. */
 export function zoneIn(fields: Fields): Zone {
   const name = fields.get(ZONE_NAME)?.trim() ?? '';
   return {
@@ -135,8 +135,8 @@ function idcOfZone(state: MetadataState, zone: string): SiteName | null {
 }
 
 /**
- * The IDC of a broker or client. Its own zone counts first, then the node's table of address ranges (`byAddress`), because
- * release 4 and clients without a zone cannot say. Null at the witness, which is no IDC.
+ * The IDC of a broker or client. The zone that it sends takes precedence. Release 4 and clients without a
+ * zone are placed by the node's address ranges (`byAddress`). Null at the witness, which is no IDC.
  */
 export function requesterSite(
   state: MetadataState,
@@ -148,7 +148,7 @@ export function requesterSite(
   return byAddress !== null && state.sites.get(byAddress)?.kind === 'idc' ? byAddress : null;
 }
 
-/** The IDC of a broker. The address that it registers counts before the one that it connects from. */
+/** The IDC of a broker. Its registered address takes precedence over the address that it connects from. */
 export function brokerSite({ listener, channel, request }: Call, address: string): SiteName | null {
   const own = listener.idcOfAddress(address.replace(/:\d+$/, ''));
   return requesterSite(listener.nodeApi.state(), zoneIn(request.fields).name, own ?? channel.siteByAddress);

@@ -7,8 +7,9 @@ import type { ClockPort, TimerPort } from '../../core/node/ports.ts';
 import type { NodeName, SiteName } from '../../core/primitives/identifiers.ts';
 
 /**
- * What speaks at this port by mistake, told by its first byte, so that the log can say what to change. The first byte
- * of a frame's length is 0, or 1 for the largest frame. TLS is a mistake only where it is not configured.
+ * A protocol that arrives at this port by mistake, recognised by its first byte, so that the log can say what
+ * to change. The first byte of a frame's length is 0, or 1 for the largest frame. TLS is a mistake only where
+ * it is not configured.
  */
 type ForeignProtocol = 'tls' | 'proxyProtocol' | 'http' | 'unknown';
 
@@ -26,7 +27,7 @@ export function foreignProtocolOf(firstByte: number): ForeignProtocol | null {
   return HTTP.includes(firstByte) ? 'http' : 'unknown';
 }
 
-export const UNKNOWN_SERVER_MEANINGS: Readonly<Record<ForeignProtocol, string>> = {
+export const FOREIGN_PROTOCOL_MEANINGS: Readonly<Record<ForeignProtocol, string>> = {
   tls: 'it speaks TLS, and this node has no certificate for that: set rocketmq.listenerTls',
   proxyProtocol:
     'it begins with a PROXY protocol header, which this listener does not read: switch it off at the load balancer',
@@ -40,18 +41,18 @@ export type RocketmqPeer = { readonly node: NodeName; readonly address: string }
 export type ListenerTls = {
   /** `permissive` takes plain connections too. */
   readonly mode: 'permissive' | 'enforcing';
-  /** `optional`: a client need not show one, but one that is shown has to be valid. */
+  /** With `optional`, a client need not present a certificate, but one that it presents has to be valid. */
   readonly clientCertificates: 'none' | 'optional' | 'require';
   /** The same object until the files are renewed. */
   readonly certificates: () => Pick<SecureContextOptions, 'ca' | 'cert' | 'key'>;
 };
 
 export type RocketmqListenerOptions = {
-  /** Left out, the listener speaks no TLS. */
+  /** If absent, the listener does not accept TLS. */
   readonly tls?: ListenerTls | null;
-  /** Routes carry the order settings of topics. Left out, they do not. */
+  /** If true, routes carry the order settings of topics. */
   readonly orderMessageEnable?: boolean;
-  /** A topic leaves the routes once its master registers without it. Left out, it stays. */
+  /** If true, a topic is removed from the routes once its master registers without it. */
   readonly deleteTopicWithBrokerRegistration?: boolean;
   readonly self: NodeName;
   /** Where brokers reach this node's listener. Null for the address at which a broker connected. */
@@ -62,17 +63,17 @@ export type RocketmqListenerOptions = {
   readonly version: string;
 };
 
-/** Why a connection was ended for what it sent, for the log. */
+/** Why a connection was rejected. These are fields of a log line; `stranger` means another protocol. */
 export type TurnedAway =
   | { readonly why: 'stranger'; readonly stranger: ForeignProtocol }
   | { readonly why: 'plainText' }
   | { readonly why: 'malformed' | 'handshake' | 'clientCertificate'; readonly problem: string };
 
-/** Half a sentence with what to change. */
+/** A clause for the log that says what to change. */
 export function turnedAwayText(reason: TurnedAway): string {
   switch (reason.why) {
     case 'stranger':
-      return UNKNOWN_SERVER_MEANINGS[reason.stranger];
+      return FOREIGN_PROTOCOL_MEANINGS[reason.stranger];
     case 'plainText':
       return 'it speaks no TLS, and rocketmq.listenerTls.mode is enforcing: start it with -Dtls.enable=true';
     case 'malformed':
@@ -96,6 +97,6 @@ export type RocketmqListenerPorts = {
   /** Called for a bug in a command. The other side gets an error without the detail. */
   readonly onBug: (error: Error, command: string) => void;
   readonly onTurnedAway: (address: string, reason: TurnedAway) => void;
-  /** Called for each long request whose body is dropped as it arrives. */
+  /** Called for each long request whose body is discarded as it arrives. */
   readonly onPassedOver: () => void;
 };

@@ -1,10 +1,10 @@
 /**
- * Remembers what this node has compared with the topics of each broker set: checksums of whole registrations, and of
- * pieces of them. A known body is dropped as it arrives, and a known piece is not parsed.
+ * Caches which registrations this node has already compared with the state, as checksums of whole bodies and
+ * of pieces (runs of topics). A known body is discarded as it arrives, and a known piece is not parsed.
  *
- * Invariant: the state has every topic of what is remembered, with the same settings. A topic that is added does not change
- * that. One that is changed or removed ends its piece and all whole bodies. The memory is bounded, and the set that
- * registered longest ago goes first.
+ * Invariant: the state has every topic of a cached body or piece, with the same settings. Adding a topic
+ * preserves that. Changing or removing a topic invalidates its piece and all whole bodies of the set. The
+ * cache is bounded, and evicts the set that registered longest ago.
  */
 
 import type { GroupName } from '../../core/primitives/identifiers.ts';
@@ -23,13 +23,16 @@ import {
 
 /** Estimated sizes. */
 const BYTES = { set: 512, piece: 416, body: 32 } as const;
-/** Bodies of one data version: the parts of a split registration, and increments. Further ones are parsed each time. */
+/**
+ * Most cached bodies of one data version (parts of a split registration, and increments). Further ones are
+ * parsed each time.
+ */
 const MOST_BODIES = 8_192;
 
 export type KnownPiece = Piece & { readonly hashes: readonly number[] };
 
 type Kept = {
-  /** As it was at the last look. */
+  /** The set as it was when the cache was last validated. */
   set: NamedSet;
   /** By their keys. */
   readonly pieces: Map<number, KnownPiece>;
@@ -41,11 +44,11 @@ type Kept = {
 
 type Head = Pick<RegistrationHead, 'name' | 'dataVersion'>;
 
-/** What the state was just seen to have. */
+/** The parts of a body that were just found to match the state. */
 type Compared = {
   readonly skipped: readonly KnownPiece[];
   readonly parsed: readonly ParsedPiece[];
-  /** Of the whole body; null if the state lacks some of it. */
+  /** The checksum of the whole body; null if the state lacks some of its topics. */
   readonly checksum: number | null;
 };
 
@@ -90,7 +93,7 @@ export class ReadBodies {
     // A topic that was skipped may have changed while the rest was committed.
     const isWhole = checksum !== null && skipped.every((piece) => pieces.get(piece.key) === piece);
     if (isWhole && bodies.size < MOST_BODIES) bodies.add(checksum);
-    // More pieces than that overlap: they are left from bodies that were cut elsewhere.
+    // So many pieces must overlap: they are left over from bodies that were split at other places.
     if (pieces.size > set.topics / PIECE_TOPICS.least) pieces.clear();
     for (const { key, bytes, checksum: sum, names } of parsed)
       pieces.set(key, { key, bytes, checksum: sum, hashes: names.map(topicHash) });
@@ -105,7 +108,7 @@ export class ReadBodies {
     this.#bytes += kept.countedBytes;
   }
 
-  /** Forgets what the changes since the last look have outdated. */
+  /** The set's cache entry, after invalidating whatever the state has changed since the last call. */
   #current(state: MetadataState, name: GroupName): Kept | null {
     const kept = this.#kept.get(name);
     const set = state.namedSets.get(name);

@@ -28,8 +28,8 @@ export class ReadyAnswers {
   }
 
   /**
-   * The answer cached under `key`, or a new one from `make`. `about` is the value of the state that the answer
-   * depends on beside `brokersRevision`. It is another object as soon as it has changed.
+   * The answer cached under `key`, or a new one from `make`. `about` is the value of the state that the
+   * answer depends on, in addition to `brokersRevision`. It is compared by identity.
    */
   answer(
     { brokersRevision }: Pick<MetadataState, 'brokersRevision'>,

@@ -1,7 +1,8 @@
 /**
- * Commits what is new in a registration (103). A broker sends the same body to every node. Each node compares it with its
- * state, and remembers what it has compared. The leader commits the difference; another node does so only where the
- * leader has not for a while. What cannot be taken is left out and noted, and all else is served.
+ * Commits what is new in a registration (103). A broker sends the same body to every node. Each node compares
+ * it with its state, and remembers what it has compared. The leader commits the difference; a follower
+ * proposes it only if the leader has not done so after a short wait. A topic that cannot be accepted is left
+ * out and noted for an alert, and all other topics are served.
  */
 
 import { accepted, type Result, refused } from '../../core/primitives/refusal.ts';
@@ -48,7 +49,7 @@ export type RegistrationHeader = Omit<RegistrationHead, 'dataVersion'>;
 /** What the header and the beginning of the body say. */
 export type Outline = {
   readonly header: RegistrationHeader;
-  /** As the header has it. It is checked only if something is taken from the body. */
+  /** The checksum in the header. It is verified only if the body is parsed. */
   readonly checksum: number;
   /** Null where the data version cannot be found without parsing. */
   readonly head: RegistrationHead | null;
@@ -78,8 +79,8 @@ const NONE_LACKING: ReadonlySet<string> = new Set();
 const TAKEN: Result<null> = accepted(null);
 
 /**
- * Refusals: those of the commands, of a body that cannot be parsed, and of a body that was dropped as known and turned out
- * to be new meanwhile.
+ * Refuses if a command is refused, if the body cannot be parsed, or if the body was discarded as known and
+ * the state has changed since.
  */
 export function register(call: Call, outline: Outline): NowOrLater<Result<null>> {
   const { listener, request } = call;
@@ -112,12 +113,12 @@ function readingOf(call: Call, outline: Outline): NowOrLater<Result<Reading>> {
 
 type Reading = {
   readonly head: RegistrationHead;
-  /** Of the whole body. */
+  /** The number of topics in the whole body. */
   readonly topicCount: number;
   /** Without the topics of skipped pieces, and without those that are left out. */
   readonly reported: Reported;
   readonly leftOut: readonly LeftOutTopic[];
-  /** Topics of the set that the master does not have any more, where these are to leave the routes. */
+  /** Topics that the master no longer has. Empty unless `deleteTopicWithBrokerRegistration` is on. */
   readonly gone: readonly string[];
   readonly skipped: readonly KnownPiece[];
   readonly parsed: readonly ParsedPiece[];
@@ -126,7 +127,7 @@ type Reading = {
 type Taking = {
   readonly reading: Reading;
   readonly listener: ListenerView;
-  /** What the state had of this broker when the registration arrived. */
+  /** The broker's data version in the state when the registration arrived. */
   readonly atArrival: DataVersion | null;
 };
 
@@ -193,7 +194,9 @@ function versionInState(state: MetadataState, { name, address }: RegistrationHea
   return registration?.name === name ? registration.dataVersion : null;
 }
 
-/** Whether the body of a set's author has nothing that is to be committed now. */
+/**
+ * True if the body comes from the set's author (the broker whose topics count) and has nothing to commit now.
+ */
 function needsNoCommit(taking: Taking, checksum: number): boolean {
   const { listener, reading } = taking;
   const { head, reported, topicCount, leftOut, gone } = reading;
@@ -208,8 +211,9 @@ function needsNoCommit(taking: Taking, checksum: number): boolean {
 }
 
 /**
- * A part of a split registration leaves its new data version to the part with the change, which saves a commit. Where no part
- * has a change, the version is committed when this body comes again.
+ * True if this part of a split registration may leave its new data version to be committed with the part that
+ * has the change, which saves a commit. If no part has a change, the version is committed when this body
+ * arrives again.
  */
 function mayLeaveVersion(
   { listener, reading: { head, topicCount } }: Taking,
@@ -245,8 +249,9 @@ function plan(taking: Taking, reported: Reported): Result<readonly BrokerSetComm
 }
 
 /**
- * How long a node waits for the leader to commit a registration, and for each byte more. The leader may have to read the
- * registrations of all brokers at the same moment. Brokers wait for three seconds at least.
+ * How long a follower waits for the leader to commit a registration: a base time, plus a time per byte, up to
+ * a maximum. The leader may have to read the registrations of all brokers at once. Brokers wait at least
+ * three seconds.
  */
 const LEFT_TO_LEADER_MS = 250;
 const LEFT_TO_LEADER_PER_BYTE_MS = 0.002;
@@ -273,8 +278,9 @@ async function leftToLeader(taking: Taking, bytes: number): Promise<Result<null>
 }
 
 /**
- * Ends once the state of this broker or its set changes, this node leads, or the time is over. Fifty brokers may wait here
- * with thousands of topics each, so the commits of others wake nobody.
+ * Resolves when the state of this broker or its set changes, when this node becomes leader, or at the
+ * timeout. Other commits do not wake it, because fifty brokers with thousands of topics each may be waiting
+ * here.
  */
 function nextChange(
   { listener: { nodeApi, timers }, reading: { head } }: Taking,
@@ -308,14 +314,16 @@ async function commit(taking: Taking, reported: Reported): Promise<Result<null>>
 const isFull = (outcome: Result<null>): boolean => !outcome.ok && outcome.refusal.code === 'limitReached';
 
 /**
- * Where the tier has no room for all topics, the broker is registered without them, and as many follow as fit. Only a
- * command shows whether its bytes fit. So the portion doubles until one is refused, and halves from then on.
+ * Commits the registration. If the tier has no room for all topics, it registers the broker without them, and
+ * then adds as many as fit. Only proposing a command shows whether it fits. So the batch size doubles until a
+ * batch is refused, and halves from then on.
  */
 async function commitWhatFits(taking: Taking): Promise<Result<'noRoom' | null>> {
   const { listener, reading } = taking;
   const { head, reported } = reading;
   const noted = listener.nodeApi.state().namedSets.get(head.name)?.leftOut?.named ?? [];
-  // A full tier would refuse the same large command at every registration.
+  // Skip the attempt with all topics if the tier was full before, or it would be refused at every
+  // registration.
   const all = noted.some(({ why }) => why === 'noRoom') ? null : await commit(taking, reported);
   if (all !== null && !isFull(all)) return all;
   const bare = await commit(taking, NO_TOPICS);
@@ -333,12 +341,15 @@ async function commitWhatFits(taking: Taking): Promise<Result<'noRoom' | null>> 
     wasRefused ||= !done.ok;
     portion = wasRefused ? Math.floor(portion / 2) : portion * 2;
   }
-  // A portion that was refused half-way has left the registration incomplete.
+  // A batch that was refused half-way has left the registration incomplete.
   const completed = await commit(taking, NO_TOPICS);
   return completed.ok && from < names.length ? accepted('noRoom') : completed;
 }
 
-/** Topics that the set has, then those of other sets, then new ones. Static ones have a limit of their own, and come last. */
+/**
+ * Orders topics by their cost in the state: those that the set already has, then those of other sets, then
+ * new ones. New static topics have their own limit, and come last.
+ */
 function cheapestFirst(state: MetadataState, { name }: RegistrationHead, news: Reported): readonly string[] {
   const costs = new Map<string, number>();
   for (const { topic } of news.topics) {
@@ -349,7 +360,7 @@ function cheapestFirst(state: MetadataState, { name }: RegistrationHead, news: R
   return [...costs].sort(([, one], [, other]) => one - other).map(([topic]) => topic);
 }
 
-/** After the commit: finds what the state still lacks of the body. */
+/** After the commit, finds which topics of the body are still missing from the state. */
 function conclude(taking: Taking, checksum: number, hadNoRoom: boolean): NowOrLater<Result<null>> {
   const { head, reported, leftOut } = taking.reading;
   const state = taking.listener.nodeApi.state();
@@ -362,7 +373,7 @@ function conclude(taking: Taking, checksum: number, hadNoRoom: boolean): NowOrLa
   return remember(taking, checksum, lacking, [...leftOut, ...withoutRoom]);
 }
 
-/** Remembers what the state has of the body, and notes what is left out. */
+/** Caches the parts of the body that are in the state, and notes the topics that were left out. */
 function remember(
   { listener, reading: { head, skipped, parsed, topicCount } }: Taking,
   checksum: number,
@@ -380,7 +391,7 @@ function remember(
   return noteLeftOut(listener, head, leftOut, isWhole);
 }
 
-/** The registration is taken even if the note is refused. The note is made again at the next one. */
+/** The registration succeeds even if the note is refused. The next registration proposes the note again. */
 function noteLeftOut(
   listener: ListenerView,
   { name, address }: RegistrationHeader,

@@ -1,11 +1,11 @@
 /**
- * One connection of RocketMQ's remoting protocol over an open socket. Requests and one-ways go in both directions,
- * and answers are matched by opaque. The listener uses it for sockets that it accepted, the client for those that it
- * opened. It never reconnects and never resends.
+ * One connection of RocketMQ's remoting protocol over an open socket. Requests and one-ways go in both
+ * directions, and answers are matched by opaque. The listener uses it for sockets that it accepted, the
+ * client for those that it opened. It never reconnects and never resends.
  *
- * Invariant: everything is bounded. The connection stops reading while the other side takes no answers, or has as
- * many requests under way as it may. If answers pile up all the same, the connection ends. It ends exactly once, with
- * a reason, and every request of this side gets exactly one outcome.
+ * Invariant: everything is bounded. The connection stops reading while the other side reads no answers, or
+ * has reached its limit of requests in progress. If answers still pile up, the connection ends. It ends
+ * exactly once, with a reason, and every request of this side gets exactly one outcome.
  */
 import type { Socket } from 'node:net';
 import { assert } from '../../core/primitives/assert.ts';
@@ -20,10 +20,10 @@ import {
   type ResponseParts,
 } from './remoting-command.ts';
 
-/** Why a connection ended. Code decides by the kind, people read the text. */
+/** Why a connection ended. Code branches on `kind`; the texts are for logs. */
 export type ConnectionEnd =
   | { readonly kind: 'closedHere'; readonly why: string }
-  /** The other side closed it in good order. */
+  /** The other side closed it cleanly. */
   | { readonly kind: 'closedByOther' }
   /** The network or the system cut it, as when a process is killed. */
   | { readonly kind: 'failed'; readonly error: string }
@@ -31,7 +31,7 @@ export type ConnectionEnd =
   | { readonly kind: 'slowReader'; readonly waitingBytes: number }
   | { readonly kind: 'idle'; readonly idleMs: number };
 
-/** Half a sentence for logs. */
+/** A clause for log messages. */
 export function endText(end: ConnectionEnd): string {
   switch (end.kind) {
     case 'closedHere':
@@ -60,7 +60,7 @@ const LARGEST_OPAQUE = 0x7fff_ffff;
 export type ConnectionBounds = {
   /** Largest frame that is read; at most what the protocol allows. */
   readonly frameBytes: number;
-  /** Bytes that may wait for the other side to take them. One more frame beyond that ends the connection. */
+  /** Bytes that may be queued for the other side. One more frame beyond that ends the connection. */
   readonly outgoingBytes: number;
   /** Requests of the other side that may be under way. At that number the connection stops reading. */
   readonly served: number;
@@ -83,7 +83,7 @@ export type ConnectionHandlers = {
   onTraffic?(): void;
   /** Called just before the connection ends because too many bytes wait for the other side. */
   onSlowReader?(): void;
-  /** Asked once the beginning of a long request is there. Left out, every body is read. */
+  /** Called once the start of a long request has arrived. If absent, every body is read. */
   readonly passesOver?: PassesOver;
   /** The other side gets an error instead of the answer. */
   onBug(error: Error, request: RemotingCommand): void;
@@ -147,7 +147,7 @@ export class RemotingConnection {
     return this.#reader.waitingBytes;
   }
 
-  /** A frame has begun, and it is not this side that holds its rest up. */
+  /** True if a frame is partly read, and this side is not the one that has paused reading. */
   awaitsRest(): boolean {
     return this.#reader.hasBegun && this.#hasRoom();
   }
@@ -172,7 +172,7 @@ export class RemotingConnection {
     this.#ask({ ...content, opaque: this.#nextOpaque(), isOneWay: true });
   }
 
-  /** Writes what waits, if the other side takes it within a moment, and ends. */
+  /** Flushes the queued frames, gives the other side a moment to read them, and closes. */
   close(why: string): void {
     if (this.#end !== null) return;
     this.#flush();
@@ -182,7 +182,7 @@ export class RemotingConnection {
     this.#socket.once('close', () => clearTimeout(timer));
   }
 
-  /** Ends at once and drops what waits. */
+  /** Closes at once, and drops the queued frames. */
   destroy(why: string): void {
     this.#finish({ kind: 'closedHere', why });
   }
@@ -231,7 +231,7 @@ export class RemotingConnection {
   }
 
   #receive(command: RemotingCommand, keptBytes: number): void {
-    // Nobody waits for this answer any more: it came too late.
+    // An answer that arrives after its timeout is ignored.
     if (command.isResponse) this.#settle(command.opaque, { kind: 'answered', answer: command });
     else this.#serve(command, keptBytes);
   }

@@ -1,4 +1,6 @@
-/** What is wrong with bytes or texts of others, as a value: the listener closes the connection or refuses the request. */
+/**
+ * Describes malformed input as a value, so that the listener can close the connection or refuse the request.
+ */
 export type Damage = {
   /** What should have been there, such as `a header of at most 65536 bytes`. */
   readonly expected: string;
@@ -9,7 +11,7 @@ export type Read<Value> =
   | { readonly kind: 'read'; readonly value: Value }
   | { readonly kind: 'damaged'; readonly damage: Damage };
 
-/** Longest piece of what was found that is repeated: it goes into remarks and logs. */
+/** Most characters of the bad input that are quoted in remarks and logs. */
 const MOST_CHARACTERS = 120;
 
 export const read = <Value>(value: Value): Read<Value> => ({ kind: 'read', value });

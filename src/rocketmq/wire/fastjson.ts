@@ -51,7 +51,9 @@ function valueAt(root: unknown, path: string): unknown {
   return value;
 }
 
-/** Counts the values inside. Open are values with an unresolved reference, or that go too deep. */
+/**
+ * Counts the values inside. Sets `isOpen` if there is an unresolved reference, or the nesting is too deep.
+ */
 function walk(value: unknown, depth: number, counted: Walk): void {
   counted.values += 1;
   if (typeof value !== 'object' || value === null || counted.isOpen) return;
@@ -105,7 +107,7 @@ const WORDS = [
   ['null', null],
 ] as const;
 
-/** Thrown and caught in this file only. As a return value, damage would take up most of the parser's steps. */
+/** Thrown and caught in this file only. Returning errors as values would clutter every step of the parser. */
 class Unreadable extends Error {
   readonly expected: string;
   readonly at: number;

@@ -1,11 +1,11 @@
 /**
- * Turns bytes into commands and commands into bytes. A frame is its length (4 bytes), one byte for the form of the
- * header, the length of the header (3 bytes), the header, and the body. If the receiver needs only the beginning of a
- * long body, the rest is dropped as it arrives.
+ * Turns bytes into commands and commands into bytes. A frame is its length (4 bytes), one byte for the form
+ * of the header, the length of the header (3 bytes), the header, and the body. If the receiver needs only the
+ * beginning of a long body, the rest is dropped as it arrives.
  *
- * Invariant: while `next` is called until it is incomplete, at most one frame of the limit and one piece are kept.
- * Reserved memory is never more than twice what arrived, whatever length a frame claims. After `broken` the reader is
- * useless, because nobody knows where the next frame begins.
+ * Invariant: while `next` is called until it is incomplete, at most one maximum-size frame and one chunk are
+ * buffered. Reserved memory is never more than twice what arrived, whatever length a frame claims. After
+ * `broken` the reader is useless, because nobody knows where the next frame begins.
  */
 import { type Damage, damaged, type Read, read } from './damage.ts';
 import { decodeBinaryHeader, decodeJsonHeader, encodeBinaryHeader, encodeJsonHeader } from './headers.ts';
@@ -87,7 +87,8 @@ export class Pieces {
   }
 
   clear(): void {
-    // The array is emptied, not replaced. A dead one of the old generation would keep its pieces until a major collection.
+    // Empty the array instead of replacing it. A discarded array in V8's old generation would keep its pieces
+    // alive until a major collection.
     this.drop(this.#bytes);
   }
 
@@ -136,7 +137,7 @@ export class FrameReader {
   readonly #pieces = new Pieces();
   /** The frame that is arriving, once its beginning is there. */
   #arriving: RemotingCommand | null = null;
-  /** Of a body that is dropped. */
+  /** Bytes still to come of a body that is being discarded. */
   #missingBytes = 0;
   #broken: FrameOutcome | null = null;
 
@@ -244,7 +245,7 @@ export function encodeFrame(command: RemotingCommand): Buffer | 'tooLarge' {
 
 function jsonFrame(command: RemotingCommand): Buffer | 'tooLarge' {
   const header = encodeJsonHeader(command);
-  // Without the texts of others, a header is numbers and names of one byte a character.
+  // Without a remark or fields, a header is pure ASCII.
   const isPlain = command.remark === null && command.fields.size === 0;
   const encoding = isPlain ? 'latin1' : 'utf8';
   const headerBytes = isPlain ? header.length : Buffer.byteLength(header);

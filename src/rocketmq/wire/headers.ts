@@ -125,7 +125,9 @@ export function encodeBinaryHeader(header: Header): Buffer {
   return Buffer.concat([fixed, remark, fieldsLength, fields]);
 }
 
-/** For each of two generations. A header that nobody sends while this many others arrive is forgotten. */
+/**
+ * Size of each of the cache's two generations. A header is evicted after this many others arrived without it.
+ */
 const HEADERS_KEPT = 4_096;
 /** Longer headers are rare and are always parsed. */
 const LONGEST_BYTES = 512;
@@ -272,8 +274,8 @@ function stringFields(extFields: unknown): Map<string, string> | null {
 }
 
 /**
- * Reads what nearly every header looks like, in a quarter of the time. Null for any other header, which goes through
- * the full parser.
+ * Fast path for the form that nearly every header has. Null for any other header, which goes through the full
+ * parser.
  */
 function decodeCommonHeader(bytes: Buffer): Header | null {
   const json = parsedByEngine(bytes);
@@ -291,7 +293,7 @@ function decodeCommonHeader(bytes: Buffer): Header | null {
   return { code, language: languageOf(language), version, opaque, isResponse, isOneWay, remark, fields };
 }
 
-/** Shared by all connections, because many clients ask for the same. */
+/** Shared by all connections, because many clients send the same requests. */
 const known = new KnownHeaders();
 
 export function decodeJsonHeader(bytes: Buffer): Read<Header> {

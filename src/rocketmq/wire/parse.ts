@@ -1,6 +1,6 @@
 /**
- * Reads JSON bodies into typed values. What is wrong with a body is a value that names the member, what it should be
- * and what it is.
+ * Parses JSON bodies into typed values. An error is returned as a value that names the member, and what was
+ * expected and found.
  */
 import { z } from 'zod';
 import { damaged, type Read, read } from './damage.ts';
@@ -45,7 +45,7 @@ export const jsonBody = (value: unknown): Buffer => Buffer.from(JSON.stringify(v
  */
 const NUMBER = /^-?\d{1,15}$/;
 
-/** Passes a member's first error on, in the words of its schema. */
+/** Passes on a member's first error, with the message of its schema. */
 function addIssue(context: z.RefinementCtx, at: PropertyKey, error: z.ZodError): void {
   const [issue] = error.issues;
   const path = [at, ...(issue?.path ?? [])];

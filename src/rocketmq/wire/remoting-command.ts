@@ -24,7 +24,7 @@ export const LANGUAGES = [
 
 export type Language = (typeof LANGUAGES)[number];
 
-/** Frames of this node say so because stock servers do. */
+/** This node's frames claim to be Java, as those of stock servers do. */
 const OUR_LANGUAGE: Language = 'JAVA';
 
 const NAMES: ReadonlySet<string> = new Set(LANGUAGES);

@@ -1,4 +1,6 @@
-/** CLIENT and its subcommands, which drivers call when they connect and operators call to look. */
+/**
+ * CLIENT and its subcommands, which client libraries call when they connect and operators call for diagnosis.
+ */
 
 import { LIMITS } from '../../core/primitives/limits.ts';
 import { bulk, error, integer, NULL_BULK, OK, printable, type Reply, verbatim } from '../reply.ts';
@@ -152,7 +154,10 @@ const SUBCOMMANDS: Readonly<Record<string, Subcommand>> = {
 const onOrOff = ([mode = '', ...more]: readonly string[]): Reply =>
   more.length === 0 && /^(on|off)$/i.test(mode) ? OK : error('ERR syntax error');
 
-/** Holds the commands of all but operators, who can end the pause. Nobody else writes here, so WRITE holds nothing. */
+/**
+ * Holds the commands of all clients except operators, who must be able to end the pause. No other client
+ * writes here, so the mode WRITE holds nothing.
+ */
 function pause({ listener, user }: Call, [time, mode = 'all', ...more]: readonly string[]): Reply {
   if (time === undefined || more.length > 0) return wrongNumber('client|pause');
   if (!/^(all|write)$/i.test(mode)) return error('ERR CLIENT PAUSE mode must be WRITE or ALL');
@@ -169,7 +174,7 @@ function pause({ listener, user }: Call, [time, mode = 'all', ...more]: readonly
   return OK;
 }
 
-/** By address alone, or by filters. A user who may only look cannot end the connections of others. */
+/** CLIENT KILL, by address or by filters. A read-only user cannot close the connections of others. */
 function kill(call: Call, rest: readonly string[]): Reply {
   const { listener, session, user } = call;
   const [address, ...more] = rest;

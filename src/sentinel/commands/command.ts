@@ -19,7 +19,7 @@ export type ListenerView = {
   readonly options: SentinelListenerOptions;
   readonly nodeApi: NodeApi;
   readonly clock: ClockPort;
-  /** Asks servers of groups that are not declared yet. */
+  /** Reads the slaves of a master that is not declared yet, for SENTINEL MONITOR. */
   readonly sentinels: SentinelListenerPorts['sentinels'];
   readonly idcOfAddress: SentinelListenerPorts['idcOfAddress'];
   readonly users: UserRegistry;
@@ -40,7 +40,7 @@ export type ListenerView = {
   /** Set by CLIENT PAUSE. */
   readonly pause: { untilMs: number };
   readonly mostConnections: () => number;
-  /** Number of clients at this moment. */
+  /** The sessions of all connected clients. */
   readonly sessions: () => Iterable<Session>;
   /** Ends another client's connection. */
   readonly end: (session: Session) => void;
@@ -63,7 +63,7 @@ export type Command = {
   readonly words: readonly [least: number, most: number];
   /** True by default. */
   readonly needsLogin?: false;
-  /** RESP2 clients with a subscription may call nothing else. */
+  /** True for the few commands that a subscribed RESP2 client may call. */
   readonly whileSubscribed?: true;
   readonly run: (call: Call) => Reply | Promise<Reply>;
 };
@@ -77,7 +77,10 @@ export const NO_PERMISSION = error(
   'NOPERM this changes something; send AUTH <operator token> first, or run redis-cli with REDISCLI_AUTH set to the token that the pollux command uses',
 );
 
-/** Clients take `LOADING` as "ask another one". A remembered address could lead them to a deposed master. */
+/**
+ * Clients react to `LOADING` by asking another Sentinel. Answering from stale state instead could lead them
+ * to a deposed master.
+ */
 export const NOT_CURRENT = error('LOADING this node cannot confirm that it is current; ask another one');
 
 /** The connection ends after this reply. */
@@ -86,7 +89,7 @@ export function sendAway({ session }: Call, reply: Reply): Reply {
   return reply;
 }
 
-/** For commands that need the other nodes. */
+/** Wraps a command that needs the other nodes: it is refused unless this node is current. */
 export const whileCurrent =
   (run: Command['run']): Command['run'] =>
   (call) =>

@@ -1,4 +1,7 @@
-/** Which groups a command may speak of, and when. `core/node/discovery.ts` decides; this turns it into replies. */
+/**
+ * Decides which masters a reply may name, and holds replies during a switch. The rule is in
+ * `core/node/discovery.ts`.
+ */
 
 import { SLAVES_AWAITED_MS } from '../../core/node/discovery.ts';
 import type { GroupKey } from '../../core/primitives/identifiers.ts';
@@ -7,7 +10,10 @@ import type { Reply } from '../reply.ts';
 import { sees } from '../users.ts';
 import { type Call, type Command, type ListenerView, NOT_CURRENT, namedGroup, sendAway } from './command.ts';
 
-/** For fencing and promotion together. Most take less, and most clients wait longer for a Sentinel. */
+/**
+ * How long a reply is held for fencing and promotion together. Most failovers take less, and most clients
+ * wait longer for a Sentinel.
+ */
 const SWITCH_HOLD_MS = 400;
 
 /** The group with the master that this node may name; null if there is none. */
@@ -19,7 +25,10 @@ function shown({ nodeApi }: ListenerView, group: BrokerGroup): BrokerGroup | nul
   return isAsKnown ? group : { ...group, master: standing.master, phase: { kind: 'active' } };
 }
 
-/** A client that misses its group in a list asks another node. */
+/**
+ * Omits groups without a master that may be named. A client that misses its group in a list asks another
+ * node.
+ */
 export const shownGroups = ({ listener, user }: Call): BrokerGroup[] =>
   listener.directory.list(listener.nodeApi.state(), user).flatMap((group) => shown(listener, group) ?? []);
 
@@ -48,7 +57,7 @@ export const aboutGroup =
     return group === null ? sendAway(call, NOT_CURRENT) : run(call, group);
   };
 
-/** Phases that have outlasted a whole hold. Nobody waits for a failover that stands still. */
+/** Phases that have lasted through a whole hold. Further replies are not held for a stalled failover. */
 const stuckPhases = new WeakSet<GroupPhase>();
 
 function isBetweenEpochs({ nodeApi }: ListenerView, key: GroupKey): boolean {
@@ -67,8 +76,8 @@ async function awaitSwitch(listener: ListenerView, { key, phase }: BrokerGroup):
 }
 
 /**
- * Holds the reply while the group changes its master, so that the client gets one that takes writes. Some clients hand an
- * error to the program, while a timeout makes them ask another node.
+ * Holds the reply while the group changes its master, so that the client gets one that takes writes. Some
+ * clients pass an error on to the application, whereas a timeout makes them ask another node.
  */
 export const afterSwitch =
   (groupOf: (call: Call) => BrokerGroup | null, run: Command['run']): Command['run'] =>

@@ -166,7 +166,7 @@ export const reset: Command = {
     session.patterns.clear();
     session.protocol = 2;
     session.name = '';
-    session.user = listener.users.stranger;
+    session.user = listener.users.anonymous;
     return simple('RESET');
   },
 };

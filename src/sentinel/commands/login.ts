@@ -33,7 +33,7 @@ export const auth: Command = {
     const [first = '', second] = words;
     if (second !== undefined) return logIn(call, first, second) ?? OK;
     const user = listener.users.authenticate(DEFAULT_USER, first, listener.nodeApi.state().tokens);
-    if (listener.users.stranger !== null && user?.operator === null) {
+    if (listener.users.anonymous !== null && user?.operator === null) {
       // It may have been a guess at an operator's token.
       listener.onRefusedLogin(call.session, 'a password that is no operator token');
       return NO_PASSWORD;
@@ -84,11 +84,12 @@ export const hello: Command = {
     const wishes = wishesOf(options);
     if ('kind' in wishes) return wishes;
     if (wishes.user !== null && logIn(call, ...wishes.user) !== null) {
-      // The password may be a token that this node has not heard of.
+      // The password may be a new token that this node has not applied yet.
       return whileOfUse(() => WRONG_PASSWORD)(call);
     }
     if (session.user === null) return NO_LOGIN;
-    // Some clients stay with the first Sentinel that greets them, even if it refuses them later.
+    // Some clients stay with the first Sentinel that accepts HELLO, so refuse it if this node can name no
+    // master.
     return whileOfUse(() => {
       if (version !== undefined) session.protocol = version === '3' ? 3 : 2;
       if (wishes.name !== null) session.name = wishes.name;

@@ -23,11 +23,20 @@ import {
 
 const DUPLICATE = error('ERR Duplicate master name.');
 const LARGEST_PORT = 65_535;
-/** MONITOR and REMOVE wait this long for their work on the servers, so that a script can go on with its next line. */
+/**
+ * MONITOR and REMOVE wait this long for their work on the servers, so that the next line of a script sees the
+ * result.
+ */
 const TAKES_EFFECT_MS = 5_000;
-/** A refused MONITOR waits this long for the same one at another node, which may have been in its way. */
+/**
+ * A refused MONITOR waits this long for the group to appear, in case the same MONITOR at another node caused
+ * the refusal.
+ */
 const RIVAL_MONITOR_MS = 1_000;
-/** Where two preflights have met, the other one may take long, or have been refused too. */
+/**
+ * Retries after two preflights have collided on a server. The other one may be slow, or may have been refused
+ * too.
+ */
 const AFTER_COLLISION = { waitMs: 5_000, tries: 3 } as const;
 
 /** Digits without a sign except `-`, in 64 bits, as Redis reads numbers; null for anything else. */
@@ -37,7 +46,10 @@ function integerIn(text: string): number | null {
   return value >= -(2n ** 63n) && value < 2n ** 63n ? Number(value) : null;
 }
 
-/** Checks in the order of a Sentinel; null if all is right. Only port 0, which a Sentinel accepts, is refused here. */
+/**
+ * Validates MONITOR's arguments in the same order as a Sentinel; null if they are valid. The one difference
+ * is that port 0 is refused.
+ */
 function wrongWords([, ip = '', portText = '', quorumText = '']: readonly string[]): Reply | null {
   const quorum = integerIn(quorumText);
   if (quorum === null) return error('ERR Invalid quorum');
@@ -102,7 +114,10 @@ async function declare(call: Call, named: Named, master: string, by: string): Pr
 const hasServer = (group: BrokerGroup, address: string): boolean =>
   !group.watchOnly && group.replicas.some(({ endpoints }) => Object.values(endpoints).includes(address));
 
-/** Setup scripts tell every Sentinel, in turn or at once. All nodes share the group, so each of them says OK. */
+/**
+ * Setup scripts send MONITOR to every Sentinel, in turn or at once. All nodes share one group, so each has to
+ * answer OK.
+ */
 async function declareOnce(call: Call, named: Named, master: string, by: string): Promise<Reply> {
   const { nodeApi, held } = call.listener;
   const key = groupKey(named.cluster, named.name);
@@ -184,8 +199,9 @@ function wishOf(options: readonly string[]): Wish | Reply {
 }
 
 /**
- * SENTINEL SET commits `down-after-milliseconds` as the group's patience. While older nodes know no patience, it is the
- * detection time. Nothing is changed unless all options are valid.
+ * SENTINEL SET commits `down-after-milliseconds` as the group's busy timeout (`patienceMs`). Below the
+ * feature level that introduced it, it sets the detection time. Nothing is changed unless all options are
+ * valid.
  */
 export const set: Command = {
   name: 'sentinel|set',
@@ -213,7 +229,7 @@ export const set: Command = {
   }),
 };
 
-/** The history outlives a group. */
+/** True if the group existed earlier. Its history entries remain after its removal. */
 function wasRemoved(call: Call): boolean {
   const named = nameIn(call, call.words[0] ?? '');
   if (named === null) return false;
@@ -222,7 +238,10 @@ function wasRemoved(call: Call): boolean {
   return !groups.has(key) && history.some(({ group }) => group === key);
 }
 
-/** SENTINEL REMOVE releases the group. Its servers run on as ordinary ones. Like MONITOR, it may be told to every node. */
+/**
+ * SENTINEL REMOVE releases the group. Its servers keep running unmanaged. Like MONITOR, it may be sent to
+ * every node.
+ */
 export const remove: Command = {
   name: 'sentinel|remove',
   words: [1, 1],
@@ -303,7 +322,7 @@ const SETTINGS = [
   ['sentinel-pass', ''],
 ] as const;
 
-/** Accepts the values that hold already, as `resolve-hostnames yes` in a setup script. */
+/** Accepts only the values that are already in force, such as `resolve-hostnames yes` in a setup script. */
 function setConfiguration(words: readonly string[]): Reply {
   if (words.length === 0 || words.length % 2 === 1) return wrongNumber('sentinel|config');
   for (let at = 0; at < words.length; at += 2) {

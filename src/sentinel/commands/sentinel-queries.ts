@@ -1,4 +1,4 @@
-/** Subcommands of SENTINEL that only look. */
+/** The read-only subcommands of SENTINEL. */
 
 import { isMasterHidden } from '../../core/state/queries.ts';
 import type { BrokerGroup } from '../../core/state/state.ts';
@@ -67,8 +67,8 @@ function answerOf(group: BrokerGroup): Reply {
 }
 
 /**
- * While a failover stands still this is the last master's address, because some clients cannot start without one. That
- * server is fenced by then and accepts no writes.
+ * While a failover is stalled this is the last master's address, because some clients cannot start without
+ * one. That server is fenced by then and accepts no writes.
  */
 export const getMasterAddress: Command = {
   name: 'sentinel|get-master-addr-by-name',

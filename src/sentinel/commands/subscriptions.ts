@@ -20,7 +20,8 @@ const subscribing = (name: string, kind: Kind): Command => ({
   name,
   words: [1, MANY],
   whileSubscribed: true,
-  // Some clients cannot start without a subscription. `StaleWatch` ends it where this node may miss a switch.
+  // Some clients cannot start without a subscription. `StaleWatch` disconnects them if this node may miss a
+  // switch.
   run: whileOfUse(({ session, words }) => {
     if (words.some((word) => word.length > LIMITS.sentinelNameCharacters)) {
       return error(

@@ -37,7 +37,7 @@ type Change = {
   readonly after: BrokerGroup | null;
   /** The number of nodes for a verdict, which `+odown` names. */
   readonly quorum: number;
-  /** The clients of this node already know that the last master is down. */
+  /** True if this node has already published that the last master is down. */
   readonly isToldDown: boolean;
 };
 

@@ -1,6 +1,6 @@
 /**
- * Watches the groups and publishes what changes: committed changes as soon as they are applied here, and the standing
- * of servers at intervals. Without subscribers only the last known state is updated.
+ * Watches the groups and publishes what changes: committed changes as soon as they are applied here, and the
+ * up or down state of servers at intervals. Without subscribers only the last known state is updated.
  */
 
 import type { NodeApi } from '../../core/node/node-api.ts';
@@ -14,7 +14,7 @@ import type { Publication } from './group-events.ts';
 import { eventsOf, isOver, masterText, slaveText } from './group-events.ts';
 
 export const LOOK_INTERVAL_MS = 250;
-/** How often a switch that is held back is looked at. */
+/** Interval for rechecking a switch whose events are held back. */
 const HELD_LOOK_INTERVAL_MS = 5;
 
 export type GroupWatchPorts = {
@@ -24,7 +24,7 @@ export type GroupWatchPorts = {
   readonly quorum: number;
   readonly hasSubscribers: () => boolean;
   readonly publish: (publications: readonly Publication[]) => void;
-  /** Called for an event that cannot be made. The node goes on. */
+  /** Called if building an event throws. The node keeps running. */
   readonly onBug: (error: Error, what: string) => void;
 };
 
@@ -33,7 +33,7 @@ export class GroupWatch {
   readonly #known = new Map<GroupKey, BrokerGroup>();
   /** `group/replica` of the servers that clients know to be down. */
   readonly #toldDown = new Set<string>();
-  /** Groups whose failover clients know to be under way, with the master before it. */
+  /** Groups for which a failover was published but not yet its end, each with its previous master. */
   readonly #failovers = new Map<GroupKey, ReplicaId>();
   /** Groups whose switch is not published yet, because the new master takes no writes. */
   readonly #held = new Map<GroupKey, NodeJS.Timeout>();
@@ -45,7 +45,7 @@ export class GroupWatch {
   }
 
   start(): void {
-    // The state at the start of the node is no event.
+    // The state at start-up produces no events.
     for (const group of this.#served()) this.#known.set(group.key, group);
     this.#unsubscribe = this.#ports.nodeApi.subscribe((event) => {
       if (event.type === 'groupPhase' || event.type === 'routesChanged')
@@ -60,7 +60,7 @@ export class GroupWatch {
     if (this.#timer !== null) clearInterval(this.#timer);
   }
 
-  /** Publishes the changes of every group and of every server's standing. */
+  /** Publishes the changes of every group, and which servers went down or came up. */
   look(): void {
     const state = this.#ports.nodeApi.state();
     for (const key of this.#known.keys()) if (!state.groups.has(key)) this.#follow(key);
@@ -118,7 +118,8 @@ export class GroupWatch {
     for (const { channel } of told) {
       if (channel === '+odown') this.#toldDown.add(oldKey);
       if (channel === '+try-failover' && old !== null) this.#failovers.set(key, old.id);
-      // Clients know it to be down as a master. As a slave it is another event, so it is published again.
+      // `+sdown` was published for the server as a master. Forget that, so that it is published again for the
+      // server as a slave.
       if (channel === '+switch-master' || channel === '-odown') this.#toldDown.delete(oldKey);
       if (channel === '+failover-end') this.#failovers.delete(key);
     }
@@ -148,7 +149,7 @@ export class GroupWatch {
       const isToldDown = this.#toldDown.has(key);
       const isDown = standing === 'suspect' || (standing === 'unknown' && isToldDown);
       if (isDown === isToldDown) return [];
-      // While its epoch ends the master counts as down, whatever it answers.
+      // During a failover the old master counts as down, even if it answers.
       if (!isDown && replica.id === master.id && group.phase.kind !== 'active') return [];
       if (isDown) this.#toldDown.add(key);
       else this.#toldDown.delete(key);

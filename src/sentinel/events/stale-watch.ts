@@ -1,8 +1,9 @@
 /**
- * Sends subscribers away from a node that is cut off, because it hears of no switch. Once the node could not confirm
- * for too long that it is current, it closes their connections, as a restarting Sentinel does, and they go to another
- * node. Those that find none come back, if the servers prove a master to this one. They are sent away again when such a
- * proof ends, so that they ask anew.
+ * Disconnects the subscribers of a node that is cut off, because that node would miss a switch. When the node
+ * has been unable to confirm that it is current for too long, it closes their connections, as a restarting
+ * Sentinel does, and they go to another node. Clients that find none may come back while this node's own
+ * probes prove a master. They are disconnected again when such a proof ends, so that they ask for the master
+ * again.
  */
 
 import type { NodeApi } from '../../core/node/node-api.ts';
@@ -24,10 +25,10 @@ export const subscriberTimeoutMs = (electionTimeoutMs: number): number =>
 export type StaleWatchPorts = {
   readonly nodeApi: Pick<NodeApi, 'isCurrent'>;
   readonly clock: ClockPort;
-  readonly patienceMs: number;
+  readonly timeoutMs: number;
   /** One text for each group and its proven master. */
   readonly provenMasters: () => ReadonlySet<string>;
-  /** Returns how many there were. */
+  /** Disconnects a batch of subscribers, and returns how many. */
   readonly endSubscribers: () => number;
   readonly onEnded: (subscribers: number, staleMs: number) => void;
 };
@@ -35,7 +36,7 @@ export type StaleWatchPorts = {
 export class StaleWatch {
   readonly #ports: StaleWatchPorts;
   #staleMs = 0;
-  /** What was proven at the last look; null until all earlier subscribers have been sent away. */
+  /** The masters proven at the last check; null until all earlier subscribers have been disconnected. */
   #proven: ReadonlySet<string> | null = null;
   #lookedMs: number;
   #timer: NodeJS.Timeout | null = null;
@@ -54,13 +55,13 @@ export class StaleWatch {
   }
 
   look(): void {
-    const { nodeApi, clock, patienceMs, endSubscribers, onEnded } = this.#ports;
+    const { nodeApi, clock, timeoutMs, endSubscribers, onEnded } = this.#ports;
     const nowMs = clock.now().monotonicMs;
-    // The process itself stood still. That time does not count, because it hears of a switch as soon as it continues.
+    // Time during which this process was paused does not count: it learns of a switch as soon as it resumes.
     const sinceMs = Math.min(nowMs - this.#lookedMs, 2 * LOOK_INTERVAL_MS);
     this.#lookedMs = nowMs;
     this.#staleMs = nodeApi.isCurrent() ? 0 : this.#staleMs + sinceMs;
-    if (this.#staleMs < patienceMs) {
+    if (this.#staleMs < timeoutMs) {
       this.#proven = null;
       return;
     }

@@ -65,7 +65,7 @@ export class ScriptedBroker {
     this.#stalled ??= [];
   }
 
-  /** Does what it was asked while it stood still. */
+  /** Does what it was asked while it was stalled. */
   goOn(): void {
     const waiting = this.#stalled ?? [];
     this.#stalled = null;

@@ -125,7 +125,7 @@ describe('current gate', () => {
       assert.equal(timersLeft(), 0);
     });
 
-    it('gives up after its patience, each for itself', async () => {
+    it('gives up after its timeout, each for itself', async () => {
       const { gate, pass, timersLeft } = gateAt();
       const answers: string[] = [];
       void gate.whenCurrent().then((answer) => answers.push(`first ${answer}`));

@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
-import { UNKNOWN_SERVER_MEANINGS, foreignProtocolOf } from '../../../src/rocketmq/listener/ports.ts';
+import { FOREIGN_PROTOCOL_MEANINGS, foreignProtocolOf } from '../../../src/rocketmq/listener/ports.ts';
 
 describe('foreignProtocolOf', () => {
-  const cases: readonly (readonly [what: string, bytes: string, stranger: string | null])[] = [
+  const cases: readonly (readonly [what: string, bytes: string, protocol: string | null])[] = [
     ['a frame', '\x00\x00\x00\x84', null],
     ['the largest frame there is', '\x01\x00\x00\x00', null],
     ['a TLS ClientHello', '\x16\x03\x01', 'tls'],
@@ -12,11 +12,11 @@ describe('foreignProtocolOf', () => {
     ['a browser', 'GET / HTTP/1.1', 'http'],
     ['a Redis client', '*1\r\n$4\r\nPING', 'unknown'],
   ];
-  for (const [what, bytes, stranger] of cases) {
-    it(`takes ${what} for ${stranger ?? 'one of ours'}`, () => {
+  for (const [what, bytes, protocol] of cases) {
+    it(`takes ${what} for ${protocol ?? 'one of ours'}`, () => {
       const found = foreignProtocolOf(bytes.charCodeAt(0));
-      assert.equal(found, stranger);
-      if (found !== null) assert.notEqual(UNKNOWN_SERVER_MEANINGS[found], '');
+      assert.equal(found, protocol);
+      if (found !== null) assert.notEqual(FOREIGN_PROTOCOL_MEANINGS[found], '');
     });
   }
 });

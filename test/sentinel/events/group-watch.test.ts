@@ -123,7 +123,7 @@ describe('GroupWatch', () => {
     assert.deepEqual(channelsOf(looks(first)), ['-sdown']);
   });
 
-  it('takes a master back that answers again before another one reigned', (t) => {
+  it('takes a master back that answers again before another one was promoted', (t) => {
     const { looks, fence, promote, activate } = watched(t);
     looks(first);
     fence('masterLost');

@@ -14,7 +14,7 @@ function watchOf() {
   const watch = new StaleWatch({
     nodeApi: { isCurrent: () => node.current },
     clock: { now: () => ({ monotonicMs: node.nowMs, wallMs: 0 }) },
-    patienceMs: WAIT_LIMIT_MS,
+    timeoutMs: WAIT_LIMIT_MS,
     provenMasters: () => new Set(node.proven),
     endSubscribers: () => {
       const count = node.subscribers;
@@ -71,7 +71,7 @@ describe('StaleWatch', () => {
     assert.deepEqual(ended, []);
   });
 
-  it('does not count time in which the process stood still', () => {
+  it('does not count time in which the process was paused', () => {
     const { node, watch, ended } = watchOf();
     node.current = false;
     node.nowMs += 60_000;
@@ -79,7 +79,7 @@ describe('StaleWatch', () => {
     assert.deepEqual(ended, []);
   });
 
-  it('has patience for several elections, whatever one takes', () => {
+  it('waits for several elections, whatever one takes', () => {
     assert.equal(subscriberTimeoutMs(50), 5_000);
     assert.equal(subscriberTimeoutMs(500), 5_000);
     assert.equal(subscriberTimeoutMs(2_000), 20_000);

@@ -1,7 +1,8 @@
 /**
- * The question of pollux's Java library (`sdk/java`): which member reads which queue. It is text, so that the library needs no
- * JSON parser. The body has a line `q QUEUE-ID BROKER-NAME` for each queue, and `m CLIENT-ID` for each member. The answer has two
- * lines of numbers between commas: for each queue the position of its member or -1, then the positions of the paused members.
+ * The request of pollux's Java library (`sdk/java`): which member reads which queue. It is text, so that the
+ * library needs no JSON parser. The body has a line `q QUEUE-ID BROKER-NAME` for each queue, and
+ * `m CLIENT-ID` for each member. The answer has two lines of comma-separated numbers: for each queue the
+ * position of its member or -1, then the positions of the paused members.
  */
 import { clusterName, consumerGroupName, groupName } from '../../../core/primitives/identifiers.ts';
 import { LIMITS } from '../../../core/primitives/limits.ts';

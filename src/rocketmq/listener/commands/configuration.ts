@@ -25,7 +25,7 @@ async function change({ listener }: Call, command: Command): Promise<Answer> {
   return done.ok ? SUCCESS : refusalAnswer(done.refusal);
 }
 
-/** 100. */
+/** Request 100. */
 export const putKeyValue: ListenerCommand = {
   code: REQUEST.putKvConfig,
   operatorAction: () => 'set a key-value',
@@ -37,7 +37,7 @@ export const putKeyValue: ListenerCommand = {
   },
 };
 
-/** 102. */
+/** Request 102. */
 export const deleteKeyValue: ListenerCommand = {
   code: REQUEST.deleteKvConfig,
   operatorAction: () => 'delete a key-value',
@@ -49,7 +49,7 @@ export const deleteKeyValue: ListenerCommand = {
   },
 };
 
-/** 101. */
+/** Request 101. */
 export const getKeyValue: ListenerCommand = {
   code: REQUEST.getKvConfig,
   run: whileCurrent(({ listener, request: { fields } }) => {
@@ -61,7 +61,7 @@ export const getKeyValue: ListenerCommand = {
   }),
 };
 
-/** 219. */
+/** Request 219. */
 export const getKeyValues: ListenerCommand = {
   code: REQUEST.getKvListByNamespace,
   run: whileCurrent(({ listener, request }) => {
@@ -73,7 +73,10 @@ export const getKeyValues: ListenerCommand = {
   }),
 };
 
-/** A property of a stock server: what applies here, if anything does, and what an operator does instead of setting it. */
+/**
+ * A property of a stock server: its effective value here, if it has one, and what an operator does instead of
+ * setting it.
+ */
 type Property = { readonly value?: string | boolean; readonly instead: string };
 type Properties = Readonly<Record<string, Property>>;
 
@@ -81,7 +84,7 @@ const inFile = (key: string): string =>
   `set ${key} in the configuration file of each node, and restart them one by one`;
 const ALWAYS = 'it is always on';
 
-/** Of both kinds of servers. */
+/** Properties that name servers and controllers share. */
 const SERVER_PROPERTIES: Properties = {
   listenPort: { instead: inFile('listen.rocketmq') },
   bindAddress: { instead: inFile('listen.rocketmq') },
@@ -155,7 +158,10 @@ function propertiesIn(body: Buffer): readonly (readonly [name: string, value: st
     });
 }
 
-/** Succeeds where the values apply already, so that scripts for stock servers go on. Otherwise it says what to do. */
+/**
+ * Succeeds where the values apply already, so that scripts for stock servers keep working. Otherwise it says
+ * what to do.
+ */
 function answerUpdate(body: Buffer, properties: Properties): Answer {
   if (body.length > UPDATE_LIMITS.bytes) return failure(RESPONSE.noPermission, NOT_HERE);
   const advice = propertiesIn(body).flatMap(([name, wanted]) => {
@@ -169,25 +175,25 @@ function answerUpdate(body: Buffer, properties: Properties): Answer {
     : failure(RESPONSE.noPermission, [NOT_HERE, ...advice.slice(0, UPDATE_LIMITS.explained)].join(' '));
 }
 
-/** 318. */
+/** Request 318. */
 export const updateNameServerConfiguration: ListenerCommand = {
   code: REQUEST.updateNamesrvConfig,
   run: ({ listener, request }) => answerUpdate(request.body, nameServerProperties(listener.options)),
 };
 
-/** 1009. */
+/** Request 1009. */
 export const updateControllerConfiguration: ListenerCommand = {
   code: REQUEST.updateControllerConfig,
   run: ({ listener, request }) => answerUpdate(request.body, controllerProperties(listener.nodeApi.state())),
 };
 
-/** 319. */
+/** Request 319. */
 export const getNameServerConfiguration: ListenerCommand = {
   code: REQUEST.getNamesrvConfig,
   run: ({ listener: { options } }) => showProperties(options, nameServerProperties(options)),
 };
 
-/** 1010. */
+/** Request 1010. */
 export const getControllerConfiguration: ListenerCommand = {
   code: REQUEST.getControllerConfig,
   run: ({ listener }) => showProperties(listener.options, controllerProperties(listener.nodeApi.state())),

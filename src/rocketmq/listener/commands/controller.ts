@@ -1,6 +1,6 @@
 /**
- * What a controller does for broker sets that exist: elections, sync state sets, queries and clean-up. Brokers get their
- * ids and say where they are in controlled-brokers.ts.
+ * What a controller does for broker sets that exist: elections, sync state sets, queries and clean-up.
+ * Brokers get their ids and register their addresses in controlled-brokers.ts.
  */
 import { splitAddress } from '../../../core/primitives/address.ts';
 import { groupName } from '../../../core/primitives/identifiers.ts';
@@ -31,7 +31,10 @@ import { brokerNameIn, flagIn, setNames, textIn, wholeIn } from '../names.ts';
 
 type Values = Readonly<Record<string, FieldValue>>;
 
-/** Empty while the set has no master or its address is unknown: brokers misread half of these fields. */
+/**
+ * Empty while the set has no master or its address is unknown, because brokers misread an id without an
+ * address.
+ */
 function masterFields(set: BrokerSet): Values {
   const master = masterBrokerOf(set);
   return master === null || master.address === ''
@@ -86,7 +89,7 @@ export const electMaster: ListenerCommand = {
     const set = listener.nodeApi.state().brokerSets.get(names.value.name);
     if (set === undefined || set.master === null)
       return failure(RESPONSE.controllerElectMasterFailed, 'the broker set has no master');
-    // A success of its own kind: the master stays, and brokers read the same fields and body.
+    // This code counts as success: the master stays, and brokers read the same fields and body.
     if (!done.value.changed) {
       return {
         ...success(masterAndEpochs(set), encodeSyncStateSet(set)),
@@ -107,8 +110,9 @@ const ELECTION_CODES = { unknownBrokerSet: RESPONSE.controllerBrokerNeedToBeRegi
 const FAILED = RESPONSE.controllerAlterSyncStateSetFailed;
 
 /**
- * 1001: a master reports which brokers hold everything that it acknowledges. It may do so in its own epoch only. A deposed
- * master is told that it is deposed, and never its successor's set, for which it would wait.
+ * 1001: a master reports which brokers hold everything that it acknowledges. It may do so in its own epoch
+ * only. A deposed master gets an error. It never gets its successor's sync state set, because it would then
+ * wait for those brokers.
  */
 export const alterSyncStateSet: ListenerCommand = {
   code: REQUEST.controllerAlterSyncStateSet,
@@ -145,17 +149,18 @@ export const alterSyncStateSet: ListenerCommand = {
 const NO_BROKER = 0;
 const NONE = { brokerId: NO_BROKER, epoch: 0 } as const;
 
-/** False where the host is that of another broker of the set, and not that of this one. */
+/** False if `host` belongs to another broker of the set and not to this one. */
 function mayBeOf(broker: Broker, host: string, { brokers }: BrokerSet): boolean {
   const isThere = ({ address }: Broker): boolean => splitAddress(address).host === host;
   return isThere(broker) || ![...brokers.values()].some(isThere);
 }
 
 /**
- * The answer that stops an old master which may not know its successor: in its own epoch, a sync state set that is never
- * complete, so it acknowledges nothing from then on. Only the master of that epoch reads the set. Null for any other
- * broker, and for one that had this answer on this connection. A new master that cannot be told depends on the true answer,
- * so no connection is kept from it for ever.
+ * The answer that stops an old master which may not know of its successor. It names the old master's own
+ * epoch and a sync state set that can never be complete, so the old master acknowledges nothing from then on.
+ * Only the master of that epoch reads the set. Null for any other broker, and for a connection that already
+ * got this answer: a new master that the leader cannot notify depends on the true answer, so no connection
+ * may be denied it for ever.
  */
 function stoppingAnswer({ listener, channel }: Call, set: BrokerSet): Answer | null {
   const state = listener.nodeApi.state();
@@ -165,7 +170,8 @@ function stoppingAnswer({ listener, channel }: Call, set: BrokerSet): Answer | n
   const old = set.brokers.get(brokerId);
   if (old === undefined || epoch >= set.masterEpoch || !claimsToBeMaster(state, set, old)) return null;
   if (said === null && !mayBeOf(old, channel.host, set)) return null;
-  // A guess may name the wrong epoch, so it does not count as the answer that a known old master has to get.
+  // A guess may name the wrong epoch, so it is tracked separately: the old master still gets this answer once
+  // it is identified.
   const given = said === null ? listener.stoppedByGuess : listener.stopped;
   if (given.get(channel) === set.masterEpoch) return null;
   given.set(channel, set.masterEpoch);
@@ -259,8 +265,8 @@ export const getMetadataInfo: ListenerCommand = {
 const REFUSED = RESPONSE.controllerInvalidCleanBrokerMetadata;
 
 /**
- * 1011: an operator removes brokers, or a whole set. A set with a master, and brokers whose heartbeats arrive here, stay
- * unless the operator insists.
+ * 1011: an operator removes brokers, or a whole set. A set with a master, and brokers whose heartbeats arrive
+ * here, are removed only with `isCleanLivingBroker`.
  */
 export const cleanBrokerData: ListenerCommand = {
   code: REQUEST.cleanBrokerData,

@@ -24,7 +24,7 @@ import {
 import { isKnown, type Outline, outlineOf, type RegistrationHeader, register } from '../registering.ts';
 import { keyValueTable } from './configuration.ts';
 
-/** For how long a broker may be silent that does not say it. */
+/** The default for a broker that states no heartbeat timeout. */
 const TIMEOUT_MS = 120_000;
 
 function headerOf(call: Call): Result<RegistrationHeader> {
@@ -56,13 +56,13 @@ function headerOf(call: Call): Result<RegistrationHeader> {
   });
 }
 
-/** Null where the broker has computed none. */
+/** The checksum in the header; null if the broker has computed none. */
 function saidChecksum({ request }: Call): number | null {
   const said = Number(request.fields.get(BODY_CHECKSUM) ?? 0);
   return said === 0 ? null : said;
 }
 
-/** 103. */
+/** Request 103. */
 export const registerBroker: ListenerCommand = {
   code: REQUEST.registerBroker,
   run: (call) => {
@@ -112,7 +112,7 @@ function answerTo({ listener }: Call, { name, address, brokerId }: RegistrationH
   return body === undefined ? SUCCESS : successBody(body);
 }
 
-/** 104: a broker that stops in good order takes its registration back. */
+/** 104: a broker that shuts down cleanly withdraws its registration. */
 export const unregisterBroker: ListenerCommand = {
   code: REQUEST.unregisterBroker,
   run: async ({ listener, request: { fields } }) => {

@@ -40,13 +40,13 @@ const numberKeysOf = ({ fields, version }: RemotingCommand): NumberKeys =>
 const byId = <Value>(pairs: Iterable<readonly [number, Value]>): ReadonlyMap<number, Value> =>
   new Map([...pairs].sort(([one], [other]) => one - other));
 
-/** Members stand in the order in which Java writes them. */
+/** The fields are in the order in which Java writes them. */
 const brokerData = ({ cluster, name, addresses, enableActingMaster, site, zone }: ListedSet) => ({
   brokerAddrs: byId(addresses),
   brokerName: name,
   cluster,
   enableActingMaster,
-  // The field holds one zone, and the replicas of a set stand in several IDCs: it is that of the master.
+  // The field holds one zone, but a set spans several IDCs, so it names the master's.
   zoneName: zone ?? site ?? undefined,
 });
 
@@ -73,7 +73,7 @@ type RouteQuery = {
   readonly topic: string;
   readonly viewer: RouteViewer;
   readonly numberKeys: NumberKeys;
-  /** The queues that producers keep to, as `set:queues;set:queues`. */
+  /** The queues to which producers restrict themselves, as `set:queues;set:queues`. */
   readonly orderSetting: string | null;
 };
 
@@ -117,7 +117,10 @@ export const getRoute: ListenerCommand = {
   }),
 };
 
-/** No name contains a line end. An order setting changes the route also where clients are not sent it. */
+/**
+ * The cache key; no name contains a line end. It includes the order setting, which affects the route even
+ * where clients are not sent it.
+ */
 const keyOf = (
   { topic, viewer: { site, zone, zoneMode }, numberKeys }: RouteQuery,
   orderSetting: string | null,
@@ -164,7 +167,7 @@ export const getMemberGroup: ListenerCommand = {
   }),
 };
 
-/** 206. */
+/** Request 206. */
 export const getAllTopics: ListenerCommand = {
   code: REQUEST.getAllTopicListFromNameserver,
   run: whileCurrent(({ listener }) =>
@@ -172,7 +175,7 @@ export const getAllTopics: ListenerCommand = {
   ),
 };
 
-/** 224. */
+/** Request 224. */
 export const getTopicsByCluster: ListenerCommand = {
   code: REQUEST.getTopicsByCluster,
   run: whileCurrent(({ listener, request }) => {
@@ -198,7 +201,10 @@ const unitTopicList = (code: RequestCode, isWanted: (flags: UnitFlags) => boolea
   ),
 });
 
-/** 311 to 313: topics of a unit, topics that units subscribe to, and of these the ones that are of no unit. */
+/**
+ * 311 to 313: the topics of a unit, the topics that units subscribe to, and those of the latter that belong
+ * to no unit.
+ */
 export const UNIT_TOPIC_LISTS: readonly ListenerCommand[] = [
   unitTopicList(REQUEST.getUnitTopicList, ({ isUnit }) => isUnit),
   unitTopicList(REQUEST.getHasUnitSubTopicList, ({ hasUnitSubscription }) => hasUnitSubscription),

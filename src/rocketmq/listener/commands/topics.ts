@@ -28,7 +28,10 @@ export const deleteTopic: ListenerCommand = {
   },
 };
 
-/** A broker that has just reconnected has not said yet who it is, so its host counts as well. */
+/**
+ * A broker that has just reconnected has not identified itself yet, so a registered broker's host counts as
+ * well.
+ */
 function isFromBroker({ listener, channel }: Call): boolean {
   if (listener.knownBrokers.isOfBroker(channel.id)) return true;
   const host = channel.host.replace(/^::ffff:/, '');

@@ -1,6 +1,6 @@
 /**
- * The body of a registration (103): all topics of a broker and the version of them. It is plain JSON or compressed. The
- * first byte tells which: release 5 compresses and sets the header's flag to false.
+ * The body of a registration (103): all topics of a broker and their data version. It is plain JSON or
+ * compressed. The first byte decides which, because release 5 compresses and sets the header's flag to false.
  */
 import { constants, crc32, inflateSync } from 'node:zlib';
 import { z } from 'zod';
@@ -62,7 +62,7 @@ export type RegisterBrokerBody = {
   /** Static topics by name; mostly none. */
   readonly topicQueueMappingInfoMap: ReadonlyMap<string, TopicQueueMapping>;
   readonly filterServerList: readonly string[];
-  /** Topics whose settings or mapping cannot be read. One of them does not cost the others. */
+  /** Topics whose settings or mapping cannot be read. They do not invalidate the other topics. */
   readonly unreadable?: readonly string[];
 };
 
@@ -74,9 +74,9 @@ const NOTHING_REGISTERED: RegisterBrokerBody = {
 };
 
 /**
- * A compressed body is one zlib stream of texts, each behind its length: the data version, then each topic as words with
- * spaces between them, then the filter servers. Release 5 adds the mappings of static topics. The flags and the order of
- * a topic are not in it.
+ * A compressed body is one zlib stream of texts, each prefixed with its length: the data version, then each
+ * topic as words with spaces between them, then the filter servers. Release 5 adds the mappings of static
+ * topics. The flags and the order of a topic are not in it.
  */
 
 /** The first byte of every zlib stream with a window of 32 KiB. No JSON begins with it. */
@@ -94,7 +94,7 @@ function inflate(body: Buffer): Read<Buffer> {
   }
 }
 
-/** Reads texts that stand behind their lengths, one after the other. */
+/** Reads length-prefixed texts in sequence. */
 class Texts {
   readonly #bytes: Buffer;
   #at = 0;
@@ -130,7 +130,7 @@ class Texts {
 const WORDS = /^([^ ]+) (\d{1,9}) (\d{1,9}) (\d{1,9}) (\w{1,32})(?: (.*))?$/s;
 const attributesSchema = tableOf(z.string('a text'));
 
-/** Attributes are in no route, so odd ones are no reason to leave a topic out. */
+/** Routes do not use attributes, so malformed ones are no reason to leave a topic out. */
 function decodeAttributes(text: string): TopicConfig['attributes'] {
   const attributes = text === '' || text === '{}' ? null : parseBody(attributesSchema, Buffer.from(text));
   return attributes?.kind === 'read' ? attributes.value : NO_ATTRIBUTES;
@@ -227,7 +227,7 @@ const settingsSchema = topicConfigSchema
   .omit({ topicName: true })
   .extend({ attributes: attributesSchema.catch(NO_ATTRIBUTES) });
 
-/** Name servers take the key for the name, whatever the topic calls itself. */
+/** Name servers use the table's key as the topic's name, and ignore its `topicName`. */
 const topics = tableOf(settingsSchema.nullable().catch(null)).transform(
   (table): Entries<TopicConfig> =>
     new Map([...table].map(([topicName, topic]) => [topicName, topic && { ...topic, topicName }])),
@@ -328,7 +328,9 @@ const bodyOf = ({
  * and the whole body has to be parsed.
  */
 
-/** No other member matches: a topic of this name has other members, and within a text the quotes are escaped. */
+/**
+ * This matches nothing else: a topic of this name has other members, and quotes within a string are escaped.
+ */
 const KEY = '"dataVersion":';
 const NUMBERS = /^\{(?:"(?:counter|stateVersion|timestamp)":\d{1,16}[,}]){2,3}$/;
 /** A version of three names and three numbers is shorter. */

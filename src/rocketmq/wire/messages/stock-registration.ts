@@ -1,12 +1,12 @@
 /**
- * Reads a registration exactly as stock brokers write it. A name server reads nothing larger: thousands of topics from
- * every broker whenever one topic changed.
+ * A fast parser for registrations in the exact form that stock brokers write. They are the largest messages
+ * that a name server reads: thousands of topics from every broker, whenever one topic changes.
  *
- * Most topics of a body were in an earlier one, also where a broker splits its table at other places each time. So the
- * topics are cut into pieces. The caller keeps their checksums, and a piece that it knows is skipped.
+ * Most topics of a body were in an earlier one, even if the broker splits its table at different places each
+ * time. So the topics are cut into pieces. The caller caches their checksums, and a known piece is skipped.
  *
- * Invariant: the result equals that of the JSON parser. A body that differs in a single character is left to that
- * parser, which also reports damage.
+ * Invariant: the result equals that of the JSON parser. A body that deviates from the stock form by a single
+ * character is left to that parser, which also reports errors.
  */
 import { crc32 } from 'node:zlib';
 import { REFERENCE } from '../fastjson.ts';
@@ -40,7 +40,7 @@ const LAST_MEMBER = Buffer.from('"writeQueueNums":');
 /** A topic with the longest name and usual attributes is much shorter. */
 const MOST_TOPIC_BYTES = 8 * 1024;
 
-/** Fewer topics in a row are read again each time, so that pieces do not get ever smaller. */
+/** Topics per piece. A shorter run is parsed again each time, so that pieces do not get ever smaller. */
 export const PIECE_TOPICS = { least: 8, most: 32 } as const;
 
 /** The bytes of some topics in a row. `key`: a hash of the first name. */
@@ -52,7 +52,7 @@ export type KnownPieces<Known> = ReadonlyMap<number, Known>;
 export const NO_PIECES: KnownPieces<never> = new Map<number, never>();
 
 type Table<Known> = {
-  /** But for those of skipped pieces. */
+  /** Excludes the topics of skipped pieces. */
   readonly topics: ReadonlyMap<string, TopicConfig>;
   readonly skipped: readonly Known[];
   readonly parsed: readonly ParsedPiece[];
@@ -63,7 +63,7 @@ type Table<Known> = {
 /** `rest`: the body without its topics, for the JSON parser. */
 type StockRegistration<Known> = Table<Known> & { readonly rest: Buffer };
 
-/** Where a parsed topic stands in the body. */
+/** The position of a parsed topic in the body. */
 type Span = { readonly name: string; readonly from: number; readonly to: number };
 
 /** Null if it is written in another form. */
@@ -106,7 +106,8 @@ function readTable<Known extends Piece>(
     }
     if (body[end] !== COMMA && body[end] !== CLOSE) return null;
   }
-  // Of two topics with one name the last counts, so a piece with the first would not say what was taken.
+  // Of two topics with one name the last counts. A piece that holds the first would misstate what was
+  // accepted.
   const hasDuplicate = topics.size < runs.reduce((sum, run) => sum + run.length, 0);
   return { topics, skipped, parsed: hasDuplicate ? [] : runs.flatMap((run) => piecesOf(body, run)), end };
 }

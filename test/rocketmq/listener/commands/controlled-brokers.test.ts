@@ -273,7 +273,7 @@ describe('heartbeat', () => {
       assert.deepEqual(await said({ epoch: '99999999999999999999' }), [0, 1_000n, 10_000]);
     });
 
-    it('to a name server is a sign of life of who is registered, and nothing of a stranger', async (t) => {
+    it('to a name server is a sign of life of who is registered, and nothing of an unknown broker', async (t) => {
       const { broker, node, served } = await opened(t);
       const fields = { clusterName: 'C', brokerName: 'broker-a', brokerAddr: A.address };
       broker.client.tell(REQUEST.brokerHeartbeat, { fields });
