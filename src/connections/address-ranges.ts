@@ -1,4 +1,6 @@
-/** Lists of allowed addresses. Ranges are written, and refused, as those that place clients in IDCs. */
+/**
+ * Lists of allowed addresses. Ranges have the same syntax and validation as those that place clients in IDCs.
+ */
 import { siteName } from '../core/primitives/identifiers.ts';
 import { accepted, type Result } from '../core/primitives/refusal.ts';
 import { buildAddressTable, idcOfAddress } from '../core/routing/idc-of-address.ts';

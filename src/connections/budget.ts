@@ -1,14 +1,15 @@
 /**
- * What the connections of one listener may cost together: places, bytes and time. At a limit the connections that cost
- * most are cut off, not the one that happened to come last.
+ * Limits what the connections of one listener may use together: connection slots, bytes and time. At a limit
+ * the most expensive connections are closed, not the one that happened to come last.
  *
- * Times are counted in checks and not read from a clock, so a stall of this process is held against nobody.
+ * Time is counted in periodic checks and not read from a clock, so a stall of this process is not blamed on
+ * any client.
  */
 import type { Socket } from 'node:net';
 import { CONNECTION_LIMITS } from './limits.ts';
 
 export const CUT_MEANINGS = {
-  tooManyConnections: 'the listener has as many connections as it may',
+  tooManyConnections: 'the listener has reached its limit of connections',
   outOfMemory: 'all connections together held too many bytes, and this one was among the most costly',
   slowRequest: 'its request was not complete in time',
   slowReader: 'it did not read its answers',
@@ -19,34 +20,34 @@ export type CutReason = keyof typeof CUT_MEANINGS;
 /** What only the protocol knows of a connection. The budget itself sees the bytes that wait to be written. */
 export type Meter = {
   heldBytes(): number;
-  /** A request has begun, and the listener waits for its rest. */
+  /** True while a request has partly arrived, and the listener waits for the rest. */
   awaitsRest(): boolean;
-  /** Where answers wait in a layer above the socket, as with TLS. */
+  /** Needed where answers are buffered in a layer above the socket, as with TLS. */
   unsentBytes?(): number;
-  /** A TLS socket reads from this one. */
+  /** True if a TLS socket wraps this one. */
   carriesTls?(): boolean;
 };
 
 /** One connection in the budget. It leaves when its socket closes. */
 export type Account = {
-  /** To be called after reading or writing. It may cut off connections, this one too. */
+  /** Call this after reading or writing. It may close connections, including this one. */
   measure(): void;
-  /** A request has arrived. */
+  /** Call this when a request has arrived. */
   requested(): void;
   cut(reason: CutReason): void;
 };
 
 export type BudgetOptions = {
-  /** Asked anew each time: listeners share the file descriptors of the process. */
+  /** A function, because listeners share the file descriptors of the process, so the limit changes. */
   readonly mostConnections: () => number;
   readonly mostBytes: number;
   readonly onCut: (host: string, reason: CutReason, socket: Socket) => void;
 };
 
-/** What a listener gets of the process to protect itself. */
+/** What the process gives a listener to protect itself. */
 export type ListenerGuard = {
   readonly budget: ConnectionBudget;
-  /** `why` is half a sentence. It never repeats what the client sent, which may be a mistyped secret. */
+  /** `why` is a clause for the log. It never repeats what the client sent, which may be a mistyped secret. */
   readonly onRefusedLogin: (host: string, why: string) => void;
 };
 
@@ -66,15 +67,24 @@ type Entry = {
   isOpen: boolean;
   isUsed: boolean;
   bytes: number;
-  /** Checks in a row that found the same request unfinished, and that found nothing more read. */
+  /**
+   * How many consecutive checks found the same request unfinished, and how many found that the client had
+   * read nothing more.
+   */
   unfinishedChecks: number;
   unreadChecks: number;
   sentBytes: number;
 };
 
-/** Cutting goes down to this share of the budget, so that the next byte does not sort all connections again. */
+/**
+ * Connections are closed until usage is down to this share, so that the next byte does not trigger another
+ * sort.
+ */
 const SHARE_AFTER_CUTTING = 7 / 8;
-/** Cutting frees nothing of requests that are being served, so they may not take the whole budget. */
+/**
+ * Closing a connection does not free a request that is being served, so such requests may not take the whole
+ * budget.
+ */
 const RESERVABLE_SHARE = 3 / 4;
 
 export class ConnectionBudget {
@@ -103,7 +113,7 @@ export class ConnectionBudget {
     return this.#bytes + this.#reservedBytes;
   }
 
-  /** Null if there is no place for the socket; it is closed then. */
+  /** Null if there is no slot for the socket, which is then closed. */
   admit(socket: Socket, meter: Meter): Account | null {
     const address = socket.remoteAddress ?? '';
     if (this.#entries.size >= this.#options.mostConnections()) {
@@ -181,7 +191,8 @@ export class ConnectionBudget {
     const { socket, host } = entry;
     this.#remove(entry);
     this.#options.onCut(host.address, reason, socket);
-    // After an orderly close the system would keep megabytes for a reader that does not read.
+    // Reset the connection: after an orderly close the kernel would keep megabytes for a client that does not
+    // read.
     const isReset = unsentBytesOf(entry) > 0;
     const end = (): void => void (isReset && !socket.destroyed ? socket.resetAndDestroy() : socket.destroy());
     // This may run in a callback of the TLS socket. Node crashes if both sockets are destroyed there, the lower one first.
@@ -199,7 +210,10 @@ export class ConnectionBudget {
     return grownBytes;
   }
 
-  /** Who gives way to an address that would then have `rivalConnections`; undefined if nobody has to. */
+  /**
+   * The connection to close in favour of an address that would then have `rivalConnections`; undefined if
+   * none has to give way.
+   */
   #dispensable(rivalConnections: number): Entry | undefined {
     const [idle] = this.#unused;
     if (idle !== undefined && this.#checks - idle.admittedAtCheck > 1) return idle;
@@ -217,7 +231,7 @@ export class ConnectionBudget {
     const holders = [...this.#entries].filter(({ bytes }) => bytes > 0);
     for (const entry of holders) this.#measure(entry);
     const ranked = holders.filter(({ bytes }) => bytes > 0).sort((one, other) => costOf(other) - costOf(one));
-    // The last one stays, so that a single answer larger than the budget can still be read.
+    // The last one is spared, so that a single answer larger than the budget can still be read.
     for (const entry of ranked.slice(0, -1)) {
       if (this.bytes <= mostBytes * SHARE_AFTER_CUTTING) return;
       this.#cut(entry, 'outOfMemory');
@@ -243,7 +257,10 @@ export class ConnectionBudget {
   }
 }
 
-/** Size alone would cut off a broker's large registration before a thousand smaller requests that never end. */
+/**
+ * Weights size by the host's total and by time without progress. Size alone would close a broker's large
+ * registration before a thousand smaller requests that never finish.
+ */
 const costOf = ({ bytes, host, unfinishedChecks, unreadChecks }: Entry): number =>
   bytes * host.bytes * (1 + unfinishedChecks + unreadChecks) ** 2;
 
@@ -262,8 +279,9 @@ function noteReading(entry: Entry): void {
 type Handle = { readonly bytesWritten?: number; readonly writeQueueSize?: number };
 
 /**
- * Bytes that the system has taken. A socket's public counters move only when a whole write is done, so a slow reader of
- * one large answer would seem to stand still. Node's own time-outs ask the handle for the same reason.
+ * Bytes that the kernel has accepted. A socket's public counters move only when a whole write is done, so a
+ * slow reader of one large answer would seem stalled. Node's own time-outs ask the handle for the same
+ * reason.
  */
 function sentBytesOf(socket: Socket): number {
   const { bytesWritten, writeQueueSize }: Handle = Reflect.get(socket, '_handle') ?? {};

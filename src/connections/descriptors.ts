@@ -1,11 +1,14 @@
 /**
- * Divides the file descriptors of the process. A write of the disk log that finds none ends the node, so clients get only
- * what is left beside the log, the peers and the brokers.
+ * Divides the file descriptors of the process. The node exits if a write to its log on disk finds none, so
+ * clients get only what the log, the peers and the brokers leave.
  */
 import { readFileSync } from 'node:fs';
 import { LIMITS } from '../core/primitives/limits.ts';
 
-/** For Node itself, the disk log, tails and the peer port; half of a limit that is too low for that. */
+/**
+ * Reserved for Node itself, the log on disk, saved tails and the peer port. At most half of the limit is
+ * reserved.
+ */
 const OWN_DESCRIPTORS = 512;
 /** One connection probes a Redis server, and one controls it. */
 const DESCRIPTORS_PER_SERVER = 2;
@@ -15,7 +18,7 @@ const CLIENTS_SHARE = 1 / 8;
 /** Of the clients' descriptors, this share is kept for each listener, whatever the others hold. */
 const LISTENER_SHARE = 1 / 8;
 
-/** Node has raised the soft limit to the hard one by now. Infinite where the system does not tell. */
+/** Node raises the soft limit to the hard one at start-up. Infinite if the system does not report a limit. */
 export function readDescriptorLimit(): number {
   try {
     const limit = /^Max open files +(\d+)/m.exec(readFileSync('/proc/self/limits', 'utf8'))?.[1];
@@ -34,7 +37,7 @@ export function divideDescriptors(limit: number, redisServers: number): Descript
   return { brokerRequests, clients: Math.max(spare, Math.floor(left * CLIENTS_SHARE)) };
 }
 
-/** How many connections a listener may have while the other listeners have so many each. */
+/** How many connections a listener may have, given the connection counts of the other listeners. */
 export function placesBeside(otherConnections: readonly number[], clients: number): number {
   if (!Number.isFinite(clients)) return clients;
   const kept = Math.floor(clients * LISTENER_SHARE);

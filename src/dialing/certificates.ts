@@ -1,6 +1,6 @@
 /**
- * Certificates that are renewed on disk. A renewal writes several files, one after the other and perhaps in pieces.
- * So the former set stays in use until the files make a whole one again.
+ * Certificates that are renewed on disk. A renewal writes several files, one after the other and perhaps in
+ * pieces. So the former set stays in use until the files form a complete, valid set again.
  */
 import { createPrivateKey, X509Certificate } from 'node:crypto';
 import { type ConnectionOptions, createSecureContext, type SecureContext } from 'node:tls';
@@ -12,7 +12,10 @@ export type CertificateSet = { readonly ca?: Pem; readonly cert?: Pem; readonly 
 
 export type RenewalLog = Record<'info' | 'warn', (fields: Record<string, unknown>, message: string) => void>;
 
-/** Node skips what it cannot parse among the authorities, and would then trust nobody. */
+/**
+ * Parses every certificate in the file, because Node silently skips authorities that it cannot parse, and
+ * would then trust nobody.
+ */
 function firstCertificate(pem: Pem, what: string): X509Certificate {
   const blocks = String(pem)
     .split(/(?=-----BEGIN )/)
@@ -25,7 +28,7 @@ function firstCertificate(pem: Pem, what: string): X509Certificate {
   }
 }
 
-/** Throws why the set cannot replace one that works. */
+/** Throws, with the reason, if the set is not fit to replace a working one. */
 function renewedContext(set: CertificateSet): SecureContext {
   if (set.ca !== undefined) firstCertificate(set.ca, 'authorities');
   if (set.cert !== undefined) {
@@ -44,8 +47,8 @@ function renewedContext(set: CertificateSet): SecureContext {
 const textOf = ({ ca, cert, key }: CertificateSet): string => [ca, cert, key].join('\n');
 
 /**
- * Gives the current files and their context; both stay the same objects until a renewal.
- * What `read` throws at first goes to the caller; later it goes to the log, once.
+ * Returns a function that gives the current files and their context; both stay the same objects until a
+ * renewal. An error from the first `read` is thrown to the caller. A later error is logged once.
  */
 export function renewedCertificates(
   read: () => CertificateSet,

@@ -3,7 +3,7 @@ import { Agent, type ClientRequestArgs, type IncomingMessage, request } from 'no
 import { isIP, type Socket } from 'node:net';
 import type { Resolver } from './resolver.ts';
 
-/** Both are those of Node's `fetch`. */
+/** The same values as in Node's `fetch`. */
 const CONNECT_TIMEOUT_MS = 10_000;
 const IDLE_MS = 4_000;
 
@@ -68,8 +68,8 @@ function send(
 }
 
 /**
- * As much of `fetch` as pollux uses: a URL and a text go in, a status and a body come out. A request in the background does
- * not keep the process alive, which Node's `fetch` cannot offer either.
+ * The subset of `fetch` that pollux uses: a URL and a text body in, a status and a body out. With
+ * `isBackground` a request does not keep the process alive, which Node's `fetch` cannot offer either.
  */
 export function fetchThrough(resolver: Resolver, { isBackground = false } = {}): typeof fetch {
   const agents = new Map<string, Agent>(
@@ -85,7 +85,8 @@ export function fetchThrough(resolver: Resolver, { isBackground = false } = {}):
     if (!WITHOUT_BODY.includes(status) && !REDIRECTS.includes(status))
       return new Response(answer, { status });
     answer.resume();
-    // Only a proxy redirects, and it has passed nothing on. Node's `fetch` knows which headers may follow.
+    // Only a proxy redirects, and it has not forwarded the request. Node's `fetch` knows which headers may
+    // follow a redirect.
     return REDIRECTS.includes(status) ? fetch(url, init) : new Response(null, { status });
   };
 }

@@ -1,8 +1,9 @@
 /**
- * Asks the system for the addresses of a name, so that hosts files, search domains and name services all hold.
+ * Resolves names with `getaddrinfo`, so that hosts files, search domains and name services all apply.
  *
- * Such a lookup cannot be cancelled, and a process has two threads for all of them. A silent name server holds one for
- * ten seconds. So this process makes one lookup at a time, and those that have to wait go to a child with many threads.
+ * Such a lookup cannot be cancelled, and a process has only two threads for all of them. A silent name server
+ * blocks a thread for ten seconds. So this process makes one lookup at a time, and lookups that would have to
+ * wait go to a child process with many threads.
  */
 import { type ChildProcess, spawn } from 'node:child_process';
 import { lookup } from 'node:dns/promises';
@@ -20,7 +21,10 @@ const CHILD_IDLE_MS = 30_000;
 /** A child that has failed is not started again for this long. */
 const CHILD_RETRY_MS = 10_000;
 
-/** A text, so that it survives an application's bundler. An ordinary exit would wait for the lookups under way. */
+/**
+ * The child's source is a string, so that it survives an application's bundler. It kills itself, because an
+ * ordinary exit would wait for pending lookups.
+ */
 const CHILD_PROGRAM = `
 process.title = 'pollux-lookups';
 process.on('disconnect', () => process.kill(process.pid, 'SIGKILL'));
@@ -50,7 +54,9 @@ function startChild(): ChildProcess | null {
   }
 }
 
-/** These lookups never keep this process from ending. Without a child they are made here after all. */
+/**
+ * Lookups in the child never keep this process alive. If there is no child, they are made in this process.
+ */
 function lookupsInChild(): LookUp {
   const waiting = new Map<string, (found: Found) => void>();
   let child: ChildProcess | null = null;
@@ -89,7 +95,7 @@ function lookupsInChild(): LookUp {
   };
 }
 
-/** Takes one of this process's threads at most. The other one stays with the application. */
+/** Uses at most one of this process's two lookup threads, and leaves the other to the application. */
 export function lookupsInTurn(): LookUp {
   const inChild = lookupsInChild();
   const turns = new Set<() => void>();

@@ -1,19 +1,23 @@
 /**
- * Opens sockets by name. Known addresses are used at once and refreshed aside, and the one that worked last comes first.
+ * Opens sockets by name. Known addresses are used at once and refreshed in the background, and the one that
+ * worked last comes first.
  *
- * Invariant: one lookup is under way for each name, and a lookup that fails takes no address away.
+ * Invariant: one lookup is under way for each name, and a failed lookup keeps the known addresses.
  */
 import { connect, isIP, type LookupFunction, type Socket } from 'node:net';
 import { setTimeout as delay } from 'node:timers/promises';
 import { type ConnectionOptions, connect as connectTls } from 'node:tls';
 import { LOOKUPS_AT_ONCE, type LookUp, lookupsInTurn } from './lookups.ts';
 
-/** The name that was used longest ago is forgotten for a new one. */
+/** Beyond this, the least recently used name is evicted. */
 const NAMES_KEPT = 65_536;
 const REFRESH_AFTER_MS = 1_000;
-/** Names that were asked for before get this many lookups at once. The rest is kept for new names. */
+/** Most concurrent lookups for names that are already known. The rest is reserved for new names. */
 const REFRESHES_AT_ONCE = LOOKUPS_AT_ONCE / 2;
-/** Addresses that never worked may just have been corrected, so their refresh is awaited for this long. */
+/**
+ * If no address of a name has ever worked, its record may just have been corrected. So its refresh is awaited
+ * for this long.
+ */
 const CORRECTION_WITHIN_MS = 50;
 
 type Entry = {
@@ -29,9 +33,12 @@ export type DialOptions = {
   readonly host: string;
   readonly port: number;
   readonly tls?: ConnectionOptions | null;
-  /** Begins with this one of the name's addresses, to see where the others lead. */
+  /** Starts with this one of the name's addresses, to find out which server each address leads to. */
   readonly addressIndex?: number | undefined;
-  /** Judges the very addresses that the socket gets, so a name cannot point elsewhere in between. */
+  /**
+   * Checks the very addresses that the socket gets, so DNS cannot change between the check and the
+   * connection.
+   */
   readonly mayDial?: (address: string) => boolean;
 };
 
@@ -50,7 +57,7 @@ export class Resolver {
     this.#nowMs = nowMs;
   }
 
-  /** A socket that is connecting. Its owner limits the time. A certificate is checked against the name. */
+  /** Returns a connecting socket. The caller sets the timeout. A certificate is checked against the name. */
   dial(options: DialOptions): Socket {
     const { host, port, tls = null, addressIndex = 0, mayDial = () => true } = options;
     if (isIP(host) !== 0) return tls === null ? connect({ host, port }) : connectTls({ ...tls, host, port });
@@ -109,7 +116,7 @@ export class Resolver {
     return this.#nowMs() - answeredMs >= REFRESH_AFTER_MS && this.#underWay < places;
   }
 
-  /** Resolves when the entry is good enough to dial by. */
+  /** Resolves when the entry is good enough to connect with. */
   async #refresh(name: string, entry: Entry): Promise<void> {
     const isDue = this.#isDue(entry);
     if (isDue) {

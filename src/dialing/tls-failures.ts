@@ -1,6 +1,9 @@
 /** Tells by the code of an error why a TLS connection that this process opened has failed. */
 
-/** An alert is the server's word about this node; the rest is this node's about the server. The first match counts. */
+/**
+ * A TLS alert means that the server rejected this node; the other codes mean that this node rejected the
+ * server. The first match counts.
+ */
 const CODES = [
   ['ownExpired', /ALERT_CERTIFICATE_EXPIRED/],
   ['ownMissing', /ALERT_CERTIFICATE_REQUIRED/],

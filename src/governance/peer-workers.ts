@@ -1,4 +1,7 @@
-/** Calls between the workers of different nodes. They travel compressed, and the nodes' main threads pass them on unread. */
+/**
+ * Calls between the workers of different nodes. They are compressed, and the nodes' main threads forward them
+ * without decoding.
+ */
 import { gunzipSync, gzipSync } from 'node:zlib';
 import { type BirpcReturn, createBirpc } from 'birpc';
 import { z } from 'zod';

@@ -1,4 +1,7 @@
-/** What the governance worker and its node call of each other. All arguments and answers are copied between the threads. */
+/**
+ * The calls between the governance worker and its node. All arguments and results are copied between the
+ * threads.
+ */
 import type { Reposition, Repositioned } from '../core/context/reposition.ts';
 import type { BrokerAnswer } from '../core/context/rocketmq-port.ts';
 import type { SampledAlert } from '../core/context/session-requests.ts';
@@ -22,20 +25,22 @@ export type SetPlace = {
   readonly nodes: readonly NodeName[];
 };
 
-/** A set with a master. The two texts change when the master, or its topics, do. */
+/**
+ * A set with a master. `master` and `topics` are fingerprints that change when the master or its topics do.
+ */
 export type WatchedSet = SetPlace & { readonly master: string; readonly topics: string };
 
 export type StreamsTask = {
   readonly state: Pick<MetadataState, 'tierId' | 'featureLevel' | 'groups'>;
   readonly topics: readonly { readonly topic: Topic; readonly declaredGroups: readonly string[] }[];
-  /** Of the cluster's declared consumer groups, by name. */
+  /** The owners of the cluster's declared consumer groups, by the group's name. */
   readonly owners: ReadonlyMap<string, string>;
 };
 
 export type AlertContext = {
   readonly declarations: readonly Declaration[];
   readonly raisedIds: ReadonlySet<string>;
-  /** The sets for which the tier keeps a topic, a group or a pause. */
+  /** The sets for which a topic, a consumer group or a pause is declared. */
   readonly declaredSets: ReadonlySet<GroupName>;
 };
 
@@ -43,7 +48,7 @@ export type AlertContext = {
 export type NodeCalls = {
   /** Null unless this node leads. */
   watchedSets(): readonly WatchedSet[] | null;
-  /** `mustBeCurrent`: the job writes, so the state has to be at least as new as now. */
+  /** `mustBeCurrent` is for jobs that write: the task is then read after a read barrier. */
   setTask(set: GroupName, mustBeCurrent: boolean): Promise<Result<SetTask>>;
   /** Empty unless this node leads. */
   queueChanges(): readonly QueueChangeOrder[];
@@ -52,21 +57,21 @@ export type NodeCalls = {
   alertContext(): AlertContext;
   setAlerts(alerts: readonly SampledAlert[]): Promise<void>;
   propose(command: Command): Promise<Result<unknown>>;
-  /** To the worker of another node; it may get lost. */
+  /** Sends to the worker of another node. Delivery is not guaranteed. */
   send(to: NodeName, bytes: Uint8Array): void;
   log(level: 'info' | 'warn' | 'error', fields: Readonly<Record<string, unknown>>, message: string): void;
 };
 
 export type BacklogOrder = {
   readonly query: BacklogQuery;
-  /** The topic with which the page ends at the latest. */
+  /** The last topic that the page may include. */
   readonly last: string | null;
   readonly streams: readonly Order<Extract<Job, { kind: 'streams' }>>[];
   readonly sets: readonly SetPlace[];
   readonly declarations: readonly Declaration[];
 };
 
-/** A broker's cluster says with which account and certificates it is asked. */
+/** The cluster determines the account and certificates that are used for the brokers. */
 export type CopyOrder = {
   readonly cluster: string | null;
   readonly slaveAddress: string;
@@ -93,11 +98,11 @@ export type WorkerCalls = {
   reposition(places: readonly TopicAtSet[], order: Reposition): Promise<Result<Repositioned>>;
   awaitCopy(order: CopyOrder): Promise<BrokerAnswer>;
   receive(from: NodeName, bytes: Uint8Array): void;
-  /** Shows that the thread still takes calls. */
+  /** A liveness check of the thread. */
   ping(): void;
 };
 
-/** What came of a job. `restMs`: the time after its beginning for which its requests use up the budget. */
+/** The result of a job. `restMs` is the rate limit: the time from the job's start before it may run again. */
 export type JobOutcome = { readonly finding: Result<Finding>; readonly restMs: number };
 
 /** The one port for all kinds of brokers. It does not reject. */

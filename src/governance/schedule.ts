@@ -1,4 +1,7 @@
-/** What the leader's worker does unasked: it has each RocketMQ master sampled and reconciled, drives changes of queues, and raises the alerts. */
+/**
+ * The periodic work of the leader's worker: it has each RocketMQ master sampled and reconciled, drives queue
+ * changes, and raises the alerts.
+ */
 import { alertId } from '../core/alerts/board.ts';
 import { aboutBrokerSet } from '../core/alerts/subject.ts';
 import type { SampledAlert } from '../core/context/session-requests.ts';
@@ -10,7 +13,7 @@ import type { RemoteNode } from './jobs.ts';
 import type { AlertContext, WatchedSet } from './ports.ts';
 import type { SharedResults } from './shared-results.ts';
 
-/** Alerts are found at most this often, and only after a new result. */
+/** Alerts are evaluated at most this often, and only after a new result. */
 const JUDGE_EVERY_MS = 5_000;
 
 /** A set as the last tick saw it, and when its master or its topics last changed. */
@@ -22,7 +25,7 @@ export class Schedule {
   readonly #nowMs: () => number;
   readonly #consumerAlerts = new ConsumerAlerts();
   #seen = new Map<GroupName, Seen>();
-  /** By alert id: since when a job at a set fails. */
+  /** By alert id: since when a job at a set has been failing. */
   #failingSinceMs = new Map<string, number>();
   #judged = { atMs: Number.NEGATIVE_INFINITY, revision: -1, sets: 0 };
 
@@ -90,7 +93,8 @@ export class Schedule {
     const unapplied = sets.flatMap((set) =>
       failing('declarationsNotApplied', set, this.#reconcileProblem(set.set, context)),
     );
-    // The last sample of a set that fails now stays in, so that its alerts do not clear for that.
+    // Keep the last good sample of a set whose sampling fails now, so that the failure does not clear its
+    // alerts.
     const samples = sets.flatMap(({ set }) => this.#results.lastFinding({ kind: 'rocketmq', set }) ?? []);
     const groups = joinGroups(samples, context.declarations);
     return [
@@ -116,6 +120,6 @@ export class Schedule {
         : [];
     return problems.length === 0
       ? null
-      : `The master of broker set ${set} lacks what the tier keeps for it. ${problems.join(' ')}`;
+      : `The master of broker set ${set} lacks declared topics, consumer groups or pauses. ${problems.join(' ')}`;
   }
 }

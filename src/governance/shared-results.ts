@@ -1,6 +1,7 @@
 /**
- * The newest result of each job, shared by all readers of a node and by all nodes. However many ask, a job runs once at a time,
- * on the first node that can run it, and not again before its rest is over. That is the budget of requests.
+ * The newest result of each job, shared by all callers on a node and by all nodes. However many callers ask,
+ * a job runs once at a time, on the first node that can run it, and not again before its rest period
+ * (`restMs`) is over. That bounds the load on brokers.
  */
 import pLimit, { type LimitFunction } from 'p-limit';
 import { GOVERNANCE_LIMITS } from '../core/governance/limits.ts';
@@ -16,23 +17,23 @@ import type { NodeName } from '../core/primitives/identifiers.ts';
 import { accepted, type Result, refused } from '../core/primitives/refusal.ts';
 import type { JobOutcome, JobRunner, Order } from './ports.ts';
 
-/** An outcome as it goes to another node, whose clock is another. */
+/** An outcome as it is sent to another node: with an age instead of a time, because clocks differ. */
 export type SharedOutcome = JobOutcome & { readonly ageMs: number };
 
 export type Peers = {
   /** Null where the node did not answer in time. */
   run(node: NodeName, job: Job, isForced: boolean): Promise<SharedOutcome | null>;
-  /** To all other nodes, but for the one that gets it as its answer. */
+  /** Sends the outcome to all other nodes except `except`, which gets it as the answer to its call. */
   share(job: Job, outcome: SharedOutcome, except: NodeName | null): void;
 };
 
 type Stored = JobOutcome & { readonly beganMs: number };
 
 type Entry = {
-  /** Of any node. */
+  /** The newest outcome from any node. */
   newest: Stored | null;
   lastFinding: { readonly value: Finding; readonly beganMs: number } | null;
-  /** Of this node: one that cannot reach a master does not try for each reader again. */
+  /** This node's own last run, so that a node that cannot reach a master does not retry for every caller. */
   own: (Stored & { readonly failures: number }) | null;
 };
 
@@ -43,7 +44,10 @@ type Ports = {
   readonly nowMs: () => number;
 };
 
-/** Runs `work` for a key unless that runs already. A forced call must see all that was before it, so it waits for its own turn. */
+/**
+ * Runs `work` for a key, or joins the run in progress. A forced call must see all earlier changes, so it
+ * waits for that run to end and starts a new one.
+ */
 class SingleFlight<Value> {
   readonly #running = new Map<string, Promise<Value>>();
 
@@ -73,7 +77,7 @@ export class SharedResults {
     this.#ports = ports;
   }
 
-  /** The newest outcome, be it a failure. */
+  /** The newest outcome, even if it is a failure. */
   outcomeOf(job: Job): SharedOutcome | null {
     const newest = this.#entries.get(jobKey(job))?.newest ?? null;
     return newest && this.#aged(newest);
@@ -98,7 +102,7 @@ export class SharedResults {
       : accepted(found);
   }
 
-  /** Renews the result, unless it is within its rest. */
+  /** Refreshes the result, unless its rest period is still running. */
   refresh({ job, nodes }: Order, isForced = false): Promise<void> {
     if (!isForced && this.#isResting(this.#entries.get(jobKey(job))?.newest)) return Promise.resolve();
     return this.#refreshes.run(jobKey(job), isForced, async () => {
@@ -106,7 +110,8 @@ export class SharedResults {
       for (const node of nodes) {
         const outcome = await this.#runAt(node, job, isForced);
         if (outcome?.finding.ok) return this.#store(job, outcome);
-        // The first node stands nearest to the master, so its reason is the one to tell, unless it could not even ask.
+        // Report the failure of the first node, which is nearest to the master. A refusal by the broker
+        // itself takes precedence.
         if (
           failure === null ||
           (outcome?.finding.ok === false && outcome.finding.refusal.code === 'brokerRefused')
@@ -163,7 +168,8 @@ export class SharedResults {
     entry.own = { finding, restMs, beganMs, failures };
     if (!finding.ok) return entry.own;
     this.#store(job, entry.own);
-    // Streams are sampled only on demand. The results of RocketMQ are what the next leader goes on from.
+    // Streams are sampled only on demand. RocketMQ results are shared, so that the next leader can continue
+    // from them.
     if (job.kind !== 'streams') peers.share(job, this.#aged(entry.own), requester);
     return entry.own;
   }

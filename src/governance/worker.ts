@@ -1,4 +1,4 @@
-/** The governance worker: it answers its node's readers from shared samples, and keeps its own schedule. */
+/** The governance worker: it answers its node's requests from shared samples, and runs the periodic jobs. */
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { MessagePort } from 'node:worker_threads';
 import { type BirpcReturn, createBirpc } from 'birpc';
@@ -19,7 +19,7 @@ import { SharedResults } from './shared-results.ts';
 
 const TICK_MS = 1_000;
 
-/** False where the time ended first. */
+/** False if the timeout came first. */
 async function isDoneWithin(work: Promise<unknown>, limitMs: number): Promise<boolean> {
   const timer = new AbortController();
   try {

@@ -1,4 +1,7 @@
-/** The node's side of the governance worker. On the node's thread it only picks parts of the state, and passes bytes on. */
+/**
+ * The node's side of the governance worker. It runs on the consensus thread, so it only selects parts of the
+ * state and forwards bytes.
+ */
 
 import type { Worker } from 'node:worker_threads';
 import { isNamed } from '../../core/alerts/board.ts';
@@ -26,7 +29,7 @@ import type { AlertContext, NodeCalls, QueueChangeOrder, StreamsTask, WatchedSet
 import { backlogOrderOf, declarationsFor, type NodesFor, placesOf, topicsAtSets } from './orders.ts';
 import { type RemoteWorker, WorkerThread } from './worker-thread.ts';
 
-/** How often a leader looks whether its worker has to run. */
+/** How often a leader checks whether its worker has to be started. */
 const WATCH_EVERY_MS = 1_000;
 
 export type GovernancePorts = {
@@ -129,7 +132,7 @@ export class Governance implements GovernancePort {
     return answer.ok ? answer.value : { kind: 'silent', waitedMs: 0 };
   }
 
-  /** From the worker of another node. */
+  /** Takes a message from the worker of another node. */
   received(from: NodeName, bytes: Uint8Array): void {
     // The bytes are a view of a larger buffer, all of which would be copied to the worker.
     void this.#worker.started()?.receive(from, Uint8Array.from(bytes));
@@ -144,7 +147,7 @@ export class Governance implements GovernancePort {
     return this.#ports.nodeApi.status().role === 'leader';
   }
 
-  /** A node of an older release would end the connection over a worker's message. */
+  /** A node of an older release would close the peer connection on receiving a worker's message. */
   #shares(): boolean {
     return this.#ports.nodeApi.state().featureLevel >= GOVERNANCE_LEVEL;
   }
@@ -169,12 +172,12 @@ export class Governance implements GovernancePort {
     return answer;
   }
 
-  /** The barrier keeps a node that lags away from former masters, and from declarations that have changed since. */
+  /** The read barrier keeps a lagging node from acting on a former master or on outdated declarations. */
   async #current(level: number): Promise<Result<unknown>> {
     const { nodeApi } = this.#ports;
     const current = await nodeApi.submit({ type: 'readBarrier' });
     return current.ok && nodeApi.state().featureLevel < level
-      ? refused('upgradeUnfinished', 'Nodes do this only after `pollux tier upgrade finish`.')
+      ? refused('upgradeUnfinished', 'This is available only after `pollux tier upgrade finish`.')
       : current;
   }
 

@@ -1,4 +1,4 @@
-/** Finds in the replicated state which masters a reader's question is about. */
+/** Finds in the replicated state which masters a request concerns, and builds the jobs for them. */
 import type { Alert } from '../../core/alerts/board.ts';
 import { groupsWithUndeclaredStreams } from '../../core/governance/backlogs.ts';
 import type { Declaration } from '../../core/governance/consumer-groups.ts';
@@ -71,7 +71,10 @@ function pageOfTopics(state: MetadataState, { cluster, topic, after = '' }: Back
   return { topics, masters, last: null };
 }
 
-/** The topics of a master in jobs of a bounded size. The jobs do not depend on the question, so that all readers share them. */
+/**
+ * Splits the topics of a master into jobs of bounded size. The split does not depend on the request, so all
+ * callers share the same jobs.
+ */
 function jobsOf(group: GroupKey, topics: readonly Topic[]): string[][] {
   const jobs: string[][] = [];
   let queues = Number.POSITIVE_INFINITY;
@@ -86,7 +89,10 @@ function jobsOf(group: GroupKey, topics: readonly Topic[]): string[][] {
   return jobs;
 }
 
-/** RocketMQ's topics have one name in all clusters. All sets of a topic's clusters are read, because any may have its members' reports. */
+/**
+ * A RocketMQ topic's name is global across clusters. All sets of the topic's clusters are read, because any
+ * of them may hold the reports of its consumers.
+ */
 function setsOfQuery(
   state: MetadataState,
   { cluster, topic }: BacklogQuery,

@@ -6,7 +6,7 @@ import { pauseMs } from '../../core/primitives/instant.ts';
 import { type Result, refused } from '../../core/primitives/refusal.ts';
 import type { NodeCalls, WorkerCalls } from '../ports.ts';
 
-/** A worker that ends again and again is started after longer and longer pauses. */
+/** A worker that keeps crashing is restarted with exponential backoff. */
 const RESTART_MS = { first: 500, longest: 30_000 } as const;
 /** Longer than any call takes. A worker that answers no ping within this time is ended. */
 const CALL_TIMEOUT_MS = 40_000;
@@ -26,7 +26,7 @@ export class WorkerThread {
     this.#node = node;
   }
 
-  /** Null during the pause after an end. */
+  /** Starts the worker if necessary. Null during the backoff after it has ended. */
   started(): RemoteWorker | null {
     if (this.#running === null && performance.now() >= this.#notBeforeMs) this.#start();
     return this.#running?.calls ?? null;

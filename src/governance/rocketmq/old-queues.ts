@@ -1,4 +1,7 @@
-/** What still needs the queues that a topic gives up at one master: unread messages, and delayed ones that will be written there. */
+/**
+ * Finds what still needs the queues that a topic gives up at one master: unread messages, and delayed ones
+ * that will be written there.
+ */
 import { counted } from '../../core/primitives/figure-text.ts';
 import { accepted, type Result } from '../../core/primitives/refusal.ts';
 import { RETRY_PREFIX } from '../../core/state/rocketmq/topic-queries.ts';
@@ -7,7 +10,7 @@ import { ADMIN_REQUEST, RESPONSE } from '../../rocketmq/wire/codes.ts';
 import { delayOffsetsSchema, timerMetricsSchema } from '../../rocketmq/wire/messages/admin.ts';
 import { askForEach, readExtents } from './requests.ts';
 
-/** Messages with a delay level wait in this topic, each level in the queue whose number is one lower. */
+/** Messages with a delay level wait in this topic; level n is in queue n - 1. */
 const SCHEDULE_TOPIC = 'SCHEDULE_TOPIC_XXXX';
 
 export type TopicAtMaster = {
@@ -85,7 +88,9 @@ export async function unreadObstacles(
   return found.ok ? accepted(found.value.flat()) : found;
 }
 
-/** Where each delay level ends now. A broker does not say which topics those messages are for. */
+/**
+ * The current end offset of each delay level. A broker does not reveal which topics those messages are for.
+ */
 export async function readDelayEnds(master: AdminConnection): Promise<Result<number[]>> {
   const extents = await readExtents(master, SCHEDULE_TOPIC);
   if (!extents.ok) return extents;

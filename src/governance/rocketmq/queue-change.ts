@@ -1,7 +1,8 @@
 /**
- * One round of a change of a RocketMQ topic's queues: it gives every master what the phase asks for, finds what the phase still
- * waits for, and else proposes the next one. A round assumes nothing of earlier ones but how long masters and routes have been
- * right. So any node can run it after any election, and a new master or a lost result only begins that wait again.
+ * One round of a change of a RocketMQ topic's queues. It applies the current phase to every master, finds
+ * what the phase still waits for, and proposes the next phase if there is nothing. All that a round takes
+ * from earlier rounds is how long masters and routes have been in the wanted state. So any node can run it
+ * after any election, and a new master or a lost result only restarts that wait.
  */
 import { GOVERNANCE_LIMITS } from '../../core/governance/limits.ts';
 import type { Aged, QueueChangeRound } from '../../core/governance/samples.ts';
@@ -43,7 +44,7 @@ import {
 export type QueueChangePorts = {
   readonly connectTo: (cluster: string) => Connect;
   readonly propose: (command: Command) => Promise<Result<unknown>>;
-  /** Of any node. */
+  /** The previous round, from any node. */
   readonly before: Aged<QueueChangeRound> | null;
   readonly clientPollMs: number;
   readonly wallMs: number;
@@ -124,7 +125,7 @@ class Round {
       delayEnds: null,
     } as const;
     if (!isSettled)
-      return accepted({ ...round, waitsFor: ['the masters take the queue counts, and register them'] });
+      return accepted({ ...round, waitsFor: ['the masters have yet to apply and register the new queue counts'] });
     const found = await this.#judge(settledMs, earlier?.value.delayEnds ?? null);
     if (!found.ok) return found;
     const { next, ...waiting } = found.value;
@@ -168,7 +169,10 @@ class Round {
     ];
   }
 
-  /** Without an offset, a consumer with `CONSUME_FROM_LAST_OFFSET` would skip what a new queue got before it saw the queue. */
+  /**
+   * Without an offset, a consumer with `CONSUME_FROM_LAST_OFFSET` would skip the messages that a new queue
+   * received before the consumer discovered it.
+   */
   async #offsetsFor(at: TopicAtMaster): Promise<Result<AdminRequest[]>> {
     const { from, to, phase } = this.#task.change;
     const { readQueues, writeQueues } = countsOn(from, at.set);
@@ -180,7 +184,8 @@ class Round {
     const commits = this.#readers.flatMap((consumerGroup) =>
       extents.value.flatMap(({ queue, minOffset, maxOffset }) => {
         const offset = at.offsets.get(`${at.topic}@${consumerGroup}`)?.get(String(queue));
-        // A queue that the topic had in the past still holds messages. After a deletion, release 4 still has its offsets.
+        // A queue that the topic had in the past may still hold old messages. Release 4 also keeps offsets
+        // after a deletion.
         const isUnused = phase === 'preparing' && queue >= Math.max(readQueues, writeQueues);
         if (offset !== undefined && !(isUnused && offset > maxOffset)) return [];
         const fields = {
@@ -225,7 +230,10 @@ class Round {
     });
   }
 
-  /** `delayEnds` is read once, when the last producer has changed over. Later delayed messages are not for old queues. */
+  /**
+   * `delayEnds` is read once, when the last producer has switched to the new route. Later delayed messages
+   * cannot be for old queues.
+   */
   async #oldQueueObstacles(
     delayEnds: DelayEnds,
   ): Promise<Result<Pick<QueueChangeRound, 'waitsFor' | 'delayEnds'>>> {
@@ -235,7 +243,8 @@ class Round {
         const noted = isClosed ? [] : delayEnds?.[position];
         const ends = noted ? accepted(noted) : await readDelayEnds(at.master);
         if (!ends.ok) return ends;
-        // In this order, a message that becomes due meanwhile is seen by one of the two.
+        // Delayed messages first, then unread ones: a message that becomes due in between is seen by one of
+        // the two.
         const delayed = isClosed ? accepted([]) : await delayObstacles(at, ends.value);
         if (!delayed.ok) return delayed;
         const unread = await unreadObstacles(at, old, this.#readers);

@@ -1,6 +1,7 @@
 /**
- * Gives a RocketMQ master what the tier keeps: declared topics, groups and pauses. A master that was just elected also gets the
- * topics of the routes that it had not copied yet: it holds their messages, and nobody can read them until it has the topic.
+ * Applies the tier's declarations to a RocketMQ master: topics, consumer groups and pauses. A newly elected
+ * master also gets the topics that are in the routes but that it had not copied yet. It holds their messages,
+ * and nobody can read them until it has the topic.
  */
 import { GOVERNANCE_LIMITS } from '../../core/governance/limits.ts';
 import type { Reconciled, TopicTraits } from '../../core/governance/samples.ts';
@@ -19,7 +20,7 @@ import { copyOffsetsForSlaves } from './slave-copy.ts';
 export type ReconcilePorts = {
   readonly connect: Connect;
   readonly propose: (command: Command) => Promise<Result<unknown>>;
-  /** Of any node, and of any master of the set. */
+  /** The previous result, from any node and for any master of the set. */
   readonly before: Reconciled | null;
   readonly wallMs: number;
 };
@@ -28,7 +29,10 @@ type Topics = ReadonlyMap<string, TopicConfig>;
 
 const PLAIN_TOPIC = { topicSysFlag: 0, topicFilterType: 'SINGLE_TAG', order: false } as const;
 
-/** Null where the master has it as declared. Only a change of queues lowers the read queues: the others may hold messages. */
+/**
+ * The configuration to send; null if the master already has the topic as declared. Read queues are never
+ * lowered here, because they may hold messages: only a queue change does that.
+ */
 export function declaredChange(declared: DeclaredTopic, held: TopicConfig | undefined): TopicConfig | null {
   const { readQueues = 0, writeQueues = 0 } = declared.queues[0] ?? {};
   const wanted = Object.entries(declared.attributes).map(
@@ -61,7 +65,8 @@ function lostByElection(
   if (election === null) return [];
   if (before === null) return election.isRecent ? [...missing] : [];
   const [deleted, restored] = [new Set(before.deletedTopics), new Set(before.restoredTopics)];
-  // A broker that was still a slave may have dropped a restored topic again, with its last copy from the old master.
+  // A broker that was still a slave may have dropped a restored topic again, when it last copied from the old
+  // master.
   return missing.filter((topic) =>
     before.masterEpoch === election.masterEpoch ? restored.has(topic) : !deleted.has(topic),
   );
@@ -97,7 +102,7 @@ class Reconciler {
 
   async reconcile(): Promise<Result<Reconciled>> {
     const { topics, declaredTopics, removedTopics, election } = this.#task;
-    // Pauses first: consumers read on until the master has them.
+    // Pauses first, because consumers keep reading until the master has them.
     const groups = await this.#applyGroups();
     if (!groups.ok) return groups;
     const held = await readTopics(this.#master);
@@ -129,7 +134,10 @@ class Reconciler {
     return done.ok;
   }
 
-  /** Slaves copy from their master only every 12 s, and may be elected before. One that fails here still copies then. */
+  /**
+   * Also sends the changes to the slaves, which copy from their master only every 12 s and may be elected
+   * sooner. A slave that fails here still gets them with its next copy.
+   */
   async #tellSlaves(requests: readonly AdminRequest[]): Promise<void> {
     if (requests.length === 0) return;
     const tell = (slave: AdminConnection): Promise<Result<unknown>> => askEach(slave, requests);
@@ -202,7 +210,10 @@ class Reconciler {
     await this.#ports.propose({ type: 'rocketmqTopic.noteRemoved', set: this.#task.set, topics: deleted });
   }
 
-  /** Registrations do not bring this into the state. Brokers also mark the retry topics of ordered topics, which routes never redirect. */
+  /**
+   * Records which topics are ordered, because registrations do not bring that into the state. Retry topics
+   * are skipped: brokers mark them as ordered too, but routes never redirect them.
+   */
   async #noteOrdered(traits: readonly TopicTraits[]): Promise<void> {
     const { set, orderedTopics: noted } = this.#task;
     const found = new Set(
@@ -220,7 +231,10 @@ class Reconciler {
     }
   }
 
-  /** The answer holds the broker's secrets too, so nothing else of it is kept. An account without the right to it only costs this note. */
+  /**
+   * Records the master's `minInSyncReplicas`. The answer also holds the broker's secrets, so nothing else of
+   * it is kept. If the account may not read it, only this note is lost.
+   */
   async #noteMinInSync(): Promise<void> {
     const { set: name, election } = this.#task;
     const config = election && (await this.#master.ask({ code: ADMIN_REQUEST.getBrokerConfig }));

@@ -55,7 +55,8 @@ async function planQueues(
   if (!extents.ok) return extents;
   return askForEach(stats.value.offsetTable, async ([{ queueId }, { consumerOffset, pullOffset = 0 }]) => {
     const { minOffset = 0, maxOffset = 0, lastUpdateTimestamp } = extents.value.get(queueId) ?? {};
-    // Release 4 finds the last message for any later time. Where the broker searches by itself, the plan has to show that.
+    // Release 4 returns the last message for any time after it. With `clientSide` the broker does that search
+    // itself, so the plan has to show the same result.
     const isAfterLast = method !== 'clientSide' && Number(to) > (lastUpdateTimestamp || Number.NaN);
     const fields = { topic, queueId, timestamp: to };
     const found =
@@ -119,7 +120,8 @@ async function plan(master: AdminConnection, place: TopicAtSet, order: Repositio
   const config = await master.ask({ code: ADMIN_REQUEST.getBrokerConfig });
   if (!config.ok) return config;
   const hasMembers = connectionSet.length > 0 && subscriptionTable.has(place.topic);
-  // Such a broker ignores commits while an earlier reset waits for a pull, so it gets a reset without members too.
+  // Such a broker ignores commits while an earlier reset waits for a pull, so it gets a reset even without
+  // members.
   const isServerSide = /^useServerSideResetOffset=true$/m.test(config.value.toString());
   const method = isServerSide ? 'serverSide' : hasMembers ? 'clientSide' : 'commit';
   const queues = await planQueues(master, place, order, { method, hasMembers });
@@ -171,7 +173,7 @@ async function move(connect: Connect, planned: Planned, order: Reposition): Prom
   );
   return copied.flatMap((result): Refusal[] => {
     if (result.ok) return [];
-    const message = `The master of ${place.set} has done it, but a slave has not, so a failover may undo it. ${result.refusal.message}`;
+    const message = `The master of ${place.set} has made the change, but a slave has not, so a failover may undo it. ${result.refusal.message}`;
     return [{ code: 'timedOut', message }];
   });
 }

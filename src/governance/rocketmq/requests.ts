@@ -81,7 +81,7 @@ export function updateTopic(topic: string, { attributes, ...config }: TopicConfi
   };
 }
 
-/** The request replaces the whole record, but for the attributes, of which it lists the changes. */
+/** The request replaces the whole record, except for the attributes, which it lists as changes. */
 export const updateGroup = (groupName: string, config: GroupConfig | undefined): AdminRequest => ({
   code: ADMIN_REQUEST.updateGroup,
   body: jsonBody({ ...config, groupName, attributes: {} }),

@@ -33,7 +33,7 @@ export type SamplePorts = {
   readonly idcOfClient: (clientId: string, address: string) => SiteName | null;
   /** By consumer group: the topics that it reads at other sets. It may have neither a member nor an offset at this one. */
   readonly topicsElsewhere: ReadonlyMap<string, readonly string[]>;
-  /** The newest samples of this master, and of the others in its cluster. */
+  /** The previous sample of this master, and the newest samples of the other masters in its cluster. */
   readonly before: Aged<SetSample> | null;
   readonly others: readonly SetSample[];
 };
@@ -154,7 +154,10 @@ class SetSampler {
     });
   }
 
-  /** Without a topic, the broker answers only for topics of which the group has an offset. It omits exactly those that go unread. */
+  /**
+   * Asked without a topic, the broker reports only topics in which the group has an offset. That omits
+   * exactly the topics that go unread, so each `expected` topic is asked for by name.
+   */
   async #positions(
     consumerGroup: string,
     expected: readonly string[],
@@ -216,7 +219,8 @@ class SetSampler {
         const from = Math.max(committed, extents.value?.get(queue)?.minOffset ?? 0);
         const behind = Math.max(0, end - from);
         const span = behind === 0 ? undefined : spanOf.get(queue);
-        // The broker dates a message that it cannot find to 1970. The oldest one of the queue is the next one then.
+        // For a message that it cannot find, the broker reports the time since 1970. The next message to read
+        // is then the oldest in the queue.
         const ageMs =
           span &&
           (span.delayTime < wallMs / 2
@@ -250,7 +254,10 @@ class SetSampler {
       );
   }
 
-  /** A consumer that does not answer holds one of the few lanes until the end, so it never takes more of the broker's threads. */
+  /**
+   * Adds each member's own report (request 307). A consumer that does not answer occupies one of the few
+   * concurrent requests until its timeout, which bounds how many of the broker's threads this can block.
+   */
   async #withReports(
     groups: readonly SampledGroup[],
     mayAsk: (group: SampledGroup) => boolean,

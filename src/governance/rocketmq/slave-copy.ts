@@ -1,4 +1,7 @@
-/** Brings a slave up to the topics, groups and consumer offsets of its master, which it copies apart from messages. */
+/**
+ * Brings a slave up to date with its master's topics, groups and consumer offsets, which it copies separately
+ * from messages.
+ */
 
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { BrokerAnswer } from '../../core/context/rocketmq-port.ts';
@@ -11,10 +14,10 @@ import type { CopyOrder } from '../ports.ts';
 import { askForEach, type Connect, readGroups, readTopics } from './requests.ts';
 
 const LOOK_EVERY_MS = 500;
-/** The answer has to arrive before the node gives up on it, because the node then elects without it. */
+/** Shorter than the node's own timeout, because the node then holds the election without this answer. */
 const WAIT_MS = LIMITS.slaveCopyMs - 3_000;
 
-/** The fields of the request that commits it. */
+/** The fields of the request that commits an offset. */
 type Offset = {
   readonly topic: string;
   readonly consumerGroup: string;
@@ -22,7 +25,7 @@ type Offset = {
   readonly commitOffset: number;
 };
 
-/** The keys are what an operator would call each entry. */
+/** The keys of both maps are readable names, for messages to operators. */
 type Metadata = {
   readonly settings: ReadonlyMap<string, string>;
   readonly offsets: ReadonlyMap<string, Offset>;
@@ -63,7 +66,7 @@ async function catchUp(slave: AdminConnection, wanted: Metadata): Promise<Result
   if (!held.ok) return held;
   const { settings, offsets } = held.value;
   const lacking = [...wanted.settings].flatMap(([name, value]) => (settings.get(name) === value ? [] : name));
-  // Consumers go on meanwhile, so a higher offset counts as copied.
+  // Consumers keep reading meanwhile, so a higher offset counts as copied.
   const behind = [...wanted.offsets].filter(
     ([name, { topic, consumerGroup, commitOffset }]) =>
       settings.has(`topic ${topic}`) &&
@@ -77,8 +80,9 @@ async function catchUp(slave: AdminConnection, wanted: Metadata): Promise<Result
 }
 
 /**
- * Without its offsets, a new master would let consumers start at the end of their queues and skip the backlog.
- * It does not wait for the slaves, for one that is down must not delay a change at the master.
+ * Copies offsets to slaves that cannot copy them themselves. Without them, a new master would let consumers
+ * start at the end of their queues and skip the backlog. It does not wait for the slaves, because one that is
+ * down must not delay a change at the master.
  */
 export async function copyOffsetsForSlaves(
   connect: Connect,
