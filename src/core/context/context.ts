@@ -73,7 +73,7 @@ const CONTROL_RETRY_MS = { first: 200, longest: 3_200 } as const;
 /** Nodes speak to each other twice a second; one that says nothing for this long does not count as heard. */
 export const PEER_SILENT_MS = 1_500;
 /** Older word from another node is no reason to act through it. */
-const REACHED_MS = 1_500;
+const PEER_EVIDENCE_MS = 1_500;
 
 export class Context {
   readonly options: CoordinatorOptions;
@@ -208,7 +208,7 @@ export class Context {
 
   /** Other nodes that had an answer of this server not long ago, the newest first. */
   nodesThatReach(ref: ReplicaRef, now: Instant): NodeName[] {
-    const reaching = this.observerReports.reaching(ref, now.monotonicMs - REACHED_MS);
+    const reaching = this.observerReports.reaching(ref, now.monotonicMs - PEER_EVIDENCE_MS);
     const unhindered = reaching.filter(({ said }) => said.obstacle?.cannotControl !== true);
     return (unhindered.length > 0 ? unhindered : reaching).map(({ node }) => node);
   }

@@ -3,24 +3,16 @@
  * forgotten with the term; a new leader starts from the committed phase and from evidence, and asks again.
  */
 
+import type { FeatureStates } from './feature-state.ts';
 import type { ConfirmedDeath, Round } from '../detection/confirmation.ts';
 import type { ReplicaRef, ServerReport } from '../detection/evidence.ts';
-import type { Doubt } from '../detection/notes.ts';
 import { unreachable } from '../primitives/assert.ts';
 import type { Incarnation, ReplicaId } from '../primitives/identifiers.ts';
 import type { ControlProgress } from '../promotion/change-view.ts';
-import type { ServerProfile } from '../promotion/server-profile.ts';
-import type { Finding, ControlOutcome } from '../promotion/control.ts';
 import type { CommandType } from '../state/command.ts';
-import type { AccountsVersion } from '../state/groups/accounts.ts';
-import type { Checkpoint } from '../state/groups/restart-state.ts';
-import type { ServerNotes } from '../state/groups/server-notes-state.ts';
-import type { BrokerGroup, HistoryCandidate, PendingServer, SuspicionOutcome } from '../state/state.ts';
-import type { HistoryEvidence } from '../state/state-parts.ts';
+import type { BrokerGroup, SuspicionOutcome } from '../state/state.ts';
 import type { Requester } from './effects.ts';
-import type { ErrorWatch, MoveProgress } from './move-run.ts';
-import { newMaintenanceRun, type MaintenanceRun } from './maintenance-run.ts';
-import { newUsersRun, type UsersRun } from './users-run.ts';
+import type { MoveProgress } from './move-run.ts';
 
 /** A server that may be dead, and the process that is asked about. */
 export type Suspect = { readonly ref: ReplicaRef; readonly incarnation: Incarnation };
@@ -41,91 +33,6 @@ export type PlannedMove = MoveProgress & {
 };
 
 export type ChainGrant = { readonly incarnation: Incarnation; readonly inbound: readonly ReplicaId[] };
-
-/** What a leader remembers of the looks at one server. */
-export type ServerWatch = {
-  dueMs: number;
-  /** The process that the rest belongs to. */
-  incarnation: Incarnation;
-  /** At the first look; null before it. */
-  first: { readonly administrators: readonly string[]; readonly fileWrites: number } | null;
-  isFileSuspect: boolean;
-  /** As of the last look; null before it. */
-  outOfMemoryErrors: number | null;
-  /** The version of accounts that the last look was to bring, and the one that a look has confirmed. */
-  askedAccounts: AccountsVersion;
-  confirmedAccounts: AccountsVersion | null;
-  /** The revision of the group's users that the last look was to bring. */
-  askedUsersRevision: number;
-  /** Attempts in a row to write the file that failed, and when the next may be made. */
-  fileFailures: number;
-  fileDueMs: number;
-  findings: readonly Finding[];
-};
-
-/** What a leader remembers to compare the slaves with their master. Each map has at most one entry a replica. */
-type Comparison = {
-  /** The epoch whose master they were last compared with. */
-  epoch: number;
-  dueMs: number;
-  noteDueMs: number;
-  readonly profiles: Map<
-    ReplicaId,
-    { readonly incarnation: Incarnation; readonly profile: ServerProfile; isCompared: boolean }
-  >;
-  readonly evictedAlone: Map<ReplicaId, Incarnation>;
-  readonly clockReadings: Map<ReplicaId, readonly { readonly atMs: number; readonly aheadMs: number }[]>;
-  /** What the committed notes are to become. */
-  readonly notes: Map<ReplicaId, ServerNotes>;
-};
-
-/** What a leader remembers of asking who answers at one address. */
-export type IdentityWatch = {
-  dueMs: number;
-  /** Since the doubt began. */
-  questions: number;
-  proposeDueMs: number;
-  /** The process that was last found to be in order. */
-  managed: Incarnation | null;
-  /** It has refused an action for the mark of another tier. */
-  isDisputed: boolean;
-};
-
-/** What came of a suspicion that moved nothing. */
-export type Noted = {
-  readonly outcome: SuspicionOutcome;
-  readonly reason: 'masterLost' | 'masterRestarted';
-  readonly detail: string;
-  readonly evidence: readonly HistoryEvidence[];
-  readonly candidates: readonly HistoryCandidate[];
-  readonly predictedLossBytes: bigint | null;
-};
-
-/** What the history says of the doubt about the running epoch. */
-export type OpenNote = Doubt<SuspicionOutcome> & {
-  readonly recordId: string;
-  readonly answersAgain: boolean;
-};
-
-export type Return = {
-  /** Of the sync set that let it in. */
-  readonly version: number;
-  /** How often in a row it was let in and never came. */
-  readonly failedTimes: number;
-  /** It is not let in again before then. */
-  readonly untilMs: number;
-};
-
-/** How far this leader is with the task of a pending server. */
-export type PendingRun = {
-  readonly pending: PendingServer;
-  actionsDone: number;
-  failures: number;
-  dueMs: number;
-  outcome: ControlOutcome | null;
-  /** The last error that the server itself answered with. */
-  refusal: string | null;
-};
 
 export type GroupRun = {
   /** Phase and epoch that the fields below belong to. */
@@ -165,44 +72,14 @@ export type GroupRun = {
   readonly attached: Map<ReplicaId, { readonly address: string; readonly atMs: number }>;
   /** Not to be controlled again before then, after a failure. */
   readonly retryAtMs: Map<ReplicaId, number>;
-  readonly identities: Map<ReplicaId, IdentityWatch>;
   /** Failures in a row, by server. */
   readonly failures: Map<ReplicaId, number>;
-  /** Replicas that were let in under this leader; see `waitsForItsTurn`. */
-  readonly returns: Map<ReplicaId, Return>;
-  readonly maintenance: MaintenanceRun;
-  readonly pendingServers: Map<ReplicaId, PendingRun>;
-  /** What the running masters of a restored group were granted by the lost tier. */
-  readonly grantsRead: Map<
-    ReplicaId,
-    Pick<ServerReport, 'lineage'> & { readonly syncSetVersion: number | null }
-  >;
-  /** Old masters whose tail was asked for, with the process that was. */
-  readonly tailsTried: Map<ReplicaId, Incarnation>;
-  /** When each restarted process is next asked to restore its saved users. */
-  readonly userRestores: Map<ReplicaId, { readonly incarnation: Incarnation; dueMs: number }>;
-  /** What the slow looks at each server found. */
-  readonly watches: Map<ReplicaId, ServerWatch>;
-  readonly users: UsersRun;
-  readonly comparison: Comparison;
   /** Highest offset seen to be held by an acknowledging set in this epoch. */
   floor: bigint;
-  /** The newest checkpoint, the reports that it was made of, and when one may be committed again. */
-  readonly checkpoint: { seen: Checkpoint | null; reports: readonly ServerReport[]; dueMs: number };
-  /** When a remedy for a master that does not serve may be tried again. */
-  readonly unable: { dueMs: number };
+  /** The planned move that is open. At most one change of master is under way for a group. */
   move: PlannedMove | null;
-  /** Why the last planned move of this epoch ended before FENCING was proposed. */
-  abortedMove: string | null;
-  /** The master may hold writes that no move needs held. */
-  owesResume: boolean;
-  errorWatch: ErrorWatch | null;
-  /** The newest epoch for which this leader has decided whether it needs an error watch. */
-  errorWatchEpoch: number | null;
-  /** What the history says of the doubt about the running epoch. */
-  note: OpenNote | null;
-  /** No quorum found it dead so far; written down once the doubt ends like that, or lasts. */
-  undecided: { readonly noted: Noted; readonly sinceMs: number } | null;
+  /** The state of all other features; see `feature-state.ts`. */
+  readonly features: FeatureStates;
 };
 
 export const newGroupRun = (nowMs: number): GroupRun => ({
@@ -221,35 +98,10 @@ export const newGroupRun = (nowMs: number): GroupRun => ({
   chainGrants: new Map(),
   attached: new Map(),
   retryAtMs: new Map(),
-  identities: new Map(),
   failures: new Map(),
-  returns: new Map(),
-  userRestores: new Map(),
-  maintenance: newMaintenanceRun(),
-  pendingServers: new Map(),
-  watches: new Map(),
-  comparison: {
-    epoch: 0,
-    dueMs: 0,
-    noteDueMs: 0,
-    profiles: new Map(),
-    evictedAlone: new Map(),
-    clockReadings: new Map(),
-    notes: new Map(),
-  },
-  grantsRead: new Map(),
-  tailsTried: new Map(),
-  users: newUsersRun(),
   floor: 0n,
-  checkpoint: { seen: null, reports: [], dueMs: nowMs },
-  unable: { dueMs: 0 },
   move: null,
-  abortedMove: null,
-  owesResume: false,
-  errorWatch: null,
-  errorWatchEpoch: null,
-  note: null,
-  undecided: null,
+  features: new Map(),
 });
 
 export const phaseKeyOf = (group: BrokerGroup): string =>
@@ -267,19 +119,15 @@ export function enterPhase(run: GroupRun, group: BrokerGroup, nowMs: number): vo
   run.round = null;
   run.confirmed = null;
   run.emptyRounds = 0;
-  run.abortedMove = null;
-  run.owesResume = false;
   run.retryAtMs.clear();
   run.failures.clear();
   run.attached.clear();
+  for (const [feature, state] of run.features) feature.enterPhase?.(state, group.phase.kind);
   switch (group.phase.kind) {
     case 'active':
       // From here on servers follow somebody again: whether one is in a resync must be noted anew.
       run.reads.clear();
       run.floor = 0n;
-      // An epoch that was only seen to begin had no fencing before it.
-      run.note = null;
-      run.undecided = null;
       return;
     case 'fencing':
       run.reads.clear();
@@ -287,14 +135,20 @@ export function enterPhase(run: GroupRun, group: BrokerGroup, nowMs: number): vo
       run.granted = null;
       run.chainGrants.clear();
       run.move = null;
-      run.note = null;
-      run.undecided = null;
       return;
     case 'promoting':
       return;
     default:
       unreachable(group.phase);
   }
+}
+
+/** Drops everything that is kept about a replica which has left the group. */
+export function forgetReplica(run: GroupRun, id: ReplicaId): void {
+  const { reads, wasSyncing, fenced, chainGrants, attached, retryAtMs, failures } = run;
+  for (const entries of [reads, wasSyncing, fenced, chainGrants, attached, retryAtMs, failures])
+    entries.delete(id);
+  for (const [feature, state] of run.features) feature.forgetReplica?.(state, id);
 }
 
 /**

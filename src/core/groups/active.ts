@@ -4,6 +4,8 @@
  * stopped.
  */
 
+import { statePerReplica } from '../context/feature-state.ts';
+import { absencesOf } from './maintenance/absence-state.ts';
 import { aboutGroup, aboutServer } from '../alerts/subject.ts';
 import type { Context } from '../context/context.ts';
 import type { GroupRun } from '../context/group-run.ts';
@@ -19,8 +21,8 @@ import { continuationOf } from '../promotion/history-place.ts';
 import { planChange } from '../promotion/sync-set-change.ts';
 import { acknowledgingCount, activeSyncSet, findReplica, masterOf } from '../state/queries.ts';
 import type { BrokerGroup } from '../state/state.ts';
-import { compareServers } from './alignment/drift.ts';
-import { keepCheckpoint } from './checkpoints.ts';
+import { proposeDriftNotes } from './alignment/drift.ts';
+import { proposeCheckpoint } from './checkpoints.ts';
 import type { ServerConfirmations } from './detection/confirmation.ts';
 import {
   hasProcessEnded,
@@ -29,18 +31,18 @@ import {
   removeAfterMs,
 } from './detection/dead-slave.ts';
 import { addStep, noteFencedReturn, recordOfFailover } from './detection/records.ts';
-import { noteFloor, reachableReads, masterIncarnation, suspectMaster } from './detection/suspicion.ts';
+import { recordFloor, reachableReads, masterIncarnation, suspectMaster } from './detection/suspicion.ts';
 import { hasMissedTheFence } from './move-readiness.ts';
 import { keepsTail, onTailControlDone } from './old-master-tail.ts';
-import { driveMove, expireMove, onMoveControlDone } from './planned-move.ts';
+import { driveMove, abortFailedMove, onMoveControlDone } from './planned-move.ts';
 import { attachToEndedMaster } from './promoting.ts';
-import { superviseRetained } from './retained.ts';
-import { supervisePendingServers } from './server-changes/pending-servers.ts';
-import { advanceStages, showSetAside } from './server-changes/stages.ts';
-import { fileAttempted, noteLockedOut, serverChecked, watchServers } from './settings-watch.ts';
-import { absencesText, noteAbsences, shortageText } from './maintenance/absences.ts';
+import { driveRetainedServers } from './retained.ts';
+import { drivePendingServers } from './server-changes/pending-servers.ts';
+import { proposeNextStage, alertOnDrainedServers } from './server-changes/stages.ts';
+import { fileAttempted, alertOnLockedOut, serverChecked, watchServers } from './settings-watch.ts';
+import { absencesText, alertOnAbsentSlaves, shortageText } from './maintenance/absences.ts';
 import { repairLinks } from './maintenance/link-repair.ts';
-import { serveReaders } from './maintenance/readers.ts';
+import { driveReaders } from './maintenance/readers.ts';
 import { hasMaintenance } from './maintenance/tasks.ts';
 
 /** Evidence shows within this time whom a replica follows after it was told. */
@@ -50,6 +52,15 @@ const REATTACH_MS = 2_000;
 /** A member whose link fell silent gets this long to connect again, before the master goes on without it. */
 const RECONNECT_GRACE_MS = 600;
 
+/**
+ * One pass over an active group. The verb of a step says what it may do:
+ *
+ *  - `record` only updates the leader's memory, and `alertOn` also raises or clears alerts;
+ *  - `propose` may also propose a command, but never touches a server;
+ *  - `drive`, `attach`, `repair` and `abort` act on servers, and `drive` may propose commands as well.
+ *
+ * The order is one of priority: a step that returns true keeps all later ones from running in this pass.
+ */
 export function superviseActive(
   context: Context,
   confirmations: ServerConfirmations,
@@ -57,30 +68,46 @@ export function superviseActive(
   run: GroupRun,
   now: Instant,
 ): void {
-  noteFloor(context, group, run);
-  keepCheckpoint(context, group, run, now);
-  superviseRetained(context, group, run, now);
-  supervisePendingServers(context, group, run, now);
-  showSetAside(context, group, now);
-  noteAbsences(context, group, run, now);
-  expireMove(context, group, run, now);
-  noteLockedOut(context, group, now);
+  // Always. A failover below relies on the newest floor and checkpoint.
+  recordFloor(context, group, run);
+  proposeCheckpoint(context, group, run, now);
+  // Always, because these servers are outside the sync set and may still take writes as masters.
+  driveRetainedServers(context, group, run, now);
+  drivePendingServers(context, group, run, now);
+  // Always, so that alerts stay current and no failed move keeps writes paused. Later steps read the absences.
+  alertOnDrainedServers(context, group, now);
+  alertOnAbsentSlaves(context, group, run, now);
+  abortFailedMove(context, group, run, now);
+  alertOnLockedOut(context, group, now);
+
+  // The rest decides from the committed state, so it waits while a command is about to change that state.
   if (context.awaitsProposal(run, now)) return;
+  // Failover comes first: it probes the master, and may propose the fence. A suspect master keeps its sync set.
   if (suspectMaster(context, confirmations, group, run, now)) return;
-  compareServers(context, group, run, now);
+
+  // These two block nothing, so they run before the changes that do.
+  proposeDriftNotes(context, group, run, now);
   attachToEndedMaster(context, group, run, now);
-  if (noteLineage(context, group, run, now)) return;
+
+  // One change at a time. The lineage goes first, because offsets prove nothing until it is committed.
+  if (proposeLineage(context, group, run, now)) return;
   if (driveMove(context, group, run, now)) return;
-  if (advanceStages(context, group, run, now)) return;
-  noteShortage(context, group, run, now);
+  if (proposeNextStage(context, group, run, now)) return;
+
+  // Replication. Links are repaired before the sync set gives up on a slave, and readers come after members.
+  alertOnDegraded(context, group, run, now);
   repairLinks(context, group, run, now);
-  // Writes are acknowledged again once enough members follow: they are all told in one go, not one after the other.
+  driveSyncSet(context, group, run, now);
+  driveReaders(context, group, run, now);
+}
+
+/** Takes the next step towards the wanted sync set. Writers may be waiting, so all slaves are attached in one pass. */
+function driveSyncSet(context: Context, group: BrokerGroup, run: GroupRun, now: Instant): void {
   for (let members = group.replicas.length; members > 0; members -= 1) {
     const step = nextStep(context, group, run, now);
     perform(context, group, run, step, now);
     if (step.kind !== 'attach') break;
   }
-  serveReaders(context, group, run, now);
 }
 
 function nextStep(context: Context, group: BrokerGroup, run: GroupRun, now: Instant): ChangeStep {
@@ -136,7 +163,7 @@ function notNow(context: Context, group: BrokerGroup, run: GroupRun, now: Instan
         context.dispatcher.isBusy({ group: group.key, replica: id }) ||
         (run.retryAtMs.get(id) ?? 0) > now.monotonicMs ||
         hasMissedTheFence(context, group, run, id, now) ||
-        waitsForItsTurn(run, id, now),
+        isInRejoinBackoff(run, id, now),
     ),
   );
 }
@@ -162,7 +189,7 @@ function awayForMs(
 ): number {
   const master = must(masterOf(group), 'an active group has a master');
   if (report?.follows?.address === master.endpoints.replication && isReceiving(report)) return 0;
-  const silence = run.maintenance.absences.get(id)?.silence ?? null;
+  const silence = absencesOf(run).get(id)?.silence ?? null;
   const mayReconnect = silence !== null && report !== null && hasMaintenance(context, group);
   if (mayReconnect && now.monotonicMs - silence.noticedMs < RECONNECT_GRACE_MS) return 1;
   const watchingMs = context.watchingSinceMs.get(group.key) ?? now.monotonicMs;
@@ -183,7 +210,7 @@ function missingText(group: BrokerGroup, run: GroupRun, now: Instant): string {
   return [absencesText(run, now), ...drained].join('. ');
 }
 
-function noteShortage(context: Context, group: BrokerGroup, run: GroupRun, now: Instant): void {
+function alertOnDegraded(context: Context, group: BrokerGroup, run: GroupRun, now: Instant): void {
   const syncSet = activeSyncSet(group);
   if (syncSet?.degraded === true) {
     const others = syncSet.members.length === 0 ? 'alone' : `and ${syncSet.members.length} more`;
@@ -214,7 +241,7 @@ function setShortageAlert(
   now: Instant,
 ): void {
   const set = activeSyncSet(group);
-  const isPresent = (id: ReplicaId): boolean => run.maintenance.absences.get(id)?.seenMs !== now.monotonicMs;
+  const isPresent = (id: ReplicaId): boolean => absencesOf(run).get(id)?.seenMs !== now.monotonicMs;
   if (message !== null) context.alerts.raise('shortage', aboutGroup(group.key), message, now);
   else if (
     set === null ||
@@ -291,7 +318,7 @@ function mayCatchUp(context: Context, group: BrokerGroup, replica: ReplicaId, no
   const ref = { group: group.key, replica };
   if (context.resyncs.admits(ref, (one) => context.evidenceStore.of(one), now.monotonicMs)) return true;
   // The others of the group wait behind this one.
-  for (const absence of context.run(group.key, now).maintenance.absences.values())
+  for (const absence of absencesOf(context.run(group.key, now)).values())
     absence.queuedMs = now.monotonicMs;
   return false;
 }
@@ -352,12 +379,12 @@ function commit(
   const joining = incarnations.map(({ replica }) => replica);
   if (step.change === 'add') noteLetIn(run, joining, expectedVersion + 1);
   for (const id of activeSyncSet(group)?.leaving?.replicas ?? []) {
-    run.returns.delete(id);
+    rejoinsOf(run).delete(id);
     // It is fenced once more, which ends the connections of its clients and readers.
     run.fenced.delete(id);
   }
   for (const id of leaversOf(group, members))
-    if (hasProcessEnded(context, group, id, now)) run.returns.delete(id);
+    if (hasProcessEnded(context, group, id, now)) rejoinsOf(run).delete(id);
   if (step.change === 'remove') noteRemoved(run, leaversOf(group, members), removeAfterMs(group), now);
   context.propose(
     run,
@@ -459,7 +486,7 @@ export function onActiveControlDone(
  * nobody in, so that it is a master again, of a history by another name. Its slaves follow it there, and as long as that
  * name is not committed nothing that they hold could prove anything once the master is gone. True where it was proposed.
  */
-export function noteLineage(context: Context, group: BrokerGroup, run: GroupRun, now: Instant): boolean {
+export function proposeLineage(context: Context, group: BrokerGroup, run: GroupRun, now: Instant): boolean {
   const epochRecord = must(group.reigns.at(-1), 'an active group has an epoch');
   const report = context.evidenceStore.of({ group: group.key, replica: epochRecord.master })?.answered?.report;
   if (report?.role !== 'master') return false;
@@ -487,10 +514,21 @@ const REJOIN_WAIT_MS = { first: 5_000, longest: 120_000 } as const;
 /** Whoever is removed no later than this after its first chance was never linked. */
 const SLACK_MS = 1_500;
 
+type Rejoin = {
+  /** Of the sync set that let it in. */
+  readonly version: number;
+  /** How often in a row it was let in and never came. */
+  readonly failedTimes: number;
+  /** It is not let in again before then. */
+  readonly untilMs: number;
+};
+
+const rejoinsOf = statePerReplica<Rejoin>();
+
 function noteLetIn(run: GroupRun, joining: readonly ReplicaId[], version: number): void {
   for (const id of joining) {
-    const times = run.returns.get(id)?.failedTimes ?? 0;
-    run.returns.set(id, { version, failedTimes: times, untilMs: Number.NEGATIVE_INFINITY });
+    const times = rejoinsOf(run).get(id)?.failedTimes ?? 0;
+    rejoinsOf(run).set(id, { version, failedTimes: times, untilMs: Number.NEGATIVE_INFINITY });
   }
 }
 
@@ -503,17 +541,17 @@ function noteRemoved(
 ): void {
   const { granted } = run;
   for (const id of removed) {
-    const letIn = run.returns.get(id);
+    const letIn = rejoinsOf(run).get(id);
     const hasFailed =
       letIn !== undefined &&
       granted?.version === letIn.version &&
       now.monotonicMs - granted.versionSinceMs < removeAfterMs + SLACK_MS;
     if (!hasFailed) {
-      run.returns.delete(id);
+      rejoinsOf(run).delete(id);
       continue;
     }
     const waitMs = Math.min(REJOIN_WAIT_MS.longest, REJOIN_WAIT_MS.first * 2 ** letIn.failedTimes);
-    run.returns.set(id, {
+    rejoinsOf(run).set(id, {
       ...letIn,
       failedTimes: letIn.failedTimes + 1,
       untilMs: now.monotonicMs + waitMs,
@@ -522,5 +560,5 @@ function noteRemoved(
 }
 
 /** Its last return failed, and the next one is not due yet. */
-const waitsForItsTurn = (run: GroupRun, id: ReplicaId, now: Instant): boolean =>
-  (run.returns.get(id)?.untilMs ?? Number.NEGATIVE_INFINITY) > now.monotonicMs;
+const isInRejoinBackoff = (run: GroupRun, id: ReplicaId, now: Instant): boolean =>
+  (rejoinsOf(run).get(id)?.untilMs ?? Number.NEGATIVE_INFINITY) > now.monotonicMs;

@@ -25,14 +25,14 @@ import type { BrokerGroup, GroupPhase } from '../state/state.ts';
 import { findRecord } from '../state/tier/history.ts';
 import { closedSites } from '../state/tier/stops.ts';
 import { eligibilityNow } from './alignment/succession.ts';
-import { asLastSeen, keepCheckpoint, knowsRestarts } from './checkpoints.ts';
+import { asLastSeen, proposeCheckpoint, knowsRestarts } from './checkpoints.ts';
 import { addStep } from './detection/records.ts';
 import { shortfallText, whyUnread, worstCaseBytes } from './detection/shortfall.ts';
 import { reachableReads } from './detection/suspicion.ts';
 import { hasDroppedOut, hasEnded } from './move-readiness.ts';
 import { abortPromotion } from './promoting.ts';
 import { grantRead, seekRestoredMaster } from './restored.ts';
-import { showRetained } from './retained.ts';
+import { alertOnRetained } from './retained.ts';
 
 /** Servers that have not answered by then are not waited for where a choice is possible without them. */
 const COLLECTION_MS = 1_000;
@@ -41,7 +41,7 @@ const COLLECTION_MS = 1_000;
  * Once the proof is complete, servers that answer probes and are being revoked at this moment are waited for this long: each
  * that is read begins the new epoch as a member, and with too few of them a policy would have to be degraded at once.
  */
-const COMPANY_MS = 250;
+const LATE_READS_MS = 250;
 
 type Fencing = Extract<GroupPhase, { kind: 'fencing' }>;
 
@@ -57,8 +57,8 @@ export function driveFencing(
     return;
   }
   collect(context, group, phase, run, now);
-  keepCheckpoint(context, group, run, now);
-  showRetained(context, group, now);
+  proposeCheckpoint(context, group, run, now);
+  alertOnRetained(context, group, now);
   if (!context.awaitsProposal(run, now)) choose(context, group, phase, run, now);
 }
 
@@ -162,7 +162,7 @@ function choose(context: Context, group: BrokerGroup, phase: Fencing, run: Group
   if (choice.kind === 'promote') {
     context.alerts.clear(['unprovable', 'automaticStopped'], aboutGroup(group.key));
     const waitedMs = now.monotonicMs - run.phaseSinceMs;
-    if (waitedMs < COMPANY_MS && !areOthersRead && isBeingRead(context, group, run, now)) return;
+    if (waitedMs < LATE_READS_MS && !areOthersRead && isBeingRead(context, group, run, now)) return;
     promote(context, group, phase, run, choice, reads, now);
     return;
   }

@@ -4,17 +4,21 @@
  * the server is fenced whatever came of it, and the record says why a tail was not saved.
  */
 
+import { statePerReplica } from '../context/feature-state.ts';
 import type { Context } from '../context/context.ts';
 import type { GroupRun } from '../context/group-run.ts';
 import type { ControlDone } from '../context/control-dispatcher.ts';
 import type { ServerReport } from '../detection/evidence.ts';
-import type { ReplicaId } from '../primitives/identifiers.ts';
+import type { ReplicaId, Incarnation } from '../primitives/identifiers.ts';
 import type { Instant } from '../primitives/instant.ts';
 import type { BrokerGroup, KeptTail, EpochRecord } from '../state/state.ts';
 import { findMove } from '../state/tier/history.ts';
 import { addStep } from './detection/records.ts';
 
 const CAVEAT = 'an offset beyond the cut alone proves no loss: pings and expiry move it, too';
+
+/** The process of each old master for which the one attempt has been made. */
+const tailsTriedOf = statePerReplica<Incarnation>();
 
 /** The epoch that cut this process's own epoch off, where it holds something beyond that. */
 function cutOffBy(group: BrokerGroup, replica: ReplicaId, report: ServerReport): EpochRecord | null {
@@ -39,7 +43,7 @@ export function keepsTail(
   const report = context.evidenceStore.of({ group: group.key, replica })?.answered?.report;
   if (group.kind !== 'redis' || report === undefined) return false;
   const epochRecord = cutOffBy(group, replica, report);
-  if (epochRecord === null || run.tailsTried.get(replica) === report.incarnation) return false;
+  if (epochRecord === null || tailsTriedOf(run).get(replica) === report.incarnation) return false;
   const { incarnation: expectedIncarnation, lineage } = report;
   const action = {
     kind: 'keepTail',
@@ -70,7 +74,7 @@ export function onTailControlDone(
   now: Instant,
 ): void {
   if (action.kind !== 'keepTail') return;
-  run.tailsTried.set(ref.replica, action.expectedIncarnation);
+  tailsTriedOf(run).set(ref.replica, action.expectedIncarnation);
   const record = findMove(context.state(), group.key, action.epoch);
   if (outcome.kind === 'tailKept') {
     const { tail } = outcome;

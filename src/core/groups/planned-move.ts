@@ -4,6 +4,7 @@
  * FENCING is committed the move can be given up without a trace. `move-readiness.ts` says what it waits for.
  */
 
+import { featureState } from '../context/feature-state.ts';
 import type { Context } from '../context/context.ts';
 import type { GroupRun, PlannedMove } from '../context/group-run.ts';
 import type { PolicyOutlook, ReplyValue } from '../context/requests.ts';
@@ -32,18 +33,11 @@ import {
   obstacleOf,
   progressText,
 } from './move-readiness.ts';
-import {
-  askForPrograms,
-  errorsRead,
-  needsBaseline,
-  newErrorWatch,
-  readsPrograms,
-  watchErrors,
-} from './program-errors.ts';
-import { LOOK_TIMEOUT_MS, lookNow } from './promoting.ts';
+import { askForPrograms, errorsRead, needsBaseline, newErrorWatch, readsPrograms, watchErrors, errorsRunOf } from './program-errors.ts';
+import { PROBE_NOW_TIMEOUT_MS, probeNow } from './promoting.ts';
 
 /** Writes have to be held by then, so that whoever asked is answered within the time of a request. */
-const COME_CLOSE_MS = 6_000;
+const HOLD_WITHIN_MS = 6_000;
 /** A master that is busy for longer is better not moved now. */
 const MASTER_SILENT_MS = 2_000;
 /** Between two fresh probes of a server that is waited for; the first one is asked at once. */
@@ -53,6 +47,22 @@ const FRESH_PROBES_FOR_MS = 100;
 const READ_PROGRAMS_EVERY_MS = 20;
 /** A hold ends when the slave falls silent. It may have stalled only, so it gets another one. */
 const HOLDS_PER_MOVE = 2;
+
+/** What a move leaves behind when it is aborted before its fence. */
+type AbortedMove = {
+  /** Why the last move of this epoch was aborted. */
+  why: string | null;
+  /** The master may still be holding writes, so it has to be told to resume them. */
+  owesResume: boolean;
+};
+
+export const abortedMoveOf = featureState<AbortedMove>({
+  create: () => ({ why: null, owesResume: false }),
+  enterPhase(aborted) {
+    aborted.why = null;
+    aborted.owesResume = false;
+  },
+});
 
 /** Whether, and to whom, a group could be moved now without loss. */
 export function planMove(
@@ -132,7 +142,7 @@ function reasonToGiveUp(
       code: 'brokerUnreachable',
       why: `master ${group.master} has not answered for ${MASTER_SILENT_MS} ms`,
     };
-  const limitMs = move.held === null ? COME_CLOSE_MS : LIMITS.catchUpMs;
+  const limitMs = move.held === null ? HOLD_WITHIN_MS : LIMITS.catchUpMs;
   if (now.monotonicMs - (move.held?.atMs ?? move.startedMs) <= limitMs) return null;
   const otherWork: Obstacle = { code: 'busy', why: `${group.key} is busy with another change` };
   const { code, why } = obstacleOf(context, group, move, now) ?? otherWork;
@@ -140,12 +150,12 @@ function reasonToGiveUp(
 }
 
 /** Ends a move, or its hold, that cannot succeed any more, whatever else keeps the group busy. */
-export function expireMove(context: Context, group: BrokerGroup, run: GroupRun, now: Instant): void {
+export function abortFailedMove(context: Context, group: BrokerGroup, run: GroupRun, now: Instant): void {
   const { move } = run;
   if (move?.held != null && hasDroppedOut(context, group, move.to)) {
     move.held = null;
     move.isHoldOrdered = false;
-    run.owesResume = true;
+    abortedMoveOf(run).owesResume = true;
   }
   const reason = move === null ? null : reasonToGiveUp(context, group, move, now);
   if (reason !== null) abortMove(context, group, run, reason, now);
@@ -154,7 +164,7 @@ export function expireMove(context: Context, group: BrokerGroup, run: GroupRun, 
 
 /** It is asked for until the master confirms it: the order to hold may still be out, or this one may get lost. */
 function resumeIfOwed(context: Context, group: BrokerGroup, run: GroupRun, now: Instant): void {
-  if (run.owesResume) context.control(group, run, masterIdOf(group), { kind: 'resumeWrites' }, now);
+  if (abortedMoveOf(run).owesResume) context.control(group, run, masterIdOf(group), { kind: 'resumeWrites' }, now);
 }
 
 /** Carries an open move on by one step. True while writes are held for it: nothing else is changed then. */
@@ -184,10 +194,10 @@ function probeAfresh(context: Context, group: BrokerGroup, move: PlannedMove, no
   if (probedMs !== null) {
     const isOut = (replica: ReplicaId): boolean =>
       (context.evidenceStore.of({ group: group.key, replica })?.newest.atMs ?? 0) < probedMs;
-    if (now.monotonicMs - probedMs < (servers.some(isOut) ? LOOK_TIMEOUT_MS : PROBE_EVERY_MS)) return;
+    if (now.monotonicMs - probedMs < (servers.some(isOut) ? PROBE_NOW_TIMEOUT_MS : PROBE_EVERY_MS)) return;
   }
   move.probedMs = now.monotonicMs;
-  for (const id of servers) lookNow(context, group, id);
+  for (const id of servers) probeNow(context, group, id);
 }
 
 function holdWrites(
@@ -210,7 +220,7 @@ function holdWrites(
     return;
   }
   const action = { kind: 'pauseWrites', forMs: LIMITS.writesHeldMs } as const;
-  if (run.owesResume || !context.control(group, run, masterIdOf(group), action, now)) return;
+  if (abortedMoveOf(run).owesResume || !context.control(group, run, masterIdOf(group), action, now)) return;
   move.isHoldOrdered = true;
   move.holds += 1;
   move.probedMs = null;
@@ -234,7 +244,7 @@ function fenceForMove(
   } as const;
   const recordId = fence(context, group, run, order, now);
   if (move.requester !== null) context.moveRequesters.set(recordId, move.requester);
-  if (readsPrograms(context, group)) run.errorWatch = newErrorWatch(group.epoch + 1, move.programs);
+  if (readsPrograms(context, group)) errorsRunOf(run).watch = newErrorWatch(group.epoch + 1, move.programs);
   run.move = null;
 }
 
@@ -248,7 +258,7 @@ export function onMoveControlDone(
 ): boolean {
   const { move } = run;
   if (action.kind === 'resumeWrites' && (outcome.kind !== 'failed' || outcome.reason === 'refused'))
-    run.owesResume = false;
+    abortedMoveOf(run).owesResume = false;
   if (action.kind === 'pauseWrites' && move?.isHoldOrdered === true)
     holdAnswered(context, group, run, move, outcome, now);
   if (action.kind !== 'upkeep' || action.task.kind !== 'readPrograms') return false;
@@ -288,8 +298,8 @@ export function abortMove(
   const { move } = run;
   if (move === null) return;
   run.move = null;
-  run.abortedMove = why;
-  run.owesResume ||= move.isHoldOrdered;
+  abortedMoveOf(run).why = why;
+  abortedMoveOf(run).owesResume ||= move.isHoldOrdered;
   context.log('warn', 'switchover.abandoned', { group: group.key, to: move.to, why });
   resumeIfOwed(context, group, run, now);
   if (move.requester === null) return;

@@ -6,10 +6,11 @@
  * continues it.
  */
 
+import { featureState } from '../context/feature-state.ts';
 import { aboutGroup } from '../alerts/subject.ts';
 import type { Context } from '../context/context.ts';
 import type { GroupRun } from '../context/group-run.ts';
-import type { ErrorWatch, MoveProgress } from '../context/move-run.ts';
+import type { MoveProgress, ProgramsAt } from '../context/move-run.ts';
 import { commandFor } from '../primitives/command-line.ts';
 import type { Instant } from '../primitives/instant.ts';
 import {
@@ -34,6 +35,31 @@ const WATCH_MS = 60_000;
 const QUIET_MS = 10_000;
 /** One burst is no trouble: libraries load a script when they first miss it. */
 const LASTING_READINGS = 2;
+
+/** The errors of programs at the master that a planned move has brought. */
+type ErrorWatch = {
+  readonly epoch: number;
+  /** An earlier leader made the move. */
+  readonly isInherited: boolean;
+  /** Errors that the old master answered too. */
+  readonly errorsBefore: readonly ProgramError[];
+  /** How many scripts the old master had cached. Null if this leader has not read that. */
+  readonly scriptsBefore: number | null;
+  /** Counted from the start of the phase at this leader. Errors that go on keep the watch open for longer. */
+  readonly lastsMs: number;
+  newest: ProgramsAt | null;
+  dueMs: number;
+  /** For each error: in how many readings it grew, by how much, and when last. */
+  readonly grown: Map<
+    ProgramError,
+    { readonly readings: number; readonly count: number; readonly atMs: number }
+  >;
+};
+
+/** `decidedEpoch`: the newest epoch for which this leader has decided whether it needs a watch. */
+export const errorsRunOf = featureState<{ watch: ErrorWatch | null; decidedEpoch: number | null }>({
+  create: () => ({ watch: null, decidedEpoch: null }),
+});
 
 export const readsPrograms = (context: Context, group: BrokerGroup): boolean =>
   hasMaintenance(context, group) && context.state().featureLevel >= PROGRAMS_LEVEL;
@@ -90,16 +116,18 @@ function inheritedWatch(record: HistoryRecord | null, run: GroupRun, now: Instan
   };
 }
 
-const watchOf = (group: BrokerGroup, { errorWatch }: GroupRun): ErrorWatch | null =>
-  errorWatch?.epoch === group.epoch ? errorWatch : null;
+function watchOf(group: BrokerGroup, run: GroupRun): ErrorWatch | null {
+  const { watch } = errorsRunOf(run);
+  return watch?.epoch === group.epoch ? watch : null;
+}
 
 /** Acts once per epoch and leader: it records what a later leader needs of this one's watch, or continues an earlier one's. */
 export function beginErrorWatch(context: Context, group: BrokerGroup, run: GroupRun, now: Instant): void {
-  if (run.errorWatchEpoch === group.epoch || !readsPrograms(context, group)) return;
-  run.errorWatchEpoch = group.epoch;
+  if (errorsRunOf(run).decidedEpoch === group.epoch || !readsPrograms(context, group)) return;
+  errorsRunOf(run).decidedEpoch = group.epoch;
   const [own, record] = [watchOf(group, run), recordOfFailover(context, group)];
-  run.errorWatch = own ?? inheritedWatch(record, run, now);
-  if (run.errorWatch?.isInherited !== true) showErrors(context, group, run, now);
+  errorsRunOf(run).watch = own ?? inheritedWatch(record, run, now);
+  if (errorsRunOf(run).watch?.isInherited !== true) showErrors(context, group, run, now);
   if (own === null || own.errorsBefore.length === 0) return;
   const detail = `the old master answered ${own.errorsBefore.join(' and ')} too, so the move is not the cause`;
   addStep(context, record, { step: PROGRAM_STEPS.before, detail, measuredLossBytes: null }, now);
@@ -140,7 +168,7 @@ function showErrors(context: Context, group: BrokerGroup, run: GroupRun, now: In
     return;
   }
   const record = recordOfFailover(context, group);
-  const remedies = lastingErrors(run.errorWatch).map(([code]) => remedyFor(group, code));
+  const remedies = lastingErrors(errorsRunOf(run).watch).map(([code]) => remedyFor(group, code));
   const from = record?.from ?? group.master;
   if (from !== null && from !== group.master)
     remedies.push(`Or move back: ${commandFor(group, 'group switchover', { to: from })}`);
@@ -152,11 +180,11 @@ function showErrors(context: Context, group: BrokerGroup, run: GroupRun, now: In
 /** Asks the new master when its turn has come, and ends the watch with its time or its epoch. */
 export function watchErrors(context: Context, group: BrokerGroup, run: GroupRun, now: Instant): void {
   beginErrorWatch(context, group, run, now);
-  const watch = run.errorWatch;
+  const watch = errorsRunOf(run).watch;
   if (watch === null) return;
   const phaseMs = now.monotonicMs - run.phaseSinceMs;
   if (watch.epoch !== group.epoch || (phaseMs > watch.lastsMs && watch.grown.size === 0)) {
-    run.errorWatch = null;
+    errorsRunOf(run).watch = null;
     showErrors(context, group, run, now);
   } else if (now.monotonicMs >= watch.dueMs && askForPrograms(context, group, run, false, now)) {
     const pauseMs = phaseMs < TRIAL_MS ? READ_EVERY_MS.inTrial : pacedMs(context, READ_EVERY_MS.later);

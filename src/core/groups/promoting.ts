@@ -23,20 +23,20 @@ import { confirmDeath } from './detection/suspicion.ts';
 import { hasDroppedOut, hasEnded } from './move-readiness.ts';
 
 /** After this the periodic probes are relied on again. */
-export const LOOK_TIMEOUT_MS = 100;
+export const PROBE_NOW_TIMEOUT_MS = 100;
 
 /**
  * A look at one server beside the periodic probes, where waiting for the next of those would cost clients most of the
  * time for which they wait. What it finds is evidence like any other.
  */
-export function lookNow(context: Context, group: BrokerGroup, id: ReplicaId): void {
+export function probeNow(context: Context, group: BrokerGroup, id: ReplicaId): void {
   const replica = must(findReplica(group, id), 'who is looked at is a replica of its group');
   context.emit({
     kind: 'probe',
     broker: group.kind,
     probeId: context.takeId(),
     target: { group: group.key, replica: id, address: replica.endpoints.client },
-    timeoutMs: LOOK_TIMEOUT_MS,
+    timeoutMs: PROBE_NOW_TIMEOUT_MS,
   });
 }
 
@@ -175,7 +175,7 @@ function activate(
     versionSinceMs: now.monotonicMs,
   };
   // Once ACTIVE is committed, slaves are told to follow it only after it was seen as a master.
-  lookNow(context, group, phase.candidate);
+  probeNow(context, group, phase.candidate);
   context.propose(
     run,
     {

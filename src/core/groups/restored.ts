@@ -2,6 +2,8 @@
  * A group that was restored from a backup, before its master is known. Nothing is fenced meanwhile, so a running master
  * serves the clients that it has. Once the master is committed, the group is adopted as usual (`fencing.ts`).
  */
+import { statePerReplica } from '../context/feature-state.ts';
+import type { ServerReport } from '../detection/evidence.ts';
 import { aboutGroup, aboutServer } from '../alerts/subject.ts';
 import type { Context } from '../context/context.ts';
 import type { GroupRun } from '../context/group-run.ts';
@@ -12,6 +14,11 @@ import type { Instant } from '../primitives/instant.ts';
 import { findRestoredMaster, type RankedServer } from '../promotion/restored-master.ts';
 import { highestEpoch } from '../state/queries.ts';
 import type { BrokerGroup } from '../state/state.ts';
+
+type GrantRead = Pick<ServerReport, 'lineage'> & { readonly syncSetVersion: number | null };
+
+/** The sync set version that the lost tier had granted to each running master. */
+const grantsReadOf = statePerReplica<GrantRead>();
 
 export function seekRestoredMaster(context: Context, group: BrokerGroup, run: GroupRun, now: Instant): void {
   if (context.awaitsProposal(run, now)) return;
@@ -48,7 +55,7 @@ function rankedServers(context: Context, group: BrokerGroup, run: GroupRun, now:
     if (report === null) return [];
     if (report.role === 'slave') return [{ replica, report, rank: null }];
     if (group.kind === 'http') return [{ replica, report, rank: report.epoch }];
-    const read = run.grantsRead.get(replica);
+    const read = grantsReadOf(run).get(replica);
     if (read?.lineage === report.lineage) return [{ replica, report, rank: read.syncSetVersion }];
     context.control(group, run, replica, { kind: 'inspect', readGrant: true }, now);
     return [];
@@ -75,7 +82,7 @@ export function grantRead(
   context.retryLater(run, replica, now);
   if (outcome.kind === 'done' && outcome.report !== null) {
     const { report, syncSetVersion = null } = outcome;
-    run.grantsRead.set(replica, { lineage: report.lineage, syncSetVersion });
+    grantsReadOf(run).set(replica, { lineage: report.lineage, syncSetVersion });
     context.alerts.clear('brokerRefused', aboutServer(group.key, replica));
   }
   if (outcome.kind !== 'failed' || outcome.reason === 'unreachable') return;

@@ -34,7 +34,7 @@ function alertText(context: Context, group: BrokerGroup, { id, endpoints }: Repl
 }
 
 /** One alert for each retained server. */
-export function showRetained(context: Context, group: BrokerGroup, now: Instant): void {
+export function alertOnRetained(context: Context, group: BrokerGroup, now: Instant): void {
   const retained = retainedOf(group);
   for (const replica of group.replicas) {
     const message = retained.includes(replica.id) ? alertText(context, group, replica, now) : null;
@@ -52,7 +52,7 @@ function hasNothingToLose(group: BrokerGroup, read: ServerRead): boolean {
   return isEmpty(group, read) || (lineage === group.retained?.cutLineage && offset <= group.retained.cut);
 }
 
-function tend(context: Context, group: BrokerGroup, run: GroupRun, replica: ReplicaId, now: Instant): void {
+function driveRetainedServer(context: Context, group: BrokerGroup, run: GroupRun, replica: ReplicaId, now: Instant): void {
   const report = context.freshReport(group, replica, now);
   if (report === null || report.loading) return;
   if (!isFenced(group, run, { replica, report })) {
@@ -70,7 +70,7 @@ function tend(context: Context, group: BrokerGroup, run: GroupRun, replica: Repl
 }
 
 /** Of a running group: a retained server that returns is fenced, because it may still be a master with clients. */
-export function superviseRetained(context: Context, group: BrokerGroup, run: GroupRun, now: Instant): void {
-  showRetained(context, group, now);
-  for (const replica of retainedOf(group)) tend(context, group, run, replica, now);
+export function driveRetainedServers(context: Context, group: BrokerGroup, run: GroupRun, now: Instant): void {
+  alertOnRetained(context, group, now);
+  for (const replica of retainedOf(group)) driveRetainedServer(context, group, run, replica, now);
 }

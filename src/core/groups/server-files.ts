@@ -2,6 +2,8 @@
  * What the leader does about the files of Redis servers. No command shows a file. The leader learns about one when the
  * server writes it, boots from it, or loads its users from it.
  */
+import { statePerReplica } from '../context/feature-state.ts';
+import { serverWatchesOf } from './server-watches.ts';
 import { aboutServer } from '../alerts/subject.ts';
 import type { Context } from '../context/context.ts';
 import type { GroupRun } from '../context/group-run.ts';
@@ -9,7 +11,7 @@ import type { GroupDeclaration, GroupPlan, PlanFinding } from '../context/reques
 import type { ControlDone } from '../context/control-dispatcher.ts';
 import type { Observation } from '../detection/evidence.ts';
 import { commandFor } from '../primitives/command-line.ts';
-import { groupKey, type ReplicaId } from '../primitives/identifiers.ts';
+import { groupKey, type ReplicaId, type Incarnation } from '../primitives/identifiers.ts';
 import type { Instant } from '../primitives/instant.ts';
 import type { ControlOutcome } from '../promotion/control.ts';
 import type { Command } from '../state/command.ts';
@@ -22,6 +24,9 @@ import type { BrokerGroup, MetadataState } from '../state/state.ts';
 /** A restarted server is usually revoked at once, which restores its users. After this time they are restored alone. */
 const RESTORE_AFTER_MS = 200;
 const RESTORE_RETRY_MS = 5_000;
+
+/** When each restarted process is next asked to restore its saved users. */
+const userRestoresOf = statePerReplica<{ readonly incarnation: Incarnation; dueMs: number }>();
 
 type Outcomes = ReadonlyMap<ReplicaId, ControlOutcome>;
 
@@ -106,7 +111,7 @@ export function noticeLostGrants(context: Context, group: BrokerGroup, { ref, ou
   if ((context.evidenceStore.of(ref)?.answered?.report.connectedSlaves ?? 0) === 0) return;
   const run = context.runs.get(group.key);
   run?.chainGrants.delete(ref.replica);
-  const watch = run?.watches.get(ref.replica);
+  const watch = run && serverWatchesOf(run).get(ref.replica);
   if (watch !== undefined && ref.replica === group.master) watch.dueMs = 0;
 }
 
@@ -122,9 +127,9 @@ export function restoreUsersAfterRestart(
     if (committed === null || asFoundOf(group, id)?.mayIncludeUsers === false) continue;
     const incarnation = context.freshReport(group, id, now)?.incarnation ?? committed;
     if (incarnation === committed || incarnation === run.fenced.get(id)) continue;
-    const known = run.userRestores.get(id);
+    const known = userRestoresOf(run).get(id);
     if (known?.incarnation !== incarnation)
-      run.userRestores.set(id, { incarnation, dueMs: now.monotonicMs + RESTORE_AFTER_MS });
+      userRestoresOf(run).set(id, { incarnation, dueMs: now.monotonicMs + RESTORE_AFTER_MS });
     else if (now.monotonicMs >= known.dueMs && context.control(group, run, id, { kind: 'restoreUsers' }, now))
       known.dueMs = now.monotonicMs + RESTORE_RETRY_MS;
   }
@@ -143,7 +148,7 @@ export function noteBoot(
   const { includedUsers: users, wasUnfenced } = outcome;
   const { incarnation } = outcome.report;
   if (action.kind === 'restoreUsers')
-    run.userRestores.set(server.id, { incarnation, dueMs: Number.POSITIVE_INFINITY });
+    userRestoresOf(run).set(server.id, { incarnation, dueMs: Number.POSITIVE_INFINITY });
   if (users !== undefined) {
     const command = { type: 'group.noteIncludes', key: group.key, replica: server.id, users } as const;
     context.emit({ kind: 'propose', command, requester: null });

@@ -7,9 +7,10 @@
  * far as this leader's first look at the process. A file is written again where that is safe: on a slave.
  */
 
+import { type ServerWatch, serverWatchesOf } from './server-watches.ts';
 import { aboutGroup, aboutServer } from '../alerts/subject.ts';
 import type { Context } from '../context/context.ts';
-import type { GroupRun, ServerWatch } from '../context/group-run.ts';
+import type { GroupRun } from '../context/group-run.ts';
 import { isLockedOut, LOCKED_OUT } from '../detection/evidence.ts';
 import { commandFor } from '../primitives/command-line.ts';
 import { counted } from '../primitives/figure-text.ts';
@@ -28,7 +29,7 @@ import type { BrokerGroup } from '../state/state.ts';
 import { nextFileToAlign, profileChecked, withAlignment } from './alignment/drift.ts';
 import { addStep, recordOfFailover } from './detection/records.ts';
 import { followsNow } from './move-readiness.ts';
-import { usersChecked, watchUsers } from './users-watch.ts';
+import { usersChecked, watchUsers, usersRunOf } from './users-watch.ts';
 
 /** Between two looks at one server. */
 const LOOK_EVERY_MS = 10_000;
@@ -100,20 +101,20 @@ function nextFileToRenew(
 ): ReplicaId | null {
   const older = withOlderFiles(context.state(), group)
     .map(({ id }) => id)
-    .concat(run.users.unsaved)
+    .concat(usersRunOf(run).unsaved)
     .filter((id) => id !== group.master);
   if (older.length === 0 || group.master === null) return null;
   const isRenewed = (id: ReplicaId): boolean =>
-    run.watches.get(id)?.confirmedAccounts === accountsVersionOf(context.state());
+    serverWatchesOf(run).get(id)?.confirmedAccounts === accountsVersionOf(context.state());
   const members = (activeSyncSet(group)?.members ?? []).map(({ replica }) => replica);
   const areLinked = members.every((id) => context.freshReport(group, id, now)?.follows?.linkUp === true);
   if (!areLinked || !isRenewed(group.master)) return null;
-  const isDue = (id: ReplicaId): boolean => now.monotonicMs >= (run.watches.get(id)?.fileDueMs ?? 0);
+  const isDue = (id: ReplicaId): boolean => now.monotonicMs >= (serverWatchesOf(run).get(id)?.fileDueMs ?? 0);
   return older.find((id) => members.includes(id) && isRenewed(id) && isDue(id)) ?? null;
 }
 
 /** A server that takes no login gives no report, so no look and no other action would ever name it. */
-export function noteLockedOut(context: Context, group: BrokerGroup, now: Instant): void {
+export function alertOnLockedOut(context: Context, group: BrokerGroup, now: Instant): void {
   for (const { id, endpoints } of group.replicas) {
     const outcome = context.evidenceStore.of({ group: group.key, replica: id })?.newest.outcome;
     // From that level on, `identity/` says who answers there.
@@ -136,7 +137,7 @@ function watchOf(
   incarnation: Incarnation,
   version: AccountsVersion,
 ): ServerWatch {
-  const known = run.watches.get(id);
+  const known = serverWatchesOf(run).get(id);
   if (known?.incarnation === incarnation) return known;
   const dueMs = Math.max(known?.dueMs ?? 0, run.phaseSinceMs + FIRST_LOOK_AFTER_MS);
   const fresh: ServerWatch = {
@@ -152,7 +153,7 @@ function watchOf(
     fileDueMs: 0,
     findings: [],
   };
-  run.watches.set(id, fresh);
+  serverWatchesOf(run).set(id, fresh);
   return fresh;
 }
 
@@ -182,13 +183,13 @@ export function fileAttempted(
   isWritten: boolean,
   now: Instant,
 ): void {
-  const watch = run.watches.get(replica);
+  const watch = serverWatchesOf(run).get(replica);
   if (!writeFile || watch?.incarnation !== expectedIncarnation) return;
   run.chainGrants.delete(replica);
   watch.fileFailures = isWritten ? 0 : watch.fileFailures + 1;
   const waitMs = isWritten ? 0 : LOOK_EVERY_MS * 2 ** Math.min(watch.fileFailures, FILE_DOUBLINGS);
   watch.fileDueMs = now.monotonicMs + waitMs;
-  for (const one of run.watches.values())
+  for (const one of serverWatchesOf(run).values())
     one.fileDueMs = Math.max(one.fileDueMs, now.monotonicMs + NEXT_FILE_AFTER_MS);
 }
 
@@ -202,7 +203,7 @@ export function serverChecked(
   check: ServerCheck,
   now: Instant,
 ): void {
-  const watch = run.watches.get(replica);
+  const watch = serverWatchesOf(run).get(replica);
   if (watch?.incarnation !== action.expectedIncarnation) return;
   fileAttempted(run, replica, action, check.fileWritten, now);
   const version = watch.askedAccounts;
@@ -275,7 +276,7 @@ function lineOf(group: BrokerGroup, replica: ReplicaId, finding: Finding): strin
 }
 
 function show(context: Context, group: BrokerGroup, run: GroupRun, now: Instant): void {
-  const lines = [...run.watches].flatMap(([replica, { findings }]) =>
+  const lines = [...serverWatchesOf(run)].flatMap(([replica, { findings }]) =>
     findings.map((finding) => lineOf(group, replica, finding)),
   );
   context.alerts.set(

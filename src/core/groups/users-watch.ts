@@ -6,11 +6,12 @@
  * A change is learnt only when the master and all members have it. Its commands hold up no failover and no planned move.
  */
 
+import { serverWatchesOf } from './server-watches.ts';
+import { featureState } from '../context/feature-state.ts';
 import { aboutGroup } from '../alerts/subject.ts';
 import type { Context } from '../context/context.ts';
 import type { GroupRun } from '../context/group-run.ts';
 import type { GroupPlan } from '../context/requests.ts';
-import type { UsersLook, UsersRun } from '../context/users-run.ts';
 import type { Incarnation, ReplicaId } from '../primitives/identifiers.ts';
 import type { Instant } from '../primitives/instant.ts';
 import { LIMITS } from '../primitives/limits.ts';
@@ -39,6 +40,50 @@ const LEARNING = { attempts: 3, againAfterRefusalMs: 600_000 } as const;
 /** The time that is left is committed in steps. A change of leaders prolongs it by one step at most. */
 const COUNTDOWN = { steps: 16, shortestStepMs: 1_000, longestStepMs: 600_000 } as const;
 
+/** What the last check of one process found. */
+type UsersLook = {
+  readonly replica: ReplicaId;
+  readonly incarnation: Incarnation;
+  /** The revision of the record that it was given, and the one that this leader had written into its file. */
+  readonly revision: number;
+  readonly fileRevision: number;
+  /** Null if they are too many. */
+  readonly users: readonly ServerUser[] | null;
+  /** Its users have changed since this leader first saw it, or had its file written. */
+  readonly isUnsaved: boolean;
+  /** The users of another server have changed since, so its own may have changed too. */
+  isStale: boolean;
+  /** It has just replaced another process, and may have lost a change that the record does not have yet. */
+  isJustRestarted: boolean;
+};
+
+type UsersRun = {
+  readonly looks: Map<ReplicaId, UsersLook>;
+  /** When former passwords end, by user. */
+  readonly countdowns: Map<string, { readonly passwordsRevision: number; readonly endsMs: number }>;
+  /** The record that the fields below belong to. */
+  record: UserRecord | undefined;
+  dueMs: number;
+  proposedUntilMs: number;
+  /** How often the leader has proposed to learn the servers' users, and when it does so again. */
+  learning: { readonly attempts: number; readonly againMs: number };
+  /** The slaves whose files lack something. */
+  unsaved: readonly ReplicaId[];
+};
+
+export const usersRunOf = featureState<UsersRun>({
+  create: () => ({
+    looks: new Map(),
+    countdowns: new Map(),
+    record: undefined,
+    dueMs: 0,
+    proposedUntilMs: 0,
+    learning: { attempts: 0, againMs: 0 },
+    unsaved: [],
+  }),
+  forgetReplica: ({ looks }, id) => looks.delete(id),
+});
+
 /** An adoption begins the record with the first master's users, so that a change before the first check is noticed too. */
 export function withFirstUsers(context: Context, { servers, master }: GroupPlan, command: Command): Command {
   const users = servers.find(({ replica }) => replica === master)?.inspection?.profile?.users;
@@ -63,14 +108,14 @@ export function usersChecked(
   const { usersRevision: revision, fileWritten } = check;
   if (revision === undefined) return;
   const users = check.profile?.users ?? null;
-  const { looks } = run.users;
+  const { looks } = usersRunOf(run);
   const last = looks.get(replica);
   const before = last?.incarnation === incarnation ? last : undefined;
   const hasChanged = before !== undefined && !areSameUsers(before.users, users);
   const hasRestarted = last !== before;
   if (hasRestarted || (hasChanged && before.revision === revision)) {
     for (const other of looks.values()) {
-      const watch = run.watches.get(other.replica);
+      const watch = serverWatchesOf(run).get(other.replica);
       if (other.replica === replica || watch === undefined) continue;
       other.isStale = true;
       watch.dueMs = 0;
@@ -86,8 +131,8 @@ export function usersChecked(
     isStale: false,
     isJustRestarted: before?.isJustRestarted ?? hasRestarted,
   });
-  run.users.dueMs = 0;
-  run.users.unsaved = [];
+  usersRunOf(run).dueMs = 0;
+  usersRunOf(run).unsaved = [];
 }
 
 /** The master's first. Null while one of them is missing or out of date. */
@@ -222,10 +267,11 @@ function compareWithRecord(
 export function watchUsers(
   context: Context,
   group: BrokerGroup,
-  { users: run }: GroupRun,
+  groupRun: GroupRun,
   now: Instant,
 ): void {
   if (context.state().featureLevel < USERS_LEVEL) return;
+  const run = usersRunOf(groupRun);
   if (run.record === group.users && now.monotonicMs < Math.max(run.dueMs, run.proposedUntilMs)) return;
   if (run.record?.revision !== group.users?.revision) run.learning = { attempts: 0, againMs: 0 };
   run.record = group.users;

@@ -1,5 +1,6 @@
 /** What clients ask of a leader, each handed to the rule that knows of it. */
 
+import type { LeaderFeatures } from './leader-features.ts';
 import { isNamed } from '../alerts/board.ts';
 import type { Context } from '../context/context.ts';
 import type { Requester } from '../context/effects.ts';
@@ -17,25 +18,17 @@ import { assess } from '../groups/detection/suspicion.ts';
 import { planFailover } from '../groups/forced-failover.ts';
 import { takeReplica } from '../groups/identity/taking.ts';
 import { removalOf } from '../groups/releases.ts';
-import type { RotationDriver } from '../groups/rotations/rotation-driver.ts';
 import { addReplica, orderReplica } from '../groups/server-changes/plans.ts';
-import type { DrillDriver } from '../groups/site-moves/site-moves.ts';
 import { unreachable } from '../primitives/assert.ts';
 import type { Instant } from '../primitives/instant.ts';
 import { LIMITS } from '../primitives/limits.ts';
 import { accepted } from '../primitives/refusal.ts';
-import type { BrokerSets } from '../rocketmq-sets/broker-sets.ts';
-import type { SessionRegistry } from '../sessions/registry.ts';
 import { findGroup } from '../state/queries.ts';
 import type { RotationTerms } from '../state/rotations/report-state.ts';
 import type { BrokerGroup } from '../state/state.ts';
 
-export type RequestParts = {
+export type RequestParts = LeaderFeatures & {
   readonly context: Context;
-  readonly drills: DrillDriver;
-  readonly rotations: RotationDriver;
-  readonly brokerSets: BrokerSets;
-  readonly sessions: SessionRegistry;
   readonly reconcile: (group: BrokerGroup) => void;
   /** The time at the newest input: what a request began goes on long after it came. */
   readonly newest: () => Instant;

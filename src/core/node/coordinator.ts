@@ -4,6 +4,7 @@
  * It awaits nothing and reads no clock, so there is one writer.
  */
 
+import { createLeaderFeatures, type LeaderFeatures } from './leader-features.ts';
 import type { Alert } from '../alerts/board.ts';
 import { Context, type CoordinatorOptions, type Leadership } from '../context/context.ts';
 import type { Requester, CoordinatorEffect } from '../context/effects.ts';
@@ -21,25 +22,19 @@ import { superviseUnableMaster } from '../groups/detection/unable-master.ts';
 import { driveFencing, onFencingControlDone } from '../groups/fencing.ts';
 import { noteDispute, watchIdentities } from '../groups/identity/identity-watch.ts';
 import { drivePromoting, onPromotingControlDone } from '../groups/promoting.ts';
-import { RedisReleases } from '../groups/redis-releases.ts';
-import { createReleases, type Releases } from '../groups/releases.ts';
-import { RotationDriver } from '../groups/rotations/rotation-driver.ts';
 import { forgetRemoved } from '../groups/server-changes/stages.ts';
 import { noteBoot, noticeLostGrants, restoreUsersAfterRestart } from '../groups/server-files.ts';
-import { ReturnWatch } from '../groups/site-moves/return-watch.ts';
-import { DrillDriver } from '../groups/site-moves/site-moves.ts';
 import { forgetAbsences } from '../groups/maintenance/absences.ts';
 import { watchObstacles } from '../groups/maintenance/obstacles.ts';
-import { releaseReaders } from '../groups/maintenance/readers.ts';
 import { superviseWatched } from '../groups/watch-only/watch-only.ts';
 import { unreachable } from '../primitives/assert.ts';
 import { type GroupKey, type NodeName, term } from '../primitives/identifiers.ts';
 import type { Instant } from '../primitives/instant.ts';
 import { accepted, type Result, refused } from '../primitives/refusal.ts';
 import type { ControlRequest, ControlResult } from '../promotion/control.ts';
-import { BrokerSets } from '../rocketmq-sets/broker-sets.ts';
+import type { BrokerSets } from '../rocketmq-sets/broker-sets.ts';
 import type { BrokerHeard } from '../rocketmq-sets/evidence.ts';
-import { SessionRegistry } from '../sessions/registry.ts';
+import type { SessionRegistry } from '../sessions/registry.ts';
 import type { AppliedCommand } from '../state/apply.ts';
 import { type Command, type CommandType, groupOf } from '../state/command.ts';
 import { findGroup, isLostToOtherTier } from '../state/queries.ts';
@@ -47,7 +42,6 @@ import type { BrokerGroup, MetadataState } from '../state/state.ts';
 import { AlertSharing } from './alert-sharing.ts';
 import { handleRequest } from './client-requests.ts';
 import { Discovery } from './discovery.ts';
-import { ExpiringStops } from './expiring-stops.ts';
 import { type NodesView, NodeWatch } from './node-health.ts';
 import { type GroupFigures, type ServerHealth, ServerWatch } from './server-health.ts';
 import { successorOfUnfitLeader } from './unfit-leader.ts';
@@ -77,12 +71,7 @@ export class Coordinator {
   readonly #context: Context;
   readonly #confirmations: ServerConfirmations;
   readonly #relay: Relay<string, RelayedAction>;
-  readonly #releases: Releases;
-  readonly #redisReleases: RedisReleases;
-  readonly #drills: DrillDriver;
-  readonly #rotations: RotationDriver;
-  readonly #brokerSets: BrokerSets;
-  readonly #expiringStops: ExpiringStops;
+  readonly #features: LeaderFeatures;
   readonly #alerts: AlertSharing;
   readonly #nodes: NodeWatch;
   readonly #servers: ServerWatch;
@@ -107,19 +96,9 @@ export class Coordinator {
     this.#nodes = new NodeWatch(this.#context, restartedMs);
     this.#servers = new ServerWatch(this.#context);
     this.discovery = new Discovery(this.#context);
-    this.sessions = new SessionRegistry(this.#context);
     this.#relay = new Relay(this.#context);
-    this.#releases = createReleases(this.#context);
-    this.#redisReleases = new RedisReleases(this.#context);
-    this.#brokerSets = new BrokerSets(this.#context);
-    const { plannedElections } = this.#brokerSets;
-    this.#drills = new DrillDriver(this.#context, new ReturnWatch(this.#context), plannedElections);
-    const { gaps } = this.sessions;
-    this.#rotations = new RotationDriver(this.#context, plannedElections, (wallMs, now) =>
-      gaps.areHeardUpTo(wallMs, now),
-    );
-    gaps.listen(this.#rotations);
-    this.#expiringStops = new ExpiringStops(this.#context);
+    this.#features = createLeaderFeatures(this.#context);
+    this.sessions = this.#features.sessions;
   }
 
   leads(now: Instant): boolean {
@@ -129,11 +108,11 @@ export class Coordinator {
   /** The node that leadership should be transferred to, named once; null where it should stay here. */
   successor(now: Instant, outvotedBy: () => readonly NodeName[]): NodeName | null {
     const context = this.#context;
-    const successor = successorWithBrokerAccess(context, this.#brokerSets, now);
+    const successor = successorWithBrokerAccess(context, this.#features.brokerSets, now);
     if (successor !== null || context.lookedForSuccessorMs !== now.monotonicMs) return successor;
     return (
       successorOfUnfitLeader(context, outvotedBy(), now) ??
-      successorAcrossCut(context, this.#nodes.view(now), this.#brokerSets, now)
+      successorAcrossCut(context, this.#nodes.view(now), this.#features.brokerSets, now)
     );
   }
 
@@ -146,7 +125,7 @@ export class Coordinator {
   }
 
   brokerEvidence(refs: readonly BrokerRef[], now: Instant): ReturnType<BrokerSets['evidenceRows']> {
-    return this.#brokerSets.evidenceRows(refs, now);
+    return this.#features.brokerSets.evidenceRows(refs, now);
   }
 
   nodeHealth(now: Instant): NodesView {
@@ -168,12 +147,7 @@ export class Coordinator {
     this.#nodes.tick(now);
     if (!this.#watched) this.#watchAll(now);
     for (const done of this.#context.dispatcher.expire(now.monotonicMs)) this.#onControlDone(done, now);
-    this.#releases.proceed(now);
-    this.#redisReleases.tick(now);
-    this.#rotations.tick(now);
-    this.#drills.tick(now);
-    this.#brokerSets.tick(now);
-    if (isCurrent) this.#expiringStops.proceed(now);
+    for (const feature of this.#features.all) feature.tick?.(now, isCurrent);
     if (now.monotonicMs - this.#lastSweepMs >= SWEEP_INTERVAL_MS) {
       this.#lastSweepMs = now.monotonicMs;
       for (const group of this.#sweep.next(this.#context.state().groups)) this.#reconcile(group, now);
@@ -182,7 +156,7 @@ export class Coordinator {
       this.#lastShareMs = now.monotonicMs;
       shareWithOthers(this.#context, this.#nodes.nextReport(now), this.#alerts.nextMessage(now), now);
     }
-    this.sessions.tick(now);
+    for (const feature of this.#features.all) feature.endTick?.(now);
     return this.#context.takeEffects();
   }
 
@@ -195,12 +169,7 @@ export class Coordinator {
     context.dispatcher.abandonAll('leadership moved');
     this.#relay.clear();
     this.#confirmations.clear();
-    this.#redisReleases.clear();
-    this.#rotations.clear();
-    this.#drills.clear();
-    this.#brokerSets.clear();
-    this.#expiringStops.clear();
-    this.sessions.clear();
+    for (const feature of this.#features.all) feature.leadershipChanged?.();
     for (const [key, { move }] of context.runs)
       if (move?.requester != null) context.moveRequesters.set(`pausing ${key}`, move.requester);
     context.runs.clear();
@@ -224,7 +193,8 @@ export class Coordinator {
     return context.takeEffects();
   }
 
-  applied({ command, result, removed }: AppliedCommand, index: number, now: Instant): CoordinatorEffect[] {
+  applied(applied: AppliedCommand, index: number, now: Instant): CoordinatorEffect[] {
+    const { command, result, removed } = applied;
     const context = this.#context;
     this.#answerMove(command, result);
     if (command.type === 'tier.raiseLevel' || command.type === 'replica.note') this.#watched = false;
@@ -233,27 +203,21 @@ export class Coordinator {
       const run = context.runs.get(key);
       if (run?.proposedType === command.type) run.proposedAtMs = null;
       const group = findGroup(context.state(), key);
-      if (removed !== null) this.#releases.removed(removed, now);
-      if (removed !== null) releaseReaders(context, removed, now);
+      if (removed !== null) for (const feature of this.#features.all) feature.groupRemoved?.(removed, now);
       if (result.ok && command.type === 'replica.note' && group !== null)
         forgetRemoved(context, group, command.replica);
       if (result.ok && command.type === 'group.activate') this.discovery.activated(key, now);
       if (result.ok) this.#announce(command.type, key, group, index);
       if (group !== null) this.#reconcile(group, now);
     }
-    this.#redisReleases.applied(command, now);
-    // A pause is proposed before the next move, so that the state refuses that move.
-    this.#rotations.applied(command, result, now);
-    this.#drills.applied(command, now);
-    this.#brokerSets.applied(command, result, index, now);
-    if (result.ok) this.sessions.applied(command, index);
+    for (const feature of this.#features.all) feature.applied?.(applied, index, now);
     return context.takeEffects();
   }
 
   /** The whole state was replaced by a snapshot. */
   restored(now: Instant): CoordinatorEffect[] {
     this.#context.runs.clear();
-    this.sessions.restored();
+    for (const feature of this.#features.all) feature.restored?.();
     this.#watchAll(now);
     return this.#context.takeEffects();
   }
@@ -261,7 +225,7 @@ export class Coordinator {
   /** Consensus did not take these commands: leadership was lost, or is being transferred. */
   proposalsRefused(proposals: readonly { readonly command: Command }[], _now: Instant): CoordinatorEffect[] {
     for (const run of this.#context.runs.values()) run.proposedAtMs = null;
-    this.#brokerSets.proposalsRefused();
+    for (const feature of this.#features.all) feature.proposalsRefused?.();
     for (const { command } of proposals) {
       const why = 'Leadership moved before the command was taken; nothing was changed.';
       this.#answerMove(command, refused('notLeader', why));
@@ -315,12 +279,12 @@ export class Coordinator {
   }
 
   brokerHeard(heard: BrokerHeard, now: Instant): CoordinatorEffect[] {
-    this.#brokerSets.heard(heard, now);
+    this.#features.brokerSets.heard(heard, now);
     return this.#context.takeEffects();
   }
 
   brokerAnswered(askId: number, answer: BrokerAnswer, now: Instant): CoordinatorEffect[] {
-    this.#brokerSets.answered(askId, answer, now);
+    this.#features.brokerSets.answered(askId, answer, now);
     return this.#context.takeEffects();
   }
 
@@ -335,7 +299,7 @@ export class Coordinator {
   fromPeer(from: NodeName, message: CoordinatorMessage, now: Instant): CoordinatorEffect[] {
     const context = this.#context;
     if (isBrokerSetMessage(message)) {
-      this.#brokerSets.fromPeer(from, message, now);
+      this.#features.brokerSets.fromPeer(from, message, now);
       return context.takeEffects();
     }
     switch (message.type) {
@@ -379,13 +343,7 @@ export class Coordinator {
     const context = this.#context;
     this.#now = now;
     const reconcile = (group: BrokerGroup): void => this.#reconcile(group, now);
-    const parts = {
-      context,
-      drills: this.#drills,
-      rotations: this.#rotations,
-      brokerSets: this.#brokerSets,
-      sessions: this.sessions,
-    };
+    const parts = { ...this.#features, context };
     handleRequest({ ...parts, reconcile, newest: () => this.#now }, requester, request, now);
     return context.takeEffects();
   }

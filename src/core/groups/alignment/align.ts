@@ -27,7 +27,7 @@ import { refuseUnknownReplica, refuseWatchOnly } from '../../state/groups/group-
 import type { SettingValues } from '../../state/groups/server-notes-state.ts';
 import { findGroup, findReplica } from '../../state/queries.ts';
 import type { BrokerGroup } from '../../state/state.ts';
-import { lookAgain } from './drift.ts';
+import { checkAgain } from './drift.ts';
 
 type AlignGroup = Extract<ClientRequest, { type: 'alignGroup' }>;
 
@@ -275,7 +275,7 @@ function commit(
     return;
   }
   const run = context.runs.get(group.key);
-  if (run !== undefined) for (const { id } of group.replicas) lookAgain(run, id);
+  if (run !== undefined) for (const { id } of group.replicas) checkAgain(run, id);
   const servers = targetsOf(alignment).map((replica) => ({
     replica,
     heldBy: replica === master || profiles.has(replica) ? (alignment.processes.get(replica) ?? null) : null,

@@ -3,12 +3,14 @@
  * `replica-announced` come with every probe. What differs stands as an alert, and what a failover has to know is committed.
  * A note stays as it is until this leader has seen both servers itself.
  */
+import { serverWatchesOf } from '../server-watches.ts';
+import { featureState } from '../../context/feature-state.ts';
 import { aboutServer } from '../../alerts/subject.ts';
 import type { Context } from '../../context/context.ts';
 import type { GroupRun } from '../../context/group-run.ts';
 import { commandFor } from '../../primitives/command-line.ts';
 import { counted } from '../../primitives/figure-text.ts';
-import type { ReplicaId } from '../../primitives/identifiers.ts';
+import type { ReplicaId, Incarnation } from '../../primitives/identifiers.ts';
 import type { Instant } from '../../primitives/instant.ts';
 import { LIMITS } from '../../primitives/limits.ts';
 import { CLOCK_BARRED_MS, CLOCK_NAMED_MS, clockText } from '../../promotion/eligibility.ts';
@@ -20,7 +22,7 @@ import {
   START_EMPTY,
   worstCost,
 } from '../../promotion/server-differences.ts';
-import { canLoad, versionText } from '../../promotion/server-profile.ts';
+import { canLoad, versionText, type ServerProfile } from '../../promotion/server-profile.ts';
 import { memoryLimitIn, settingsText } from '../../promotion/server-settings.ts';
 import type { ServerCheck, ControlAction } from '../../promotion/control.ts';
 import { missedSettings } from '../../state/groups/server-notes.ts';
@@ -35,6 +37,37 @@ const CLOCK_READINGS = 3;
 const NOTE_AGAIN_MS = 1_000;
 const DIFFERENCES_PER_ALERT = 8;
 
+/** What a leader remembers to compare the slaves with their master. Each map has at most one entry a replica. */
+type Comparison = {
+  /** The epoch whose master they were last compared with. */
+  epoch: number;
+  dueMs: number;
+  noteDueMs: number;
+  readonly profiles: Map<
+    ReplicaId,
+    { readonly incarnation: Incarnation; readonly profile: ServerProfile; isCompared: boolean }
+  >;
+  readonly evictedAlone: Map<ReplicaId, Incarnation>;
+  readonly clockReadings: Map<ReplicaId, readonly { readonly atMs: number; readonly aheadMs: number }[]>;
+  /** What the committed notes are to become. */
+  readonly notes: Map<ReplicaId, ServerNotes>;
+};
+
+const comparisonOf = featureState<Comparison>({
+  create: () => ({
+    epoch: 0,
+    dueMs: 0,
+    noteDueMs: 0,
+    profiles: new Map(),
+    evictedAlone: new Map(),
+    clockReadings: new Map(),
+    notes: new Map(),
+  }),
+  forgetReplica({ profiles, evictedAlone, clockReadings, notes }, id) {
+    for (const entries of [profiles, evictedAlone, clockReadings, notes]) entries.delete(id);
+  },
+});
+
 type Check = Extract<ControlAction, { kind: 'check' }>;
 type Scope = {
   readonly context: Context;
@@ -45,9 +78,9 @@ type Scope = {
 };
 
 /** Forgets a server's profile, and makes its next look due. */
-export function lookAgain(run: GroupRun, id: ReplicaId): void {
-  const watch = run.watches.get(id);
-  if (run.comparison.profiles.delete(id) && watch !== undefined) watch.dueMs = 0;
+export function checkAgain(run: GroupRun, id: ReplicaId): void {
+  const watch = serverWatchesOf(run).get(id);
+  if (comparisonOf(run).profiles.delete(id) && watch !== undefined) watch.dueMs = 0;
 }
 
 /** The slave whose file gets its alignment next. It lets go of its master for that moment, so all members have to be linked. */
@@ -61,7 +94,7 @@ export function nextFileToAlign(
   const next = members.find(
     ({ replica }) =>
       findReplica(group, replica)?.pendingAlignment !== undefined &&
-      now.monotonicMs >= (run.watches.get(replica)?.fileDueMs ?? 0),
+      now.monotonicMs >= (serverWatchesOf(run).get(replica)?.fileDueMs ?? 0),
   );
   if (next === undefined) return null;
   const areLinked = members.every(
@@ -88,11 +121,11 @@ export function profileChecked(
   if (fileWritten && alignment !== undefined && !context.awaitsProposal(run, now))
     context.propose(run, { type: 'group.noteAligned', key: group.key, replica, id: alignment.id }, now);
   if (profile === undefined) return;
-  const { profiles, evictedAlone } = run.comparison;
+  const { profiles, evictedAlone } = comparisonOf(run);
   const before = profiles.get(replica)?.profile;
   // The same change may have been made on the others since their last look.
   if (before !== undefined && differencesOf(before, profile).length > 0)
-    for (const { id } of group.replicas) if (id !== replica) lookAgain(run, id);
+    for (const { id } of group.replicas) if (id !== replica) checkAgain(run, id);
   // The look has put `replica-ignore-maxmemory` right, so no later profile shows this.
   if (profile.hasEvictedAlone) evictedAlone.set(replica, incarnation);
   const hasEvictedAlone = evictedAlone.get(replica) === incarnation;
@@ -124,7 +157,7 @@ function driftText({ context, group }: Scope, differences: readonly Difference[]
 
 /** Compares two profiles once, after either was read. */
 function compareSettings(scope: Scope, slave: Replica, notes: ServerNotes): ServerNotes {
-  const { profiles } = scope.run.comparison;
+  const { profiles } = comparisonOf(scope.run);
   const [model, own] = [profiles.get(scope.master), profiles.get(slave.id)];
   if (model === undefined || own === undefined || own.isCompared) return notes;
   own.isCompared = true;
@@ -147,7 +180,7 @@ function clockOf({ context, group, now }: Scope, replica: ReplicaId) {
 }
 
 function compareClock(scope: Scope, { id }: Replica, noted: ServerNotes['clock']): ServerNotes['clock'] {
-  const { clockReadings } = scope.run.comparison;
+  const { clockReadings } = comparisonOf(scope.run);
   const [model, own] = [clockOf(scope, scope.master), clockOf(scope, id)];
   if (model === null || own === null) return noted;
   const earlier = clockReadings.get(id) ?? [];
@@ -179,7 +212,7 @@ function slaveClockText({ master }: Scope, clock: ServerNotes['clock']): string 
 
 function masterClockText({ group, run }: Scope): string | null {
   const clocks = group.replicas
-    .flatMap(({ id }) => run.comparison.notes.get(id)?.clock ?? [])
+    .flatMap(({ id }) => comparisonOf(run).notes.get(id)?.clock ?? [])
     .filter(isMasterOdd);
   if (clocks[0] === undefined) return null;
   const aheadMs = masterAheadMs(clocks[0]);
@@ -213,7 +246,7 @@ function slaveNotes(scope: Scope, slave: Replica, before: ServerNotes): ServerNo
 }
 
 function compareServer(scope: Scope, replica: Replica): ServerNotes {
-  const { notes: seen } = scope.run.comparison;
+  const { notes: seen } = comparisonOf(scope.run);
   const before = seen.get(replica.id) ?? replica.notes ?? {};
   const isMaster = replica.id === scope.master;
   const notes = isMaster ? { isHidden: before.isHidden } : slaveNotes(scope, replica, before);
@@ -235,18 +268,18 @@ const areSame = (one: ServerNotes, other: ServerNotes): boolean =>
 
 /** A promotion may change settings, and so does a restart. */
 function forgetOutdated({ context, group, run, master }: Scope): void {
-  const { comparison } = run;
+  const comparison = comparisonOf(run);
   if (comparison.epoch !== group.epoch) {
     comparison.epoch = group.epoch;
     comparison.clockReadings.clear();
-    lookAgain(run, master);
+    checkAgain(run, master);
   }
   for (const [id, { incarnation }] of comparison.profiles)
-    if (context.seenIncarnation(group.key, id) !== incarnation) lookAgain(run, id);
+    if (context.seenIncarnation(group.key, id) !== incarnation) checkAgain(run, id);
 }
 
-export function compareServers(context: Context, group: BrokerGroup, run: GroupRun, now: Instant): void {
-  const { comparison } = run;
+export function proposeDriftNotes(context: Context, group: BrokerGroup, run: GroupRun, now: Instant): void {
+  const comparison = comparisonOf(run);
   if (group.kind !== 'redis' || group.master === null || now.monotonicMs < comparison.dueMs) return;
   comparison.dueMs = now.monotonicMs + COMPARE_EVERY_MS;
   const scope = { context, group, run, master: group.master, now };

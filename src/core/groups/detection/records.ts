@@ -3,20 +3,54 @@
  * move. One doubt has one record, with lines that become rarer the longer it lasts.
  */
 
+import { featureState } from '../../context/feature-state.ts';
+import type { HistoryEvidence } from '../../state/state-parts.ts';
 import { aboutGroup } from '../../alerts/subject.ts';
 import type { Context } from '../../context/context.ts';
-import type { GroupRun, Noted, OpenNote } from '../../context/group-run.ts';
+import type { GroupRun } from '../../context/group-run.ts';
 import type { ServerReport } from '../../detection/evidence.ts';
-import { isTurn, LONGEST_WAIT_MS, lineText, withLine } from '../../detection/notes.ts';
+import { isTurn, LONGEST_WAIT_MS, lineText, withLine, type Doubt } from '../../detection/notes.ts';
 import type { ReplicaId } from '../../primitives/identifiers.ts';
 import type { Instant } from '../../primitives/instant.ts';
 import { LIMITS } from '../../primitives/limits.ts';
-import type { BrokerGroup, HistoryRecord } from '../../state/state.ts';
+import type { BrokerGroup, HistoryRecord, HistoryCandidate, SuspicionOutcome } from '../../state/state.ts';
 import { findMove, findNote, historyStep, wasLeftAlone } from '../../state/tier/history.ts';
 import { heldAdvice } from './master-texts.ts';
 
 /** A doubt without a quorum is written down after this time; mostly the next round decides. */
 const UNDECIDED_MS = 5_000;
+
+/** What came of a suspicion that moved nothing. */
+export type Noted = {
+  readonly outcome: SuspicionOutcome;
+  readonly reason: 'masterLost' | 'masterRestarted';
+  readonly detail: string;
+  readonly evidence: readonly HistoryEvidence[];
+  readonly candidates: readonly HistoryCandidate[];
+  readonly predictedLossBytes: bigint | null;
+};
+
+/** What the history says of the doubt about the running epoch. */
+type OpenNote = Doubt<SuspicionOutcome> & {
+  readonly recordId: string;
+  readonly answersAgain: boolean;
+};
+
+type SuspicionHistory = {
+  note: OpenNote | null;
+  /** A suspicion that no quorum has decided yet. It is recorded once it lasts, or ends undecided. */
+  undecided: { readonly noted: Noted; readonly sinceMs: number } | null;
+};
+
+export const suspicionHistoryOf = featureState<SuspicionHistory>({
+  create: () => ({ note: null, undecided: null }),
+  enterPhase(history, phase) {
+    // `active` counts too, because the epochs of a watch-only group begin without fencing.
+    if (phase === 'promoting') return;
+    history.note = null;
+    history.undecided = null;
+  },
+});
 
 /** A round ended without a move; written down where its turn has come. */
 export function noteSuspicion(
@@ -28,14 +62,15 @@ export function noteSuspicion(
 ): void {
   const { outcome, detail } = noted;
   context.log('info', 'suspicion.ended', { group: group.key, outcome, detail });
+  const history = suspicionHistoryOf(run);
   const open = openNote(context, group, run, now);
   if (open !== null && !isTurn(open, outcome, now)) {
-    run.note = { ...open, unwritten: open.unwritten + 1 };
+    history.note = { ...open, unwritten: open.unwritten + 1 };
     return;
   }
   if (!context.mayNote(now)) return;
   const recordId = open?.recordId ?? context.newRecordId();
-  run.note = { ...withLine(open, outcome, now), recordId, answersAgain: false };
+  history.note = { ...withLine(open, outcome, now), recordId, answersAgain: false };
   const { reason, evidence, candidates, predictedLossBytes } = noted;
   emit(context, group, now, {
     recordId,
@@ -57,8 +92,9 @@ export function noteUndecided(
   noted: Noted,
   now: Instant,
 ): void {
-  run.undecided = { noted, sinceMs: run.undecided?.sinceMs ?? now.monotonicMs };
-  if (now.monotonicMs - run.undecided.sinceMs < UNDECIDED_MS) return;
+  const history = suspicionHistoryOf(run);
+  history.undecided = { noted, sinceMs: history.undecided?.sinceMs ?? now.monotonicMs };
+  if (now.monotonicMs - history.undecided.sinceMs < UNDECIDED_MS) return;
   raiseHeld(context, group, noted.detail, now);
   endUndecided(context, group, run, now);
 }
@@ -71,18 +107,20 @@ export function raiseHeld(context: Context, group: BrokerGroup, why: string, now
 
 /** The doubt ended without a decision. */
 export function endUndecided(context: Context, group: BrokerGroup, run: GroupRun, now: Instant): void {
-  const { undecided } = run;
+  const history = suspicionHistoryOf(run);
+  const { undecided } = history;
   if (undecided === null) return;
-  run.undecided = null;
+  history.undecided = null;
   noteSuspicion(context, group, run, undecided.noted, now);
 }
 
 /** A master that was found dead, and left alone, answers again. */
 export function noteAnswersAgain(context: Context, group: BrokerGroup, run: GroupRun, now: Instant): void {
-  const { note } = run;
+  const history = suspicionHistoryOf(run);
+  const { note } = history;
   if (note === null || note.answersAgain || !wasLeftAlone(note.outcome)) return;
   if (note.lines >= LIMITS.stepsPerRecord || !context.mayNote(now)) return;
-  run.note = { ...note, lines: note.lines + 1, answersAgain: true };
+  history.note = { ...note, lines: note.lines + 1, answersAgain: true };
   emit(context, group, now, {
     recordId: note.recordId,
     reason: 'masterLost',
@@ -97,12 +135,13 @@ export function noteAnswersAgain(context: Context, group: BrokerGroup, run: Grou
 
 /** The record that a further line belongs into; null where a new one begins. */
 function openNote(context: Context, group: BrokerGroup, run: GroupRun, now: Instant): OpenNote | null {
-  run.note ??= inherited(context, group, now);
-  if (run.note === null) return null;
-  const isOld = now.monotonicMs - run.note.atMs > LONGEST_WAIT_MS;
+  const history = suspicionHistoryOf(run);
+  history.note ??= inherited(context, group, now);
+  if (history.note === null) return null;
+  const isOld = now.monotonicMs - history.note.atMs > LONGEST_WAIT_MS;
   // One line is left for the end of the doubt.
-  const isFull = run.note.lines >= LIMITS.stepsPerRecord - 1;
-  return isOld || isFull ? null : run.note;
+  const isFull = history.note.lines >= LIMITS.stepsPerRecord - 1;
+  return isOld || isFull ? null : history.note;
 }
 
 /** What a leader before this one has written. */

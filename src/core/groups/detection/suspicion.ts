@@ -8,7 +8,7 @@ import { aboutGroup } from '../../alerts/subject.ts';
 import { closedBrake, cooldownBrake, cooldownLeftMs, stopBrake } from '../../context/brakes.ts';
 import type { Context } from '../../context/context.ts';
 import type { Requester } from '../../context/effects.ts';
-import { type GroupRun, mayBeCutShort, type Noted, type Suspect } from '../../context/group-run.ts';
+import { type GroupRun, mayBeCutShort, type Suspect } from '../../context/group-run.ts';
 import type { ClientReply } from '../../context/requests.ts';
 import { isOutdated, loggedAs } from '../../detection/confirmation.ts';
 import type { ServerReport } from '../../detection/evidence.ts';
@@ -36,7 +36,7 @@ import { asLastSeen } from '../checkpoints.ts';
 import { shadowFailover } from '../watch-only/shadow-failover.ts';
 import { type ServerConfirmations, observerOf } from './confirmation.ts';
 import { masterFate } from './master-texts.ts';
-import { endUndecided, noteAnswersAgain, noteSuspicion, noteUndecided, raiseHeld } from './records.ts';
+import { endUndecided, noteAnswersAgain, noteSuspicion, noteUndecided, raiseHeld, suspicionHistoryOf, type Noted } from './records.ts';
 import { shortfallText, whyUnread, worstCaseBytes } from './shortfall.ts';
 
 /**
@@ -81,7 +81,7 @@ export function suspectMaster(
       return true;
     case 'suspect':
       if (run.confirmed !== null) predictPromotion(context, group, run, master, run.confirmed, now);
-      else if (run.round !== null) heedVerdict(context, confirmations, group, run, master, now);
+      else if (run.round !== null) applyVerdict(context, confirmations, group, run, master, now);
       else if (now.monotonicMs >= run.nextRoundMs)
         confirmDeath(context, confirmations, run, server, master.site, suspicion.detail, now);
       return true;
@@ -89,6 +89,17 @@ export function suspectMaster(
       return unreachable(suspicion);
   }
 }
+
+/** The grounds of suspicion under which the master still answers, or did a moment ago. */
+const MAY_BE_RUNNING: Readonly<Record<Extract<Suspicion, { kind: 'suspect' }>['path'], boolean>> = {
+  gone: true,
+  readOnly: true,
+  script: true,
+  silence: false,
+  fast: false,
+  restarted: false,
+  loading: false,
+};
 
 /**
  * A master that was heard a moment ago, or still answers, is suspected only if a lossless failover can follow. Otherwise
@@ -98,21 +109,20 @@ function suspicionOf(context: Context, group: BrokerGroup, run: GroupRun, observ
   const suspicion = suspect(observer, run.phaseSinceMs);
   if (suspicion.kind !== 'suspect') return suspicion;
   const { path, detail } = suspicion;
-  if (path !== 'gone' && path !== 'readOnly' && path !== 'script') return suspicion;
+  if (!MAY_BE_RUNNING[path]) return suspicion;
+  const isHostLost = path === 'gone';
   const { now } = observer;
   // A slave that was lost together with the master still has a recent report.
   const outlived = ({ replica }: ServerRead): boolean =>
     (context.evidenceStore.of({ group: group.key, replica })?.answered?.atMs ?? 0) > lostByMs(observer);
-  const reads = reachableReads(context, group, run, now, group.master).filter(
-    (read) => path !== 'gone' || outlived(read),
-  );
+  const reachable = reachableReads(context, group, run, now, group.master);
+  const reads = isHostLost ? reachable.filter(outlived) : reachable;
   const prediction = predictSet(group, reads);
   // A master that needs no acknowledgement may be serving beside a slave that is out of sight.
-  const isProven =
-    prediction.provable &&
-    (path !== 'gone' || !prediction.nothingPromised || reads.length === observer.followers.length);
+  const missesSlave = isHostLost && reads.length !== observer.followers.length;
+  const isProven = prediction.provable && !(prediction.nothingPromised && missesSlave);
   const isBraked = cooldownLeftMs(group, run, now) > 0 || isAutomaticStopped(context.state(), group) !== null;
-  return isProven && !isBraked ? suspicion : { kind: 'held', alert: path !== 'gone', detail };
+  return isProven && !isBraked ? suspicion : { kind: 'held', alert: !isHostLost, detail };
 }
 
 /** Step 2: every node is asked whether the server is dead. */
@@ -136,7 +146,7 @@ export function masterIncarnation(group: BrokerGroup): Incarnation {
 }
 
 /** Takes in what the nodes made of it, once that is clear. */
-function heedVerdict(
+function applyVerdict(
   context: Context,
   confirmations: ServerConfirmations,
   group: BrokerGroup,
@@ -160,7 +170,7 @@ function heedVerdict(
     note(context, group, run, { ...said, reason: reasonFor(context, group, master) }, now);
     return;
   }
-  run.undecided = null;
+  suspicionHistoryOf(run).undecided = null;
   run.emptyRounds = 0;
   const confirmed = { ...conclusion.death, replica: master.id, noted: null };
   run.confirmed = confirmed;
@@ -325,7 +335,7 @@ export function reachableReads(
 }
 
 /** Raises the leader's own floor: the highest offset that an acknowledging set is seen to hold. */
-export function noteFloor(context: Context, group: BrokerGroup, run: GroupRun): void {
+export function recordFloor(context: Context, group: BrokerGroup, run: GroupRun): void {
   const reports = new Map<ReplicaId, ServerReport>();
   for (const { id } of group.replicas) {
     const report = context.evidenceStore.of({ group: group.key, replica: id })?.answered?.report;

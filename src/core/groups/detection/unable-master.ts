@@ -4,6 +4,7 @@
  * becomes a suspicion in `core/detection`.
  */
 
+import { featureState } from '../../context/feature-state.ts';
 import { aboutGroup } from '../../alerts/subject.ts';
 import { authorOf, lifting } from '../../context/brakes.ts';
 import type { Context } from '../../context/context.ts';
@@ -32,6 +33,9 @@ const DISK_FAILURES: Readonly<Record<DiskFailure, string>> = {
   appendOnlyFile: 'cannot write its append-only file',
 };
 
+/** When a remedy may next be tried. */
+const remedyOf = featureState({ create: () => ({ dueMs: 0 }) });
+
 type Subject = {
   readonly context: Context;
   readonly group: BrokerGroup;
@@ -45,13 +49,13 @@ type Trouble = { readonly cause: (typeof TROUBLES)[number]; readonly message: st
 /** Runs in every phase, so that the alert ends with the epoch. */
 export function superviseUnableMaster(context: Context, group: BrokerGroup, run: GroupRun, now: Instant): void {
   const master = group.phase.kind === 'active' ? masterOf(group) : null;
-  const trouble = master === null ? null : tend({ context, group, run, master, now });
+  const trouble = master === null ? null : handleTrouble({ context, group, run, master, now });
   context.alerts.clear(TROUBLES, aboutGroup(group.key), trouble?.cause);
-  if (trouble === null) run.unable.dueMs = 0;
+  if (trouble === null) remedyOf(run).dueMs = 0;
   else context.alerts.raise(trouble.cause, aboutGroup(group.key), trouble.message, now);
 }
 
-function tend(subject: Subject): Trouble | null {
+function handleTrouble(subject: Subject): Trouble | null {
   const { context, group, run, master, now } = subject;
   const ref = { group: group.key, replica: master.id };
   const evidence = context.evidenceStore.of(ref);
@@ -62,9 +66,9 @@ function tend(subject: Subject): Trouble | null {
   const cause = evidence.unable?.cause;
   if (cause === undefined || cause === 'readOnly') return null;
   const isDue =
-    now.monotonicMs >= Math.max(busyTimeoutEndsMs(observer), run.unable.dueMs) &&
+    now.monotonicMs >= Math.max(busyTimeoutEndsMs(observer), remedyOf(run).dueMs) &&
     isAutomaticStopped(context.state(), group) === null;
-  return cause === 'script' ? tendScript(subject, isDue) : maintainDisk(subject, DISK_FAILURES[cause], isDue);
+  return cause === 'script' ? handleScript(subject, isDue) : handleDiskFailure(subject, DISK_FAILURES[cause], isDue);
 }
 
 const nameOf = ({ id, endpoints }: Replica): string => `Master ${id} (${endpoints.client})`;
@@ -86,11 +90,11 @@ function busyTrouble(subject: Subject, observer: ObserverInput): Trouble | null 
   return { cause: 'masterBusy', message };
 }
 
-function tendScript(subject: Subject, isDue: boolean): Trouble {
+function handleScript(subject: Subject, isDue: boolean): Trouble {
   const { context, group, run, master, now } = subject;
   const order = { server: master, task: { kind: 'endScript' }, onOutcome: () => undefined } as const;
   if (isDue && context.state().featureLevel >= BUSY_TIMEOUT_LEVEL && issueMaintenance(context, group, order, now)) {
-    run.unable.dueMs = now.monotonicMs + END_SCRIPT_AGAIN_MS;
+    remedyOf(run).dueMs = now.monotonicMs + END_SCRIPT_AGAIN_MS;
     context.log('warn', 'master.endingScript', { group: group.key, replica: master.id });
   }
   const message =
@@ -100,11 +104,11 @@ function tendScript(subject: Subject, isDue: boolean): Trouble {
   return { cause: 'scriptRuns', message };
 }
 
-function maintainDisk(subject: Subject, failure: string, isDue: boolean): Trouble {
+function handleDiskFailure(subject: Subject, failure: string, isDue: boolean): Trouble {
   const { context, group, run, master, now } = subject;
   const to = successor(subject);
   if (isDue && to !== null && run.move === null && !context.awaitsProposal(run, now)) {
-    run.unable.dueMs = now.monotonicMs + MOVE_AGAIN_MS;
+    remedyOf(run).dueMs = now.monotonicMs + MOVE_AGAIN_MS;
     run.move = openMove({ to, by: `pollux (the master ${failure})`, requester: null }, now);
     context.log('warn', 'master.unable', { group: group.key, replica: master.id, failure, to });
   }

@@ -3,12 +3,13 @@
  * proves to be the group's. It leaves any other alone, names it in an alert, and hides it from clients. This runs in every
  * phase and under every brake, because a server with a file put back takes writes until it is fenced.
  */
+import { statePerReplica } from '../../context/feature-state.ts';
 import { aboutServer } from '../../alerts/subject.ts';
 import type { Context } from '../../context/context.ts';
-import type { GroupRun, IdentityWatch } from '../../context/group-run.ts';
+import type { GroupRun } from '../../context/group-run.ts';
 import type { ControlDone } from '../../context/control-dispatcher.ts';
 import { isLockedOut, type ReplicaEvidence } from '../../detection/evidence.ts';
-import type { ReplicaId } from '../../primitives/identifiers.ts';
+import type { ReplicaId, Incarnation } from '../../primitives/identifiers.ts';
 import { type Instant, pauseMs } from '../../primitives/instant.ts';
 import { judgeIdentity, type ServerIdentity } from '../../promotion/identity.ts';
 import { BLACKHOLE, type ControlOutcome } from '../../promotion/control.ts';
@@ -23,15 +24,29 @@ const ASK_AGAIN_MS = { first: 100, longest: 2_000 } as const;
 /** A note that was proposed and is not applied by then is proposed again. */
 const PROPOSE_AGAIN_MS = 1_000;
 
+/** What a leader remembers of asking who answers at one address. */
+type IdentityWatch = {
+  dueMs: number;
+  /** Since the doubt began. */
+  questions: number;
+  proposeDueMs: number;
+  /** The process that was last found to be in order. */
+  managed: Incarnation | null;
+  /** It has refused an action for the mark of another tier. */
+  isDisputed: boolean;
+};
+
+const identitiesOf = statePerReplica<IdentityWatch>();
+
 function watchOf(run: GroupRun, id: ReplicaId): IdentityWatch {
-  const watch = run.identities.get(id) ?? {
+  const watch = identitiesOf(run).get(id) ?? {
     dueMs: 0,
     questions: 0,
     proposeDueMs: 0,
     managed: null,
     isDisputed: false,
   };
-  run.identities.set(id, watch);
+  identitiesOf(run).set(id, watch);
   return watch;
 }
 
@@ -97,7 +112,7 @@ function answersOddly({ group, replica }: Subject, run: GroupRun, { newest }: Re
 }
 
 function heed(subject: Subject, watch: IdentityWatch, outcome: ControlOutcome): void {
-  if (outcome.kind === 'identified') heedIdentity(subject, watch, outcome.identity);
+  if (outcome.kind === 'identified') applyIdentity(subject, watch, outcome.identity);
   if (outcome.kind !== 'failed' || outcome.reason !== 'refused') return;
   const probed = subject.context.evidenceStore.of(refOf(subject))?.newest.outcome;
   if (probed?.kind === 'answered') return;
@@ -120,7 +135,7 @@ function isCutOffFromItsGroup(subject: Subject): boolean {
   return others.length > 0 && !isFollowed;
 }
 
-function heedIdentity(subject: Subject, watch: IdentityWatch, identity: ServerIdentity): void {
+function applyIdentity(subject: Subject, watch: IdentityWatch, identity: ServerIdentity): void {
   const { context, group, replica } = subject;
   const { incarnation } = identity.report;
   // The committed process was controlled by pollux, even if CONFIG RESETSTAT has erased the trace.

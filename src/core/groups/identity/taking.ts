@@ -27,14 +27,14 @@ export type Subject = {
 export const refOf = ({ group, replica }: Subject): ReplicaRef => ({ group: group.key, replica: replica.id });
 
 /** Nodes tell each other twice a second what they see. */
-const TOLD_WITHIN_MS = 1_500;
+const PEER_REPORT_MS = 1_500;
 
 /** Another node that the server locks out, where this node gets no answer at all. */
 export function lockedOutPeer(subject: Subject): NodeName | null {
   const { context, now } = subject;
   const ref = refOf(subject);
   if (context.evidenceStore.of(ref)?.newest.outcome.kind !== 'silent') return null;
-  const recent = context.observerReports.of(ref).filter(({ seenMs }) => now.monotonicMs - seenMs < TOLD_WITHIN_MS);
+  const recent = context.observerReports.of(ref).filter(({ seenMs }) => now.monotonicMs - seenMs < PEER_REPORT_MS);
   return recent.find(({ said }) => isLockedOut(said))?.node ?? null;
 }
 

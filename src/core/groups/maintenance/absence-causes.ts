@@ -3,7 +3,7 @@
  * its log. So the cause is inferred from the counters of both ends, and each text names the figures that it rests on.
  */
 
-import type { LinkFindings } from '../../context/maintenance-run.ts';
+import type { LinkFindings } from './absence-state.ts';
 import type { ProbeOutcome, ServerReport } from '../../detection/evidence.ts';
 import { isReceiving, silentLinkForMs } from '../../detection/suspicion.ts';
 import { commandFor } from '../../primitives/command-line.ts';

@@ -7,7 +7,7 @@ import { isNamed } from '../../alerts/board.ts';
 import { aboutGroup, aboutServer } from '../../alerts/subject.ts';
 import type { Context } from '../../context/context.ts';
 import type { GroupRun } from '../../context/group-run.ts';
-import type { Absence } from '../../context/maintenance-run.ts';
+import { type Absence, absencesOf } from './absence-state.ts';
 import { LOCKED_OUT, type ServerReport, wasNotAsked } from '../../detection/evidence.ts';
 import { isReceiving, silentLinkForMs } from '../../detection/suspicion.ts';
 import { commandFor } from '../../primitives/command-line.ts';
@@ -53,8 +53,8 @@ const newAbsence = (nowMs: number): Absence => ({
 });
 
 /** Begins and ends the absences of an active group, and keeps their alerts true. */
-export function noteAbsences(context: Context, group: BrokerGroup, run: GroupRun, now: Instant): void {
-  const { absences } = run.maintenance;
+export function alertOnAbsentSlaves(context: Context, group: BrokerGroup, run: GroupRun, now: Instant): void {
+  const absences = absencesOf(run);
   const nowMs = now.monotonicMs;
   for (const slave of group.replicas) {
     if (slave.id === group.master) continue;
@@ -141,14 +141,14 @@ function clearAlert(context: Context, group: BrokerGroup, replica: ReplicaId, ab
 
 /** Between two epochs no slave has a link, and the alerts of the failover say who is missing. */
 export function forgetAbsences(context: Context, group: BrokerGroup, run: GroupRun): void {
-  for (const [id, absence] of run.maintenance.absences) clearAlert(context, group, id, absence);
-  run.maintenance.absences.clear();
+  for (const [id, absence] of absencesOf(run)) clearAlert(context, group, id, absence);
+  absencesOf(run).clear();
   context.alerts.clear(['degraded', 'shortage', 'masterFull'], aboutGroup(group.key));
 }
 
 /** Who is missing and why, for the alerts about the whole group. */
-export function absencesText({ maintenance }: GroupRun, now: Instant): string {
-  const lines = [...maintenance.absences]
+export function absencesText(run: GroupRun, now: Instant): string {
+  const lines = [...absencesOf(run)]
     .filter(([, { seenMs }]) => seenMs === now.monotonicMs)
     .map(([id, { shown }]) => `${id} ${shown?.summary ?? 'does not acknowledge'}`);
   return lines.length > 0 ? lines.join('; ') : 'No server of the group is missing';

@@ -8,7 +8,7 @@
 
 import type { Context } from '../../context/context.ts';
 import type { GroupRun } from '../../context/group-run.ts';
-import type { Absence, LinkFindings, LinkReading, LinkRepair } from '../../context/maintenance-run.ts';
+import { type Absence, type LinkFindings, type LinkReading, type LinkRepair, absencesOf } from './absence-state.ts';
 import type { ServerReport } from '../../detection/evidence.ts';
 import { isReceiving, pingShowsMs, silentLinkForMs } from '../../detection/suspicion.ts';
 import { unreachable } from '../../primitives/assert.ts';
@@ -87,9 +87,9 @@ type Link = {
 
 /** Takes the next step for each link of the group that needs one. */
 export function repairLinks(context: Context, group: BrokerGroup, run: GroupRun, now: Instant): void {
-  if (run.maintenance.absences.size === 0 || !hasMaintenance(context, group)) return;
+  if (absencesOf(run).size === 0 || !hasMaintenance(context, group)) return;
   for (const slave of group.replicas) {
-    const absence = run.maintenance.absences.get(slave.id);
+    const absence = absencesOf(run).get(slave.id);
     const report =
       context.freshReport(group, slave.id, now) ?? reportBeforeStall(context, group, slave.id, now);
     const upstream = upstreamOf(group, report);
@@ -242,7 +242,7 @@ function upstreamRead(link: Link, outcome: ControlOutcome, nowMs: number): Step 
   const { repair, run } = link;
   if (outcome.kind !== 'linkRead') return noteError(repair, outcome);
   const reading = { ...outcome.end, atMs: nowMs };
-  const anotherResyncs = [...run.maintenance.absences.values()].some(
+  const anotherResyncs = [...absencesOf(run).values()].some(
     ({ repair: other }) =>
       other !== repair &&
       other?.upstream === repair.upstream &&

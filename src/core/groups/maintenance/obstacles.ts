@@ -2,11 +2,12 @@
  * Names what keeps a node from connecting to a server, and makes room for a node that a full server turns away. Standing
  * connections hide such trouble until a failover needs a new one.
  */
+import { featureState } from '../../context/feature-state.ts';
 import { aboutServer } from '../../alerts/subject.ts';
 import type { Context } from '../../context/context.ts';
 import type { GroupRun } from '../../context/group-run.ts';
 import type { Obstacle } from '../../detection/evidence.ts';
-import type { NodeName } from '../../primitives/identifiers.ts';
+import type { NodeName, ReplicaId } from '../../primitives/identifiers.ts';
 import type { Instant } from '../../primitives/instant.ts';
 import type { BrokerGroup, Replica } from '../../state/state.ts';
 import { hasMaintenance, issueMaintenance, pacedMs } from './tasks.ts';
@@ -21,6 +22,13 @@ const alertNameOf = (cause: string) =>
   (['nameNotResolved', 'certificate', 'serverFull', 'noDescriptor'] as const).find(
     (name) => name === cause,
   ) ?? 'cannotConnect';
+
+/** What keeps some node from connecting to a server. */
+type ObstacleWatch = { readonly cause: string; readonly sinceMs: number; roomDueMs: number };
+
+const obstaclesOf = featureState({
+  create: () => ({ dueMs: 0, servers: new Map<ReplicaId, ObstacleWatch>() }),
+});
 
 type Blocked = Obstacle & { readonly node: NodeName };
 
@@ -49,7 +57,7 @@ function blockedNodes(
 
 export function watchObstacles(context: Context, group: BrokerGroup, run: GroupRun, now: Instant): void {
   const nowMs = now.monotonicMs;
-  const { obstacles } = run.maintenance;
+  const obstacles = obstaclesOf(run);
   if (group.kind !== 'redis' || nowMs < obstacles.dueMs) return;
   obstacles.dueMs = nowMs + LOOK_EVERY_MS;
   const former = obstacles.servers;

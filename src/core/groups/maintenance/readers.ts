@@ -3,10 +3,11 @@
  * replicate from members of the sync set, never from the master, and an outside replica is pointed to such a member.
  */
 
+import { featureState, statePerReplica } from '../../context/feature-state.ts';
+import type { ReplicaId } from '../../primitives/identifiers.ts';
 import { aboutServer } from '../../alerts/subject.ts';
 import type { Context } from '../../context/context.ts';
 import type { GroupRun } from '../../context/group-run.ts';
-import type { ReaderWatch } from '../../context/maintenance-run.ts';
 import { isReceiving } from '../../detection/suspicion.ts';
 import { commandFor } from '../../primitives/command-line.ts';
 import type { Instant } from '../../primitives/instant.ts';
@@ -27,11 +28,37 @@ const ALERT_AFTER_MS = 5_000;
 /** A replica that gets no link to one slave within this time is pointed to another. */
 const NEXT_SOURCE_AFTER_MS = 15_000;
 
-export function serveReaders(context: Context, group: BrokerGroup, run: GroupRun, now: Instant): void {
+/** The last order to one server to set the users of readers. */
+type Admission = {
+  /** The epoch, the process and its membership at that time. */
+  readonly key: string;
+  readonly readers: readonly Reader[];
+  dueMs: number;
+  refusal: string | null;
+};
+
+type ReaderWatch = {
+  readonly reader: Reader;
+  /** When nothing was last known to be wrong with it. */
+  wellMs: number;
+  /** Of an outside replica: its next look is due then, or as soon as the slaves that can feed it change. */
+  dueMs: number;
+  sourcesKey: string;
+  outcome: ControlOutcome | null;
+  /** The upstream to which it gets no link. */
+  stuck: { readonly address: string; readonly sinceMs: number } | null;
+};
+
+const admissionsOf = statePerReplica<Admission>();
+
+/** Keyed by the reader's ACL user. */
+const readerWatchesOf = featureState({ create: () => new Map<ReplicaId, ReaderWatch>() });
+
+export function driveReaders(context: Context, group: BrokerGroup, run: GroupRun, now: Instant): void {
   const { readers } = group;
   if (readers === undefined || !hasMaintenance(context, group)) return;
   for (const server of group.replicas) admitReaders(context, group, run, server, now);
-  const watches = run.maintenance.readers;
+  const watches = readerWatchesOf(run);
   for (const [user, { reader }] of watches) {
     if (readers.includes(reader)) continue;
     context.alerts.clear('readerCutOff', aboutServer(group.key, user));
@@ -78,7 +105,7 @@ function admitReaders(
   now: Instant,
 ): void {
   const { id } = server;
-  const { admissions } = run.maintenance;
+  const admissions = admissionsOf(run);
   const incarnation = context.freshReport(group, id, now)?.incarnation;
   if (incarnation === undefined) return;
   const isSource = isMember(group, { replica: id, incarnation });
@@ -185,7 +212,7 @@ function troubleOf(
     return `was cut off when the group was adopted. Give it an account: ${readerAddCommand(group, reader)}. ${removalText(group, reader)}`;
   if (reader.role !== 'exporter' && sources.length === 0)
     return 'receives nothing until a slave is in the sync set. At the master it would count as a copy of acknowledged writes';
-  for (const [id, { refusal }] of run.maintenance.admissions)
+  for (const [id, { refusal }] of admissionsOf(run))
     if (refusal !== null) return `may lack its user on ${id}: ${refusal}`;
   if (outcome?.kind === 'failed')
     return `${failureText(group, reader, outcome)}. ${removalText(group, reader)}`;

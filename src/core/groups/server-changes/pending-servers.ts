@@ -2,9 +2,10 @@
  * Works on servers that are no replicas: it prepares those that are being added, and gives removed ones back. Each task is
  * a list of idempotent actions, so a new leader begins it again. Nobody probes these servers, so the nodes take turns.
  */
+import { statePerReplica } from '../../context/feature-state.ts';
 import { aboutServer } from '../../alerts/subject.ts';
 import type { Context } from '../../context/context.ts';
-import type { GroupRun, PendingRun } from '../../context/group-run.ts';
+import type { GroupRun } from '../../context/group-run.ts';
 import { commandFor } from '../../primitives/command-line.ts';
 import type { NodeName } from '../../primitives/identifiers.ts';
 import { type Instant, pauseMs } from '../../primitives/instant.ts';
@@ -20,6 +21,19 @@ const RETRY_MS = { first: 50, longest: 10_000 } as const;
 const NOTE_AGAIN_MS = 1_000;
 /** The operator is told after this many failures, and not before every node had its turn. */
 const TRIES = 3;
+
+/** How far this leader is with the task of a pending server. */
+type PendingRun = {
+  readonly pending: PendingServer;
+  actionsDone: number;
+  failures: number;
+  dueMs: number;
+  outcome: ControlOutcome | null;
+  /** The last error that the server itself answered with. */
+  refusal: string | null;
+};
+
+const pendingRunsOf = statePerReplica<PendingRun>();
 
 type Scope = {
   readonly context: Context;
@@ -158,14 +172,14 @@ function proceed(scope: Scope): void {
   else giveBack(scope, action, wanted.isAway);
 }
 
-export function supervisePendingServers(context: Context, group: BrokerGroup, run: GroupRun, now: Instant): void {
-  for (const [id, task] of run.pendingServers) {
+export function drivePendingServers(context: Context, group: BrokerGroup, run: GroupRun, now: Instant): void {
+  for (const [id, task] of pendingRunsOf(run)) {
     if (pendingOf(group).includes(task.pending)) continue;
     setAlert({ context, group, task, now }, null);
-    run.pendingServers.delete(id);
+    pendingRunsOf(run).delete(id);
   }
   for (const pending of pendingOf(group)) {
-    const task = run.pendingServers.get(pending.server.id) ?? {
+    const task = pendingRunsOf(run).get(pending.server.id) ?? {
       pending,
       actionsDone: 0,
       failures: 0,
@@ -173,7 +187,7 @@ export function supervisePendingServers(context: Context, group: BrokerGroup, ru
       outcome: null,
       refusal: null,
     };
-    run.pendingServers.set(pending.server.id, task);
+    pendingRunsOf(run).set(pending.server.id, task);
     proceed({ context, group, task, now });
   }
 }

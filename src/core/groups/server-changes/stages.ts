@@ -1,7 +1,7 @@
 /** Brings replicas that join, leave or are drained to their next stage, and leadership out of an evacuated IDC. */
 import { aboutGroup } from '../../alerts/subject.ts';
 import type { Context } from '../../context/context.ts';
-import type { GroupRun } from '../../context/group-run.ts';
+import { type GroupRun, forgetReplica } from '../../context/group-run.ts';
 import { commandFor } from '../../primitives/command-line.ts';
 import type { NodeName, ReplicaId } from '../../primitives/identifiers.ts';
 import type { Instant } from '../../primitives/instant.ts';
@@ -20,7 +20,7 @@ function nextStage(context: Context, group: BrokerGroup, replica: Replica): keyo
 }
 
 /** True where a command was proposed. */
-export function advanceStages(context: Context, group: BrokerGroup, run: GroupRun, now: Instant): boolean {
+export function proposeNextStage(context: Context, group: BrokerGroup, run: GroupRun, now: Instant): boolean {
   for (const replica of group.replicas) {
     const stage = nextStage(context, group, replica);
     if (stage === null) continue;
@@ -47,7 +47,7 @@ function setAsideText(group: BrokerGroup, replica: Replica): string | null {
 }
 
 /** A drain that somebody forgot, or a removal that cannot go on, must not stay unseen. */
-export function showSetAside(context: Context, group: BrokerGroup, now: Instant): void {
+export function alertOnDrainedServers(context: Context, group: BrokerGroup, now: Instant): void {
   const lines = group.replicas.flatMap((replica) => setAsideText(group, replica) ?? []);
   context.alerts.set(
     'outOfService',
@@ -62,17 +62,7 @@ export function forgetRemoved(context: Context, group: BrokerGroup, id: ReplicaI
   if (findReplica(group, id) !== null) return;
   context.alerts.clearWhere(({ subject }) => subject.group === group.key && subject.server === id);
   const run = context.runs.get(group.key);
-  if (run === undefined) return;
-  // Every map of these is keyed by replica.
-  const { maintenance, comparison, users } = run;
-  const kept = [
-    ...Object.values(run),
-    ...Object.values(comparison),
-    maintenance.absences,
-    maintenance.admissions,
-    users.looks,
-  ];
-  for (const map of kept) if (map instanceof Map) map.delete(id);
+  if (run !== undefined) forgetReplica(run, id);
 }
 
 /** The node that should lead instead of one in an evacuated IDC; null where leadership stays. */

@@ -24,7 +24,7 @@ import { type Drill, type DrillMove, movableKey } from '../../state/site-moves/d
 import { checkDrillBegin, groupsOfDrill, setsOfDrill } from '../../state/site-moves/drills.ts';
 import type { BrokerGroup } from '../../state/state.ts';
 import { progressText } from '../move-readiness.ts';
-import { abortMove, type MoveTarget, openMove, planMove } from '../planned-move.ts';
+import { abortMove, type MoveTarget, openMove, planMove, abortedMoveOf } from '../planned-move.ts';
 import { beginErrorWatch, errorsSinceMove, isOnTrial } from '../program-errors.ts';
 import { requesterOf, DrillRows } from './drill-rows.ts';
 import { isLinkedTo, isSyncing, type ReturnWatch } from './return-watch.ts';
@@ -336,7 +336,7 @@ export class DrillDriver {
       this.#rows.noteFailure(
         drill,
         move,
-        run.abortedMove ?? 'the move ended before the group was fenced',
+        abortedMoveOf(run).why ?? 'the move ended before the group was fenced',
         now,
       );
   }
@@ -357,7 +357,7 @@ export class DrillDriver {
     }
     const progress = this.#rows.of(move);
     progress.begunAttempt = move.attempts;
-    run.abortedMove = null;
+    abortedMoveOf(run).why = null;
     run.move = openMove({ to: plan.value.to.id, by: requesterOf(drill), requester: null }, now);
     progress.planned = run.move;
   }

@@ -3,8 +3,9 @@
  * that choose elsewhere, and what that might have cost. Nothing follows from it but words.
  */
 
+import type { Noted } from '../detection/records.ts';
 import type { Context } from '../../context/context.ts';
-import type { GroupRun, Noted } from '../../context/group-run.ts';
+import type { GroupRun } from '../../context/group-run.ts';
 import { epoch } from '../../primitives/identifiers.ts';
 import type { Instant } from '../../primitives/instant.ts';
 import type { ServerRead } from '../../promotion/coverage.ts';

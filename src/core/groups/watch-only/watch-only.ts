@@ -4,6 +4,7 @@
  * by. Nothing is ever asked of its servers but what probes ask.
  */
 
+import { suspicionHistoryOf } from '../detection/records.ts';
 import type { Context } from '../../context/context.ts';
 import type { GroupRun } from '../../context/group-run.ts';
 import { must } from '../../primitives/assert.ts';
@@ -13,9 +14,9 @@ import type { ServerRead } from '../../promotion/coverage.ts';
 import { ruleFor } from '../../promotion/write-rule.ts';
 import { activeSyncSet, findReplica } from '../../state/queries.ts';
 import type { BrokerGroup, ReplicaIncarnation } from '../../state/state.ts';
-import { noteLineage } from '../active.ts';
+import { proposeLineage } from '../active.ts';
 import type { ServerConfirmations } from '../detection/confirmation.ts';
-import { noteFloor, reachableReads, suspectMaster } from '../detection/suspicion.ts';
+import { recordFloor, reachableReads, suspectMaster } from '../detection/suspicion.ts';
 
 /** A member that is away for shorter than this is still one: a link that flaps is not written down each time. */
 const MEMBER_KEPT_MS = 10_000;
@@ -36,7 +37,7 @@ export function superviseWatched(
     if (first !== null) observe(context, group, run, first, reads, now);
     return;
   }
-  noteFloor(context, group, run);
+  recordFloor(context, group, run);
   const inDoubt = suspectMaster(context, confirmations, group, run, now);
   if (context.awaitsProposal(run, now)) return;
   const successor = successorIn(group, run, reads);
@@ -44,7 +45,7 @@ export function superviseWatched(
     observe(context, group, run, successor, reads, now);
     return;
   }
-  if (inDoubt || noteLineage(context, group, run, now)) return;
+  if (inDoubt || proposeLineage(context, group, run, now)) return;
   const currentMaster = reads.find((read) => reigns(group, read));
   if (currentMaster !== undefined && hasChanged(context, group, run, currentMaster, reads, now))
     observe(context, group, run, currentMaster, reads, now);
@@ -81,7 +82,7 @@ function successorIn(group: BrokerGroup, run: GroupRun, reads: readonly ServerRe
     ),
   );
   if (next !== null || others.length > 0) return next;
-  const isJudged = run.note !== null && run.round === null;
+  const isJudged = suspicionHistoryOf(run).note !== null && run.round === null;
   return isJudged ? (masters.find(({ replica }) => replica === group.master) ?? null) : null;
 }
 

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import type { LinkReading } from '../../../../src/core/context/maintenance-run.ts';
+import type { LinkReading } from '../../../../src/core/groups/maintenance/absence-state.ts';
 import { diagnoseLink, diagnoseProbe } from '../../../../src/core/groups/maintenance/absence-causes.ts';
 import { NO_FINDINGS, withReading } from '../../../../src/core/groups/maintenance/link-repair.ts';
 import { must } from '../../../../src/core/primitives/assert.ts';

@@ -1,10 +1,8 @@
-/** What a leader remembers for the maintenance of one group (`core/groups/maintenance`). It is forgotten with the term. */
-
-import type { AlertName } from '../alerts/catalogue.ts';
-import type { Incarnation, ReplicaId } from '../primitives/identifiers.ts';
-import type { ControlOutcome } from '../promotion/control.ts';
-import type { LinkEnd } from '../promotion/maintenance.ts';
-import type { Reader } from '../state/state.ts';
+/** State that `absences.ts` and `link-repair.ts` share: the slaves that do not acknowledge, and their links. */
+import { statePerReplica } from '../../context/feature-state.ts';
+import type { LinkEnd } from '../../promotion/maintenance.ts';
+import type { AlertName } from '../../alerts/catalogue.ts';
+import type { Incarnation, ReplicaId } from '../../primitives/identifiers.ts';
 
 export type LinkReading = LinkEnd & { readonly atMs: number };
 
@@ -56,41 +54,4 @@ export type Absence = {
   alertDueMs: number;
 };
 
-/** The last order to one server to set the users of readers. */
-type Admission = {
-  /** The epoch, the process and its membership at that time. */
-  readonly key: string;
-  readonly readers: readonly Reader[];
-  dueMs: number;
-  refusal: string | null;
-};
-
-export type ReaderWatch = {
-  readonly reader: Reader;
-  /** When nothing was last known to be wrong with it. */
-  wellMs: number;
-  /** Of an outside replica: its next look is due then, or as soon as the slaves that can feed it change. */
-  dueMs: number;
-  sourcesKey: string;
-  outcome: ControlOutcome | null;
-  /** The upstream to which it gets no link. */
-  stuck: { readonly address: string; readonly sinceMs: number } | null;
-};
-
-/** What keeps some node from connecting to a server. */
-type ObstacleWatch = { readonly cause: string; readonly sinceMs: number; roomDueMs: number };
-
-export type MaintenanceRun = {
-  readonly obstacles: { dueMs: number; servers: Map<ReplicaId, ObstacleWatch> };
-  readonly admissions: Map<ReplicaId, Admission>;
-  /** By the reader's user. */
-  readonly readers: Map<ReplicaId, ReaderWatch>;
-  readonly absences: Map<ReplicaId, Absence>;
-};
-
-export const newMaintenanceRun = (): MaintenanceRun => ({
-  absences: new Map(),
-  admissions: new Map(),
-  obstacles: { dueMs: 0, servers: new Map() },
-  readers: new Map(),
-});
+export const absencesOf = statePerReplica<Absence>();

@@ -1,0 +1,100 @@
+/**
+ * The leader's features that work across groups. `Coordinator` calls each hook on all of them, in the order of the one
+ * list below. A new feature needs only an entry there.
+ */
+
+import type { Context } from '../context/context.ts';
+import { releaseReaders } from '../groups/maintenance/readers.ts';
+import { RedisReleases } from '../groups/redis-releases.ts';
+import { createReleases } from '../groups/releases.ts';
+import { RotationDriver } from '../groups/rotations/rotation-driver.ts';
+import { ReturnWatch } from '../groups/site-moves/return-watch.ts';
+import { DrillDriver } from '../groups/site-moves/site-moves.ts';
+import type { Instant } from '../primitives/instant.ts';
+import { BrokerSets } from '../rocketmq-sets/broker-sets.ts';
+import { SessionRegistry } from '../sessions/registry.ts';
+import type { AppliedCommand } from '../state/apply.ts';
+import type { BrokerGroup } from '../state/state.ts';
+import { ExpiringStops } from './expiring-stops.ts';
+
+/** Hooks are called on followers too. A feature checks `Context.leads` before it acts. */
+type LeaderFeature = {
+  /** Before the groups are supervised. `isCurrent`: this node's state is known to be up to date. */
+  tick?(now: Instant, isCurrent: boolean): void;
+  /** After the groups were supervised. */
+  endTick?(now: Instant): void;
+  /** The term or this node's role has changed. Everything that was under way is void. */
+  leadershipChanged?(): void;
+  /** A committed command was applied, or refused by its rule. */
+  applied?(applied: AppliedCommand, index: number, now: Instant): void;
+  /** Called before the evidence about the group's servers is dropped. */
+  groupRemoved?(group: BrokerGroup, now: Instant): void;
+  /** A snapshot has replaced the whole state. */
+  restored?(): void;
+  /** Consensus did not accept the commands that were last proposed. */
+  proposalsRefused?(): void;
+};
+
+/** The list, and by name those features that also handle requests or messages. */
+export type LeaderFeatures = {
+  readonly all: readonly LeaderFeature[];
+  readonly drills: DrillDriver;
+  readonly rotations: RotationDriver;
+  readonly brokerSets: BrokerSets;
+  readonly sessions: SessionRegistry;
+};
+
+export function createLeaderFeatures(context: Context): LeaderFeatures {
+  const sessions = new SessionRegistry(context);
+  const releases = createReleases(context);
+  const redisReleases = new RedisReleases(context);
+  const brokerSets = new BrokerSets(context);
+  const drills = new DrillDriver(context, new ReturnWatch(context), brokerSets.plannedElections);
+  const rotations = new RotationDriver(context, brokerSets.plannedElections, (wallMs, now) =>
+    sessions.gaps.areHeardUpTo(wallMs, now),
+  );
+  sessions.gaps.listen(rotations);
+  const expiringStops = new ExpiringStops(context);
+
+  const all: readonly LeaderFeature[] = [
+    { tick: releases.proceed, groupRemoved: releases.removed },
+    { groupRemoved: (group, now) => releaseReaders(context, group, now) },
+    {
+      tick: (now) => redisReleases.tick(now),
+      leadershipChanged: () => redisReleases.clear(),
+      applied: ({ command }, _index, now) => redisReleases.applied(command, now),
+    },
+    // Before drills: a rotation's pause then precedes the next move in the log, and the state refuses that move.
+    {
+      tick: (now) => rotations.tick(now),
+      leadershipChanged: () => rotations.clear(),
+      applied: ({ command, result }, _index, now) => rotations.applied(command, result, now),
+    },
+    {
+      tick: (now) => drills.tick(now),
+      leadershipChanged: () => drills.clear(),
+      applied: ({ command }, _index, now) => drills.applied(command, now),
+    },
+    {
+      tick: (now) => brokerSets.tick(now),
+      leadershipChanged: () => brokerSets.clear(),
+      applied: ({ command, result }, index, now) => brokerSets.applied(command, result, index, now),
+      proposalsRefused: () => brokerSets.proposalsRefused(),
+    },
+    {
+      tick(now, isCurrent) {
+        if (isCurrent) expiringStops.proceed(now);
+      },
+      leadershipChanged: () => expiringStops.clear(),
+    },
+    {
+      endTick: (now) => sessions.tick(now),
+      leadershipChanged: () => sessions.clear(),
+      applied({ command, result }, index) {
+        if (result.ok) sessions.applied(command, index);
+      },
+      restored: () => sessions.restored(),
+    },
+  ];
+  return { all, drills, rotations, brokerSets, sessions };
+}
