@@ -1,4 +1,4 @@
-/** The SDK's examples as whole programs: the code blocks of its pages, and every `@example`. */
+/** The SDK's examples as whole programs: the code blocks of the README and the manual, and every `@example`. */
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { repositoryRoot } from '../support/repository.ts';
@@ -26,4 +26,4 @@ const filesIn = (folder: string, ending: RegExp): string[] =>
     .map((file) => `${folder}/${file}`);
 
 export const examples = (): Example[] =>
-  ['README.md', ...filesIn('src/sdk', /\.(md|ts)$/), ...filesIn('deploy', /\.md$/)].flatMap(examplesIn);
+  ['README.md', ...filesIn('src/sdk', /\.ts$/), ...filesIn('docs', /\.md$/)].flatMap(examplesIn);
