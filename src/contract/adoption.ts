@@ -1,4 +1,4 @@
-/** Masters that real Sentinels watch, and their takeover as broker groups. */
+/** Endpoints that list the masters of real Sentinels, and take such a master over as a broker group. */
 import { z } from 'zod';
 import { LIMITS } from '../core/primitives/limits.ts';
 import { bare, type EndpointShape, ofCluster, write } from './endpoint-shapes.ts';
@@ -14,13 +14,13 @@ import {
 } from './scalars.ts';
 
 const sentinelMastersRequestSchema = z.strictObject({
-  /** One of the Sentinels. */
+  /** The address of one of the Sentinels. */
   sentinel: addressSchema,
 });
 
 const sentinelMastersAnswerSchema = z.object({
   masters: z.array(z.string()),
-  /** How many more it watches. */
+  /** The number of further masters that did not fit into `masters`. */
   leftOff: countSchema,
 });
 
@@ -32,21 +32,24 @@ const masterNameSchema = z
   })
   .meta({ description: masterExpected });
 
-/** The default holds only where neither the Sentinels nor a watched group have a value, so it is not filled in here. */
+/**
+ * Documents a field's default without applying it. The default counts only if neither the Sentinels nor a watch-only
+ * group supply a value.
+ */
 const ifGiven = <Schema extends z.ZodType>(field: z.ZodDefault<Schema>) =>
   field.unwrap().optional().meta({ default: field.def.defaultValue });
 
 const declared = groupDeclarationSchema.shape;
 
-/** What a declaration says, but for the servers, which the Sentinels know. */
+/** A group declaration without the servers, which are read from the Sentinels. */
 const adoptionRequestSchema = groupDeclarationSchema
   .omit({ name: true, kind: true, replicas: true, preferredMaster: true })
   .extend({
     /** One of the Sentinels that watch the master; the others are found through it. */
     sentinel: addressSchema,
-    /** Its name at the Sentinels. Clients go on asking for this name. */
+    /** The master's name at the Sentinels. Clients keep asking for this name. */
     master: masterNameSchema,
-    /** Of the group. By default that of the master, without the characters that a group's name cannot have. */
+    /** The name of the group. Default: the master's name, without the characters that a group name cannot have. */
     name: nameSchema.optional(),
     policy: ifGiven(declared.policy),
     onShortage: ifGiven(declared.onShortage),
@@ -54,7 +57,7 @@ const adoptionRequestSchema = groupDeclarationSchema
     detectionMs: ifGiven(declared.detectionMs),
     cooldownMs: ifGiven(declared.cooldownMs),
     owner: ifGiven(declared.owner),
-    /** The IDC of a server by `host:port`, or by its host; goes before the nodes' address ranges. */
+    /** The IDC of each server, keyed by `host:port` or by host. It overrides the nodes' address ranges. */
     sites: z
       .record(z.string().min(1).max(300), nameSchema)
       .refine((sites) => Object.keys(sites).length <= LIMITS.serversPlaced, {
@@ -66,14 +69,14 @@ const adoptionRequestSchema = groupDeclarationSchema
 
 const adoptionSchema = z.object({
   group: knownNameSchema,
-  /** What clients ask the Sentinel listener for. */
+  /** The name under which clients ask the Sentinel listener for this group. */
   masterName: z.string().optional(),
-  /** Each setting of the Sentinels, and what becomes of it. */
+  /** Each setting of the Sentinels, and what pollux turns it into. */
   settings: z
     .array(
       z.object({
         name: z.string(),
-        /** Several where the Sentinels disagree; none where they do not show it. */
+        /** Several values if the Sentinels disagree, and none if they do not report the setting. */
         values: z.array(z.object({ value: z.string(), sentinels: z.array(z.string()) })),
         becomes: z.string(),
       }),
@@ -88,7 +91,7 @@ const adoptionSchema = z.object({
       replica: knownNameSchema,
       address: z.string(),
       site: knownNameSchema,
-      /** Why it stands there: the request, an address range, or an earlier declaration. */
+      /** Where `site` comes from: the request, an address range, or an earlier declaration. */
       placedBy: z.enum(['site', 'addressRange', 'declared']),
     }),
   ),
@@ -96,9 +99,9 @@ const adoptionSchema = z.object({
     z.object({
       address: z.string(),
       id: z.string(),
-      /** What it is told; nothing where the group is only watched. */
+      /** The commands that pollux sends to this Sentinel; empty for a watch-only group. */
       told: z.array(z.string()),
-      /** What makes it watch the master again; passwords have to be set there by hand. */
+      /** The commands that make this Sentinel watch the master again. Passwords have to be set there by hand. */
       putBack: z.array(z.string()),
     }),
   ),
@@ -106,7 +109,7 @@ const adoptionSchema = z.object({
     z.object({
       code: z.string(),
       message: z.string(),
-      /** `takeover`: it can be watched all the same. */
+      /** `takeover`: the finding forbids managing the group, but it can still be added as watch-only. */
       forbids: z.enum(['nothing', 'takeover', 'everything']),
     }),
   ),
@@ -130,7 +133,7 @@ export type AdoptionPlanAnswer = Extract<z.infer<typeof adoptionAnswerSchema>, {
 
 /** The lines of the endpoint table for what real Sentinels watch. */
 export const adoptionEndpoints = {
-  /** Changes nothing, and makes the node call an address that the request names. */
+  /** Changes nothing, but needs a token because it makes the node connect to an address from the request. */
   sentinelMasters: {
     ...write,
     ...bare,
@@ -145,7 +148,7 @@ export const adoptionEndpoints = {
     ...ofCluster,
     path: '/v1/sentinels/adopt',
     summary:
-      'Take a master over from its Sentinels, which are told to stop watching it; with "plan": true only say what that would mean (answered 200)',
+      'Take a master over from its Sentinels, which then stop watching it; with "plan": true only return the plan (answered 200)',
     body: adoptionRequestSchema,
     answer: adoptionAnswerSchema,
     successStatus: 201,

@@ -1,4 +1,4 @@
-/** What the command line and the console read of an alert, whichever release has sent it. This file loads no schema. */
+/** Reads the fields of an alert from any release, for the command line and the console. This file loads no schema. */
 import { entryOf, type Severity } from '../core/alerts/catalogue.ts';
 import { nameOfReleased } from '../core/alerts/released.ts';
 import type { AlertAnswer } from './alerts.ts';

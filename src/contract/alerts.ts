@@ -1,4 +1,4 @@
-/** What needs an operator. The fields `id`, `name`, `severity` and `subject` are missing at nodes before 0.2.0. */
+/** Schemas of alerts. Nodes before 0.2.0 omit the fields `id`, `name`, `severity` and `subject`. */
 import { z } from 'zod';
 import { SEVERITIES } from '../core/alerts/catalogue.ts';
 import { ALERT_CODES } from '../core/alerts/released.ts';
@@ -18,7 +18,7 @@ const subjectSchema = z.object({
 });
 
 export const alertSchema = z.object({
-  /** Follows from name and subject: it is the same on every node, and each time that the alert is raised. */
+  /** Derived from name and subject, so it is the same on every node and each time that the alert is raised. */
   id: z.string().optional(),
   /** A name keeps its meaning; later releases add further ones. */
   name: z.string().optional(),
@@ -28,11 +28,11 @@ export const alertSchema = z.object({
   group: knownNameSchema,
   /** Only in an alert about a node. Its `cluster` is then `(tier)`, which is no valid name, and `group` repeats the node. */
   node: knownNameSchema.optional(),
-  /** One of eleven classes, which released clients know. */
+  /** One of eleven coarse classes. Released clients accept no other value. */
   code: z.enum(ALERT_CODES),
   /** Repeats the name, where that differs from the code. */
   cause: z.string().optional(),
-  /** What was seen, and the exact command that helps. */
+  /** What happened, and the command that helps. */
   message: z.string(),
   sinceWallMs: wallMsSchema,
 });
@@ -47,7 +47,10 @@ export const alertListAnswerSchema = z.object({
   stale: z.boolean(),
 });
 
-/** A server-sent event. Every node sends its own: a reader needs one node, and reads the list again after a break. */
+/**
+ * A server-sent event. Every node sends all alerts that it lists, so a reader needs only one node. After a
+ * disconnection it has to fetch the list again.
+ */
 export const alertEventSchema = z.object({
   type: z.enum(['alertRaised', 'alertCleared']),
   index: countSchema,

@@ -19,9 +19,9 @@ export const alignRequestSchema = z.strictObject({
     .default({}),
   /** Only this server is changed; null: all. */
   replica: nameSchema.nullable().default(null),
-  /** Accepts a memory limit below what the master holds. */
+  /** Allows a memory limit below the master's current memory use. */
   unsafe: z.boolean().default(false),
-  /** Look only: answer the plan and change nothing. */
+  /** Return the plan and change nothing. */
   plan: z.boolean().default(false),
 });
 
@@ -34,7 +34,7 @@ const alignmentPlanSchema = z.object({
         changes: z.array(z.string()).readonly(),
         /** Differences that aligning does not repair, each with its remedy. */
         left: z.array(z.string()).readonly(),
-        /** Why it could not be read. It gets the changed settings when it is back. */
+        /** Why the server could not be read. It gets the changed settings when it is reachable again. */
         error: z.string().nullable(),
       }),
     )

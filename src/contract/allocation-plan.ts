@@ -1,6 +1,6 @@
 /**
- * What the stock allocation strategies would give the consumers of a group of a RocketMQ topic, by the routes that each
- * of them gets here: queues that nobody would read, and queues that two would read. Nothing is stored.
+ * Predicts which queues of a RocketMQ topic each consumer gets from a stock allocation strategy, given the route that
+ * this tier sends it. The plan names queues with no reader or with two. Nothing is stored.
  */
 import { z } from 'zod';
 import { LIMITS } from '../core/primitives/limits.ts';
@@ -23,29 +23,29 @@ export const allocationPlanRequestSchema = z.strictObject({
   consumers: z
     .array(
       z.strictObject({
-        /** As RocketMQ knows it, such as 10.1.0.5@4711#1. */
+        /** RocketMQ's client id, such as 10.1.0.5@4711#1. */
         clientId: clientIdSchema,
-        /** Null: nobody knows where it stands. */
+        /** Null if the consumer's IDC is unknown. */
         idc: nameSchema.nullable().default(null),
-        /** It runs with `rocketmq.zone.mode=true`. */
+        /** The consumer runs with `rocketmq.zone.mode=true`. */
         zoneMode: z.boolean().default(false),
-        /** It uses pollux's Java library. Left out, its client id says so. */
+        /** The consumer uses pollux's Java library. Default: whether its client id has the library's mark. */
         usesLibrary: z.boolean().optional(),
       }),
     )
     .max(LIMITS.consumersPerAllocationPlan),
-  /** Its pauses apply to the consumers with the library. */
+  /** The pauses of this group are applied to the consumers that use the library. */
   consumerGroup: brokerNameSchema.optional(),
-  /** Of the consumers without the library. */
+  /** The strategy of the consumers without the library. */
   strategy: stockStrategySchema.default('AVG'),
-  /** The rule that is thought of; the one in force where it is left out. */
+  /** The nearness rule to assume. Default: the topic's current rule. */
   near: topicNearRuleSchema.optional(),
-  /** Of the MACHINE_ROOM_NEARBY strategies: the IDC that the resolver names; that of the master where it is left out. */
+  /** For MACHINE_ROOM_NEARBY: the IDC that the clients' resolver gives for each set. Default: its master's IDC. */
   rooms: z
     .array(z.strictObject({ set: brokerNameSchema, idc: nameSchema }))
     .max(LIMITS.groupsPerTopic)
     .default([]),
-  /** Of MACHINE_ROOM: the IDCs whose queues (`IDC@name`) are read; a consumer's own where it is left out. */
+  /** For MACHINE_ROOM: the IDCs whose queues (`IDC@name`) are read. Default: each consumer's own IDC. */
   consumerIdcs: z.array(nameSchema).max(LIMITS.groupsPerTopic).optional(),
 });
 
@@ -55,7 +55,7 @@ export const allocationPlanAnswerSchema = z.object({
   topic: z.string(),
   strategy: stockStrategySchema,
   near: topicNearRuleSchema,
-  /** True: every queue has exactly one owner, whichever broker each consumer asks for the others of its group. */
+  /** True if every queue has exactly one owner, whichever broker each consumer asks for the group's members. */
   sound: z.boolean(),
   stale: z.boolean(),
   /** Readable queues of the topic. */
@@ -66,17 +66,17 @@ export const allocationPlanAnswerSchema = z.object({
       idc: knownNameSchema.nullable(),
       zoneMode: z.boolean(),
       usesLibrary: z.boolean().optional(),
-      /** Broker sets of its route; empty where it gets none. */
+      /** The broker sets in this consumer's route; empty if it gets no route. */
       route: z.array(knownNameSchema),
       fellBack: z.boolean(),
-      /** Why its route is refused. */
+      /** Why the consumer gets no route; null if it gets one. */
       refusal: z.string().nullable(),
-      /** One for each set of consumers that it may be told of, by the broker that it happens to ask. */
+      /** One entry for each member list that the consumer may get. The list depends on the broker that it asks. */
       allocations: z.array(
         z.object({
-          /** Broker sets whose answer leads to it. */
+          /** The broker sets that return this member list. */
           asked: z.array(knownNameSchema),
-          /** Consumers that are registered there. */
+          /** The number of consumers in that list. */
           members: countSchema,
           queues: z.array(plannedQueueSchema),
         }),
@@ -85,7 +85,7 @@ export const allocationPlanAnswerSchema = z.object({
   ),
   /** Queues that nobody reads: always, or if the consumers happen to ask the wrong brokers. */
   orphans: z.array(plannedQueueSchema.extend({ always: z.boolean() })),
-  /** Queues that several read at once. */
+  /** Queues that several consumers read at once. */
   doubleOwned: z.array(plannedQueueSchema.extend({ always: z.boolean(), owners: z.array(z.string()) })),
 });
 

@@ -1,18 +1,20 @@
 /**
- * Allocation of a topic's queues by IDC. GET takes `members=m1@idc-a,m2@idc-b`; POST takes them in the body, with the
- * allocation before, from which the fewest queues are then moved. Consumers without a session repeat a POST with
- * `consumerGroup` and without `previous`. They become members of that group, and are answered their share of it.
+ * Allocation of a topic's queues by IDC. GET takes `members=m1@idc-a,m2@idc-b`. POST takes the members in the body,
+ * optionally with the previous allocation, so that as few queues as possible move.
+ *
+ * A consumer without a session polls with a POST that has `consumerGroup` and no `previous`. It thereby joins that
+ * group, and the answer holds its share of the queues.
  */
 import { z } from 'zod';
 import { LIMITS } from '../core/primitives/limits.ts';
 import { clusterQuerySchema, countSchema, knownNameSchema, nameSchema, revisionSchema } from './scalars.ts';
 
-/** A member that does not know its IDC takes part in what no IDC's own members read. */
+/** A member without an IDC gets only queues of IDCs that have no members. */
 export const memberSchema = z.strictObject({ member: nameSchema, idc: nameSchema.nullable().default(null) });
 
 const membersExpected = 'member@idc, separated by commas, such as m1@idc-a,m2@idc-b';
 
-/** The members of a query string, parsed; each name is then held to {@link memberSchema}. */
+/** Parses the members of a query string, and checks each against {@link memberSchema}. */
 const membersTextSchema = z
   .string({ error: membersExpected })
   .regex(/^[^@,]+(?:@[^@,]+)?(?:,[^@,]+(?:@[^@,]+)?)*$/, { error: membersExpected })
@@ -69,7 +71,7 @@ export const allocationAnswerSchema = z.object({
       queues: z.array(allocatedQueueSchema),
     }),
   ),
-  /** Queues that nobody got, because there is no member. */
+  /** Queues without an owner, because there is no member. */
   unowned: z.array(allocatedQueueSchema),
 });
 

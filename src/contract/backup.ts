@@ -11,7 +11,7 @@ export const backupEndpoints = {
     path: '/v1/backup',
     summary: 'The replicated state at one log index, as a file that ends with its checksum',
     parameters: none,
-    /** With `allowStale` a node without a majority answers too, and marks the file. */
+    /** With `allowStale`, a node without a majority answers too, and marks the file as stale. */
     query: z.strictObject({ allowStale: z.enum(['true', 'false']).default('false') }),
     answer: z.unknown(),
     answerKind: 'file',
@@ -20,13 +20,13 @@ export const backupEndpoints = {
     ...write,
     ...bare,
     path: '/v1/restore',
-    summary: 'Commit steps that `pollux tier restore` has planned; their form belongs to the release',
+    summary: 'Commit the steps that `pollux tier restore` has planned; their format may change between releases',
     body: z.strictObject({
-      /** Of the tier for which the plan was made. */
+      /** The id of the tier for which the plan was made. */
       tierId: z.string().max(LIMITS.opaqueCharacters),
       steps: z.array(z.unknown()).min(1).max(LIMITS.restoreStepsAtOnce),
     }),
-    /** One for each step; null where it is committed. */
+    /** One entry for each step; null if the step was committed. */
     answer: z.object({ refusals: z.array(errorAnswerSchema.shape.error.nullable()) }),
   },
 } as const satisfies Record<string, EndpointShape>;

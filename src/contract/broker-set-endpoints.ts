@@ -41,7 +41,7 @@ export const brokerSetEndpoints = {
     ...ofBrokerSet,
     method: 'PATCH',
     path: '/v1/broker-sets/:brokerSet',
-    summary: 'Change the policy of a broker set, what becomes of a shortage, or its detection time',
+    summary: 'Change the policy, shortage rule, detection time or unclean election of a broker set',
     body: brokerSetChangeSchema,
     answer: committedSchema,
   },
@@ -73,18 +73,18 @@ export const brokerSetEndpoints = {
     ...read,
     ...bare,
     path: '/v1/topic-nears',
-    summary: 'Which broker sets the routes of RocketMQ topics list, where a rule says so',
+    summary: 'The nearness rules of RocketMQ topics',
     answer: topicNearListAnswerSchema,
   },
   topicNearSet: {
     ...write,
     ...bare,
     path: '/v1/topic-nears',
-    summary: 'Set or take away the rule of a RocketMQ topic, or that of all topics without one',
+    summary: 'Set or remove the nearness rule of a RocketMQ topic, or the default rule',
     body: topicNearRequestSchema,
     answer: committedSchema,
   },
-  /** Computes and stores nothing, so it needs no token although it is a POST. */
+  /** Stores nothing, so it needs no token although it is a POST. */
   allocationPlan: {
     ...bare,
     method: 'POST',
@@ -92,7 +92,7 @@ export const brokerSetEndpoints = {
     needsToken: false,
     path: '/v1/allocation-plans',
     summary:
-      'What a stock strategy gives each consumer of a RocketMQ topic by the routes they get here: orphaned and doubly owned queues',
+      'Predict the queues of each consumer of a RocketMQ topic, and find queues with no reader or two',
     body: allocationPlanRequestSchema,
     answer: allocationPlanAnswerSchema,
     successStatus: 200,

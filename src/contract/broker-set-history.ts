@@ -1,4 +1,4 @@
-/** Elections of RocketMQ broker sets that are kept, and masters lost without a successor, with what was behind each. */
+/** History records of RocketMQ broker sets: elections, and masters lost without a successor, with their evidence. */
 import { z } from 'zod';
 import { LIMITS } from '../core/primitives/limits.ts';
 import { recordEvidenceSchema, recordStepSchema } from './history.ts';
@@ -34,16 +34,16 @@ export const brokerSetRecordSchema = z.object({
     z.object({
       id: countSchema,
       site: knownNameSchema.nullable(),
-      /** Null where it could not be asked. */
+      /** Null if the broker could not be probed. */
       epoch: countSchema.nullable(),
       maxOffset: decimalSchema.nullable(),
       chosen: z.boolean(),
       detail: z.string(),
     }),
   ),
-  /** Null where nobody can say. */
+  /** Null if the loss is unknown. */
   predictedLossBytes: decimalSchema.nullable(),
-  /** Role changes that were acknowledged, and suspicions of this epoch that moved nothing, are steps too. */
+  /** Also lists acknowledged role changes, and suspicions in this epoch that led to no election. */
   steps: z.array(recordStepSchema),
   wallMs: wallMsSchema,
 });

@@ -1,6 +1,6 @@
 /**
- * RocketMQ broker sets: what the tier keeps of them as a Controller and as a NameServer, how they are judged, and what
- * their clients are protected from. A brokerName is unique over all clusters, so it names a set alone.
+ * RocketMQ broker sets: their state in the tier as Controller and as NameServer, the evidence about their brokers,
+ * and which clients are protected from loss. A brokerName is unique over all clusters, so it identifies a set.
  */
 import { z } from 'zod';
 import { alertSchema } from './alerts.ts';
@@ -41,7 +41,7 @@ export const electRequestSchema = z.strictObject({
 
 export const electAnswerSchema = z.object({
   kind: z.literal('elected'),
-  /** False: it was the master already. */
+  /** False if the broker was the master already. */
   changed: z.boolean(),
   master: countSchema,
   masterEpoch: countSchema,
@@ -50,17 +50,17 @@ export const electAnswerSchema = z.object({
 /** What the tier keeps as the set's Controller. */
 const controlledSchema = z.object({
   masterEpoch: countSchema,
-  /** Ids in ascending order: every one of them holds all that was acknowledged. */
+  /** Broker ids in ascending order. Each of these brokers holds every acknowledged message. */
   syncStateSet: z.array(countSchema),
   syncStateSetEpoch: countSchema,
   policy: brokerSetPolicySchema,
   onShortage: onShortageSchema,
-  /** It has brokers outside the master's IDC, its policy wants one of them in the sync state set, and none is. */
+  /** The policy wants a member outside the master's IDC, and the set has brokers there, but none is in sync. */
   degraded: z.boolean(),
-  /** Ids or epochs came from brokers, not from us: its next master is chosen by what all of them hold. */
+  /** Ids or epochs were adopted from the brokers, so the next election compares the logs of all brokers. */
   unproven: z.boolean(),
   detectionMs: millisecondsSchema,
-  /** While no member of the sync state set is heard, any broker may be elected. Left out where that is off. */
+  /** Any broker may be elected while no member of the sync state set is alive. Omitted if that is off. */
   uncleanElection: z.boolean().optional(),
   automaticStopped: z.boolean(),
 });
@@ -68,7 +68,7 @@ const controlledSchema = z.object({
 export const brokerSetSummarySchema = z.object({
   cluster: knownNameSchema,
   name: knownNameSchema,
-  /** Id 0 where the set is registered only; IDC null where neither a zone nor its address says. */
+  /** The id is 0 for a set that only registers. `site` is null if neither zone nor address range gives an IDC. */
   master: z.object({ id: countSchema, site: knownNameSchema.nullable(), address: z.string() }).nullable(),
   brokers: countSchema,
   /** Null: its brokers only register with the NameServer, and nothing fails over. */
@@ -76,26 +76,26 @@ export const brokerSetSummarySchema = z.object({
 });
 
 const brokerSchema = z.object({
-  /** Null: it is registered, and not by a controller's id. */
+  /** Null for a broker that has registered, but has no id from the Controller. */
   id: countSchema.nullable(),
-  /** Empty while nobody said. */
+  /** Empty until the broker has reported its address. */
   address: z.string(),
   haAddress: z.string().nullable(),
   site: knownNameSchema.nullable(),
   role: z.enum(['master', 'inSync', 'outside', 'registered']),
-  /** What it said to the NameServer; null where it is not registered. */
+  /** The broker's registration with the NameServer; null if it is not registered. */
   registration: z
     .object({
-      /** 0: as the master. Null: another broker has its id by now. */
+      /** 0 for the master. Null if another broker has taken its id since. */
       brokerId: countSchema.nullable(),
       zone: z.string().nullable(),
       version: countSchema,
       timeoutMs: millisecondsSchema,
-      /** All of its topics are taken in. */
+      /** All topics of the registration have been committed. */
       complete: z.boolean(),
     })
     .nullable(),
-  /** What it said of itself in the newest heartbeat that the answering node heard; null where there was none. */
+  /** The broker's last heartbeat at the answering node; null if there was none. */
   heartbeat: z
     .object({
       epoch: countSchema,
@@ -104,23 +104,23 @@ const brokerSchema = z.object({
       ageMs: millisecondsSchema,
     })
     .nullable(),
-  /** Left out where no node has had a heartbeat of it. A period is null until it is measured. */
+  /** Omitted if no node has received a heartbeat of the broker. A period is null until it is measured. */
   periods: z
     .object({
       heartbeatMs: millisecondsSchema.nullable(),
-      /** Between two of its questions for its role. */
+      /** The interval at which the broker asks the Controller for its role. */
       rolePollMs: millisecondsSchema.nullable(),
-      /** The silence after which it is suspected as the master: three heartbeats at least. */
+      /** The silence after which this broker would be suspected as master: at least three heartbeats. */
       detectionMs: millisecondsSchema,
     })
     .optional(),
-  /** When each node heard it last. */
+  /** When each node last heard from the broker. */
   heard: z.array(z.object({ node: knownNameSchema, ageMs: millisecondsSchema, closed: z.boolean() })),
 });
 
 export const brokerSetDetailSchema = brokerSetSummarySchema.omit({ brokers: true }).extend({
   brokers: z.array(brokerSchema),
-  /** `wiped` and `added` are an operator's marks. Null: it is not registered. */
+  /** `wiped` and `added` come from `mqadmin wipeWritePerm` and `addWritePerm`. Null if the set is not registered. */
   writePermission: z.enum(['asRegistered', 'wiped', 'added']).nullable(),
   topics: countSchema,
   /** Newest first. */
@@ -141,7 +141,7 @@ export const topicNearRuleSchema = z.enum(TOPIC_NEAR_RULES);
 export const topicNearRequestSchema = z.strictObject({
   /** `*`: every topic without a rule of its own. */
   topic: rocketmqTopicSchema,
-  /** Null takes the rule away. */
+  /** Null removes the rule. */
   near: topicNearRuleSchema.nullable(),
 });
 

@@ -27,7 +27,7 @@ const retryShape = {
   /** The delay doubles with each attempt. */
   firstRetryMs: delayMsSchema,
   longestRetryMs: delayMsSchema,
-  /** After the last attempt, an ordered queue goes on trying, or puts the message aside. */
+  /** After the last attempt, an ordered queue keeps retrying (`wait`) or makes a dead letter (`putAside`). */
   whenOrdered: z.enum(['wait', 'putAside']),
 };
 
@@ -37,7 +37,7 @@ const topicsSchema = z.array(brokerNameSchema).max(LIMITS.topicsPerConsumerGroup
 const maxInFlightSchema = z.int().min(1).max(LIMITS.handlersPerMember);
 
 const declarationSchema = z.strictObject({
-  /** `%` and `|` only on RocketMQ, and a dot only on Streams. */
+  /** `%` and `|` are allowed only on RocketMQ, and a dot only on Streams. */
   name: brokerNameSchema,
   owner: noteSchema.default(''),
   labels: labelsSchema.default({}),
@@ -46,7 +46,7 @@ const declarationSchema = z.strictObject({
   maxInFlight: maxInFlightSchema.optional(),
 });
 
-/** What is left out stays. Null brings the default back. `topics` replaces the whole list. */
+/** Omitted fields stay unchanged, and null restores the default. `topics` replaces the whole list. */
 const changeSchema = z.strictObject({
   owner: noteSchema.optional(),
   labels: labelsChangeSchema.optional(),
@@ -99,7 +99,7 @@ const answerSchema = z.object({
   topics: z.array(knownNameSchema).optional(),
   /** With the defaults filled in. */
   retry: z.object(retryShape).optional(),
-  /** Null: each member decides. */
+  /** Null if the group sets no limit, so that each member's own limit applies. */
   maxInFlight: countSchema.nullish(),
   /** Only in a RocketMQ cluster: the sets whose masters get the group and its pause. */
   brokerSets: z.array(knownNameSchema).optional(),
@@ -118,15 +118,15 @@ const queueRepositionSchema = z.object({
   group: knownNameSchema.meta({ description: 'the broker group or broker set' }),
   queue: countSchema,
   messages: countSchema.meta({
-    description: 'delivered again or skipped, as counted just before the change',
+    description: 'messages that are delivered again or skipped, counted just before the change',
   }),
   isLowerBound: z.boolean().meta({ description: 'there were too many messages to count in time' }),
   isStartRemoved: z.boolean().meta({
-    description: 'of a rewind: retention has removed messages, and none from before the time is left',
+    description: 'for a rewind: retention has removed messages, and none from before the time is left',
   }),
   oldestWallMs: wallMsSchema
     .nullable()
-    .meta({ description: 'of the oldest stored message; on RocketMQ only with `isStartRemoved`' }),
+    .meta({ description: 'time of the oldest stored message; on RocketMQ only with `isStartRemoved`' }),
 });
 
 const repositioning = {
@@ -138,7 +138,7 @@ const repositioning = {
       z.strictObject({ wallMs: z.int().min(0).max(LATEST_DATE_MS) }),
       z.strictObject({ agoMs: millisecondsSchema.int() }),
     ]),
-    /** Without it: all topics that the group reads. */
+    /** Default: all topics that the group reads. */
     topics: z.array(rocketmqTopicSchema).min(1).max(LIMITS.topicsPerConsumerGroup).optional(),
     plan: z.boolean().default(false),
   }),
@@ -180,14 +180,14 @@ export const consumerGroupEndpoints = {
   consumerGroupRemove: {
     ...remove,
     ...ofConsumerGroup,
-    summary: 'Remove the declaration of a consumer group; its place in the Streams stays',
+    summary: 'Remove the declaration of a consumer group; its position in the Streams stays',
     answer: committedSchema,
   },
   consumerGroupPause: {
     ...write,
     ...ofConsumerGroup,
     path: '/v1/consumer-groups/:consumerGroup/pause',
-    summary: 'Take the queues away from all members, from those of an IDC, or from one',
+    summary: 'Pause all members, those of an IDC, or one member; they release their queues',
     body: z.strictObject({ scope: scopeSchema, reason: noteSchema.default('') }),
     answer: committedSchema,
   },
@@ -207,7 +207,7 @@ export const consumerGroupEndpoints = {
   consumerGroupSkip: {
     ...repositioning,
     path: '/v1/consumer-groups/:consumerGroup/skip',
-    summary: 'Leave out the messages before a time; no queue moves back',
+    summary: 'Skip the messages before a time; no queue moves back',
   },
   consumerGroupPolicySet: {
     ...write,

@@ -1,6 +1,6 @@
 /**
- * The report of a rotation, an evacuation or a return: its steps and its groups, with what was predicted beside what happened.
- * It grows while the drill runs. A figure that nobody knows is null.
+ * The report of a rotation, an evacuation or a return. It shows predictions beside outcomes for each step and group,
+ * and grows while the drill runs. An unknown figure is null.
  */
 import { z } from 'zod';
 import { drillMoveStateSchema, placeSchema } from './drills.ts';
@@ -12,9 +12,9 @@ export const movedKindSchema = z.enum(['redis', 'http', 'rocketmq']);
 const stepSchema = z.object({
   kind: stepKindSchema,
   idc: knownNameSchema,
-  /** `incomplete`: a master was not moved. `skipped`: the rotation turned back before the step began. */
+  /** `incomplete`: a master was not moved. `skipped`: the rotation was aborted before the step began. */
   state: z.enum(['waiting', 'running', 'completed', 'incomplete', 'aborted', 'skipped']),
-  /** `GET /v1/drills/:id` follows its groups. Null for a hold, and before the step begins. */
+  /** The id for `GET /v1/drills/:id`. Null for a hold, and before the step begins. */
   drillId: z.string().nullable(),
   predictedMs: millisecondsSchema.nullable(),
   startedWallMs: wallMsSchema.nullable(),
@@ -22,14 +22,14 @@ const stepSchema = z.object({
   /** From its start to its end, without `pausedMs`. Null until it has ended. */
   tookMs: millisecondsSchema.nullable(),
   pausedMs: millisecondsSchema,
-  /** Masters that it has to move, and has moved. Before it begins, `groups` is the plan's number. */
+  /** The number of masters that the step has to move, and has moved. Before it begins, `groups` is from the plan. */
   groups: countSchema,
   moved: countSchema,
 });
 
 /**
- * `producers`: measured by producers of the SDK in that IDC. `tier`: the longest time for which a move kept the group from
- * acknowledging, as the tier saw it; a client's way to the new master comes on top.
+ * Who measured a gap. `producers`: SDK producers in that IDC. `tier`: the tier itself, as the longest time for which
+ * a move kept the group from acknowledging. That excludes the time that clients need to find the new master.
  */
 const gapSourceSchema = z.enum(['producers', 'tier']);
 
@@ -39,12 +39,12 @@ const groupMoveSchema = z.object({
   state: drillMoveStateSchema,
   from: knownNameSchema,
   to: knownNameSchema.nullable(),
-  /** For how long the group acknowledged nothing, as the tier saw it. */
+  /** How long the group acknowledged no write, as measured by the tier. */
   heldMs: millisecondsSchema.nullable(),
   /** In `/v1/history`, or for a broker set in `/v1/broker-set-history`. */
   recordId: z.string().nullable(),
   detail: z.string(),
-  /** When its last try began; null if none did. */
+  /** When the last attempt at this move began; null if there was none. */
   startedWallMs: wallMsSchema.nullable(),
   endedWallMs: wallMsSchema,
 });
@@ -53,7 +53,7 @@ const reportGroupSchema = z.object({
   cluster: knownNameSchema,
   group: knownNameSchema,
   kind: movedKindSchema,
-  /** Its master at the beginning, and at the end; while the drill runs, now. */
+  /** The group's master at the start and at the end of the drill. While the drill runs, `ended` is the current one. */
   began: placeSchema,
   ended: placeSchema.nullable(),
   predictedGapMs: millisecondsSchema.nullable(),
@@ -65,11 +65,11 @@ const reportGroupSchema = z.object({
       source: gapSourceSchema.nullable(),
     }),
   ),
-  /** Acknowledged bytes that were lost at most, over every change of its master during the drill. */
+  /** An upper bound of the acknowledged bytes that were lost, over all changes of master during the drill. */
   lostBytes: decimalSchema.nullable(),
-  /** What `lostBytes` rests on, or what was lost and where it is recorded. */
+  /** The evidence for `lostBytes`, or what was lost and where it is recorded. */
   lossDetail: z.string(),
-  /** Those that have ended. */
+  /** The group's finished moves. */
   moves: z.array(groupMoveSchema),
 });
 
@@ -91,16 +91,16 @@ export const rotationTermsSchema = z.object({
 
 const pauseSchema = z.object({
   /**
-   * `stall`: a group acknowledges nothing. `lag`: a slave is far behind. `failure`: a group fails over, or lacks a server.
-   * `programErrors`: programs of a moved group get errors. `stopped`: automatic action is stopped.
+   * `stall`: a group acknowledges no writes. `lag`: a slave is far behind. `failure`: a group fails over, or lacks a
+   * server. `programErrors`: clients of a moved group get errors. `stopped`: automation is paused.
    */
   cause: z.enum(['operator', 'stall', 'lag', 'failure', 'programErrors', 'stopped']),
-  /** What was seen, or the operator's reason. */
+  /** What the guard observed, or the operator's reason. */
   detail: z.string(),
   by: z.string(),
   step: countSchema,
   sinceWallMs: wallMsSchema,
-  /** Both null while it lasts. */
+  /** This and `endedBy` are null while the pause lasts. */
   endedWallMs: wallMsSchema.nullable(),
   endedBy: z.string().nullable(),
 });
@@ -109,31 +109,34 @@ export const reportSummarySchema = z.object({
   id: z.string(),
   kind: z.enum(['rotation', 'evacuation', 'return']),
   by: z.string(),
-  /** The schedule that began it. */
+  /** The schedule that started the rotation. */
   schedule: z.string().nullable(),
-  /** `goingBack`: it was aborted or has turned back, and masters return. The last three are ends. */
+  /**
+   * `goingBack`: the drill was aborted by an operator or a guard, and masters return. The last three states are
+   * final.
+   */
   state: z.enum(['running', 'paused', 'goingBack', 'completed', 'incomplete', 'aborted']),
-  /** One or two sentences: what it does or waits for and how it goes on, or how it ended. */
+  /** One or two sentences on what the drill is doing or waiting for, or on how it ended. */
   headline: z.string(),
   startedWallMs: wallMsSchema,
   endedWallMs: wallMsSchema.nullable(),
-  /** No move begins from then on. Null without a schedule. */
+  /** No move begins after this time. Null without a schedule. */
   windowClosesWallMs: wallMsSchema.nullable(),
-  /** Index of the step under way; null once it has ended. */
+  /** Index of the current step; null once the drill has ended. */
   step: countSchema.nullable(),
   steps: z.array(stepSchema),
-  /** The pause that lasts. */
+  /** The current pause, if any. */
   pause: pauseSchema.nullable(),
-  /** Who or what made it turn back, and why. */
+  /** Who or what aborted the drill, and why. */
   abort: z.object({ by: z.string(), reason: z.string(), wallMs: wallMsSchema }).nullable(),
-  /** Over all groups, those left off included. */
+  /** Totals over all groups, including those that the report omits. */
   totals: z.object({
     groups: countSchema,
-    /** Groups whose master is not the server that it was at the beginning. */
+    /** The number of groups whose master is another server than at the start. */
     away: countSchema,
     predictedMs: millisecondsSchema.nullable(),
     tookMs: millisecondsSchema.nullable(),
-    /** Of groups, and of RocketMQ broker sets. */
+    /** The longest gap of any broker group. The next field is the same for RocketMQ broker sets. */
     longestGapMs: millisecondsSchema.nullable(),
     longestBrokerSetGapMs: millisecondsSchema.nullable(),
     /** Null if it is unknown for any group. */
@@ -147,9 +150,9 @@ export const drillReportSchema = reportSummarySchema.extend({
   /** The IDCs of the tier, in the order of each group's `gaps`. */
   idcs: z.array(knownNameSchema),
   pauses: z.array(pauseSchema),
-  /** Trouble first, then by the longest gap. */
+  /** Groups with a problem first, then by longest gap. */
   groups: z.array(reportGroupSchema),
-  /** Only the newest report keeps all its groups. */
+  /** The number of omitted groups. Only the newest report keeps all its groups. */
   leftOff: countSchema,
 });
 

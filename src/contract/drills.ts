@@ -14,24 +14,24 @@ import {
 } from './scalars.ts';
 
 const drillRequestSchema = z.strictObject({
-  /** `evacuation`: masters leave the IDC; `return`: it is opened again, and masters that belong there come back. */
+  /** `evacuation`: masters leave the IDC. `return`: the IDC is opened again, and its masters move back. */
   kind: z.enum(['evacuation', 'return']),
   idc: nameSchema,
-  /** Only these groups or broker sets of the cluster; left out: all that it concerns, of every cluster. */
+  /** Move only these groups or broker sets of the cluster. Default: all affected ones, in every cluster. */
   groups: z.array(nameSchema).max(LIMITS.groupsPerNamedDrill).optional(),
-  /** Groups that are in their move at once. */
+  /** The maximum number of groups that move concurrently. */
   parallel: z.int().min(1).max(LIMITS.drillMovesAtOnce).default(1),
-  /** No further group is begun while this many servers are in a full resync. */
+  /** The maximum number of concurrent full resyncs. Further groups wait. */
   resyncs: z.int().min(1).max(LIMITS.drillResyncsAtOnce).default(1),
-  /** Return: for how long a group's servers in the IDC have to have been well. */
+  /** For a return: how long a group's servers in the IDC must have been healthy before its master moves back. */
   healthyMs: z.int().min(0).max(LIMITS.returnAfterMs).default(10_000),
-  /** Look only: answer what would happen and change nothing. */
+  /** Return the plan and change nothing. */
   plan: z.boolean().default(false),
 });
 
 const drillAbortRequestSchema = z.strictObject({ idc: nameSchema });
 
-/** It is committed and goes on by itself; `GET /v1/drills/:id` follows it. */
+/** The drill is committed and runs in the background. `GET /v1/drills/:id` shows its progress. */
 const drillStartedSchema = z.object({ kind: z.literal('drillStarted'), drillId: z.string() });
 
 /** A broker of a RocketMQ set is named by its id, such as "2". */
@@ -59,21 +59,21 @@ const drillPlanRowSchema = z.object({
       why: z.string(),
       /** What the policy can promise with the old master as a slave. */
       after: policyOutlookSchema,
-      /** The same with every server of the old master's IDC switched off; null where it stays in that IDC. */
+      /** The same with all servers of the old master's IDC switched off; null if the master stays in that IDC. */
       withoutOldIdc: policyOutlookSchema.nullable(),
     })
     .nullable(),
   problem: z.object({ code: refusalCodeSchema, message: z.string() }).nullable(),
-  /** What a return would wait for before it begins this group: health, a stop, a cool-down. */
+  /** What a return would wait for before it moves this group: healthy servers, paused automation or a cool-down. */
   waitsFor: z.string().nullable(),
-  /** Of a broker set: the topics whose sends can fail during its move, because their producers have no other set. */
+  /** For a broker set: the topics whose sends can fail during its move, because they have no other writable set. */
   interruptedTopics: z.object({ named: z.array(z.string()), count: countSchema }).optional(),
 });
 
 const drillPlanSchema = z.object({
   kind: z.literal('drillPlan'),
   rows: z.array(drillPlanRowSchema),
-  /** Groups beyond those shown. */
+  /** The number of groups that did not fit into `rows`. */
   leftOff: countSchema,
 });
 
@@ -93,9 +93,9 @@ export const drillSummarySchema = z.object({
   startedWallMs: wallMsSchema,
   endedWallMs: wallMsSchema.nullable(),
   abortedBy: z.string().nullable(),
-  /** Of its groups, by state. */
+  /** The number of the drill's groups in each state. */
   counts: z.record(drillMoveStateSchema, countSchema),
-  /** The rotation of which it is a step. */
+  /** The rotation of which this drill is a step. */
   rotationId: z.string().optional(),
 });
 
@@ -106,18 +106,18 @@ const drillMoveSchema = z.object({
   state: drillMoveStateSchema,
   from: knownNameSchema,
   to: knownNameSchema.nullable(),
-  /** Tries so far, the one under way included. */
+  /** Attempts so far, including the current one. */
   attempts: countSchema,
-  /** Epoch of the epoch that the last try was to end. */
+  /** The group's epoch before the last attempt. */
   epoch: epochSchema,
   detail: z.string(),
   changedWallMs: wallMsSchema,
 });
 
 const drillDetailSchema = drillSummarySchema.extend({
-  /** Empty where a newer drill has taken its place. */
+  /** Empty unless this is the newest drill. */
   moves: z.array(drillMoveSchema),
-  /** The first of its groups that did not end as asked. */
+  /** The first few groups whose move did not end as requested. */
   troubles: z.array(z.object({ cluster: knownNameSchema, group: knownNameSchema, detail: z.string() })),
 });
 
@@ -126,14 +126,17 @@ const drillListAnswerSchema = z.object({ drills: z.array(drillSummarySchema) });
 
 export const idcSchema = z.object({
   name: knownNameSchema,
-  /** Something still needs a `draining` IDC, and nothing a `drained` one. Both get a master only where nothing else can be proven. */
+  /**
+   * `draining`: the IDC is still in use. `drained`: it is safe to shut down. In both states it gets a master only if
+   * no server elsewhere is proven to hold all acknowledged writes.
+   */
   state: z.enum(['active', 'draining', 'drained']),
   masters: countSchema,
-  /** Once its evacuation is completed: what would notice if it were switched off. */
+  /** Present once the evacuation has completed: what still depends on the IDC. */
   neededBy: z.array(z.object({ message: z.string(), needsOperator: z.boolean() })).optional(),
 });
 
-/** A group is meant within the cluster of the query. */
+/** `group` names a group in the cluster of the query. */
 const ruleScopeSchema = z.discriminatedUnion('kind', [
   z.strictObject({ kind: z.literal('all') }),
   z.strictObject({ kind: z.literal('group'), group: nameSchema }),
@@ -142,7 +145,7 @@ const ruleScopeSchema = z.discriminatedUnion('kind', [
 const returnRuleRequestSchema = z.strictObject({
   scope: ruleScopeSchema,
   preferredIdc: nameSchema,
-  /** Masters come back by themselves once that IDC was well for so long; null: only when an operator says so. */
+  /** Masters return automatically once that IDC has been healthy for this long. Null: only on an operator's command. */
   returnAfterMs: z.int().min(LIMITS.returnAfterAtLeastMs).max(LIMITS.returnAfterMs).nullable().default(null),
 });
 
@@ -192,7 +195,7 @@ export const drillEndpoints = {
     ...ofCluster,
     path: '/v1/drills',
     summary:
-      'Evacuate an IDC, or return into it, group by group; with "plan": true only say what would happen (answered 200)',
+      'Evacuate an IDC, or return into it, group by group; with "plan": true only return the plan (answered 200)',
     body: drillRequestSchema,
     answer: drillAnswerSchema,
     successStatus: 202,
@@ -212,7 +215,7 @@ export const drillEndpoints = {
     ...write,
     ...bare,
     path: '/v1/drills/abort',
-    summary: 'Begin no further group; moves that are not promoted yet are taken back, those done stay',
+    summary: 'Abort a drill; moves without a promotion yet are rolled back, and finished moves stay',
     body: drillAbortRequestSchema,
     answer: committedSchema,
   },
@@ -220,7 +223,7 @@ export const drillEndpoints = {
     ...read,
     ...bare,
     path: '/v1/return-rules',
-    summary: 'Where masters are to stand when all is well, and whether they come back by themselves',
+    summary: 'The preferred IDCs of masters, and whether masters return there automatically',
     answer: returnRuleListAnswerSchema,
   },
   returnRuleSet: {
@@ -235,7 +238,7 @@ export const drillEndpoints = {
     ...write,
     ...ofCluster,
     path: '/v1/return-rules/remove',
-    summary: 'Take the preferred IDC of the tier or of a group away',
+    summary: 'Remove the preferred IDC of the tier or of a group',
     body: returnRuleRemovalSchema,
     answer: committedSchema,
   },

@@ -1,4 +1,4 @@
-/** What a line of the table of endpoints says, and the parts that many lines share. */
+/** The type of an entry in the endpoint table, and the parts that many entries share. */
 import { z } from 'zod';
 import { clusterQuerySchema } from './scalars.ts';
 
@@ -7,9 +7,9 @@ export type EndpointShape = {
   /** Parameters are written `:name`. */
   readonly path: string;
   readonly summary: string;
-  /** True for what must not be asked for again while nobody knows whether it was done. */
+  /** True if the request changes something, so a client must not repeat it while its outcome is unknown. */
   readonly changes: boolean;
-  /** `Authorization: Bearer <operator token>`: for what changes something, and for what shows the data of applications. */
+  /** Requires `Authorization: Bearer <operator token>`. Set for changes, and for reads of sensitive data. */
   readonly needsToken: boolean;
   readonly parameters: z.ZodType;
   readonly query: z.ZodType;

@@ -1,7 +1,6 @@
 /**
- * Every endpoint of the HTTP interface as one table. The listener serves exactly it, the clients are typed by it, and
- * `/openapi.json` is made from it; an endpoint that is not here does not exist. Every query, parameter and body
- * schema is strict: a field that it does not name is refused.
+ * The table of all HTTP endpoints. The listener serves exactly these, the clients take their types from it, and
+ * `/openapi.json` is generated from it. Every query, parameter and body schema is strict: it refuses unknown fields.
  */
 
 import { z } from 'zod';
@@ -69,23 +68,23 @@ import {
 import { upgradeEndpoints } from './upgrade.ts';
 import { whatIfEndpoints } from './what-if.ts';
 
-/** Moves of a group's master that an operator asks for. */
+/** An operator's request for a forced failover. */
 const failoverRequestSchema = z.strictObject({
-  /** Replica that is to be the master; left out: the most synchronised one, if what was read tells which that is. */
+  /** The server to promote. Default: the most up-to-date one, if the probes can determine it. */
   to: nameSchema.optional(),
-  /** Accept the loss of acknowledged writes that cannot be proven to be held. */
+  /** Promote even without proof that the server holds all acknowledged writes. */
   unsafe: z.boolean().default(false),
-  /** Why; kept in the history. */
+  /** The operator's reason, which is kept in the history. */
   reason: noteSchema.default(''),
 });
 
 const switchoverRequestSchema = z.strictObject({
   to: nameSchema.optional(),
-  /** Look only: answer what would happen and change nothing. */
+  /** Return the plan and change nothing. */
   plan: z.boolean().default(false),
 });
 
-/** The move is committed and goes on by itself; `GET /v1/history/:id` follows it. */
+/** The move is committed and runs in the background. `GET /v1/history/:id` shows its progress. */
 const moveStartedSchema = z.object({
   kind: z.literal('moveStarted'),
   recordId: z.string(),
@@ -98,7 +97,7 @@ const movePlanSchema = z.object({
   to: knownNameSchema,
   lagBytes: decimalSchema,
   steps: z.array(z.string()),
-  /** Only while this move is under way, before its fence. */
+  /** Present only while this move is already running and has not fenced the master yet. */
   waitsFor: z.string().optional(),
 });
 
@@ -106,14 +105,14 @@ const switchoverAnswerSchema = z.discriminatedUnion('kind', [moveStartedSchema, 
 
 export type MovePlan = z.infer<typeof movePlanSchema>;
 
-/** Small replicated configuration: text by name. */
+/** An entry of the small replicated key-value store. */
 const keyValueSchema = z.strictObject({
   key: nameSchema,
   value: z.string().max(LIMITS.keyValueCharacters),
 });
 
 const keyValueQuerySchema = z.strictObject({
-  /** Only keys that begin so. */
+  /** List only keys with this prefix. */
   prefix: nameSchema.optional(),
   limit: countText(1, LIMITS.keyValues).default(1_000),
 });
@@ -154,7 +153,7 @@ const tierEndpoints = {
     ...read,
     ...bare,
     path: '/v1/alerts',
-    summary: 'The alerts that are up, the most severe first',
+    summary: 'The active alerts, the most severe first',
     answer: alertListAnswerSchema,
   },
   alertEvents: {
@@ -213,14 +212,14 @@ const tierEndpoints = {
     summary: 'One record of the history',
     answer: historyRecordSchema,
   },
-  /** It shows what applications wrote. */
+  /** Needs a token, because it shows what applications wrote. */
   tailGet: {
     ...read,
     needsToken: true,
     parameters: groupParameters,
     query: tailQuerySchema,
     path: '/v1/groups/:group/tail',
-    summary: 'What an old master wrote beyond the cut, as far as it was kept and this node has it',
+    summary: 'The saved unreplicated writes of an old master, if this node has their file',
     answer: tailAnswerSchema,
   },
   keyValueList: {
@@ -271,7 +270,7 @@ const groupEndpoints = {
     ...ofCluster,
     path: '/v1/groups',
     summary:
-      'Declare a broker group; with "plan": true only say what that would change and survive (answered 200)',
+      'Declare a broker group; with "plan": true only return its changes and the failures it survives (answered 200)',
     body: groupDeclarationSchema,
     answer: groupAddAnswerSchema,
     successStatus: 201,
@@ -280,7 +279,7 @@ const groupEndpoints = {
     ...read,
     ...ofGroup,
     path: '/v1/groups/:group',
-    summary: 'A broker group with the evidence of every observer',
+    summary: 'A broker group, with the probe results of every node',
     answer: groupDetailSchema,
   },
   groupChange: {
@@ -296,7 +295,7 @@ const groupEndpoints = {
     ...remove,
     ...ofGroup,
     path: '/v1/groups/:group',
-    summary: 'Give a broker group back; refused while topics use it',
+    summary: 'Stop managing a broker group and restore its servers; refused while topics use it',
     answer: committedSchema,
   },
   groupTake: {
@@ -320,7 +319,7 @@ const groupEndpoints = {
     ...write,
     ...ofGroup,
     path: '/v1/groups/:group/acknowledge',
-    summary: 'End the cool-down after an automatic failover: an operator has looked at it',
+    summary: 'Acknowledge an automatic failover, which ends its cool-down',
     body: acknowledgeRequestSchema,
     answer: committedSchema,
   },
@@ -356,7 +355,7 @@ const groupEndpoints = {
     ...ofCluster,
     path: '/v1/brokers/heartbeat',
     summary:
-      'A broker that registers itself reports and gets its orders; held open while there is nothing new',
+      'Heartbeat of a self-registering broker; the answer gives its role, and is held until that changes',
     body: heartbeatRequestSchema,
     answer: heartbeatAnswerSchema,
   },
@@ -419,14 +418,14 @@ const topicEndpoints = {
     summary: 'Which member reads which queues, by IDC',
     answer: allocationAnswerSchema,
   },
-  /** Consumers without a session call this, and applications have no token. */
+  /** Needs no token, because consumers without a session call it and applications have none. */
   allocate: {
     ...ofTopic,
     method: 'POST',
     changes: false,
     needsToken: false,
     path: '/v1/allocation/:topic',
-    summary: 'The same for many members, moving the fewest queues from the previous allocation',
+    summary: 'Allocate queues to the members in the body, moving as few as possible from the previous allocation',
     body: allocationRequestSchema,
     answer: allocationAnswerSchema,
     successStatus: 200,
@@ -463,7 +462,7 @@ export const ENDPOINTS = {
 export type EndpointName = keyof typeof ENDPOINTS;
 export type Endpoint = EndpointShape;
 
-/** What a client may send, and what it gets. */
+/** The request and answer types of an endpoint, by its name. */
 export type ParametersOf<Name extends EndpointName> = z.output<(typeof ENDPOINTS)[Name]['parameters']>;
 export type QueryInputOf<Name extends EndpointName> = z.input<(typeof ENDPOINTS)[Name]['query']>;
 export type BodyInputOf<Name extends EndpointName> =

@@ -1,6 +1,6 @@
 /**
- * Server-sent events: the event's name is its `type`, its id the log index, its data one of these as JSON. A reader
- * that was cut off reads the resources again and subscribes anew; events are hints, not a log.
+ * Server-sent events. An event's name is its `type`, its id is the log index, and its data is one of these as JSON.
+ * Events are not replayed: after a disconnection, a reader fetches the resources again and subscribes anew.
  */
 import { z } from 'zod';
 import { countSchema, epochSchema, knownNameSchema } from './scalars.ts';
@@ -22,7 +22,7 @@ export const tierEventSchema = z.discriminatedUnion('type', [
     leader: knownNameSchema.nullable(),
     term: countSchema,
   }),
-  /** Only the leader sends it. `/v1/alerts/events` says more, at every node. */
+  /** Only the leader sends this event. `/v1/alerts/events` has more detail, and works at every node. */
   z.object({ type: z.literal('alert'), ...groupFields, message: z.string() }),
 ]);
 

@@ -1,4 +1,4 @@
-/** What a node saw of a replica, and what a server says of itself. */
+/** Schemas of a server's report about itself, and of a node's probe results. */
 import { z } from 'zod';
 import { LIMITS } from '../core/primitives/limits.ts';
 import {
@@ -14,7 +14,7 @@ import {
 const foreignIdSchema = z.string().min(1).max(LIMITS.opaqueCharacters);
 
 const follows = {
-  /** `host:port` that the slave follows, as it knows it. */
+  /** The `host:port` of the slave's upstream, as the slave reports it. */
   address: z.string().min(1).max(300),
   linkUp: z.boolean(),
   syncing: z.boolean(),
@@ -22,10 +22,10 @@ const follows = {
 };
 
 const report = {
-  /** Id of this life of the process; another one after every restart. */
+  /** The process's run id, which changes with every restart. */
   incarnation: foreignIdSchema,
   role: z.enum(['master', 'slave']),
-  /** It reads its data set in: not alive for its old role. */
+  /** The server is loading its data set, so it cannot serve its former role. */
   loading: z.boolean().default(false),
   lineage: foreignIdSchema,
   secondLineage: foreignIdSchema.nullable().default(null),
@@ -35,17 +35,17 @@ const report = {
   epoch: epochSchema.nullable().default(null),
 };
 
-/** What a server says of itself; offsets of different lineages do not compare. */
+/** A server's report about itself. Offsets of different lineages (replication ids) cannot be compared. */
 export const serverReportSchema = z.strictObject({
   ...report,
   follows: z.strictObject(follows).nullable().default(null),
 });
 
-/** The same in an answer, which may gain fields. */
+/** The response form of the report, which allows unknown fields. */
 export const reportedSchema = z.object({
   ...report,
   follows: z.object(follows).nullable(),
-  /** What a Redis server without a master holds; `lastSave` is null where it has not saved since its start. */
+  /** The data of a Redis server that follows no master. `lastSave` is null if it has not saved since its start. */
   holds: z
     .object({ keys: z.number(), lastSave: z.string().nullable(), backlogBytes: z.number().optional() })
     .optional(),
@@ -59,13 +59,13 @@ export const probeOutcomeSchema = z.discriminatedUnion('kind', [
   z.object({
     kind: z.literal('silent'),
     waitedMs: millisecondsSchema,
-    /** Why the node could not ask the server, such as a name or a certificate. */
+    /** Why the node could not even connect, such as a DNS or certificate error. */
     obstacle: z.object({ cause: z.string(), detail: z.string() }).optional(),
   }),
 ]);
 
 export const evidenceSchema = z.object({
-  /** The node that saw it. */
+  /** The observer: the node that probed the server. */
   vantage: knownNameSchema,
   standing: z.enum(['alive', 'suspect', 'unknown']),
   ageMs: millisecondsSchema,

@@ -6,22 +6,22 @@ import { clusterQuerySchema, committedSchema, countSchema, knownNameSchema, name
 const serverSchema = z.object({
   replica: knownNameSchema,
   site: knownNameSchema,
-  /** In words: the last master, in the last sync set or not, or retained. */
+  /** In words: whether the server was the last master, was in the last sync set, or is retained. */
   membership: z.string(),
-  /** Null where it gives no report. */
+  /** Null if the server did not answer. */
   holds: z
     .object({
-      /** It is another process than the one that was committed. */
+      /** The server's run id differs from the committed one. */
       restarted: z.boolean(),
       offset: z.string(),
       keys: countSchema.nullable(),
       /** Null without an append-only file. */
       appendOnlyBytes: countSchema.nullable(),
-      /** Null where it has not saved since its start, or does not say. */
+      /** Null if the server has not saved since its start, or does not report it. */
       lastSave: z.string().nullable(),
     })
     .nullable(),
-  /** What the group would lack with this server as its master. */
+  /** What the group would lose with this server as its master. */
   cost: z.string(),
 });
 
@@ -31,7 +31,7 @@ const failoverPlanSchema = z.object({
   chosen: knownNameSchema.nullable(),
   /** What may be lost, or why nobody is chosen. */
   detail: z.string(),
-  /** Servers that would follow nobody until they are released. */
+  /** Servers that would stay detached, with their data, until `pollux server resync`. */
   retained: z.array(knownNameSchema),
   /** Too few slaves would be left to acknowledge a write. */
   blocked: z.boolean(),

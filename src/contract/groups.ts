@@ -1,4 +1,4 @@
-/** Broker groups: declaration, plan, and the page that an operator reads in an incident. */
+/** Broker groups: their declaration, the plan for adding one, and the details that `group show` prints. */
 import { z } from 'zod';
 import { GROUP_DEFAULTS, LIMITS } from '../core/primitives/limits.ts';
 import { alertSchema } from './alerts.ts';
@@ -27,18 +27,18 @@ export const replicaDeclarationSchema = z.strictObject({
   id: nameSchema.optional(),
   site: nameSchema,
   endpoints: z.strictObject({
-    /** Where clients and pollux reach it. */
+    /** The address at which clients and pollux reach the server. */
     client: addressSchema,
-    /** Where its slaves reach it; `client` where it is left out. */
+    /** The address at which its slaves reach it. Default: `client`. */
     replication: addressSchema.optional(),
-    /** What clients are told instead of `client`. */
+    /** The address that clients are given instead of `client`. */
     announced: addressSchema.nullable().default(null),
   }),
   /** Breaks ties between equally synchronised candidates; lower is preferred. */
   priority: z.int().min(0).max(1_000).default(100),
 });
 
-/** What the owner of a group decides about it: declared with the group, changed while it runs, and shown. */
+/** The settings of a group. The declaration, the change request and the answer share them. */
 const settingsShape = {
   policy: writePolicySchema,
   onShortage: onShortageSchema,
@@ -47,11 +47,11 @@ const settingsShape = {
     .min(0)
     .max(LIMITS.timeFenceSeconds)
     .meta({ description: 'seconds without its slaves after which a master stops; 0: it does not' }),
-  /** Silence that raises suspicion. */
+  /** How long a master may be silent before it is suspected. */
   detectionMs: detectionMsSchema,
-  /** How long a master may be busy: its host accepts connections, and the server does not answer. */
+  /** The busy timeout: how long a master may leave commands unanswered while its host accepts connections. */
   patienceMs: z.int().min(LIMITS.shortestDetectionMs).max(LIMITS.longestBusyTimeoutMs).optional(),
-  /** How long the group is left alone after an automatic failover, unless that is acknowledged; 0: not at all. */
+  /** How long after an automatic failover no further one starts, unless an operator acknowledges it. 0 turns it off. */
   cooldownMs: z.int().min(0).max(LIMITS.longestCooldownMs),
   /** Where the servers' users are declared. Without it pollux writes files that are valid either way. */
   usersIn: z.enum(USERS_IN).optional(),
@@ -60,10 +60,10 @@ const settingsShape = {
 export const groupDeclarationSchema = z.strictObject({
   name: nameSchema,
   kind: brokerKindSchema.default('redis'),
-  /** Judge the group and write down what would have been done, beside whoever controls it now; touch nothing. */
+  /** Only monitor the group and record what pollux would have done. No server is changed. */
   watchOnly: z.boolean().default(false),
   replicas: z.array(replicaDeclarationSchema).min(1).max(LIMITS.replicasPerGroup),
-  /** First master; null: the replica that is a master now, or holds the data. */
+  /** The first master. Null: the server that is a master now, or that holds the data. */
   preferredMaster: nameSchema.nullable().default(null),
   policy: settingsShape.policy.default(GROUP_DEFAULTS.policy),
   onShortage: settingsShape.onShortage.default(GROUP_DEFAULTS.onShortage),
@@ -76,7 +76,7 @@ export const groupDeclarationSchema = z.strictObject({
   labels: labelsSchema.default({}),
   /** Give the other servers the first master's settings, in memory and in their files. */
   alignSettings: z.boolean().optional(),
-  /** Look only: answer the plan and change nothing. */
+  /** Return the plan and change nothing. */
   plan: z.boolean().default(false),
 });
 
@@ -112,13 +112,13 @@ export const groupPlanSchema = z.object({
       replica: knownNameSchema,
       site: knownNameSchema,
       address: addressSchema,
-      /** Null when it did not answer; `error` says why. */
+      /** Null if the server did not answer; `error` says why. */
       inspection: inspectionSchema.nullable(),
       error: z.string().nullable(),
     }),
   ),
   problems: z.array(planFindingSchema),
-  /** What an operator should know, and what refuses nothing. */
+  /** Findings that an operator should know, but that do not prevent adding the group. */
   warnings: z.array(planFindingSchema).optional(),
   survives: z.array(survivalRowSchema),
   waitCount: countSchema,
@@ -139,11 +139,11 @@ export const groupChangeSchema = z
   });
 
 export const takeRequestSchema = z.strictObject({
-  /** First master; null: the one that is seen to epoch. */
+  /** The first master. Null: the server that is observed to be the master now. */
   preferredMaster: nameSchema.nullable().default(null),
   /** Give the other servers the first master's settings, in memory and in their files. */
   alignSettings: z.boolean().optional(),
-  /** Look only: answer the plan and change nothing. */
+  /** Return the plan and change nothing. */
   plan: z.boolean().default(false),
 });
 
@@ -185,14 +185,14 @@ export const groupSummarySchema = z.object({
   cluster: knownNameSchema,
   name: knownNameSchema,
   kind: brokerKindSchema,
-  /** Somebody else controls it; pollux judges it and touches nothing. */
+  /** pollux only monitors the group. Something else, such as Sentinel, manages it. */
   watchOnly: z.boolean(),
   policy: settingsShape.policy,
   onShortage: settingsShape.onShortage,
   timeFenceSeconds: settingsShape.timeFenceSeconds,
-  /** Epoch that is active, or was last; 0 before the first. */
+  /** The current epoch, or the last one during a failover; 0 before the first. */
   epoch: epochSchema,
-  /** Null before the first epoch; while the phase is not active it is the master of the epoch that ends. */
+  /** Null before the first epoch. During a failover, this is still the old master. */
   master: z.object({ replica: knownNameSchema, site: knownNameSchema, address: addressSchema }).nullable(),
   phase: groupPhaseSchema,
   replicas: countSchema,
@@ -212,13 +212,13 @@ export const groupReplicaSchema = z.object({
     announced: addressSchema.nullable(),
   }),
   priority: z.int(),
-  /** The process that pollux has fenced and taken in; null before that. */
+  /** The run id of the process that pollux has fenced and admitted; null before that. */
   incarnation: z.string().nullable(),
-  /** The server's own `replica-priority`, of a slave whose value is not the default. */
+  /** The server's own `replica-priority`. Present only for a slave whose value is not the default. */
   replicaPriority: z.int().optional(),
-  /** It has `replica-announced no`. */
+  /** The server has `replica-announced no`. */
   hidden: z.boolean().optional(),
-  /** `group align` has not reached its file yet. */
+  /** `group align` has not written the server's configuration file yet. */
   alignmentPending: z.boolean().optional(),
   role: z.enum(['master', 'syncSetMember', 'outside']),
   caughtUp: z.boolean(),
@@ -231,26 +231,27 @@ const serverChangeSchema = z.object({
   /** Today: preparing, joining, draining, drained, leaving, releasing or away. */
   stage: z.string(),
   message: z.string(),
-  /** It does not go on by itself; the message says what helps. */
+  /** The change cannot continue without an operator; `message` says what to do. */
   needsOperator: z.boolean(),
 });
 export type ServerChange = z.infer<typeof serverChangeSchema>;
 
 export const groupDetailSchema = groupSummarySchema.extend({
   ...settingsShape,
-  /** These two were released as numbers, and an answer keeps its type. */
+  /** These two fields were released as plain numbers, not integers, and an answer must keep its type. */
   detectionMs: millisecondsSchema,
   cooldownMs: millisecondsSchema,
   replicas: z.array(groupReplicaSchema),
   /** Servers that are being added, drained or removed; left out if there is none. */
   serverChanges: z.array(serverChangeSchema).optional(),
   capabilities: z.object({ canRevoke: z.boolean(), syncSetAuthor: z.enum(['pollux', 'master']) }),
-  /** Rules in force, oldest first. */
+  /** The sync sets that may still acknowledge writes, oldest first. */
   syncSets: z.array(syncSetSchema),
-  /** The count that is right for every possible master of the group: for clients that wait by themselves. */
+  /** A `WAIT` count that satisfies the policy under every possible master, for clients that send `WAIT` themselves. */
   waitCountAnyMaster: countSchema.nullable(),
-  /** Highest offset known to be held by an acknowledging set. */
+  /** The highest offset that is known to be acknowledged. */
   floor: decimalSchema,
+  /** The group's epochs, each with its master and the offset at which it began. */
   reigns: z.array(
     z.object({
       epoch: epochSchema,
@@ -260,26 +261,26 @@ export const groupDetailSchema = groupSummarySchema.extend({
       cut: decimalSchema,
     }),
   ),
-  /** Promotions aborted since the newest epoch. Each candidate may have been made a master all the same. */
+  /** Promotions that were aborted since the newest epoch began. Each candidate may have become a master anyway. */
   givenUp: z.array(
     z.object({
       epoch: epochSchema,
       candidate: knownNameSchema,
       incarnation: z.string(),
       cut: decimalSchema,
-      /** The lineage that it began; null as long as nobody who had it was read. */
+      /** The replication id that the candidate began as master; null until a server with that id has been probed. */
       lineage: z.string().nullable(),
     }),
   ),
   /** Which clients are protected, and by what, a line each. */
   protection: z.array(z.object({ client: z.string(), protection: z.string() })),
-  /** The automatic failover after which the group is left alone, and until when; null where it is not. */
+  /** The automatic failover that started the current cool-down, and its end; null without a cool-down. */
   cooldown: z
     .object({ recordId: z.string(), sinceWallMs: wallMsSchema, untilWallMs: wallMsSchema })
     .nullable(),
   owner: z.string(),
   labels: z.record(z.string(), z.string()),
-  /** The master's name at the Sentinels that it came from, and what makes each of them watch it again. */
+  /** For an adopted group: its name at the Sentinels, and the commands that make each of them watch it again. */
   fromSentinels: z
     .object({
       name: z.string(),

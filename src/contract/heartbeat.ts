@@ -1,8 +1,9 @@
 /**
- * Heartbeat of a broker that registers itself, which it sends to every node. The answer is held open until there are
- * orders newer than `ordersSeen` or `holdMs` is over, at most a third of the group's detection time. An answer whose
- * `orders` equals `ordersSeen` says: carry on as you are. A broker that has just started acts as fenced until told
- * otherwise, and ignores orders of an epoch lower than its own.
+ * The heartbeat that a self-registering broker sends to every node. The answer carries its orders: the role to take.
+ *
+ * The answer is held until there are orders newer than `ordersSeen`, or for `holdMs`, but at most for a third of the
+ * group's detection time. If `orders` equals `ordersSeen`, the broker keeps its role. A broker starts fenced, and
+ * ignores orders whose epoch is below its own.
  */
 import { z } from 'zod';
 import { LIMITS } from '../core/primitives/limits.ts';
@@ -19,7 +20,7 @@ export const heartbeatRequestSchema = z.strictObject({
 });
 
 export const heartbeatAnswerSchema = z.object({
-  /** Opaque; sent back as `ordersSeen` once the broker acts accordingly. */
+  /** An opaque id. The broker sends it back as `ordersSeen` once it has taken the role. */
   orders: z.string(),
   /** `fenced`: acknowledge nothing and follow nobody. */
   role: z.enum(['master', 'slave', 'fenced']),

@@ -1,4 +1,4 @@
-/** Kept records: moves of a group's master, and suspicions that moved nothing, with what was behind each. */
+/** History records: changes of a group's master, and suspicions that led to none, each with its evidence. */
 import { z } from 'zod';
 import { LIMITS } from '../core/primitives/limits.ts';
 import {
@@ -13,8 +13,7 @@ import {
 import { shownScopeSchema } from './stops.ts';
 import { keptTailSchema } from './tails.ts';
 
-/** What records of groups and of broker sets have in common: what each node said, and what was done when. */
-/** What one node said of the suspected one. */
+/** One node's probe result for the suspected master. Records of groups and of broker sets share this schema. */
 export const recordEvidenceSchema = z.object({
   node: knownNameSchema,
   site: knownNameSchema,
@@ -49,9 +48,11 @@ export const historyRecordSchema = z.object({
   to: knownNameSchema.nullable(),
   by: z.string(),
   /**
-   * Of a move: running, completed, superseded by another one, or reinstated (the old master goes on). Of a suspicion
-   * that moved nothing: refuted, held by what slaves receive, undecided, or dead but unprovable, stopped by an operator,
-   * in its cool-down, or only watched (wouldHave); carriedOut where a move followed, in a record of its own.
+   * For a move: `running`, `completed`, `superseded` by another move, or `reinstated` (the old master stays).
+   *
+   * For a suspicion: `refuted`, `held` (slaves still receive from the master), `undecided`, or `carriedOut` (a move
+   * followed, in a record of its own). If the master was dead but not replaced: `unprovable`, `automaticStopped`,
+   * `coolingDown`, or `wouldHave` for a watch-only group.
    */
   outcome: z.enum([
     'running',
@@ -67,9 +68,12 @@ export const historyRecordSchema = z.object({
     'wouldHave',
     'carriedOut',
   ]),
-  /** Acknowledged bytes; null where nobody can say. Measured: at most, by the old master's tail when it came back. */
+  /**
+   * Lost acknowledged bytes; null if unknown. `measuredBytes` is an upper bound, from the unreplicated writes found
+   * on the old master when it returned.
+   */
   loss: z.object({ predictedBytes: decimalSchema.nullable(), measuredBytes: decimalSchema.nullable() }),
-  /** What was kept of the old master's stream beyond the cut; null where nothing was. */
+  /** The saved unreplicated writes of the old master; null if none were saved. */
   tail: keptTailSchema.nullable(),
   evidence: z.array(recordEvidenceSchema),
   steps: z.array(recordStepSchema),
@@ -77,7 +81,7 @@ export const historyRecordSchema = z.object({
     z.object({
       replica: knownNameSchema,
       site: knownNameSchema,
-      /** Null where it was not read. */
+      /** Null if the server's offset was not read. */
       offset: decimalSchema.nullable(),
       epoch: epochSchema,
       chosen: z.boolean(),
@@ -91,13 +95,13 @@ export const historyListAnswerSchema = z.object({ records: z.array(historyRecord
 
 export type HistoryRecordAnswer = z.infer<typeof historyRecordSchema>;
 
-/** What operators changed: stops of automatic action and settings of groups, newest first. */
+/** The query for operators' changes, such as pauses of automation and settings of groups. */
 export const changesQuerySchema = z.strictObject({ limit: countText(1, LIMITS.historyChanges).default(20) });
 
 export const changeListAnswerSchema = z.object({
   changes: z.array(
     z.object({
-      /** What it applies to. */
+      /** What the change applies to. */
       scope: shownScopeSchema,
       change: z.enum([
         'automaticStopped',
@@ -107,7 +111,10 @@ export const changeListAnswerSchema = z.object({
         'acknowledged',
         'returnRuleSet',
       ]),
-      /** Released clients refuse any other `change`. So a newer one is `groupSet` there, and has its name here. */
+      /**
+       * Released clients refuse unknown values of `change`. A newer kind is therefore `groupSet` there, and named
+       * here.
+       */
       kind: z.string().optional(),
       by: z.string(),
       detail: z.string(),

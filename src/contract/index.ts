@@ -1,6 +1,6 @@
 /**
- * `pollux/contract`: the HTTP interface as schemas and types. What this file exports is public, and stays. A schema is
- * found by its endpoint, such as `ENDPOINTS.status.answer`.
+ * `pollux/contract`: the HTTP interface as schemas and types. Everything exported here is public and must stay
+ * compatible. A schema is found by its endpoint, such as `ENDPOINTS.status.answer`.
  */
 export { REFUSAL_MEANINGS, type RefusalCode } from '../core/primitives/refusal.ts';
 export type { AdoptionAnswer, AdoptionPlanAnswer, AdoptionRequest } from './adoption.ts';

@@ -14,16 +14,16 @@ import {
 
 const userPasswordsSchema = z.object({
   user: knownNameSchema,
-  /** How many are valid; null if the user accepts every password. */
+  /** The number of valid passwords; null if the user accepts any password. */
   passwords: countSchema.nullable(),
-  /** The former passwords end about then; null if no change is under way. */
+  /** Roughly when the former passwords expire; null if no change is in progress. */
   formerEndWallMs: wallMsSchema.nullable(),
   servers: z.array(
     z.object({
       replica: knownNameSchema,
-      /** `outside`: it is not in the sync set, or the group is between two masters. */
+      /** `outside`: the server is not in the sync set, or the group is failing over. */
       role: z.enum(['master', 'slave', 'outside']),
-      /** Whether it was given the last change of these passwords. */
+      /** Whether the server has the last change of these passwords in memory. `inFile` says the same of its file. */
       inMemory: z.boolean(),
       inFile: z.boolean(),
     }),
@@ -40,7 +40,7 @@ export const passwordEndpoints = {
     ...ofGroup,
     needsToken: true,
     path: '/v1/groups/:group/passwords',
-    summary: "The users of a group's servers, and how far the last change of each password is",
+    summary: "The users of a group's servers, and the progress of each user's last password change",
     answer: z.object({ users: z.array(userPasswordsSchema) }),
   },
   passwordChange: {
@@ -50,7 +50,7 @@ export const passwordEndpoints = {
     summary: 'Give a user a new password on all servers; its former ones end after keepOldMs',
     body: z.strictObject({
       user: userSchema,
-      // The endpoint judges it, because the refusal of a schema repeats the value.
+      // The handler validates the password, because a schema's error message would repeat it.
       password: z
         .string()
         .meta({ description: `1 to ${LIMITS.passwordBytes} bytes, without control characters` }),

@@ -1,6 +1,6 @@
 /**
- * Live figures for pages: one stream of bounded size, and a list of all groups in pages. Each node answers from what it
- * knows itself, with or without a leader. What it does not know is null, never 0.
+ * Live figures for the console: one event stream of bounded size, and a paged list of all groups. Each node answers
+ * from its own view, with or without a leader. An unknown figure is null, never 0.
  */
 import { z } from 'zod';
 import { LIMITS } from '../core/primitives/limits.ts';
@@ -22,10 +22,10 @@ import {
 import { nodeSchema } from './status.ts';
 import { stopSchema } from './stops.ts';
 
-/** The most that one frame or one answer holds. */
+/** The maximum sizes of the lists in one frame or answer. */
 export const PULSE_SIZES = {
   worstGroups: 50,
-  /** In a tier with more groups than a frame takes, those that are well fill it up to so many only. */
+  /** If a tier has more groups than fit into a frame, healthy groups fill the frame only up to this number. */
   fewestGroups: 12,
   askedGroups: 50,
   alerts: 20,
@@ -34,7 +34,7 @@ export const PULSE_SIZES = {
   trafficSeconds: 15 * 60,
 } as const;
 
-/** `critical`: writes stand still, or no failover could come. `warning`: anything else that is amiss. */
+/** `critical`: writes are stalled, or no failover is possible. `warning`: any other problem. */
 const levelSchema = z.enum(['ok', 'warning', 'critical']);
 const groupKindSchema = z.enum(['redis', 'http', 'rocketmq']);
 const rateSchema = z.number().min(0).nullable();
@@ -44,22 +44,22 @@ const pulseServerSchema = z.object({
   id: knownNameSchema,
   site: knownNameSchema.nullable(),
   address: z.string(),
-  /** By the replicated state. A `slave` is in the sync set. */
+  /** The role in the replicated state. A `slave` is in the sync set. */
   role: z.enum(['master', 'slave', 'outside']),
   /** Today: up, down, silent, failing, loading, resyncing, unlinked, wrongRole or unknown. */
   state: z.string(),
   detail: z.string(),
-  /** In the group's stream of writes, as it was last seen. */
+  /** The last observed replication offset. */
   offset: decimalSchema.nullable(),
-  /** What the master was seen to hold before this slave was seen without it. A lag shorter than one probe shows as 0. */
+  /** Bytes that the master had at an earlier probe and this slave still lacked. A lag shorter than one probe is 0. */
   lagBytes: offsetSchema.nullable(),
-  /** For at least this long the master has held the first of those bytes. */
+  /** The minimum age of the oldest of those bytes. */
   lagMs: millisecondsSchema.nullable(),
 });
 
-/** The worst that the loss of one more server, or of one IDC, would do to a group as it stands. */
+/** The worst effect that losing one more server, or one IDC, would have on a group now. */
 const nextFailureSchema = z.object({
-  /** `nothing`: writes go on or come back by themselves. `stop`: they stand still. `loss`: acknowledged writes may go. */
+  /** `nothing`: writes continue or resume by themselves. `stop`: they stall. `loss`: acknowledged ones may be lost. */
   cost: z.enum(['nothing', 'stop', 'loss']),
   /** The server or IDC whose loss costs that; null where the cost is `nothing`. */
   of: knownNameSchema.nullable(),
@@ -73,34 +73,34 @@ const pulseGroupSchema = z.object({
   name: knownNameSchema,
   owner: z.string(),
   level: levelSchema,
-  /** What is amiss, worst first, a few words each; empty where the level is `ok`. */
+  /** The group's problems, worst first, in a few words each; empty if the level is `ok`. */
   troubles: z.array(z.string()),
-  /** Only broker sets are `masterless`. While a group is fencing or promoting, its `master` is that of the epoch that ends. */
+  /** Only broker sets are `masterless`. A group that is fencing or promoting still shows its old master. */
   phase: z.enum(['active', 'fencing', 'promoting', 'masterless']),
   /** The failover or move that runs, with its history record. */
   move: z.object({ recordId: z.string(), reason: z.string() }).nullable(),
-  /** `watchOnly`: somebody else controls it. `routesOnly`: a broker set that only registers here. */
+  /** Who controls the group. `watchOnly`: not pollux. `routesOnly`: a broker set that only registers here. */
   steering: z.enum(['managed', 'watchOnly', 'routesOnly']),
-  /** These two are null for `routesOnly`. */
+  /** `epoch` and `policy` are null for `routesOnly`. */
   epoch: countSchema.nullable(),
   policy: z.string().nullable(),
-  /** Slaves that acknowledge a write beside the master; null while nothing is acknowledged, or nobody can tell. */
+  /** The number of slaves that must confirm a write; null if no write is acknowledged now, or if it is unknown. */
   waitCount: countSchema.nullable(),
   degraded: z.boolean(),
   automaticStopped: z.boolean(),
   /** No further automatic failover comes until then, unless the last one is acknowledged. */
   coolingDownUntilWallMs: wallMsSchema.nullable(),
   servers: z.array(pulseServerSchema),
-  /** Growth of the master's stream in the last second. A Redis master pings its slaves, so it is never quite 0. */
+  /** Growth of the replication offset in the last second. A Redis master pings its slaves, so it is never quite 0. */
   writtenBytesPerSecond: rateSchema,
-  /** Null while it has no master that works, and where pollux does not control it. */
+  /** Null while the group has no working master, and if pollux does not manage it. */
   nextFailure: nextFailureSchema.nullable(),
   alerts: countSchema,
 });
 
 const pulseLinkSchema = z.object({
   nodes: z.tuple([knownNameSchema, knownNameSchema]),
-  /** `down`: one of the two says that the other does not answer. `unknown`: neither is heard here. */
+  /** `down`: one node reports that the other does not answer. `unknown`: this node has a report from neither. */
   state: z.enum(['up', 'down', 'unknown']),
   /** Round trip of the last ping. */
   answerMs: millisecondsSchema.nullable(),
@@ -109,7 +109,7 @@ const pulseLinkSchema = z.object({
 const pulseIdcSchema = idcSchema.extend({
   /** Unlike in the status, masters of RocketMQ count too. */
   masters: countSchema,
-  /** Of the masters that stand there; null where none of them is measured. */
+  /** The sum over the masters in this IDC; null if none of them is measured. */
   writtenBytesPerSecond: rateSchema,
   /** Masters that the rate leaves out. */
   unmeasuredMasters: countSchema,
@@ -136,25 +136,25 @@ const pulseFrameSchema = z.object({
     groups: countSchema,
     byKind: z.record(groupKindSchema, countSchema),
     byLevel: z.record(levelSchema, countSchema),
-    /** `unknown`: those whose `nextFailure` is null, or is still being worked out. */
+    /** `unknown` counts groups whose `nextFailure` is null or not computed yet. */
     byNextFailure: z.record(z.enum(['nothing', 'stop', 'loss', 'unknown']), countSchema),
     /** Groups that are fencing or promoting. */
     moving: countSchema,
     servers: countSchema,
-    /** Not up, or outside of their sync set. */
+    /** Servers that are not up, or are outside their sync set. */
     serversInTrouble: countSchema,
     topics: countSchema,
-    /** A follower knows only the leader's first 256. */
+    /** The number of alerts. A follower knows only the leader's first 256. */
     alerts: countSchema,
     stops: countSchema,
   }),
-  /** The worst: by level, then by the cost of one more failure, then by traffic. All of a small tier. */
+  /** The worst groups: by level, then by the cost of one more failure, then by traffic. A small tier lists all. */
   groups: z.array(pulseGroupSchema),
-  /** Those that the query names, as far as they exist. */
+  /** The groups that the query names, if they exist. */
   asked: z.array(pulseGroupSchema),
-  /** Those about nodes, then the urgent ones. */
+  /** Alerts about nodes first, then critical ones. */
   alerts: z.array(alertSchema),
-  /** The widest first. */
+  /** Pauses of automation. Those for the whole tier or an IDC come first. */
   stops: z.array(stopSchema),
   /** The evacuation or return that runs, or ran last. */
   drill: drillSummarySchema.nullable(),
@@ -167,7 +167,7 @@ const pulseStartSchema = z.object({
   tierId: z.string().nullable(),
   node: knownNameSchema,
   version: z.string(),
-  /** What this node has measured, a point a second, oldest first. Each frame brings the point of its `wallMs`. */
+  /** This node's traffic history, one point a second, oldest first. Each later frame adds one point. */
   traffic: z.object({
     lastWallMs: wallMsSchema,
     idcs: z.array(z.object({ name: knownNameSchema, writtenBytesPerSecond: z.array(rateSchema) })),
@@ -178,7 +178,7 @@ const pulseStartSchema = z.object({
 const pulseEventSchema = z.discriminatedUnion('type', [
   pulseStartSchema,
   pulseFrameSchema,
-  /** A history record is new, or has changed. It comes whole, and takes the place of the one with its id. */
+  /** A new or changed history record. It is sent whole, and replaces the record with the same id. */
   z.object({ type: z.literal('record'), record: historyRecordSchema }),
   z.object({ type: z.literal('brokerSetRecord'), record: brokerSetRecordSchema }),
   /** More records changed than the stream carries: read the history again. */
@@ -198,12 +198,12 @@ const pulseQuerySchema = z.strictObject({
 });
 
 const pulseGroupsQuerySchema = z.strictObject({
-  /** Each of its words is part of the name, cluster or owner, or of a server's id or address; in any case. */
+  /** Each word must occur in the name, cluster or owner, or in a server's id or address. Case is ignored. */
   search: z.string().max(LIMITS.textCharacters).default(''),
   kind: groupKindSchema.optional(),
   /** Only groups at this level or a worse one. */
   level: levelSchema.default('ok'),
-  /** Only groups whose master stands there. */
+  /** Only groups whose master is in this IDC. */
   idc: z.string().max(LIMITS.nameCharacters).optional(),
   order: z.enum(['trouble', 'name', 'traffic']).default('trouble'),
   offset: countText(0, 999_999).default(0),

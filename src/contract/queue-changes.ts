@@ -22,7 +22,7 @@ const requestSchema = z
       .strictObject({ from: brokerNameSchema.optional(), to: listOf(brokerNameSchema) })
       .optional()
       .meta({ description: 'divides all queues, or those on `from`, among the groups `to`' }),
-    plan: z.boolean().default(false).meta({ description: 'answer, and change nothing' }),
+    plan: z.boolean().default(false).meta({ description: 'return the plan, and change nothing' }),
   })
   .refine(({ queues, move }) => (queues === undefined) !== (move === undefined), {
     error: 'either `queues` or `move`',

@@ -16,11 +16,11 @@ const readerDeclarationSchema = z.strictObject({
   name: readerNameSchema,
   /** `replica`: a Redis server that pollux points to a slave. `stream`: a backup or change capture. */
   role: z.enum(['replica', 'stream', 'exporter']),
-  /** Of a replica. */
+  /** The address of a reader with the role `replica`. */
   address: addressSchema.nullable().default(null),
   /**
-   * Of the reader's user. For a replica it is that of the user `pollux` there, and null if it asks for none. The endpoint
-   * judges it, because the refusal of a schema repeats the value.
+   * The password of the reader's user. For a replica, it is the password of the user `pollux` on that replica, or
+   * null if none is needed. The handler validates it, because a schema's error message would repeat it.
    */
   password: z.string().nullable().default(null),
 });
@@ -33,7 +33,7 @@ const readerListAnswerSchema = z.object({
       /** Its user on the servers of the group. */
       user: z.string(),
       address: z.string().nullable(),
-      /** The alert that stands for it. */
+      /** The message of the reader's current alert, if any. */
       alert: z.string().nullable(),
     }),
   ),
@@ -59,7 +59,7 @@ export const readerEndpoints = {
     body: readerDeclarationSchema,
     answer: committedSchema.extend({
       user: z.string(),
-      /** The user that a replica with a password needs for pollux. */
+      /** The user that pollux needs on a password-protected replica, in order to point it to a slave. */
       pointer: z.object({ name: z.string(), rights: z.string() }),
     }),
     successStatus: 201,

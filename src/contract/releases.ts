@@ -1,4 +1,4 @@
-/** What the release of a group of Redis servers gives back, and how far it is. `groupRemove` begins it. */
+/** The plan and progress of releasing a Redis group, which undoes pollux's changes. `groupRemove` starts it. */
 import { z } from 'zod';
 import { type EndpointShape, read, remove, write } from './endpoint-shapes.ts';
 import { clusterQuerySchema, committedSchema, knownNameSchema, nameSchema } from './scalars.ts';
@@ -14,7 +14,7 @@ const releaseAnswerSchema = z.object({
       /** What is unknown or assumed, and what is left for the operator to do. */
       warnings: z.array(z.string()),
       done: z.boolean(),
-      /** Why it is not given back; null until a try has failed. */
+      /** Why the server has not been restored; null until an attempt has failed. */
       problem: z.string().nullable(),
     }),
   ),
@@ -30,20 +30,20 @@ export const releaseEndpoints = {
   releaseGet: {
     ...read,
     ...ofRelease,
-    summary: 'What a release gives back to each Redis server, and which servers are left',
+    summary: 'What a release restores on each Redis server, and which servers are not restored yet',
     answer: releaseAnswerSchema,
   },
   releaseRetry: {
     ...write,
     ...ofRelease,
-    summary: 'Try again to give back the servers that a release has left',
+    summary: 'Try again to restore the servers that a release could not restore',
     body: null,
     answer: committedSchema,
   },
   releaseForget: {
     ...remove,
     ...ofRelease,
-    summary: 'Forget the servers that a release has left, and how they were found',
+    summary: 'Forget the servers that a release could not restore, and their original settings',
     answer: committedSchema,
   },
 } as const satisfies Record<string, EndpointShape>;

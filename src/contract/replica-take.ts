@@ -1,4 +1,4 @@
-/** Taking the server that answers at a replica's address. */
+/** `server take`: start managing the server that now answers at a replica's address. */
 import { z } from 'zod';
 import { type EndpointShape, write } from './endpoint-shapes.ts';
 import { clusterQuerySchema, nameSchema } from './scalars.ts';
@@ -8,11 +8,11 @@ const replicaPlanSchema = z.object({
   address: z.string(),
   role: z.enum(['master', 'slave']),
   keys: z.number(),
-  /** What proves that the server is the group's, or what speaks against it. */
+  /** The evidence that the server belongs to the group, or against it. */
   finding: z.string(),
   /** pollux managed it already, so there was nothing to do. */
   managed: z.boolean(),
-  /** It holds keys that are not proven to be the group's. */
+  /** The server holds keys that are not proven to be the group's. */
   needsUnsafe: z.boolean(),
   taken: z.boolean(),
 });

@@ -24,11 +24,11 @@ const setQueuesSchema = z.object({ set: knownNameSchema, readQueues: z.int(), wr
 
 const routeSetSchema = setQueuesSchema.extend({
   cluster: knownNameSchema,
-  /** Of its master; null where it has none, or nobody knows. */
+  /** The IDC of the set's master; null if it has none, or the IDC is unknown. */
   idc: knownNameSchema.nullable(),
   near: z.boolean(),
   writable: z.boolean(),
-  /** It could take writes, and the route sends producers to other sets. */
+  /** The set could take writes, but the route withholds its write permission. */
   withheld: z.boolean().optional(),
   masterAddress: z.string().nullable(),
 });
@@ -38,7 +38,7 @@ const topicSchema = z.object({
   /** `cluster` is null for a set of which no broker is registered. */
   queues: z.array(setQueuesSchema.extend({ cluster: knownNameSchema.nullable() })),
   permission: permissionSchema,
-  /** Routes never redirect its producers. */
+  /** The topic is ordered, so routes never redirect its producers. */
   order: z.boolean(),
   near: topicNearRuleSchema,
   attributes: z.record(z.string(), z.string()),
@@ -50,7 +50,7 @@ const topicSchema = z.object({
 export type RocketmqTopicAnswer = z.infer<typeof topicSchema>;
 
 const nameExpected = 'a name of 1 to 127 letters, digits and any of % | _ -';
-/** What brokers accept. */
+/** The topic names that RocketMQ's brokers accept. */
 export const newTopicNameSchema = z
   .string({ error: nameExpected })
   .regex(/^[%|\w-]{1,127}$/, { error: nameExpected });
@@ -63,7 +63,7 @@ const declaredQueuesSchema = z
   .min(1)
   .max(LIMITS.groupsPerTopic);
 
-/** Brokers get them as one text, `+name=value,+name=value`. */
+/** Brokers receive attributes as one text, `+name=value,+name=value`, so a value cannot contain `,` or `=`. */
 const attributesSchema = labelsSchema.refine(
   (all) => Object.values(all).every((value) => /^[^,=]+$/.test(value)),
   {
@@ -82,7 +82,7 @@ export const rocketmqTopicEndpoints = {
     ...read,
     parameters: none,
     query: z.strictObject({
-      /** Only topics whose name has this text in it, in any case. */
+      /** List only topics whose name contains this text. Case is ignored. */
       search: z.string().max(LIMITS.textCharacters).default(''),
       limit: countText(1, TOPICS_LISTED.atMost).default(TOPICS_LISTED.byDefault),
     }),
@@ -97,13 +97,13 @@ export const rocketmqTopicEndpoints = {
   rocketmqRoute: {
     ...read,
     parameters: z.strictObject({ topic: rocketmqTopicSchema }),
-    /** Without an IDC: that of the caller's address. */
+    /** Default: the IDC of the caller's address. */
     query: z.strictObject({ idc: nameSchema.optional() }),
     path: '/v1/rocketmq-topics/:topic/route',
-    summary: 'The broker sets that a RocketMQ client in an IDC is told of, near ones first',
+    summary: 'The route that a RocketMQ client in an IDC gets, near broker sets first',
     answer: z.object({
       sets: z.array(routeSetSchema),
-      /** Near ones were wanted, and none takes writes, so producers write far. */
+      /** No near set takes writes, so producers write to far sets. */
       fellBack: z.boolean(),
       idc: knownNameSchema.nullish(),
     }),
@@ -127,7 +127,7 @@ export const rocketmqTopicEndpoints = {
       queues: declaredQueuesSchema,
       permission: permissionSchema.default('readWrite'),
       order: z.boolean().default(false),
-      /** Left out: `prefer` for a new topic to which no rule applies. */
+      /** Default: `prefer`, if the topic is new and no rule applies to it yet. */
       near: topicNearRuleSchema.optional(),
       attributes: attributesSchema.default({}),
       owner: noteSchema.default(''),

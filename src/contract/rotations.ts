@@ -25,26 +25,26 @@ import {
 const durationSchema = (shortestMs: number) => z.int().min(shortestMs).max(LIMITS.longestHoldMs);
 
 const guardsRequestSchema = z.strictObject({
-  /** It pauses when a group acknowledges nothing for longer. */
+  /** The rotation pauses when a group acknowledges no write for longer than this. */
   stallMs: durationSchema(1).default(GUARD_DEFAULTS.stallMs),
-  /** It pauses when a member of a sync set stays further behind its master. */
+  /** The rotation pauses when a member of a sync set lags behind its master by more than this. */
   lagBytes: z.int().min(1).default(GUARD_DEFAULTS.lagBytes),
-  /** After a guard's pause it goes on once all was well for so long; null: only when an operator says so. */
+  /** After a guard's pause, the rotation resumes once all has been healthy for this long. Null: only by an operator. */
   resumeAfterMs: durationSchema(0).nullable().default(GUARD_DEFAULTS.resumeAfterMs),
-  /** A guard's pause that lasts so long turns it back, as an abort does; null: never. */
+  /** The rotation aborts when a guard's pause lasts this long. Null: never. */
   giveUpAfterMs: durationSchema(1_000).nullable().default(GUARD_DEFAULTS.giveUpAfterMs),
 });
 
 const rotationRequestSchema = z.strictObject({
-  /** Evacuated in this order; left out: all IDCs, by name. */
+  /** The IDCs to evacuate, in this order. Default: all IDCs, by name. */
   idcs: z.array(nameSchema).min(1).max(LIMITS.sites).optional(),
   /** For how long each IDC stays without masters. */
   holdMs: durationSchema(0).default(ROTATION_DEFAULTS.holdMs),
-  /** Groups that are in their move at once. */
+  /** The maximum number of groups that move concurrently. */
   parallel: z.int().min(1).max(LIMITS.drillMovesAtOnce).default(ROTATION_DEFAULTS.parallel),
-  /** No further group is begun while this many servers are in a full resync. */
+  /** The maximum number of concurrent full resyncs. Further groups wait. */
   resyncs: z.int().min(1).max(LIMITS.drillResyncsAtOnce).default(ROTATION_DEFAULTS.resyncs),
-  /** For how long a group's servers in an IDC have to have been well before its master returns there. */
+  /** How long a group's servers in an IDC must have been healthy before its master returns there. */
   healthyMs: durationSchema(0).default(ROTATION_DEFAULTS.healthyMs),
   guards: guardsRequestSchema.prefault({}),
 });
@@ -60,14 +60,14 @@ const rotationPlanSchema = z.object({
     }),
   ),
   predictedMs: millisecondsSchema,
-  /** Those with a problem first. Each master leaves its IDC once, and comes back. */
+  /** Groups with a problem come first. Each master leaves its IDC once, and returns. */
   groups: z.array(
     z.object({
       cluster: knownNameSchema,
       group: knownNameSchema,
       kind: movedKindSchema,
       from: placeSchema,
-      /** Null: it could not be moved at this moment, and `problem` says why. */
+      /** Null if the master could not be moved now; `problem` says why. */
       to: placeSchema.nullable(),
       predictedGapMs: millisecondsSchema.nullable(),
       /** What the prediction rests on. */
@@ -76,9 +76,9 @@ const rotationPlanSchema = z.object({
     }),
   ),
   leftOff: countSchema,
-  /** Why it would be refused now; empty where it would begin. */
+  /** Why the rotation would be refused now; empty if it would start. */
   obstacles: z.array(z.string()),
-  /** What to know before it begins. */
+  /** Risks that do not prevent the rotation. */
   warnings: z.array(z.string()),
 });
 
@@ -97,9 +97,9 @@ const scheduleRequestSchema = z.strictObject({
   name: nameSchema,
   /** Such as Europe/Berlin or UTC. All times and dates of the schedule are those of this zone. */
   timeZone: z.string().min(1).max(LIMITS.nameCharacters),
-  /** Moves begin only within it. If `until` is not after `from`, it closes on the next day. */
+  /** Moves begin only within this window. If `until` is not after `from`, the window closes on the next day. */
   window: z.strictObject({ from: timeSchema, until: timeSchema }),
-  /** On which the window opens. */
+  /** The weekdays on which the window opens. */
   weekdays: weekdaysSchema.min(1).default([...WEEKDAYS]),
   /** Days from one run to the next, at least. */
   everyDays: z.int().min(1).max(366).default(1),
@@ -119,9 +119,9 @@ const scheduleSchema = z.object({
   quietDates: z.array(z.string()),
   terms: rotationTermsSchema,
   by: z.string(),
-  /** The next windows in which it would run; an open one comes first. `date` is that of the schedule's zone. */
+  /** The next windows of the schedule, beginning with one that is open now. `date` is in the schedule's time zone. */
   next: z.array(z.object({ date: z.string(), opensWallMs: wallMsSchema, closesWallMs: wallMsSchema })),
-  /** The last window that it used or missed. A missed one has no rotation, and `detail` says why. */
+  /** The last window that the schedule used or missed. A missed one has no rotation, and `detail` says why. */
   last: z.object({ date: z.string(), rotationId: z.string().nullable(), detail: z.string() }).nullable(),
 });
 
@@ -148,7 +148,7 @@ export const rotationEndpoints = {
     ...write,
     ...bare,
     path: '/v1/rotations',
-    summary: 'Evacuate each IDC in turn, hold, and return into it; it goes on by itself',
+    summary: 'Start a rotation, which evacuates each IDC in turn, holds it empty, and returns into it',
     body: rotationRequestSchema,
     answer: z.object({ kind: z.literal('rotationStarted'), rotationId: z.string() }),
     successStatus: 202,
@@ -179,7 +179,7 @@ export const rotationEndpoints = {
     ...write,
     ...ofId,
     path: '/v1/rotations/:id/resume',
-    summary: 'End a pause; a guard that still sees its cause pauses again',
+    summary: 'Resume a paused rotation; a guard pauses it again if the cause remains',
     body: none,
     answer: committedSchema,
   },
@@ -203,7 +203,7 @@ export const rotationEndpoints = {
     ...ofId,
     query: z.strictObject({ format: z.enum(['markdown', 'html']) }),
     path: '/v1/reports/:id/export',
-    summary: 'That report as Markdown, or as one self-contained HTML page',
+    summary: 'The report of a drill as Markdown, or as one self-contained HTML page',
     answer: z.unknown(),
     answerKind: 'file',
   },

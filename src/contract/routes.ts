@@ -1,6 +1,6 @@
 /**
- * The route of a topic as seen from an IDC: nearest groups first. `stale` says that the node could not confirm that it
- * is current; a client that saw a higher `revision` of the same incarnation keeps what it has.
+ * The route of a topic for clients in one IDC, nearest groups first. `stale` means that the node could not confirm
+ * that it is current. A client that has seen a higher `revision` of the same incarnation keeps its own route.
  */
 import { z } from 'zod';
 import { LIMITS } from '../core/primitives/limits.ts';
@@ -26,11 +26,11 @@ export const routeQuerySchema = clusterQuerySchema.extend({
   idc: nameSchema.optional(),
   consistency: consistencySchema.default('local'),
   /**
-   * With `holdMs`: hold the answer until a broker group of the topic has changed later than this index and one of them can
-   * be written to.
+   * With `holdMs`: hold the answer until a broker group of the topic has changed after this log index, and one of the
+   * topic's groups takes writes.
    */
   after: indexText.optional(),
-  /** Longest that the answer is held; it is whatever is known then. */
+  /** The longest time to hold the answer. The node then returns the route that it has. */
   holdMs: countText(0, LIMITS.routeHoldMs).default(0),
 });
 
@@ -49,13 +49,13 @@ export const routeGroupSchema = z.object({
   epoch: epochSchema,
   /** IDC of the master, or of the last one while the group has none; null before the first epoch. */
   idc: knownNameSchema.nullable(),
-  /** The master stands in the IDC that was asked for. */
+  /** The master is in the client's IDC. */
   near: z.boolean(),
   writable: z.boolean(),
   readQueues: countSchema,
   writeQueues: countSchema,
   master: z.object({ replica: knownNameSchema, idc: knownNameSchema, address: addressSchema }).nullable(),
-  /** Only in a stale answer: whether the group's servers prove that `master` still reigns. */
+  /** Only in a stale answer: whether probes of the group's servers prove that `master` is still the master. */
   masterProven: z.boolean().optional(),
   slaves: z.array(
     z.object({

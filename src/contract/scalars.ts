@@ -17,7 +17,7 @@ export const nameSchema = z
   .regex(namePattern, { error: nameExpected })
   .meta({ description: nameExpected });
 
-/** A name in an answer. Other listeners admit more characters than HTTP does, and a client must be able to read them. */
+/** A name in an answer. It is not validated, because the other listeners accept more characters than HTTP does. */
 export const knownNameSchema = z.string();
 
 const portPattern = '(?:[1-9]\\d{0,3}|[1-5]\\d{4}|6[0-4]\\d{3}|65[0-4]\\d{2}|655[0-2]\\d|6553[0-5])';
@@ -81,18 +81,21 @@ export const indexText = z
 /** `?cluster=`, which every resource of a cluster takes. */
 export const clusterQuerySchema = z.strictObject({ cluster: nameSchema.default(DEFAULT_CLUSTER) });
 
-/** Identity of a moment of the tier. A client keeps the highest it saw; `index` compares within one incarnation only. */
+/**
+ * A version of the tier's state. A client keeps the highest that it has seen. `index` is comparable only within one
+ * incarnation; a restore starts a new one.
+ */
 export const revisionSchema = z.object({
   incarnation: z.string(),
   index: countSchema,
-  /** Only of a restored tier; it grows from one incarnation to the next. */
+  /** Present only in a restored tier. It grows with each restore. */
   restoredEpoch: countSchema.optional(),
 });
 
 /** Answer to a change: it is in the replicated log, at this index. */
 export const committedSchema = z.object({ kind: z.literal('committed'), index: countSchema });
 
-/** Silence that raises suspicion. */
+/** How long a master may be silent before it is suspected. */
 export const detectionMsSchema = z.int().min(LIMITS.shortestDetectionMs).max(LIMITS.longestDetectionMs);
 
 export const permissionSchema = z.enum(PERMISSIONS);
@@ -103,7 +106,7 @@ export const brokerKindSchema = z.enum(BROKER_KINDS);
 export type Revision = z.infer<typeof revisionSchema>;
 export type Committed = z.infer<typeof committedSchema>;
 
-/** Names of RocketMQ: more characters are let in than other names here have. */
+/** RocketMQ's names allow more characters than `nameSchema` does. */
 const brokerNameExpected = `a name of 1 to ${LIMITS.nameCharacters} letters, digits and any of % | _ . : @ + = -`;
 export const brokerNameSchema = z
   .string({ error: brokerNameExpected })

@@ -4,7 +4,7 @@ import { type EndpointShape, write } from './endpoint-shapes.ts';
 import { groupAddAnswerSchema, replicaDeclarationSchema } from './groups.ts';
 import { clusterQuerySchema, nameSchema } from './scalars.ts';
 
-/** Look only: answer the plan and change nothing. */
+/** Return the plan and change nothing. */
 const plan = z.boolean().default(false);
 
 const change = {
@@ -22,11 +22,11 @@ export const serverChangeEndpoints = {
     summary:
       'Add a server to a running group, or replace one by it; "serverChanges" of the group shows the progress',
     body: z.strictObject({
-      /** Without an id it gets the next free `<group>-<number>`. */
+      /** Without an id, the server gets the next free `<group>-<number>`. */
       server: replicaDeclarationSchema,
       /** This replica is removed once the new one has caught up. */
       replaces: nameSchema.nullable().default(null),
-      /** Give it the master's settings and users, in memory and in its file. */
+      /** Give the new server the master's settings and users, in memory and in its file. */
       alignSettings: z.boolean().default(false),
       plan,
     }),

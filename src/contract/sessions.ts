@@ -57,7 +57,10 @@ const reportedGapsSchema = z
   )
   .max(REPORT_LIMITS.gapGroups);
 
-/** `core/streams/session-messages.ts` explains the fields of reports and orders. */
+/**
+ * `core/streams/session-messages.ts` explains the fields. On the wire, `orders` is the id of an assignment, and
+ * `ordersSeen` the id of the last one that the client received.
+ */
 const sessionReportSchema = z.strictObject({
   session: nameSchema,
   sequence: countSchema,
@@ -118,7 +121,7 @@ const clientSchema = z.object({
   /** Left out for a client of Streams. On RocketMQ `session` is the client id, and `application` a producer's group. */
   kind: z.literal('rocketmq').exactOptional(),
   cluster: knownNameSchema,
-  /** Null for a consumer of a release without sessions, as is all else that it does not report. */
+  /** Null for a consumer without a session. The other fields that such a consumer does not report are null too. */
   session: z.string().nullable(),
   application: z.string().nullable(),
   version: z.string().nullable(),
@@ -133,7 +136,7 @@ const clientSchema = z.object({
       sizeBytes: histogramOf(BUCKETS.sizeBytes).readonly(),
     })
     .nullable(),
-  /** Messages sent or handled, between its last reports. */
+  /** Messages sent or handled a second, between the client's last reports. */
   perSecond: z.number().nullable(),
   problems: problemsSchema,
   /** Null for a producer. */
@@ -145,13 +148,13 @@ const clientSchema = z.object({
       allocationRule: countSchema,
       isDeclared: z.boolean(),
       isPaused: z.boolean(),
-      /** It takes part in the allocation: it is not paused, refused, leaving or absent. */
+      /** The member takes part in the allocation: it is not paused, refused, leaving or absent. */
       isActive: z.boolean(),
-      /** It is paused, has given all queues back, and reports no running handler. */
+      /** The member is paused, has released all queues, and reports no running handler. */
       isDrained: z.boolean(),
-      /** What it should read. */
+      /** The queues that the tier has assigned to the member. */
       assigned: queuesSchema,
-      /** What it does read. */
+      /** The queues that the member has claimed. */
       held: queuesSchema,
       runningHandlers: countSchema.nullable(),
       /** Only on RocketMQ. False for a member that did not answer, or that reads by POP. */
@@ -163,7 +166,7 @@ const clientSchema = z.object({
 const clientListSchema = z.object({
   /** False for some seconds after an election: clients may be missing. */
   isComplete: z.boolean(),
-  /** False for a moment after a join, a pause or another change: `assigned` does not reflect it yet. */
+  /** Whether the rebalance is done. False for a moment after a join or a pause, until `assigned` reflects it. */
   isDealt: z.boolean(),
   clients: listOf(clientSchema),
   /** Clients that did not fit into the answer. */
@@ -178,9 +181,9 @@ const plannedMembersSchema = z.array(memberSchema).max(LIMITS.consumersPerAlloca
 
 const streamPlanRequestSchema = z.strictObject({
   topic: nameSchema,
-  /** The plan begins with the members that this group has now; with none where it is left out. */
+  /** The plan starts from this group's current members. Without it, the plan starts from no members. */
   consumerGroup: nameSchema.optional(),
-  /** All members afterwards. `join`, `leave` and `leaveIdcs` then change this list. */
+  /** Replaces the list of members. `join`, `leave` and `leaveIdcs` are then applied to this list. */
   members: plannedMembersSchema.optional(),
   join: plannedMembersSchema.default([]),
   leave: z.array(nameSchema).max(LIMITS.consumersPerAllocationPlan).default([]),
@@ -191,7 +194,7 @@ const streamPlanSchema = z.object({
   topic: knownNameSchema,
   consumerGroup: knownNameSchema.nullable(),
   allocationRule: countSchema,
-  /** How many queues of the topic each one reads; null while it is no active member. */
+  /** The number of the topic's queues that each member reads before and after; null while it is not active. */
   members: listOf(
     z.object({
       member: knownNameSchema,
@@ -224,7 +227,7 @@ export const sessionEndpoints = {
     ...ofCluster,
     method: 'POST',
     path: '/v1/sessions',
-    summary: 'A producer or consumer reports and gets its orders; held open while there is nothing new',
+    summary: 'Report of a producer or consumer; the answer gives its assignment, and is held until that changes',
     body: sessionReportSchema,
     answer: sessionAssignmentSchema,
   },
@@ -233,7 +236,7 @@ export const sessionEndpoints = {
     parameters: none,
     query: z.strictObject({ cluster: nameSchema.optional(), consumerGroup: brokerNameSchema.optional() }),
     path: '/v1/clients',
-    summary: 'The producers and consumers that the leader hears from, and those at RocketMQ brokers',
+    summary: 'The producers and consumers that have a session, and those at RocketMQ brokers',
     answer: clientListSchema,
   },
   streamPlan: {

@@ -1,4 +1,4 @@
-/** The node that was asked, the tier as it knows it, and what is the matter. */
+/** The status of the answering node, its view of the tier, and the current problems. */
 import { z } from 'zod';
 import { alertSchema } from './alerts.ts';
 import { reportSummarySchema } from './drill-reports.ts';
@@ -10,7 +10,7 @@ import { stopSchema } from './stops.ts';
 export const nodeStatusSchema = z.object({
   node: knownNameSchema,
   site: knownNameSchema,
-  /** Of pollux on this node; nodes of 0.1.0 may leave it out. */
+  /** The version of pollux on this node. Nodes of 0.1.0 may omit it. */
   version: z.string().optional(),
   role: z.enum(['follower', 'preCandidate', 'candidate', 'leader']),
   term: countSchema,
@@ -23,12 +23,12 @@ export const nodeStatusSchema = z.object({
   leaderHeardMsAgo: millisecondsSchema.nullable(),
 });
 
-/** As the node that answers sees it. What is null is not known there. */
+/** The health of a node or server, as the answering node sees it. Null means unknown to that node. */
 const healthShape = {
-  /** `up`, or what else it is. Later releases add further words. */
+  /** `up`, or a word for the problem. Later releases may add words. */
   state: z.string(),
   detail: z.string(),
-  /** Since any node heard it. */
+  /** The time since any node last heard from it. */
   heardMsAgo: millisecondsSchema.nullable(),
   restartedMsAgo: millisecondsSchema.nullable(),
   version: z.string().nullable(),
@@ -44,7 +44,7 @@ const serverSchema = z.object({
   /** `master`, `slave`, or `outside` of the sync set. */
   role: z.string(),
   ...healthShape,
-  /** Behind its master, give or take what is written between two probes. */
+  /** The lag behind the master, accurate to what is written between two probes. */
   lagBytes: offsetSchema.nullable(),
 });
 
@@ -66,27 +66,27 @@ export const nodeListAnswerSchema = z.object({
 });
 
 export const recoverySchema = z.object({
-  /** Groups by phase of a failover or move. */
+  /** The number of groups in each phase of a failover or move. */
   fencing: countSchema,
   promoting: countSchema,
-  /** Groups that nothing can be written to: those two, and those that were never taken in. */
+  /** Groups that take no writes: those in the two phases above, and those that never had a master. */
   withoutMaster: countSchema,
-  /** Groups with a master whose policy was stepped down for want of members. */
+  /** Groups that acknowledge writes with fewer slaves than their policy asks for. */
   degraded: countSchema,
-  /** Servers of groups with a master that do not count toward its writes: gone, or on their way back. */
+  /** Slaves outside the sync set, in groups that have a master. They are down or catching up. */
   replicasOutside: countSchema,
-  /** Servers in a full resync, or loading, as the node that answers saw them last. */
+  /** Servers that were in a full resync or loading at the answering node's last probe. */
   resyncing: countSchema,
 });
 
 const brokerSetCountsSchema = z.object({
   count: countSchema,
   withoutMaster: countSchema,
-  /** With a master whose sync state set has no member outside its IDC, where the policy wants one. */
+  /** Sets whose sync state set has no member outside the master's IDC, although the policy wants one. */
   degraded: countSchema,
 });
 
-/** `open`: the configuration of the node names no address ranges for it. */
+/** `open` means that the node's configuration sets no address ranges for that purpose. */
 const rocketmqAccessSchema = z.object({
   /** Who may delete topics, move masters and the like at the RocketMQ listener: `rocketmq.operatorRanges`. */
   operatorRequests: z.enum(['open', 'limited']),
@@ -101,27 +101,32 @@ export const statusAnswerSchema = z.object({
   stale: z.boolean(),
   nodes: z.array(nodeSchema),
   sites: z.array(z.object({ name: knownNameSchema, kind: z.enum(['idc', 'witness']) })),
-  /** Those of the sites that host brokers. */
+  /** The sites that host brokers. */
   idcs: z.array(idcSchema),
   /** The evacuation or return that runs, or ran last; null before the first. */
   drill: drillSummarySchema.nullable(),
-  /** The one under way. */
+  /** The running rotation, if any. */
   rotation: reportSummarySchema.nullable().optional(),
   groups: z.array(groupSummarySchema),
   counts: z.object({ groups: countSchema, topics: countSchema, consumerGroups: countSchema }),
-  /** How far the tier is with groups that lost something; all zero where nothing is amiss. */
+  /** Counts of groups and servers that are still recovering; all zero in a healthy tier. */
   recovery: recoverySchema,
-  /** Of RocketMQ, as far as the tier is their Controller. */
+  /** The RocketMQ broker sets whose Controller is this tier. */
   brokerSets: brokerSetCountsSchema,
-  /** Of the node that answers; null where it has no RocketMQ listener. Nodes of 0.1.0 may leave it out. */
+  /** The answering node's settings; null if it has no RocketMQ listener. Nodes of 0.1.0 may omit it. */
   rocketmqAccess: rocketmqAccessSchema.nullable().optional(),
-  /** What this node found about nodes, then what the leader found, the urgent first. A follower has the leader's first 256. */
+  /**
+   * This node's alerts about nodes and the leader's alerts, most severe first. A follower has the leader's first 256.
+   */
   alerts: z.array(alertSchema),
-  /** `critical`: writes stand still somewhere, or no failover could come. Earlier releases leave out this and the next two. */
+  /**
+   * `critical`: writes are stalled somewhere, or no failover is possible. Earlier releases omit this and the next
+   * two.
+   */
   health: z.object({ level: z.enum(['ok', 'warning', 'critical']), reasons: z.array(z.string()) }).optional(),
-  /** Those in trouble first. */
+  /** Servers with a problem come first. */
   servers: z.array(serverSchema).optional(),
-  /** How many did not fit into their list. */
+  /** The number of servers and alerts that did not fit into their lists. */
   leftOut: z.object({ servers: countSchema, alerts: countSchema }).optional(),
   stops: z.array(stopSchema),
 });

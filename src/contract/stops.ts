@@ -1,9 +1,9 @@
-/** Stops of automatic action. Evidence is never stopped. */
+/** Pauses of automation, which the interface calls stops. Nodes keep probing servers during a stop. */
 import { z } from 'zod';
 import { LIMITS } from '../core/primitives/limits.ts';
 import { brokerNameSchema, knownNameSchema, nameSchema, noteSchema, wallMsSchema } from './scalars.ts';
 
-/** A group, of Redis or RocketMQ, is meant within the cluster of the query. */
+/** `group` names a Redis group or a RocketMQ broker set in the cluster of the query. */
 export const stopScopeSchema = z.discriminatedUnion('kind', [
   z.strictObject({ kind: z.literal('all') }),
   z.strictObject({ kind: z.literal('idc'), site: nameSchema }),
@@ -13,7 +13,7 @@ export const stopScopeSchema = z.discriminatedUnion('kind', [
 export const stopRequestSchema = z.strictObject({
   scope: stopScopeSchema,
   reason: noteSchema.default(''),
-  /** It ends by itself after this time; left out: only when it is lifted. */
+  /** The stop expires after this time. Without it, the stop lasts until an operator resumes automation. */
   forMs: z.int().min(1).max(LIMITS.longestStopMs).optional(),
 });
 export const resumeRequestSchema = z.strictObject({ scope: stopScopeSchema });
@@ -29,7 +29,7 @@ export const stopSchema = z.object({
   by: z.string(),
   reason: z.string(),
   sinceWallMs: wallMsSchema,
-  /** Null: until it is lifted. */
+  /** Null if the stop does not expire. */
   untilWallMs: wallMsSchema.nullable(),
 });
 

@@ -27,13 +27,13 @@ const consumerBacklogSchema = z.object({
   unread: countSchema,
   isEstimate: z.boolean().meta({ description: '`unread` was too large to count in time' }),
   pending: countSchema.meta({ description: 'read, and not yet acknowledged' }),
-  oldestAgeMs: millisecondsSchema.nullable().meta({ description: 'of its oldest unacknowledged message' }),
+  oldestAgeMs: millisecondsSchema.nullable().meta({ description: 'age of the oldest unacknowledged message' }),
   deadLetters: countSchema.meta({
     description: 'on RocketMQ: of all topics of the group on this broker set',
   }),
-  holdsRetention: z.boolean().meta({ description: 'that message is old enough to be trimmed' }),
+  holdsRetention: z.boolean().meta({ description: 'the oldest unacknowledged message blocks trimming' }),
   readers: z.array(z.object({ session: z.string(), member: z.string(), renewal: z.string() })).meta({
-    description: 'who has claimed queues, and not released them; `renewal` changes while that member lives',
+    description: 'the members that hold queues; `renewal` keeps changing while a member is alive',
   }),
   queues: z
     .array(
@@ -44,7 +44,7 @@ const consumerBacklogSchema = z.object({
         readers: z
           .array(z.string())
           .nullable()
-          .meta({ description: 'client ids; null where a member has not said' }),
+          .meta({ description: 'client ids; null if a member has not reported its queues' }),
       }),
     )
     .optional()
@@ -57,7 +57,7 @@ const backlogSchema = z.object({
   kind: z.enum(['streams', 'rocketmq']).optional(),
   sampledMsAgo: millisecondsSchema.optional(),
   messages: countSchema,
-  bytes: countSchema.meta({ description: '0 on RocketMQ, whose brokers do not say' }),
+  bytes: countSchema.meta({ description: '0 on RocketMQ, whose brokers do not report it' }),
   dropped: countSchema.meta({ description: 'unacknowledged messages that a retention limit has removed' }),
   vanished: countSchema
     .optional()
@@ -128,7 +128,7 @@ export const streamEndpoints = {
     ...read,
     needsToken: true,
     path: '/v1/dead-letters/:topic/:consumerGroup',
-    summary: 'What a consumer group has put aside, oldest first; long fields are cut',
+    summary: 'The dead letters of a consumer group, oldest first; long fields are truncated',
     parameters: subscriptionSchema,
     query: clusterQuerySchema.extend({
       after: deadLetterIdSchema.optional(),

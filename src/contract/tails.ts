@@ -1,4 +1,4 @@
-/** What is kept of the streams of old masters: which node has which file, and what is in it. */
+/** Tails: the unreplicated writes that were found on old masters, and saved as a file on one node. */
 import { z } from 'zod';
 import { LIMITS } from '../core/primitives/limits.ts';
 import {
@@ -16,32 +16,32 @@ export const keptTailSchema = z.object({
   file: z.string(),
   sha256: z.string(),
   lineage: z.string(),
-  /** Where the epoch that cut it off began, and where it ended itself. */
+  /** `cut` is the offset at which the new epoch began, and `offset` the end of the old master's stream. */
   cut: decimalSchema,
   offset: decimalSchema,
   bytes: countSchema,
   complete: z.boolean(),
   writes: countSchema,
-  /** Deletions of one key: a client's, or the master's own of what had expired. */
+  /** Deletions of a single key. Each may be a client's write, or the master's own expiry of that key. */
   perhapsExpiries: countSchema,
   others: countSchema,
 });
 
 export const tailQuerySchema = clusterQuerySchema.extend({
-  /** The epoch that cut it off; the newest that is kept where it is left out. */
+  /** The epoch that replaced the old master. Default: the newest epoch with a saved tail. */
   epoch: countText(1, 999_999_999).optional(),
   limit: countText(1, LIMITS.tailCommandsShown).default(100),
 });
 
 export const tailAnswerSchema = z.object({
-  /** All that the history knows of, newest first. */
+  /** All tails that the history records, newest first. */
   tails: z.array(keptTailSchema.extend({ epoch: epochSchema, recordId: z.string() })),
   shown: z
     .object({
       epoch: epochSchema,
-      /** Whether this node has the file; where it has not, ask the one that has. */
+      /** Whether this node has the file. If not, ask the node at `keeperUrl`. */
       here: z.boolean(),
-      /** This is the node that kept it, and it has the file no more. */
+      /** This node saved the file, but no longer has it. */
       gone: z.boolean(),
       keeperUrl: z.string().nullable(),
       commands: z.array(z.array(z.string())),

@@ -1,5 +1,5 @@
 /**
- * Operator tokens. The caller makes a token and stores it before it asks, so an answer that gets lost locks nobody out. No
+ * Operator tokens. The caller generates and stores a token before sending it, so a lost answer locks nobody out. No
  * answer holds a token or its hash.
  */
 import { z } from 'zod';
@@ -7,7 +7,7 @@ import { LIMITS } from '../core/primitives/limits.ts';
 import { bare, type EndpointShape, none, read, remove, write } from './endpoint-shapes.ts';
 import { committedSchema, knownNameSchema, nameSchema, wallMsSchema } from './scalars.ts';
 
-/** The endpoint judges it, because the refusal of a schema repeats the value. */
+/** The handler validates the token, because a schema's error message would repeat it. */
 const tokenSchema = z.string().meta({
   description: `${LIMITS.shortestSecretCharacters} to ${LIMITS.tokenCharacters} random characters of ASCII, without spaces`,
 });

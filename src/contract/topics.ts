@@ -22,7 +22,7 @@ export const topicQueuesSchema = z.strictObject({
 const retentionShape = {
   /** Messages that all consumer groups have acknowledged stay until they are this old. */
   keepAcknowledgedMs: countSchema.max(LIMITS.longestRetentionMs),
-  /** These two drop messages whether they were read or not. The bytes count on each broker group. */
+  /** These two limits drop messages even if they are unread. `maxBytes` applies to each broker group separately. */
   maxAgeMs: z.int().min(1).max(LIMITS.longestRetentionMs),
   maxBytes: z.int().min(1),
 };
@@ -42,7 +42,7 @@ export const topicDeclarationSchema = z.strictObject({
 /** Null removes a label; those that are left out stay. */
 export const labelsChangeSchema = z.record(labelsSchema.keyType, labelsSchema.valueType.nullable());
 
-/** What is left out stays. Null brings the default back. */
+/** Omitted fields stay unchanged, and null restores the default. */
 export const topicChangeSchema = z.strictObject({
   owner: noteSchema.optional(),
   labels: labelsChangeSchema.optional(),

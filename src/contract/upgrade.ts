@@ -6,18 +6,18 @@ import { committedSchema, countSchema, knownNameSchema } from './scalars.ts';
 
 const memberReleaseSchema = z.object({
   name: knownNameSchema,
-  /** Version of pollux there; null for a release that does not say it, or where the node was never heard. */
+  /** The node's version of pollux; null if its release does not report one, or the node was never reached. */
   release: z.string().nullable(),
-  /** What the release knows; null where the node was never heard. */
+  /** The highest feature level that the node's release supports; null if the node was never reached. */
   featureLevel: countSchema.nullable(),
-  /** With the node that answers. */
+  /** Whether the node is connected to the answering node. */
   connected: z.boolean(),
 });
 
 const upgradeAnswerSchema = z.object({
-  /** What the tier uses. A node whose release does not know it is refused by the others. */
+  /** The feature level that the tier uses. The other nodes refuse a node whose release does not support it. */
   featureLevel: countSchema,
-  /** False while some node knows more than the tier uses. Until then each node can go back to its former release. */
+  /** False while some node supports a higher level than the tier uses. Until then, every node can be downgraded. */
   finished: z.boolean(),
   nextStep: z.string(),
   members: z.array(memberReleaseSchema),
@@ -35,9 +35,9 @@ export const upgradeEndpoints = {
     ...write,
     ...bare,
     path: '/v1/upgrade/finish',
-    summary: 'Use what the new release brings, once it runs on all nodes; none can go back after that',
+    summary: 'Enable the features of the new release once all nodes run it; no node can be downgraded after that',
     query: z.strictObject({
-      /** Set for every topic that exists, in the same step in which the tier begins to trim. */
+      /** Applied to every existing topic, in the same command that makes the tier begin to trim. */
       keepAcknowledgedMs: z
         .string()
         .regex(/^\d+$/, { error: 'a whole number of milliseconds' })

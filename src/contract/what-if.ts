@@ -1,4 +1,4 @@
-/** What a failure would cost, by the state and the evidence of this moment. Asking changes nothing. */
+/** Forecasts of what a failure would cost, from the current state and probe results. A request changes nothing. */
 import { z } from 'zod';
 import { FAILURE_KINDS } from './choices.ts';
 import { type EndpointShape, none, read } from './endpoint-shapes.ts';
@@ -12,7 +12,7 @@ import {
   wallMsSchema,
 } from './scalars.ts';
 
-/** An answer lists so many groups. Its counts are of all groups. */
+/** The number of groups that an answer lists. Its counts always cover all groups. */
 export const WHAT_IF_GROUPS = { byDefault: 200, atMost: 2_000 } as const;
 
 const targetSchema = z.string().min(1).max(400);
@@ -20,20 +20,20 @@ const targetSchema = z.string().min(1).max(400);
 const whatIfQuerySchema = z.strictObject({
   failure: z.enum(FAILURE_KINDS).default('lost'),
   /**
-   * A site, a node, `leader`, `witness`, a server (`ID`, `GROUP/ID` or its address), or a group, which stands for its
-   * master. Of `linkCut`: one end. `dnsGone` takes none.
+   * A site, a node, `leader`, `witness`, a server (`ID`, `GROUP/ID` or its address), or a group, which means its
+   * master. For `linkCut` it is one end of the link. `dnsGone` takes no target.
    */
   target: targetSchema.optional(),
-  /** Of `linkCut`: the other end. */
+  /** For `linkCut`: the other end of the link. */
   peer: targetSchema.optional(),
-  /** Where a name is in use in several clusters. */
+  /** Needed if the target's name exists in several clusters. */
   cluster: nameSchema.optional(),
   /** Lists only the groups whose name has this text in it, also those that the failure does not touch. */
   search: targetSchema.optional(),
   /** Lists the untouched groups too. */
   all: z.enum(['true', 'false']).default('false'),
   limit: countText(0, WHAT_IF_GROUPS.atMost).default(WHAT_IF_GROUPS.byDefault),
-  /** What an IDC can carry, in place of what is declared for it. */
+  /** The write capacity of an IDC. It overrides the declared capacity. */
   capacityBytesPerSecond: z
     .string()
     .regex(/^[1-9]\d{0,14}$/, { error: 'a whole number of bytes above 0, such as 40000000' })
@@ -63,34 +63,35 @@ const groupForecastSchema = z.object({
   master: placedSchema.nullable(),
   /** The master afterwards; null where there is none. */
   nextMaster: placedSchema.nullable(),
-  /** These become the master instead if they hold more at that moment. */
+  /** Servers that become master instead if they have a higher offset at that moment. */
   otherCandidates: z.array(placedSchema),
   /** Among the groups that fail over, from 1. Groups that move at about the same time share a place. */
   order: countSchema.nullable(),
-  /** About how long no write is acknowledged; null: until somebody acts, or the failure ends. */
+  /** Roughly how long no write is acknowledged. Null: until an operator acts, or the failure ends. */
   pauseMs: millisecondsSchema.nullable(),
   /** Writes are acknowledged by fewer servers than the policy asks for, afterwards. */
   degraded: z.boolean(),
   /**
-   * Of acknowledged writes, at worst. `none`: proven. `possible`: the policy promises nothing. `ifForced`: none while the
-   * group waits, but an operator who forces a failover may lose some. `bytes` is an estimate; null: nobody can say.
+   * The worst loss of acknowledged writes. `none`: proven to be none. `possible`: the policy promises nothing.
+   * `ifForced`: none while the group waits, but a forced failover may lose some. `bytes` is an estimate, or null if
+   * unknown.
    */
   loss: z.object({ kind: z.enum(['none', 'possible', 'ifForced']), bytes: countSchema.nullable() }),
-  /** What helps, as an operator may copy it. */
+  /** The command that would help, ready to copy. */
   command: z.string().nullable(),
-  /** Where the outcome depends on a race: what it depends on, and the other outcomes. The worst one is the row's own. */
+  /** Set if the outcome depends on a race. The row shows the worst outcome, and this lists the others. */
   race: z.object({ detail: z.string(), otherOutcomes: z.array(outcomeSchema) }).nullable(),
 });
 
 const tierForecastSchema = z.object({
   keepsMajority: z.boolean(),
   nodes: countSchema,
-  /** The nodes that can still make a majority together; without one, those that run. */
+  /** The nodes that still form a majority together. Without a majority, the nodes that still run. */
   nodesLeft: z.array(knownNameSchema),
   leader: knownNameSchema.nullable(),
-  /** Who leads afterwards. Several: an election decides, which is a race. None: nobody. */
+  /** The possible leaders afterwards. With several, an election decides. With none, the tier has no leader. */
   nextLeaders: z.array(knownNameSchema),
-  /** About how long nobody leads; null: until nodes return. */
+  /** Roughly how long the tier has no leader. Null: until nodes return. */
   leaderlessMs: millisecondsSchema.nullable(),
   detail: z.string(),
 });
@@ -104,32 +105,32 @@ const idcLoadSchema = z.object({
   bytesPerSecond: countSchema.nullable(),
   bytesPerSecondAfter: countSchema.nullable(),
   declaredBytesPerSecond: countSchema.nullable(),
-  /** The highest rate that the answering node has seen this IDC carry for a while. */
+  /** The highest one-minute write rate that the answering node has observed in this IDC. */
   provenBytesPerSecond: countSchema.nullable(),
   carries: z.enum(['yes', 'no', 'unknown']),
   detail: z.string(),
 });
 
 const whatIfAnswerSchema = z.object({
-  /** The question as it was understood. `text` goes on from "If", such as `IDC idc-a is lost`. */
+  /** The failure as the node interpreted it. `text` completes a sentence after "If", such as `IDC idc-a is lost`. */
   question: z.object({ failure: z.enum(FAILURE_KINDS), text: z.string(), command: z.string() }),
-  /** `ok`: all groups take writes again by themselves, and lose nothing. `critical`: some do not, or the majority goes. */
+  /** `ok`: all groups recover by themselves without loss. `critical`: some do not, or the tier loses its majority. */
   level: z.enum(['ok', 'warning', 'critical']),
   /** The answer in a sentence or two. */
   verdict: z.string(),
   tier: tierForecastSchema,
   counts: z.record(outcomeSchema, countSchema),
-  /** Until the last group that comes back by itself takes writes; null where none pauses. */
+  /** The time until the last group that recovers by itself takes writes again; null if no group pauses. */
   longestPauseMs: millisecondsSchema.nullable(),
-  /** Groups that may lose acknowledged writes without an operator's word, and the sum of their estimates. */
+  /** The number of groups that may lose acknowledged writes without a forced failover, and their estimated loss. */
   loss: z.object({ groups: countSchema, bytes: countSchema.nullable() }),
-  /** Those that do not come back, then the others in the order in which they do. Untouched ones only with `all` or `search`. */
+  /** Groups that do not recover, then the others in order of recovery. Unaffected ones only with `all` or `search`. */
   groups: z.array(groupForecastSchema),
   /** Groups that did not fit into the list. */
   leftOut: countSchema,
   /** The IDCs that are left. */
   idcs: z.array(idcLoadSchema),
-  /** What is amiss already, and what the answer assumes. */
+  /** Existing problems, and the assumptions of the forecast. */
   notes: z.array(z.string()),
   node: knownNameSchema,
   stale: z.boolean(),

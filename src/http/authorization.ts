@@ -1,6 +1,6 @@
 /**
- * Who may call an endpoint that needs an operator token. The token is judged twice: before the body is read, and again when
- * the request is carried out. A body may take long, and the node may not have heard of a revocation yet.
+ * Checks operator tokens. A token is checked twice: before the body is read, and again behind a read barrier when the
+ * request runs. A body may take long to arrive, and this node may not have applied a revocation yet.
  */
 import { createHash, timingSafeEqual } from 'node:crypto';
 import { ENDPOINTS, type Endpoint } from '../contract/endpoints.ts';
@@ -57,7 +57,9 @@ export class Authorization {
     this.#barrier = new TokenBarrier(nodeApi);
   }
 
-  /** Whether the body may be read. A token that this node does not know may have been added a moment ago. */
+  /**
+   * Decides whether the body may be read. An unknown token is checked again behind a read barrier, as it may be new.
+   */
   async admit(header: string | undefined): Promise<Result<unknown>> {
     const known = authorize(this.#nodeApi.state().tokens, header);
     if (known.ok || !BEARER.test(header ?? '')) return known;
@@ -65,16 +67,16 @@ export class Authorization {
     return passed.ok ? authorize(this.#nodeApi.state().tokens, header) : passed;
   }
 
-  /** Calls `work` with the id of the token, in the turn that found it valid. The id is empty where no token is needed. */
+  /** Calls `work` with the token's id, in the same turn that validated it. The id is empty if no token is needed. */
   async run<Outcome>(
     endpoint: Endpoint,
     header: string | undefined,
     work: (by: string) => Promise<Outcome>,
   ): Promise<Outcome | Extract<Result<never>, { readonly ok: false }>> {
     if (!endpoint.needsToken) return work('');
-    // A heartbeat is evidence. A node that refused it during an election would then testify that the broker was silent.
+    // Heartbeats skip the barrier. A node that refused them during an election would report a living broker as silent.
     const passed = endpoint === ENDPOINTS.heartbeat ? accepted(null) : await this.#barrier.pass();
-    // The last node of a lost tier has to give its backup, by the tokens that it knows.
+    // The last surviving node of a tier must still serve a backup, so it checks against the tokens that it knows.
     if (!passed.ok && endpoint !== ENDPOINTS.backup) return passed;
     const operator = authorize(this.#nodeApi.state().tokens, header);
     return operator.ok ? work(operator.value.by) : operator;

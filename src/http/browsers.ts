@@ -1,6 +1,6 @@
 /**
- * What browsers are told: which pages may read this node's answers, and what the console may load. The console of one
- * node goes on at another when its own dies, so the nodes allow each other's origins, and no others.
+ * Headers for browsers: CORS, and the console's content security policy. The console switches to another node when
+ * its own node dies, so the nodes allow each other's origins and no others.
  */
 import type { IncomingMessage, ServerResponse } from 'node:http';
 
@@ -12,8 +12,8 @@ const LOOPBACK_HOSTS = ['localhost', '127.0.0.1', '[::1]'];
 const PREFLIGHT_SECONDS = 7_200;
 
 /**
- * The origins under which people open the console of a node: its URL, and its port at every other name of its machine.
- * A URL with https leads to a proxy, which only that name reaches.
+ * The origins under which a node's console can be opened: its URL, and its port at every other name of its machine.
+ * An https URL belongs to a proxy, so only that one origin counts.
  */
 export function originsOfNode({ httpUrl, otherHosts }: NodePlace): string[] {
   const { origin, protocol, port } = new URL(httpUrl);
@@ -26,13 +26,16 @@ export function originsOfNode({ httpUrl, otherHosts }: NodePlace): string[] {
   return [origin, ...urls.map((url) => new URL(url).origin)];
 }
 
-/** A policy cannot name an IPv6 address or a host with an underscore, so only the port of such a node is named. */
+/**
+ * A content security policy cannot name an IPv6 address or a host with an underscore, so it allows any host at that
+ * port.
+ */
 function sourceOf(httpUrl: string): string {
   const { origin, protocol, hostname, port } = new URL(httpUrl);
   return /^[a-z0-9.-]+$/.test(hostname) ? origin : `${protocol}//*${port === '' ? '' : `:${port}`}`;
 }
 
-/** The content security policy of the console. The icon of its tab changes without a request, hence `data:`. */
+/** The console's content security policy. `data:` is allowed because the page generates its tab icon itself. */
 export const consolePolicy = (httpUrls: Iterable<string>): string =>
   [
     "default-src 'none'",

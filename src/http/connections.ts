@@ -1,6 +1,7 @@
 /**
- * The HTTP server below the framework: what a connection may cost before a request reaches its handler, and after the
- * handler has answered. Nothing here listens for data, which would take Node's parser off its fast path.
+ * The Node HTTP server below Fastify. It limits the time and memory that a connection may use before a request
+ * reaches its handler, and after the answer. It adds no `data` listener, which would take Node's parser off its fast
+ * path.
  */
 import { lookup } from 'node:dns/promises';
 import { once } from 'node:events';
@@ -15,13 +16,13 @@ export const JSON_TYPE = 'application/json; charset=utf-8';
 
 /** Longer than the minute for which load balancers keep a connection. */
 const KEEP_ALIVE_MS = 72_000;
-/** Node's default, named because a request that waits for its turn counts as this much. */
+/** Node's default header limit. A pipelined request that waits is charged this many bytes. */
 const HEAD_BYTES = 16 * 1024;
 
 type Handler = (request: IncomingMessage, response: ServerResponse) => void;
 
 type Usage = {
-  /** What was read when the last head or body was complete. More than that is the beginning of a head. */
+  /** The socket's `bytesRead` when the last head or body was complete. Further bytes belong to an incomplete head. */
   parsedBytes: number;
   /** Announced bytes of bodies that have not ended. */
   bodyBytes: number;
@@ -42,7 +43,7 @@ export class HttpConnections {
   createServer(handler: Handler): Server {
     const server = createServer({
       requestTimeout: CONNECTION_LIMITS.requestMs,
-      // Node swaps the two if this one is longer, as its default is.
+      // Node swaps the two timeouts if this one is longer, which its default is.
       headersTimeout: CONNECTION_LIMITS.requestMs,
       connectionsCheckingInterval: CONNECTION_LIMITS.checkIntervalMs,
       keepAliveTimeout: KEEP_ALIVE_MS,
@@ -66,7 +67,7 @@ export class HttpConnections {
         `HTTP/1.1 ${status}\r\ncontent-type: ${JSON_TYPE}\r\ncontent-length: ${Buffer.byteLength(body)}\r\nconnection: close\r\n\r\n${body}`,
       );
     }
-    // A spare connection of a browser or a pool is not worth a warning.
+    // Browsers and pools open spare connections that never send a byte, so those are not logged.
     if (code === TIMED_OUT && socket.bytesRead > 0) this.#clients.get(socket)?.account.cut('slowRequest');
     socket.destroy();
   }
@@ -78,7 +79,7 @@ export class HttpConnections {
         Math.min(HEAD_BYTES, socket.bytesRead - usage.parsedBytes) +
         usage.bodyBytes +
         usage.pipelined * HEAD_BYTES,
-      // Node's parser keeps the time of requests.
+      // Node's parser enforces the request timeout, so the budget does not have to.
       awaitsRest: () => false,
     });
     if (account !== null) this.#clients.set(socket, { account, usage });
@@ -103,7 +104,7 @@ function answer({ account }: Client, response: ServerResponse, handler: Handler)
   else if (response.writableLength > 0) account.measure();
 }
 
-/** One packet can hold a thousand requests. Served at once, all their answers would wait in memory. */
+/** Serves pipelined requests one at a time. One packet can hold a thousand, whose answers would all wait in memory. */
 function answerInTurn(client: Client, response: ServerResponse, handler: Handler): void {
   const { account, usage } = client;
   usage.pipelined += 1;
@@ -116,8 +117,9 @@ function answerInTurn(client: Client, response: ServerResponse, handler: Handler
 }
 
 /**
- * To keep a connection, Node reads and drops the body of a request that was answered early. That is allowed for a body
- * within the limit only: closing on it could reset the connection before an honest client has read the refusal.
+ * Charges a request's body to the connection. To keep a connection alive, Node reads and drops the body of a request
+ * that was answered early. This is allowed only for a body within the limit. Closing in that case too could reset the
+ * connection before the client has read the refusal.
  */
 function expectBody({ account, usage }: Client, request: IncomingMessage, response: ServerResponse): void {
   const { socket } = request;

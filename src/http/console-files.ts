@@ -37,7 +37,7 @@ function readFile(path: string): ConsoleFile {
   return { type, plain, gzipped: gzipSync(plain), digest: digestOf(plain) };
 }
 
-/** Null where the console was not built. Throws what the system says of a file that cannot be read. */
+/** Returns null if the console was not built. Throws the system's error if a file cannot be read. */
 export function readConsoleFiles(directory: string): ConsoleFiles | null {
   const [page, assets] = [join(directory, 'index.html'), join(directory, 'assets')];
   if (!existsSync(page)) return null;
@@ -57,7 +57,7 @@ const names = (header: string | string[] | undefined, value: string): boolean =>
 
 function sendFile({ headers }: FastifyRequest, reply: FastifyReply, file: ConsoleFile): FastifyReply {
   const tag = `"${file.digest}"`;
-  // Weak, because both encodings have it.
+  // The ETag is weak, because the plain and the gzipped form share it.
   reply.header('etag', `W/${tag}`);
   if (headers['if-none-match']?.includes(tag) === true) return reply.code(304).send();
   reply.type(file.type);
@@ -72,7 +72,7 @@ export function registerConsole(server: FastifyInstance, files: ConsoleFiles | n
     const isBrowser = names(request.headers.accept, 'text/html');
     if (!isBrowser || files === null)
       return reply.type('text/plain; charset=utf-8').send(isBrowser ? `${LINE}${NO_CONSOLE}` : LINE);
-    // A 304 has these too, so a browser learns of a node that has moved.
+    // A 304 answer carries these headers too, so a cached page gets the new policy after a node's address has changed.
     reply.headers({ 'content-security-policy': policy, 'referrer-policy': 'no-referrer' });
     return sendFile(request, reply, files.page);
   });

@@ -37,11 +37,11 @@ import { refusalOfIssues } from './refusals.ts';
 
 /** What the HTTP listener needs of the process around it. */
 export type HttpListenerPorts = {
-  /** Of this node; shown in `/v1/status` and `/openapi.json`. */
+  /** The version of this node, shown in `/v1/status` and `/openapi.json`. */
   readonly version: string;
   readonly nodeApi: NodeApi;
   readonly nodeFindings?: () => readonly NodeFinding[];
-  /** Where the configuration file of this node says that the others answer. */
+  /** The HTTP URL of each node, from this node's configuration file. */
   readonly httpUrls: ReadonlyMap<NodeName, string>;
   /** Without it the listener serves no console, and allows no other origin. */
   readonly console?: {
@@ -55,7 +55,7 @@ export type HttpListenerPorts = {
   readonly guard: ListenerGuard;
   /** Shown in `/v1/status`; null on a node without a RocketMQ listener. */
   readonly rocketmqAccess: RocketmqAccessAnswer | null;
-  /** Seals a password under the steering secret; null on a node without one. */
+  /** Encrypts a password with `redis.steeringSecret`; null on a node without that secret. */
   readonly sealPassword: ((group: GroupKey, password: string) => SealedPassword) | null;
   /** Asks real Sentinels, whose groups can be adopted. */
   readonly sentinels: SentinelPort;
@@ -64,29 +64,29 @@ export type HttpListenerPorts = {
   readonly governance: GovernancePort;
   /** IDC of a client's IP address by the node's table of ranges; null where none fits. */
   readonly idcOfAddress: (address: string) => SiteName | null;
-  /** Encrypts a text under the steering secret; missing on a node without one. */
+  /** Encrypts a text with `redis.steeringSecret`; missing on a node without that secret. */
   readonly seal?: ((purpose: string, text: string) => string) | undefined;
-  /** What the other nodes said of their programs. */
+  /** The release that each other node has reported. */
   readonly peers: () => ReadonlyMap<NodeName, PeerRelease>;
-  /** Round trips of pings in milliseconds, by the node that sent them and the one that answered; null: it did not. */
+  /** Ping times in milliseconds, by sending node and answering node; null for a ping without an answer. */
   readonly answerTimes?: () => ReadonlyMap<string, ReadonlyMap<string, number | null>>;
-  /** The most bytes a second that the masters of an IDC took over a minute since this node started; null before the first. */
+  /** The highest one-minute write rate of an IDC since this node started, in bytes a second; null before the first. */
   readonly provenRate?: (idc: SiteName) => number | null;
   readonly nodeAlerts: () => readonly Alert[];
   /** Body of `/metrics`, with its content type. */
   readonly metrics: () => Promise<{ readonly contentType: string; readonly text: string }>;
-  /** Content of a kept tail of this node; null where it has no such file. */
+  /** Reads a file of an old master's unreplicated writes; null if this node does not have it. */
   readonly tails: (file: string) => Promise<Uint8Array | null>;
   /** Called for a bug met while a request was served; the client gets internalError without the detail. */
   readonly onBug: (error: Error, request: { readonly method: string; readonly url: string }) => void;
 };
 
-/** `lookedOnly`: nothing was changed, so the status is 200 and not that of the endpoint. */
+/** `lookedOnly` marks a plan. Nothing was changed, so the status is 200 and not the endpoint's `successStatus`. */
 export type Outcome<Answer> =
   | { readonly ok: true; readonly value: Answer; readonly lookedOnly?: true }
   | { readonly ok: false; readonly refusal: Refusal };
 
-/** The answer of an endpoint of the kind `file` that a browser saves under this name, which needs no quoting. */
+/** A download from an endpoint of the kind `file`. `fileName` must not need escaping in a header. */
 export type NamedFile = { readonly fileName: string; readonly text: string };
 
 type RawCall = {
@@ -240,7 +240,7 @@ export function withFieldNamed<Value>(
     : result;
 }
 
-/** Waits until this node's state is at least as new as now. */
+/** Waits until this node has applied everything that was committed before the call. */
 export async function readBarrier(ports: HttpListenerPorts): Promise<Result<null>> {
   const reply = await ports.nodeApi.submit({ type: 'readBarrier' });
   if (!reply.ok) return reply;
@@ -288,7 +288,7 @@ export function requireIdc(state: MetadataState, idc: string, field: string): Re
   });
 }
 
-/** What this node seals with a steering secret of its own, no other node could open. */
+/** Refuses if this node's `steeringSecret` differs from the others', which could not decrypt what it encrypts. */
 export function checkSteeringSecret({ nodeApi, nodeFindings }: HttpListenerPorts): Result<null> {
   const own = nodeFindings?.().find(
     ({ node, name }) => name === 'steeringSecretDiffers' && node === nodeApi.status().node,

@@ -17,7 +17,7 @@ import { alertAnswer } from './endpoints/alerts.ts';
 /** `of` is named in the refusal, such as `events`. */
 type ReaderLimits = { readonly of: string; readonly readers: number; readonly bytesPerReader: number };
 
-/** The open responses of one stream, each with what it has asked for. */
+/** The open responses of one event stream, each with the reader's subscription. */
 export class StreamReaders<Asked> {
   readonly #readers = new Map<ServerResponse, Asked>();
   readonly #limits: ReaderLimits;
@@ -37,7 +37,7 @@ export class StreamReaders<Asked> {
     return this.#readers.entries();
   }
 
-  /** Refusal: overloaded, while the node has as many readers as it may. */
+  /** Refuses with `overloaded` if the node has its maximum number of readers. */
   admit(): Result<null> {
     const { of, readers } = this.#limits;
     return this.#readers.size < readers
@@ -92,7 +92,10 @@ export class StreamReaders<Asked> {
 
 export type EventStream = 'events' | 'alertEvents';
 
-/** What each stream says of an event. Released clients know only the types that `/v1/events` had, so it gets no others. */
+/**
+ * Maps an event to its form in each stream. `/v1/events` gets no new types, because released clients would refuse
+ * them.
+ */
 function viewsOf(
   event: TierEvent,
   nodeApi: NodeApi,

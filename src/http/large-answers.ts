@@ -1,6 +1,6 @@
 /**
- * Answers that grow with the state or with the request, up to tens of MB. They need no token, and they share the thread of
- * consensus. So each endpoint makes one at a time, and encodes it in slices.
+ * Answers that grow with the state or the request, up to tens of MB. Anybody may request them, and they are built on
+ * the consensus thread. Each endpoint therefore builds one at a time, and encodes it in time slices.
  */
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import type { Steps } from '../core/primitives/steps.ts';
@@ -8,7 +8,7 @@ import { visibleJson } from '../core/primitives/visible-text.ts';
 
 const ITEMS_PER_STEP = 64;
 
-/** The bytes of `visibleJson(answer)`, with pauses inside the lists that are members of `answer`. */
+/** Produces the bytes of `visibleJson(answer)`, and yields regularly while it encodes the top-level arrays. */
 export function* encodeAnswer(answer: object): Steps<Buffer> {
   const chunks = [Buffer.from('{')];
   for (const [name, value] of Object.entries(answer)) {

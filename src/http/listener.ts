@@ -1,6 +1,6 @@
 /**
- * The HTTP listener: JSON over HTTP for clients, brokers and operators. It decides nothing, and keeps only cached routes,
- * live figures and open streams. Requests for routes run no hooks: a benchmark compares their speed with that of a bare server.
+ * The HTTP listener for clients, brokers and operators. It makes no decisions, and keeps only cached routes, live
+ * figures and open streams. Requests for routes run no Fastify hooks, because they are the hot path.
  */
 
 import type { Server, Socket } from 'node:net';
@@ -86,7 +86,8 @@ function createServer(ports: HttpListenerPorts): FastifyInstance {
   const server = fastify({
     serverFactory: (handler) =>
       connections.createServer((request, response) => {
-        // Applications ask for routes, and send no origin. Headers that are set this early would slow their answers.
+        // Route requests without an origin come from applications. They get no browser headers, which would slow the
+        // answer.
         if (request.headers.origin !== undefined || request.url?.startsWith(ROUTES_PREFIX) !== true)
           setBrowserHeaders(request, response, isOwnOrigin);
         handler(request, response);
@@ -95,7 +96,7 @@ function createServer(ports: HttpListenerPorts): FastifyInstance {
     exposeHeadRoutes: true,
     forceCloseConnections: true,
     routerOptions: {
-      // The schema refuses names that are too long. The router would only say that there is no such path.
+      // Generous, so that the schema refuses a long name with a useful message. The router would only answer 404.
       maxParamLength: 4 * LIMITS.nameCharacters,
       querystringParser: () => NO_QUERY,
     },
@@ -117,7 +118,7 @@ function createServer(ports: HttpListenerPorts): FastifyInstance {
     if (refusal === null) ports.onBug(error, { method: request.method, url: request.url });
     sendRefusal(
       reply,
-      refusal ?? refused('internalError', 'This node met a bug of its own; its log says more.').refusal,
+      refusal ?? refused('internalError', 'This node hit an internal error; see its log.').refusal,
     );
   });
   return server;
@@ -220,7 +221,7 @@ function registerEndpoints(server: FastifyInstance, ports: HttpListenerPorts, pu
   ]);
   const pulseGroups = serve(ENDPOINTS.pulseGroups, async ({ query }) => accepted(await pulse.search(query)));
   for (const [name, served] of Object.entries({ ...SERVED_ENDPOINTS, pulseGroups })) {
-    // Requests that wait for a large answer must not take the places of operators' changes.
+    // Large answers have their own limit, so that requests waiting for one cannot crowd out operators' changes.
     const others = LARGE_ANSWERS.has(served.endpoint) ? largeAnswers : requests;
     registerEndpoint(server, ports, served, ofTheirOwn.get(name) ?? others, authorization);
   }
@@ -342,11 +343,11 @@ const OPERATIONAL_PATHS = ['/', '/healthz', '/readyz', '/metrics', '/openapi.jso
 
 function registerOperationalPages(server: FastifyInstance, ports: HttpListenerPorts): void {
   const { version } = ports;
-  // Made at its first request, because that takes a twentieth of a node's start.
+  // Generated at the first request, because generating it would slow a node's start.
   let openApi: Buffer | undefined;
   registerHealthPage(server, '/healthz', (reply) => reply.send({ status: 'ok' }));
-  // Ready: its state is current, a leader is known, and the tier has recorded this node's data directory. From then on
-  // the tier would notice a lost disk.
+  // A node is ready when its state is current, it knows a leader, and the tier has recorded its data directory. Only
+  // after that record would the tier notice that the node has lost its disk.
   registerHealthPage(server, '/readyz', (reply) => {
     const current = ports.nodeApi.isCurrent();
     const { leader, node } = ports.nodeApi.status();

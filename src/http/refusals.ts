@@ -148,7 +148,7 @@ export function refusalOfIssues(part: string, input: unknown, issues: readonly I
 function expectedOf(issue: Issue): string {
   switch (issue.code) {
     case 'invalid_type':
-      // The schema's own words say more than the name of a type.
+      // Prefer the schema's own message, which says more than the name of a type.
       return issue.message.startsWith('Invalid input') ? withArticle(issue.expected) : issue.message;
     case 'invalid_value':
       return issue.values.map(String).join(' | ');
@@ -187,7 +187,10 @@ function valueAt(input: unknown, path: readonly PropertyKey[]): unknown {
   return value;
 }
 
-/** Each level takes a character, so deeper levels are never shown. `JSON.stringify` would overflow the stack on them. */
+/**
+ * Cuts off deep nesting, on which `JSON.stringify` would overflow the stack. Each level prints at least one
+ * character, so the removed levels would not be shown anyway.
+ */
 function shownPart(value: unknown, levels: number): unknown {
   if (typeof value !== 'object' || value === null) return value;
   if (levels === 0) return null;

@@ -47,10 +47,9 @@ type Waiting = {
   readonly answer: () => void;
 };
 /**
- * Holds answers until there is news of a topic's broker groups. So a client learns of a new master when it reigns,
- * and not with its next request. News is a change after which a group can be written to. A node without a leader
- * holds answers as well, because the next leader's first decision may be the news. Invariant: no answer is held
- * longer than its client asked for.
+ * Long polling for routes, so that a client learns of a new master at once. An answer is held until a group of the
+ * topic has changed and one of its groups takes writes. A node without a leader holds answers too, because the next
+ * leader may complete a failover. Invariant: no answer is held longer than its client asked for.
  */
 
 export class RouteNews {
@@ -82,7 +81,7 @@ export class RouteNews {
   ): Promise<void> {
     const found = findTopic(this.#nodeApi.state(), topic.cluster, topic.topic);
     const groups = new Set(found?.queues.map(({ group }) => group) ?? []);
-    // A group may have changed before this listener opened. Then the last change of any route counts.
+    // A group may have changed before this listener started. The index of the last change of any route is used then.
     const revision = this.#nodeApi.routesRevision();
     const isNews = [...groups].some((group) => (this.#changedAt.get(group) ?? revision) > after);
     if ((isNews && this.#canBeWritten(groups)) || groups.size === 0 || this.#waiting.size >= this.#limit)
@@ -102,7 +101,7 @@ export class RouteNews {
     });
   }
 
-  /** Answers everything that waits. */
+  /** Answers all held requests. */
   close(): void {
     this.#unsubscribe();
     for (const waiting of this.#waiting) waiting.answer();
@@ -131,7 +130,7 @@ export class RouteNews {
     });
   }
 
-  /** Bounds the memory, because groups come and go over the years. */
+  /** Bounds the map, which would otherwise keep every group that ever existed. */
   #forgetOldest(): void {
     const [oldest] = this.#changedAt.keys();
     if (oldest !== undefined) this.#changedAt.delete(oldest);
@@ -157,7 +156,10 @@ const routeView = (nodeApi: NodeApi, route: Route): RouteAnswer => ({
   })),
 });
 
-/** Kept as text, because Node sends text together with the head, and bytes separately, which costs a third more. */
+/**
+ * Cached as text, because Node sends a string in one write with the headers, but a Buffer separately, which is
+ * slower.
+ */
 export type ReadyRoute = { readonly text: string; readonly byteLength: number };
 
 type Entry = {
@@ -172,7 +174,7 @@ type AskedRoute = {
   readonly query: RouteQuery;
   readonly byAddress: boolean;
   readonly linearizable: boolean;
-  /** Hold the answer for news later than `after`; null to answer at once. */
+  /** Hold the answer until there is a change after the index `after`; null to answer at once. */
   readonly hold: { readonly after: number; readonly holdMs: number } | null;
 };
 
@@ -182,7 +184,7 @@ const REMEMBERED_URL_CHARACTERS = 512;
 /** A URL contains no space, so these keys never equal a URL. */
 const placedKey = (url: string, idc: SiteName | null): string => `${url} ${idc ?? ''}`;
 
-/** IDC of a client that named none. The witness site is no IDC, so its clients are near to nothing. */
+/** The IDC of a client that named none, from its address. Null at the witness site, which is not an IDC. */
 export function idcOfClient(ports: HttpListenerPorts, address: string | undefined): SiteName | null {
   const idc = address === undefined ? null : ports.idcOfAddress(address);
   return idc !== null && ports.nodeApi.state().sites.get(idc)?.kind === 'idc' ? idc : null;
@@ -272,7 +274,7 @@ export class RouteAnswers {
     });
   }
 
-  /** Removes the oldest entry. A busy URL comes back with its next request. */
+  /** Caches an entry, and evicts the oldest if the cache is full. A busy URL is cached again with its next request. */
   #remember(key: string, entry: Entry): void {
     this.#entries.delete(key);
     for (const oldest of this.#entries.keys()) {

@@ -1,10 +1,10 @@
 /// <reference types="node" preserve="true" />
 /**
- * The tier's whole HTTP interface, typed by the contract's table of endpoints. Several nodes may be given; the one
- * that answered last is asked first. A read goes on to the next node when one does not answer; a change goes on only
- * where it is certain that nothing was sent, because a change asked twice may be made twice.
+ * A typed client for the whole HTTP interface. The node that answered last is asked first. A read is retried at the
+ * next node if one does not answer. A change is retried only if it was certainly not sent, because it might otherwise
+ * be applied twice.
  *
- * The contract's schemas take longer to load than a node takes to answer. They are loaded while a question is on its way.
+ * Loading the contract's schemas takes longer than a request, so they are loaded while the request is in flight.
  */
 import type {
   AnswerOf,
@@ -22,21 +22,21 @@ import { isChange, REQUEST_LINES } from './request-lines.ts';
 export type AdminClientOptions = {
   /** Base URLs, such as `http://127.0.0.1:7400`; one to SDK_LIMITS.nodesPerClient. */
   readonly nodes: readonly string[];
-  /** Operator token; reads do without, except those of kept tails and of tokens. */
+  /** The operator token. Most reads need none. */
   readonly token: string | null;
-  /** Time for one question to one node. */
+  /** The timeout of one request to one node. */
   readonly timeoutMs: number;
-  /** In place of the global one. */
+  /** Replaces the SDK's own `fetch`. */
   readonly fetch?: typeof fetch;
 };
 
-/** Endpoints that answer once; the streams of events and of a backup are not asked for here. */
+/** Endpoints with a single answer. Event streams and the backup are excluded. */
 export type AdminEndpoint = Exclude<EndpointName, 'events' | 'alertEvents' | 'pulse' | 'backup'>;
 
 export type AdminFailure =
-  /** The tier said no; `refusal.code` is stable. */
+  /** The tier refused the request; `refusal.code` is stable. */
   | { readonly kind: 'refused'; readonly refusal: Refusal; readonly node: string }
-  /** No node answered; for a change this means that none was made. A line a node. */
+  /** No node answered, and no change was made. `details` has one line for each node. */
   | { readonly kind: 'unreachable'; readonly details: readonly string[] }
   /** The change was sent and no answer came: it may have been made. Read back before asking again. */
   | { readonly kind: 'outcomeUnknown'; readonly detail: string };
@@ -46,7 +46,7 @@ export type AdminAnswer<Value> =
   | { readonly ok: false; readonly failure: AdminFailure };
 
 type Nothing = Record<never, never>;
-/** A part of a request: left out where there is none, optional where nothing of it is required. */
+/** One part of a request. It is absent if the endpoint has no such part, and optional if no field is required. */
 type Part<Key extends string, Value> = undefined extends Value
   ? Nothing
   : Nothing extends Value
@@ -64,7 +64,7 @@ async function answerSchemaOf<Name extends AdminEndpoint>(name: Name): Promise<A
   return schemas[name].answer;
 }
 
-/** Refusals of a node that cannot serve at the moment and changed nothing: another one may be able to. */
+/** Refusals after which nothing was changed, and another node may succeed. */
 const TRY_ANOTHER_NODE = new Set(['noLeader', 'overloaded']);
 
 /**

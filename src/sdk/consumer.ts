@@ -73,7 +73,7 @@ export class Consumer<Value = unknown> {
     if (this.#member === null) return;
     this.#leaveSignal();
     this.#loop?.end();
-    // As the listener of a signal, this method is given the signal's name.
+    // If this method is the listener of a process signal, `timeoutMs` is the signal's name.
     await this.#member.close(Number(timeoutMs ?? Number.NaN) >= 0 ? Number(timeoutMs) : undefined);
   }
 

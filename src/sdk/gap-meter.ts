@@ -12,19 +12,22 @@ type EndedGap = { durationMs: number; endedMs: number };
 export class GroupWait {
   #waiting = 0;
   #sinceMs = 0;
-  /** When the last waiting message failed. Null where it was acknowledged. */
+  /** When the last waiting message failed. Null if it was acknowledged. */
   #failedMs: number | null = null;
-  /** Oldest first, and each longer than all later ones: so the longest since any moment is among them. */
+  /** Oldest first, each longer than all later ones. The longest gap since any moment is therefore in this list. */
   readonly #ended: EndedGap[] = [];
 
-  /** A message waits. One that follows a failed one at once goes on with its gap, so that a short timeout hides none. */
+  /**
+   * A message starts to wait. If it closely follows a failed one, that gap continues, so short timeouts hide no
+   * outage.
+   */
   begin(nowMs: number): void {
     const goesOn = this.#failedMs !== null && nowMs - this.#failedMs <= SDK_LIMITS.gaps.resumedWithinMs;
     if (this.#waiting === 0 && !goesOn) this.#sinceMs = nowMs;
     this.#waiting += 1;
   }
 
-  /** A message waits no more. `elsewhere`: another group has acknowledged it. */
+  /** A message stops waiting. `elsewhere` means that another broker group acknowledged it. */
   end(how: 'acknowledged' | 'elsewhere' | 'failed', nowMs: number): void {
     this.#waiting -= 1;
     if (how !== 'acknowledged' && this.#waiting > 0) return;
@@ -48,7 +51,7 @@ export class GroupWait {
     const ended = this.#ended;
     while (durationMs >= (ended.at(-1)?.durationMs ?? Number.POSITIVE_INFINITY)) ended.pop();
     while (endedMs - (ended[0]?.endedMs ?? endedMs) > SDK_LIMITS.gaps.repeatedForMs) ended.shift();
-    // Without room the shortest is left out, which is this one.
+    // If the list is full, the new gap is dropped, as it is the shortest.
     if (ended.length < REPORT_LIMITS.gapsPerGroup) ended.push({ durationMs, endedMs });
   }
 }
@@ -67,7 +70,7 @@ export class GapMeter {
     return wait;
   }
 
-  /** The groups that messages have waited for of late. Those with the longest gaps come first, and fit into a report. */
+  /** The gaps of groups that messages recently waited for, longest first, cut to the size of a report. */
   read(nowMs: number): GroupGaps[] {
     return [...this.#groups]
       .map(([group, wait]) => ({ group, ...wait.read(nowMs) }))
@@ -76,7 +79,7 @@ export class GapMeter {
       .slice(0, REPORT_LIMITS.gapGroups);
   }
 
-  /** Whether there is a gap that the tier should hear of before the next regular report. */
+  /** Whether a gap is long enough to be reported before the next regular report. */
   hasNews(sinceMs: number, nowMs: number): boolean {
     const { tellEndedMs, tellOpenMs } = SDK_LIMITS.gaps;
     return this.read(nowMs).some(

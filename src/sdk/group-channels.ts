@@ -1,9 +1,12 @@
 /**
- * The write channels of one producer: a few for each broker group, always under the newest terms seen. A channel stands
- * still while its master waits for slaves, so queues are spread over them. Writes that nobody awaits in turn may overtake
- * each other, for the first channel to a new master takes those of all queues until it is open. Terms are ordered by
- * epoch, then by version of the sync set; a topic whose route is older than another's does not bring a group's older
- * terms back. Older channels settle what they have and close.
+ * The write channels of one producer: a few for each broker group, always with the newest write terms. A channel is
+ * blocked while its master waits for slaves, so the queues are spread over several channels.
+ *
+ * Writes that are not awaited in turn may overtake each other, because the first channel to a new master takes the
+ * writes of all queues until it is open.
+ *
+ * Terms are ordered by epoch and then by sync set version, so an older route of another topic cannot bring older
+ * terms back. Channels with older terms settle their writes and close.
  */
 import type { ConnectionOptions } from 'node:tls';
 import type { RouteAnswer, RouteGroup } from '../contract/routes.ts';
@@ -19,7 +22,7 @@ export type ChannelPoolSettings = {
   readonly onEvent: SdkListener;
 };
 
-/** The newest terms of a group, and its channels under them by their place. */
+/** The newest terms of a group, and the channels that use them, by index. */
 type Slot = {
   readonly incarnation: string;
   readonly terms: ChannelTerms;
@@ -39,8 +42,8 @@ export class GroupChannels {
   }
 
   /**
-   * The channel of a queue of a writable group; opened, or replaced by newer terms, as needed. While the first connection
-   * to a new master is being opened, everything waits for that one: its other clients come at the same moment.
+   * Returns the channel for a queue, and opens or replaces it as needed. While the first connection to a new master
+   * is opening, all writes use that one, because all the master's other clients are connecting at the same moment.
    */
   channelFor(incarnation: string, group: RouteGroup, queue: number): WriteChannel {
     const slot = this.#slotFor(incarnation, termsOf(group));
@@ -52,8 +55,8 @@ export class GroupChannels {
   }
 
   /**
-   * Cuts the connections to masters whose epoch is over by this route: what they have not acknowledged by now they never
-   * will, and may be silent for ever.
+   * Closes the connections to masters that this route has replaced. Such a master will acknowledge nothing more, and
+   * may never answer.
    */
   learn(route: RouteAnswer): void {
     for (const group of route.groups) {
@@ -68,7 +71,7 @@ export class GroupChannels {
     this.#failedUntilMs.set(group, performance.now() + SDK_LIMITS.avoidFailedGroupMs);
   }
 
-  /** Groups that were full, or whose channel closed unasked, within the last moment. Bounded by the groups that routes named. */
+  /** Groups that were recently full or lost a connection. The map is bounded by the groups that routes have named. */
   recentlyFailed(): ReadonlySet<string> {
     if (this.#failedUntilMs.size === 0) return NO_GROUPS;
     const nowMs = performance.now();
@@ -118,7 +121,7 @@ export class GroupChannels {
   #depose({ channels }: Slot, terms: ChannelTerms): void {
     for (const channel of channels.values())
       channel.close(`epoch ${terms.epoch} of ${terms.group} has begun`);
-    // Not the group has failed, but a master that it has no more.
+    // Only the old master failed, so do not avoid the group.
     this.#failedUntilMs.delete(terms.group);
   }
 
@@ -141,7 +144,7 @@ function termsOf(group: RouteGroup): ChannelTerms {
   };
 }
 
-/** Of another incarnation of the tier nothing is known; its channels settle by themselves. */
+/** Epochs of different incarnations of the tier cannot be compared, so those channels are left to settle. */
 const isLaterEpoch = (slot: Slot, incarnation: string, terms: ChannelTerms): boolean =>
   slot.incarnation === incarnation && terms.epoch > slot.terms.epoch;
 

@@ -1,8 +1,8 @@
 /// <reference types="node" preserve="true" />
 /**
- * `pollux`: send, receive and look up routes. What this file exports is public, and stays.
+ * `pollux`: send, receive and look up routes. Everything exported here is public and must stay compatible.
  *
- * `pollux/admin` is admin-client.ts, `pollux/contract` is ../contract/index.ts.
+ * `pollux/admin` is admin-client.ts, and `pollux/contract` is ../contract/index.ts.
  */
 export type { AllocationAnswer } from '../contract/allocation.ts';
 export type { RouteAnswer, RouteGroup } from '../contract/routes.ts';

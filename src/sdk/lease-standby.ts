@@ -1,4 +1,7 @@
-/** The standbys of all consumers in this process share one thread. It does not keep the process alive. */
+/**
+ * Standbys renew leases while the event loop is blocked. All standbys of a process share one worker thread, which
+ * does not keep the process alive.
+ */
 import type { ConnectionOptions } from 'node:tls';
 import { Worker } from 'node:worker_threads';
 import { messageOf } from '../core/primitives/error-message.ts';
@@ -17,7 +20,7 @@ export type StandbyMessage = {
 const NANOSECONDS_PER_MS = 1e6;
 
 let thread: Worker | null = null;
-/** A thread that fails is not started again: in a bundled application its file is missing. */
+/** A failed thread is not restarted, because the usual cause is a bundle that lacks its file. */
 let threadFailure: string | null = null;
 let lastId = 0;
 

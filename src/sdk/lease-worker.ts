@@ -1,6 +1,6 @@
 /**
- * The thread that renews leases while the application's thread computes. Until then it has no connection. It loads its Redis
- * client in advance, because a process that computes may have too little processor time left to do that within a lease.
+ * The worker thread that renews leases while the application's event loop is blocked. It connects only then. It loads
+ * its Redis client in advance, because a busy process may have too little processor time to do that within a lease.
  */
 import { parentPort } from 'node:worker_threads';
 import { RENEW } from '../core/streams/ownership-scripts.ts';

@@ -1,12 +1,12 @@
-/** Every bound of the SDK by name; those that the tier shares are in core/primitives. */
+/** The SDK's limits. Those that it shares with the tier are in core/primitives. */
 export const SDK_LIMITS = {
-  /** Nodes that a client tries, one after the other, for one question. */
+  /** The most nodes that a client may be given. */
   nodesPerClient: 16,
   /** Topics whose route a client remembers; the longest unused is forgotten first. */
   topicsPerClient: 1_024,
-  /** Incarnations of the tier that a client has left and does not go back to. */
+  /** How many replaced incarnations of the tier a client remembers, in order to refuse their routes. */
   incarnationsLeft: 64,
-  /** Answer of a node. A route of the largest topic fits several times. */
+  /** The largest answer of a node. A route of the largest topic fits several times. */
   answerBytes: 16 * 1024 * 1024,
   /** Body, key and properties of one message. */
   messageBytes: 1024 * 1024,
@@ -20,12 +20,15 @@ export const SDK_LIMITS = {
   bytesPerBatch: 2 * 1024 * 1024,
   /** One `sendBatch`. It shares one WAIT also beyond the two limits above. */
   bytesPerCall: 4 * 1024 * 1024,
-  /** `ready` waits while so many bytes are under way. */
+  /** `ready` waits while this many bytes are in flight. */
   highWaterBytes: 64 * 1024 * 1024,
   memory: {
     /** Producers stop at this share of `maxmemory`. The rest is for consumers and dead letters. */
     fullShare: 0.9,
-    /** A connection reads the server's memory again after this share of what was free, these bytes, or this time. */
+    /**
+     * A connection reads `INFO memory` again after writing this share of the free memory or these bytes, or after
+     * this time.
+     */
     sharePerReading: 1 / 64,
     bytesPerReading: 2 * 1024 * 1024,
     readingMs: 100,
@@ -37,49 +40,59 @@ export const SDK_LIMITS = {
   /** First and longest pause between two attempts; each pause is about twice the one before. */
   backoffFirstMs: 20,
   backoffLongestMs: 500,
-  /** A master that refuses writes for want of slaves is asked again at once so often, and believed after so long. */
+  /**
+   * A write that gets NOREPLICAS is retried at once this often. After `shortForMs` of such errors the channel closes.
+   */
   retriesAtOnce: 3,
   shortForMs: 500,
   /** The first WAIT on a new connection blocks for at most this long. */
   firstWaitRoundMs: 40,
-  /** For this long a new connection waits for the slaves at its master, and does not pause. */
+  /**
+   * For this long after it opens, a connection retries NOREPLICAS at once, because the slaves may be just attaching.
+   */
   slavesAttachWithinMs: 100,
-  /** A write that comes so long after its last refusal finds out anew whether it has slaves. */
+  /** After this long without a NOREPLICAS error, the time towards `shortForMs` starts again. */
   shortForgottenMs: 2_000,
   /** How long a group that just failed is passed over while another one takes writes. */
   avoidFailedGroupMs: 1_000,
-  /** A write that is not settled after this may be waiting for a master that is gone: its client asks for news. */
+  /**
+   * If a write is not settled after this time, its master may be gone, so the client starts a long poll for the
+   * route.
+   */
   newsAfterMs: 200,
-  /** Longest that a node is asked to hold its answer for news of a route, and the time that it has beyond. */
+  /** How long a node may hold a long poll for a route, and the extra time before that request times out. */
   newsHoldMs: 2_000,
   newsGraceMs: 500,
-  /** A client that starts, and holds a stale route with proven masters, waits this long for each further node. */
+  /** A starting client that has a stale route with proven masters waits only this long for each further node. */
   betterRouteMs: 150,
-  /** A node that answered at once and had no news is asked again within this time, while a write is overdue. */
+  /** While a write is overdue, a node that answered a long poll without a change is asked again within this time. */
   newsAgainMs: 100,
-  /** Nodes that are asked for news at the same time: one of them may be silent. */
+  /** The number of nodes that are long-polled at the same time, because one of them may be silent. */
   nodesAskedForNews: 3,
   /** Time that a broker has to answer beyond the time that it was asked to block. */
   answerGraceMs: 1_000,
   /** A batch of writes may travel this slowly before its connection counts as silent. */
   slowestBytesPerMs: 32,
   connectMs: 1_000,
-  /** Node runs a longer timer at once. */
+  /** The largest delay that `setTimeout` takes. Node fires a longer timer at once. */
   longestTimerMs: 2 ** 31 - 1,
   /** The next node is asked too once this share of `requestTimeoutMs` has passed. */
   timeoutShare: 1 / 6,
-  /** Longest that a node which is down is left alone. */
+  /** The longest pause before a node that is down is tried again. */
   downNodeLongestMs: 1_000,
-  /** It counts as up again when nobody has asked it for this long after its pause. */
+  /** A node's outage is forgotten if the node was not tried for this long after its pause. */
   outageForgottenMs: 2_500,
-  /** The tier holds the answer to a report for this long. Two holds and the patience for three nodes fit into a session. */
+  /**
+   * The tier holds the answer to a report for this long. Two holds and the waits for three nodes fit into the session
+   * timeout.
+   */
   reportHoldMs: 1_500,
-  /** Beyond the hold: when the next node gets the report too, and when a node is given up. */
+  /** Times beyond the hold: when the report is also sent to the next node, and when a request times out. */
   reportHedgeMs: 250,
   reportTimeoutMs: 2_000,
   /** Least time between two reports while nothing changes. */
   reportGapMs: 500,
-  /** After a report that failed. */
+  /** The backoff after a failed report. */
   reportPauseMs: { first: 25, longest: 1_000 },
   /** How often a tier without sessions is asked whether it has them now. */
   noSessionsAgainMs: 2_000,
@@ -88,9 +101,12 @@ export const SDK_LIMITS = {
   gaps: {
     /** Reports repeat a gap for this long, so that it outlasts an election. */
     repeatedForMs: 30_000,
-    /** A message that waits so soon after a failed one goes on with its gap. */
+    /** A message that starts to wait within this time after a failed one continues its gap. */
     resumedWithinMs: 1_000,
-    /** While the tier wants gaps: how often they are looked at, and which of them do not wait for the next report. */
+    /**
+     * While the tier wants gaps, they are checked this often. An ended gap of `tellEndedMs`, or an open one of
+     * `tellOpenMs`, is reported at once.
+     */
     lookMs: 250,
     tellEndedMs: 20,
     tellOpenMs: 250,
@@ -116,7 +132,7 @@ export function pause(durationMs: number, signal?: AbortSignal): Promise<void> {
   });
 }
 
-/** Pause before attempt `attempt + 1`: doubling, bounded, and spread by half so that clients do not march in step. */
+/** The pause before attempt `attempt + 1`: exponential backoff with a cap and with jitter. */
 export function backoffMs(attempt: number): number {
   const doubled = SDK_LIMITS.backoffFirstMs * 2 ** Math.min(attempt - 1, 16);
   return Math.min(doubled, SDK_LIMITS.backoffLongestMs) * (0.5 + Math.random() / 2);

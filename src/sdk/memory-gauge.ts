@@ -1,7 +1,7 @@
 /**
- * Keeps one connection's writes away from a server's `maxmemory`. At that limit Redis evicts whole Streams, or refuses the
- * commands of consumers, who alone can make room. Other producers write too, so a reading of INFO is good only for a moment
- * and for a small share of the free memory.
+ * Keeps one connection's writes below a server's `maxmemory`. At that limit Redis evicts whole Streams, or refuses
+ * commands of the consumers that would free memory. Other producers write too, so a reading of INFO is valid only
+ * briefly and for a small share of the free memory.
  */
 import { SDK_LIMITS } from './limits.ts';
 
@@ -20,7 +20,7 @@ export class MemoryGauge {
     return this.#limitBytes !== Number.POSITIVE_INFINITY;
   }
 
-  /** Takes the answer to INFO MEMORY. A server that does not tell counts as one without a limit. */
+  /** Takes the answer to INFO MEMORY. A server that reports no `maxmemory` counts as unlimited. */
   read(info: string, nowMs: number): void {
     const field = (name: string): number => Number(new RegExp(`^${name}:(\\d+)`, 'm').exec(info)?.[1] ?? 0);
     this.#usedBytes = field('used_memory') - field('mem_not_counted_for_evict');
@@ -29,7 +29,7 @@ export class MemoryGauge {
     this.#writtenBytes = 0;
   }
 
-  /** Whether the last reading is good for so many more bytes. */
+  /** Whether `bytes` more can be written without a new reading. */
   covers(bytes: number, nowMs: number): boolean {
     const shareBytes = Math.min((this.#limitBytes - this.#usedBytes) * sharePerReading, bytesPerReading);
     return nowMs - this.#readAtMs < readingMs && this.#writtenBytes + bytes <= shareBytes && this.fits(bytes);

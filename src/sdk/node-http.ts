@@ -1,6 +1,6 @@
 /**
- * One question to one node, with a time limit; the answer is parsed by the contract's schema. Whatever goes wrong on
- * the way is a value: `unreachable` means that another node may know better, `refused` is the node's own word.
+ * One HTTP request to one node, with a timeout. The answer is parsed by the contract's schema. Errors are returned as
+ * values: `unreachable` if the node gave no valid answer, and `refused` if it answered with a refusal.
  */
 
 import type { ErrorAnswer } from '../contract/errors.ts';
@@ -26,21 +26,21 @@ export type NodeQuestion<Answer> = {
   /** Path and query. */
   readonly path: string;
   readonly body?: unknown;
-  /** Asked for once the question is on its way. */
+  /** Loads the answer's schema. It is called once the request is in flight. */
   readonly schema: () => Promise<AnswerSchema<Answer>>;
   readonly timeoutMs: number;
-  /** Ends the question early, as `unreachable`. */
+  /** Ends the request early, as `unreachable`. */
   readonly signal?: AbortSignal;
-  /** Beside the content type, which follows from `body`. */
+  /** Further headers. The content type is set if there is a `body`. */
   readonly headers?: Readonly<Record<string, string>>;
-  /** In place of the SDK's own. */
+  /** Replaces the SDK's own `fetch`. */
   readonly fetch?: typeof fetch;
 };
 
 export type NodeAnswer<Answer> =
   | { readonly kind: 'answered'; readonly answer: Answer }
   | { readonly kind: 'refused'; readonly refusal: Refusal }
-  /** `mayHaveActed`: the question may have got through, so that a change may have been made. */
+  /** `mayHaveActed`: the request may have reached the node, so a change may have been made. */
   | { readonly kind: 'unreachable'; readonly detail: string; readonly mayHaveActed: boolean };
 
 /** Failures to connect: nothing was sent. */
@@ -54,7 +54,7 @@ const NEVER_SENT = new Set([
   'UND_ERR_CONNECT_TIMEOUT',
 ]);
 
-/** Refusals that may pass by themselves, and that another node may not give. */
+/** Transient refusals, after which a retry or another node may succeed. */
 export const PASSING_REFUSALS: ReadonlySet<string> = new Set<RefusalCode>([
   'noWritableGroup',
   'noLeader',
@@ -77,7 +77,7 @@ export async function askNode<Answer>(
     detail: `${node}: ${detail}`,
     mayHaveActed,
   });
-  // On Node 20, `AbortSignal.any` lets the garbage collector take a timeout away.
+  // Avoids `AbortSignal.any`: on Node 20 it lets the garbage collector drop the timeout signal.
   const ends = [question.signal];
   const over = new AbortController();
   const abort = (): void => over.abort(ends.find((end) => end?.aborted)?.reason);
@@ -130,7 +130,7 @@ async function readBounded(response: Response): Promise<string | null> {
   return Buffer.concat(chunks).toString();
 }
 
-/** `fetch failed` says nothing; its cause does. */
+/** Uses the error's cause, because `fetch failed` itself says nothing. */
 const describe = (error: unknown): string =>
   messageOf(error instanceof Error && error.cause instanceof Error ? error.cause : error);
 

@@ -1,4 +1,4 @@
-/** The nodes of one client: which to ask first, when to ask the next one too, and which to leave alone for a while. */
+/** The nodes of one client: their order, hedged requests to the next node, and backoff for nodes that are down. */
 import { setMaxListeners } from 'node:events';
 import { SDK_LIMITS } from './limits.ts';
 import { askNode, type NodeAnswer, type NodeQuestion } from './node-http.ts';
@@ -11,8 +11,8 @@ type Search<Answer> = {
   /** True ends the search, and makes this node the first one next time. */
   readonly isFinal: (asked: NodeAnswer<Answer>, node: string) => boolean;
   /** How long a node is waited for before the next one is asked too. */
-  readonly patienceMs: (turn: number) => number;
-  /** True if the answers so far will do, once every node has used up its patience. */
+  readonly hedgeAfterMs: (turn: number) => number;
+  /** True if the answers so far are enough, once every node has been asked and waited for. */
   readonly isEnough: () => boolean;
   readonly signal?: AbortSignal;
 };
@@ -34,13 +34,13 @@ export class NodeList {
   }
 
   /**
-   * Asks a node, unless it is down and was asked a moment ago. The pause grows with the length of the outage, not with the
-   * number of questions. So many topics cost no more requests than one, and the end of a short outage is seen soon.
+   * Asks a node, unless it is down and in backoff. The backoff grows with the length of the outage, not with the
+   * number of requests. So many topics cost no more requests than one, and the end of a short outage is noticed soon.
    */
   async ask<Answer>(node: string, question: NodeQuestion<Answer>): Promise<NodeAnswer<Answer>> {
     const outage = this.#outages.get(node);
     const nowMs = performance.now();
-    // A node that nobody has asked for a while may be back, and the next failover may need it for many topics at once.
+    // Forget an old outage. The node may be back, and the next failover may need it for many topics at once.
     if (outage === undefined || nowMs > outage.nextTryMs + SDK_LIMITS.outageForgottenMs)
       this.#outages.delete(node);
     else {
@@ -60,7 +60,7 @@ export class NodeList {
   }
 
   /** Asks node after node until an answer is final. A slow node may still answer while the next one is asked. */
-  search<Answer>({ ask, isFinal, patienceMs, isEnough, signal }: Search<Answer>): Promise<void> {
+  search<Answer>({ ask, isFinal, hedgeAfterMs, isEnough, signal }: Search<Answer>): Promise<void> {
     const nodes = this.inTurn();
     const over = new AbortController();
     setMaxListeners(SDK_LIMITS.nodesPerClient, over.signal);
@@ -94,7 +94,7 @@ export class NodeList {
       const waitFor = (turn: number): void => {
         clearTimeout(timer);
         const goOn = (): void => (turns === nodes.length && isEnough() ? finish() : void askNext());
-        timer = setTimeout(goOn, patienceMs(turn)).unref();
+        timer = setTimeout(goOn, hedgeAfterMs(turn)).unref();
       };
       signal?.addEventListener('abort', finish);
       void askNext();

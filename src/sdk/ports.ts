@@ -1,4 +1,7 @@
-/** What the SDK's logic needs of the world. The simulator has twins of these, and so runs the code that ships. */
+/**
+ * The SDK's interfaces to clocks, nodes and brokers. The simulator implements them too, and so runs the real SDK
+ * code.
+ */
 import type { RouteAnswer } from '../contract/routes.ts';
 import type { Instant } from '../core/primitives/instant.ts';
 import type { Result } from '../core/primitives/refusal.ts';
@@ -6,7 +9,7 @@ import type { SessionAssignment, SessionReport } from '../core/streams/session-m
 
 export type TimePort = {
   now(): Instant;
-  /** Runs `action` once after `delayMs`; the returned function takes that back. */
+  /** Runs `action` once after `delayMs`. The returned function cancels it. */
   after(delayMs: number, action: () => void): () => void;
   /** At least 0, and below 1. */
   random(): number;
@@ -23,7 +26,7 @@ export type BrokerReply = Buffer | number | null | readonly BrokerReply[];
 
 export type BrokerAnswer<Value> =
   | { readonly kind: 'answered'; readonly value: Value }
-  /** The server's own words, such as `NOPERM ...`. */
+  /** The server's error reply, such as `NOPERM ...`. */
   | { readonly kind: 'refused'; readonly detail: string }
   /** The connection has ended. The command may have been carried out. */
   | { readonly kind: 'lost'; readonly detail: string };
@@ -46,7 +49,10 @@ export type BrokerTarget = {
 
 export type OpenBrokerLink = (target: BrokerTarget) => Promise<BrokerAnswer<BrokerLink>>;
 
-/** Unless another plan comes within `afterMs`, the script RENEW is run with these words until `forMs` have passed. */
+/**
+ * If no newer plan arrives within `afterMs`, the standby runs the script RENEW every `everyMs`, until `forMs` have
+ * passed.
+ */
 export type StandbyPlan = {
   readonly target: BrokerTarget;
   readonly keys: readonly (string | number)[];
@@ -61,8 +67,8 @@ export type StandbyPlan = {
 /** Renews the lease at one master from another thread. No method throws. */
 export type LeaseStandby = {
   plan(plan: StandbyPlan | null): void;
-  /** Since it sent its last renewal that the slaves confirmed; infinite without one. */
+  /** The time since the standby sent its last renewal that the slaves confirmed; infinite without one. */
   renewedMsAgo(): number;
-  /** Why it cannot renew at all. */
+  /** Why the standby cannot renew at all; null if it can. */
   failure(): string | null;
 };

@@ -1,4 +1,4 @@
-/** What applications hand to a producer, checked at run time: plain JavaScript has no compiler in front of it. */
+/** Validates a producer's options and messages at run time, because plain JavaScript callers have no type checks. */
 
 import { isUtf8 } from 'node:buffer';
 import { randomFillSync } from 'node:crypto';
@@ -93,7 +93,10 @@ export function readSignal(options: unknown): Result<AbortSignal | undefined> {
 }
 
 const ID_BYTES = 16;
-/** The library would ask the system for randomness once for each id, which costs more than encoding the message. */
+/**
+ * Random bytes are fetched in bulk. `uuid` would ask the system for each id, which costs more than encoding the
+ * message.
+ */
 const randomBytes = new Uint8Array(256 * ID_BYTES);
 const lastId = { msecs: 0, seq: 0, offset: 0 };
 
@@ -117,11 +120,14 @@ export type CheckedMessage = {
   readonly body: string | Uint8Array;
   readonly delayMs: number;
   readonly encoded: EncodedMessage;
-  /** Its trace context was malformed, and is left out. */
+  /** The message's trace context was malformed, and was dropped. */
   readonly hasLostTrace: boolean;
 };
 
-/** Null counts as left out. With a schema the body becomes JSON, which the schema has yet to judge. */
+/**
+ * Validates and encodes a message. Null fields count as omitted. With a schema, the caller still has to check the
+ * JSON body.
+ */
 export function readMessage(
   id: string,
   message: unknown,
@@ -170,7 +176,7 @@ function readBody(body: unknown): Result<string | Uint8Array> {
   );
 }
 
-/** JSON.stringify would turn these into `{}` or `null` without a word. */
+/** Throws for values that JSON.stringify would silently turn into `{}` or `null`. */
 function refuseLoss(_name: string, value: unknown): unknown {
   if (typeof value === 'number' && !Number.isFinite(value)) throw new TypeError(`it holds ${value}`);
   if (value instanceof Map || value instanceof Set || value instanceof Promise)

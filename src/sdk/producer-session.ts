@@ -21,7 +21,10 @@ const unconfirmed = (why: string): string =>
 export class ProducerSession {
   readonly meter: Meter;
   readonly gaps = new GapMeter();
-  /** Null once the tier has taken a report: sessions and delayed delivery come with the same feature level. */
+  /**
+   * Why delayed messages are refused. Null once the tier has accepted a report, because sessions and delayed delivery
+   * came with the same feature level.
+   */
   delayRefusal: Refusal | null = { code: 'noLeader', message: unconfirmed('No node has answered yet.') };
   readonly #session: Session;
   readonly #topics = new Set<string>();
@@ -49,7 +52,7 @@ export class ProducerSession {
         onRefusal: (refusal) => {
           this.delayRefusal &&= { code: refusal.code, message: unconfirmed(refusal.message) };
           if (PASSING_REFUSALS.has(refusal.code)) return;
-          // A tier that was replaced by an earlier release would refuse them for ever.
+          // Stop reporting gaps: a tier that was replaced by an earlier release would refuse such reports for ever.
           this.#watchGaps(false);
           onProblem(refusal);
         },
@@ -66,7 +69,7 @@ export class ProducerSession {
   }
 
   async leave(): Promise<void> {
-    // Nothing else may be left to keep the process alive while its application awaits this.
+    // The session's timers do not keep the process alive, so hold a normal timer while the application awaits this.
     const left = new AbortController();
     void this.#session.leave().then(() => left.abort());
     this.#watchGaps(false);

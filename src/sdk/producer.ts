@@ -1,6 +1,7 @@
 /**
- * Sends messages to the Streams of the nearest writable broker group. A message is called acknowledged only when the
- * group's write policy is met; every other end says whether it may have been written. Errors are values.
+ * Sends messages to the Streams of the nearest writable broker group. A message counts as acknowledged only when the
+ * group's write policy is met. Every other outcome says whether it may have been written. Errors are returned as
+ * values.
  */
 import { setMaxListeners } from 'node:events';
 import type { ConnectionOptions } from 'node:tls';
@@ -38,7 +39,7 @@ export type BodyOf<Schemas extends TopicSchemas, Topic extends string> = [keyof 
     ? StandardSchemaV1.InferInput<Schemas[Topic]>
     : string | Uint8Array;
 
-/** Of one call of `send` or `sendBatch`. */
+/** The options of one call of `send` or `sendBatch`. */
 export type SendOptions = {
   /** Ends the call at once: as `refused` with the code `aborted`, or as `unknown` if the message has left already. */
   readonly signal?: AbortSignal | undefined;
@@ -54,22 +55,22 @@ export type ProducerOptions<Schemas extends TopicSchemas = Record<never, never>>
   readonly highWaterMark?: number;
   /** Closes the producer, as `close` does. */
   readonly signal?: AbortSignal;
-  /** Password of the brokers' applications; left out where they need none. */
+  /** The password of the Redis user `default`. Omit it if that user needs none. */
   readonly password?: string;
-  /** Of connections to the brokers; left out: without TLS. */
+  /** TLS options for the connections to the brokers. Without them, TLS is off. */
   readonly tls?: ConnectionOptions;
-  /** For one send with all its attempts; default 10 s. */
+  /** The time limit of one send, including all its attempts; default 10 s. */
   readonly sendTimeoutMs?: number;
   /** Longest that one WAIT blocks the connection; default 500 ms. Shorter than `sendTimeoutMs`. */
   readonly waitRoundMs?: number;
   /**
-   * Whether a message whose fate is unknown is sent again, under the same id: consumers may see it twice, but it is
-   * not given up. Default true.
+   * Whether a message with an unknown outcome is sent again under the same id. Consumers may then see it twice.
+   * Default true.
    */
   readonly retryUnknown?: boolean;
   /** How often the routes in use are asked for again, so that traffic returns to a near group; default 2 s. */
   readonly routePollMs?: number;
-  /** Hears of connections, new routes, repeated sends and problems. Without it, problems go to standard error. */
+  /** Receives events about connections, routes, retries and problems. Without it, problems go to standard error. */
   readonly onEvent?: SdkListener;
 };
 
@@ -108,7 +109,7 @@ export class Producer<Schemas extends TopicSchemas = Record<never, never>> {
    */
   constructor(options: ProducerOptions<Schemas>) {
     const routes = new RouteClient(options);
-    // Every topic with an overdue write waits for it; Node would warn of a leak in the application's own output.
+    // Every topic with an overdue write listens to these signals. Node would otherwise print a leak warning.
     setMaxListeners(SDK_LIMITS.messagesInFlight, this.#closing.signal, this.#drained.signal);
     this.#options = readOptions(options);
     this.#schemas = new Map(Object.entries(options.schemas ?? {}));
@@ -237,7 +238,7 @@ export class Producer<Schemas extends TopicSchemas = Record<never, never>> {
     };
   }
 
-  /** The schema judges the JSON that consumers will get, so it refuses here what it would refuse there. */
+  /** Validates the JSON that consumers will get, so that the schema refuses here whatever it would refuse there. */
   async #validate({ sends, signal }: Call, schema: StandardSchemaV1): Promise<SendRefusal | null> {
     const checks = sends.map(({ message }) => parseBody(schema, String(message.body)));
     if (checks.every((check): check is Result<unknown> => 'ok' in check)) return firstRefusal(checks);
@@ -272,7 +273,7 @@ export class Producer<Schemas extends TopicSchemas = Record<never, never>> {
     });
   }
 
-  /** An application may never look at its outcomes. */
+  /** Reports a refusal as an event too, because an application may never check its outcomes. */
   #tell({ code, message }: SendRefusal): void {
     if (code !== 'aborted')
       this.#onEvent({ type: 'problem', code: code === 'closed' ? 'notRunning' : code, detail: message });
@@ -285,7 +286,7 @@ export class Producer<Schemas extends TopicSchemas = Record<never, never>> {
     if (this.#waiting.size > 0) void this.#admit();
   }
 
-  /** Lets one caller of `ready` go on at a time, so that its send is counted before the next one is judged. */
+  /** Resumes one caller of `ready` at a time, so that its send is counted before the next caller is checked. */
   async #admit(): Promise<void> {
     if (this.#isAdmitting) return;
     this.#isAdmitting = true;
@@ -304,7 +305,7 @@ export class Producer<Schemas extends TopicSchemas = Record<never, never>> {
 
 const LOST_TRACE: Refusal = {
   code: 'invalidRequest',
-  message: '`trace.traceparent` is no W3C trace context. The message is sent without it.',
+  message: '`trace.traceparent` is not a valid W3C trace context. The message is sent without it.',
 };
 
 /** Names the message for which a whole batch is refused. */

@@ -1,7 +1,7 @@
 /**
- * Which queue a message goes to. Among the nearest groups that take writes, by hash of the key, or in turn; groups of
- * another IDC only when none of the own takes writes. A key of an ordered topic has one queue over all groups,
- * whoever writes it and wherever, and waits for its group rather than going elsewhere.
+ * Chooses a message's queue among the near writable groups, by the hash of its key or round robin. Far groups are
+ * used only if no near group takes writes. On an ordered topic, a key has one queue over all groups and for all
+ * producers, so its messages wait for that group.
  */
 import type { RouteAnswer, RouteGroup } from '../contract/routes.ts';
 import { accepted, type Result, refused } from '../core/primitives/refusal.ts';
@@ -11,13 +11,13 @@ export type QueueChoice = { readonly group: RouteGroup; readonly queue: number }
 export type ChoiceInput = {
   readonly route: RouteAnswer;
   readonly key: string | undefined;
-  /** Counts the messages without a key. */
+  /** The round-robin counter for messages without a key. */
   readonly turn: number;
   /** Groups that failed a moment ago: taken only when there is nothing else. */
   readonly avoided: ReadonlySet<string>;
 };
 
-/** Refused with notPermitted, or with noWritableGroup, which may pass, as a group that fails over takes no writes for a while. */
+/** Refuses with notPermitted, or with noWritableGroup, which is transient during a failover. */
 export function chooseQueue({ route, key, turn, avoided }: ChoiceInput): Result<QueueChoice> {
   if (route.permission === 'read')
     return refused(

@@ -1,7 +1,6 @@
 /**
- * One connection to one Redis server, for the whole of its life. It is never reopened: a client library that
- * reconnects would let the new master answer the WAIT of a write that only the old one took. Whoever needs another
- * connection opens another one; a reply therefore always comes from the connection that took the command.
+ * One connection to one Redis server, which is never reopened. After a reconnect, a new master could answer the WAIT
+ * for a write that only the old master took. So a reply always comes from the connection that took the command.
  */
 
 import type { Socket } from 'node:net';
@@ -26,7 +25,7 @@ type ConnectionTarget = {
 export type Connection = {
   readonly redis: Redis;
   isOpen(): boolean;
-  /** Sessions that the client library has opened; more than one means that a reply may be of another session. */
+  /** How often ioredis has connected. More than once means that a reply may come from another TCP connection. */
   sessions(): number;
   /** Called once, when the connection is gone for whatever reason. */
   onClose(listener: () => void): void;
@@ -36,7 +35,7 @@ export type Connection = {
 
 type Opened =
   | { readonly kind: 'opened'; readonly connection: Connection }
-  /** `reply`: the server's own words, if it refused the login. */
+  /** `reply` is the server's error if it refused the login. */
   | { readonly kind: 'failed'; readonly detail: string; readonly reply: string | null };
 
 /** The client library takes no resolver, but it takes a socket. */
@@ -70,7 +69,7 @@ export async function openConnection(target: ConnectionTarget): Promise<Opened> 
     enableReadyCheck: false,
     disableClientInfo: true,
     enableOfflineQueue: false,
-    // The two that matter: nothing is sent a second time behind our back, and the connection stays closed.
+    // These two settings are essential: ioredis must neither resend a command nor reconnect.
     autoResendUnfulfilledCommands: false,
     retryStrategy: null,
     maxRetriesPerRequest: 0,
@@ -95,7 +94,7 @@ export async function openConnection(target: ConnectionTarget): Promise<Opened> 
   const close = (): void => {
     gone();
     redis.disconnect();
-    // The other side may be stopped and never answer a farewell.
+    // Destroy the socket, because a suspended server would never complete a graceful close.
     redis.stream?.destroy();
   };
 
@@ -134,10 +133,13 @@ export async function openConnection(target: ConnectionTarget): Promise<Opened> 
 export type Reply = readonly [error: Error | null, value: unknown];
 
 const AS_TEXT = { replyEncoding: 'utf8' } as const;
-/** What stands before a word of each small length. */
+/** The RESP headers of bulk strings, precomputed for lengths below 256. */
 const WORD_HEADS = Array.from({ length: 256 }, (_, bytes) => `\r\n$${bytes}\r\n`);
 
-/** The library flattens and converts the words of each command, which takes a quarter of a producer's time. */
+/**
+ * Encodes a command directly. ioredis flattens and converts every argument, which is a large part of a producer's
+ * work.
+ */
 class FlatCommand extends Command {
   constructor(name: string, words: (string | Buffer)[]) {
     super(name, [], AS_TEXT);
@@ -171,18 +173,15 @@ export function sendTogether(
   return pipeline.exec();
 }
 
-/**
- * What an error of a Redis command means for a client: whether the server answered at all, whether the answer says
- * that this server, or this user, is no longer the one to talk to, and whether trying elsewhere can help.
- */
+/** The meaning of a failed Redis command for a client, which decides whether and where to retry. */
 type RedisFailure =
   /** The server did not answer: what was sent may have been carried out. */
   | 'lost'
-  /** It answered that it is not the master for this user any more: ask for the route again. */
+  /** The server is no longer the master for this user, or cannot take writes. Refresh the route. */
   | 'deposed'
-  /** The master refuses writes until more slaves follow it, or for good if nobody follows it any more. */
+  /** NOREPLICAS: the master refuses writes until more slaves follow it. For a deposed master, that never happens. */
   | 'short'
-  /** It answered that the command itself is wrong; another attempt gets the same answer. */
+  /** The command itself is wrong, so another attempt would get the same answer. */
   | 'rejected';
 
 /**

@@ -1,7 +1,7 @@
 /**
- * Asks the nodes where a topic is written and read. Any node will do; the one that answered last is asked first, and
- * the next one when it is slow or down, is behind what this client has seen, or does not know the topic (it may
- * be behind as well). Invariant: the route of a topic never goes back to an older revision.
+ * Fetches the routes of topics from any node. The node that answered last is asked first. The next node is asked if
+ * that one is slow or down, is behind the revision that this client has seen, or does not know the topic, which may
+ * also mean that it lags. Invariant: the route of a topic never goes back to an older revision.
  */
 import { readFileSync } from 'node:fs';
 import { type AllocationAnswer, allocationAnswerSchema } from '../contract/allocation.ts';
@@ -16,8 +16,8 @@ import type { NodeQuestion } from './node-http.ts';
 import { NodeList } from './node-list.ts';
 
 /**
- * The IDC that this process stands in: what the application says, else the environment, else a file that the
- * machine's provisioning wrote; where nobody says, the node looks up the client's address.
+ * The process's IDC comes from the option `idc`, else from this variable, else from this file. Without any of them,
+ * the node looks up the client's address.
  */
 const IDC_VARIABLE = 'POLLUX_IDC';
 const IDC_FILE = '/etc/pollux/idc';
@@ -28,7 +28,7 @@ type IdcSources = {
   readonly file: string;
 };
 
-/** Null where nobody says. Refused with invalidRequest when what is said is not a name: it is never guessed past. */
+/** Returns null if no source names an IDC. An invalid name is refused, instead of falling back to the next source. */
 export function ownIdc(sources: IdcSources): Result<string | null> {
   const { option, environment, file } = sources;
   if (option !== undefined) return checked(option, 'the option `idc`');
@@ -38,7 +38,7 @@ export function ownIdc(sources: IdcSources): Result<string | null> {
   try {
     text = decodeText(readFileSync(file)).trim();
   } catch {
-    // No file is the ordinary case: the machine does not say.
+    // Most machines have no such file.
     return accepted(null);
   }
   return text === '' ? accepted(null) : checked(text, `the file ${file}`);
@@ -55,18 +55,18 @@ function checked(value: string, source: string): Result<string> {
 }
 
 /**
- * Keeps a client from going back in time. Within one incarnation of the tier, the highest revision seen is the floor;
- * a new incarnation (the tier was restored) replaces the old one, which is then never believed again.
+ * Rejects outdated answers. Within one incarnation of the tier, no revision below the highest seen is accepted. A new
+ * incarnation, after a restore, replaces the old one for good.
  */
 class RevisionKeeper {
   #newest: Revision | null = null;
   readonly #left = new Set<string>();
 
-  /** False when the answer is older than what was seen before; otherwise it becomes the floor. */
+  /** Returns false if the revision is older than one seen before. Otherwise it becomes the newest. */
   admit(revision: Revision): boolean {
     if (this.#left.has(revision.incarnation)) return false;
     const newest = this.#newest;
-    // A node of the lost tier may come back, and this client may never have met that tier.
+    // A node of the tier from before a restore may come back, even one that this client has never seen.
     if ((revision.restoredEpoch ?? 0) < (newest?.restoredEpoch ?? 0)) return false;
     if (newest !== null && newest.incarnation === revision.incarnation && revision.index < newest.index)
       return false;
@@ -85,15 +85,15 @@ class RevisionKeeper {
 export type RouteClientOptions = {
   /** Base URLs of nodes, such as `http://127.0.0.1:7400`; any order, nearest first is fastest. */
   readonly nodes: readonly string[];
-  /** Of the topics; `default` when left out. */
+  /** The cluster of the topics; `default` if omitted. */
   readonly cluster?: string;
   /** Left out: POLLUX_IDC, else the file /etc/pollux/idc, else the node decides by the client's address. */
   readonly idc?: string;
-  /** For one node; default 1.5 s. After a sixth of it, the next node is asked too. */
+  /** The timeout for one node; default 1.5 s. After a sixth of it, the next node is asked too. */
   readonly requestTimeoutMs?: number;
 };
 
-/** A member of a consumer group; one without an IDC reads what no IDC's own members do. */
+/** A member of a consumer group. One without an IDC gets only queues of IDCs that have no members. */
 export type Member = { readonly member: string; readonly idc: string | null };
 
 /** `unanimous`: every node refused, none was unreachable or behind. */
@@ -103,7 +103,7 @@ type Dated = { readonly revision: Revision; readonly stale: boolean };
 
 const DEFAULT_REQUEST_TIMEOUT_MS = 1_500;
 
-/** An option with which no question could ever be answered. */
+/** Returns a refusal if an option would make every request fail. */
 function wrongOption(nodes: readonly string[], requestTimeoutMs: number): Refusal | null {
   const wrong = (field: string, expected: string): Refusal => ({
     code: 'invalidRequest',
@@ -158,7 +158,7 @@ export class RouteClient {
     });
   }
 
-  /** The IDC that this client stands in; null when the nodes are to decide. */
+  /** This client's IDC; null if the nodes are to derive it from the client's address. */
   get idc(): Result<string | null> {
     return this.#idc;
   }
@@ -168,15 +168,15 @@ export class RouteClient {
     const route = this.#routes.get(topic);
     if (route === undefined) return null;
     if (this.#routes.size < SDK_LIMITS.topicsPerClient) return route;
-    // Once the map is full, a route in use moves to its end, for the first one is forgotten next.
+    // A full map evicts its first entry, so move a route that is in use to the end.
     this.#routes.delete(topic);
     this.#routes.set(topic, route);
     return route;
   }
 
   /**
-   * Asks the nodes; calls that overlap share one question. Refused with what the nodes say (unknownTopic, unknownSite,
-   * noWritableGroup), or noLeader when none gave a current answer and no route is known yet.
+   * Fetches the route; overlapping calls share one request. Returns the nodes' refusal (unknownTopic, unknownSite,
+   * noWritableGroup), or noLeader if no node gave a current answer and no route is known yet.
    */
   refresh(topic: string): Promise<Result<RouteAnswer>> {
     const underWay = this.#underWay.get(topic);
@@ -187,10 +187,9 @@ export class RouteClient {
   }
 
   /**
-   * Resolves as soon as a node says that something about the topic's groups has changed since the route that is known,
-   * which is then known; to null when none does for a while. Several nodes are asked at once, for one may be silent, and
-   * each is asked again while it cannot say, as a node that was just started cannot, but only while somebody wants to know.
-   * Calls that overlap share one question.
+   * Long-polls for a route that is newer than the known one, and caches it. Resolves to null if none arrives in time.
+   * Several nodes are polled at once, because one may be silent. A node that answers without a change is polled again
+   * while `isWanted` returns true. Overlapping calls share one poll.
    */
   news(topic: string, isWanted: () => boolean): Promise<RouteAnswer | null> {
     const underWay = this.#newsUnderWay.get(topic);
@@ -283,7 +282,7 @@ export class RouteClient {
     return accepted(route);
   }
 
-  /** Only the word of every node takes a known route away: one that lags may not know the topic yet. */
+  /** A known route is dropped only if every node refuses the topic, because a lagging node may not know it yet. */
   #knownDespite(topic: string, { refusal, unanimous }: Refused): Result<RouteAnswer> {
     const known = this.known(topic);
     if (known !== null && !unanimous) return accepted(known);
@@ -298,7 +297,7 @@ export class RouteClient {
     if (this.#routes.size > SDK_LIMITS.topicsPerClient && oldest !== undefined) this.#routes.delete(oldest);
   }
 
-  /** The first current answer; else the newest that is not behind; else what a node refused. */
+  /** Returns the first current answer, else the newest stale one that is not behind, else a node's refusal. */
   async #askAll<Answer extends Dated>(
     revisions: RevisionKeeper,
     question: NodeQuestion<Answer>,
@@ -308,16 +307,16 @@ export class RouteClient {
     let best: Answer | null = null;
     let refusal: Refusal | null = null;
     let failure: string | null = null;
-    const patienceMs = question.timeoutMs * SDK_LIMITS.timeoutShare;
+    const hedgeAfterMs = question.timeoutMs * SDK_LIMITS.timeoutShare;
     await this.#nodes.search<Answer>({
       ask: (node, _turn, signal) => this.#nodes.ask(node, { ...question, signal }),
-      patienceMs: () => (best !== null && isEnough(best) ? SDK_LIMITS.betterRouteMs : patienceMs),
+      hedgeAfterMs: () => (best !== null && isEnough(best) ? SDK_LIMITS.betterRouteMs : hedgeAfterMs),
       isEnough: () => best !== null,
       isFinal: (asked, node) => {
         if (asked.kind === 'unreachable') failure = asked.detail;
         else if (asked.kind === 'refused') refusal = asked.refusal;
         else if (revisions.admit(asked.answer.revision)) best = asked.answer;
-        else failure = `${node} is behind what was seen before`;
+        else failure = `${node} has an older revision than this client has seen`;
         return best?.stale === false;
       },
     });

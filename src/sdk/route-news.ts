@@ -1,6 +1,6 @@
 /**
- * Hearing at once of a master's successor. While a write is overdue, and while an attempt waits for its turn, nodes are
- * asked to say when something about the topic's groups changes; nothing is asked while all is well.
+ * Lets a producer learn of a new master at once. While a write is overdue or a retry is waiting, the nodes are
+ * long-polled for a change of the topic's route. No poll runs while writes succeed.
  */
 import type { RouteAnswer } from '../contract/routes.ts';
 import { backoffMs, pause, SDK_LIMITS } from './limits.ts';
@@ -13,11 +13,11 @@ export class RouteNews {
   readonly #routes: RouteClient;
   readonly #onNews: (route: RouteAnswer) => void;
   readonly #closing: AbortSignal;
-  /** The watches of this moment, by topic. */
+  /** The watches that began in the current tick, by topic. */
   readonly #watches = new Map<string, Watch>();
-  /** Watches that are overdue, by topic; those with any are followed. */
+  /** The number of overdue watches of each topic. A topic is long-polled while it has any. */
   readonly #overdue = new Map<string, number>();
-  /** Attempts that wait for their turn, by topic. */
+  /** The number of retries in backoff, by topic. */
   readonly #pausing = new Map<string, number>();
   readonly #told = new WeakSet<RouteAnswer>();
   readonly #followed = new Set<string>();
@@ -28,7 +28,7 @@ export class RouteNews {
     this.#closing = closing;
   }
 
-  /** What the write settles to. Once that takes long, news of its topic are waited for beside it. */
+  /** Returns `write`, and long-polls the topic's route if the write takes longer than `newsAfterMs`. */
   during<Value>(topic: string, write: Promise<Value>): Promise<Value> {
     const watch = this.#watches.get(topic) ?? this.#watch(topic);
     watch.writes += 1;
@@ -57,7 +57,7 @@ export class RouteNews {
     return watch;
   }
 
-  /** A pause before another attempt, cut short by news of the topic. */
+  /** Pauses before another attempt. A new route of the topic ends the pause early. */
   async pause(topic: string, durationMs: number): Promise<void> {
     const heard = new AbortController();
     add(this.#pausing, topic, 1);
@@ -75,7 +75,7 @@ export class RouteNews {
     return this.#routes.news(topic, isWanted);
   }
 
-  /** Many may wait for the same answer. */
+  /** Reports each new route once, although many callers may share the poll that returned it. */
   #tell(route: RouteAnswer): void {
     if (this.#told.has(route)) return;
     this.#told.add(route);
@@ -94,7 +94,7 @@ export class RouteNews {
       const askedAtMs = performance.now();
       const route = await this.#ask(topic);
       if (route !== null) this.#tell(route);
-      // A question that was held is its own pause; nodes that cannot say are asked less and less often.
+      // A poll that the node held needs no further pause. Polls that fail quickly are repeated with backoff.
       const wasHeld = performance.now() - askedAtMs > SDK_LIMITS.backoffLongestMs;
       fruitless = route !== null || wasHeld ? 0 : fruitless + 1;
       if (fruitless > 0) await pause(backoffMs(fruitless), this.#closing);

@@ -4,11 +4,11 @@ import { messageOf } from '../core/primitives/error-message.ts';
 import type { RefusalCode } from '../core/primitives/refusal.ts';
 import { visibleText } from '../core/primitives/visible-text.ts';
 
-/** What an SDK client tells its application beside its answers. Without a listener, failures go to standard error. */
+/** The events of a producer or consumer. Without a listener, failures go to standard error. */
 export type SdkEvent =
   /** A connection to a group's master is ready. */
   | { readonly type: 'connected'; readonly group: string; readonly epoch: number; readonly address: string }
-  /** It closed, or could not be opened. */
+  /** A connection to a group's master closed, or could not be opened. */
   | { readonly type: 'disconnected'; readonly group: string; readonly epoch: number; readonly detail: string }
   /** A newer route of the topic is in use. */
   | { readonly type: 'routeChanged'; readonly topic: string; readonly index: number }
@@ -36,7 +36,7 @@ export type SdkEvent =
       readonly error: unknown;
       readonly attempt?: number;
     }
-  /** A message was put aside; `pollux topic dead-letters` shows it. */
+  /** A message became a dead letter; `pollux topic dead-letters` shows it. */
   | {
       readonly type: 'deadLetter';
       readonly id: string;
@@ -54,7 +54,7 @@ export type SdkEvent =
       readonly entryId: string;
     };
 
-/** Hears the events of a producer or consumer. What it throws is ignored. */
+/** Receives the events of a producer or consumer. Its exceptions are ignored. */
 export type SdkListener = (event: SdkEvent) => void;
 
 /** One kind of failure gets one line in this time. */
@@ -70,7 +70,7 @@ export const describeError = (error: unknown): string =>
       : inspect(error, { breakLength: Number.POSITIVE_INFINITY })
   ).slice(0, ERROR_CHARACTERS);
 
-/** Null for what is no failure, or is repaired without anybody's help. */
+/** The line to print for an event. Null if the event is no failure, or the SDK recovers from it by itself. */
 function failureOf(event: SdkEvent): string | null {
   switch (event.type) {
     case 'problem':
@@ -81,7 +81,7 @@ function failureOf(event: SdkEvent): string | null {
     case 'deadLetter':
       return `Message ${event.id} of topic ${event.topic} was put aside; \`pollux topic dead-letters list\` shows it. ${event.reason}`;
     case 'malformedEntry':
-      return `Entry ${event.entryId} in queue ${event.queue} of ${event.group} is no message, and was skipped.`;
+      return `Entry ${event.entryId} in queue ${event.queue} of ${event.group} is not a pollux message, and was skipped.`;
     case 'connected':
     case 'disconnected':
     case 'routeChanged':
@@ -123,7 +123,7 @@ export function shielded(listener: SdkListener | undefined): SdkListener {
       const returned = hear(event);
       if (returned instanceof Promise) returned.catch(() => undefined);
     } catch {
-      // Nobody is left to tell.
+      // The listener itself failed, so there is nowhere to report this.
     }
   };
 }

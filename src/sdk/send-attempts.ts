@@ -59,10 +59,10 @@ export const ABORTED: SendRefusal = {
 export type Send = {
   readonly id: string;
   readonly message: CheckedMessage;
-  /** Of its attempts so far. */
+  /** The outcome of the attempts so far. */
   outcome: SendOutcome | null;
   next: 'afterPause' | 'elsewhere' | 'never';
-  /** The broker groups that it has waited for, until it ends. */
+  /** The gap meters of the broker groups that this message has waited for. */
   readonly awaited: GroupWait[];
 };
 
@@ -96,7 +96,7 @@ export class SendAttempts {
   readonly #channels: GroupChannels;
   readonly #news: RouteNews;
   readonly #topicsInUse = new Set<string>();
-  /** When a current node gave each route. By the wall clock, which goes on while a machine sleeps. */
+  /** When a current node returned each route. It uses the wall clock, which keeps running while a machine sleeps. */
   readonly #confirmedWallMs = new WeakMap<RouteAnswer, number>();
   /** Broker groups whose master knows no EVAL. pollux cannot change queues there either. */
   readonly #withoutScripts = new Set<string>();
@@ -248,7 +248,7 @@ export class SendAttempts {
       this.#withoutScripts.add(group);
       refuse(send, { code: attempt.code, message: detail }, true);
     } else {
-      // A deposed master denies its users too, so a denial is believed only when the time is over.
+      // A deposed master also denies its users, so a denial is retried until the send's time is over.
       const message =
         attempt.code === 'notPermitted'
           ? `${detail} A server answers so to a wrong \`password\`, and also once it is no longer the master: see \`${commandLine('group show', [group], { cluster: this.#routes.cluster })}\`.`
@@ -279,7 +279,9 @@ export class SendAttempts {
     return route;
   }
 
-  /** Each answer of a node is a new value. While no node answers, the known route comes back, and keeps its age. */
+  /**
+   * Each answer is a new object. While no node answers, `refresh` returns the known object, which keeps its old time.
+   */
   #noteConfirmed(route: RouteAnswer): void {
     if (!route.stale && !this.#confirmedWallMs.has(route)) this.#confirmedWallMs.set(route, Date.now());
   }

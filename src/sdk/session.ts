@@ -1,6 +1,6 @@
 /**
- * The session of a producer or consumer with the tier. One report is under way at a time, and the tier holds its answer
- * until the orders change. This file uses only ports, so the simulator runs it.
+ * The session of a producer or consumer with the tier. One report is in flight at a time, and the tier holds its
+ * answer until the assignment changes. This file uses only ports, so the simulator runs it.
  */
 import { type Instant, pauseMs } from '../core/primitives/instant.ts';
 import type { Refusal } from '../core/primitives/refusal.ts';
@@ -13,7 +13,7 @@ import {
 import { SDK_LIMITS } from './limits.ts';
 import type { TierPort, TimePort } from './ports.ts';
 
-/** That of package.json, which a bundled application cannot read. A test compares the two. */
+/** The version in package.json, which a bundled application cannot read. A test compares the two. */
 export const SDK_VERSION = '0.2.0';
 
 /** Counts the sends of a producer, or the handlers of a consumer. */
@@ -48,11 +48,11 @@ function countIn(counts: number[], bounds: readonly number[], value: number): vo
 export type SessionSettings = Pick<SessionReport, 'application' | 'idc'> & {
   /** Called for each report. */
   readonly describe: () => Pick<SessionReport, 'topics' | 'consumer' | 'gaps'>;
-  /** Hears every answer, also an unchanged one. */
-  readonly onAssignment: (orders: SessionAssignment) => void;
-  /** Hears every report that failed. The session goes on after a growing pause. */
+  /** Called for every answer, even an unchanged one. */
+  readonly onAssignment: (assignment: SessionAssignment) => void;
+  /** Called for every failed report. The session retries with backoff. */
   readonly onRefusal: (refusal: Refusal) => void;
-  /** Hears a problem of the orders, or `clockSkew`, once when it appears. */
+  /** Called once when a problem in the assignment, or `clockSkew`, first appears. */
   readonly onProblem: (problem: Refusal) => void;
   /** The tier is too old for sessions. Called every `noSessionsAgainMs`, until it is upgraded. */
   readonly onNoSessions: () => void;
@@ -67,13 +67,13 @@ export class Session {
   readonly #ports: SessionPorts;
   #state: 'new' | 'reporting' | 'withoutSessions' | 'left' = 'new';
   #sequence = 0;
-  #ordersSeen: string | null = null;
+  #seenAssignmentId: string | null = null;
   #failures = 0;
-  /** The tier has not heard the latest change. */
+  /** The client has a change that the tier has not received yet. */
   #hasNews = true;
   /** Ends the report or the pause that is under way. */
   #cancel: () => void = () => undefined;
-  /** What is under way only waits for the tier's news, so the client's own may cut it short. */
+  /** The current report or pause only waits for the tier, so a change at the client may cancel it. */
   #isIdle = false;
   #problems: ReadonlySet<string> = new Set();
 
@@ -94,7 +94,7 @@ export class Session {
     this.#reportAfter(0);
   }
 
-  /** Says that `describe` has changed. Calls of one moment share a report, and a pause after a failure is kept. */
+  /** Reports that `describe` has changed. Calls in one turn share a report, and the backoff after a failure is kept. */
   reportNow(): void {
     this.#hasNews = true;
     if (!this.#isIdle) return;
@@ -133,13 +133,16 @@ export class Session {
       idc,
       ...describe(),
       measures: this.meter.read(),
-      ordersSeen: this.#ordersSeen,
+      ordersSeen: this.#seenAssignmentId,
       holdMs,
       isLeaving: this.#state === 'left',
     };
   }
 
-  /** A report with news is neither held nor cut short. Otherwise steady news would hide that a node is silent. */
+  /**
+   * A report with a change is neither held nor cancelled. Otherwise constant changes would keep cancelling reports
+   * before they time out, and hide that a node is silent.
+   */
   async #report(): Promise<void> {
     const { time, tier } = this.#ports;
     const isHeld = !this.#hasNews;
@@ -154,17 +157,17 @@ export class Session {
     else this.#refused(answer.refusal);
   }
 
-  #answered(orders: SessionAssignment, sent: Instant, wasHeld: boolean): void {
+  #answered(assignment: SessionAssignment, sent: Instant, wasHeld: boolean): void {
     const now = this.#ports.time.now();
     // A busy tier may answer at once although nothing has changed.
-    const isEarly = wasHeld && orders.orders === this.#ordersSeen;
+    const isEarly = wasHeld && assignment.orders === this.#seenAssignmentId;
     this.#state = 'reporting';
     this.#failures = 0;
-    this.#ordersSeen = orders.orders;
+    this.#seenAssignmentId = assignment.orders;
     this.#reportAfter(isEarly ? Math.max(0, sent.monotonicMs + SDK_LIMITS.reportGapMs - now.monotonicMs) : 0);
     this.#isIdle = isEarly;
-    this.#settings.onAssignment(orders);
-    this.#tellProblems([...orders.problems, ...clockSkew(sent, orders.wallMs, now)]);
+    this.#settings.onAssignment(assignment);
+    this.#tellProblems([...assignment.problems, ...clockSkew(sent, assignment.wallMs, now)]);
   }
 
   #tellProblems(problems: readonly Refusal[]): void {

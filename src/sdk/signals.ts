@@ -2,7 +2,7 @@
 
 const actionsOf = new WeakMap<AbortSignal, Set<() => void>>();
 
-/** Runs `action` when the signal is aborted, or at once if it is. The returned function takes that back. */
+/** Runs `action` when the signal is aborted, or at once if it already is. The returned function cancels that. */
 export function onAbort(signal: AbortSignal, action: () => void): () => void {
   const actions = actionsOf.get(signal) ?? new Set();
   if (!actionsOf.has(signal)) {

@@ -47,7 +47,10 @@ export const systemTime = ({ isBackground = false }: Presence = {}): TimePort =>
 
 const backgroundFetch = fetchThrough(resolver, { isBackground: true });
 
-/** A report that is overdue at one node goes to the others as well, so it reaches the leader before its session ends. */
+/**
+ * Reports are hedged: one that is overdue at a node also goes to the next, so it reaches the leader before the
+ * session expires.
+ */
 export function systemTier(
   nodes: readonly string[],
   routes: RouteClient,
@@ -68,7 +71,7 @@ export function systemTier(
       let failure = 'the report was cancelled';
       await list.search({
         signal,
-        // The session has a growing pause of its own, so nodes that were down are asked too.
+        // Bypass the backoff of `NodeList`, because the session has its own.
         ask: (node, turn, over) =>
           askNode(node, {
             ...question,
@@ -76,8 +79,8 @@ export function systemTier(
             timeoutMs: holdMs(turn) + SDK_LIMITS.reportTimeoutMs,
             signal: over,
           }),
-        patienceMs: (turn) => holdMs(turn) + SDK_LIMITS.reportHedgeMs,
-        // Without a leader, it is better to ask again soon than to wait for silent nodes.
+        hedgeAfterMs: (turn) => holdMs(turn) + SDK_LIMITS.reportHedgeMs,
+        // Stop after any refusal. Without a leader, retrying soon is better than waiting for silent nodes.
         isEnough: () => result !== null,
         isFinal: (asked) => {
           if (asked.kind === 'unreachable') {
@@ -120,7 +123,7 @@ function linkOver({ redis, close }: Connection): BrokerLink {
     close,
     receivedBytes: () => redis.stream.bytesRead,
     call: ([name = '', ...words]) => {
-      // Calls of one moment leave in one packet.
+      // Cork the socket, so that the calls of one tick are sent together.
       if (redis.stream.writableCorked === 0) {
         redis.stream.cork();
         process.nextTick(() => redis.stream.uncork());

@@ -1,10 +1,10 @@
 /**
  * Writes to one broker group under one set of terms: one connection, one user `w-<version>`, one count k. Writes are
- * gathered into batches: all XADDs, then one WAIT k, on the connection that took them.
+ * batched: all XADDs, then one WAIT k on the same connection. The tier deletes that user before k becomes too low.
  *
- * Invariant: a write is acknowledged only when its XADD succeeded, and a WAIT sent behind it on the same session of
- * the same connection counted at least k replicas. A channel whose connection is gone never comes back; what it had
- * sent is `unknown`, what it had not sent is `notWritten`.
+ * Invariant: a write is acknowledged only if its XADD succeeded, and a later WAIT on the same TCP connection counted
+ * at least k replicas. A channel never reconnects. When its connection ends, sent writes become `unknown`, and unsent
+ * ones `notWritten`.
  */
 
 import type { ConnectionOptions } from 'node:tls';
@@ -33,14 +33,14 @@ export type ChannelTerms = {
 export type ChannelSettings = {
   readonly password: string;
   readonly tls: ConnectionOptions | null;
-  /** Longest that one WAIT blocks; writes that are short of replicas join the next one until their deadline. */
+  /** The longest that one WAIT blocks. A write with too few replicas is not resent: the next WAIT covers it. */
   readonly waitRoundMs: number;
   readonly onOpen: () => void;
   readonly onClose: (detail: string) => void;
 };
 
 export type WriteRequest = {
-  /** The server answers it with a text. */
+  /** Either command must return a string. */
   readonly command: 'xadd' | 'eval';
   readonly words: (string | Buffer)[];
   readonly bytes: number;
@@ -52,15 +52,12 @@ type NotWrittenCode = 'brokerUnreachable' | 'brokerRefused' | 'brokerFull' | 'no
 
 export type WriteAttempt =
   | { readonly kind: 'acknowledged'; readonly entryId: string }
-  /** It may be on the master, on some replicas, or nowhere. */
+  /** The write may be on the master, on some replicas, or nowhere. */
   | { readonly kind: 'unknown'; readonly reason: UnknownReason; readonly detail: string }
-  /** It is certainly not in the stream. After `brokerRefused`, another attempt would get the same answer. */
+  /** The write is certainly not in the Stream. After `brokerRefused`, another attempt would get the same answer. */
   | { readonly kind: 'notWritten'; readonly code: NotWrittenCode; readonly detail: string };
 
-/**
- * Why nobody knows whether a message is safe: its connection broke, too few replicas had it in time, or nothing was
- * heard of it in time.
- */
+/** Why an outcome is unknown: the connection broke, too few replicas confirmed in time, or no answer came in time. */
 export type UnknownReason = 'connectionLost' | 'tooFewReplicas' | 'timedOut';
 
 type Pending = WriteRequest & {
@@ -68,7 +65,7 @@ type Pending = WriteRequest & {
   deadlineMs: number;
   mayBeWritten: boolean;
   entryId: string;
-  /** How often the master refused it for want of slaves. */
+  /** How often the master refused this write with NOREPLICAS. */
   refusals: number;
 };
 
@@ -82,13 +79,14 @@ export class WriteChannel {
   #written: Pending[] = [];
   #connection: Connection | null = null;
   readonly #memory = new MemoryGauge();
-  /** Since when every write was refused for want of slaves; null while the master takes writes. */
+  /** Since when every write has been refused with NOREPLICAS; null while the master takes writes. */
   #shortSinceMs: number | null = null;
   #lastShortMs = 0;
   #openedMs = 0;
   /**
-   * New terms often mean a slave that is just attaching. It misses the request of a WAIT that began before, and confirms by
-   * itself only once a second. So the first rounds are short, and each is twice as long as the last.
+   * The timeout of the next WAIT. New terms often mean that a slave is just attaching. That slave misses the
+   * acknowledgement request of a WAIT that began earlier, and otherwise confirms only once a second. So the first
+   * WAITs are short, and each is twice as long as the last.
    */
   #roundMs: number = SDK_LIMITS.firstWaitRoundMs;
   #wake: (() => void) | null = null;
@@ -198,14 +196,14 @@ export class WriteChannel {
     this.#dropExpired();
     if (this.#queue.length > 0 && !this.#memory.covers(this.#callAt(0).bytes, performance.now())) {
       const read = this.#readMemory(connection);
-      // A server without a limit is only watched for getting one, which costs no round trip.
+      // If the server had no limit, do not wait for the reading. It only detects a limit that is set later.
       if (this.#memory.mayHaveLimit) await this.#answerWithin(0, read);
       this.#dropExpired();
     }
     const batch = this.#takeBatch();
     if (batch.length + this.#written.length === 0) return;
     const nowMs = performance.now();
-    // Nobody asked in between, so nobody knows that it was short of slaves all the time.
+    // After a long time without writes, the master may have had its slaves in between, so start counting again.
     if (nowMs - this.#lastShortMs > SDK_LIMITS.shortForgottenMs) this.#shortSinceMs = null;
     const latestMs = Math.max(...[...batch, ...this.#written].map((write) => write.deadlineMs));
     const roundMs = Math.min(this.#settings.waitRoundMs, this.#roundMs);
@@ -217,7 +215,8 @@ export class WriteChannel {
     // From here on the batch may be on the master, whatever becomes of the replies.
     for (const write of batch) write.mayBeWritten = true;
     this.#written.push(...batch);
-    // The kernel hides how far a write has come, so a large batch gets the time that a slow line needs, up to its deadline.
+    // The kernel hides the progress of a send, so a large batch gets the time that a slow network needs, up to its
+    // deadline.
     const transferMs = batch.reduce((sum, { bytes }) => sum + bytes, 0) / SDK_LIMITS.slowestBytesPerMs;
     const blockMs = waitMs + Math.floor(Math.max(0, Math.min(transferMs, latestMs - nowMs - waitMs)));
     const replies = (await this.#answerWithin(blockMs, sendTogether(connection, [...batch, wait]))) ?? [];
@@ -239,7 +238,7 @@ export class WriteChannel {
     }
   }
 
-  /** Whatever keeps a server from answering INFO shows again at the write, or is no reason to refuse that. */
+  /** Ignores errors of INFO. They either recur at the write, or are no reason to refuse it. */
   async #readMemory({ redis }: Connection): Promise<void> {
     this.#memory.read(await redis.info('memory').catch(() => ''), performance.now());
   }
@@ -284,10 +283,10 @@ export class WriteChannel {
     if (expired.length === 0) return;
     this.#queue = this.#queue.filter((write) => write.deadlineMs > nowMs);
     for (const { settle } of expired)
-      settle({ kind: 'notWritten', code: 'brokerUnreachable', detail: 'its time was over before its turn' });
+      settle({ kind: 'notWritten', code: 'brokerUnreachable', detail: 'the send timed out before it was written' });
   }
 
-  /** XADD replies in order, then the count of replicas. Nothing of a closed channel is looked at any more. */
+  /** Processes the XADD replies in order, then the reply of WAIT. A closed channel ignores its replies. */
   #takeReplies(batch: readonly Pending[], replies: readonly Reply[]): void {
     if (this.#state === 'closed') return;
     let deposed: string | null = null;
@@ -347,10 +346,10 @@ export class WriteChannel {
   }
 
   /**
-   * The slaves of a master that has just been promoted attach within moments, which the WAIT behind the refused writes
-   * has waited for: they are sent again at once. A new connection waits once more, because a WAIT ends sooner after the
-   * slaves have come than a pause does. Otherwise whoever sends them asks for the route first. Returns why this
-   * master is to be left, if it has refused for too long.
+   * Handles writes that were refused with NOREPLICAS. The slaves of a newly promoted master attach within moments. If
+   * the WAIT behind the writes has counted them, the writes are resent at once. A new connection resends in any case,
+   * because its next WAIT ends as soon as the slaves arrive. Otherwise the writes fail, and the sender refreshes the
+   * route. Returns a reason to close the channel if the master has refused for too long.
    */
   #settleShort(short: readonly Pending[], replicas: number): string | null {
     const detail = 'NOREPLICAS: the master has too few slaves';
@@ -390,7 +389,7 @@ function codeOf(reply: string): NotWrittenCode {
   return isDenial(reply) ? 'notPermitted' : 'brokerUnreachable';
 }
 
-/** Its caller has given up. With its deadline over, the write is neither sent nor waited for again. */
+/** Settles an aborted write. Its deadline is set to the past, so it is neither sent nor waited for again. */
 function withdraw(write: Pending): void {
   const detail = 'the send was aborted';
   write.deadlineMs = 0;

@@ -13,8 +13,8 @@ const FENCED_APPEND = behindFence(APPEND_SCRIPT);
 const FENCED_SCHEDULE = behindFence(SCHEDULE_SCRIPT);
 
 /**
- * A script costs the master more than XADD, so the fence is asked only where an outdated route could do harm: for the keys of
- * an ordered topic, and where the tier may have retired a queue since it last confirmed the route.
+ * Whether a write has to check the route fence. The script costs the master more than XADD, so it is used only if an
+ * outdated route could do harm: on an ordered topic, or if the route is so old that a queue may have been retired.
  */
 export const needsFence = ({ order }: RouteAnswer, confirmedMsAgo: number): boolean =>
   order || Math.abs(confirmedMsAgo) > ROUTE_TRUSTED_MS;

@@ -143,7 +143,7 @@ test('plain JavaScript values arrive as what they mean', async () => {
     const last = (await stored()).at(-1);
     assert.deepEqual(last, { ...last, ...arrives });
   }
-  assert.match(inspect(events.at(-1)), /no W3C trace context/);
+  assert.match(inspect(events.at(-1)), /not a valid W3C trace context/);
 });
 
 test('bad input is refused with its field, and nothing is written', async () => {

@@ -139,9 +139,9 @@ test('a producer gives up a master that says nothing as soon as a node tells of 
   const users = ['user w-1 on nopass ~* &* +@all -@admin'];
   const [silent, next] = await Promise.all([startRedis({ config: users }), startRedis({ config: users })]);
   t.after(() => Promise.all([silent.stop(), next.stop()]));
-  const reigns = (index: number, address: string) =>
+  const routeWithMaster = (index: number, address: string) =>
     routeAnswer(index, [routeGroup('a', address, { epoch: index })]);
-  const node = await nodeWith(reigns(1, silent.address), null);
+  const node = await nodeWith(routeWithMaster(1, silent.address), null);
   const producer = new Producer({
     nodes: [node.url],
     idc: 'idc-a',
@@ -152,7 +152,9 @@ test('a producer gives up a master that says nothing as soon as a node tells of 
   assert.equal((await producer.send('orders', { body: 'before' })).kind, 'acknowledged');
   silent.signal('SIGSTOP');
   node.answerWith(({ url }) =>
-    json(url.searchParams.has('after') ? reigns(2, next.address) : reigns(1, silent.address)),
+    json(
+      url.searchParams.has('after') ? routeWithMaster(2, next.address) : routeWithMaster(1, silent.address),
+    ),
   );
   const startedMs = performance.now();
   const outcome = await producer.send('orders', { body: 'after' });

@@ -1,9 +1,10 @@
 /**
- * One broker that registers over HTTP: its last report, its orders, and the heartbeats that wait for an answer. The rules:
+ * One broker that registers over HTTP: its last report, its orders (the role that it is to take), and its held
+ * heartbeats.
  *
- *  - A process gets orders only if they are meant for it and newer than those it acts on.
- *  - Without orders here, a process that acts on none is told to be fenced, and one that acts on some carries on.
- *  - One action is under way at a time. It is done when a heartbeat repeats its orders and the report confirms it.
+ * - A process gets only orders for its own run id that are newer than those it last confirmed.
+ * - If this node has no orders for it, a broker that never had any is fenced, and any other keeps its role.
+ * - One action runs at a time. It is done when a heartbeat confirms its orders and the report matches them.
  */
 
 import type { WatchTarget } from '../../core/context/effects.ts';
@@ -19,7 +20,7 @@ type Failed = Extract<ControlOutcome, { kind: 'failed' }>;
 
 const mismatch = (detail: string): Failed => ({ kind: 'failed', reason: 'mismatch', detail });
 
-/** Null if the newest report allows the action. */
+/** Checks the action's preconditions against the broker's report. Returns null if they hold. */
 function refuseBefore(action: ControlAction, report: ServerReport): Failed | null {
   if ('expectedIncarnation' in action && action.expectedIncarnation !== report.incarnation) {
     return mismatch(`it is incarnation ${report.incarnation}, expected ${action.expectedIncarnation}`);
@@ -30,7 +31,7 @@ function refuseBefore(action: ControlAction, report: ServerReport): Failed | nul
   return null;
 }
 
-/** The outcome, by the first report that came with these orders. */
+/** The outcome of an action, judged by the first report that confirms its orders. */
 function outcomeAfter(action: ControlAction, report: ServerReport): ControlOutcome {
   const refusal = refuseBefore(action, report);
   if (refusal !== null) return refusal;
@@ -42,17 +43,17 @@ function contradiction(action: ControlAction, report: ServerReport): string | nu
   switch (action.kind) {
     case 'revoke':
       return report.role === 'master' || report.follows !== null
-        ? 'it says that it is fenced, and reports that it still is a master or follows one'
+        ? 'the broker confirmed the fence, but reports that it still is a master or follows one'
         : null;
     case 'promote':
-      if (report.role !== 'master') return 'it says that it was promoted, and reports that it is a slave';
+      if (report.role !== 'master') return 'the broker confirmed its promotion, but reports that it is a slave';
       return report.epoch === null || report.epoch === action.epoch
         ? null
         : `it reports epoch ${report.epoch}, expected ${action.epoch}`;
     case 'attach':
       return report.role === 'slave' && report.follows?.address === action.masterAddress
         ? null
-        : `it says that it follows ${action.masterAddress}, and reports otherwise`;
+        : `the broker confirmed that it follows ${action.masterAddress}, but reports otherwise`;
     case 'grant':
     case 'pauseWrites':
     case 'resumeWrites':
@@ -73,8 +74,9 @@ function contradiction(action: ControlAction, report: ServerReport): string | nu
 }
 
 /**
- * The id of orders is `<term>.<steerId>` of their action; brokers treat it as opaque. By the term a deposed leader sees that
- * a broker acts on newer orders, and leaves it alone. Invariant: orders are for one incarnation of a process only.
+ * The id of orders is `<term>.<steerId>`, where `steerId` numbers the leader's control actions. Brokers treat it as
+ * opaque. From the term, a deposed leader sees that the broker follows a newer leader, and leaves it alone.
+ * Invariant: orders apply to one run of the broker's process only.
  */
 type OrdersId = { readonly term: number; readonly steerId: number };
 
@@ -83,7 +85,7 @@ const BOOT_ORDERS: OrdersId = { term: 0, steerId: 0 };
 
 const ordersText = ({ term, steerId }: OrdersId): string => `${term}.${steerId}`;
 
-/** Null for a text that no node wrote. */
+/** Returns null if the text is not an id that a node wrote. */
 function parseOrdersText(text: string | null): OrdersId | null {
   const match = /^(\d{1,15})\.(\d{1,15})$/.exec(text ?? '');
   return match === null ? null : { term: Number(match[1]), steerId: Number(match[2]) };
@@ -97,19 +99,19 @@ type OrderedState = Omit<HeartbeatOrders, 'orders' | 'nextHeartbeatMs'>;
 
 const FENCED = { role: 'fenced', follow: null, accept: [] } as const;
 
-const fencedAt = (epochRecord: Epoch): OrderedState => ({ ...FENCED, epoch: epochRecord });
+const fencedAt = (epoch: Epoch): OrderedState => ({ ...FENCED, epoch });
 
 type OrderContext = {
   /** Highest known epoch of the group. */
   readonly epoch: Epoch;
   /** Null if no replica of the group has this address. */
   readonly replicaAt: (address: string) => ReplicaId | null;
-  /** The replica's last orders of this node; null if it never got any. */
+  /** The last orders that this node gave the broker; null if it gave none. */
   readonly current: OrderedState | null;
   readonly report: ServerReport;
 };
 
-/** The state that an action orders, or a sentence why this kind of broker cannot take the order. */
+/** The state that an action asks for, or the reason why this kind of broker cannot carry it out. */
 function orderedState(action: OrderAction, context: OrderContext): OrderedState | string {
   switch (action.kind) {
     case 'revoke':
@@ -131,13 +133,13 @@ function orderedState(action: OrderAction, context: OrderContext): OrderedState 
     }
     case 'pauseWrites':
     case 'resumeWrites':
-      return 'brokers that register themselves take no order to hold writes back';
+      return 'brokers that register themselves cannot pause writes';
     default:
       return action satisfies never;
   }
 }
 
-/** The broker's own report in the form of orders, for a broker that never got orders of this node. */
+/** The broker's reported role in the form of orders, for a broker that has no orders from this node. */
 function stateReported(context: Pick<OrderContext, 'epoch' | 'replicaAt' | 'report'>): OrderedState {
   const { report } = context;
   if (report.role === 'master') return { role: 'master', epoch: context.epoch, follow: null, accept: [] };
@@ -184,7 +186,7 @@ type BrokerContext = {
 export class HttpBroker {
   readonly target: WatchTarget;
   readonly #context: BrokerContext;
-  /** When its last heartbeat came, or since when it is watched. Silence counts from here. */
+  /** The time of the last heartbeat, or the start of watching. Silence counts from here. */
   heardMs: number;
   silenceToldMs: number | null = null;
   report: ServerReport | null = null;
@@ -203,7 +205,7 @@ export class HttpBroker {
     return Math.floor(this.target.detectionMs * HEARD_WITHIN_DETECTION);
   }
 
-  /** Takes the report of a heartbeat in, whether or not its answer will be held here. */
+  /** Records the report of a heartbeat, whether or not this node holds its answer. */
   note(heartbeat: Heartbeat): void {
     this.heardMs = this.#context.nowMs();
     this.silenceToldMs = null;
@@ -214,7 +216,7 @@ export class HttpBroker {
     this.#judge(heartbeat);
   }
 
-  /** Answers at once if there are new orders, otherwise when there are, or when the time is over. */
+  /** Answers at once if there are new orders. Otherwise it waits for new orders, or until the hold time is over. */
   hold(heartbeat: Heartbeat): Promise<HeartbeatOrders> {
     const sinceMs = this.#context.nowMs();
     const news = this.#newsFor(heartbeat);
@@ -230,7 +232,7 @@ export class HttpBroker {
     });
   }
 
-  /** The report of the next heartbeat, which comes once held ones are answered. Null after `timeoutMs`. */
+  /** Answers held heartbeats so that the broker sends the next one, and returns its report. Null after `timeoutMs`. */
   async nextReport(timeoutMs: number): Promise<ServerReport | null> {
     if (this.#nextHeard.size >= LIMITS.waitingPerReplica) return null;
     return new Promise((resolve) => {
@@ -272,13 +274,16 @@ export class HttpBroker {
     this.#release(this.#held, 0);
   }
 
-  /** Writes the orders of the action under way for the current process, and answers held heartbeats with them. */
+  /**
+   * Creates the orders of the current action for the broker's current process, and answers held heartbeats with them.
+   */
   #placeOrders(report: ServerReport): void {
     const underWay = this.#underWay;
     if (underWay === null) return;
     const placed = this.#orders;
     const isPlaced = placed !== null && placed.id === underWay.id;
-    // A revocation is for any process at this place. Every other action names its process.
+    // A revocation applies to any process of this broker, so it is placed again after a restart. Every other action
+    // names its process.
     if (isPlaced && placed.incarnation === report.incarnation) return;
     const refusal = refuseBefore(underWay.action, report);
     if (refusal !== null) {

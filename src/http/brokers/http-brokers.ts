@@ -1,7 +1,7 @@
 /**
- * Watches and controls brokers that register over HTTP. It calls nobody: their heartbeats are the evidence, and the answers
- * carry orders. Everything is in memory. After a change of the leader the new one knows no orders, so it tells a broker
- * that acts on earlier ones to carry on.
+ * Watches and controls brokers that register over HTTP. It opens no connections: heartbeats are the evidence, and
+ * their answers carry the orders. All state is in memory. A new leader therefore knows no orders, and lets a broker
+ * keep the role that an earlier leader gave it.
  */
 
 import type { WatchTarget } from '../../core/context/effects.ts';
@@ -18,7 +18,10 @@ type HttpBrokersPorts = { readonly clock: ClockPort; readonly timers: TimerPort 
 
 /** How often silent brokers are looked for. A silence is reported at most this much late. */
 const SILENCE_CHECK_MS = 50;
-/** Silences that one check reports for the first time, and again. All 30,000 brokers at once would cost an election. */
+/**
+ * The most silences that one check reports for the first time, and repeats. Reporting 30,000 brokers at once would
+ * block the event loop for long enough to cause an election.
+ */
 const SILENCES_PER_CHECK = { first: 1_024, again: 128 } as const;
 
 /** A living broker sends its next heartbeat well within this time. The coordinator waits longer. */
@@ -35,7 +38,7 @@ export class HttpBrokers implements DriverPort {
   readonly #epochs = new Map<GroupKey, Epoch>();
   readonly #queues = new Map<string, { tail: Promise<unknown>; waiting: number }>();
   #newestTerm = 0;
-  /** At the last check. */
+  /** The number of silent brokers at the last check. */
   #silentBrokers = 0;
   #handler: (observation: Observation) => void = () => undefined;
   #cancelCheck: () => void;
@@ -148,7 +151,7 @@ export class HttpBrokers implements DriverPort {
     if (heard !== null && heard > (this.#epochs.get(group) ?? 0)) this.#epochs.set(group, epoch(heard));
   }
 
-  /** A newer leader controls now, so actions of an older one end here. */
+  /** Ends the actions of older terms, because a newer leader has taken control. */
   #turnTo(term: number): void {
     this.#newestTerm = term;
     for (const broker of this.#brokers.values()) broker.abandon(superseded(term));
@@ -192,12 +195,12 @@ export class HttpBrokers implements DriverPort {
       case 'upkeep':
       case 'check':
       case 'keepTail':
-        return { kind: 'failed', reason: 'refused', detail: 'only Redis servers are asked for this' };
+        return { kind: 'failed', reason: 'refused', detail: 'only Redis servers support this action' };
       default: {
         if (action.kind === 'promote') this.#learnEpoch(target.group, action.epoch);
         const cancel = this.#timers.after(CONTROL_TIMEOUT_MS, () =>
           broker.abandon(
-            unreachable(`no heartbeat said within ${CONTROL_TIMEOUT_MS} ms that it was carried out`),
+            unreachable(`no heartbeat confirmed the action within ${CONTROL_TIMEOUT_MS} ms`),
           ),
         );
         const outcome = await broker.order({ term, steerId }, action);
@@ -210,7 +213,7 @@ export class HttpBrokers implements DriverPort {
   #checkSilence(): void {
     if (this.#closed) return;
     const nowMs = this.#clock.now().monotonicMs;
-    // Where many are silent, each has its turn before one has its second.
+    // With many silent brokers, repeats are spaced out so that every broker is reported before any is reported again.
     const roundMs = (this.#silentBrokers / SILENCES_PER_CHECK.again) * SILENCE_CHECK_MS;
     const told = { first: 0, again: 0 };
     this.#silentBrokers = 0;
@@ -242,7 +245,7 @@ function dismiss(broker: HttpBroker): void {
   broker.abandon(unreachable('it is not watched any more'));
 }
 
-/** A heartbeat is no answer, so it has no answer time. */
+/** A heartbeat answers no probe, so its answer time is 0. */
 const answered = (report: ServerReport): Extract<Observation['outcome'], { kind: 'answered' }> => ({
   kind: 'answered',
   answerMs: 0,
@@ -254,10 +257,10 @@ const unreachable = (detail: string): ControlOutcome => ({ kind: 'failed', reaso
 const superseded = (term: number): ControlOutcome => ({
   kind: 'failed',
   reason: 'superseded',
-  detail: `term ${term} controls now`,
+  detail: `the leader of term ${term} has taken control`,
 });
 
-/** Only what the broker says of itself, because nobody calls it. */
+/** An inspection from the broker's own report, because pollux never connects to such a broker. */
 const inspectionOf = (report: ServerReport): Inspection => ({
   report,
   version: 'registers itself',

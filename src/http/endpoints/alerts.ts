@@ -1,4 +1,4 @@
-/** The alerts that are up: those of this node about nodes, and those of the leader. */
+/** Lists the active alerts: this node's own alerts about nodes, and the leader's alerts. */
 import type { AlertAnswer } from '../../contract/alerts.ts';
 import { ENDPOINTS } from '../../contract/endpoints.ts';
 import { type Alert, mostSevere } from '../../core/alerts/board.ts';

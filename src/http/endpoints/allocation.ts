@@ -82,7 +82,7 @@ export const allocateMany = serveBody(ENDPOINTS.allocate, async ({ parameters, q
   return preview.ok && previous === undefined ? await coordinated(ports, preview.value) : preview;
 });
 
-/** The request may be the poll of a consumer without a session. It then gets only its share of the group's queues. */
+/** Handles a request that may be the poll of a consumer without a session, which gets its share from the leader. */
 async function coordinated(
   { nodeApi }: HttpListenerPorts,
   preview: AllocationAnswer,
@@ -291,7 +291,7 @@ function nearby(
     if (room === null) {
       return refused(
         'invalidRequest',
-        `Nobody knows the IDC of the master of broker set ${name}; say which room the resolver of the clients names.`,
+        `The IDC of the master of broker set ${name} is unknown. Name the machine room that the clients' resolver gives for it.`,
         { field: 'rooms', expected: `a room for ${name}` },
       );
     }

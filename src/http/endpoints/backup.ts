@@ -7,7 +7,7 @@ import { accepted, refused } from '../../core/primitives/refusal.ts';
 import { type Command, type CommandType, commandSchema } from '../../core/state/command.ts';
 import { type HttpListenerPorts, propose, readBarrier, serve, serveBody } from '../endpoint.ts';
 
-/** Backups that each listener is sending. Each keeps its view of the state alive. */
+/** The backups that each listener is sending. They are limited, because each keeps its view of the state in memory. */
 const SENDING = new WeakMap<HttpListenerPorts, Set<Readable>>();
 
 export const backup = serve(ENDPOINTS.backup, async ({ query, ports }) => {
@@ -32,7 +32,7 @@ export const backup = serve(ENDPOINTS.backup, async ({ query, ports }) => {
   return accepted(stream);
 });
 
-/** Nothing here removes something, adds a token or names a master. */
+/** The commands that a restore may contain. None of them removes anything, adds a token or names a master. */
 const STEP_TYPES = [
   'restore.begin',
   'restore.brokerSet',
@@ -56,7 +56,10 @@ const STEP_TYPES = [
 ] as const satisfies readonly CommandType[];
 type Step = Extract<Command, { type: (typeof STEP_TYPES)[number] | 'group.add' }>;
 
-/** Any other declaration of a group would fence its servers without a preflight. An `author` could name anybody. */
+/**
+ * Allows `group.add` only for a watch-only or a restored group, because any other would fence servers without a
+ * preflight. Refuses a command with an `author`, which the caller could forge.
+ */
 const isStep = (command: Command): command is Step =>
   command.type === 'group.add'
     ? command.preferredMaster === null && command.watchOnly === (command.restored === undefined)
@@ -71,7 +74,7 @@ export const restore = serveBody(ENDPOINTS.restore, async ({ body, by, ports }) 
   for (const [position, step] of body.steps.entries()) {
     const { data: command } = commandSchema.safeParse(step);
     if (command === undefined || !isStep(command)) {
-      const why = 'This is no step of a restore; use the `pollux tier restore` of the release that the nodes run.';
+      const why = 'This is not a valid step of a restore; use the `pollux tier restore` of the release that the nodes run.';
       return refused('invalidRequest', why, { field: `steps.${position}` });
     }
     commands.push('by' in command ? { ...command, by } : command);

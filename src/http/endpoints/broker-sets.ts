@@ -36,7 +36,7 @@ function brokerSetProtection(set: BrokerSet | null): ProtectionLine[] {
       {
         client: 'all clients',
         protection:
-          'nothing: pollux is not its Controller (that takes enableControllerMode=true and controllerAddr on its brokers), so it names them in routes and elects nobody',
+          'nothing: pollux is not its Controller (that takes enableControllerMode=true and controllerAddr on its brokers), so it lists them in routes but elects no master',
       },
     ];
   }
@@ -53,27 +53,27 @@ function brokerSetProtection(set: BrokerSet | null): ProtectionLine[] {
     {
       client: 'all producers, where a broker lacks one of these settings',
       protection:
-        'nothing: its master acknowledges what nobody else has. pollux cannot see the settings, and cannot revoke an unmodified broker: cut off, it takes writes until it is reached',
+        'nothing: its master acknowledges what nobody else has. pollux cannot see the settings, and cannot fence an unmodified broker: a master that is cut off takes writes until it is reached',
     },
     {
       client: 'consumers',
       protection:
-        'at least once, as ever; they see a new master when they poll their route (pollNameServerInterval, 30 s unless set)',
+        'at least once, as with stock servers; they see a new master when they poll their route (pollNameServerInterval, 30 s unless set)',
     },
   ];
 }
 
 const whoFollows = ({ uncleanElection }: BrokerSet): string =>
   uncleanElection === true
-    ? 'but unclean election is on: while no member is heard, a broker that may lack it becomes master'
+    ? 'but unclean election is on: while no member is alive, a broker that may lack it becomes master'
     : 'and only a member becomes master without --unsafe';
 
 function whereNow(set: BrokerSet): string {
   if (set.master === null) return '; it has no master now, so nothing is acknowledged';
   if (set.syncStateSet.length < 2)
     return '; now the master is its only member, so nothing is acknowledged until a slave is back';
-  if (hasRemoteMember(set)) return '; now one of them stands in another IDC';
-  return '; now all of them stand in one IDC, or in one that nobody knows, and are lost with it';
+  if (hasRemoteMember(set)) return '; now one of them is in another IDC';
+  return '; now none of them is known to be in another IDC, so the loss of one IDC can take them all';
 }
 
 /** An election, or the loss of a master without a successor. */
@@ -89,7 +89,7 @@ export const brokerSetRecordView = ({ name, ...record }: BrokerSetRecord): Broke
   steps: [...record.steps],
 });
 
-/** The tier is the controller of a set, or the set only registered here, or both. */
+/** A set whose Controller is this tier (`controlled`), that has registered with it (`named`), or both. */
 type KnownSet = {
   readonly cluster: string;
   readonly name: GroupName;
@@ -382,7 +382,7 @@ export const brokerSetHistory = serve(ENDPOINTS.brokerSetHistory, ({ query, port
   const state = nodeApi.state();
   const { brokerSet, limit } = query;
   const records = state.brokerSetHistory.filter(({ name }) => brokerSet === undefined || name === brokerSet);
-  // Records outlive a set that was removed. Only a name that was never used is a mistake.
+  // Records outlive a removed set, so only a name with neither a set nor records is refused.
   if (brokerSet !== undefined && records.length === 0 && knownSet(state, groupName(brokerSet)) === null)
     return refused('unknownBrokerSet', `No broker set ${brokerSet} is known, and no record of one is kept.`, {
       field: 'brokerSet',

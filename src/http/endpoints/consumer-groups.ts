@@ -76,7 +76,7 @@ const consumerGroupGet = serve(ENDPOINTS.consumerGroupGet, ({ parameters, query,
   return group.ok ? accepted(consumerGroupView(state, group.value)) : group;
 });
 
-/** Refuses a mistyped topic. No rule of the state does, because a group keeps naming a topic that is removed. */
+/** Refuses unknown topics. The state machine does not check this, because a group may keep naming a removed topic. */
 async function knownTopics(
   ports: HttpListenerPorts,
   cluster: string,
@@ -90,7 +90,7 @@ async function knownTopics(
       (state.topicQueues.has(name) && brokerSetsOf(state, cluster).length > 0)
     )
       continue;
-    // It may have been declared through another node just now.
+    // The topic may have just been declared through another node.
     const current = await readBarrier(ports);
     const topic = current.ok ? requireTopic(ports.nodeApi.state(), cluster, name) : current;
     if (!topic.ok) return withFieldNamed(topic, 'topic', `topics.${position}`);
@@ -155,7 +155,7 @@ const consumerGroupRemove = serve(ENDPOINTS.consumerGroupRemove, (call) => {
 const scopeOf = (scope: PauseScope) =>
   scope.kind === 'idc' ? { ...scope, idc: siteName(scope.idc) } : scope;
 
-/** Brokers carry out the pause of a whole group only. */
+/** The broker sets that have to apply a pause. Brokers can pause only a whole group. */
 const setsFor = ({ ports, query }: ChangeCall, scope: PauseScope | null): string[] =>
   (scope?.kind ?? 'group') === 'group' ? brokerSetsOf(ports.nodeApi.state(), query.cluster) : [];
 

@@ -61,7 +61,7 @@ function protectionLines(group: BrokerGroup, terms: WriteTerms | null): Protecti
 function redisLines(group: BrokerGroup, terms: WriteTerms | null): ProtectionLine[] {
   const now =
     terms === null
-      ? 'no epoch is active, so nothing is acknowledged'
+      ? 'the group has no active master, so nothing is acknowledged'
       : `now user w-${terms.syncSetVersion} and WAIT ${terms.waitCount}${terms.degraded ? ', degraded: weaker than the policy' : ''}`;
   return [
     { client: 'pollux SDK', protection: `the policy ${group.policy}, exactly (${now})` },
@@ -87,7 +87,7 @@ function withoutWaiting(group: BrokerGroup, terms: WriteTerms | null): string {
   const { minimumSlaves, maximumLagSeconds } = fence;
   const slaves = `${minimumSlaves} ${minimumSlaves === 1 ? 'slave confirms' : 'slaves confirm'}`;
   const stops = `a master to which fewer than ${slaves} stops within ${maximumLagSeconds + FENCE_ACTS_WITHIN_SECONDS} s`;
-  const now = terms === null ? ' (no epoch is active now)' : '';
+  const now = terms === null ? ' (the group has no active master now)' : '';
   return `a time fence only${now}: ${stops}; what it took until then, or just before it died, can be lost`;
 }
 
@@ -193,7 +193,7 @@ function groupDetailView(
   };
 }
 
-/** By this node's wall clock. The leader also counts how long it has watched the group. */
+/** Uses this node's wall clock, so it is approximate: the leader also counts how long it has watched the group. */
 function cooldownView({ cooldown, cooldownMs }: BrokerGroup, wallMs: number): GroupDetail['cooldown'] {
   if (cooldown === null) return null;
   const untilWallMs = cooldown.sinceWallMs + cooldownMs;
@@ -386,7 +386,7 @@ function declarationOf(
   }
   const { owner, labels, kind, name, watchOnly } = body;
   if (kind === 'rocketmq') {
-    return refused('invalidRequest', 'Groups of this kind declare themselves.', {
+    return refused('invalidRequest', 'RocketMQ broker sets are not declared: their brokers register.', {
       field: 'kind',
       expected: 'redis or http',
     });

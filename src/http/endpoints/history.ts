@@ -1,4 +1,4 @@
-/** What happened: moves of masters, changes by operators, and the kept tails of old masters. Newest first. */
+/** Endpoints for the history: moves of masters, operators' changes, and the unreplicated writes of old masters. */
 
 import { setImmediate as pause } from 'node:timers/promises';
 import { ENDPOINTS } from '../../contract/endpoints.ts';
@@ -16,7 +16,7 @@ const tailView = ({ cut, offset, ...tail }: KeptTail) => ({
   offset: offset.toString(),
 });
 
-/** A move, or a suspicion that moved nothing. */
+/** The answer for one record: a move, or a suspicion that led to none. */
 export const historyView = (record: HistoryRecord): HistoryRecordAnswer => ({
   ...record,
   ...keyParts(record.group),
@@ -40,7 +40,7 @@ export const historyList = serve(ENDPOINTS.historyList, ({ query, ports: { nodeA
     return accepted({ records: state.history.slice(-query.limit).reverse().map(historyView) });
   const key = keyOf(query, group);
   const records = state.history.filter((record) => record.group === key);
-  // Records outlive a group that was removed. Only a name that was never used is a mistake.
+  // Records outlive a removed group, so only a name with neither a group nor records is refused.
   const known = records.length > 0 ? accepted(null) : requireGroup(state, key);
   if (!known.ok) return known;
   return accepted({ records: records.slice(-query.limit).reverse().map(historyView) });
@@ -83,7 +83,7 @@ async function firstCommands(bytes: Uint8Array, limit: number): Promise<ParsedTa
   return parser.result();
 }
 
-/** Every node lists all tails from the history, and shows the commands of those that it keeps itself. */
+/** Every node lists all tails from the history, but shows the commands only of those whose file it has. */
 export const tailGet = serve(ENDPOINTS.tailGet, async ({ parameters, query, ports }) => {
   const { nodeApi, tails, httpUrls } = ports;
   const state = nodeApi.state();
@@ -98,7 +98,7 @@ export const tailGet = serve(ENDPOINTS.tailGet, async ({ parameters, query, port
   const wanted = kept.find(({ epoch }) => query.epoch === undefined || epoch === query.epoch);
   if (wanted === undefined) {
     if (query.epoch === undefined) return accepted({ tails: listed, shown: null });
-    return refused('unknownRecord', `No tail is kept that epoch ${query.epoch} cut off.`, {
+    return refused('unknownRecord', `No unreplicated writes were saved from the failover to epoch ${query.epoch}.`, {
       field: 'epoch',
       expected: kept.map(({ epoch }) => epoch).join(', ') || 'none is kept',
     });

@@ -1,4 +1,4 @@
-/** Passwords of a group's users: change, finish, list. A password leaves the node that was asked only sealed. */
+/** Passwords of a group's users: change, finish, list. This node encrypts a password before it forwards it. */
 import { ENDPOINTS } from '../../contract/endpoints.ts';
 import type { UserPasswords } from '../../contract/passwords.ts';
 import type { ReplicaId } from '../../core/primitives/identifiers.ts';
@@ -52,7 +52,7 @@ function userView(
 }
 
 export const passwordList = serve(ENDPOINTS.passwordList, async ({ parameters, query, ports }) => {
-  // An older state would show a change as complete that has only begun.
+  // Without the barrier, a lagging node would show a change that has just begun as complete.
   const current = await readBarrier(ports);
   if (!current.ok) return current;
   const group = requireGroup(ports.nodeApi.state(), keyOf(query, parameters.group));
@@ -70,7 +70,7 @@ export const passwordChange = serveBody(
     if (ports.sealPassword === null)
       return refused(
         'invalidRequest',
-        'This node has no redis.steeringSecret to seal the password with; ask another node.',
+        'This node has no redis.steeringSecret to encrypt the password with; ask another node.',
       );
     const sealable = checkSteeringSecret(ports);
     if (!sealable.ok) return sealable;

@@ -1,4 +1,4 @@
-/** How far the changes of a group's servers are, and what still needs an evacuated IDC. */
+/** Describes the progress of changes to a group's servers, and what still depends on an evacuated IDC. */
 
 import type { IdcAnswer } from '../../contract/drills.ts';
 import type { GroupDetail, ServerChange } from '../../contract/groups.ts';
@@ -12,7 +12,7 @@ import { pendingOf } from '../../core/state/groups/server-changes.ts';
 import type { BrokerGroup, PendingServer, Replica } from '../../core/state/state.ts';
 import type { HttpListenerPorts } from '../endpoint.ts';
 
-/** Needs of one IDC in an answer. One more line counts the others. */
+/** The most dependencies listed for one IDC. One more line counts the rest. */
 const NEEDS_SHOWN = 20;
 
 type ReportOf = (group: GroupKey, replica: ReplicaId) => ServerReport | null;
@@ -29,7 +29,7 @@ function reportsIn(evidence: readonly EvidenceRow[]): ReportOf {
 
 function catchUpText({ key, master, replicas }: BrokerGroup, id: ReplicaId, reportOf: ReportOf): string {
   const report = reportOf(key, id);
-  if (report === null) return 'no node has an answer of it';
+  if (report === null) return 'it answers no node';
   const upstream = replicas.find(({ endpoints }) => endpoints.replication === report.follows?.address)?.id;
   if (report.loading) return 'it loads a snapshot';
   if (upstream === undefined) return 'it waits for its turn to copy the data';
@@ -57,7 +57,7 @@ function pendingProgress(
   { server, task, requestedWallMs }: PendingServer,
   alerts: readonly Alert[],
 ): Progress {
-  // An older alert is about the tries before the operator asked again.
+  // Alerts from before the operator's last request describe earlier attempts, so they are ignored.
   const alert = alerts.find(
     (one) =>
       one.subject.group === group.key &&
@@ -67,8 +67,8 @@ function pendingProgress(
   const unless = (message: string) =>
     alert === undefined ? passingNeed(message) : lastingNeed(alert.message);
   if (task.kind === 'prepare')
-    return { stage: 'preparing', ...unless('it gets its users, its fence and its file') };
-  if (!task.isAway) return { stage: 'releasing', ...unless('it is removed, and is being given back') };
+    return { stage: 'preparing', ...unless('pollux sets its users, fences it and writes its file') };
+  if (!task.isAway) return { stage: 'releasing', ...unless('it is removed, and its settings are being restored') };
   const remove = commandFor(group, 'server remove', server.id);
   return {
     stage: 'away',
@@ -93,7 +93,7 @@ export function serverChangesView(
   return serverChanges.length === 0 ? {} : { serverChanges };
 }
 
-/** An IDC without masters is shown as drained only while nothing else needs it. */
+/** Lists what still depends on an evacuated IDC. The IDC is shown as `drained` only if that list is empty. */
 export function* findNeeds(
   { nodeApi, peers }: HttpListenerPorts,
   idc: IdcAnswer,

@@ -37,7 +37,7 @@ type Call = {
   readonly ports: HttpListenerPorts;
 };
 
-/** A topic on Streams, or else one of RocketMQ, whose topics have one name in all clusters. */
+/** Finds the topic on Streams, or else on RocketMQ, where a topic's name is the same in all clusters. */
 async function currentTopic({ parameters, query, ports }: Call): Promise<Result<Topic | DeclaredTopic>> {
   const current = await readBarrier(ports);
   if (!current.ok) return current;
@@ -65,7 +65,7 @@ function notesOf(topic: Topic, to: Topic['queues']): string[] {
     ? 'Producers wait for a moment, and change over together. A consumer group reads the new queue of a key once it has finished the old one.'
     : 'Producers change over with their next route, within seconds. Consumers read old and new queues side by side.';
   const ofOldQueues =
-    'An old queue goes when every consumer group has read it. Its acknowledged messages go with it, and its delayed messages move.';
+    'An old queue is deleted when every consumer group has read it. Its acknowledged messages go with it, and its delayed messages move.';
   return [ofOrder, ...(retiresQueues(topic.queues, to) ? [ofOldQueues] : [])];
 }
 
@@ -153,7 +153,7 @@ const queueChangeGet = serve(ENDPOINTS.queueChangeGet, async (call) => {
   const obstacles = await obstaclesAt(call.ports, topic);
   const otherwise =
     phase === 'draining'
-      ? 'the last producers have time to change over'
+      ? 'the remaining producers get time to fetch the new route'
       : 'the leader prepares the masters, and their slaves confirm that';
   return accepted({
     queues,

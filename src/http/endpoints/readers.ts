@@ -1,4 +1,4 @@
-/** Readers of a group: list, add, remove. A password leaves the node that was asked only sealed. */
+/** Readers of a group: list, add, remove. This node encrypts a password before it forwards it. */
 import { ENDPOINTS } from '../../contract/endpoints.ts';
 import type { GroupKey } from '../../core/primitives/identifiers.ts';
 import { accepted, type Result, refused } from '../../core/primitives/refusal.ts';

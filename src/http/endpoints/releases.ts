@@ -1,4 +1,4 @@
-/** The release of a group of Redis servers: its plan, its progress, and the servers that it has left. */
+/** The release of a Redis group: its plan, its progress, and the servers that could not be restored yet. */
 
 import { ENDPOINTS } from '../../contract/endpoints.ts';
 import { isNamed } from '../../core/alerts/board.ts';
@@ -17,7 +17,7 @@ export const releaseGet = serve(ENDPOINTS.releaseGet, ({ parameters, query, port
   const found = release === undefined ? declared : accepted(release.group);
   if (!found.ok) return found;
   const group = found.value;
-  // An older alert is about the tries before the operator asked again.
+  // Alerts from before the operator's last request describe earlier attempts, so they are ignored.
   const sinceWallMs = release?.requestedWallMs ?? Number.POSITIVE_INFINITY;
   const alerts = nodeApi
     .alerts()

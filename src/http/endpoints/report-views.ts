@@ -34,7 +34,7 @@ export const termsView = (terms: RotationTerms): NonNullable<DrillReport['terms'
   idcs: [...terms.idcs],
 });
 
-/** A pause that lasts is counted once it has ended, but for a step that ended within it. */
+/** `step.pausedMs` holds only finished pauses. For a step that ended during the current pause, add the overlap. */
 function stepView(step: Step, pause: Pause | null): ReportStep {
   const { startedWallMs, endedWallMs } = step;
   const lastingMs =
@@ -49,7 +49,7 @@ function lossDetailOf({ lostBytes, incident, isBrokerSet, moves }: ReportRow): s
   if (lostBytes === null && incident === null && isBrokerSet)
     return 'each new master was in the sync state set, but brokers newer than 5.3.3 answer SEND_OK to messages that are under way when they step down, and this master is not known to be older';
   if (lostBytes === null)
-    return `nobody can say what was lost: ${incident ?? 'see the records of its moves'}`;
+    return `the loss is unknown: ${incident ?? 'see the records of its moves'}`;
   if (lostBytes > 0n) return `at most ${sizeText(Number(lostBytes))} were lost: ${incident}`;
   if (incident === null && moves.every(({ recordId }) => recordId === null))
     return 'its master did not change';
@@ -98,7 +98,7 @@ const abortText = ({ by, reason }: NonNullable<Report['abort']>): string =>
   sentence(`Aborted by ${by}${reason === '' ? '' : `: ${reason}`}`);
 
 function lossText({ lostBytes }: Totals): string {
-  if (lostBytes === null) return 'Nobody can say whether acknowledged writes were lost.';
+  if (lostBytes === null) return 'It is unknown whether acknowledged writes were lost.';
   if (lostBytes === 0n) return 'Nothing acknowledged was lost.';
   return `At most ${sizeText(Number(lostBytes))} of acknowledged writes were lost.`;
 }
@@ -159,7 +159,7 @@ export function reportSummaryView(state: MetadataState, report: Report): ReportS
   };
 }
 
-/** It runs while its `endedWallMs` is null. */
+/** The newest rotation, which is still running if its `endedWallMs` is null. */
 export function newestRotationView(state: MetadataState): ReportSummary | null {
   const rotation = state.reports.findLast(isRotation);
   return rotation === undefined ? null : reportSummaryView(state, rotation);
@@ -179,11 +179,13 @@ export function reportView(state: MetadataState, report: Report): DrillReport {
   };
 }
 
-/** By the id of a rotation or of a drill. A drill that is a step of a rotation is reported with that rotation. */
+/**
+ * Finds a report by the id of a rotation or a drill. A drill that is a step of a rotation gets the rotation's report.
+ */
 export async function reportOf({ nodeApi }: HttpListenerPorts, id: string): Promise<Result<DrillReport>> {
   const find = () =>
     nodeApi.state().reports.find((one) => one.id === id || one.steps.some(({ drillId }) => drillId === id));
-  // A follower may not have applied one that has just begun.
+  // A follower may not have applied a drill that has just begun.
   if (find() === undefined) await nodeApi.submit({ type: 'readBarrier' });
   const report = find();
   return report === undefined

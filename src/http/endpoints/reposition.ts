@@ -30,7 +30,7 @@ function timeOf(to: Body['to'], nowMs: number): Result<Reposition['to']> {
   return to.wallMs > nowMs ? refused('invalidRequest', why, { field: 'to' }) : accepted(to.wallMs);
 }
 
-/** The topics in which the group has a position or a declaration. A master that is down may hide one. */
+/** The topics in which the group has a position or a declaration. Refuses if a master is down, as it may hide one. */
 async function topicsReadBy({ ports, query, parameters }: Call): Promise<Result<readonly string[]>> {
   const { consumerGroup } = parameters;
   const topics = new Set<string>();
@@ -142,7 +142,7 @@ async function reposition(
   if (changing !== undefined)
     return refused(
       'busy',
-      `The queues of ${changing} are being changed, and its old ones may go at any moment. Rewind once that is over.`,
+      `The queues of ${changing} are being changed, and its old ones may be deleted at any moment. Rewind once that is over.`,
     );
   const order = { direction, consumerGroup: parameters.consumerGroup, to: to.value, isPlan: body.plan };
   const done = await atBrokers(ports, topics.value, order);
@@ -153,7 +153,7 @@ async function reposition(
     const messages = new Set(problems.map(({ message }) => message));
     return refused(
       'timedOut',
-      `${[...messages].join(' ')} A part may be done. The same command does it for all queues.`,
+      `${[...messages].join(' ')} A part may be done. Repeat the command to finish all queues.`,
     );
   }
   const toWallMs = typeof to.value === 'number' ? to.value : null;

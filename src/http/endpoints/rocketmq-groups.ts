@@ -1,4 +1,7 @@
-/** Refuses the changes of a consumer group that could not reach RocketMQ's consumers, so that none is reported as done. */
+/**
+ * Refuses changes of a consumer group that would have no effect on RocketMQ's consumers, so that none is reported as
+ * done.
+ */
 
 import { z } from 'zod';
 import { newTopicNameSchema } from '../../contract/rocketmq-topics.ts';
@@ -15,7 +18,7 @@ import { isWhollyPaused, requireConsumerGroup } from '../../core/state/tier/cons
 import { markOf } from '../../core/streams/client-ids.ts';
 import { type HttpListenerPorts, parsePart } from '../endpoint.ts';
 
-/** Also those of which no broker is registered at the moment. */
+/** The broker sets of a cluster, including those without a registered broker at the moment. */
 export const brokerSetsOf = (state: MetadataState, cluster: string): string[] => [
   ...new Set(
     [...setsOfCluster(state, cluster), ...state.brokerSets.values()].flatMap((set) =>
@@ -30,7 +33,7 @@ const hasStreams = ({ groups }: MetadataState, cluster: string): boolean =>
 const isRocketmqOnly = (state: MetadataState, cluster: string): boolean =>
   brokerSetsOf(state, cluster).length > 0 && !hasStreams(state, cluster);
 
-/** A cluster without brokers is usually the default one, of an operator who forgot `--cluster`. */
+/** Refuses a RocketMQ group in a cluster without brokers. That usually means that the operator forgot `--cluster`. */
 export function checkCluster(state: MetadataState, cluster: string, name: string): Result<null> {
   const [place] = state.topicQueues.get(RETRY_PREFIX + name) ?? [];
   const home = place && state.namedSets.get(place.name)?.cluster;
@@ -66,7 +69,7 @@ export function checkSettings(
   return refused('invalidRequest', why, { field });
 }
 
-/** Without its declaration nobody would lift the pause at the brokers. */
+/** Refuses to remove a paused group, because the tier could then never lift the pause at the brokers. */
 export function checkRemoval(state: MetadataState, cluster: string, name: string): Result<null> {
   const group = requireConsumerGroup(state, cluster, name);
   return group.ok && isWhollyPaused(group.value) && brokerSetsOf(state, cluster).length > 0
@@ -76,7 +79,7 @@ export function checkRemoval(state: MetadataState, cluster: string, name: string
 
 type Scope = NonNullable<ConsumerGroup['pauses']>[number]['scope'];
 
-/** A broker can stop only a whole group. Single members stop through the library. */
+/** Refuses to pause single members that lack the Java library, because a broker can pause only a whole group. */
 export async function checkScope(
   ports: HttpListenerPorts,
   cluster: string,

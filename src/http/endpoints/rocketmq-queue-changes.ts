@@ -48,7 +48,7 @@ function consequencesOf(
       ),
       ...where(
         retiresQueues,
-        'An old queue goes when every consumer group has read it, and its delayed messages too. The tier does not see open transactions, unacknowledged POP messages or broadcasting consumers.',
+        'An old queue is removed when every consumer group has read it, including its delayed messages. The tier does not see open transactions, unacknowledged POP messages or broadcasting consumers.',
       ),
       ...where(
         leavesSets,
@@ -104,7 +104,7 @@ export async function progressOnRocketmq(
   const state = ports.nodeApi.state();
   const change = state.rocketmqQueueChanges.get(topic.name);
   if (change === undefined) {
-    // The routes may still show the counts of the last phase, so the declaration says what the change came to.
+    // The routes may still show the queue counts of the last phase, so the result is read from the declaration.
     const queues = topic.queues.map(({ set, ...counts }) => ({ group: set, ...counts }));
     return accepted({ queues, change: null });
   }
@@ -134,7 +134,8 @@ export async function abortOnRocketmq(
   const to =
     change === undefined ? [] : layoutAfterAbort(change).filter(({ writeQueues }) => writeQueues > 0);
   if (!committed.ok) return committed;
-  // The change needs all masters for its next round, and a new one that is down may be the reason for the abort.
+  // Reconcile the former sets directly. The change's own next round needs all masters, and a new one that is down may
+  // be the reason for the abort.
   void ports.governance.reconcile(groupsOf(to));
   return accepted({ to });
 }

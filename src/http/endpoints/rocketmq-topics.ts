@@ -31,7 +31,7 @@ import { idcOfClient } from '../routes.ts';
 const rocketmqTopicList = serve(ENDPOINTS.rocketmqTopicList, ({ query: { search, limit }, ports }) => {
   const { topicQueues } = ports.nodeApi.state();
   const wanted = search.toLowerCase();
-  // The search ends with the first topic that does not fit, so the one of exactly that name is taken first.
+  // The search stops at the limit, so an exact match is added first.
   const names = new Set(topicQueues.has(search) ? [search] : []);
   for (const name of topicQueues.keys()) {
     if (names.size > limit) break;
@@ -122,7 +122,9 @@ const rocketmqTopicGet = serve(ENDPOINTS.rocketmqTopicGet, ({ parameters, ports:
   return topic.ok ? accepted(topicView(nodeApi.state(), topic.value)) : topic;
 });
 
-/** Refuses a mistyped set. No rule of the state does, because a restore declares topics before brokers have registered. */
+/**
+ * Refuses unknown sets. The state machine does not, because a restore declares topics before brokers have registered.
+ */
 function knownQueues<Queues extends { readonly set: string }>(
   state: MetadataState,
   queues: readonly Queues[],
@@ -183,7 +185,7 @@ const rocketmqTopicChange = serveBody(
   },
 );
 
-/** Brokers delete the messages with the topic. */
+/** Refuses to remove a topic with unread messages, because brokers delete the messages with the topic. */
 async function checkAllRead(ports: HttpListenerPorts, topic: string): Promise<Result<null>> {
   const page = await ports.governance.backlogs({ cluster: '', topic });
   if (!page.ok) return page;

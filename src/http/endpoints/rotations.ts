@@ -1,4 +1,4 @@
-/** Rotations: their plan, their beginning, and what an operator may say to one that runs. */
+/** Endpoints that plan, start, show, pause, resume and abort rotations. */
 
 import { randomUUID } from 'node:crypto';
 import { ENDPOINTS } from '../../contract/endpoints.ts';
@@ -112,7 +112,7 @@ async function planRotation(
   terms: RotationTerms,
 ): Promise<Result<RotationPlanAnswer>> {
   const { nodeApi } = ports;
-  // A leader of an older release would end the connection over the request.
+  // Check the feature level first, because a leader of an older release would close the connection on this request.
   const begin = { type: 'rotation.begin', rotationId: 'plan', terms, by: '', wallMs: 0 } as const;
   for (const checked of [checkLevel(begin, nodeApi.state().featureLevel), checkTerms(nodeApi.state(), terms)])
     if (!checked.ok) return checked;
@@ -172,7 +172,7 @@ export const rotationHandlers = {
   rotationGet: serve(ENDPOINTS.rotationGet, async ({ parameters: { id }, ports }) => {
     const report = await reportOf(ports, id);
     if (!report.ok || report.value.kind === 'rotation') return report;
-    return refused('unknownRecord', `${id} is no rotation; GET /v1/reports/${id} has its report.`, {
+    return refused('unknownRecord', `${id} is not a rotation; GET /v1/reports/${id} has its report.`, {
       field: 'id',
     });
   }),

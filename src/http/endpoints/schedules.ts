@@ -66,7 +66,7 @@ function ruleOf(state: MetadataState, request: Request): Result<ScheduleRule> {
   });
 }
 
-/** A schedule that could never run is a mistake. */
+/** Refuses a schedule that could never run, because no window opens or all are too short. */
 function checkWindows(state: MetadataState, schedule: Schedule): Result<null> {
   const windows = nextWindows(schedule, schedule.setWallMs, WEEKDAYS.length);
   if (windows.length === 0)

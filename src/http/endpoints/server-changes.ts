@@ -18,7 +18,7 @@ import {
 } from '../endpoint.ts';
 import { declaredReplicaOf, plannedOrCommitted } from './groups.ts';
 
-/** A server is often replaced just after its death, while its group still deals with that. */
+/** Retries while the group is busy. A server is often replaced just after it died, while its group still recovers. */
 const WHILE_BUSY = { tries: 20, pauseMs: 100 } as const;
 
 const isBusy = (reply: ClientReply): boolean =>
@@ -39,12 +39,15 @@ async function submit(
     await new Promise<void>((resolve) => ports.timers.after(WHILE_BUSY.pauseMs, resolve));
     reply = await ports.nodeApi.submit(request);
   }
-  // The caller follows the change at this node next.
+  // The caller polls this node for progress next, so the node has to have applied the change.
   if (reply.ok && !request.planOnly) await readBarrier(ports);
   return plannedOrCommitted(request.type, withFieldNamed(reply, 'key', 'group'));
 }
 
-/** A server that pollux has changed obeys only under the id that it had then. Any other gets a number above those in use. */
+/**
+ * Chooses an id. A server that pollux has already prepared accepts only the credentials of its former id, so it keeps
+ * that id. Any other server gets a number above those in use.
+ */
 function idFor({ groups }: MetadataState, group: BrokerGroup, address: string): string {
   const pending = pendingOf(group).map(({ server }) => server);
   const same = pending.find(({ endpoints }) => endpoints.client.toLowerCase() === address.toLowerCase());

@@ -18,7 +18,10 @@ import {
 import { inSlices } from '../pulse/turns.ts';
 import { idcOfClient } from '../routes.ts';
 
-/** Masters can still be read without a majority of nodes, so consumers have to be able to start then. */
+/**
+ * Whether this node assigns queues itself. Masters stay readable without a leader, so consumers must be able to
+ * start.
+ */
 export const rebalancesWithoutLeader = ({ nodeApi }: Pick<HttpListenerPorts, 'nodeApi'>): boolean =>
   !nodeApi.isCurrent() &&
   nodeApi.state().featureLevel >= CONSUMERS_LEVEL &&
@@ -32,7 +35,8 @@ const clientSession = serveBody(ENDPOINTS.clientSession, async ({ query, body, a
   if (!known.ok) return known;
   const cluster = clusterName(query.cluster);
   const report = { ...body, idc: body.idc ?? idcOfClient(ports, address) };
-  // Only the first report is answered here. The next ones look for a leader at all nodes.
+  // Without a leader, only a consumer's first report is answered here. Later ones fail, so that it keeps looking for a
+  // leader.
   if (report.consumer !== null && report.ordersSeen === null && rebalancesWithoutLeader(ports)) {
     const consumer = assignmentWithoutLeader(state, cluster, { ...report, ...report.consumer });
     const { wallMs } = ports.clock.now();

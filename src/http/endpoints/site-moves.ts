@@ -42,10 +42,10 @@ export function drillSummaryView(drill: Drill | null): DrillSummary | null {
   return { ...rest, counts: { ...rest.counts }, abortedBy: abort?.by ?? null };
 }
 
-/** Steps of a move's history record that whoever ran the drill has to know: changed settings, and errors of programs. */
+/** The steps of a move's history record that are added to a drill's rows: changed settings, and errors of clients. */
 const REPORTED_STEPS: readonly string[] = ['aligned', PROGRAM_STEPS.after];
 
-/** A row is final once its group is moved. Errors that begin later are only in the history, after their alert is cleared. */
+/** A drill's row is not updated after its group has moved, so later client errors are added from the history. */
 function moveViews({ drillMoves, history }: MetadataState): DrillDetail['moves'] {
   const moves = history.filter(({ reason }) => reason === 'switchover');
   const stepsOf = new Map(moves.map(({ group, epoch, steps }) => [`${group} ${epoch}`, steps]));

@@ -23,7 +23,7 @@ import { newestRotationView } from './report-views.ts';
 import { drillSummaryView } from './site-moves.ts';
 import { stopView } from './stops.ts';
 
-/** With this, the status of the largest tier fits into an answer that clients read. */
+/** The most servers that the status lists. This keeps the largest tier's status within the clients' size limit. */
 const MOST_SERVERS = 3_000;
 
 const count = (groups: readonly BrokerGroup[], wanted: (group: BrokerGroup) => boolean): number =>
@@ -42,13 +42,13 @@ function recoveryView(
   evidence: readonly EvidenceRow[],
 ): RecoveryAnswer {
   const groups = [...state.groups.values()];
-  const currentMaster = groups.filter(({ phase, master }) => phase.kind === 'active' && master !== null);
+  const withMaster = groups.filter(({ phase, master }) => phase.kind === 'active' && master !== null);
   return {
     fencing: count(groups, ({ phase }) => phase.kind === 'fencing'),
     promoting: count(groups, ({ phase }) => phase.kind === 'promoting'),
-    withoutMaster: groups.length - currentMaster.length,
-    degraded: count(currentMaster, (group) => activeSyncSet(group)?.degraded === true),
-    replicasOutside: currentMaster.reduce((total, group) => total + outsideOf(group), 0),
+    withoutMaster: groups.length - withMaster.length,
+    degraded: count(withMaster, (group) => activeSyncSet(group)?.degraded === true),
+    replicasOutside: withMaster.reduce((total, group) => total + outsideOf(group), 0),
     resyncing: evidence.filter((row) => row.observer === self && isResyncing(row)).length,
   };
 }
@@ -60,10 +60,7 @@ function nodeHealthView(health: NodeHealth | undefined, version: string | null):
   return { state, detail, heardMsAgo, restartedMsAgo, lagEntries, version };
 }
 
-/**
- * The nodes of the tier. The file of this node says where they are; one that it does not name is where it was at the
- * founding.
- */
+/** The nodes of the tier. Their URLs come from this node's configuration, or else from the founding of the tier. */
 export function nodesOf({ nodeApi, httpUrls, version, peers }: HttpListenerPorts): NodeAnswer[] {
   const { node, leader } = nodeApi.status();
   const state = nodeApi.state();
@@ -97,13 +94,13 @@ const serverView = (server: ServerHealth): ServerAnswer => ({
   lagBytes: server.lagBytes?.toString() ?? null,
 });
 
-/** Masters in trouble, slaves in trouble, servers that were restarted, the rest. */
+/** The sort order: unhealthy masters, unhealthy slaves, recently restarted servers, then the rest. */
 function rankOf(server: ServerHealth): number {
   if (!isServerWell(server)) return server.role === 'master' ? -2 : -1;
   return server.restartedMsAgo ?? Number.MAX_SAFE_INTEGER;
 }
 
-/** The loop has a turn between the stages, each of which walks through all servers. */
+/** Yields to the event loop between its stages, because each of them iterates over all servers. */
 async function healthView({
   nodeApi,
   nodeAlerts,

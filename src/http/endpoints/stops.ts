@@ -1,4 +1,4 @@
-/** Stops of automatic action: list, add, resume. */
+/** Pauses of automation, which the interface calls stops: list, add, resume. */
 
 import type { z } from 'zod';
 import { ENDPOINTS } from '../../contract/endpoints.ts';

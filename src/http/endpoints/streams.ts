@@ -18,7 +18,7 @@ const checkStreamsLevel = ({ nodeApi }: HttpListenerPorts): Result<null> =>
 const isRocketmqTopic = (state: MetadataState, cluster: string, topic: string): boolean =>
   state.topicQueues.has(topic) && !requireTopic(state, cluster, topic).ok;
 
-/** The barrier keeps a node that lags away from former masters and from released servers. */
+/** Passes a read barrier first, so that a lagging node does not connect to former masters or released servers. */
 export async function currentStreams(ports: HttpListenerPorts): Promise<Result<StreamsPort>> {
   const current = await readBarrier(ports);
   if (!current.ok) return current;
@@ -59,7 +59,7 @@ async function withSubscription<Value>(
     : topic;
 }
 
-/** A running consumer would make its group again, and read everything a second time. */
+/** Refuses while a consumer runs, because it would recreate its group and read everything a second time. */
 async function checkAbandoned(
   ports: HttpListenerPorts,
   { topic, consumerGroup }: Subscription,
@@ -94,7 +94,7 @@ export const streamHandlers = {
       if (state.topics.size === 0) return accepted({ backlogs: [], next: null, problems: [] });
     }
     const page = await ports.governance.backlogs(query);
-    // A topic that is not declared is known while Streams hold unread messages of it.
+    // An undeclared topic is still shown while Streams hold unread messages of it.
     return !known.ok && page.ok && page.value.backlogs.length === 0 ? known : page;
   }),
   backlogForget: serve(ENDPOINTS.backlogForget, (call) =>

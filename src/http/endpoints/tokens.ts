@@ -46,7 +46,7 @@ export const tokenAdd = serveBody(ENDPOINTS.tokenAdd, (call) =>
   call.body.name === AUTOMATIC_AUTHOR
     ? refused(
         'duplicateName',
-        `Records name ${AUTOMATIC_AUTHOR} for automatic action; choose another name.`,
+        `The name ${AUTOMATIC_AUTHOR} is reserved for automatic actions in the history; choose another.`,
         {
           field: 'name',
         },

@@ -55,7 +55,7 @@ export const upgrade = serve(ENDPOINTS.upgrade, ({ ports }) => {
 export const upgradeFinish = serve(ENDPOINTS.upgradeFinish, async ({ query, ports }) => {
   const members = membersOf(ports);
   const state = ports.nodeApi.state();
-  // Asked again, it is answered as done, whoever is connected by now.
+  // A repeated request succeeds, even if some nodes are disconnected by now.
   if (isUpgraded(state, members))
     return propose(ports, { type: 'tier.raiseLevel', level: state.featureLevel, ...query });
   const raise = planRaise(members);

@@ -1,4 +1,4 @@
-/** What a failure would cost. The node that is asked answers from what it sees itself, with or without a leader. */
+/** Forecasts what a failure would cost. The node answers from its own view, with or without a leader. */
 
 import type { z } from 'zod';
 import { capacityKey } from '../../contract/choices.ts';
@@ -15,7 +15,7 @@ import { masterIn, namesOf, presentOf, type ServerView } from '../../core/what-i
 import { understand } from '../../core/what-if/question.ts';
 import { type HttpListenerPorts, serve } from '../endpoint.ts';
 
-/** Anybody may ask, and the loop of the node shares its thread with the answer. */
+/** Forecasts need no token and run on the consensus thread, so their number and their time slices are limited. */
 const COST_LIMITS = { forecastsAtOnce: 4, sliceMs: 3, pauseMs: 3 } as const;
 
 type Query = z.output<typeof ENDPOINTS.whatIf.query>;
@@ -36,7 +36,7 @@ function rowView(row: Row): GroupForecastAnswer {
   };
 }
 
-/** Any client may write the key-value, so what is no rate counts as no declaration. */
+/** The IDC's declared capacity. The key-value can hold any text, so an invalid one counts as undeclared. */
 function declaredRate(nodeApi: NodeApi, idc: SiteName): number | null {
   const text = nodeApi.state().keyValues.get(capacityKey(idc));
   const parsed = ENDPOINTS.whatIf.query.shape.capacityBytesPerSecond.safeParse(text);
@@ -93,7 +93,7 @@ export const whatIfHandlers = {
     if ((underWay.get(ports.nodeApi) ?? 0) >= COST_LIMITS.forecastsAtOnce)
       return refused(
         'overloaded',
-        'This node works on other forecasts; try again shortly, or ask another node.',
+        'This node is busy with other forecasts; try again shortly, or ask another node.',
       );
     count(1);
     try {

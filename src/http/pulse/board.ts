@@ -1,6 +1,6 @@
 /**
- * A short verdict on every group and broker set: enough to count, rank and search them. Frames and searches share it, and
- * nothing keeps it up while nobody asks. Whole rows are made only of the groups that an answer shows, and always afresh.
+ * A cached health summary of every group and broker set, used to count, rank and search them. It is refreshed only
+ * for a frame or a search. Full rows are built only for the groups that an answer shows, and are never cached.
  */
 
 import {
@@ -44,27 +44,27 @@ type Cost = keyof PulseFrame['sums']['byNextFailure'];
 
 type Entry = {
   readonly key: GroupKey;
-  /** Sorts `orders-2` before `orders-10`, and differs from that of every other entry. */
+  /** A unique sort key that puts `orders-2` before `orders-10`. */
   readonly nameKey: string;
   subject: Subject;
   judgedMs: number;
-  /** The last refresh that found it in the state. */
+  /** The number of the last refresh that found the group in the state. */
   round: number;
   troubles: readonly RowTrouble[];
   level: PulseGroup['level'];
   servers: number;
   unwell: readonly ServerHealth[];
   masterSite: SiteName | null;
-  /** Over a minute, so that rows do not change places every second. */
+  /** Averaged over a minute, so that rows do not change places every second. */
   bytesPerSecond: number | null;
   rateStep: number;
   cost: Cost;
-  /** The words of the cost `nothing`, which name no server. */
+  /** The cached forecast if its cost is `nothing`. Its text names no server, so it can be reused. */
   noCost: PulseGroup['nextFailure'];
-  /** The cost holds for a while, as long as this and the subject stay the same. */
+  /** The inputs of `cost`. The cost is reused for `forecastKeptMs` while these and the subject stay the same. */
   costBasis: string;
   costMs: number;
-  /** All that a search looks at; made for the first one. */
+  /** The searchable text of the group, built for the first search. */
   text: string | null;
 };
 
@@ -78,9 +78,9 @@ const RANKED_OVER_MS = 60_000;
 const RATE_STEP = 4;
 const NO_ALERTS: readonly Alert[] = [];
 
-/** More than the steps of any rate. */
+/** An upper bound of `rateStep`. */
 const RATE_STEPS = 100;
-/** Passes over all entries do little for each, so they report their work for this many at once. */
+/** A pass does little work for each entry, so it yields only after this many. */
 const ENTRIES_PER_STEP = 64;
 const CALM_ROWS_PER_STEP = 10;
 
@@ -112,7 +112,7 @@ function* subjectsOf({ groups, brokerSets, namedSets }: MetadataState): Generato
     if (!brokerSets.has(value.name)) yield { kind: 'routesOnly', value };
 }
 
-/** As it is by now; null if it is gone. */
+/** The subject's current value in the state; null if it was removed. */
 function current(state: MetadataState, { kind, value }: Subject): Subject | null {
   if (kind !== 'group') return setNamed(state, value.name);
   const group = state.groups.get(value.key);
@@ -187,7 +187,7 @@ export class GroupBoard {
   /** Groups by their key, and broker sets by their name, which has no slash. */
   readonly #entries = new Map<string, Entry>();
   #byName: readonly Entry[] = [];
-  /** In the order of the state, as the last refresh found them. That saves most look-ups. */
+  /** The entries in the order of the state at the last refresh, which saves most map look-ups. */
   readonly #inOrder: Entry[] = [];
   #alerts: ReadonlyMap<GroupKey, readonly Alert[]> = new Map();
   readonly #costs = new FailureCosts();
@@ -271,7 +271,7 @@ export class GroupBoard {
     return entry;
   }
 
-  /** After groups have come or gone. */
+  /** Drops removed groups and sorts the entries again, after groups were added or removed. */
   *#sortByName(): Steps<void> {
     for (const [id, { round }] of this.#entries) if (round !== this.#rounds) this.#entries.delete(id);
     this.#inOrder.length = this.#entries.size;
@@ -290,7 +290,10 @@ export class GroupBoard {
     this.#alerts = byGroup;
   }
 
-  /** Which of the groups that no command has changed are judged in this round. A calm one was well, and still looks so. */
+  /**
+   * Decides which unchanged groups are evaluated again in this round. A calm group is one that was healthy and still
+   * passes the quick check.
+   */
   #dueRule(nowMs: number): (entry: Entry, position: number) => boolean {
     const { frameEveryMs, groupsPerSecond, calmGroupsPerSecond, looksEachSecond } = PULSE_LIMITS;
     const { size } = this.#entries;
@@ -298,7 +301,7 @@ export class GroupBoard {
     const calmEveryRounds = Math.ceil(size / calmGroupsPerSecond);
     const followsLastRound = nowMs - this.#refreshedMs < 2 * frameEveryMs;
     const wellBasis = this.#basisOf([]);
-    // Figures of an earlier turn only make a silence look a moment shorter.
+    // The figures are read once for the whole pass. Slightly old figures only make a silence look shorter.
     const figures = this.#ports.nodeApi.figures();
     return ({ subject, cost, costBasis, judgedMs }, position) => {
       if (judgedMs > nowMs - everyMs + frameEveryMs / 2) return false;
@@ -330,7 +333,7 @@ export class GroupBoard {
     return { state: nodeApi.state(), figures: nodeApi.figures(), present };
   }
 
-  /** Returns the work that it took. */
+  /** Evaluates one group, and returns the amount of work for time slicing. */
   #judge(entry: Entry, subject: Subject, present: Present, nowMs: number): number {
     const seen = this.#seen(present);
     const isSame = entry.subject.value === subject.value;
@@ -360,7 +363,7 @@ export class GroupBoard {
     return LARGE_STEP;
   }
 
-  /** `entries`: in the order of their names. */
+  /** Builds one page of rows. `entries` must be sorted by name. */
   *#page(
     entries: readonly Entry[],
     { order, offset, limit }: Pick<PulseGroupsQuery, 'order' | 'offset' | 'limit'>,
@@ -388,7 +391,7 @@ export class GroupBoard {
       seen ??= this.#seen(present);
       const row = this.#row(entry, seen);
       if (row !== null) rows.push(row);
-      // A row with a cost takes a forecast of its own, which is long.
+      // A row whose cost is not `nothing` needs its own forecast, which is slow, so yield after each such row.
       if (entry.cost === 'nothing' && (position + 1) % CALM_ROWS_PER_STEP !== 0) continue;
       seen = null;
       yield LARGE_STEP;
@@ -407,7 +410,7 @@ export class GroupBoard {
       ...rowOf(now, servers, this.#alerts.get(entry.key) ?? NO_ALERTS, seen),
       nextFailure: (isAsJudged ? entry.noCost : null) ?? this.#costs.inWords(now, servers, seen),
     };
-    // The sums must not contradict the rows beside them.
+    // Update the entry from the fresh row, so that the frame's sums agree with its rows.
     entry.level = row.level;
     const cost = row.nextFailure?.cost ?? 'unknown';
     if (cost !== entry.cost) [entry.cost, entry.costBasis] = [cost, ''];

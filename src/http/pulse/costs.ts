@@ -49,7 +49,7 @@ function layoutOfGroup(group: BrokerGroup, { state, present }: Seen): unknown[] 
   ];
 }
 
-/** All that a forecast reads of a group, but for names and offsets. */
+/** A cache key of everything that a forecast reads of a group, except names and offsets. */
 function layoutOf(view: View, servers: readonly ServerFigures[], seen: Seen): string {
   const ofServers = view.servers.map(({ site, reachedBy, report }, position) => {
     const health = servers[position]?.health;
@@ -66,19 +66,19 @@ const tierText = ({ leader, nodes, stops, avoided }: Present): string =>
   JSON.stringify([leader, nodes, stops.length, stops.at(-1), [...avoided]]);
 
 export class FailureCosts {
-  /** At most one for each group; emptied with each generation, and when the forecasts are old. */
+  /** At most one entry for each group. It is cleared with each generation, and after `forecastKeptMs`. */
   readonly #byLayout = new Map<string, NextFailure>();
   #generation = 0;
   #tier = '';
   #sinceMs = -Infinity;
   #forecastMsLeft = 0;
 
-  /** Costs of an earlier generation are void. */
+  /** Rises when the leader, the nodes or the stops change. Costs of an earlier generation are invalid. */
   get generation(): number {
     return this.#generation;
   }
 
-  /** Before each pass through all groups. */
+  /** Call before each pass over all groups. It resets the time budget, and drops outdated forecasts. */
   renew(present: Present, nowMs: number): void {
     this.#forecastMsLeft = PULSE_LIMITS.forecastMsPerFrame;
     const tier = tierText(present);
@@ -88,7 +88,9 @@ export class FailureCosts {
     this.#byLayout.clear();
   }
 
-  /** Its words may be another group's. `later`: the time for forecasts is used up in this pass. */
+  /**
+   * The shared forecast, whose text may name another group's servers. `later`: this pass has used up its time budget.
+   */
   costOf(subject: Subject, servers: readonly ServerFigures[], seen: Seen): NextFailure | 'later' {
     const view = viewOf(subject, servers, seen);
     if (view === null) return null;
@@ -102,7 +104,7 @@ export class FailureCosts {
     return this.#byLayout.get(layout) ?? null;
   }
 
-  /** The words of any other cost than `nothing` name servers, so they are the group's own. */
+  /** A forecast with this group's own text. Only the cost `nothing` can be shared, because the others name servers. */
   inWords(subject: Subject, servers: readonly ServerFigures[], seen: Seen): NextFailure {
     const view = viewOf(subject, servers, seen);
     if (view === null) return null;

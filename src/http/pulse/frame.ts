@@ -1,4 +1,4 @@
-/** One frame: all that a page shows of the tier at one moment, but for the groups that a single reader asks for. */
+/** Builds one frame: everything that the console shows of the tier, except the groups that one reader asked for. */
 
 import { PULSE_SIZES, type PulseFrame, type PulseIdc, type PulseLink } from '../../contract/pulse.ts';
 import { type Alert, isCritical } from '../../core/alerts/board.ts';
@@ -20,7 +20,7 @@ import { LARGE_STEP } from './turns.ts';
 
 export type SharedFrame = Omit<PulseFrame, 'asked'>;
 
-/** Each end measures a link. The quicker answer says more about the network, and less about a busy node. */
+/** Both ends measure a link. The lower time is shown, because it says more about the network than about a busy node. */
 function linksOf({ nodeApi, answerTimes }: HttpListenerPorts): PulseLink[] {
   const times = answerTimes?.();
   const names = [...nodeApi.state().members.keys()];
@@ -48,7 +48,7 @@ function* idcsOf(ports: HttpListenerPorts, traffic: ReadonlyMap<SiteName, IdcTra
   return idcs;
 }
 
-/** The first `most`, those that `isFirst` before the others. Unlike a sort, it is quick with a list of any length. */
+/** Returns up to `most` items, those that match `isFirst` first. Unlike a sort, it takes linear time. */
 const firstOf = <Item>(items: readonly Item[], most: number, isFirst: (item: Item) => boolean): Item[] =>
   [...items.filter(isFirst).slice(0, most), ...items.filter((item) => !isFirst(item)).slice(0, most)].slice(
     0,

@@ -22,13 +22,13 @@ type Reader = { readonly asked: readonly string[]; sent: EncodedFrame | null };
 
 type EncodedFrame = {
   readonly madeMs: number;
-  /** The event up to its last field, which is the list of each reader's own groups. */
+  /** The encoded event up to its last field, `asked`, which differs for each reader. */
   readonly head: Buffer;
   /** The rows of each key that a reader has asked for, as JSON. */
   readonly asked: Map<string, readonly string[]>;
 };
 
-/** A timer may fire this much early without a second beat in the same second. */
+/** A timer may fire this much early without causing a second tick in the same second. */
 const TIMER_SLACK_MS = 100;
 
 const eventText = (event: PulseEvent): string => `event: ${event.type}\ndata: ${visibleJson(event)}\n\n`;
@@ -57,7 +57,7 @@ export class Pulse {
   start(): void {
     const { timers, clock } = this.#ports;
     const { frameEveryMs } = PULSE_LIMITS;
-    // In the middle of a second, so that a timer which is a little early or late still makes one point in each.
+    // Tick in the middle of a second, so that a slightly early or late timer still yields one point a second.
     const pastMiddleMs = (clock.now().monotonicMs + frameEveryMs / 2 + TIMER_SLACK_MS) % frameEveryMs;
     const delayMs = frameEveryMs + TIMER_SLACK_MS - pastMiddleMs;
     this.#stopBeats = timers.after(delayMs, async () => {
@@ -97,7 +97,7 @@ export class Pulse {
     return this.#turns.run('search', this.#board.search(query));
   }
 
-  /** After a bug the readers are sent away, so that no page takes silence for calm. */
+  /** After a bug, the readers are disconnected, so that no console keeps showing old figures as if all were well. */
   async #run(steps: Steps<void>): Promise<void> {
     try {
       await this.#turns.run('frame', steps);
@@ -115,7 +115,7 @@ export class Pulse {
     if (this.#readers.size > 0) yield* this.#deliver(yield* this.#encodeFrame());
   }
 
-  /** New readers get the frame of this second, so connecting again and again costs no further frames. */
+  /** New readers get the cached frame of this second, so repeated connections cause no extra frames. */
   *#greet(): Steps<void> {
     this.#isGreeting = false;
     const frame = this.#frame;
@@ -128,7 +128,7 @@ export class Pulse {
   *#measure(): Steps<void> {
     const { nodeApi, clock } = this.#ports;
     const now = clock.now();
-    // A rate is of the master's last samples, so figures that are a few turns old give the same one.
+    // A rate comes from the master's last samples, so figures that are a few turns old are good enough.
     const figures = nodeApi.figures();
     this.#traffic.note(yield* sumTraffic(nodeApi.state(), (group) => figures.bytesPerSecond(group)), now);
   }

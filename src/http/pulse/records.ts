@@ -1,4 +1,4 @@
-/** Finds the history records that have changed. Commands replace a record and never change it, so identity tells. */
+/** Finds the history records that have changed. Records are immutable, so a changed record is a new object. */
 import type { PulseEvent } from '../../contract/pulse.ts';
 import type { MetadataState } from '../../core/state/state.ts';
 import { brokerSetRecordView } from '../endpoints/broker-sets.ts';
@@ -9,13 +9,13 @@ export class RecordChanges {
   readonly #seen = new WeakSet<object>();
   #appliedIndex: number;
 
-  /** The records of this state are no changes. */
+  /** The records of the initial state count as already seen. */
   constructor({ history, brokerSetHistory, appliedIndex }: MetadataState) {
     this.#takeNew([...history, ...brokerSetHistory]);
     this.#appliedIndex = appliedIndex;
   }
 
-  /** Since the last call, oldest first. After a snapshot of the leader all records count as changed. */
+  /** The changes since the last call, oldest first. After a snapshot is installed, all records count as changed. */
   next({ history, brokerSetHistory, appliedIndex }: MetadataState): PulseEvent[] {
     if (appliedIndex === this.#appliedIndex) return [];
     this.#appliedIndex = appliedIndex;

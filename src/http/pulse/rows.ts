@@ -1,4 +1,4 @@
-/** One shape for broker groups and RocketMQ broker sets: what is amiss with each, and its row on a page. */
+/** Builds the console's row for a broker group or a RocketMQ broker set, with its problems, in one common shape. */
 
 import type { PulseGroup, PulseServer } from '../../contract/pulse.ts';
 import { type Alert, isCritical, isTrouble } from '../../core/alerts/board.ts';
@@ -20,7 +20,7 @@ import type { BrokerGroup, MetadataState } from '../../core/state/state.ts';
 import type { Present } from '../../core/what-if/present.ts';
 import { PULSE_LIMITS } from './limits.ts';
 
-/** A value of the replicated state. Every change replaces it. */
+/** A group or broker set from the replicated state. Every change replaces the object. */
 export type Subject =
   | { readonly kind: 'group'; readonly value: BrokerGroup }
   | { readonly kind: 'brokerSet'; readonly value: BrokerSet }
@@ -51,7 +51,7 @@ function troubleOfState({ kind, value }: Subject): Trouble | null {
   }
 }
 
-/** A trouble as a row words it. */
+/** A problem, with the text that a row shows for it. */
 export type RowTrouble = { readonly isCritical: boolean; readonly text: string };
 
 export function troublesOf(subject: Subject, servers: readonly ServerFigures[]): RowTrouble[] {
@@ -72,7 +72,7 @@ export function levelOf(troubles: readonly RowTrouble[], alerts: readonly Alert[
   return troubles.length > 0 || alerts.some(isTrouble) ? 'warning' : 'ok';
 }
 
-/** What a row is made of, all of one turn. */
+/** The inputs of a row, all read in the same turn of the event loop. */
 export type Seen = {
   readonly state: MetadataState;
   readonly figures: GroupFigures;
@@ -144,7 +144,7 @@ const serverView = ({
   lagMs: lag?.ms ?? null,
 });
 
-/** `alerts`: those of this group. */
+/** `alerts` holds only the alerts of this group. */
 export function rowOf(
   subject: Subject,
   servers: readonly ServerFigures[],

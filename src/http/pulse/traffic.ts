@@ -18,7 +18,7 @@ export class TrafficLog {
   #newest: ReadonlyMap<SiteName, IdcTraffic> = new Map();
   #last: Instant | null = null;
 
-  /** Seconds in which the node stood still become gaps. */
+  /** Records one point for each IDC. Seconds in which the node was stalled become gaps. */
   note(traffic: ReadonlyMap<SiteName, IdcTraffic>, now: Instant): void {
     const secondOf = ({ monotonicMs }: Instant): number => Math.floor(monotonicMs / 1_000);
     const seconds = this.#last === null ? 1 : secondOf(now) - secondOf(this.#last);
@@ -45,7 +45,7 @@ export class TrafficLog {
     return this.#series.get(idc)?.proven ?? null;
   }
 
-  /** `wallMs` stands for the time of the last point while there is none. */
+  /** `wallMs` is used as the time of the last point if there is no point yet. */
   history(wallMs: number): PulseStart['traffic'] {
     return {
       lastWallMs: this.#last?.wallMs ?? wallMs,

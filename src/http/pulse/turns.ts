@@ -1,12 +1,15 @@
-/** Runs the work for pages beside the node's loop: one job at a time, in short slices, with a turn of the process after each. */
+/** Runs the console's work one job at a time, in short slices, so that it does not delay consensus. */
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { advance, type Steps, VALUE_WORK_BYTES } from '../../core/primitives/steps.ts';
 import { PULSE_LIMITS } from './limits.ts';
 
-/** The clock is read after this much work. A step that reports it is followed by a look at the clock. */
+/** The clock is checked after this much work. A step that yields this value therefore forces a check. */
 export const LARGE_STEP = 16 * VALUE_WORK_BYTES;
 
-/** The turns of a busy node are long. With the shortest slices its frames would stay out just when people need them. */
+/**
+ * Slices grow with the event loop's turns. With the shortest slices, a busy node would send no frames just when
+ * operators need them.
+ */
 export async function inSlices<Result>(steps: Steps<Result>): Promise<Result> {
   const { shortest, longest, shareOfTurn } = PULSE_LIMITS.sliceMs;
   for (;;) {
@@ -23,12 +26,12 @@ export async function inSlices<Result>(steps: Steps<Result>): Promise<Result> {
 
 type Job = () => Promise<void>;
 
-/** Its callers bound the queues: one beat, one greeting of new readers, and the searches that are admitted. */
+/** The callers bound the queues: one tick, one first frame for new readers, and the admitted searches. */
 export class Turns {
   readonly #waiting: Record<'frame' | 'search', Job[]> = { frame: [], search: [] };
   #isRunning = false;
 
-  /** Frames go before searches: a page takes a missing frame for a dead node. */
+  /** Frames run before searches, because the console treats a missing frame as a dead node. */
   run<Result>(kind: 'frame' | 'search', steps: Steps<Result>): Promise<Result> {
     return new Promise((resolve, reject) => {
       this.#waiting[kind].push(() => inSlices(steps).then(resolve, reject));

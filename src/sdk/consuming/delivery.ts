@@ -1,4 +1,4 @@
-/** What a consumer is given, and what it gives to its handler. */
+/** The types of a consumer's settings, and of the messages that its handler gets. */
 import type { StandardSchemaV1 } from '@standard-schema/spec';
 import type { SdkListener } from '../sdk-event.ts';
 import type { ReceivedMessage, TraceContext } from '../stream-message.ts';
@@ -12,11 +12,14 @@ export type Delivery<Value = unknown> = ReceivedMessage & {
   readonly queue: number;
   /** Its id in the Stream of the queue. */
   readonly entryId: string;
-  /** Begins at 1, and counts on after restarts and hand-overs. */
+  /** Begins at 1, and keeps counting across restarts and handovers. */
   readonly attempt: number;
-  /** Rises with each owner of the queue. A database can refuse writes that carry a lower one than it has seen. */
+  /** A fencing token that rises with each owner of the queue. A database can refuse writes that carry a lower one. */
   readonly generation: number;
-  /** Aborted when the message may be handled again: the lease or `handlerTimeoutMs` is over, or a hand-over or `close` waits no longer. */
+  /**
+   * Aborted when the message may be handled again: the lease or `handlerTimeoutMs` has expired, or a handover or
+   * `close` has stopped waiting.
+   */
   readonly signal: AbortSignal;
   /** The W3C trace context among the properties, if there is a valid one. */
   readonly trace: TraceContext | null;
@@ -24,7 +27,7 @@ export type Delivery<Value = unknown> = ReceivedMessage & {
   readonly value: Value;
 };
 
-/** Ends when the message is done with. One that throws or rejects gets the message again. */
+/** The message is acknowledged when the handler returns or resolves, and retried when it throws or rejects. */
 export type Handler<Value = unknown> = (message: Delivery<Value>) => void | Promise<void>;
 
 /** Where a new consumer group begins: at the oldest message kept (`earliest`, or `first`), at the next one, or at a time. */
@@ -46,7 +49,7 @@ export type MemberSettings = {
   readonly username?: string | undefined;
   readonly startFrom?: StartFrom | undefined;
   readonly maxInFlight?: number | undefined;
-  /** A `for await` loop takes no message before it has finished the last, even one that was given up. */
+  /** Set for a `for await` loop, which cannot take a message before it has finished the last, even after a timeout. */
   readonly isLoop?: boolean;
   readonly handlerTimeoutMs?: number | undefined;
   readonly maxPrefetch?: number | undefined;

@@ -30,7 +30,7 @@ type MemberPorts = {
   readonly time: TimePort;
   readonly tier: TierPort;
   readonly openLink: OpenBrokerLink;
-  /** Left out: a blocked event loop renews no lease. */
+  /** Opens the thread that renews leases. Without it, no lease is renewed while the event loop is blocked. */
   readonly openStandby?: () => LeaseStandby;
   /** This member's queues of a topic, from a tier that is too old for sessions. */
   readonly allocate?: (topic: string) => Promise<Result<readonly Queue[]>>;
@@ -52,14 +52,19 @@ export class GroupMember {
   readonly #routeSleepers: ReadonlyMap<string, Sleeper>;
   readonly #closeSleeper: Sleeper;
   readonly #groupStart: GroupStart;
-  #orders: ConsumerAssignment = { queues: [], isPaused: false, retry: DEFAULT_RETRY_POLICY, maxInFlight: null };
+  #assignment: ConsumerAssignment = {
+    queues: [],
+    isPaused: false,
+    retry: DEFAULT_RETRY_POLICY,
+    maxInFlight: null,
+  };
   #toldQueues: string | null = null;
   #routesIndex: number | null = null;
   #hasSessions = true;
   #isStarted = false;
   #isAdjustmentPlanned = false;
   #closing: Promise<void> | null = null;
-  /** Routes are followed until then, so that the last handlers keep their messages over a failover. */
+  /** Set at the end of closing. Routes are refreshed until then, so that the last handlers survive a failover. */
   #isClosed = false;
 
   constructor(settings: MemberSettings, ports: MemberPorts) {
@@ -76,7 +81,7 @@ export class GroupMember {
         application: settings.application,
         idc: settings.idc,
         describe: () => ({ topics: settings.topics, consumer: this.#report() }),
-        onAssignment: (orders) => this.#onAssignment(orders),
+        onAssignment: (assignment) => this.#onAssignment(assignment),
         onRefusal: (refusal) => this.#onRefusal(refusal),
         onProblem: tell,
         onNoSessions: () => {
@@ -95,7 +100,7 @@ export class GroupMember {
       openStandby: ports.openStandby,
       pool,
       meter: this.#session.meter,
-      retry: () => this.#orders.retry,
+      retry: () => this.#assignment.retry,
       isClosing: () => this.#closing !== null,
       tell,
     };
@@ -138,7 +143,7 @@ export class GroupMember {
       consumerGroup: this.#settings.consumerGroup,
       member: this.#settings.member,
       allocationRule: ALLOCATION_RULE,
-      assigned: this.#orders.queues,
+      assigned: this.#assignment.queues,
       held: setsOf([...this.#readers.values()].flatMap((reader) => reader.held())),
       runningHandlers: this.#context.pool.running + this.#context.pool.givenUp,
     };
@@ -148,29 +153,29 @@ export class GroupMember {
     this.#hasSessions = true;
     if (this.#routesIndex !== routesIndex) this.#refreshRoutes();
     this.#routesIndex = routesIndex;
-    if (consumer !== null) this.#obey(consumer);
+    if (consumer !== null) this.#applyAssignment(consumer);
   }
 
-  /** Any other refusal leaves the last orders in force. */
+  /** Only an undeclared group loses its queues. After any other refusal, the last assignment stays in force. */
   #onRefusal({ code, message }: Refusal): void {
     if (this.#closing !== null) return;
     this.#settings.onEvent({ type: 'nodesRefused', code, detail: message });
-    if (code === 'unknownConsumerGroup' && this.#orders.queues.length > 0)
-      this.#obey({ ...this.#orders, queues: [] });
+    if (code === 'unknownConsumerGroup' && this.#assignment.queues.length > 0)
+      this.#applyAssignment({ ...this.#assignment, queues: [] });
   }
 
-  #obey(orders: ConsumerAssignment): void {
+  #applyAssignment(assignment: ConsumerAssignment): void {
     if (this.#closing !== null) return;
     const { onEvent } = this.#settings;
-    const isPauseNews = orders.isPaused !== this.#orders.isPaused;
-    const queues = JSON.stringify(orders.queues);
-    const areQueuesNews = queues !== this.#toldQueues;
-    this.#orders = orders;
+    const hasPauseChanged = assignment.isPaused !== this.#assignment.isPaused;
+    const queues = JSON.stringify(assignment.queues);
+    const haveQueuesChanged = queues !== this.#toldQueues;
+    this.#assignment = assignment;
     this.#toldQueues = queues;
-    this.#context.pool.limitTo(orders.maxInFlight);
-    if (isPauseNews || areQueuesNews) this.#adjustReaders();
-    if (isPauseNews) onEvent({ type: 'paused', isPaused: orders.isPaused });
-    if (areQueuesNews) onEvent({ type: 'allocated', queues: [...queuesIn(orders.queues)] });
+    this.#context.pool.limitTo(assignment.maxInFlight);
+    if (hasPauseChanged || haveQueuesChanged) this.#adjustReaders();
+    if (hasPauseChanged) onEvent({ type: 'paused', isPaused: assignment.isPaused });
+    if (haveQueuesChanged) onEvent({ type: 'allocated', queues: [...queuesIn(assignment.queues)] });
   }
 
   #refreshRoutes(): void {
@@ -195,7 +200,7 @@ export class GroupMember {
     }
   }
 
-  /** Null if all of this member's queues of the topic can be read. */
+  /** Fetches the topic's route. Returns null if all of this member's queues of the topic can be read. */
   async #refresh(topic: string): Promise<Refusal | null> {
     const answer = await this.#ports.tier.route(topic);
     if (!answer.ok) return answer.refusal;
@@ -213,7 +218,7 @@ export class GroupMember {
       };
     const refusal = this.#hasSessions ? null : await this.#allocate(topic);
     if (refusal !== null) return refusal;
-    const waiting = this.#orders.queues.find((set) => {
+    const waiting = this.#assignment.queues.find((set) => {
       if (set.topic !== topic) return false;
       const shown = route.groups.find(({ group }) => group === set.group);
       return shown === undefined ? route.near !== 'strict' : shown.master === null;
@@ -223,25 +228,28 @@ export class GroupMember {
       : { code: 'notActive', message: `Broker group ${waiting.group} has no master at the moment.` };
   }
 
-  /** Such a tier may be unable to show dead letters, so no attempt is the last. */
+  /**
+   * Polls a tier without sessions for queues. Such a tier may be unable to show dead letters, so attempts are
+   * unlimited.
+   */
   async #allocate(topic: string): Promise<Refusal | null> {
     const answer = await this.#ports.allocate?.(topic);
     if (answer === undefined || this.#hasSessions) return null;
     if (!answer.ok) return answer.refusal;
     const { claimIdleMs } = this.#context.times;
     const queues = this.#settings.topics.flatMap((one) =>
-      one === topic ? setsOf(answer.value) : this.#orders.queues.filter((set) => set.topic === one),
+      one === topic ? setsOf(answer.value) : this.#assignment.queues.filter((set) => set.topic === one),
     );
     const retry = {
       ...DEFAULT_RETRY_POLICY,
       maxAttempts: Number.POSITIVE_INFINITY,
       longestRetryMs: claimIdleMs,
     };
-    this.#obey({ queues, isPaused: false, retry, maxInFlight: null });
+    this.#applyAssignment({ queues, isPaused: false, retry, maxInFlight: null });
     return null;
   }
 
-  /** The routes of many topics change together. */
+  /** Adjusts the readers once in the next turn, because the routes of many topics often change together. */
   #planAdjustment(): void {
     if (this.#isAdjustmentPlanned) return;
     this.#isAdjustmentPlanned = true;
@@ -262,7 +270,7 @@ export class GroupMember {
           groups.set(shown.group, { route, shown, wanted: [] });
       }
     }
-    for (const place of queuesIn(this.#orders.queues)) {
+    for (const place of queuesIn(this.#assignment.queues)) {
       const route = this.#routes.get(place.topic);
       // The route of a strict topic leaves out the groups of other IDCs.
       if (route?.groups.some(({ group }) => group === place.group) && readable.has(route.topic))
@@ -272,11 +280,11 @@ export class GroupMember {
       const reader = this.#readerOf(group);
       const { shown, wanted = [] } = groups.get(group) ?? {};
       if (shown !== undefined) reader.follow(masterOf(shown));
-      if (this.#closing === null) reader.assign(wanted, this.#orders.isPaused ? 'stopping' : 'draining');
+      if (this.#closing === null) reader.assign(wanted, this.#assignment.isPaused ? 'stopping' : 'draining');
     }
   }
 
-  /** A group that the tier has not accepted leaves nothing on the masters. */
+  /** Nothing is read before the first assignment, so a group that the tier refuses creates no keys on the masters. */
   #mayRead(route: RouteAnswer): boolean {
     const isAtWork = this.#toldQueues !== null && this.#closing === null;
     return isAtWork && route.permission !== 'write' && this.#groupStart.admits(route);

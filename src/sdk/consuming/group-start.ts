@@ -1,8 +1,10 @@
 /**
- * Applies `startFrom` only to a consumer group that is new to a topic. Before its first claim, a member asks all masters of the
- * topic whether any queue has the group. If none has, it records a starting point beside every queue. A claim creates the
- * group at that point, and at the beginning of a queue that has none. No member claims before all points are recorded, so
- * whoever finds the group on one queue finds the points of the others.
+ * Applies `startFrom` only to a consumer group that is new to a topic.
+ *
+ * Before its first claim, a member asks all masters of the topic whether any queue has the group. If none has, it
+ * records a starting point beside every queue. A claim creates the group at that point, or at the beginning of a
+ * queue without one. No member claims before all points are recorded. So a member that finds the group on one queue
+ * can rely on the points of all others.
  */
 import type { RouteAnswer, RouteGroup } from '../../contract/routes.ts';
 import { type Instant, pauseMs } from '../../core/primitives/instant.ts';
@@ -59,7 +61,7 @@ export class GroupStart {
     this.#sleeper.wake();
   }
 
-  /** `latest` is the moment of `start`, so a point that is recorded late skips nothing that was sent since. */
+  /** `latest` means the time at which the member started, so recording it late skips no message that was sent since. */
   #ownStart(): Start {
     const { settings, time } = this.#context;
     const { startFrom } = settings;
@@ -88,7 +90,8 @@ export class GroupStart {
       if ((await this.#run(FIND_GROUP, topic, shown)) === 1) this.#decide(topic, 'recorded');
     });
     const waitedMs = time.now().monotonicMs - sinceMs;
-    // A member may never reach the masters of another IDC. A broker group without a master is waited for.
+    // Continue without unreachable masters after a while, as a member may never reach another IDC. Keep waiting for a
+    // broker group that has no master.
     const mayGoOn =
       waitedMs >= times.startWaitMs &&
       silent.length < groups.length &&

@@ -1,6 +1,6 @@
 /**
- * Shares one consumer's handlers and memory among its queues, in turn. It fetches ahead only what was lately handled in
- * `paceMs`, so a slow consumer leaves its backlog at the broker.
+ * Shares one consumer's handler slots and memory among its queues, round robin. It prefetches only as many messages
+ * as were recently handled in `paceMs`, so a slow consumer leaves its backlog at the broker.
  */
 import type { TimePort } from '../ports.ts';
 import type { MemberSettings } from './delivery.ts';
@@ -37,7 +37,10 @@ type Wish = Readonly<Record<'wanted' | 'usableAtOnce' | 'bytesEach' | 'mostBytes
 
 export type Room = { readonly count: number; readonly bytes: number };
 
-/** A handler's place, kept for a message that may have ended a process. */
+/**
+ * A handler slot that is reserved for a message which may have crashed a process. The attempt is recorded at the
+ * broker before the handler runs, so that another crash counts against the message.
+ */
 export type Trial = {
   /** The handler was called, so the next trial may be prepared. */
   begun(): void;
@@ -47,9 +50,9 @@ export type Trial = {
 export type PooledQueue = {
   /** Makes the queue's next call to its broker, if there is one to make. */
   advance(): void;
-  /** False if no message can begin now. */
+  /** Starts the queue's next handler. Returns false if no message can start now. */
   beginNext(): boolean;
-  /** `alone`: no other trial of that kind may run beside it. */
+  /** The kind of trial that the queue needs, if any. At most one trial of the kind `alone` runs at a time. */
   wantedTrial(): 'alone' | 'ordinary' | null;
   grantTrial(trial: Trial): void;
 };
@@ -67,9 +70,9 @@ export class HandlerPool {
   readonly #awaitingTrial = new Set<PooledQueue>();
   #limit: number;
   #running = 0;
-  /** Handlers that were given up and have not ended. Only that of a loop keeps its place. */
+  /** Handlers that were given up but still run. They occupy a slot only in a `for await` loop. */
   #givenUp = 0;
-  /** Messages in memory, and room that takes under way may fill. */
+  /** `#held` counts messages in memory, and `#reserved` those that takes in flight may add. */
   #held = 0;
   #reserved = 0;
   #bytes = 0;
@@ -118,7 +121,7 @@ export class HandlerPool {
     this.#planTurn();
   }
 
-  /** Room for a take. Without any, the queue is advanced when its turn has come. */
+  /** Reserves memory for a take. Returns null if there is none; the queue then waits in line and is advanced later. */
   reserve(queue: PooledQueue, { wanted, usableAtOnce, bytesEach, mostBytes }: Wish): Room | null {
     const [first = queue] = this.#awaitingRoom;
     const freeBytes = this.#maxBytes - this.#bytes;
@@ -142,7 +145,7 @@ export class HandlerPool {
     this.#planTurn();
   }
 
-  /** The queue gives up its place in the line for room. */
+  /** Removes the queue from the line of those that wait for memory. */
   withdraw(queue: PooledQueue): void {
     if (this.#awaitingRoom.delete(queue)) this.#planTurn();
   }
@@ -158,12 +161,12 @@ export class HandlerPool {
     this.#planTurn();
   }
 
-  /** The queue has messages that can begin. */
+  /** Registers a queue that has messages ready for a handler. */
   offer(queue: PooledQueue): void {
     this.#awaitingHandler.add(queue);
   }
 
-  /** The queue has fetched more, and lets those go first that wait already. */
+  /** Like `offer`, but moves the queue behind those that already wait. */
   offerLast(queue: PooledQueue): void {
     this.#awaitingHandler.delete(queue);
     this.#awaitingHandler.add(queue);
@@ -190,7 +193,7 @@ export class HandlerPool {
     this.#planTurn();
   }
 
-  /** Begins handlers while there are places. */
+  /** Starts handlers while there are free slots. */
   fill(): void {
     if (this.#isFilling) return;
     this.#isFilling = true;
@@ -218,15 +221,15 @@ export class HandlerPool {
   #countFor(wanted: number, usableAtOnce: number): number {
     const ahead = Math.min(this.#maxPrefetch, this.#pace.at(this.#time.now().monotonicMs));
     const free = this.#limit + ahead - this.#held - this.#reserved;
-    // A sliver of a large window is not worth a call.
+    // Wait until a useful part of the prefetch window is free, so that tiny takes do not waste round trips.
     if (free > 0 && free >= Math.min(wanted, ahead / 4)) return Math.min(wanted, free);
-    // Ordered queues behind slow handlers may fill the window, and must not leave the other places empty.
+    // Ordered queues behind slow handlers may fill the window. Other queues may then still fetch for the free slots.
     return this.#awaitingHandler.size > 0
       ? 0
       : Math.min(wanted, usableAtOnce, this.#freePlaces() - this.#reserved);
   }
 
-  /** One at a time, so that a crash charges no message whose handler was not called. */
+  /** Prepares one trial at a time, so that a crash costs no attempt of a message whose handler was never called. */
   #prepareTrial(): void {
     for (const queue of this.#awaitingTrial) {
       if (this.#preparedTrial !== null || this.#freePlaces() <= 0) return;

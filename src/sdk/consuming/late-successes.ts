@@ -1,6 +1,7 @@
 /**
- * Acknowledges messages whose handlers succeeded after their queue or their attempt was given up. The member may read nothing
- * more at that master, so this has a short connection of its own. It tries once: without it, a message only comes again.
+ * Acknowledges messages whose handlers succeeded after the queue was lost or the attempt timed out. The member may
+ * have no other connection to that master, so this opens a short-lived one. It tries only once, because a failure
+ * merely means that the message is delivered again.
  */
 import { ownerKey } from '../../core/streams/keys.ts';
 import { ACKNOWLEDGE_LATE } from '../../core/streams/ownership-scripts.ts';

@@ -1,6 +1,7 @@
 /**
- * The lease on all queues of one master. Only a renewal of the member's own thread lets handlers begin. While that thread
- * computes, the renewals of a standby keep claimants away and the signals of running handlers unaborted.
+ * The lease on all queues of one master. Handlers may start only after a renewal by the member's own thread. While
+ * that thread is blocked, a standby thread renews the lease. This keeps other members from claiming the queues, and
+ * running handlers from being aborted.
  */
 import { durationText } from '../../core/primitives/figure-text.ts';
 import type { Instant } from '../../core/primitives/instant.ts';
@@ -17,7 +18,7 @@ export class Lease {
   readonly #standby: LeaseStandby | null;
   /** When the last renewal that the slaves confirmed was sent. */
   #since: Instant | null = null;
-  /** How late the timer of its end ran. */
+  /** How late the expiry timer fired, which shows a blocked event loop. */
   #lateMs = 0;
   #cancelExpiry: () => void = () => undefined;
 
@@ -62,7 +63,7 @@ export class Lease {
     this.#cancelExpiry();
   }
 
-  /** What this member has seen of its lease, for the message about a lost queue. */
+  /** Describes the lease's last renewal, for the message about a lost queue. */
   describe(): string {
     const { time, times } = this.#context;
     if (this.#since === null) return 'No renewal of its lease was confirmed.';

@@ -6,28 +6,31 @@ export const CONSUMER_LIMITS = {
   mostInFlight: 1_024,
   defaultPrefetch: 4_096,
   defaultBufferedBytes: 32 * 1024 * 1024,
-  /** A take asks for a few entries after a quiet time, and for more each time that it gets them. */
+  /** A take (one fetch from a queue) starts small after an idle time, and grows each time that it is filled. */
   entriesPerTake: { fewest: 8, growth: 4, most: 256 },
   bytesPerTake: { fewest: 64 * 1024, growth: 4, most: 4 * 1024 * 1024 },
   /** Ids in one call. Lua unpacks at most 8,000 values. */
   idsPerCall: 1_024,
   queuesPerCall: 256,
-  /** Messages of one queue that wait for their next attempt. Beyond this, it takes no new ones. */
+  /** The most messages of one queue that wait for a retry. Beyond this, the queue takes no new messages. */
   postponedPerQueue: 50_000,
-  /** Handlers that only compute give way after this time, so that leases and the session are renewed. */
+  /** After this time no more handlers start in the same turn, so that leases and the session can be renewed. */
   timeSliceMs: 50,
-  /** Unattempted messages of a crashed owner that are suspected of the crash. A later one shows in the next crash. */
+  /**
+   * How many of a crashed owner's unattempted messages are suspected of causing the crash. If a later message caused
+   * it, the next crash reveals that one.
+   */
   suspectsPerQueue: 64,
-  /** For one topic and consumer group on one broker group. */
+  /** The limits of dead letters for one topic and consumer group on one broker group. */
   deadLetters: 10_000,
   deadLetterBytes: 64 * 1024 * 1024,
   /** An owner uses this part of its lease. The rest allows for clocks that run at different rates. */
   usedPartOfLease: 0.9,
-  /** Another thread renews the lease once the member's own has been silent for this part of it. */
+  /** The standby thread takes over when the member's own thread has not renewed for this part of the lease. */
   standbyPartOfLease: 3 / 8,
   /** Acknowledgements of late successes that wait for one master. */
   lateCalls: 1_024,
-  /** So many working connections to one master that fail within this time are a problem. */
+  /** A problem is reported when this many working connections to one master break within this time. */
   repeatedFailures: { count: 3, withinMs: 120_000 },
 } as const;
 
@@ -39,32 +42,35 @@ export const CONSUMER_TIMES = {
   waitMs: 500,
   /** A broker may send nothing for this long, beyond the time that it was asked to block. */
   answerMs: 5_000,
-  /** A take should last no longer than this. */
+  /** The target duration of a take. `TakeSize` adapts its bytes to this. */
   takeMs: 1_000,
   blockMs: 1_000,
   refreshMs: 2_000,
   claimIdleMs: 30_000,
   /** How often an owner looks for what consumers of earlier releases left pending. */
   sweepMs: 30_000,
-  /** A consumer fetches ahead what it handled in this time. */
+  /** A consumer prefetches as many messages as it handled in this time. */
   paceMs: 100,
-  /** In a hand-over, fetched messages still begin for this long. An earlier release would find them only late. */
+  /**
+   * In a handover, fetched messages may still start for this long. A new owner of an earlier release would pick them
+   * up only after its `claimIdleMs`.
+   */
   drainMs: 300,
   /** Without `handlerTimeoutMs`: how long a hand-over waits for a handler, and a lease outlasts a blocked event loop. */
   handlerWaitMs: 60_000,
-  /** Between two looks at a queue for which no blocking read can wake the reader. */
+  /** The polling interval for a queue that a blocking read cannot watch. */
   pollMs: 100,
-  /** After a blocking read that only busy queues ended. */
+  /** The pause after a blocking read that returned only entries of queues which were already busy. */
   wakePauseMs: 5,
   claimPauseMs: { first: 20, longest: 250 },
   connectPauseMs: { first: 20, longest: 2_000 },
-  /** While a master is missing, and while nodes refuse. */
+  /** Pauses between route requests while a master is missing, and (`refusedPauseMs`) while nodes refuse. */
   masterPauseMs: { first: 20, longest: 500 },
   refusedPauseMs: { first: 100, longest: 5_000 },
-  /** A member waits this long for a master that it cannot reach, before it takes its consumer group for new. */
+  /** How long a member waits for an unreachable master before it treats its consumer group as new. */
   startWaitMs: 30_000,
   closeMs: 5_000,
-  /** After that, for taking back the attempts of the handlers that still run. */
+  /** Extra time after `closeMs`, to tell the broker that the attempts of unfinished handlers do not count. */
   closeGraceMs: 500,
 };
 

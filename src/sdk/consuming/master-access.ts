@@ -5,7 +5,7 @@ import type { BrokerTarget } from '../ports.ts';
 import type { MemberContext } from './queue-work.ts';
 import { answerOf, type BrokerError, isRefusal, TimedLink } from './waiting.ts';
 
-/** The tier deletes `user` before `waitCount` stops being right. */
+/** A master with its write terms. The tier deletes `user` before `waitCount` becomes too low for the policy. */
 export type Master = {
   readonly group: string;
   readonly epoch: number;
@@ -43,7 +43,7 @@ export async function openMaster(
   return new TimedLink(answerOf(opened), context.time, context.times.answerMs);
 }
 
-/** The tier's own users are denied only by a deposed master, which is no reason to do without scripts. */
+/** Whether to fall back to plain commands. A denial of the tier's own user only means that the master was deposed. */
 export const deniesScripts = ({ settings }: MemberContext, error: BrokerError): boolean =>
   isRefusal(error, DENIED) && (settings.username !== undefined || /unknown/.test(error.message));
 

@@ -35,11 +35,11 @@ type MasterHost = {
   readonly claimant: Claimant;
   start(topic: string): Start;
   onHeldChanged(): void;
-  /** The route may be out of date. */
+  /** Called when the route may be out of date. */
   onDoubt(): void;
 };
 
-/** One try at a master, from opening its connections to the first failure. */
+/** The connections of one attempt to read from a master, from opening them until the first failure. */
 type Connections = {
   readonly master: Master;
   readonly links: Set<TimedLink>;
@@ -65,7 +65,7 @@ export class MasterReader implements QueueHost {
   readonly #queues = new Map<string, QueueReader>();
   /** Streams on which the consumer group was seen. Bounded by the queues of the topics. */
   readonly #knownStreams = new Set<string>();
-  /** The mark of each other owner, and since when it has stood still. */
+  /** For queues that another member owns: the last renewal mark that was seen, and since when it is unchanged. */
   readonly #marks = new Map<QueueReader, { readonly mark: string; readonly sinceMs: number }>();
   #wanted: ReadonlyMap<string, WantedQueue> = new Map();
   #master: Master | null = null;
@@ -93,7 +93,7 @@ export class MasterReader implements QueueHost {
     return this.#queues.size === 0;
   }
 
-  /** By topic, so that a report needs one set for each. */
+  /** The queues that this member holds, sorted by topic so that a report needs one entry for each topic. */
   held(): readonly Queue[] {
     return [...this.#queues.values()]
       .filter(({ isHeld }) => isHeld)
@@ -101,7 +101,7 @@ export class MasterReader implements QueueHost {
       .sort((left, right) => Number(left.topic > right.topic) - Number(left.topic < right.topic));
   }
 
-  /** Null between two epochs. */
+  /** Switches to the master of a new route. `master` is null during a failover. */
   follow(master: Master | null): void {
     if (JSON.stringify(master) === JSON.stringify(this.#master)) return;
     this.#disconnect('the route has changed');
@@ -180,14 +180,14 @@ export class MasterReader implements QueueHost {
     });
   }
 
-  /** In a failover, logins and writes fail for a moment. That needs nobody's help. */
+  /** Reports a failure only if it lasts, because logins and writes fail briefly in every failover. */
   #tellIfLasting(problem: Refusal): void {
     const nowMs = this.#context.time.now().monotonicMs;
     this.#failingSinceMs ??= nowMs;
     if (nowMs - this.#failingSinceMs >= this.#context.times.leaseMs / 2) this.#context.tell(problem);
   }
 
-  /** Each of these connections has worked, so none of the failures lasts. Reading may still get nowhere. */
+  /** Reports connections that keep breaking. Each failure is short, but reading may still make no progress. */
   #tellIfRepeated({ code, message }: Refusal): void {
     const { count, withinMs } = CONSUMER_LIMITS.repeatedFailures;
     const nowMs = this.#context.time.now().monotonicMs;
@@ -200,7 +200,9 @@ export class MasterReader implements QueueHost {
     });
   }
 
-  /** Comes before `confirm`, because the first handler of a new queue may already block the event loop. */
+  /**
+   * Hands the claims to the standby thread. Call it before `confirm`, as the first handler may block the event loop.
+   */
   #coverLease(): void {
     const master = this.#connections?.master;
     if (master === undefined || !this.#mayRunScripts) return;
@@ -295,7 +297,7 @@ export class MasterReader implements QueueHost {
           }
           this.#coverLease();
           for (const queue of this.#queues.values()) queue.confirm();
-          // Takes may still fail after the first round.
+          // Reset the backoff only after a full renewal period, because takes may still fail after the first round.
           if (sent.monotonicMs - openedMs >= renewMs) [this.#failures, this.#failingSinceMs] = [0, null];
         }
       }
@@ -320,7 +322,7 @@ export class MasterReader implements QueueHost {
     }
   }
 
-  /** True if it got any queue. */
+  /** Claims the queues that need it. Returns true if it got any. */
   async #claim(connections: Connections, store: QueueStore): Promise<boolean> {
     const { time, settings } = this.#context;
     let hasClaimed = false;
@@ -348,7 +350,7 @@ export class MasterReader implements QueueHost {
       }
     }
     if (hasClaimed) {
-      // The blocking read does not cover the new queues.
+      // Restart the blocking read, which does not cover the new queues.
       connections.blocked?.close();
       connections.blocked = null;
     }
@@ -367,7 +369,7 @@ export class MasterReader implements QueueHost {
     };
   }
 
-  /** A deposed master has no slaves, so nobody gets a lease there. */
+  /** Waits until the slaves have the claims. A deposed master has no slaves, so no member gets a lease there. */
   async #waitForSlaves(connections: Connections, leases: TimedLink): Promise<boolean> {
     const { waitCount } = connections.master;
     const { waitMs } = this.#context.times;
@@ -382,7 +384,7 @@ export class MasterReader implements QueueHost {
     return false;
   }
 
-  /** The read covers busy queues too, because they may run dry while it blocks. */
+  /** Wakes queues with a blocking XREAD. It covers busy queues too, because they may become empty while it blocks. */
   async #wakeQueues(connections: Connections): Promise<void> {
     const { times } = this.#context;
     let link: TimedLink | null = null;
@@ -412,7 +414,7 @@ export class MasterReader implements QueueHost {
     }
   }
 
-  /** False if only queues that knew of new entries have ended the read. */
+  /** Returns false if the read returned only entries that their queues already knew about. */
   async #awaitEntries(link: TimedLink, queues: readonly QueueReader[]): Promise<boolean> {
     const { blockMs } = this.#context.times;
     const byStream = new Map(queues.map((queue) => [queue.stream, queue]));

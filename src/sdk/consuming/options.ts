@@ -29,7 +29,7 @@ export type ConsumerInit<Value = unknown> = RouteClientOptions & {
   readonly application?: string;
   /** All members, this one included. Only a tier whose upgrade is not finished uses it. */
   readonly members?: readonly Member[];
-  /** Resolves when the message is done with. Leave it out to read with `for await`. */
+  /** Resolves when the message has been handled. Omit it to read with `for await`. */
   readonly handler?: Handler<Value>;
   /** Any Standard Schema. It checks the JSON body, and its output is `message.value`. */
   readonly schema?: StandardSchemaV1<unknown, Value>;
@@ -38,7 +38,7 @@ export type ConsumerInit<Value = unknown> = RouteClientOptions & {
   /** A Redis user of your own. Left out: the tier's user for clients, which has the password of `default`. */
   readonly username?: string;
   readonly password?: string;
-  /** Of connections to the brokers; left out: without TLS. */
+  /** TLS options for the connections to the brokers. Without them, TLS is off. */
   readonly tls?: ConnectionOptions;
   /** Where a consumer group that never existed begins; default `earliest`. */
   readonly startFrom?: StartFrom;
@@ -55,11 +55,11 @@ export type ConsumerInit<Value = unknown> = RouteClientOptions & {
   readonly maxBufferedBytes?: number;
   /** Longest that one read blocks; default 1 s. */
   readonly blockMs?: number;
-  /** How often the route is asked for; default 2 s, and at once when the tier has news. */
+  /** How often the route is refreshed; default 2 s. It is also refreshed as soon as the tier reports a change. */
   readonly refreshMs?: number;
-  /** What a consumer of an earlier release leaves pending for so long is taken over; default 30 s. */
+  /** Messages that a consumer of an earlier release leaves pending for this long are taken over; default 30 s. */
   readonly claimIdleMs?: number;
-  /** Hears of connections, queues and failures. Left out: failures go to standard error. */
+  /** Receives events about connections, queues and failures. Without it, failures go to standard error. */
   readonly onEvent?: SdkListener;
 };
 
@@ -149,7 +149,7 @@ export function checkOptions(
   if ((topic == null) === (topics == null))
     return invalid(
       'topic',
-      topic == null ? 'is missing' : 'stands beside `topics`',
+      topic == null ? 'is missing' : 'is given together with `topics`',
       'either `topic` or `topics`',
     );
   const member =

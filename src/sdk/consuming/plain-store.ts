@@ -1,6 +1,6 @@
 /**
- * For a Redis user that may not run the scripts. It needs only the commands of earlier releases, and promises what they
- * did: every message at least once. Nothing compares generations, and attempts are counted in memory.
+ * A `QueueStore` for a Redis user that may not run scripts. It uses only the plain commands of earlier releases, and
+ * delivers every message at least once. Generations are not checked, and attempts are counted in memory.
  */
 import { CUT_FIELDS, cutKey, ONLY_FOR_FIELD } from '../../core/streams/keys.ts';
 import type { BrokerReply, TimePort } from '../ports.ts';
@@ -129,7 +129,9 @@ export class PlainStore implements QueueStore {
     this.#notes.delete(stream);
   }
 
-  /** How many of the next `count` entries the group may take. A user that may not look is not held back. */
+  /**
+   * How many of the next `count` entries lie before the queue's cut. A user that may not read the cut gets them all.
+   */
   async #countBeforeCut(stream: string, count: number): Promise<number> {
     if (!this.#maySeeCuts) return count;
     try {

@@ -11,7 +11,7 @@ export const retryDelayMs = ({ firstRetryMs, longestRetryMs }: RetryPolicy, atte
 
 type Circumstances = {
   readonly isOrdered: boolean;
-  /** The owner before may have crashed over one of the entries. */
+  /** The previous owner's lease expired, so one of the entries may have crashed it. */
   readonly wasAbandoned: boolean;
   readonly retry: RetryPolicy;
   readonly nowMs: number;
@@ -19,7 +19,7 @@ type Circumstances = {
 
 /** Both lists are sorted by due time. In an ordered queue they are sorted by id, and the suspects come first. */
 export class Postponed {
-  /** Their attempts are written down before they begin. */
+  /** Entries that may have crashed a process. Their attempts are recorded at the broker before the handler runs. */
   suspects: Waiting[] = [];
   #others: Waiting[] = [];
 
@@ -31,7 +31,7 @@ export class Postponed {
     return (this.#others[0]?.attempts ?? 0) > 0;
   }
 
-  /** Replaces both lists. The idle time of an entry that failed is the time since then. */
+  /** Replaces both lists. Redis' idle time of a failed entry is the time since its failure. */
   load(pending: readonly Pending[], { isOrdered, wasAbandoned, retry, nowMs }: Circumstances): void {
     const suspected = new Set(this.suspects.map(({ entryId }) => entryId));
     this.suspects = [];
@@ -49,7 +49,7 @@ export class Postponed {
     for (const list of [this.suspects, this.#others]) list.sort((left, right) => left.dueMs - right.dueMs);
   }
 
-  /** For a queue without order. */
+  /** Inserts an entry by its due time. Only for unordered queues. */
   add(one: Waiting): void {
     let [low, high] = [0, this.#others.length];
     while (low < high) {
@@ -57,11 +57,11 @@ export class Postponed {
       if ((this.#others[middle]?.dueMs ?? 0) <= one.dueMs) low = middle + 1;
       else high = middle;
     }
-    // The id is a slice of its batch's text, and would keep all of it in memory.
+    // Copy the id: it is a slice of its batch's text, and would keep the whole batch in memory.
     this.#others.splice(low, 0, { ...one, entryId: Buffer.from(one.entryId).toString() });
   }
 
-  /** For entries that are due, and come before all others. */
+  /** Puts entries that are due back at the front. */
   putBack(waiting: readonly Waiting[]): void {
     this.#others.unshift(...waiting);
   }

@@ -1,6 +1,6 @@
 /**
- * One queue, from its claim to its release. It has one step under way at its broker at a time, so the steps need no
- * locks. `#nextStep` gives their order. The reader of its master claims, renews and wakes it.
+ * Reads one queue, from its claim to its release. Only one step runs at the broker at a time, so the steps need no
+ * locks. `#nextStep` sets their priority. The `MasterReader` claims the queue, renews its lease and wakes it.
  */
 import { commandLine } from '../../core/primitives/command-line.ts';
 import { durationText } from '../../core/primitives/figure-text.ts';
@@ -19,7 +19,7 @@ import { type Job, type MemberContext, QueueWork } from './queue-work.ts';
 import type { TakeSize } from './take-size.ts';
 import { BrokerError, isRefusal } from './waiting.ts';
 
-/** What a queue needs of the reader of its master. */
+/** What a `QueueReader` needs from its `MasterReader`. */
 export type QueueHost = {
   readonly lease: Pick<Lease, 'holdsAt' | 'describe'>;
   readonly takeSize: TakeSize;
@@ -30,7 +30,7 @@ export type QueueHost = {
   onFailure(error: unknown): void;
 };
 
-/** One claim on one connection, with all that is true only there. */
+/** The state of one claim on one connection. It is discarded when either ends. */
 type Tenure = Hold & {
   readonly store: QueueStore;
   /** Entries that are acknowledged without a handler. */
@@ -42,9 +42,9 @@ type Tenure = Hold & {
   needsListing: boolean;
   isListingCut: boolean;
   hasNews: boolean;
-  /** The news may not be taken yet. No new entry changes that, so the next sweep looks again. */
+  /** New entries exist but may not be taken yet. Further entries do not change that, so the next sweep checks again. */
   isBlocked: boolean;
-  /** An entry beyond this id is news. */
+  /** The newest entry id that is known. The blocking read waits for entries beyond it. */
   newestId: string;
   lastTakenId: string;
   sweepAtMs: number;
@@ -61,11 +61,14 @@ export class QueueReader implements PooledQueue {
   readonly #host: QueueHost;
   readonly #work: QueueWork;
   readonly #postponed = new Postponed();
-  /** `draining`: fetched messages still begin. `stopping`: running ones end. */
+  /** `draining`: fetched messages may still start. `stopping`: only running handlers finish. */
   #stage: 'reading' | 'draining' | 'stopping' | 'ended' = 'reading';
   #isOrdered = false;
   #tenure: Tenure | null = null;
-  /** Outlasts a lost connection. Null while the queue is not known to be this member's. */
+  /**
+   * The generation of the claim, which survives a lost connection. Null while this member is not known to own the
+   * queue.
+   */
   #generation: number | null = null;
   #isClaiming = false;
   #wasAbandoned = false;
@@ -111,7 +114,7 @@ export class QueueReader implements PooledQueue {
     return this.#stage === 'reading' ? this.#tenure : null;
   }
 
-  /** True if that is a change. */
+  /** Starts or resumes reading. Returns true if that changed anything. */
   read(isOrdered: boolean): boolean {
     if (this.#stage === 'reading' && isOrdered === this.#isOrdered) return false;
     this.#isOrdered = isOrdered;
@@ -132,7 +135,7 @@ export class QueueReader implements PooledQueue {
         : time.after(waitMs, () => this.#endHandOver(waitMs));
   }
 
-  /** The queue does not end before the answer, or nobody would release it. */
+  /** Marks a claim as in flight. The reader must not end before the answer, or the claim would never be released. */
   claiming(): void {
     this.#isClaiming = true;
   }
@@ -167,14 +170,14 @@ export class QueueReader implements PooledQueue {
     this.#host.onOwnerChanged();
   }
 
-  /** The slaves have the claim, or its renewal. */
+  /** Called when the slaves have confirmed the claim or its renewal. */
   confirm(): void {
     if (this.#tenure === null) return;
     this.#tenure.isConfirmed = true;
     this.#resume();
   }
 
-  /** Null without a claim. It names the entries that were fetched before that time. */
+  /** The renewal of this claim, with the entries fetched before `takenBeforeMs`. Null without a claim. */
   renewal(takenBeforeMs: number): Renewal | null {
     if (this.#tenure === null) return null;
     const jobs = this.#work.currentJobs().filter(({ takenAtMs }) => takenAtMs < takenBeforeMs);
@@ -185,7 +188,7 @@ export class QueueReader implements PooledQueue {
     };
   }
 
-  /** The Stream has that entry, or may have new ones. True if this ends the queue's rest. */
+  /** Notes a new entry, or with null that there may be one. Returns true if the queue was idle. */
   wake(entryId: string | null): boolean {
     const tenure = this.#tenure;
     if (tenure === null || (entryId !== null && !isLater(entryId, tenure.newestId))) return false;
@@ -207,12 +210,12 @@ export class QueueReader implements PooledQueue {
     this.#context.pool.advanceSoon(this);
   }
 
-  /** The broker names another owner. */
+  /** Called when the broker no longer has this member's claim. */
   lose(): void {
     if (this.#generation === null || this.#tenure?.isReleasing === true) return;
     const problem: Refusal = {
       code: 'staleGeneration',
-      message: `This member lost ${this.#name()}: the master no longer has its claim of generation ${this.#generation}. ${this.#host.lease.describe()} Another member took the queue, or an operator rewound or skipped the group. What was not acknowledged comes again.`,
+      message: `This member lost ${this.#name()}: the master no longer has its claim of generation ${this.#generation}. ${this.#host.lease.describe()} Another member took the queue, or an operator rewound or skipped the group. Unacknowledged messages are delivered again.`,
     };
     this.#generation = null;
     this.disconnect();
@@ -226,7 +229,7 @@ export class QueueReader implements PooledQueue {
     this.#work.abortRunning(reason);
   }
 
-  /** The queue is not released, so that the handlers have a lease's time to end before the next owner begins. */
+  /** Gives up running handlers but keeps the claim, so that they have one lease to end before the next owner starts. */
   giveUpHandlers(reason: Refusal): void {
     this.#keepsClaim = this.#work.running.size > 0;
     this.#work.giveUpRunning(reason);
@@ -352,12 +355,12 @@ export class QueueReader implements PooledQueue {
       return;
     }
     tenure.isBusy = false;
-    // The next take leaves first, so that the broker works while the handlers do.
+    // Send the next take before starting handlers, so that the broker and the handlers work in parallel.
     this.advance();
     this.#resume();
   }
 
-  /** An answer that arrives after its tenure must change nothing. */
+  /** Throws if the claim has ended, because a late answer must change nothing. */
   #check(tenure: Tenure): void {
     if (tenure !== this.#tenure) throw new BrokerError('lost', 'the claim has ended');
   }
@@ -392,7 +395,7 @@ export class QueueReader implements PooledQueue {
       pool.withdraw(this);
       return null;
     }
-    // Retries and new messages take turns. What was fetched before, and never attempted, stays ahead.
+    // Retries and new messages alternate. Entries that were fetched earlier but never attempted go first.
     const isNew = hasNew && (due === 0 || (postponed.isRetryNext && !this.#lastTake.wasNew));
     const room = pool.reserve(this, {
       wanted: isNew ? wanted : due,
@@ -411,7 +414,7 @@ export class QueueReader implements PooledQueue {
       again: again.map(({ entryId }) => entryId),
       ...room,
       isOrdered: this.#isOrdered,
-      // The blocking read waits beyond the newest id, so it must not fall behind a backlog.
+      // The blocking read waits beyond `newestId`, so refresh that id when the takes have caught up with it.
       wantsNewest: !isLater(tenure.newestId, tenure.lastTakenId),
     });
     this.#check(tenure);
@@ -466,7 +469,7 @@ export class QueueReader implements PooledQueue {
       tenure.isBlocked = true;
       tenure.sweepAtMs = Math.min(tenure.sweepAtMs, nowMs + times.pollMs);
     } else {
-      // What has not shown up by now is acknowledged, or was lost with a master.
+      // The queue is drained. Carried jobs whose entries did not reappear were acknowledged, or lost in a failover.
       if (this.#postponed.size === 0) this.#work.carried.clear();
       this.#host.onDrained();
     }
@@ -496,7 +499,10 @@ export class QueueReader implements PooledQueue {
     return jobs;
   }
 
-  /** Also looks for new entries, because no blocking read notices that an operator has moved the group back. */
+  /**
+   * Adopts entries that other consumers left pending. It also checks for new entries, because a blocking read does
+   * not notice that an operator has rewound the group.
+   */
   async #sweep(tenure: Tenure): Promise<void> {
     const { time, times } = this.#context;
     // A consumer of this member's name is most likely its earlier process, but may be a replica that still runs.
@@ -539,7 +545,10 @@ export class QueueReader implements PooledQueue {
     tenure.needsListing = false;
   }
 
-  /** Needs no room, so that handlers which fill the pool can still be acknowledged. */
+  /**
+   * Matches jobs of an earlier claim with their pending entries. It reserves no memory, so these jobs can be
+   * acknowledged even while they fill the pool.
+   */
   async #recognizeCarried(tenure: Tenure, pending: readonly Pending[]): Promise<void> {
     const { carried } = this.#work;
     const ids = pending.map(({ entryId }) => entryId);
@@ -565,7 +574,7 @@ export class QueueReader implements PooledQueue {
     }
   }
 
-  /** Writes the attempt of a suspect down, and then calls its handler. */
+  /** Records the attempt of a suspect at the broker, and then calls its handler. */
   async #runTrial(tenure: Tenure, trial: Trial): Promise<void> {
     const { pool, time } = this.#context;
     let isRunning = false;
@@ -627,7 +636,7 @@ export class QueueReader implements PooledQueue {
         this.#postponed.add({ ...note, dueMs: nowMs + retryDelayMs(this.#context.retry(), note.attempts) });
   }
 
-  /** False if the entry is still pending. */
+  /** Moves the message to the dead letters. Returns false if the entry is still pending. */
   async #putAside(tenure: Tenure, job: Job, reason: string): Promise<boolean> {
     const { settings, meter, tell } = this.#context;
     const { topic, queue, group } = this.place;

@@ -1,4 +1,4 @@
-/** What a consumer asks of one master, and how the ownership scripts answer it. */
+/** The operations that a consumer runs at one master, and their implementation with the ownership scripts. */
 import { isAscii } from 'node:buffer';
 import { cutKey, ownerKey } from '../../core/streams/keys.ts';
 import {
@@ -18,7 +18,10 @@ import { listOf, type TimedLink, type Words } from './waiting.ts';
 
 export type Claimant = { readonly consumerGroup: string; readonly session: string; readonly member: string };
 
-/** `at`: a wall time. `ago`: so long before now, by the server's clock. `wallMs`: that moment by the member's clock. */
+/**
+ * Where a new group starts. `first`: at the beginning. `at`: at the wall time `ms`. `ago`: `ms` before now, by the
+ * server's clock. `wallMs` is that moment by the member's clock.
+ */
 export type Start = { readonly kind: 'first' | 'at' | 'ago'; readonly ms: number; readonly wallMs: number };
 
 export const FROM_THE_BEGINNING: Start = { kind: 'first', ms: 0, wallMs: 0 };
@@ -28,7 +31,7 @@ export const startWords = ({ kind, ms, wallMs }: Start): string => `${kind} ${ms
 export type Claim = {
   readonly stream: string;
   readonly lowestGeneration: number;
-  /** The mark of an owner that has renewed nothing for a lease. */
+  /** The other owner's renewal mark, if it has not changed for a whole lease. The claim may then replace that owner. */
   readonly expiredMark: string | null;
   readonly start: Start;
 };
@@ -44,19 +47,19 @@ export type ClaimAnswer = Claimed | { readonly was: 'held'; readonly mark: strin
 export type Hold = { readonly stream: string; readonly generation: number };
 export type Renewal = Hold & { readonly entryIds: readonly string[] };
 
-/** How often an entry's handler has begun. `isOpen`: nobody saw the last attempt end. */
+/** How often an entry's handler has started. `isOpen`: no result of the last attempt was recorded. */
 export type Attempts = { readonly entryId: string; readonly attempts: number; readonly isOpen: boolean };
 export type Pending = Attempts & { readonly idleMs: number };
 
 export type Take = {
   readonly acknowledged: readonly string[];
-  /** Pending entries. Without any, `count` new ones are taken. */
+  /** Pending entries to fetch again. If there are none, `count` new entries are taken. */
   readonly again: readonly string[];
   readonly count: number;
-  /** The entry that reaches this is the last. */
+  /** The take ends with the entry that reaches this many bytes. */
   readonly bytes: number;
   readonly isOrdered: boolean;
-  /** Finding the end of the Stream costs a copy of its last entry. */
+  /** Whether to return the Stream's newest id. That is optional, because Redis has to copy the last entry for it. */
   readonly wantsNewest: boolean;
 };
 
@@ -68,7 +71,7 @@ export type Entry = {
 
 export type Taken = {
   readonly entries: readonly Entry[];
-  /** Pending now, but beyond the bytes. */
+  /** Entries that are now pending but were not returned, because they exceeded the byte limit. */
   readonly rest: readonly string[];
   readonly trimmed: number;
   /** `blocked`: this ordered queue is at its cut, or a consumer of an earlier release still has entries of it. */
@@ -88,7 +91,7 @@ type DeadLetter = {
 export type QueueStore = {
   claim(claims: readonly Claim[]): Promise<readonly ClaimAnswer[]>;
   renew(renewals: readonly Renewal[]): Promise<readonly boolean[]>;
-  /** `others`: consumers that still have entries. */
+  /** Takes over idle entries of other consumers. `others` counts the consumers that still have pending entries. */
   adopt(
     hold: Hold,
     idleMs: number,
@@ -97,7 +100,7 @@ export type QueueStore = {
   /** One page, oldest first. */
   pending(hold: Hold, afterId: string): Promise<readonly Pending[]>;
   take(hold: Hold, take: Take): Promise<Taken>;
-  /** Answers the entries that were trimmed meanwhile. */
+  /** Records attempts. Returns the ids of entries that were trimmed meanwhile. */
   note(hold: Hold, notes: readonly Attempts[]): Promise<readonly string[]>;
   putAside(hold: Hold, letter: DeadLetter): Promise<'putAside' | 'full' | 'trimmed' | 'settled' | 'unable'>;
   release(hold: Hold): Promise<void>;
@@ -258,7 +261,7 @@ class PackedEntries {
     }
   }
 
-  /** Goes past a text, and answers where it began. */
+  /** Skips a length-prefixed text, and returns its start offset. */
   #pass(): number {
     const length = this.#length();
     this.#at += length;

@@ -41,7 +41,10 @@ export type Job = {
   readonly bytes: number;
   readonly takenAtMs: number;
   readonly attempt: number;
-  /** A new master may have given this entry id to another message. So only a job that was read there is reported there. */
+  /**
+   * Whether the job was read under the current claim. Only such a job is reported to the broker, because a new master
+   * may have given its entry id to another message.
+   */
   isCurrent: boolean;
   outcome: 'handled' | Failure | null;
   abort: AbortController | null;
@@ -61,7 +64,7 @@ type Owner = {
   isOwner(): boolean;
   /** `wasSkipped`: the job has no outcome, and the entry has to be fetched again. */
   onJobEnded(wasSkipped: boolean): void;
-  /** No take of this member will acknowledge them. */
+  /** Called for handled jobs that no take of this member will acknowledge. */
   onLateSuccesses(jobs: readonly Job[]): void;
 };
 
@@ -94,7 +97,7 @@ export class QueueWork {
     return jobs.filter((job) => job.isCurrent);
   }
 
-  /** The claim has ended. */
+  /** Called when the claim has ended. Keeps the started jobs, so that a new claim can recognise them. */
   carryOver(): void {
     this.dropReady();
     for (const job of this.currentJobs()) {
@@ -106,7 +109,7 @@ export class QueueWork {
     this.uncounted.length = 0;
   }
 
-  /** The queue is no longer this member's. */
+  /** Called when the queue is lost or released. Acknowledges the carried jobs that succeeded. */
   reportCarried(): void {
     const handled = [...this.carried.values()].filter(({ outcome }) => outcome === 'handled');
     if (handled.length > 0) this.#owner.onLateSuccesses(handled);
@@ -122,12 +125,15 @@ export class QueueWork {
     return true;
   }
 
-  /** Their entries stay pending, and have lost no attempt. */
+  /** Drops fetched messages that have not started. Their entries stay pending, and lose no attempt. */
   dropReady(): void {
     for (const { bytes } of this.ready.splice(0)) this.#context.pool.drop(bytes);
   }
 
-  /** A signal for each message is slow, and a single one would gather listeners for ever. So a batch shares one. */
+  /**
+   * Starts a new abort signal. A batch shares one: a signal for each message is slow, and a single signal would
+   * accumulate listeners for ever.
+   */
   nextBatch(): void {
     this.#abort = null;
   }
@@ -166,7 +172,7 @@ export class QueueWork {
     else this.#runParsed(job, parsed, trial);
   }
 
-  /** The schema may have taken longer than the lease. */
+  /** Checks the lease again before calling the handler, because an asynchronous schema may have outlasted it. */
   #runParsed(job: Job, parsed: Result<unknown>, trial: Trial | null): void {
     const isWanted = job.isCurrent && this.running.has(job);
     const generation = isWanted ? this.#owner.generationAt(this.#context.time.now()) : null;
@@ -186,7 +192,7 @@ export class QueueWork {
     const { id, key, body, properties, bornWallMs } = job.message;
     const { entryId, attempt } = job;
     const { handler, handlerTimeoutMs } = this.#context.settings;
-    // A time limit aborts one handler alone.
+    // With a time limit, each handler needs its own signal, so that a timeout aborts only that handler.
     if (this.#abort === null || handlerTimeoutMs !== undefined) {
       this.#abort = new AbortController();
       setMaxListeners(0, this.#abort.signal);
@@ -224,7 +230,7 @@ export class QueueWork {
     else this.#end(job, 'handled');
   }
 
-  /** An application that closes its consumer often aborts its own requests at the same moment. */
+  /** An AbortError during `close` is no failure: applications often abort their own requests when they shut down. */
   #isShutdown(error: unknown): boolean {
     return this.#context.isClosing() && error instanceof Error && error.name === 'AbortError';
   }
@@ -248,7 +254,7 @@ export class QueueWork {
     this.#end(job, outcome);
   }
 
-  /** A job that was given up comes here twice. */
+  /** Called twice for a job that was given up: at that moment, and when its handler finally ends. */
   #end(job: Job, outcome: Job['outcome']): void {
     const { pool, meter, time } = this.#context;
     const run = this.running.get(job);

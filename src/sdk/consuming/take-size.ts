@@ -1,6 +1,7 @@
 /**
- * How many bytes one take may ask of a master. Acknowledgements and releases wait behind a take on its connection, and renewals
- * share its line. So a take gets what the line has lately carried in `takeMs`.
+ * Limits the bytes of one take (one fetch from a queue). Acknowledgements and releases wait behind a take on its
+ * connection, and renewals share the network with it. So a take gets only what the network recently carried in
+ * `takeMs`.
  */
 import { CONSUMER_LIMITS } from './limits.ts';
 
@@ -18,7 +19,7 @@ export class TakeSize {
     return this.#bytes;
   }
 
-  /** Buffers make a small take look fast, so the size grows in steps. */
+  /** Adapts the size to a finished take. It grows in steps, because socket buffers make a small take look fast. */
   note(bytes: number, durationMs: number): void {
     const carried = Math.floor((bytes * this.#takeMs) / Math.max(1, durationMs));
     const next =

@@ -1,8 +1,8 @@
-/** Waiting on the ports: for a time, and for a broker's answer. */
+/** Helpers for waiting: an interruptible sleep, and a broker connection with a timeout. */
 import { createHash } from 'node:crypto';
 import type { BrokerAnswer, BrokerLink, BrokerReply, TimePort } from '../ports.ts';
 
-/** The pause of one loop, which others can cut short. A wake-up between two pauses ends the next one. */
+/** A sleep that `wake` can cut short. A `wake` between two sleeps ends the next one at once. */
 export class Sleeper {
   readonly #time: TimePort;
   #end: (() => void) | null = null;
@@ -101,8 +101,8 @@ export class TimedLink {
   }
 
   /**
-   * An answer may take any time while its bytes arrive. A timer that runs late shows that this process was busy, and may not
-   * have sent the command or read the answer yet, so the server gets one more period.
+   * Closes the link if no bytes arrive for `limitMs`. If the timer fires late, this process was busy and may not have
+   * sent the command or read the answer yet, so the server gets one more period.
    */
   #closeIfSilent(limitMs: number): () => void {
     let cancel: () => void;

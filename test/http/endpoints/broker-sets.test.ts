@@ -118,8 +118,8 @@ describe('broker sets', () => {
         told,
         /allAckInSyncStateSet=true and minInSyncReplicas=2.* haHousekeepingInterval=86400000/,
       );
-      assert.match(told, /cannot revoke an unmodified broker/);
-      assert.match(told, /now one of them stands in another IDC/);
+      assert.match(told, /cannot fence an unmodified broker/);
+      assert.match(told, /now one of them is in another IDC/);
       const named = await ask(ENDPOINTS.brokerSetGet, `${path}/broker-b`);
       assert.deepEqual(
         named.brokers.map(({ id, role, registration: said }) => [id, role, said?.zone]),

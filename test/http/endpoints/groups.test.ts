@@ -198,7 +198,7 @@ describe('groups', () => {
       assert.equal(node.submitted.length, 0);
     });
 
-    it('refuses a patience until the upgrade is finished', async () => {
+    it('refuses a busy timeout until the upgrade is finished', async () => {
       const { refusal, node } = await openListener();
       const error = await refusal('upgradeUnfinished', '/v1/groups', {
         body: { ...declared, patienceMs: 9_000 },

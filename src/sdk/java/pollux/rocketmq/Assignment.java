@@ -32,9 +32,10 @@ final class Assignment {
   }
 
   /**
-   * The queues of one member. Members or queues may have changed since this answer, while the tier cannot be asked. Each member
-   * then keeps its queues, and those without an owner go in turn to the members that this answer knew. All of these compute the
-   * same. Null for a member that it did not know: that one reads its former share, which others read too.
+   * The queues of one member. Members or queues may have changed while the tier is unreachable. Each member then
+   * keeps its queues, and ownerless queues go round robin to the members that this answer knows, so all of them
+   * compute the same result. Returns null for a member that the answer does not know. That member uses its former
+   * strategy, so its queues may have two readers.
    */
   List<MessageQueue> queuesOf(String self, Question now) {
     if (!question.members.contains(self)) return null;

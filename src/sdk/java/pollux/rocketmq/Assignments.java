@@ -23,13 +23,13 @@ import org.apache.rocketmq.remoting.protocol.RemotingSysResponseCode;
 final class Assignments {
   private static final int ASSIGN_QUEUES = 29_001;
   private static final long REQUEST_TIMEOUT_MS = 3_000;
-  /** The client has one thread for the rebalance of all its consumers. */
+  /** Kept short, because the client has only one thread to rebalance all its consumers. */
   private static final long LONGEST_WAIT_MS = 500;
   /** A master's move or a pause reaches all members within this time, or within their poll for routes if that is shorter. */
   private static final long LONGEST_REFRESH_MS = 5_000;
   /** A topic that the client has not rebalanced for this long is no longer subscribed. */
   private static final long FORGET_AFTER_NANOS = TimeUnit.MINUTES.toNanos(10);
-  /** RocketMQ's own logger has another package in each major release. */
+  /** Uses java.util.logging, because RocketMQ's own logger is in another package in each major release. */
   private static final Logger LOG = Logger.getLogger(NearAllocation.class.getName());
 
   private static final class Topic {
@@ -43,7 +43,7 @@ final class Assignments {
   private final String group;
   private final Map<String, Topic> topics = new ConcurrentHashMap<>();
   private final ScheduledExecutorService thread;
-  /** While it is set, the rebalance thread does not wait at all. */
+  /** While this is set, the rebalance thread does not wait for the tier at all. */
   private volatile boolean isTierSlow;
   private String problem;
 
@@ -60,7 +60,7 @@ final class Assignments {
     thread.scheduleWithFixedDelay(this::refreshAll, periodMs, periodMs, TimeUnit.MILLISECONDS);
   }
 
-  /** The answer to this question if it comes at once, else the one before. */
+  /** Returns the answer to this question if it arrives in time, and otherwise the previous assignment. */
   Assignment newest(String name, Question question) {
     Topic topic = topics.computeIfAbsent(name, unused -> new Topic());
     topic.askedNanos = System.nanoTime();
@@ -113,7 +113,7 @@ final class Assignments {
     }
   }
 
-  /** Null from a name server that does not assign these queues. It tells every member the same. */
+  /** Returns null if the name server does not assign these queues. All members then get that same answer. */
   private Assignment ask(Question question) throws Exception {
     RemotingCommand request = RemotingCommand.createRequestCommand(ASSIGN_QUEUES, null);
     request.addExtField("consumerGroup", group);
@@ -128,7 +128,7 @@ final class Assignments {
     return new Assignment(question, answer.getBody());
   }
 
-  /** Logs a problem once, and its end. */
+  /** Logs a problem once, and logs again when it has ended. */
   private void report(String next) {
     if (next != null && !next.equals(problem)) LOG.warning("Consumer group " + group + " " + next);
     if (next == null && problem != null) LOG.info("Consumer group " + group + " gets its queues from the tier again");

@@ -61,7 +61,8 @@ public final class NearAllocation implements AllocateMessageQueueStrategy {
       throw new IllegalArgumentException("The name of an IDC has letters, digits, dots, underscores and hyphens: " + idc);
     }
     if (former instanceof NearAllocation) throw new IllegalStateException("NearAllocation is installed already.");
-    // The client makes a default instance name unique only while it is unchanged.
+    // The client makes its default instance name unique only if that name is unchanged, so do it before adding the
+    // mark.
     consumer.changeInstanceNameToPID();
     consumer.setInstanceName(consumer.getInstanceName() + MARK + idc);
     return new NearAllocation(consumer, former);
@@ -74,7 +75,8 @@ public final class NearAllocation implements AllocateMessageQueueStrategy {
 
   @Override
   public List<MessageQueue> allocate(String group, String self, List<MessageQueue> queues, List<String> members) {
-    // An instance name that was set after the installation has no mark, so the other members count on the former share.
+    // Setting the instance name after install removes the mark. The other members then expect this one to read its
+    // former share.
     if (!self.contains(MARK) || queues.isEmpty() || !members.contains(self)) {
       return former.allocate(group, self, queues, members);
     }
