@@ -1,11 +1,10 @@
-# One node of three: copy this file to each site and change `node` and `listen`; everything else is the same on all.
-# `pollux serve --check --config FILE` says whether it can be used. Unknown keys are refused. Relative paths are
-# relative to this file.
+# The configuration of one node of three. Copy it to each site, and change only `node` and `listen`.
+# Check it with `pollux serve --check --config FILE`. docs/reference/configuration.md describes every key.
 
 # Which of `nodes` this process is.
 node: pollux-a
 
-# Votes and the log are kept here. It belongs to this node for good: a node that comes back without it is refused.
+# The node's Raft log and votes. A node that has lost this directory starts only with --rejoin.
 dataDirectory: /var/lib/pollux
 
 # Two IDCs host brokers and clients; the witness only votes.
@@ -14,10 +13,9 @@ sites:
   - { name: idc-b, kind: idc }
   - { name: witness, kind: witness }
 
-# An odd number, the same on all nodes. Names and sites count at the founding of the tier; later only the addresses do.
-# `peer` is where the other nodes reach a node, `http` where clients and operators do, `sentinel` where clients of Redis
-# Sentinel do: they are told of the other nodes by it. `rocketmq` is where RocketMQ brokers and clients do; left out, they
-# are told the address at which they came in, which is right unless that is translated on the way.
+# An odd number of nodes. Names and sites are fixed when the tier is founded; addresses can change later.
+# Each address is the one that others connect to: `peer` for nodes, `http` for operators and the SDK, `sentinel` for
+# Sentinel clients, and `rocketmq` for RocketMQ brokers and clients.
 nodes:
   - name: pollux-a
     site: idc-a
@@ -38,32 +36,30 @@ nodes:
     sentinel: 10.3.0.5:26379
     rocketmq: 10.3.0.5:9876
 
-# Where this process listens; loopback unless said otherwise. The peer port is authenticated, but not encrypted: keep
-# it in a network that the tier trusts.
+# The local addresses to listen on. Traffic on the peer port is authenticated but not encrypted, so use a trusted network.
 listen:
   http: 10.1.0.5:7400
   peer: 10.1.0.5:7401
-  # Without it this node has no listener for clients of Redis Sentinel.
+  # Leave this out if you have no Sentinel clients.
   sentinel: 10.1.0.5:26379
-  # Without it this node has no listener for brokers and clients of RocketMQ. There is no login at that listener, as at a stock
-  # name server: keep it in a network that the tier trusts.
+  # Leave this out if you have no RocketMQ. Like a stock name server this listener has no login, so use a trusted network.
   rocketmq: 10.1.0.5:9876
 
 # The same on all nodes: openssl rand -base64 32. A secret is a file, or { environment: NAME_OF_A_VARIABLE }.
 peerSecret: { file: /etc/pollux/peer-secret }
 
-# Without this, the node that founds the tier makes a token and keeps it in its data directory. It counts only then.
+# The first operator token. By default the founding node generates one, and keeps it in its data directory.
 # operatorToken: { file: /etc/pollux/operator-token }
 
-# Without this section the node neither watches nor steers Redis.
+# Without this section the node neither watches nor controls Redis.
 redis:
-  # The same on all nodes; the passwords of pollux's own users on the servers follow from it.
+  # The same on all nodes. The passwords of pollux's own users on the servers are derived from it.
   steeringSecret: { file: /etc/pollux/steering-secret }
   # The account that prepares a server for pollux; without it `default` is used, with `applicationPassword`.
   # admin: { username: admin, password: { file: /etc/pollux/redis-admin } }
-  # What applications log in with as `default`; leave it out where they need no password.
+  # The password of the Redis user `default`. Leave it out if there is none.
   # applicationPassword: { file: /etc/pollux/redis-application }
-  # Sends these logins unasked, also without TLS, to a server whose file was put back (docs/guides/server-identity.md).
+  # Sends these logins, even without TLS, to a server that has lost pollux's users (docs/guides/server-identity.md).
   # trustAddresses: true
   # The login of real Sentinels, where they ask for one: only for `pollux group adopt`.
   # sentinels: { password: { file: /etc/pollux/sentinels } }
@@ -71,21 +67,21 @@ redis:
   # tls: { caFile: /etc/pollux/redis-ca.pem, certificateFile: /etc/pollux/redis.pem, keyFile: /etc/pollux/redis.key }
   probeIntervalMs: 100
 
-# Who may ask at the Sentinel listener, and what exists for them. Without a user `default`, who does not log in may look at
-# everything, whatever other users there are; give `default` a password where everybody has to log in. A user of an IDC
-# is told of the slaves there only. Changes take an operator token as the password, whatever the user.
+# The users of the Sentinel listener, and the groups that each sees. A client that does not log in is `default`, and sees
+# every group unless `default` is restricted here. A user with `idc` sees only the slaves in that IDC. Commands that change
+# something need an operator token as the password.
 sentinel:
   users:
     # - { name: shop, password: { file: /etc/pollux/shop }, groups: ["orders-*"], idc: idc-a }
     - { name: default, groups: ["*"] }
 
-# Without these the RocketMQ listener is as open as a stock name server; see listeners.md. The same on all nodes.
+# Without these the RocketMQ listener is as open as a stock name server; see docs/guides/listeners.md. The same on all nodes.
 rocketmq:
   # Hosts whose mqadmin may delete topics, move masters and the like.
   operatorRanges: [10.1.0.0/24, 10.2.0.0/24]
-  # Where brokers stand. The node connects to no registered address outside, and cannot fail such a broker over.
+  # The brokers' networks. The node does not connect to a broker outside them, and cannot fail it over.
   brokerRanges: [10.1.0.0/16, 10.2.0.0/16]
-  # For brokers with ACL, and for those that enforce TLS (rocketmq-security.md).
+  # For brokers with ACL, and for those that enforce TLS (docs/guides/rocketmq-security.md).
   # brokers:
   #   account: { accessKey: pollux-nodes, secretKey: { file: /etc/pollux/rocketmq-secret-key } }
   #   tls: { caFile: /etc/pollux/rocketmq-ca.pem, serverName: broker.example.com }
@@ -96,17 +92,17 @@ rocketmq:
   # listenerTls: { mode: permissive, certificateFile: /etc/pollux/rocketmq.pem, keyFile: /etc/pollux/rocketmq.key }
   # As at a stock name server: producers of ordered topics keep to the queues of `mqadmin updateOrderConf`.
   orderMessageEnable: false
-  # A topic leaves the routes once its master registers without it (rocketmq-topics.md).
+  # A topic leaves the routes once its master registers without it (docs/guides/rocketmq-topics.md).
   deleteTopicWithBrokerRegistration: false
   # The longest pollNameServerInterval of your producers. An evacuation closes a broker set for writes, and waits this long
-  # before it moves the master (rocketmq-near.md).
+  # before it moves the master (docs/guides/rocketmq-near.md).
   clientPollMs: 30000
 
-# Where people open the console, beside the nodes' own URLs: a proxy, a load balancer, another name (listeners.md).
+# Where people open the console, beside the nodes' own URLs: a proxy, a load balancer, another name (docs/guides/listeners.md).
 console:
   origins: [] # such as ["https://pollux.example.com"]
 
-# Clients that do not say their IDC are placed by their address; the longest range wins.
+# The IDC of clients that do not state one. The longest prefix wins.
 addressRanges:
   - { range: 10.1.0.0/16, idc: idc-a }
   - { range: 10.2.0.0/16, idc: idc-b }
@@ -115,12 +111,12 @@ addressRanges:
 consensus:
   electionTimeoutMs: 500
   heartbeatIntervalMs: 50
-  # Share of the timeout by which two clocks may come apart within it; it shortens a leader's lease.
+  # The fraction of the timeout by which two clocks may drift apart during it. It shortens the leader's lease.
   clockDriftRatio: 0.1
-  # A snapshot is taken, and the log cut, after so many entries.
+  # The node takes a snapshot and compacts its log after this many entries.
   entriesBeforeSnapshot: 50000
 
-# Backups that this node takes by itself; copy them to another machine (backup.md).
+# Scheduled backups. Copy them to another machine (docs/guides/backup.md).
 backups: { directory: /var/lib/pollux/backups, intervalSeconds: 3600, keep: 48 }
 
 # JSON lines; without `file` to standard error.

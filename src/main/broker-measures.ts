@@ -21,7 +21,7 @@ export const measuredDrivers = (
 ): ReadonlyMap<BrokerKind, DriverPort> =>
   new Map([...drivers].map(([kind, driver]) => [kind, measured(driver, observed)]));
 
-/** The same driver; what its probes see is measured on the way. */
+/** Wraps the driver, and measures the results of its probes. */
 function measured(driver: DriverPort, observed: (observation: Observation) => void): DriverPort {
   return {
     watch: (targets) => driver.watch(targets),
@@ -56,7 +56,7 @@ export function brokerMeasures(measures: Measures, vantage: () => string): Broke
   };
   return {
     observed({ ref, outcome }) {
-      // The check of a host is no probe.
+      // A check of the host alone does not count as a probe.
       if ('host' in outcome) return;
       const measured = measuredOf(ref);
       if (measured === undefined) return;

@@ -1,4 +1,7 @@
-/** Judges the files of all TLS settings before they are used. TLS itself would fail only at a connection, and name no file. */
+/**
+ * Validates the files of all TLS settings at the start. Otherwise a bad file would fail only at the first
+ * connection, with an error that names no file.
+ */
 
 import { createPrivateKey, type KeyObject, X509Certificate } from 'node:crypto';
 import { readFileSync } from 'node:fs';
@@ -6,7 +9,8 @@ import { resolve } from 'node:path';
 import { createSecureContext } from 'node:tls';
 import { messageOf } from '../core/primitives/error-message.ts';
 import { decodeText } from '../core/primitives/saved-text.ts';
-import { type CertificateFiles, type Configuration, ConfigurationError } from './config.ts';
+import { type Configuration, ConfigurationError } from './config.ts';
+import type { CertificateFiles } from './config-schema.ts';
 import type { SettingPath } from './config-text.ts';
 
 type PemFile = {
@@ -43,7 +47,7 @@ function certificatesIn({ text, says }: PemFile): readonly X509Certificate[] {
 
 function keyIn({ text, says }: PemFile): KeyObject {
   if (/BEGIN ENCRYPTED|,ENCRYPTED/.test(text))
-    throw new ConfigurationError(says('needs a passphrase; `openssl pkey -in FILE` prints the key without'));
+    throw new ConfigurationError(says('needs a passphrase; `openssl pkey -in FILE` prints the key without one'));
   try {
     return createPrivateKey(text);
   } catch {

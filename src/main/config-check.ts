@@ -1,6 +1,7 @@
 /**
- * What is checked beyond the shape of a configuration. `serve` and `serve --check` both go through {@link checkConfiguration}.
- * {@link checkMachine} foresees for `--check` what a start finds out by opening its files and ports.
+ * Checks that go beyond the schema. `serve` and `serve --check` both call {@link checkConfiguration}. Only
+ * `--check` calls {@link checkMachine}, to predict the errors that a start would meet when it opens files and
+ * ports.
  */
 
 import { once } from 'node:events';
@@ -12,7 +13,8 @@ import { messageOf } from '../core/primitives/error-message.ts';
 import { LIMITS } from '../core/primitives/limits.ts';
 import { diskLogIsEmpty } from '../platform/disk-log/disk-log.ts';
 import { checkCertificates } from './certificate-check.ts';
-import { type Configuration, ConfigurationError, duplicates, hostAndPort, listenersOf } from './config.ts';
+import { type Configuration, ConfigurationError } from './config.ts';
+import { duplicates, hostAndPort, listenersOf } from './config-schema.ts';
 import { type SecretReader, secretOf } from './operator-token.ts';
 import { brokerAccessOf } from './rocketmq-access.ts';
 import { addressTableOf, redisSettingsOf, sentinelClientSettingsOf, sentinelSettingsOf } from './settings.ts';
@@ -22,14 +24,17 @@ export function isFirstStart({ directory, dataDirectory }: Configuration): boole
   try {
     return diskLogIsEmpty(resolve(directory, dataDirectory));
   } catch {
-    // Something is there. Whoever opens it says what is wrong.
+    // The directory exists but cannot be read. Opening the log will report the error.
     return false;
   }
 }
 
 const isLoopback = (address: string): boolean => /^(127\.|localhost:|\[::1\])/.test(address);
 
-/** Lines that were copied from another node and not changed, a URL that the state cannot hold, and half a pair. */
+/**
+ * Finds slips: addresses copied unchanged from another node's file, a URL too long for the replicated state,
+ * and a certificate without its key.
+ */
 function slipsOf({ node, nodes, listen, redis, placeOf }: Configuration): string[] {
   const slips = (['http', 'sentinel', 'rocketmq'] as const).flatMap((field) =>
     duplicates(nodes.map((one) => one[field] ?? one.name)).map(
@@ -51,7 +56,7 @@ function slipsOf({ node, nodes, listen, redis, placeOf }: Configuration): string
   return slips;
 }
 
-/** No refusals: all of this works behind a proxy. */
+/** These are only warnings, because each of these set-ups works behind a proxy. */
 function listenerWarnings({ node, nodes, listen, placeOf }: Configuration): string[] {
   const { port } = hostAndPort(listen.http);
   const warnings = isBlockedPort(port) ? [`listen.http: ${blockedPortMessage(port)}`] : [];
@@ -72,7 +77,7 @@ function rocketmqWarnings({ rocketmq, placeOf }: Configuration): string[] {
   const warnings: string[] = [];
   if (brokerRanges === undefined && [brokers, ...clusters].some((section) => section?.account))
     warnings.push(
-      `${placeOf(['rocketmq'])}: whoever registers as a broker gets signed requests, and can misuse them at real brokers; set rocketmq.brokerRanges`,
+      `${placeOf(['rocketmq'])}: any client that registers as a broker receives signed requests, and could replay them at real brokers; set rocketmq.brokerRanges`,
     );
   if (
     listenerTls?.mode === 'permissive' &&
@@ -86,8 +91,9 @@ function rocketmqWarnings({ rocketmq, placeOf }: Configuration): string[] {
 }
 
 /**
- * Reads all that the configuration names. Returns warnings, and throws ConfigurationError. Slips, with which a node can run, are
- * refused only for a new node: an upgrade must not take a node out of its tier.
+ * Reads every secret and certificate that the configuration names. Returns warnings, and throws
+ * ConfigurationError. A slip is a mistake with which a node can still run. It is an error only for a new
+ * node, because an upgrade must not stop an existing node from starting.
  */
 export function checkConfiguration(configuration: Configuration, isNew: boolean): readonly string[] {
   const warnings = new Set(checkCertificates(configuration, Date.now()));
@@ -112,7 +118,9 @@ export function checkConfiguration(configuration: Configuration, isNew: boolean)
   ];
 }
 
-/** Null where this user can write there. A directory is made with its parents, and a file is not. */
+/**
+ * Null if this user can write to the path. Missing parents are created for a directory, but not for a file.
+ */
 function whyUnwritable(path: string, kind: 'file' | 'directory'): string | null {
   if (!existsSync(path)) {
     const parent = dirname(path);
@@ -131,7 +139,7 @@ function whyUnwritable(path: string, kind: 'file' | 'directory'): string | null 
 
 const LISTEN_FAILURES: Readonly<Record<string, string>> = {
   EADDRINUSE: 'the port is in use by another process',
-  EADDRNOTAVAIL: 'this machine has no such address; is the line that of another node?',
+  EADDRNOTAVAIL: 'this machine has no such address; was the line copied from another node?',
   EACCES: 'this user may not listen on that port',
   ENOTFOUND: 'the name does not resolve',
 };

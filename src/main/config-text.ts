@@ -1,4 +1,4 @@
-/** A configuration as text: its YAML, the line of each setting, and mistakes in the words of whoever typed it. */
+/** Parses the YAML of a configuration, finds the line of each setting, and words mistakes for operators. */
 import { type Document, isMap, isNode, isScalar, isSeq, LineCounter, parseDocument, visit } from 'yaml';
 import type { z } from 'zod';
 import { accepted, type Result, refused } from '../core/primitives/refusal.ts';
@@ -14,7 +14,10 @@ type ConfigurationText = {
 
 type Flaw = { readonly offset: number; readonly why: string };
 
-/** What web pages and word processors put into a text. YAML takes it for a part of a key or a value. */
+/**
+ * Characters that come from copying out of web pages or word processors. YAML would accept them as part of a
+ * key or value.
+ */
 const LOOKALIKES: readonly (readonly [RegExp, string])[] = [
   [
     /^[\u00a0\u200b\u3000]|:[\u00a0\u3000]|[\u00a0\u200b\u3000]$/,
@@ -59,7 +62,7 @@ function offsetOfSetting(node: unknown, [step, ...rest]: SettingPath): number | 
   return pair && (offsetOfSetting(pair.value, rest) ?? offsetOf(pair.key));
 }
 
-/** A refusal quotes no line: somebody may have put a secret there. */
+/** A refusal never quotes the offending line, because it may contain a secret. */
 export function parseConfigurationText(text: string): Result<ConfigurationText> {
   const lineCounter = new LineCounter();
   const document = parseDocument(text, { lineCounter, merge: true, prettyErrors: false, logLevel: 'error' });
@@ -74,7 +77,7 @@ export function parseConfigurationText(text: string): Result<ConfigurationText> 
     const { line, col } = lineCounter.linePos(flaw.offset);
     return refused('invalidRequest', `line ${line}, column ${col}: ${flaw.why}`);
   } catch (error) {
-    // Too many aliases, or a merge of what is no section.
+    // The YAML library throws for too many aliases, and for a merge key whose value is not a mapping.
     return refused('invalidRequest', error instanceof Error ? error.message : String(error));
   }
 }
@@ -88,7 +91,7 @@ const EXPECTED: Readonly<Record<string, string>> = {
   object: 'a section of "key: value" lines, each with a space after the colon',
 };
 
-/** Undefined where the schema's own words do. */
+/** Returns undefined where the schema's own message is good enough. */
 export function issueText(issue: z.core.$ZodRawIssue): string | undefined {
   if (issue.input === undefined) return 'is missing';
   if (issue.input === null) return 'is empty; fill it in, or leave it out';

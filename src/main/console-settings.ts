@@ -6,9 +6,10 @@ import { originsOfNode } from '../http/browsers.ts';
 import { type ConsoleFiles, readConsoleFiles } from '../http/console-files.ts';
 import type { HttpListenerPorts } from '../http/endpoint.ts';
 import type { Logger } from '../platform/logger.ts';
-import { type Configuration, hostAndPort } from './config.ts';
+import type { Configuration } from './config.ts';
+import { hostAndPort } from './config-schema.ts';
 
-/** A node serves everything else without its console. */
+/** Null if the console's files are missing. The node then runs without a console. */
 function installedConsole(logger: Pick<Logger, 'warn'>): ConsoleFiles | null {
   const root = dirname(createRequire(import.meta.url).resolve('pollux/package.json'));
   try {
@@ -19,7 +20,10 @@ function installedConsole(logger: Pick<Logger, 'warn'>): ConsoleFiles | null {
   }
 }
 
-/** A node's addresses are those that the name of its peer port had when this node dialled it. */
+/**
+ * Whether the origin belongs to a node or is listed in `console.origins`. A node also counts under the IP
+ * addresses that its `peer` host resolved to when this node dialled it.
+ */
 export function isOwnOrigin(
   { nodes, console: section }: Pick<Configuration, 'nodes' | 'console'>,
   origin: string,

@@ -17,6 +17,14 @@
  *  - Votes: a candidate that had this node's vote asked for it with a log from before the command. It also needs the vote
  *    of one of that majority, which has taken the term of the command, or holds the command, and refuses. A candidate
  *    that got that vote before is in a term that the command is past.
+ *
+ * Limits:
+ *
+ *  - Nodes whose files list different nodes at the founding may found two tiers, which then refuse each other.
+ *  - A founder commits its `member.join` moments after the founding. A disk lost before that goes unnoticed,
+ *    which is harmless while a majority is running.
+ *  - If a node loses its disk before another node has ever started, the two found a new tier unless an older
+ *    node answers within a second. So start all nodes before the tier holds anything.
  */
 import { randomInt } from 'node:crypto';
 import type { TransportPort } from '../core/node/ports.ts';
@@ -36,12 +44,12 @@ export type Admission = Verdict | { readonly kind: 'founds' } | { readonly kind:
 
 export type FirstStartPorts = JoiningNode & {
   /**
-   * The node stopped before it knew its tier, and still has its disk. It holds what it promised, so no tier has to let it
-   * in.
+   * True if the node stopped during the founding, and still has its disk. It remembers its votes, so it needs
+   * no `member.join`.
    */
   readonly hasTakenPart: boolean;
   readonly dataDirectory: string;
-  /** Started already. Its messages come here until the node may take part. */
+  /** Must be started already. This module receives its messages until the node is admitted. */
   readonly transport: Pick<TransportPort, 'send' | 'onMessage'> & {
     peers(): ReadonlyMap<NodeName, PeerSeen>;
   };
@@ -49,7 +57,10 @@ export type FirstStartPorts = JoiningNode & {
   readonly logger: Logger;
 };
 
-/** Resolves once the node may take part, or must not; `cancel` when the process stops before. */
+/**
+ * `admission` resolves when it is decided whether the node may take part. Call `cancel` if the process stops
+ * earlier.
+ */
 export function awaitAdmission(ports: FirstStartPorts): {
   readonly admission: Promise<Admission>;
   cancel(): void;
@@ -86,6 +97,6 @@ export function awaitAdmission(ports: FirstStartPorts): {
 
 const MEANINGS: Readonly<Record<FirstStart, string>> = {
   wait: 'this node knows of no tier yet, and waits for a majority of the nodes',
-  found: 'no node of the majority belongs to a tier: they found one',
+  found: 'a majority of the nodes is connected and none belongs to a tier, so they are founding a new one',
   askToJoin: 'a tier exists: this node wants to join it',
 };

@@ -23,7 +23,7 @@ const addresses = addressTableOf(configuration);
 const ranges = configuration.rocketmq?.brokerRanges;
 const filter = ranges && addressFilterOf(ranges);
 
-/** As the listener places a consumer that asks for its queues. */
+/** Finds a consumer's IDC by the same rule that the listener uses when the consumer asks for its queues. */
 function idcOfClient(clientId: string, address: string): SiteName | null {
   const mark = markOf(clientId);
   const named = configuration.sites.find(

@@ -14,9 +14,12 @@ import type { SecretReader } from './operator-token.ts';
 import { clusterAccessOf } from './rocketmq-access.ts';
 import { redisSettingsOf } from './settings.ts';
 
-/** `secrets`: by the name of their setting, as they were at the node's start. Their files may have changed since. */
+/**
+ * `secrets` holds the secrets by setting name, as read at the node's start. Their files may have changed
+ * since.
+ */
 export type WorkerSetup = {
-  /** No function can be copied to a thread. */
+  /** Without `placeOf`, because a function cannot be sent to a worker thread. */
   readonly configuration: Omit<Configuration, 'placeOf'>;
   readonly secrets: ReadonlyMap<string, string>;
 };
@@ -56,7 +59,7 @@ export function openGovernance(
   return governance;
 }
 
-/** The same port, whose question `awaitCopy` goes to the worker. */
+/** Wraps the port so that `awaitCopy` runs in the worker. */
 export const withCopyWait = (port: RocketmqPort, awaitCopy: Governance['awaitCopy']): RocketmqPort => ({
   ask: (address, ask, timeoutMs) =>
     ask.kind === 'awaitCopy' ? awaitCopy(address, ask.masterAddress) : port.ask(address, ask, timeoutMs),

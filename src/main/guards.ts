@@ -1,6 +1,6 @@
 /**
- * What protects a node from those who connect to it: the budgets of its listeners, the address ranges of its
- * configuration, and the counters and log lines of who was refused.
+ * Protects a node from its clients: the listeners' budgets, the configured address ranges, and the counters
+ * and log lines for refused connections.
  */
 import { type AddressFilter, addressFilterOf } from '../connections/address-ranges.ts';
 import { ConnectionBudget, CUT_MEANINGS, type CutReason, type ListenerGuard } from '../connections/budget.ts';
@@ -33,15 +33,17 @@ const LISTENERS = {
 
 type ListenerName = keyof typeof LISTENERS;
 
-/** One line for each address and cause in so long: refused clients come back every few seconds. */
+/**
+ * At most one log line per address and cause in this time, because refused clients retry every few seconds.
+ */
 export const REPEATED_WARNING_MS = 60_000;
-/** With fewer descriptors for all clients together the start warns. */
+/** The node warns at its start if fewer file descriptors than this are left for clients. */
 const FEW_CLIENTS = 8_192;
 
 type GuardsPorts = {
   readonly logger: Logger;
   readonly clock: ClockPort;
-  /** Not asked before the node listens. */
+  /** Not called before the node listens. */
   readonly state: () => Pick<MetadataState, 'groups'>;
 };
 
@@ -107,7 +109,7 @@ export class Guards {
     };
   }
 
-  /** Without the setting every address passes. */
+  /** If the setting is absent, the filter accepts every address. */
   filterOf(setting: 'operatorRanges' | 'brokerRanges'): AddressFilter {
     const ranges = this.#configuration.rocketmq?.[setting];
     if (ranges === undefined) return () => true;
@@ -116,7 +118,10 @@ export class Guards {
     return filter.value;
   }
 
-  /** Null on a node without a RocketMQ listener. The ranges themselves are not shown: the status needs no token. */
+  /**
+   * Null on a node without a RocketMQ listener. It omits the ranges themselves, because anybody may read the
+   * status.
+   */
   rocketmqAccess(): RocketmqAccessAnswer | null {
     const { listen, rocketmq } = this.#configuration;
     if (listen.rocketmq === undefined) return null;
@@ -126,7 +131,7 @@ export class Guards {
     };
   }
 
-  /** Says at the start what is open or scarce. */
+  /** Warns at the start about unrestricted RocketMQ access and a low limit of open files. */
   announce(print: (line: string) => void): void {
     const say = (event: string, line: string): void => {
       this.#ports.logger.warn({ event }, line);
@@ -137,7 +142,7 @@ export class Guards {
     if (access?.operatorRequests === 'open')
       say(
         'rocketmq.openToOperators',
-        'the RocketMQ listener is open: whoever reaches it may delete topics and move masters; rocketmq.operatorRanges limits that',
+        'the RocketMQ listener is open: any client that reaches it may delete topics and move masters; rocketmq.operatorRanges limits that',
       );
     if (access?.brokerAddresses === 'open')
       say(
@@ -152,7 +157,7 @@ export class Guards {
       );
   }
 
-  /** Counters are shown from 0 on, so that an alarm sees their first increase. */
+  /** Counters are exported from 0, so that Prometheus sees their first increase. */
   show(measures: Measures): void {
     const total = (key: string): number => this.#totals.get(key) ?? 0;
     for (const [listener, { connections, bytes }] of this.#budgets) {
@@ -180,7 +185,7 @@ export class Guards {
     return Math.min(LISTENERS[listener].connections, placesBeside(others, this.#clientDescriptors()));
   }
 
-  /** Every new connection asks for this, so the servers are counted only once an interval. */
+  /** This is called for every new connection, so the count of servers is cached for an interval. */
   #clientDescriptors(): number {
     const nowMs = this.#ports.clock.now().monotonicMs;
     if (nowMs - this.#servers.countedAtMs >= CONNECTION_LIMITS.checkIntervalMs) {
@@ -198,7 +203,7 @@ export class Guards {
     return total;
   }
 
-  /** Each has a throttle of its own, so that a flood of one kind hides no other. */
+  /** Each event has its own throttle, so that a flood of one kind does not hide the others. */
   #warner(event: string): (fields: Warning, message: string) => void {
     const { logger, clock } = this.#ports;
     const mayLog = createLogThrottle(REPEATED_WARNING_MS);

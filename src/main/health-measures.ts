@@ -1,4 +1,7 @@
-/** The metrics that Prometheus' rules page by: health, alerts, and whether each group and broker set takes writes. */
+/**
+ * The metrics that the Prometheus alert rules use: health, alerts, and whether each group and broker set
+ * takes writes.
+ */
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { type Alert, isNamed, isTrouble, mostSevere } from '../core/alerts/board.ts';
 import { ALERT_CODES } from '../core/alerts/released.ts';
@@ -19,7 +22,7 @@ const WRITE_GAUGES = [
   'pollux_broker_set_blocked',
 ] as const;
 
-/** The loop has a turn between the stages, each of which walks through all servers. */
+/** Each stage visits all servers, so the function yields to the event loop between stages. */
 export async function setHealth(
   measures: Measures,
   nodeApi: NodeApi,
@@ -78,10 +81,13 @@ function setReleasedAlerts(measures: Measures, nodeApi: NodeApi, alerts: readonl
     if (subject.kind === 'node') measures.set('pollux_node_alerts', { peer: subject.node, cause: name }, 1);
 }
 
-/** A node that cannot tell, such as a witness without a route to the servers, takes a server for well. */
+/**
+ * An `unknown` server counts as healthy, so that a witness without a route to the servers raises no false
+ * alarm.
+ */
 const mayServe = ({ state }: ServerHealth): boolean => state === 'up' || state === 'unknown';
 
-/** A master that is `failing` is there, and refuses writes. */
+/** A `failing` master is not gone: it answers, but refuses writes. */
 const isMasterGone = (servers: readonly ServerHealth[]): boolean =>
   servers.some((server) => server.role === 'master' && !mayServe(server) && server.state !== 'failing');
 
@@ -97,7 +103,10 @@ function isBlocked(group: BrokerGroup, servers: readonly ServerHealth[]): boolea
   return acknowledgingCount(set) > set.members.length - missing.length;
 }
 
-/** The node's own probes count beside the replicated state, because the state does not change without a majority. */
+/**
+ * Uses the node's own probes as well as the replicated state, because the state cannot change without a
+ * majority.
+ */
 function setWrites(
   measures: Measures,
   nodeApi: NodeApi,

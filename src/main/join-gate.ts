@@ -1,7 +1,8 @@
 /**
- * Decides whether a node that has never taken part may do so. It looks at the node's peers, asks those that belong to a
- * tier, and interprets their answers. It is pure: `first-start.ts` brings the time and carries the messages, and says why
- * this is safe. Until the decision, the node's loop gets no message.
+ * Decides whether a node with an empty log may take part in Raft. The gate checks whether any peer belongs to
+ * a tier, asks to join that tier, and interprets the answer. It is pure: `first-start.ts` supplies the time,
+ * carries the messages, and explains why this is safe. The node's loop gets no message until the gate has
+ * decided.
  */
 
 import type { PeerMessage } from '../core/node/ports.ts';
@@ -14,7 +15,7 @@ export const LOOK_INTERVAL_MS = 20;
 const FOUNDING_TIMEOUT_MS = 1_000;
 const ASK_INTERVAL_MS = 300;
 
-/** What a node has seen of a peer; `tierId` is what that one said of itself when they connected. */
+/** The connection to a peer. `tierId` is what the peer stated in its handshake. */
 export type PeerSeen = { readonly connected: boolean; readonly tierId: string | null };
 export type FirstStart = 'wait' | 'found' | 'askToJoin';
 
@@ -25,7 +26,10 @@ export type JoiningNode = {
   readonly isReplacement?: boolean | undefined;
 };
 
-/** A node without a term has never voted and never acknowledged anything: both are on disk before they are said. */
+/**
+ * A node in term 0 has never voted or acknowledged an entry, because the term is persisted before either is
+ * sent.
+ */
 export const hasNeverTakenPart = (restored: RestoredLog): boolean => restored.hardState.term === 0;
 
 export const joinCommand = ({ node, directoryId, isReplacement }: JoiningNode): Command => ({
@@ -41,8 +45,8 @@ export const isMajority = (peers: ReadonlyMap<NodeName, PeerSeen>): boolean => {
 };
 
 /**
- * `peers` are all other nodes of the configuration; `majorityForMs`, how long a majority has been connected. A
- * replacement founds nothing: it knows that there is a tier.
+ * `peers` are all other configured nodes, and `majorityForMs` is how long a majority has been connected. A
+ * node started with `--rejoin` (`isReplacement`) never founds a tier, because it knows that one exists.
  */
 export function judgeFirstStart(
   peers: ReadonlyMap<NodeName, PeerSeen>,
@@ -57,15 +61,15 @@ export function judgeFirstStart(
 }
 
 export const lostDiskMessage = (node: NodeName, dataDirectory: string): string =>
-  `${node} has taken part in this tier before, with another data directory than ${dataDirectory}: its disk was ` +
+  `${node} has taken part in this tier before, with a data directory other than ${dataDirectory}: its disk was ` +
   'lost, or dataDirectory names another place. It does not start, because it no longer knows what it voted for and ' +
   'acknowledged, and could undo what the tier promised. What to do: mount or name the directory that it had (not an ' +
-  'older copy of it). Where it is gone for good, start this node once with `pollux serve --rejoin` while the others ' +
+  'older copy of it). If it is gone for good, start this node once with `pollux serve --rejoin` while the others ' +
   'run, and never use the former directory again. The other nodes go on without it.';
 
 export type Verdict = { readonly kind: 'admitted' } | { readonly kind: 'refused'; readonly message: string };
 
-/** `ask` goes to every peer: who leads is not known here, and those that do not lead refuse. */
+/** `ask` is sent to every peer, because the leader is not known yet. The followers refuse it. */
 export type Look = { readonly judgement: FirstStart; readonly ask: PeerMessage | null };
 
 export class JoinGate {
@@ -92,7 +96,7 @@ export class JoinGate {
     return { judgement, ask: { kind: 'forward', forwardId: this.#forwardId, request } };
   }
 
-  /** Null for a message that settles nothing. */
+  /** Returns null unless the message is a final answer to the request to join. */
   heard(message: PeerMessage): Verdict | null {
     if (message.kind !== 'forwardReply' || message.forwardId !== this.#forwardId) return null;
     const { reply } = message;

@@ -1,4 +1,4 @@
-/** The listeners of one node: what they are made of, and where they listen. */
+/** Builds a node's HTTP, Sentinel and RocketMQ listeners, and binds their ports. */
 
 import type { ClockPort } from '../core/node/ports.ts';
 import { type NodeName, nodeName } from '../core/primitives/identifiers.ts';
@@ -25,7 +25,8 @@ import {
   turnedAwayText,
 } from '../rocketmq/listener/ports.ts';
 import { createSentinelListener, type SentinelListener } from '../sentinel/listener.ts';
-import { type Configuration, hostAndPort } from './config.ts';
+import type { Configuration } from './config.ts';
+import { hostAndPort } from './config-schema.ts';
 import { listenFailureText } from './config-check.ts';
 import { consoleSettingsOf } from './console-settings.ts';
 import { type Guards, REPEATED_WARNING_MS } from './guards.ts';
@@ -71,7 +72,7 @@ function rocketmqSettingsOf(configuration: Configuration, logger: Logger): Rocke
 const VERSION = polluxVersion();
 
 type Listeners = {
-  /** Starts all of them, and answers the URL of the HTTP listener. */
+  /** Starts all listeners, and returns the URL of the HTTP listener. */
   listen(): Promise<string>;
   readonly all: readonly { close(): Promise<void> }[];
 };
@@ -87,7 +88,7 @@ type ListenersPorts = {
   readonly secret: SecretReader;
   readonly tails: TailArchive;
   readonly governance: Governance;
-  /** How many nodes vote; clients of Redis Sentinel are told a quorum of them. */
+  /** The number of voting nodes. The quorum reported to Sentinel clients is derived from it. */
   readonly voters: number;
 };
 
@@ -217,7 +218,7 @@ function rocketmqListenerOf(
   );
 }
 
-/** Names the setting where the system does not let this process listen. */
+/** If listening fails, the error names the setting that holds the address. */
 export async function listening<Value>(
   setting: string,
   address: string,

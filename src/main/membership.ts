@@ -1,7 +1,7 @@
 /**
- * Decides who votes. Once a tier is founded, the nodes that it has replicated do; the configuration file only says where
- * they are. Before that, the file decides, because there is nothing else. This file is pure: `taking-part.ts` starts the
- * loop with what comes out of it.
+ * Decides which nodes vote. Once a tier is founded, the members in the replicated state vote, and the
+ * configuration file only gives their addresses. Before that, the nodes in the file vote. This module is
+ * pure: `taking-part.ts` starts the loop with its result.
  */
 import type { NodeName, SiteName } from '../core/primitives/identifiers.ts';
 import { finish } from '../core/primitives/steps.ts';
@@ -34,7 +34,10 @@ export type Membership = {
   readonly differences: readonly MembershipDifference[];
 };
 
-/** The directory belongs to a tier that is not the one of the file. `members`: as far as the directory names them. */
+/**
+ * The data directory belongs to another tier than the file describes. `members`: that tier's nodes, as far as
+ * they are known.
+ */
 export type MembershipRefusal = {
   readonly code: 'tierOfOtherNodes';
   readonly members: readonly NodeName[];
@@ -45,9 +48,9 @@ export type MembershipResult =
   | { readonly ok: false; readonly refusal: MembershipRefusal };
 
 /**
- * With which voters a node starts. `restored` is what its data directory holds. The founding names all nodes of the tier
- * in one command, so a directory holds either all names or none. A founding that is not known to be committed counts
- * too: the node may have acknowledged it.
+ * Returns the voters with which a node starts. `restored` is the content of its data directory. One command
+ * founds the tier and names all its nodes, so a directory holds either all names or none. That command counts
+ * even if it is not known to be committed, because this node may have acknowledged it.
  */
 export function membershipOf(restored: RestoredLog, configured: ConfiguredNodes): MembershipResult {
   const { self, nodes } = configured;
@@ -93,8 +96,9 @@ function membersHeldBy({ snapshot, entries }: RestoredLog): readonly Voter[] | n
 }
 
 /**
- * A node that stopped in the middle of a founding has a term, but no names. Its vote then tells whether it took part with
- * nodes that the file does not name. A node alone always votes for itself. Null where nothing speaks against the file.
+ * A node that stopped during the founding has a term, but no list of members. Its vote then shows whether it
+ * took part with nodes that the file does not name; a single node always votes for itself. Returns those
+ * nodes, or null if the directory is consistent with the file.
  */
 function othersHeardBy({ hardState }: RestoredLog, { nodes }: ConfiguredNodes): readonly NodeName[] | null {
   const { term, votedFor } = hardState;
@@ -110,7 +114,7 @@ export function differenceMessage(difference: MembershipDifference): string {
   switch (difference.kind) {
     case 'noAddress':
       return (
-        `nodes: the file does not name ${node}, but ${node} is a node of this tier. It votes all the same, and this node ` +
+        `nodes: the file does not name ${node}, but ${node} is a node of this tier. It still counts as a voter, but this node ` +
         `cannot reach it. What to do: put ${node} back into \`nodes\`, and restart this node.`
       );
     case 'noMember':
@@ -120,8 +124,8 @@ export function differenceMessage(difference: MembershipDifference): string {
       );
     case 'otherSite':
       return (
-        `nodes: the file says that ${node} stands at ${difference.configured}, but the tier was founded with ${node} at ` +
-        `${difference.replicated}, and that counts. What to do: name ${difference.replicated} as its site in \`nodes\`.`
+        `nodes: the file says that ${node} is at ${difference.configured}, but the tier was founded with ${node} at ` +
+        `${difference.replicated}, which cannot be changed. What to do: name ${difference.replicated} as its site in \`nodes\`.`
       );
   }
 }
@@ -134,5 +138,5 @@ export const otherNodesMessage = (
   `${dataDirectory} belongs to a tier of ${listed(members)}, but \`nodes\` names ${listed(nodes.map(({ node }) => node))} ` +
   `(${code}). ${self} does not start, because it would vote in the wrong tier. What to do: to go on with the tier of ` +
   'the directory, put the names of its nodes back into `nodes`. To join the tier of the nodes that the file names now, ' +
-  'move the directory away and start this node anew: it then takes everything from them, and what only the directory ' +
-  'holds is given up. If that tier says that the node has taken part before, start it once with `pollux serve --rejoin`.';
+  'move the directory away and start this node again: it then copies their state, and whatever only the directory ' +
+  'holds is lost. If that tier says that the node has taken part before, start it once with `pollux serve --rejoin`.';

@@ -1,6 +1,6 @@
 /**
- * What a node shows at `/metrics`. Gauges are read when somebody asks, from the same face that the listeners use, so that the
- * page never disagrees with them. The list of names is closed, and documented in `platform/README.md`.
+ * Fills in `/metrics`. Gauges are computed at each scrape from the node API that the listeners use, so the
+ * metrics never disagree with them. `platform/metrics.ts` defines the names.
  */
 
 import { setImmediate as nextTurn } from 'node:timers/promises';
@@ -49,7 +49,10 @@ function standingOf(set: BrokerSet): Standing {
   return wasNeverMastered(set) ? 'neverMastered' : 'masterless';
 }
 
-/** How RocketMQ's broker sets stand by the replicated state. Removed sets leave the page. */
+/**
+ * Sets the gauges of RocketMQ's broker sets from the replicated state. The series of removed sets are
+ * dropped.
+ */
 export function setBrokerSets(measures: Measures, state: MetadataState): void {
   const { brokerSets, namedSets, registrations, topicQueues } = state;
   for (const name of GAUGES) measures.clear(name);
@@ -72,7 +75,7 @@ export function setBrokerSets(measures: Measures, state: MetadataState): void {
   measures.set('pollux_registered_topics', {}, topicQueues.size);
 }
 
-/** By this node, and on every node by what the others told it. */
+/** The age of each broker's newest evidence, as seen by this node and as reported by the other nodes. */
 function setBrokerEvidence(measures: Measures, nodeApi: Pick<NodeApi, 'state' | 'brokerEvidence'>): void {
   measures.clear('pollux_broker_evidence_age_seconds');
   for (const { key, cluster, name, brokers } of nodeApi.state().brokerSets.values()) {
@@ -90,8 +93,8 @@ type BrokerSetMeasures = {
 };
 
 /**
- * What happened to RocketMQ's broker sets while this node led, counted from the lines that it logs about committed commands.
- * `records`: the elections that are kept; `wallMs`: now.
+ * Counts the events of RocketMQ's broker sets while this node leads, from the log lines that it writes for
+ * committed commands. `records` gives the stored elections, and `wallMs` the current time.
  */
 export function brokerSetMeasures(
   measures: Measures,
@@ -99,7 +102,8 @@ export function brokerSetMeasures(
   wallMs: () => number,
 ): BrokerSetMeasures {
   const observe = (phase: string, fromMs: number | undefined, toMs: number): void => {
-    // Two leaders have two wall clocks; a span that is negative for that says nothing.
+    // The two times may come from the clocks of different leaders. A negative span is clock skew, and is
+    // skipped.
     if (fromMs !== undefined && toMs >= fromMs)
       measures.observe('pollux_broker_set_phase_seconds', { phase }, (toMs - fromMs) / 1_000);
   };
@@ -112,8 +116,8 @@ export function brokerSetMeasures(
     measures.add('pollux_broker_set_suspicions_total', { outcome: 'carriedOut' }, 1);
     if (outcome === 'elected') observe('electing', evidence[0]?.wallMs, record.wallMs);
   };
-  /** The first word of the new master that it reigns. */
-  const reigns = (set: unknown, epoch: unknown): void => {
+  /** Called when the new master first confirms its role. */
+  const masterConfirmed = (set: unknown, epoch: unknown): void => {
     const record = records().findLast(({ name, masterEpoch }) => name === set && masterEpoch === epoch);
     if (record !== undefined) observe('promoting', record.wallMs, wallMs());
   };
@@ -134,7 +138,7 @@ export function brokerSetMeasures(
           return;
         case 'brokerSet.roleTold':
           measures.add('pollux_broker_role_changes_total', { outcome: 'acknowledged' }, 1);
-          if (role === 'master') reigns(set, masterEpoch);
+          if (role === 'master') masterConfirmed(set, masterEpoch);
           return;
         case 'brokerSet.roleRefused':
           measures.add('pollux_broker_role_changes_total', { outcome: 'refused' }, 1);
@@ -159,15 +163,19 @@ export function brokerSetMeasures(
 }
 
 /**
- * Moves and suspicions as they end, counted by the node that leads at that moment, so that a sum over the nodes is right.
- * How long the phases of a move took is in its record; moves that ended before this process began are not counted.
+ * Counts moves and suspicions when they end. Only the leader of that moment counts, so that the sum over all
+ * nodes is right. Phase durations come from the move's history record. Moves that ended before this process
+ * started are not counted.
  */
 type MoveMeasures = {
   published(event: TierEvent): void;
   logged(event: string, fields: Readonly<Record<string, unknown>>): void;
 };
 
-/** Time from the suspicion to the first phase, of each phase, and of the whole; where nobody was suspected, of the phases. */
+/**
+ * The durations of a move: from the suspicion to the first phase, of each phase, and in total. A move without
+ * a suspicion has only its phases.
+ */
 function phasesOf({ evidence, steps }: HistoryRecord): [phase: string, ms: number][] {
   const at = (name: string) => steps.find(({ step }) => step === name)?.wallMs;
   const [fencing, promoting, active] = [at('fencing'), at('promoting'), at('active')];
@@ -178,7 +186,7 @@ function phasesOf({ evidence, steps }: HistoryRecord): [phase: string, ms: numbe
     ['promoting', promoting, active],
     ['whole', suspected ?? fencing, active],
   ];
-  // Steps of two leaders are of two wall clocks; a span that is negative for that says nothing.
+  // Two steps may be dated by the clocks of different leaders. A negative span is clock skew, and is skipped.
   return spans.flatMap(([phase, from, to]) =>
     from === undefined || to === undefined || to < from ? [] : [[phase, to - from]],
   );
@@ -201,7 +209,8 @@ function moveMeasures(
         if (record.group !== event.group || record.outcome === 'running' || isNote(record)) continue;
         if (counted.has(record.id) || (record.steps.at(-1)?.wallMs ?? 0) < startedWallMs) continue;
         counted.add(record.id);
-        // Whoever leads counts; all others remember that it is counted, for the day on which they lead.
+        // Only the leader counts. Followers remember the record, so that they do not count it if they become
+        // the leader.
         if (!leads) continue;
         const { reason, outcome } = record;
         measures.add('pollux_moves_total', { reason, outcome }, 1);
@@ -233,9 +242,9 @@ export type NodeMetrics = {
   /** One batch has reached the disk. */
   persisted(entries: number, tookMs: number): void;
   stalled(stalledMs: number): void;
-  /** Of one of this node's own probes. */
+  /** Records the result of one of this node's own probes. */
   observed(observation: Observation): void;
-  /** The same of a RocketMQ broker. */
+  /** Records the result of a probe of a RocketMQ broker. */
   brokerAnswered(address: string, answer: BrokerAnswer): void;
   published(event: TierEvent): void;
   logged(event: string, fields: Readonly<Record<string, unknown>>): void;
@@ -252,7 +261,10 @@ type MetricSources = {
   readonly logger?: Pick<NodeLogger, 'figures'>;
 };
 
-/** Prometheus sees no increase in a series that begins at 1, so it would miss the first failover of each process. */
+/**
+ * Starts rare counters at 0. Prometheus sees no increase in a series that begins at 1, and would miss the
+ * first failover.
+ */
 function showRareEvents(measures: Measures): void {
   for (const reason of ['masterLost', 'masterRestarted', 'switchover', 'operatorFailover'])
     measures.add('pollux_moves_total', { reason, outcome: 'completed' }, 0);
@@ -304,7 +316,10 @@ export function nodeMetrics(sources: MetricSources): NodeMetrics {
   };
 }
 
-/** These grow with the state, and share the thread of consensus: the loop has a turn after each stage. */
+/**
+ * The work for these gauges grows with the state and runs on the consensus thread, so it yields after each
+ * stage.
+ */
 async function setLargeGauges(
   measures: Measures,
   { nodeApi, clock, alerts }: MetricSources,
@@ -358,7 +373,10 @@ function setConsensus(measures: Measures, nodeApi: NodeApi): void {
 const PHASES: Readonly<Record<GroupPhase['kind'], number>> = { active: 0, fencing: 0, promoting: 0 };
 const SCOPES: Readonly<Record<StopScope['kind'], number>> = { all: 0, idc: 0, group: 0 };
 
-/** How many of each; kinds that nothing has are shown as 0, so that an alarm can tell "none" from "not measured". */
+/**
+ * Counts by kind. A kind with no items is exported as 0, so that an alert rule can tell "none" from "not
+ * measured".
+ */
 function countsOf<Kind extends string>(
   none: Readonly<Record<Kind, number>>,
   kinds: Iterable<Kind>,
@@ -407,7 +425,7 @@ const GROUP_GAUGES = [
   'pollux_group_watch_only',
 ] as const;
 
-/** A group that is gone is gone from the page. */
+/** Sets the gauges of each group. The series of removed groups are dropped. */
 function setGroups(measures: Measures, state: MetadataState, wallMs: number): void {
   for (const name of GROUP_GAUGES) measures.clear(name);
   for (const group of state.groups.values()) {

@@ -1,6 +1,7 @@
 /**
- * The alerts about nodes. Each node keeps its own, because they matter most when there is no leader. They are kept beside
- * the loop, because they also tell of a stalled loop, and of what only the transport knows.
+ * The alerts about nodes. Each node raises its own, because they matter most when there is no leader. They
+ * are evaluated outside the node's loop, because they also report a stalled loop, and facts that only the
+ * peer transport knows.
  */
 
 import { type Alert, AlertBoard, type AlertChange } from '../core/alerts/board.ts';
@@ -10,7 +11,10 @@ import type { ClockPort } from '../core/node/ports.ts';
 import type { NodeName } from '../core/primitives/identifiers.ts';
 import type { Logger } from '../platform/logger.ts';
 
-/** An alert is dated and logged although nobody asks for the status. */
+/**
+ * Alerts are evaluated on a timer, so that they get a start time and a log line even if nobody asks for the
+ * status.
+ */
 const REFRESH_EVERY_MS = 500;
 
 type NodeAlertPorts = {

@@ -28,7 +28,8 @@ import { createRedisDriver } from '../redis/redis-driver.ts';
 import { startStreamMaintenance } from '../redis/streams/maintenance.ts';
 import { BrokerClient } from '../rocketmq/client/broker-client.ts';
 import { measuredDrivers } from './broker-measures.ts';
-import { type Configuration, ConfigurationError, hostAndPort } from './config.ts';
+import { type Configuration, ConfigurationError } from './config.ts';
+import { hostAndPort } from './config-schema.ts';
 import { openGovernance, withCopyWait } from './governance.ts';
 import { Guards } from './guards.ts';
 import { listening, openListeners } from './listeners.ts';
@@ -54,7 +55,7 @@ import { polluxVersion } from './version.ts';
 
 /** How long a client's request waits before it is told that its outcome is unknown. */
 const REQUEST_TIMEOUT_MS = 10_000;
-/** How often a leader that stops looks whether somebody else has taken over. */
+/** How often a stopping leader checks whether another node has taken over. */
 const HAND_OVER_POLL_MS = 20;
 const HAND_OVER_TIMEOUT_MS = 1_500;
 
@@ -72,11 +73,11 @@ export type ProcessPorts = {
   readonly isReplacement?: boolean;
   /** The tier is to allow consumer groups that nobody declared. */
   readonly autoDeclare: boolean;
-  /** A person reads what is printed, and no journal keeps it. */
+  /** True if standard output is a terminal. Only then may the operator token be printed. */
   readonly isTerminal: boolean;
-  /** Of the configuration, for the log. */
+  /** Warnings about the configuration, to be logged. */
   readonly warnings: readonly string[];
-  /** Takes what SIGHUP does. */
+  /** Registers the handler for SIGHUP. */
   readonly onHangUp: (action: () => void) => void;
   readonly mayFound: TakingPartPorts['mayFound'];
 };
@@ -107,7 +108,10 @@ const loggedFatal =
     onFatal(message);
   };
 
-/** The time of drivers and listeners: the machine's until there is a loop, and then the tier's. */
+/**
+ * The clock for drivers and listeners. It gives the machine's time until the loop exists, and the tier's time
+ * afterwards.
+ */
 function nodeClock(): ClockPort & { readonly machine: ClockPort; follow(tier: ClockPort): void } {
   const machine = systemClock();
   let source = machine;
@@ -120,7 +124,7 @@ function nodeClock(): ClockPort & { readonly machine: ClockPort; follow(tier: Cl
   };
 }
 
-/** Whatever has to be closed again is pushed to `opened` as soon as it is there. */
+/** Each resource is pushed to `opened` as soon as it is open, so that a failed start can close it. */
 async function openNode(
   configuration: Configuration,
   ports: ProcessPorts,
@@ -149,7 +153,7 @@ async function openNode(
   const membership = membershipAtStart(restored, configured, dataDirectory);
   const ownTierId = randomUUID();
   const makeLoop = loopMaker(configuration, { candidate, ownTierId }, { ...shared, secret });
-  // Before the log is applied, the directory knows better than the state.
+  // Until the log is replayed, only the data directory knows the tier's id.
   const tierId = (): string | null => runtime.nodeApi().state().tierId ?? log.identity().tierId;
   const tierLevel = (): number => runtime.nodeApi().state().featureLevel;
   const transport = transportOf(configuration, peerSecret, { tierId, tierLevel }, shared);
@@ -277,7 +281,7 @@ function openBrokers(
   return { drivers, heartbeats, rocketmq };
 }
 
-/** How long this process stands still, and how fast brokers of RocketMQ answer it. */
+/** Starts measuring this process's stalls, and the answer times of RocketMQ brokers. */
 function measureAlong(runtime: Runtime, metrics: NodeMetrics, rocketmq: RocketmqPort): { stop(): void } {
   const stallWatch = startStallWatch({
     onStall: (stalledMs) => {
@@ -312,7 +316,7 @@ function transportOf(
   });
 }
 
-/** Everything that the loop logs; metrics count some of it. */
+/** Receives every log event of the loop. Some of them also feed metrics. */
 const logged =
   (logger: Logger, count: NodeMetrics['logged']): RuntimePorts['writeLog'] =>
   (level, event, fields) => {
@@ -320,7 +324,7 @@ const logged =
     logger[level]({ event, ...fields }, event);
   };
 
-/** The same log; each batch that has reached the disk is counted and timed. */
+/** Wraps the log, and counts and times each batch that reaches the disk. */
 function measured(log: LogPort, onPersisted: (entries: number, tookMs: number) => void): LogPort {
   return {
     load: () => log.load(),
@@ -371,7 +375,9 @@ function configuredNodes({ node, nodes }: Configuration): ConfiguredNodes {
   };
 }
 
-/** Throws what an operator has to do where the directory belongs to the tier of other nodes. */
+/**
+ * Throws an error with instructions for the operator if the data directory belongs to a tier of other nodes.
+ */
 function membershipAtStart(
   restored: RestoredLog,
   configured: ConfiguredNodes,
@@ -382,10 +388,13 @@ function membershipAtStart(
   return found.value;
 }
 
-/** What this process puts into a tier that it founds. */
+/** The tier id and first operator token that this process proposes if it founds the tier. */
 type OwnFounding = { readonly ownTierId: string; readonly candidate: TokenCandidate };
 
-/** Makes the loop from what is on the disk, and tells where the file differs from the tier. */
+/**
+ * Returns a function that builds the loop from the restored log, and warns where the file differs from the
+ * tier's members.
+ */
 function loopMaker(
   configuration: Configuration,
   founding: OwnFounding,
@@ -460,7 +469,10 @@ function coordinatorOptions(
   };
 }
 
-/** Writes go on under another leader before this one leaves; without one in time it leaves all the same. */
+/**
+ * Transfers leadership before the node stops, so that writes continue. If no node takes over in time, it
+ * stops anyway.
+ */
 async function handOver(runtime: Runtime): Promise<void> {
   const nodeApi = runtime.nodeApi();
   if (nodeApi.status().role !== 'leader') return;

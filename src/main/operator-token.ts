@@ -12,11 +12,12 @@ import { STEERING_SETTING } from '../core/node/node-comparison.ts';
 import { LIMITS } from '../core/primitives/limits.ts';
 import type { MetadataState, OperatorToken } from '../core/state/state.ts';
 import { readSecret } from '../platform/secrets.ts';
-import { type Configuration, ConfigurationError, type SecretSource } from './config.ts';
+import { type Configuration, ConfigurationError } from './config.ts';
+import type { SecretSource } from './config-schema.ts';
 
 export type TokenCandidate = {
   readonly plain: string;
-  /** By the node: nobody else has it yet. */
+  /** True if the node generated the token, so that no operator has it yet. */
   readonly isMade: boolean;
   readonly record: OperatorToken;
 };
@@ -33,7 +34,7 @@ export function tokenCandidate(configured: string | null, nowWallMs: number): To
 
 export type StandardOutput = { readonly print: (line: string) => void; readonly isTerminal: boolean };
 
-/** True once the candidate has become the tier's token; then it was announced, and nothing is left to do. */
+/** If the candidate has become the tier's token, tells the operator where to find it, and returns true. */
 export function announceWhenValid(
   state: MetadataState,
   candidate: TokenCandidate,
@@ -55,7 +56,10 @@ export function announceWhenValid(
   return true;
 }
 
-/** The setting counts only at the founding. Who changes it later may believe that the former token has ended. */
+/**
+ * `operatorToken` counts only at the founding. An operator who changes it later may wrongly believe that the
+ * old token is revoked.
+ */
 export function configuredTokenWarning(
   { tokens }: MetadataState,
   { isMade, record }: TokenCandidate,

@@ -14,13 +14,14 @@ import { polluxVersion } from './version.ts';
 
 const serve = new Command('serve')
   .description('run one node of the tier')
-  .requiredOption('--config <file>', 'YAML file of this node (deploy/site.example.yaml shows one)')
-  .option('--rejoin', 'once, for a node whose data directory is lost or damaged: it begins with an empty one')
-  .option('--check', 'only say whether a node could start with this file on this machine')
-  .option('--keep-steering-secret', 'once, to found a tier with the short steering secret of a former one')
-  .option('--auto-declare', 'for development: the tier allows consumer groups that nobody declared')
+  .requiredOption('--config <file>', 'configuration file of this node (see docs/reference/configuration.md)')
+  .option('--rejoin', 'rejoin the tier with an empty data directory, after the old one was lost; use once')
+  .option('--check', 'check the configuration on this machine, and exit without starting')
+  .option('--keep-steering-secret', 'found a tier with the weak steeringSecret of a former tier; use once')
+  .option('--auto-declare', 'allow undeclared consumer groups (for development)')
   .action(async (options: ServeOptions & { readonly check?: true }) => {
-    // Loading the server takes a while, and a rotation of logs must not end it meanwhile.
+    // Ignore SIGHUP until the real handler is installed. Otherwise a log rotation during start-up would end
+    // the process.
     if (options.check !== true) process.on('SIGHUP', () => undefined);
     const { checkOnly, serveNode } = await import('./serve.ts');
     process.exitCode = await (options.check === true ? checkOnly(options) : serveNode(options));
@@ -29,7 +30,8 @@ const serve = new Command('serve')
 // `fetch` parses HTTP in WebAssembly. Optimising that parser takes more processor time than a whole command.
 setEngineFlag('--liftoff-only');
 
-// A reader that leaves, as `head` does, has what it wanted. After any other failure a script must not trust the output.
+// A closed pipe, as with `head`, is not an error. After any other write failure a script must not trust the
+// output.
 process.stdout.on('error', (error: NodeJS.ErrnoException) => {
   if (error.code === 'EPIPE') return;
   process.stderr.write(`pollux: standard output cannot be written: ${error.message}\n`);
@@ -62,6 +64,7 @@ process.exitCode = await runCli(
   [serve],
 );
 
-// `status` leaves questions to frozen nodes open, and `fetch` cannot cancel a connection that is still being made.
+// `status` leaves requests to frozen nodes pending, and `fetch` cannot cancel a connection attempt, so exit
+// explicitly.
 if (process.argv.includes('status'))
   process.stdout.write('', () => process.stderr.write('', () => setImmediate(() => process.exit())));

@@ -6,13 +6,14 @@ import { type RenewalLog, renewedCertificates } from '../dialing/certificates.ts
 import type { BrokerAccess } from '../rocketmq/client/broker-access.ts';
 import type { BrokerClient } from '../rocketmq/client/broker-client.ts';
 import type { ListenerTls } from '../rocketmq/listener/ports.ts';
-import type { BrokerAccessSection, Configuration } from './config.ts';
+import type { Configuration } from './config.ts';
+import type { BrokerAccessSection } from './config-schema.ts';
 import type { SecretReader } from './operator-token.ts';
 import { certificateReader, clientTlsOf } from './settings.ts';
 
 type Brokers = Pick<MetadataState, 'registrations' | 'brokerSets'>;
 
-/** Null for an address of which the tier knows nothing. */
+/** The cluster of the broker at this address, or null if the tier does not know the address. */
 function clusterAt({ registrations, brokerSets }: Brokers, address: string): string | null {
   const registered = registrations.get(address)?.cluster;
   if (registered !== undefined) return registered;
@@ -22,7 +23,10 @@ function clusterAt({ registrations, brokerSets }: Brokers, address: string): str
   return null;
 }
 
-/** By a broker's address. Throws ConfigurationError for what cannot be read. */
+/**
+ * Looks up account and TLS settings by a broker's address. Throws ConfigurationError for an unreadable secret
+ * or file.
+ */
 export function brokerAccessOf(
   configuration: Configuration,
   secret: SecretReader,
@@ -33,7 +37,7 @@ export function brokerAccessOf(
   return (state, address) => accessOf(hasClusters ? clusterAt(state, address) : null);
 }
 
-/** The same by a broker's cluster. */
+/** Looks up account and TLS settings by a broker's cluster. */
 export function clusterAccessOf(
   configuration: Configuration,
   secret: SecretReader,
@@ -77,7 +81,10 @@ export function listenerTlsOf(
   };
 }
 
-/** Each node has its own files, and so its own alert. */
+/**
+ * Finds brokers that refuse this node. Each node has its own secrets and certificates, so each raises its own
+ * alert.
+ */
 export function accessFindings(node: NodeName, client: BrokerClient, state: Brokers): readonly NodeFinding[] {
   let known: ReadonlySet<string> | undefined;
   const text = client.refusalsText((address) => {

@@ -3,8 +3,8 @@
  * that, so each broker is probed now and then, over a new connection as in a confirmation. Questions that the tier asks
  * for its own reasons are measured as well. No decision depends on these figures.
  *
- * Anybody can register an address and read the metrics. So every failure counts as `silent` until a broker has answered
- * there: the page does not tell a closed port from one at which another service listens.
+ * Anybody can register an address and read the metrics, which would make this a port scanner. So every
+ * failure counts as `silent` until a broker has answered at that address.
  */
 
 import { type BrokerAnswer, hasAnswered, type RocketmqPort } from '../core/context/rocketmq-port.ts';
@@ -14,13 +14,16 @@ import { LIMITS } from '../core/primitives/limits.ts';
 import type { MetadataState } from '../core/state/state.ts';
 import type { NodeMetrics as Measures } from '../platform/metrics.ts';
 
-/** Between two portions of questions. */
+/** The interval between two batches of probes. */
 const PORTION_INTERVAL_MS = 1_000;
-/** Each broker is asked about so often, unless there are too many for that. */
+/** The interval at which each broker is probed, unless there are too many brokers for that. */
 const ROUND_MS = 10_000;
 const MOST_AT_ONCE = 32;
 const ANSWER_MS = 1_000;
-/** An address that never answered is asked in its rounds 1, 2, 4 and so on, and from this one on at this distance. */
+/**
+ * An address that has never answered is probed in rounds 1, 2, 4 and so on, until the gap reaches this many
+ * rounds.
+ */
 const LONGEST_PAUSE_ROUNDS = 16;
 
 const FAILURES = ['refused', 'silent', 'disconnected', 'answeredError'] as const;
@@ -28,13 +31,13 @@ const FAILURES = ['refused', 'silent', 'disconnected', 'answeredError'] as const
 type Labels = { readonly broker_set: string; readonly broker: number; readonly vantage: string };
 
 export type RocketmqAnswers = {
-  /** What a probe of this node came to. */
+  /** Records the result of one of this node's probes. */
   answered(address: string, answer: BrokerAnswer): void;
   /** Forgets brokers that are not known any more. */
   keepOnly(): void;
 };
 
-/** The same port; what its probes come to is measured on the way. */
+/** Wraps the port, and measures the results of its probes. */
 export const measuredRocketmq = (
   port: RocketmqPort,
   answered: RocketmqAnswers['answered'],
@@ -51,9 +54,9 @@ export function rocketmqAnswers(
   measures: Measures,
   nodeApi: Pick<NodeApi, 'state' | 'status'>,
 ): RocketmqAnswers {
-  /** By address. */
+  /** The labels of each measured broker, by address. */
   const seen = new Map<string, Labels>();
-  /** Those of them at which a broker has answered. */
+  /** The addresses at which a broker has answered at least once. */
   const proven = new Set<string>();
   const forget = (address: string, labels: Labels): void => {
     seen.delete(address);
@@ -74,7 +77,8 @@ export function rocketmqAnswers(
   };
   return {
     answered(address, answer) {
-      // It was never asked: this node has no way to, or too many questions are out.
+      // Skip role acknowledgements, and probes that were never sent because this node has no client or too
+      // many are pending.
       if (answer.kind === 'acknowledged' || (answer.kind === 'silent' && answer.waitedMs <= 0)) return;
       const labels = labelsOf(address);
       if (labels === null) return;
@@ -99,7 +103,7 @@ function brokerAt(
   { brokerSets, registrations }: MetadataState,
   address: string,
 ): Omit<Labels, 'vantage'> | null {
-  // Most brokers are registered, which spares the walk through all sets.
+  // Most brokers are registered, so this look-up usually avoids a scan of all sets.
   const name = registrations.get(address)?.name;
   const likely = name === undefined ? undefined : brokerSets.get(name);
   for (const sets of [likely === undefined ? [] : [likely], brokerSets.values()]) {
@@ -122,7 +126,7 @@ const knownBrokers = ({
     ),
   );
 
-/** `rounds`: since the address was registered. */
+/** `rounds` counts from the registration of the address. */
 type Turn = { rounds: number; hasAnswered: boolean };
 
 const isDue = (turn: Turn): boolean =>

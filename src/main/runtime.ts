@@ -25,27 +25,27 @@ import type { ShareBytes } from '../core/state/budget.ts';
 import type { BrokerKind, MetadataState } from '../core/state/state.ts';
 import { freeSoon } from '../platform/garbage-collection.ts';
 
-/** How often time is told to the loop. */
+/** The interval of the loop's `tick` input. */
 const TICK_INTERVAL_MS = 10;
 
 export type HeartbeatReceiver = {
-  /** Keeps what the broker said of itself as this node's evidence. */
+  /** Records the broker's heartbeat as this node's evidence. */
   note(heartbeat: Heartbeat): void;
-  /** The same, and holds the answer until there are new orders or the broker's time is over. */
+  /** Like `note`, but holds the answer until the broker has new instructions or its poll time is over. */
   hold(heartbeat: Heartbeat): Promise<Result<HeartbeatOrders>>;
 };
 
 export type RuntimePorts = {
-  /** The machine's own. */
+  /** The machine's clock, as opposed to the tier's time. */
   readonly clock: ClockPort;
   readonly log: LogPort;
   readonly transport: TransportPort;
   readonly drivers: ReadonlyMap<BrokerKind, DriverPort>;
   readonly heartbeats: HeartbeatReceiver;
-  /** Null where this node serves no RocketMQ brokers: they are silent to it. */
+  /** Null on a node that serves no RocketMQ brokers. Such a node treats every broker as silent. */
   readonly rocketmq: RocketmqPort | null;
   readonly writeLog: (level: LogLevel, event: string, fields: Readonly<Record<string, unknown>>) => void;
-  /** Called once, for what must end the process. */
+  /** Called once, with an error that must end the process. */
   readonly onFatal: (error: unknown) => void;
 };
 
@@ -53,12 +53,16 @@ export type RuntimePorts = {
 export type RunnableLoop = Pick<NodeLoop, keyof NodeLoop>;
 
 /**
- * `still`: neither votes nor acknowledges, and refuses requests. `follows`: votes and acknowledges, but does not stand for
- * election and refuses requests, as a node has to that belongs to a tier whose nodes it does not know yet.
+ * `still`: the node neither votes nor acknowledges entries, and refuses requests. `follows`: it votes and
+ * acknowledges, but never stands for election, and refuses requests. A node that has joined a tier follows
+ * until it knows the members.
  */
 type Stage = 'still' | 'follows' | 'runs' | 'stopped';
 
-/** What a node takes that only follows. Without the time nobody stands for election, nor when a leader asks for it. */
+/**
+ * The inputs accepted in the stage `follows`. Ticks and leadership transfers are dropped, so the node never
+ * starts an election.
+ */
 function isForFollower(input: NodeInput): boolean {
   if (input.kind === 'persisted' || input.kind === 'settle') return true;
   if (input.kind === 'snapshotSlice' || input.kind === 'snapshotStaged') return true;
@@ -85,7 +89,7 @@ export class Runtime {
     this.#ports = ports;
   }
 
-  /** Until then the node is {@link Stage still}. */
+  /** Lets the node take part fully. Until this call it is in the stage {@link Stage still}. */
   start(): void {
     if (this.#stage === 'stopped') return;
     this.#stage = 'runs';
@@ -94,7 +98,8 @@ export class Runtime {
       driver.onObservation((observation) => this.input({ kind: 'observed', observation }));
     }
     this.#ticker = setInterval(() => this.input({ kind: 'tick' }), TICK_INTERVAL_MS);
-    // Applies the log before the first tick: probes by the snapshot alone would send logins that have ended since.
+    // Apply the log before the first tick. With only the snapshot, probes could send passwords that were
+    // revoked since.
     this.input({ kind: 'settle' });
   }
 
@@ -104,16 +109,19 @@ export class Runtime {
     this.#hearPeers();
   }
 
-  /** Called once, within the input by which the loop learns of its tier's founding, or at the next one if it knows. */
+  /**
+   * `tell` is called once, during the input that applies the tier's founding, or during the next input if
+   * that has happened.
+   */
   onFounded(tell: (members: MetadataState['members']) => void): void {
     this.#onFounded = tell;
   }
 
-  /** Ends the loop as the end of the process would. What it writes at the moment still reaches the disk. */
+  /** Ends the loop as a process exit would. A write in progress still reaches the disk. */
   pause(): void {
     if (this.#stage === 'stopped') return;
     this.#stage = 'still';
-    this.#end('This node starts its part in the tier anew; ');
+    this.#end('This node is restarting its consensus loop;');
   }
 
   /** Goes on with a loop that was made from the disk after {@link pause}. */
@@ -137,7 +145,7 @@ export class Runtime {
     this.#replies.clear();
   }
 
-  /** One input to completion. Inputs never nest: effects are performed after the step has returned. */
+  /** Runs one input to completion. Inputs never nest: effects are performed after the step has returned. */
   input(input: NodeInput): void {
     if (this.#stage !== 'runs' && !(this.#stage === 'follows' && isForFollower(input))) return;
     try {
@@ -245,7 +253,7 @@ export class Runtime {
         return;
       case 'settle':
       case 'snapshotSlice':
-        // Behind everything that the system has for this process by now.
+        // `setImmediate` queues this input after all I/O events that are already pending.
         setImmediate(() => this.input(effect));
         return;
       case 'send':
@@ -288,7 +296,8 @@ export class Runtime {
     const loop = this.#loop;
     write.then(
       () => {
-        // A later loop has read the batch from the disk, and did not ask for it.
+        // If the loop was rebuilt meanwhile, the new one has read this batch from the disk and expects no
+        // confirmation.
         if (loop === this.#loop) this.input(done);
       },
       (error: unknown) => this.#fail(error),

@@ -14,16 +14,14 @@ import type { RedisDriverOptions } from '../redis/redis-driver.ts';
 import type { SentinelClientOptions } from '../redis/sentinel-client.ts';
 import { subscriberTimeoutMs } from '../sentinel/events/stale-watch.ts';
 import type { SentinelListenerOptions, SentinelPeer, SentinelUserSettings } from '../sentinel/ports.ts';
-import {
-  type CertificateFiles,
-  type ClientTlsSection,
-  type Configuration,
-  ConfigurationError,
-  hostAndPort,
-} from './config.ts';
+import { type Configuration, ConfigurationError } from './config.ts';
+import { type CertificateFiles, type ClientTlsSection, hostAndPort, STOCK_POLL_MS } from './config-schema.ts';
 import type { SecretReader } from './operator-token.ts';
 
-/** Null where the configuration has no such section. Throws ConfigurationError for what cannot be read. */
+/**
+ * Null if the configuration has no `redis` section. Throws ConfigurationError for an unreadable secret or
+ * file.
+ */
 export function redisSettingsOf(
   configuration: Configuration,
   secret: SecretReader,
@@ -46,7 +44,10 @@ export function redisSettingsOf(
   };
 }
 
-/** How real Sentinels are asked, where there are any. Throws ConfigurationError for what cannot be read. */
+/**
+ * The logins for the Sentinels that a group is adopted from. Throws ConfigurationError for an unreadable
+ * secret or file.
+ */
 export function sentinelClientSettingsOf(
   configuration: Configuration,
   secret: SecretReader,
@@ -68,12 +69,16 @@ export function sentinelClientSettingsOf(
 function certificatesOf(configuration: Configuration, log: RenewalLog | null): RedisDriverOptions['tls'] {
   const tls = configuration.redis?.tls;
   if (tls === undefined) return null;
-  // Node's own default. The driver has to know it: only a verified server is offered the operator's login unasked.
+  // This mirrors Node's own default. The driver needs the value, because it sends the operator's login
+  // automatically only to a server whose certificate was verified.
   const verifyCertificate = process.env['NODE_TLS_REJECT_UNAUTHORIZED'] !== '0';
   return clientTlsOf(configuration, 'redis.tls', { ...tls, verifyCertificate }, log);
 }
 
-/** Reads the files that the setting `section` names. The result throws ConfigurationError. */
+/**
+ * Returns a function that reads the certificate files of `section`, and throws ConfigurationError if it
+ * cannot.
+ */
 export function certificateReader(
   { directory }: Configuration,
   section: string,
@@ -154,9 +159,6 @@ export function addressTableOf(configuration: Configuration): AddressTable {
   if (!table.ok) throw new ConfigurationError(`addressRanges: ${table.refusal.message}`);
   return table.value;
 }
-
-/** The default `pollNameServerInterval` of RocketMQ's clients. */
-const STOCK_POLL_MS = 30_000;
 
 export const clientPollMsOf = ({ rocketmq }: Configuration): number =>
   rocketmq?.clientPollMs ?? STOCK_POLL_MS;

@@ -1,21 +1,23 @@
 /**
- * The settings that have to be the same on all nodes, as a node tells them to its peers. A node leaves out what does not concern
- * it, such as the users of a listener that it lacks.
+ * The settings that must be the same on all nodes, in the form that a node sends to its peers for comparison.
+ * A node omits settings that do not apply to it, such as the users of a listener that it lacks.
  *
- * Traffic between nodes is not encrypted. So secrets and lists travel as HMACs under the peer secret: nobody without it can try
- * a guess. A weak peer secret can itself be guessed from a handshake; then only a strong steering secret is compared.
+ * Traffic between nodes is not encrypted, so secrets and lists are sent as HMACs keyed with the peer secret:
+ * an eavesdropper cannot test guesses. A weak peer secret could itself be guessed from a handshake. In that
+ * case the only secret that is compared is a strong `steeringSecret`.
  */
 import { createHmac } from 'node:crypto';
 import { DIGEST_MARK, STEERING_SETTING } from '../core/node/node-comparison.ts';
 import type { SharedSettings } from '../core/node/ports.ts';
 import { weaknessOfSecret } from '../core/primitives/secret-strength.ts';
-import type { BrokerAccessSection, Configuration, SecretSource } from './config.ts';
+import type { Configuration } from './config.ts';
+import type { BrokerAccessSection, SecretSource } from './config-schema.ts';
 import type { SecretReader } from './operator-token.ts';
 
 const DIGEST_CHARACTERS = 12;
 const NOT_SET = 'not set';
 
-/** Lists are hashed, in any order. Null is not compared. */
+/** A list is hashed regardless of its order. A null value is not compared. */
 type Values = Readonly<Record<string, string | number | boolean | readonly unknown[] | undefined | null>>;
 type PasswordReader = (source: SecretSource | undefined) => string | undefined;
 
@@ -38,7 +40,7 @@ function redisValues({ redis, sites, nodes, node }: Configuration, password: Pas
   };
 }
 
-/** Files of certificates are each node's own. */
+/** Certificate files may differ between nodes, so only the use of TLS is compared. */
 function brokerValues({ rocketmq, listen }: Configuration, password: PasswordReader): Values {
   const { brokers, clusters, listenerTls } = rocketmq ?? {};
   const compared = ({ account, tls }: BrokerAccessSection): unknown => ({
@@ -62,7 +64,7 @@ function tierValues(configuration: Configuration, password: PasswordReader): Val
   ]);
   return {
     sites: sites.map(({ name, kind }) => [name, kind]),
-    // Behind address translation each node has its own `peer` address of another one.
+    // `peer` is not compared: behind NAT, each node may reach a given peer at a different address.
     nodes: nodes.map((one) => [one.name, one.site, new URL(one.http).href, one.sentinel, one.rocketmq]),
     addressRanges: addressRanges.map(({ range, idc }) => [range, idc]),
     'consensus.electionTimeoutMs': consensus.electionTimeoutMs,

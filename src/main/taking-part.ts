@@ -28,16 +28,16 @@ export type TakingPartPorts = Omit<FirstStartPorts, 'nowMs' | 'hasTakenPart'> & 
   readonly configured: ConfiguredNodes;
   readonly load: () => Promise<RestoredLog>;
   readonly makeLoop: (restored: RestoredLog, membership: Membership) => RunnableLoop;
-  /** Asked when this node is about to found a tier. Whoever says no also ends the process. */
+  /** Called when this node is about to found a tier. If it returns false, it must also end the process. */
   readonly mayFound: () => boolean;
   /** The process has to end. */
   readonly onFatal: (message: string, error?: unknown) => void;
 };
 
 export type TakingPart = {
-  /** While a loop is made anew, nobody else may use the log; this resolves when none is. */
+  /** Resolves once no rebuild of the loop is in progress. A rebuild needs exclusive use of the log. */
   settled(): Promise<void>;
-  /** When the process stops. */
+  /** Call this when the process stops. */
   cancel(): void;
 };
 
@@ -69,7 +69,8 @@ export function takePart(restored: RestoredLog, membership: Membership, ports: T
 
   runtime.onFounded((members) => {
     if (!follows && sameNames(membership.voters, members)) return;
-    // Its loop has the right voters already, and a second one would hold a large state twice.
+    // The existing loop already has the right voters. Building a second one would hold a large state in
+    // memory twice.
     if (follows && sameNames(membership.voters, members) && sameSites(membership.voters, members))
       runtime.start();
     else anew = startAnew().catch(failed);

@@ -1,6 +1,7 @@
 /**
- * What a node does once it knows its tier: ties its directory to it, leaves the mark by which the tier would know a
- * lost disk, and says whether the tier has this node's operator token. The founder raises the tier's feature level.
+ * The steps that a node takes once it knows its tier. It binds its data directory to the tier, and commits
+ * the directory's id (its "mark") so that the tier can detect a lost disk later. It warns if the configured
+ * operator token is not valid. The founding node also raises the tier's feature level.
  */
 import type { ClientReply, ClientRequest } from '../core/context/requests.ts';
 import type { NodeApi } from '../core/node/node-api.ts';
@@ -18,14 +19,15 @@ import {
 } from './operator-token.ts';
 
 export const MARK_LOOK_INTERVAL_MS = 50;
-/** After a refusal or a leader that is not there yet. */
+/** The wait before a retry, after a refusal or while there is no leader. */
 const RETRY_INTERVAL_MS = 500;
 
 type Known = Pick<MetadataState, 'joined' | 'tierId'>;
 
 /**
- * The mark by which the tier knows the directory of a node. A node leaves its mark where there is none; a mark of another
- * directory tells it that its disk was lost. Pure: {@link tieToTier} brings the time and carries the requests.
+ * Commits the id of this node's data directory, unless the tier has one for this node already. A different id
+ * means that the node's disk was lost. The class is pure: {@link tieToTier} supplies the time and submits the
+ * requests.
  */
 export class TierMark {
   readonly #joining: JoiningNode;
@@ -35,20 +37,20 @@ export class TierMark {
     this.#joining = joining;
   }
 
-  /** What to ask the own node for now. */
+  /** The request to submit to the local node now, if there is one. */
   look({ joined, tierId }: Known, isCurrent: boolean, nowMs: number): ClientRequest | 'wait' | 'done' {
     const { node, directoryId } = this.#joining;
     const joinedWith = joined.get(node);
     if (joinedWith === directoryId) return 'done';
     if (tierId === null || !isCurrent || nowMs < this.#retryMs) return 'wait';
     this.#retryMs = nowMs + RETRY_INTERVAL_MS;
-    // A node that was let in again first finds the mark of its former directory in the log, until it has caught up
-    // with everything that is committed now.
+    // After `--rejoin` the node replays the mark of its former directory first. A read barrier makes sure
+    // that it has applied every committed entry before it compares the ids.
     if (joinedWith !== undefined) return { type: 'readBarrier' };
     return { type: 'propose', command: joinCommand(this.#joining) };
   }
 
-  /** Whether the answer means that the directory is not the one that the tier knows. Whether a mark was left shows in the state. */
+  /** Whether the reply proves that the tier knows this node by another directory. */
   isOfAnother(request: ClientRequest, reply: ClientReply, { joined }: Known): boolean {
     const { node, directoryId } = this.#joining;
     return request.type === 'readBarrier' && reply.ok && joined.get(node) !== directoryId;
@@ -56,7 +58,7 @@ export class TierMark {
 }
 
 type Founding = {
-  /** What the tier is called if this process founded it. */
+  /** The id that the tier has if this process founded it. */
   readonly ownTierId: string;
   /** `pollux serve --auto-declare`. Without it, a new tier refuses undeclared consumer groups. */
   readonly autoDeclare?: boolean;
@@ -64,8 +66,8 @@ type Founding = {
 };
 
 /**
- * A new tier has nothing to go back to, so the process that founded it raises its level as soon as all members know it. The
- * level of any other tier is raised by an operator.
+ * A new tier has no older release to roll back to, so its founder raises the feature level as soon as all
+ * members support it. In every other tier an operator raises the level.
  */
 export class FirstRaise {
   readonly #node: NodeName;
@@ -77,7 +79,7 @@ export class FirstRaise {
     this.#founding = founding;
   }
 
-  /** What to ask the own node for now. */
+  /** The request to submit to the local node now, if there is one. */
   look(
     state: Pick<MetadataState, 'tierId' | 'featureLevel' | 'members'>,
     nowMs: number,
@@ -94,7 +96,10 @@ export class FirstRaise {
   }
 }
 
-/** What `--auto-declare` does to a tier that was founded without it. It acts once a start, so an operator can overrule it. */
+/**
+ * Applies `--auto-declare` to a tier that was founded without it. It acts once per start, so an operator can
+ * overrule it.
+ */
 class AutoDeclare {
   #isDone: boolean;
   #retryMs = Number.NEGATIVE_INFINITY;
@@ -110,7 +115,7 @@ class AutoDeclare {
   async look(nodeApi: NodeApi, nowMs: number): Promise<void> {
     if (this.#isDone || nodeApi.state().featureLevel < CONSUMERS_LEVEL || nowMs < this.#retryMs) return;
     this.#retryMs = nowMs + RETRY_INTERVAL_MS;
-    // A node that still replays its log knows the policy of the past.
+    // A node that is still replaying its log would read an outdated policy.
     const current = await nodeApi.submit({ type: 'readBarrier' });
     if (!current.ok) return;
     this.#isDone ||= !nodeApi.state().refusesUndeclared;
@@ -133,7 +138,7 @@ type TierTiesPorts = JoiningNode &
     readonly logger: Logger;
   };
 
-/** Returns what ends it early; it ends by itself when everything is done. */
+/** Returns a function that cancels the steps. They stop by themselves once all are done. */
 export function tieToTier(ports: TierTiesPorts): () => void {
   const { nodeApi, bindTier, candidate, dataDirectory, print, onFatal, logger } = ports;
   const mark = new TierMark(ports);
@@ -150,7 +155,7 @@ export function tieToTier(ports: TierTiesPorts): () => void {
       bindTier(boundTo).catch((error: unknown) => onFatal(String(error)));
       announceWhenValid(state, candidate, dataDirectory, ports);
     }
-    // A node that still replays its log knows the tokens of the past.
+    // A node that is still replaying its log would compare with outdated tokens.
     if (!isTokenJudged && nodeApi.isCurrent()) {
       isTokenJudged = true;
       const warning = configuredTokenWarning(state, candidate);
@@ -159,7 +164,8 @@ export function tieToTier(ports: TierTiesPorts): () => void {
         print(warning);
       }
     }
-    // The level goes first: whoever waits for this node's readiness then finds a tier that has all its features.
+    // Raise the level before committing the mark. The mark makes the node ready, and a ready node should have
+    // all features.
     const raising = firstRaise.look(state, performance.now());
     const next =
       typeof raising === 'string' ? mark.look(state, nodeApi.isCurrent(), performance.now()) : raising;
@@ -171,7 +177,7 @@ export function tieToTier(ports: TierTiesPorts): () => void {
         if (mark.isOfAnother(next, reply, nodeApi.state())) {
           end();
           onFatal(lostDiskMessage(ports.node, dataDirectory));
-        } else if (!reply.ok) logger.debug({ refusal: reply.refusal }, 'the tier is looked at again');
+        } else if (!reply.ok) logger.debug({ refusal: reply.refusal }, 'a request at start-up was refused, and will be retried');
       },
       (error: unknown) => onFatal(String(error)),
     );

@@ -1,6 +1,7 @@
 /**
- * Judges the secrets that are made for a tier. Weak ones found no tier. A tier that has them goes on with a warning, and so does
- * a node that joins it. Passwords of Redis and of Sentinel's clients are not judged: applications had them before pollux came.
+ * Checks the strength of the secrets that an operator generates for a tier. A node refuses to found a tier
+ * with weak secrets. An existing tier, and a node that joins one, only warns. Passwords of Redis and of
+ * Sentinel clients are not checked, because applications used them before pollux was installed.
  */
 
 import { STEERING_SETTING } from '../core/node/node-comparison.ts';
@@ -34,12 +35,12 @@ export function weakSecretsOf(configuration: Configuration): readonly WeakSecret
 }
 
 export const weakSecretWarning = ({ setting, weakness, remedy }: WeakSecret): string =>
-  `${setting} ${weakness}. A tier that has it goes on; docs/guides/secrets.md says how to replace it. ` +
+  `${setting} ${weakness}. An existing tier keeps running with it; docs/guides/secrets.md says how to replace it. ` +
   `A new tier needs ${DEMAND}: ${remedy}.`;
 
 /**
- * Why this node founds no tier; null where it may. The successor of a lost tier has to keep that one's steering secret, or its
- * servers would not let it in.
+ * Why this node must not found a tier, or null if it may. A tier that replaces a lost one may keep a weak
+ * `steeringSecret`, because the servers' passwords are derived from it.
  */
 export function foundingRefusal(weak: readonly WeakSecret[], keepsSteeringSecret: boolean): string | null {
   const refused = weak.filter(({ setting }) => !(keepsSteeringSecret && setting === STEERING_SETTING));

@@ -4,7 +4,8 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, test } from 'node:test';
 import { stringify } from 'yaml';
-import { ConfigurationError, configurationSchema, readConfiguration } from '../../src/main/config.ts';
+import { ConfigurationError, readConfiguration } from '../../src/main/config.ts';
+import { configurationSchema } from '../../src/main/config-schema.ts';
 import { repositoryRoot } from '../support/repository.ts';
 
 const directory = mkdtempSync(join(tmpdir(), 'pollux-config-'));
@@ -75,7 +76,7 @@ const REFUSED: readonly [string, object, RegExp][] = [
   [
     'a typo within',
     { consensus: { electionTimoutMs: 100 } },
-    /line \d+, consensus\.electionTimoutMs: is no setting/,
+    /line \d+, consensus\.electionTimoutMs: is not a setting/,
   ],
   ['a secret in the file itself', { peerSecret: 'sesame' }, /peerSecret/],
   ['a secret from two places', { peerSecret: { file: 'a', environment: 'B' } }, /peerSecret/],

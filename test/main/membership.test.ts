@@ -103,7 +103,7 @@ test('another name and another site are told, and do not count', () => {
   ]);
   const lines = differences.map(differenceMessage);
   assert.match(lines[0] ?? '', /does not name node-a, but node-a is a node of this tier.*What to do: put/);
-  assert.match(lines[1] ?? '', /file says that node-b stands at idc-a.*at idc-b.*What to do: name idc-b/);
+  assert.match(lines[1] ?? '', /file says that node-b is at idc-a.*at idc-b.*What to do: name idc-b/);
   assert.match(lines[2] ?? '', /file names node-x, but.*no node of this tier.*What to do: take node-x out/);
 });
 

@@ -5,7 +5,8 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, describe, test } from 'node:test';
 import { createMetadata } from '../../src/core/state/apply.ts';
-import { type Configuration, configurationSchema, type SecretSource } from '../../src/main/config.ts';
+import type { Configuration } from '../../src/main/config.ts';
+import { configurationSchema, type SecretSource } from '../../src/main/config-schema.ts';
 import { announceWhenValid, secretOf, tokenCandidate } from '../../src/main/operator-token.ts';
 
 describe('operator token', () => {

@@ -1,9 +1,8 @@
-/** What follows from the catalogue, or is held to it. */
+/** The catalogue agrees with the manual, the source and the released codes. */
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import path from 'node:path';
 import { test } from 'node:test';
-import { alertsPage } from '../../../deploy/alerts-page.ts';
 import { ALERTS, type AlertEntry, isAlertName } from '../../../src/core/alerts/catalogue.ts';
 import { ALERT_CODES, nameOfReleased, releasedName } from '../../../src/core/alerts/released.ts';
 import { repositoryRoot, walkFiles } from '../../support/repository.ts';
@@ -11,17 +10,10 @@ import { repositoryRoot, walkFiles } from '../../support/repository.ts';
 const read = (file: string): string => readFileSync(path.join(repositoryRoot, file), 'utf8');
 const entries = Object.entries<AlertEntry>(ALERTS);
 
-test('the manual has every alert as the catalogue describes it', () => {
-  const page = read('docs/reference/alerts.md');
-  const lacking = entries.flatMap(([name]) => (page.includes(`| \`${name}\` |`) ? [] : name));
-  assert.deepEqual(lacking, [], "run 'npm run -s docs:alerts'");
-  assert.ok(page === alertsPage(), "docs/reference/alerts.md is outdated: run 'npm run -s docs:alerts'");
-});
-
 test('each entry points to a page and a heading that exist', () => {
   for (const [name, { page }] of entries) {
-    const [file = 'alerts.md', anchor] = page?.split('#') ?? [];
-    const anchors = [...read(`deploy/${file}`).matchAll(/^#+ (.*)$/gm)].map(([, heading = '']) =>
+    const [file = 'reference/alerts.md', anchor] = page?.split('#') ?? [];
+    const anchors = [...read(`docs/${file}`).matchAll(/^#+ (.*)$/gm)].map(([, heading = '']) =>
       heading
         .toLowerCase()
         .replace(/[^\w -]/g, '')

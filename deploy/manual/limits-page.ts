@@ -1,0 +1,172 @@
+/** The manual's page of limits. It lists those that a user can reach, and takes each value from the code. */
+import { LIMITS, STATE_SHARES, type StateShare } from '../../src/core/primitives/limits.ts';
+import { code, numberText, pageTitle, table } from './markdown.ts';
+
+type Limit = keyof typeof LIMITS;
+type Units = readonly (readonly [size: number, unit: string])[];
+
+const BYTE_UNITS: Units = [
+  [1024 ** 3, 'GiB'],
+  [1024 ** 2, 'MiB'],
+  [1024, 'KiB'],
+  [1, 'bytes'],
+];
+
+const TIME_UNITS: Units = [
+  [86_400_000, 'd'],
+  [3_600_000, 'h'],
+  [1_000, 's'],
+  [1, 'ms'],
+];
+
+/** In the largest unit that divides the value. The limit's name says whether it is a size or a time. */
+function shown(limit: Limit): string {
+  const value = LIMITS[limit];
+  const units = limit.includes('Bytes') ? BYTE_UNITS : limit.endsWith('Ms') ? TIME_UNITS : [];
+  const [size, unit] = units.find(([candidate]) => value % candidate === 0) ?? [1, ''];
+  return `${numberText(value / size)} ${unit}`.trim();
+}
+
+const SHARE_CONTENTS: Readonly<Record<StateShare, string>> = {
+  groupBytes: 'broker groups, their drills, and the newest drill report',
+  topicBytes: 'declared topics and consumer groups, of Redis and of RocketMQ',
+  rocketmqBrokerBytes: 'RocketMQ broker sets and registered brokers',
+  rocketmqTopicBytes: 'the topics that RocketMQ brokers register',
+  staticTopicBytes: 'the queue mappings of static topics',
+  keyValueBytes: "key-values, including RocketMQ's",
+  historyBytes: "records of failovers, elections and operators' changes",
+  tierBytes: 'pauses of automation, operator tokens, sites and nodes',
+};
+
+const SECTIONS: Readonly<Record<string, Partial<Record<Limit, string>>>> = {
+  'The tier': {
+    tierMembers: 'nodes, and sites',
+    clusters: 'clusters',
+    operatorTokens: 'operator tokens',
+    keyValues: 'key-values set over HTTP',
+    keyValueKeyCharacters: 'characters in the key of one',
+    keyValueCharacters: 'characters in its value',
+    nameCharacters: 'characters in a name',
+    textCharacters: 'characters in a reason or an owner',
+    labelsPerObject: 'labels on one object',
+    labelCharacters: "characters in a label's value",
+    longestStopMs: 'duration of a pause of automation that ends by itself',
+    alertsListed: 'alerts in a list and in `/metrics`; the most severe are shown',
+  },
+  'Redis groups': {
+    groups: 'broker groups',
+    replicasPerGroup: 'servers in a group, including the master',
+    readersPerGroup: 'readers of a group',
+    usersPerGroup: 'ACL users that pollux keeps alike in a group',
+    usersBytes: 'size of these users, as a server lists them',
+    passwordsPerUser: 'passwords of one user',
+    longestKeepOldMs: 'time for which a former password stays valid',
+    serverSettingsAtOnce: 'Redis settings changed in one request',
+    resyncsAtOnce: 'concurrent full resyncs of returning servers, in the whole tier',
+    longestDetectionMs: 'detection time',
+    longestBusyTimeoutMs: 'busy timeout',
+    longestCooldownMs: 'cool-down',
+    timeFenceSeconds: 'time fence, in seconds',
+    writesHeldMs: 'time for which a switchover holds writes back',
+    sentinelsPerMaster: 'Sentinels of a master that is adopted',
+  },
+  'Topics and consumer groups': {
+    topics: 'declared topics',
+    queuesPerTopic: 'queues of a topic',
+    groupsPerTopic: 'broker groups that one topic is spread over',
+    consumerGroups: 'consumer groups',
+    membersPerConsumerGroup: 'members of a consumer group',
+    topicsPerConsumerGroup: 'topics that a consumer group reads',
+    pausesPerConsumerGroup: 'pauses of a consumer group',
+    handlersPerMember: 'concurrent handlers of one member',
+    attemptsPerMessage: 'attempts to handle a message',
+    longestRetryDelayMs: 'delay before a retry',
+  },
+  RocketMQ: {
+    brokerSets: 'broker sets',
+    brokersPerSet: 'brokers in a set',
+    registrations: 'registered brokers',
+    registeredTopics: 'topics that brokers register',
+    topicPlaces: 'pairs of a topic and a broker set that has it',
+    rocketmqTopicCharacters: "characters in a topic's name",
+    staticTopics: 'static topics',
+    staticQueuesPerTopic: 'logical queues of a static topic',
+    topicNears: 'topics with a nearness rule of their own',
+    rocketmqQueueChanges: 'topics whose queues are being changed',
+    namespaces: 'namespaces of the key-value configuration',
+    keysPerNamespace: 'keys in a namespace',
+    rocketmqValueCharacters: 'characters in a value',
+    consumersPerAllocationPlan: 'consumers in an allocation plan',
+    queuesPerAllocationPlan: 'queues in an allocation plan',
+  },
+  Drills: {
+    groupsPerNamedDrill: 'groups that a drill may list by name',
+    drillMovesAtOnce: 'groups that a drill moves concurrently',
+    drillAttempts: 'attempts to move one group',
+    drillPlanRows: 'groups that a plan shows',
+    longestHoldMs: 'time for which a rotation keeps an IDC empty',
+    rotationSchedules: 'schedules',
+    quietDatesPerSchedule: 'quiet dates, or ranges of them, in a schedule',
+  },
+  'Records that are kept': {
+    historyRecords: 'history records of groups',
+    brokerSetRecords: 'history records of broker sets',
+    historyChanges: "records of operators' changes",
+    rotationsKept: 'reports of rotations',
+    drillReportsKept: 'reports of other evacuations and returns',
+    tailsKept: "copies of old masters' unreplicated writes, on each node",
+    tailBytesKept: 'total size of these copies',
+  },
+  'Listeners of one node': {
+    httpConnections: 'HTTP connections',
+    httpBodyBytes: 'body of an HTTP request',
+    eventStreams: 'readers of the event stream',
+    sentinelConnections: 'Sentinel connections',
+    sentinelRequestBytes: 'size of a Sentinel request',
+    sentinelSubscriptions: 'channels and patterns of one Sentinel client',
+    rocketmqConnections: 'RocketMQ connections',
+    requestsInFlight: 'requests that wait for the leader',
+    backupsSentAtOnce: 'concurrent downloads of a backup',
+  },
+};
+
+const STATE = `The limits on this page are fixed. They are not settings, because all nodes must agree on them.
+
+## The replicated state
+
+Every node holds the whole replicated state in memory. The state has a budget of ${shown('stateBytes')}, measured as the size of a snapshot.
+Each kind of data has its own share, so key-values cannot take the room of broker groups. Both the share and the counts below apply.
+
+${table(
+  ['share', 'size', 'holds'],
+  STATE_SHARES.map((share) => [code(share), shown(share), SHARE_CONTENTS[share]]),
+)}
+A group counts at least ${shown('groupReservedBytes')}, and a registered broker ${shown('registrationReservedBytes')}, which reserves room for their failovers. A key-value
+counts 128 bytes more than its key and value. A control character counts six bytes.
+
+Give a node with a full state 1 GB of memory, or 2 GB if it may have to load the leader's snapshot while it holds its own state.
+The heap of the governance worker comes on top, and is limited to 512 MB.
+
+## When a share is full
+
+A change that would grow a full share is refused with \`limitReached\`, and changes nothing. The message names the share and what to
+remove. To be warned earlier, alert on:
+
+    pollux_state_bytes{share!="historyBytes"} / pollux_state_limit_bytes > 0.8
+
+- Removing always works, and so does replacing a value with one of the same size or smaller.
+- Failovers, drills, and changes of tokens and nodes are never refused for their size. They may take a share beyond its limit.
+- The history drops its oldest records instead of refusing new ones.
+- A tier that is over its budget serves everything, and refuses growth until enough is removed. Above ${shown('snapshotBytes')} a node takes no
+  snapshot, and logs \`snapshot.tooLarge\`.
+`;
+
+function section([heading, limits]: readonly [string, Partial<Record<Limit, string>>]): string[] {
+  const rows = Object.entries(limits).map(([limit, what]) => [what, shown(limit as Limit)]);
+  return [`## ${heading}\n`, table(['what', 'at most'], rows)];
+}
+
+export const limitsPage = (): string =>
+  [pageTitle('Limits', 'the table of limits'), STATE, ...Object.entries(SECTIONS).flatMap(section)].join(
+    '\n',
+  );

@@ -1,0 +1,14 @@
+/** The generated pages of the manual, by their path from the root of the project. */
+import { alertsPage } from './alerts-page.ts';
+import { commandsPage } from './commands-page.ts';
+import { configurationPage } from './configuration-page.ts';
+import { limitsPage } from './limits-page.ts';
+import { metricsPage } from './metrics-page.ts';
+
+export const GENERATED_PAGES: Readonly<Record<string, () => string | Promise<string>>> = {
+  'docs/reference/alerts.md': alertsPage,
+  'docs/reference/commands.md': commandsPage,
+  'docs/reference/configuration.md': configurationPage,
+  'docs/reference/limits.md': limitsPage,
+  'docs/reference/metrics.md': metricsPage,
+};

@@ -1,0 +1,458 @@
+/**
+ * The schema of a node's configuration file. Unknown keys are refused, so that a typo never silently means the default.
+ *
+ * The manual's page of keys is generated from this schema. A description is a key's meaning there, and a `title` names its
+ * type. `implied` documents a default that the schema does not fill in: the code that reads the key applies it.
+ */
+import { z } from 'zod';
+import { addressFilterOf } from '../connections/address-ranges.ts';
+import { splitAddress } from '../core/primitives/address.ts';
+import { LIMITS } from '../core/primitives/limits.ts';
+
+/** The default `pollNameServerInterval` of RocketMQ's clients. */
+export const STOCK_POLL_MS = 30_000;
+
+const name = z
+  .string()
+  .min(1)
+  .max(LIMITS.nameCharacters)
+  .regex(/^[A-Za-z0-9._-]+$/, 'may have only letters, digits, dot, underscore and hyphen')
+  .meta({ title: 'name' });
+
+const path = z.string().min(1).meta({ title: 'path' });
+const optionalPath = z.string().optional().meta({ title: 'path' });
+
+const flag = (implied: boolean, description: string) =>
+  z.boolean().optional().meta({ implied, description });
+
+const isPort = (port: number): boolean => port >= 1 && port <= 65_535;
+
+const ADDRESS_FORM = 'has to be host:port, such as 127.0.0.1:7401';
+
+const address = z
+  .string(ADDRESS_FORM)
+  .regex(/^(\[[0-9a-fA-F:]+\]|[^\s:/]+):\d{1,5}$/, { error: ADDRESS_FORM, abort: true })
+  .refine((text) => isPort(Number(splitAddress(text).port)), 'a port is between 1 and 65535')
+  .meta({ title: 'host:port' });
+
+/** A secret is never in the file itself: it is named by a file or by an environment variable. */
+const secret = z
+  .union(
+    [z.strictObject({ file: z.string().min(1) }), z.strictObject({ environment: z.string().min(1) })],
+    'has to be { file: PATH } or { environment: VARIABLE }; never write the secret itself here',
+  )
+  .meta({ title: 'secret' });
+
+const ranges = z
+  .array(
+    z.string().trim().meta({ title: 'address range' }),
+    'a list of address ranges, such as [10.1.0.0/16, 10.2.0.7]',
+  )
+  .superRefine((listed, context) => {
+    const filter = addressFilterOf(listed);
+    if (!filter.ok) context.addIssue({ code: 'custom', message: filter.refusal.message });
+  });
+
+const ORIGIN_FORM =
+  'has to be what the address bar shows, such as https://pollux.example.com, without a wildcard';
+
+const origin = z
+  .url({ protocol: /^https?$/, error: ORIGIN_FORM })
+  .refine((url) => !url.includes('*'), ORIGIN_FORM)
+  .meta({ title: 'URL' });
+
+/** Bounds the work for each request that names an origin. */
+const MOST_CONSOLE_ORIGINS = 64;
+
+const site = z.strictObject({
+  name: name.describe('The name of the site.'),
+  kind: z.enum(['idc', 'witness']).describe('An IDC hosts servers and clients. A witness site only votes.'),
+});
+
+const member = z.strictObject({
+  name: name.describe('The name of the node. It is fixed when the tier is founded.'),
+  site: name.describe('One of `sites`. It is fixed when the tier is founded.'),
+  peer: address.describe('The address at which the other nodes reach this node.'),
+  http: z
+    .url({ protocol: /^https?$/, error: 'has to be a URL, such as http://10.1.0.5:7400' })
+    .meta({ title: 'URL', description: 'The URL at which clients and operators reach this node.' }),
+  sentinel: address
+    .optional()
+    .describe('The address announced to Sentinel clients. Set it if the node has `listen.sentinel`.'),
+  rocketmq: address
+    .optional()
+    .describe(
+      'The address announced to RocketMQ brokers and clients. By default they get the local address of their connection, which is wrong behind NAT.',
+    ),
+});
+
+const listen = z.strictObject({
+  http: address.default('127.0.0.1:7400').describe('The HTTP interface, the console and `/metrics`.'),
+  peer: address
+    .default('127.0.0.1:7401')
+    .describe('Traffic between nodes. It is authenticated but not encrypted, so use a trusted network.'),
+  sentinel: address.optional().describe('Opens the listener for Redis Sentinel clients.'),
+  rocketmq: address
+    .optional()
+    .describe("Opens the listener that serves as RocketMQ's NameServer and Controller. It has no login."),
+});
+
+const consensus = z.strictObject({
+  electionTimeoutMs: z
+    .int()
+    .min(50)
+    .max(60_000)
+    .default(500)
+    .describe(
+      'A follower starts an election after one to two such timeouts without a leader. Raise it if a message between sites takes longer than 20 ms.',
+    ),
+  heartbeatIntervalMs: z
+    .int()
+    .min(5)
+    .max(10_000)
+    .default(50)
+    .describe("The interval of the leader's heartbeats; at most a third of `electionTimeoutMs`."),
+  clockDriftRatio: z
+    .number()
+    .min(0)
+    .max(0.5)
+    .default(0.1)
+    .describe(
+      "The fraction of an election timeout by which two nodes' clocks may drift apart during one. The leader's lease is shortened to allow for it.",
+    ),
+  entriesBeforeSnapshot: z
+    .int()
+    .min(10)
+    .max(LIMITS.entriesBeforeSnapshot)
+    .default(LIMITS.entriesBeforeSnapshot)
+    .describe('The node takes a snapshot and compacts its log after this many entries.'),
+});
+
+const sentinelUser = z.strictObject({
+  name: name.describe('The user name. Clients that give none are `default`.'),
+  password: secret.optional().describe('Required for every user except `default`.'),
+  groups: z
+    .array(z.string().min(1).max(LIMITS.nameCharacters))
+    .min(1)
+    .max(64)
+    .default(['*'])
+    .describe('Glob patterns of group names. The user sees only the groups that match.'),
+  idc: name.optional().describe('If set, the user sees only the slaves in this IDC.'),
+});
+
+const clientTls = {
+  caFile: path.describe("The CA certificates that verify the servers' certificates, in PEM format."),
+  certificateFile: optionalPath.describe("The node's client certificate, for servers that require one."),
+  keyFile: optionalPath.describe('The private key of `certificateFile`, without a passphrase.'),
+  serverName: z
+    .string()
+    .min(1)
+    .optional()
+    .describe("The name to expect in every server's certificate. By default it is the server's host."),
+  verifyName: flag(true, '`false` accepts every certificate of the CA, as Redis and RocketMQ themselves do.'),
+};
+
+const redis = z.strictObject({
+  steeringSecret: secret.describe(
+    "The passwords of pollux's own users on the servers are derived from this secret. It must be the same on all nodes.",
+  ),
+  admin: z
+    .strictObject({
+      username: z.string().min(1).describe('The name of the Redis user.'),
+      password: secret.describe('Its password.'),
+    })
+    .optional()
+    .describe(
+      'The Redis user with which pollux prepares a new server. By default it is `default`, with `applicationPassword`.',
+    ),
+  applicationPassword: secret
+    .optional()
+    .describe("The password of the Redis user `default`. The producers' users get the same password."),
+  tls: z.strictObject(clientTls).optional().describe('Connects to Redis servers with TLS.'),
+  trustAddresses: flag(
+    false,
+    "Sends the logins above, without asking an operator and even without TLS, to a declared address whose server has lost pollux's users.",
+  ),
+  sentinels: z
+    .strictObject({
+      username: z.string().min(1).default('default').describe('The name of the Sentinel user.'),
+      password: secret.describe('Its password.'),
+    })
+    .optional()
+    .describe('The login at your existing Sentinels, if they need one. Only `pollux group adopt` uses it.'),
+  probeIntervalMs: z
+    .int()
+    .min(10)
+    .max(10_000)
+    .default(100)
+    .describe('The interval at which this node probes each server.'),
+});
+
+const brokerTls = z
+  .strictObject({
+    ...clientTls,
+    caFile: path
+      .optional()
+      .describe("The CA certificates that verify the brokers'. Required unless `verifyCertificate` is `false`."),
+    verifyCertificate: flag(
+      true,
+      '`false` accepts every certificate, such as the one that a broker in TLS test mode generates at each start.',
+    ),
+  })
+  .refine(
+    ({ caFile, verifyCertificate }) => (caFile === undefined) === (verifyCertificate === false),
+    'needs either caFile, or `verifyCertificate: false` for brokers with tls.test.mode.enable=true',
+  )
+  .refine(
+    ({ certificateFile, keyFile }) => (certificateFile === undefined) === (keyFile === undefined),
+    'needs both certificateFile and keyFile, or neither',
+  );
+
+/** `false` is read as null. With a union, zod's error would not say which key of the section is wrong. */
+const orFalse = <Section extends z.ZodType>(section: Section) =>
+  z
+    .preprocess((value) => (value === false ? null : (value ?? {})), section.nullable())
+    .optional()
+    .meta({ title: 'section, or `false`' });
+
+const brokerAccess = z.strictObject({
+  account: orFalse(
+    z.strictObject({
+      accessKey: z.string().trim().min(1).max(LIMITS.nameCharacters).describe('The name of the account.'),
+      secretKey: secret.describe('Its secret key.'),
+    }),
+  ).describe('The account that signs requests to brokers, for ACL 1.0 and 2.0.'),
+  tls: orFalse(brokerTls).describe('Connects to brokers with TLS.'),
+});
+
+/** Bounds the number of certificate files that are watched for renewals. */
+const MOST_BROKER_CLUSTERS = 256;
+
+const listenerTls = z
+  .strictObject({
+    mode: z
+      .enum(['disabled', 'permissive', 'enforcing'])
+      .default('permissive')
+      .describe("As RocketMQ's `tls.server.mode`: `permissive` also accepts plain text."),
+    certificateFile: path.optional().describe("The listener's certificate. Required unless TLS is disabled."),
+    keyFile: path.optional().describe('The private key of `certificateFile`, without a passphrase.'),
+    caFile: path.optional().describe("The CA certificates that verify clients' certificates."),
+    clientCertificates: z
+      .enum(['none', 'optional', 'require'])
+      .optional()
+      .describe(
+        "As RocketMQ's `tls.server.need.client.auth`. The default is `require` with `caFile`, and `none` without.",
+      ),
+  })
+  .refine(
+    ({ mode, certificateFile, keyFile }) =>
+      mode === 'disabled' || (certificateFile !== undefined && keyFile !== undefined),
+    'needs certificateFile and keyFile',
+  )
+  .refine(
+    ({ caFile, clientCertificates = 'none' }) => clientCertificates === 'none' || caFile !== undefined,
+    'needs caFile, by which the certificates of clients are verified',
+  );
+
+const rocketmq = z.strictObject({
+  operatorRanges: ranges
+    .optional()
+    .describe(
+      'The addresses that may send administrative requests, such as `mqadmin deleteTopic`. By default all may. An empty list refuses all.',
+    ),
+  brokerRanges: ranges
+    .min(1, 'needs a range, or no broker could be failed over')
+    .optional()
+    .describe(
+      'The node connects to registered brokers only in these ranges, and cannot fail over a broker outside them. By default it connects to all.',
+    ),
+  orderMessageEnable: flag(
+    false,
+    'As at a stock name server: routes carry the `orderTopicConf` of ordered topics.',
+  ),
+  deleteTopicWithBrokerRegistration: flag(
+    false,
+    'As at a stock name server: a topic leaves the routes when its master registers without it.',
+  ),
+  clientPollMs: z.int().min(0).max(600_000).optional().meta({
+    implied: STOCK_POLL_MS,
+    description:
+      'The longest `pollNameServerInterval` of your producers. An evacuation closes a broker set for writes, and waits this long before it moves the master.',
+  }),
+  listenerTls: listenerTls.optional().describe('Enables TLS on the port of `listen.rocketmq`.'),
+  brokers: brokerAccess.optional().describe('The account and TLS settings for requests to brokers.'),
+  clusters: z
+    .array(
+      brokerAccess.extend({
+        name: z.string().trim().min(1).max(LIMITS.nameCharacters).describe('The `brokerClusterName`.'),
+      }),
+    )
+    .max(MOST_BROKER_CLUSTERS)
+    .optional()
+    .describe(
+      'Overrides `brokers` for single clusters. An omitted section is inherited, and `false` turns it off.',
+    ),
+});
+
+const addressRange = z.strictObject({
+  range: z.string().meta({ title: 'address range', description: 'The addresses.' }),
+  idc: name.describe('The IDC that they belong to.'),
+});
+
+const backups = z.strictObject({
+  directory: path.describe('The directory for the backups. Copy them to another machine.'),
+  intervalSeconds: z.int().min(1).default(3_600).describe('The time between two backups.'),
+  keep: z.int().min(1).max(LIMITS.backupsKept).default(48).describe('The number of backups to keep.'),
+});
+
+export const configurationSchema = z
+  .strictObject({
+    node: name.describe('Which of `nodes` this process is.'),
+    dataDirectory: path.describe(
+      "The directory for the node's Raft log and votes. A node that has lost it starts only with `--rejoin`.",
+    ),
+    sites: z.array(site).min(1).max(LIMITS.tierMembers).describe('The IDCs and the witness site.'),
+    nodes: z.array(member).min(1).max(LIMITS.tierMembers).describe('All nodes of the tier; an odd number.'),
+    peerSecret: secret.describe('Authenticates the nodes to each other. It must be the same on all nodes.'),
+    listen: listen.prefault({}).describe('The local addresses on which this node listens.'),
+    consensus: consensus.prefault({}).describe('The timing of Raft, and the compaction of its log.'),
+    redis: redis.optional().describe('Without this section the node neither watches nor controls Redis.'),
+    sentinel: z
+      .strictObject({
+        users: z
+          .array(sentinelUser)
+          .max(LIMITS.sentinelUsers)
+          .default([])
+          .describe('Unless `default` is listed, a client that does not log in sees every group.'),
+      })
+      .optional()
+      .describe('The users of the Sentinel listener.'),
+    rocketmq: rocketmq.nullish().describe("The RocketMQ listener, and the node's access to brokers."),
+    console: z
+      .strictObject({
+        origins: z
+          .array(origin, 'a list of URLs, such as [https://pollux.example.com]')
+          .max(MOST_CONSOLE_ORIGINS)
+          .default([])
+          .describe("The URLs at which people open the console, other than the nodes' own, such as a proxy's."),
+      })
+      .nullish()
+      .describe('The web console.'),
+    addressRanges: z
+      .array(addressRange)
+      .max(LIMITS.addressRanges)
+      .default([])
+      .describe('Gives the IDC of a client or server that does not state one. The longest prefix wins.'),
+    operatorToken: secret
+      .optional()
+      .describe(
+        'The first operator token; it counts only when the tier is founded. By default the founding node generates one, and keeps it in its data directory.',
+      ),
+    backups: backups.optional().describe('With this section the node writes backups on a schedule.'),
+    log: z
+      .strictObject({
+        level: z.enum(['debug', 'info', 'warn', 'error']).default('info').describe('The lowest level logged.'),
+        file: optionalPath.describe('The log file. By default the node logs to standard error.'),
+      })
+      .prefault({})
+      .describe("The node's log, as JSON lines."),
+  })
+  .superRefine((value, context) => {
+    const siteNames = new Set(value.sites.map((one) => one.name));
+    const complain = (at: (string | number)[], message: string): void => {
+      context.addIssue({ code: 'custom', path: at, message });
+    };
+    const named: [string, string, readonly string[]][] = [
+      ['sites', 'name', value.sites.map((one) => one.name)],
+      ['nodes', 'name', value.nodes.map((one) => one.name)],
+      ['nodes', 'peer', value.nodes.map((one) => one.peer)],
+    ];
+    for (const [list, field, values] of named) {
+      for (const index of duplicates(values)) complain([list, index, field], 'is used twice');
+    }
+    const listeners = listenersOf(value.listen);
+    listeners.forEach(([listener, at], index) => {
+      const rival = listeners.slice(0, index).find(([, other]) => isSamePort(at, other));
+      if (rival !== undefined)
+        complain(
+          ['listen', listener],
+          `has the port of listen.${rival[0]} (${rival[1]}); each listener needs its own`,
+        );
+    });
+    value.nodes.forEach((one, index) => {
+      if (!siteNames.has(one.site))
+        complain(['nodes', index, 'site'], `is none of the sites ${[...siteNames].join(', ')}`);
+    });
+    const isIdc = (wanted: string): boolean =>
+      value.sites.some((candidate) => candidate.name === wanted && candidate.kind === 'idc');
+    value.addressRanges.forEach((one, index) => {
+      if (!isIdc(one.idc)) complain(['addressRanges', index, 'idc'], 'is none of the IDCs');
+    });
+    const own = value.nodes.find((one) => one.name === value.node);
+    if ((own?.sentinel === undefined) !== (value.listen.sentinel === undefined)) {
+      complain(
+        ['listen', 'sentinel'],
+        'and `sentinel` of this node in `nodes` are there both, or neither is',
+      );
+    }
+    if (own?.rocketmq !== undefined && value.listen.rocketmq === undefined)
+      complain(
+        ['listen', 'rocketmq'],
+        'is needed: `rocketmq` of this node in `nodes` says where that listener is',
+      );
+    if (value.sentinel !== undefined && value.listen.sentinel === undefined)
+      complain(['sentinel'], 'is for the Sentinel listener, which `listen.sentinel` opens');
+    if (value.rocketmq?.listenerTls !== undefined && value.listen.rocketmq === undefined)
+      complain(['rocketmq', 'listenerTls'], 'is for the RocketMQ listener, which `listen.rocketmq` opens');
+    for (const index of duplicates((value.rocketmq?.clusters ?? []).map((one) => one.name)))
+      complain(['rocketmq', 'clusters', index, 'name'], 'is used twice');
+    const users = value.sentinel?.users ?? [];
+    users.forEach((one, index) => {
+      const user = ['sentinel', 'users', index];
+      if (one.idc !== undefined && !isIdc(one.idc)) complain([...user, 'idc'], 'is none of the IDCs');
+      if (one.password === undefined && one.name !== 'default')
+        complain([...user, 'password'], 'is needed: only `default` may be without');
+    });
+    for (const index of duplicates(users.map((one) => one.name)))
+      complain(['sentinel', 'users', index, 'name'], 'is used twice');
+    if (!value.nodes.some((one) => one.name === value.node)) {
+      complain(['node'], `is none of the nodes ${value.nodes.map((one) => one.name).join(', ')}`);
+    }
+    if (value.nodes.length % 2 === 0)
+      complain(['nodes'], 'an odd number is needed: an even one survives no more failures');
+    if (value.consensus.heartbeatIntervalMs * 3 > value.consensus.electionTimeoutMs) {
+      complain(['consensus', 'heartbeatIntervalMs'], 'must be at most a third of electionTimeoutMs');
+    }
+  });
+
+/** Names and addresses of the listeners that are set. */
+export const listenersOf = (
+  listeners: Readonly<Record<string, string | undefined>>,
+): (readonly [string, string])[] =>
+  Object.entries(listeners).flatMap(([key, at]) => (at === undefined ? [] : [[key, at] as const]));
+
+function isSamePort(oneAddress: string, otherAddress: string): boolean {
+  const [one, other] = [hostAndPort(oneAddress), hostAndPort(otherAddress)];
+  const covers = (wide: string, host: string): boolean =>
+    wide === host ||
+    wide === '::' ||
+    (wide === '0.0.0.0' && !host.includes(':')) ||
+    (wide === 'localhost' && host === '127.0.0.1');
+  return one.port === other.port && (covers(one.host, other.host) || covers(other.host, one.host));
+}
+
+/** The positions of values that repeat an earlier one. */
+export function duplicates(values: readonly string[]): number[] {
+  return values.flatMap((value, index) => (values.indexOf(value) < index ? [index] : []));
+}
+
+/** Splits an address of a validated configuration into the form that sockets take. */
+export function hostAndPort(address: string): { readonly host: string; readonly port: number } {
+  const { host, port } = splitAddress(address);
+  return { host, port: Number(port) };
+}
+
+export type BrokerAccessSection = z.infer<typeof brokerAccess>;
+export type ClientTlsSection = z.infer<typeof brokerTls>;
+export type CertificateFiles = Pick<ClientTlsSection, 'caFile' | 'certificateFile' | 'keyFile'>;
+export type SecretSource = z.infer<typeof secret>;
