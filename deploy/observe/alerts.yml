@@ -1,7 +1,7 @@
-# Every node reports the whole tier. Rules about groups ask the nodes that are current, and fire once for the tier.
+# Every node reports the whole tier. Rules about groups use the nodes whose state is up to date, and fire once per tier.
 # `critical`: wake somebody. `warning`: it can wait for the morning.
 groups:
-  # Writes are refused, or may be lost. Without a majority no node is current, and these rules ask all that answer.
+  # Writes are refused, or may be lost. Without a majority no node is up to date, so these rules fall back to all nodes.
   - name: pollux-writes
     rules:
       - alert: PolluxGroupWithoutMaster
@@ -12,7 +12,7 @@ groups:
         labels: { severity: critical }
         annotations:
           summary: "Group {{ $labels.group }} takes no writes: it has no master that answers."
-          description: "`pollux status` says why no failover comes, and names the command that helps."
+          description: "`pollux status` says what blocks the failover, and names the command that helps."
 
       - alert: PolluxWritesBlocked
         expr: >-
@@ -23,7 +23,7 @@ groups:
         annotations:
           summary: "Group {{ $labels.group }} acknowledges no write."
           description: >-
-            Too few slaves are left, or its master is out of memory or disk. `pollux status` says which, and names
+            Too few slaves are left, or the master is out of memory or disk. `pollux status` says which, and names
             the command that helps.
 
       - alert: PolluxBrokerSetWithoutMaster
@@ -47,10 +47,10 @@ groups:
         annotations:
           summary: "Broker set {{ $labels.broker_set }} acknowledges no write: too few slaves are left."
           description: >-
-            Bring back the brokers that `pollux status` names. To go on with fewer copies, run `pollux broker-set
+            Bring back the brokers that `pollux status` names. To accept writes with fewer copies, run `pollux broker-set
             set SET --on-shortage degrade`.
 
-      # A node's critical alert says that this one node is of no use. If that holds for all, PolluxNoMajority fires.
+      # A critical alert about a node concerns only that node, so it is excluded. If all are affected, PolluxNoMajority fires.
       - alert: PolluxCriticalAlert
         expr: >-
           max by (job, name, subject, group, broker_set, server, topic, consumer_group, application)
@@ -79,7 +79,7 @@ groups:
           description: >-
             Bring back its broker in the other IDC. `pollux broker-set show SET` says when each was heard last.
 
-  # Writes go on, and something needs a look.
+  # Writes continue, but something needs attention.
   - name: pollux-servers
     rules:
       - alert: PolluxGroupFailedOver
@@ -90,8 +90,8 @@ groups:
         annotations:
           summary: "A group has failed over by itself in the last 10 minutes."
           description: >-
-            Read what happened with `pollux history list`. `pollux group acknowledge GROUP` ends the cool-down, in which a
-            master that is only silent is not replaced.
+            Read what happened with `pollux history list`. `pollux group acknowledge GROUP` ends the cool-down, during
+            which a master that stops answering is not replaced.
 
       - alert: PolluxBrokerSetFailedOver
         expr: >-
@@ -138,9 +138,9 @@ groups:
         for: 1h
         labels: { severity: warning }
         annotations:
-          summary: "Automatic failover has been stopped for an hour (scope {{ $labels.scope }})."
+          summary: "Automatic failover has been paused for an hour (scope {{ $labels.scope }})."
           description: >-
-            `pollux automation list` says who stopped it, and why. Lift the stop if that work is over.
+            `pollux automation list` says who paused it, and why. If that work is over, run `pollux automation resume`.
 
   # The nodes themselves.
   - name: pollux-nodes
@@ -165,7 +165,7 @@ groups:
           summary: "Prometheus cannot read node {{ $labels.instance }}."
           description: >-
             Run `pollux status`. If the node is silent there too, start it and stop no other node. Otherwise check
-            the way from Prometheus to its HTTP port.
+            the network from Prometheus to its HTTP port.
 
       - alert: PolluxNodeAlert
         expr: 'max by (job, name, node) (pollux_alert{severity="warning", subject="node"})'
@@ -201,7 +201,7 @@ groups:
         annotations:
           summary: "Node {{ $labels.instance }} is stalled for {{ $value | humanizePercentage }} of the time."
           description: >-
-            It confirms no death after a stall. Check its host for swapping, a processor limit, or a clock that
+            A node that has just stalled cannot confirm a master's failure. Check its host for swapping, a processor limit, or a clock that
             jumps.
 
       - alert: PolluxBackupTooOld
@@ -232,4 +232,4 @@ groups:
           summary: >-
             The {{ $labels.listener }} listener of {{ $labels.instance }} has {{ $value | humanizePercentage }} of
             its connections in use.
-          description: "Find the client that opens so many, or raise the limit of open files of the node."
+          description: "Find the client that opens so many connections, or raise the node's limit of open files."

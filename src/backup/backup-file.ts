@@ -22,7 +22,7 @@ const NAME = 'pollux tier backup ';
 const FIRST_LINE = `${NAME}1\n`;
 const lastLine = (sha256: string): string => `sha256 ${sha256}\n`;
 const LAST_LINE_BYTES = lastLine('0'.repeat(64)).length;
-/** The first two lines lie within this. */
+/** The format line and the header always fit into this many bytes. */
 const HEAD_BYTES = 4_096;
 /** Ends the name of a file that is still being written. */
 export const UNFINISHED = '.unfinished';
@@ -33,7 +33,7 @@ const headerSchema = z.object({
   release: opaqueSchema,
   takenAt: z.iso.datetime(),
   index: countSchema,
-  /** No majority confirmed that the node was current. */
+  /** True if the node could not confirm with a majority that its state was up to date. */
   stale: z.boolean(),
 });
 export type BackupHeader = z.infer<typeof headerSchema>;
@@ -42,7 +42,7 @@ export type StoredBackup = BackupHeader & { readonly bytes: number };
 
 type Taking = { readonly release: string; readonly wallMs: number; readonly stale: boolean };
 
-/** The backup of a node that knows its tier. The node's loop gets a turn after each slice. */
+/** Streams a backup of the state. It yields to the node's loop after each slice. */
 export async function* backupChunks(
   nodeApi: Pick<NodeApi, 'state' | 'status'>,
   { release, wallMs, stale }: Taking,
@@ -57,7 +57,7 @@ export async function* backupChunks(
     index: state.appliedIndex,
     stale,
   };
-  // The header waits for the first slice, so that both are of the same turn.
+  // Emit the header together with the first slice, so that both describe the same state.
   const head: Uint8Array[] = [Buffer.from(`${FIRST_LINE}${JSON.stringify(header)}\n`)];
   for (const slice of snapshotSlices(state)) {
     for (const chunk of [...head.splice(0), slice]) {
@@ -106,7 +106,7 @@ class Verifier {
     if (!/^sha256 [0-9a-f]{64}\n$/.test(tail))
       throw new Error('it does not end with its checksum: it was cut short, or something was appended');
     if (tail !== lastLine(this.#hash.digest('hex')))
-      throw new Error('its checksum does not hold: it was damaged or edited; take another copy');
+      throw new Error('its checksum does not match: it was damaged or edited; take another copy');
     return { ...headerSchema.parse(JSON.parse(head.split('\n')[1] ?? '')), bytes: this.#bytes };
   }
 
@@ -118,7 +118,7 @@ class Verifier {
   }
 }
 
-/** A mistyped name must not cost a configuration file. */
+/** Only a backup may be overwritten, so that a mistyped name cannot destroy another file. */
 async function mayReplace(path: string): Promise<boolean> {
   const found = await stat(path).catch(() => null);
   if (found === null) return true;
@@ -148,7 +148,7 @@ export async function storeBackup(
   }
 }
 
-/** Holds the whole state, and blocks while it parses that: never for a running node. */
+/** Loads the whole state and blocks while parsing it, so a running node must never call this. */
 export async function parseBackup(chunks: AsyncIterable<Uint8Array>): Promise<Result<Backup>> {
   try {
     const verifier = new Verifier();

@@ -32,8 +32,9 @@ import { withChangeBegunAnew } from '../core/state/tier/topic-changes.ts';
 import type { Backup } from './backup-file.ts';
 
 /**
- * A restore begins at the number of seconds since this moment. No group has an epoch a second, so that lies above all that
- * the lost tier reached, and above an earlier restore of the same backup. A fixed leap would not. It lasts until 2088.
+ * A restore starts epochs at the number of seconds since this date. No group fails over once a second, so
+ * that number exceeds every epoch of the lost tier, and of an earlier restore of the same backup. Adding a
+ * constant to the backup's epochs could not guarantee that. The numbers last until 2088.
  */
 const EPOCH_ORIGIN_WALL_MS = Date.UTC(2025, 0, 1);
 
@@ -42,7 +43,7 @@ export type RestoreOptions = {
   readonly overwrite: boolean;
   /** Only these topics, as `cluster/topic`; everything where it is empty. */
   readonly topics: readonly string[];
-  /** In place of the one that the clock gives. */
+  /** The epoch to start at, instead of the one derived from the clock. */
   readonly epoch: number | null;
 };
 
@@ -56,21 +57,24 @@ export type RestoreStep = {
 };
 
 export type RestorePlan = {
-  /** Where the tier takes the place of a lost one: the steps wait until a leader has that term. */
+  /** Set if this tier replaces a lost one. The steps must wait until a leader has reached `term`. */
   readonly takeover: { readonly command: Command; readonly epoch: number; readonly term: number } | null;
   readonly steps: readonly RestoreStep[];
-  /** How many things are as in the backup already. */
+  /** The number of items that already match the backup. */
   readonly unchanged: number;
 };
 
-/** One thing of the backup. `held` is what the tier has in its place. A text stands where no command may be given. */
+/**
+ * One item of the backup. `held` is the tier's current version of it. Where no command is allowed, a string
+ * gives the reason instead.
+ */
 type Item = {
   readonly kind: string;
   readonly name: string;
   readonly saved: unknown;
   readonly held: unknown;
   readonly add: Command | string;
-  /** Left out where `add` overwrites. */
+  /** Omitted if `add` also overwrites. */
   readonly overwrite?: Command | string;
   /** Shown with a step that is carried out. */
   readonly detail?: string;
@@ -94,7 +98,7 @@ export function epochRecordsOf(group: BrokerGroup): RestoredEpochs {
   return { rank, lineages: group.reigns.map(({ lineage }) => lineage), withSharedAccounts, ...retained };
 }
 
-/** The servers of a group that this tier released belong to their owner again. */
+/** A group that this tier released is not restored, because its servers were handed back to their owner. */
 const wasReleased = ({ saved, held }: Sides, key: GroupKey): boolean =>
   saved.tierId === held.tierId || held.history.some(({ group }) => group === key);
 
@@ -136,7 +140,10 @@ function* groups(sides: Sides): Generator<Item> {
   }
 }
 
-/** The lost tier may have finished or given up a change of servers, so a restore names it and does not go on with it. */
+/**
+ * The lost tier may have finished or abandoned a change of servers after the backup. So a restore only
+ * reports the change.
+ */
 function* serverChanges({ saved, held }: Sides): Generator<Item> {
   for (const { key, replicas, pendingServers = [] } of saved.tierId === held.tierId
     ? []
@@ -158,7 +165,7 @@ function* readers(sides: Sides): Generator<Item> {
       sides,
       (state) => new Map(state.groups.get(key)?.readers?.map((one) => [`${key}/${one.name}`, one])),
       (reader) => ({
-        // Its password may have been withdrawn on purpose.
+        // In the same tier the reader is not restored, because its password may have been revoked on purpose.
         add: isSameTier
           ? 'it was changed or removed; `pollux group reader add` sets it'
           : { type: 'reader.set', key, reader, ...sides.author },
@@ -183,7 +190,8 @@ function* brokerSets({ saved, held, author }: Sides): Generator<Item> {
       .map(({ id, address, site }) => ({ id, address, site }));
     if (brokers.length === 0) continue;
     const present = held.brokerSets.get(name);
-    // Brokers that reached the new tier before the restore made a set of their own. Its ids have not leapt yet.
+    // Brokers that registered at the new tier before the restore have created the set, but without the
+    // restore's jump in ids.
     const isRestored = present !== undefined && (isSameTier || present.nextBrokerId > held.restoredEpoch);
     const known = { cluster, name, masterEpoch, syncStateSetEpoch, brokers, ...policyOf(set) };
     yield {
@@ -223,7 +231,10 @@ const patchTo = <Values extends object>(saved: Values | undefined, held: Values 
 /** What `topic.set` cannot change. */
 const fixedPartOf = (topic: Topic | undefined) => ({ ...topic, owner: '', labels: {}, retention: {} });
 
-/** A tier that never trimmed may hold messages that somebody counts on, and a restore must not remove them. */
+/**
+ * Keeps trimming off for a topic from a tier that never trimmed, because applications may rely on its old
+ * messages.
+ */
 function savedTopic({ saved, held }: Sides, topic: Topic, present: Topic | undefined): Topic {
   if (saved.featureLevel >= CONSUMERS_LEVEL || held.featureLevel < CONSUMERS_LEVEL) return topic;
   const retention =
@@ -249,14 +260,14 @@ function* topics(sides: Sides): Generator<Item> {
       overwrite:
         sides.held.featureLevel >= CONSUMERS_LEVEL && isDeepStrictEqual(fixedPartOf(topic), fixedPartOf(held))
           ? { type: 'topic.set', cluster, name, owner, ...patches, ...sides.author }
-          : 'it differs; remove it first to get that of the backup',
+          : 'it differs; remove it first to restore the version in the backup',
       ...(topic.retention !== original.retention &&
         held === undefined && { detail: 'never trimmed, until `pollux topic set --keep-acknowledged`' }),
     };
   }
 }
 
-/** A new tier refuses undeclared groups from its start. It must not shut out those that the lost tier allowed. */
+/** A new tier refuses undeclared consumer groups. The restore must allow them if the lost tier did. */
 function* undeclaredGroups({ saved, held, author }: Sides): Generator<Item> {
   const { refusesUndeclared } = saved;
   if (refusesUndeclared === held.refusesUndeclared) return;
@@ -269,7 +280,10 @@ function* undeclaredGroups({ saved, held, author }: Sides): Generator<Item> {
   };
 }
 
-/** A tier that has the group knows better than a backup who is paused. */
+/**
+ * Pauses are restored only with a missing group. For an existing group, the tier's pauses are newer than the
+ * backup's.
+ */
 function* consumerGroups({ saved, held, author }: Sides): Generator<Item> {
   for (const [key, group] of saved.consumerGroups) {
     const { allocationPolicy: _policy, paused: _paused, wasResumed: _resumed, ...declared } = group;
@@ -349,7 +363,10 @@ function* configuration(sides: Sides): Generator<Item> {
 const scopeName = (scope: StopScope): string =>
   scope.kind === 'all' ? 'everywhere' : scope.kind === 'idc' ? `IDC ${scope.site}` : scope.group;
 
-/** What held automatic action back in the lost tier. A tier that still runs knows better than its own backup. */
+/**
+ * Restores pauses of automation and closed IDCs, but only into a new tier. In the same tier the current ones
+ * are newer.
+ */
 function* brakes(sides: Sides): Generator<Item> {
   if (sides.saved.tierId === sides.held.tierId) return;
   yield* itemsOf(
@@ -388,7 +405,7 @@ function* brakes(sides: Sides): Generator<Item> {
   );
 }
 
-/** A schedule comes back with the windows that it had used, so that it runs in none of them again. */
+/** A schedule is restored with the windows that it has used, so that it does not run twice in one window. */
 function* schedules({ saved, held, author }: Sides): Generator<Item> {
   for (const [name, { rule, progress }] of saved.schedules) {
     const add = { type: 'schedule.set', rule, progress, ...author } as const;
@@ -396,7 +413,10 @@ function* schedules({ saved, held, author }: Sides): Generator<Item> {
   }
 }
 
-/** Consumer groups come before topics, so that their pauses and their hold on messages count from the start. */
+/**
+ * Consumer groups are restored before topics, so that their pauses apply at once and nothing unread is
+ * trimmed.
+ */
 const ITEM_SOURCES = [
   groups,
   serverChanges,
@@ -429,7 +449,7 @@ function stepFor(item: Item, copy: MutableMetadata, { overwrite }: RestoreOption
   const isMissing = item.held === undefined;
   const command = isMissing ? item.add : (item.overwrite ?? item.add);
   if (typeof command === 'string') return without(isMissing ? 'skip' : 'keep', command);
-  if (!isMissing && !overwrite) return without('keep', 'it differs; --overwrite takes that of the backup');
+  if (!isMissing && !overwrite) return without('keep', 'it differs; --overwrite restores the version in the backup');
   const tried = tryOn(copy, command);
   if (!tried.ok) return without('refused', tried.refusal.message);
   return { kind, name, action: isMissing ? 'add' : 'overwrite', detail: item.detail ?? '', command };
@@ -451,7 +471,7 @@ function planTakeover(
   if (options.epoch === null && tier.header.takenAt < header.takenAt) {
     return refused(
       'staleEpoch',
-      `The clock of ${tier.header.node} says ${tier.header.takenAt}, and the backup is of ${header.takenAt}. New epochs follow from the clock: set it right, or name one with --epoch.`,
+      `The clock of ${tier.header.node} says ${tier.header.takenAt}, and the backup is of ${header.takenAt}. New epochs are derived from the clock: correct it, or give the first epoch with --epoch.`,
     );
   }
   const first = options.epoch ?? Math.floor((author.wallMs - EPOCH_ORIGIN_WALL_MS) / 1_000);
@@ -470,7 +490,7 @@ function planTakeover(
     : tried;
 }
 
-/** `tier` is a fresh backup of the tier to restore into. Its state is changed into what the plan leads to. */
+/** `tier` is a fresh backup of the target tier. Planning mutates its state into the result of the restore. */
 export function planRestore(backup: Backup, tier: Backup, options: RestoreOptions): Result<RestorePlan> {
   const unknown = options.topics.find((key) => !backup.state.topics.has(key));
   if (unknown !== undefined)

@@ -21,7 +21,7 @@ type SchedulePorts = {
   readonly nodeApi: Pick<NodeApi, 'state' | 'status' | 'isCurrent'>;
   readonly release: string;
   readonly wallMs: () => number;
-  /** The time of the newest backup, also of one from before this start; 0 while there is none. */
+  /** Receives the time of the newest backup, even one from before this start, or 0 if there is none. */
   readonly onNewest: (wallMs: number) => void;
   readonly logger: Record<'info' | 'error', (fields: object, message: string) => void>;
 };
@@ -74,7 +74,8 @@ export class BackupSchedule {
       onNewest(this.#newestWallMs);
     }
     const wallMs = this.#ports.wallMs();
-    // A clock that was set back must not suspend backups. A node that is cut off would only repeat its last one.
+    // Use the absolute difference, so that a clock that was set back does not suspend backups. A node that is
+    // cut off skips the backup, because it would only repeat the last one.
     if (Math.abs(wallMs - this.#newestWallMs) < intervalSeconds * 1_000 || !nodeApi.isCurrent()) return;
     const stamp = new Date(wallMs).toISOString().replaceAll(/[-:]|\.\d+/g, '');
     const path = join(directory, `${prefix}${stamp}.backup`);
@@ -84,7 +85,8 @@ export class BackupSchedule {
     this.#newestWallMs = wallMs;
     onNewest(wallMs);
     logger.info({ event: 'backup.written', path, bytes: stored.value.bytes }, 'a backup was written');
-    // Files that a wrong clock dated ahead go first, or they would displace every later backup.
+    // Delete files dated in the future first. Otherwise a wrong clock's files would displace every later
+    // backup.
     earlier.sort((one, other) => Number(one > path) - Number(other > path));
     for (const file of earlier.slice(keep - 1)) await rm(file, { force: true });
   }

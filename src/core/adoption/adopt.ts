@@ -1,6 +1,6 @@
 /**
- * Takes one master over from its Sentinels, or plans that. An adoption may stop at any step before the takeover, because no
- * Sentinel is told anything before all servers were found fit.
+ * Takes one master over from its Sentinels, or only plans that. Every step before the takeover can fail
+ * harmlessly, because no Sentinel is changed until all servers have passed the preflight.
  */
 
 import type { GroupPlan } from '../context/requests.ts';
@@ -24,8 +24,9 @@ import { courseOf, lookAgain, takeOver } from './take-over.ts';
 import { nameFor } from './terms.ts';
 
 /**
- * Finds Sentinels that are connected to a server and that none of the surveyed ones knows. They have another name for the
- * master, or do not hear the others. They would go on control it, and only the servers show them.
+ * Finds Sentinels that are connected to a server but unknown to the surveyed Sentinels, because they use
+ * another name for the master or cannot reach the others. They would keep controlling the master, and only
+ * the servers' client lists reveal them.
  */
 async function unknownServerFindings(
   port: SentinelPort,
@@ -43,7 +44,7 @@ async function unknownServerFindings(
     }
     const unknownPeers = watchers.value.filter((start) => !known.some((id) => id.startsWith(start)));
     if (unknownPeers.length === 0) return [];
-    const message = `${address} is watched by a Sentinel that the others do not know, ${unknownPeers.join(', ')}. CLIENT LIST there has its address; it may call the master otherwise. Tell it SENTINEL REMOVE.`;
+    const message = `${address} is watched by a Sentinel that the others do not know, ${unknownPeers.join(', ')}. CLIENT LIST there has its address; it may use another name for the master. Send it SENTINEL REMOVE.`;
     return [{ code: 'strangerSentinel', message, forbids: 'takeover' }];
   });
 }

@@ -1,4 +1,4 @@
-/** What the steps of one adoption share, and what they ask of the tier. */
+/** The context that the steps of one adoption share, and the ports through which they use the tier. */
 
 import type { ClientReply, GroupDeclaration, GroupPlan } from '../context/requests.ts';
 import type { NodeApi } from '../node/node-api.ts';
@@ -12,12 +12,12 @@ import type { OnShortage } from '../state/state-parts.ts';
 import type { SentinelPort } from './sentinel-port.ts';
 import { type Finding, type Placed, type Places, placeOf, type Survey, slavesIn } from './survey.ts';
 
-/** What the operator decides about a group. Its servers are found. */
+/** The settings that the operator chooses for an adopted group. The servers are discovered instead. */
 export type AdoptionTerms = Omit<GroupDeclaration, 'kind' | 'replicas' | 'preferredMaster'>;
 
 export type FoundServer = {
   readonly address: string;
-  /** Of Redis, where 0 is never promoted. */
+  /** Redis' `replica-priority`; 0 means never promoted. */
   readonly priority: number;
 };
 
@@ -26,7 +26,10 @@ type PlacedServer = Placed & FoundServer;
 /** Least preferred of all. The server's own `replica-priority 0` is what keeps it from being promoted. */
 const LAST_CHOICE = 1_000;
 
-/** Refusal notPlaced, for all servers that are in no IDC. `waysOut` says what can be done about these addresses. */
+/**
+ * Gives each server its IDC. Refuses with `notPlaced`, listing all servers without one; `waysOut` words the
+ * advice for them.
+ */
 export function placeServers(
   servers: readonly FoundServer[],
   places: Places,
@@ -62,7 +65,7 @@ export const declarationOf = (
   preferredMaster: null,
 });
 
-/** What the operator has said. `terms.ts` fills in the rest. */
+/** The settings that the operator gave explicitly. `terms.ts` fills in the rest. */
 type GivenTerms = Pick<AdoptionTerms, 'cluster' | 'watchOnly'> & {
   readonly [Name in keyof GroupSettings | 'name' | 'owner' | 'labels']?: AdoptionTerms[Name] | undefined;
 };
@@ -70,7 +73,7 @@ type GivenTerms = Pick<AdoptionTerms, 'cluster' | 'watchOnly'> & {
 export type AdoptionOrder = {
   /** One of the Sentinels that watch the master. */
   readonly sentinel: string;
-  /** The master's name there. */
+  /** The master's name at that Sentinel. */
   readonly master: string;
   readonly terms: GivenTerms;
   readonly said: ReadonlyMap<string, SiteName>;
@@ -82,7 +85,7 @@ export type AdoptionOrder = {
 /** One setting of the Sentinels, and what becomes of it. */
 export type SentinelSetting = {
   readonly name: string;
-  /** Several where the Sentinels disagree; none where they do not show it. */
+  /** Several if the Sentinels disagree. Empty if Sentinel does not reveal the setting. */
   readonly values: { readonly value: string; readonly sentinels: string[] }[];
   readonly becomes: string;
 };
@@ -105,9 +108,9 @@ export type Adoption = {
   readonly sentinels: readonly {
     readonly address: string;
     readonly id: string;
-    /** What it is told; nothing where the group is only watched. */
+    /** The commands sent to this Sentinel. Empty for a watch-only adoption. */
     readonly told: readonly string[];
-    /** What makes it watch the master again. */
+    /** The commands that make this Sentinel monitor the master again. */
     readonly putBack: readonly string[];
   }[];
   readonly findings: readonly Finding[];
@@ -130,7 +133,7 @@ export type AdoptionPorts = {
   readonly idcOfAddress: Places['idcOfAddress'];
 };
 
-/** What the steps of one adoption share. `watched`: the group exists, only watched so far. */
+/** The context of one adoption. `watched` is the existing group, if it was watch-only so far. */
 export type Course = {
   readonly order: AdoptionOrder;
   readonly ports: AdoptionPorts;

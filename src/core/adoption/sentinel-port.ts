@@ -1,6 +1,7 @@
 /**
- * What can be asked of a real Sentinel, and of a master that nobody has declared yet. Every answer is bounded and comes
- * in time, or is a refusal: brokerUnreachable, brokerRefused, or unknownMaster where a Sentinel does not watch it.
+ * The requests that adoption sends to real Sentinels, and to masters that are not declared yet. Every call is
+ * limited in size and time. A failure is a refusal: `brokerUnreachable`, `brokerRefused`, or `unknownMaster`
+ * if the Sentinel does not monitor that master.
  */
 import type { Result } from '../primitives/refusal.ts';
 
@@ -24,7 +25,7 @@ export type SlaveSeen = {
   /** Address of the master that it follows; null while it is not known. */
   readonly follows: string | null;
   readonly linkUp: boolean;
-  /** Of Redis: lower is preferred, and 0 is never promoted. */
+  /** Redis' `replica-priority`: lower is preferred, and 0 is never promoted. */
   readonly priority: number;
 };
 
@@ -52,13 +53,16 @@ export type SentinelPort = {
   look(sentinel: string, master: string): Promise<Result<MasterSeen>>;
   /** Slaves of a master out of its own INFO, as they announce themselves. */
   slavesOf(master: string): Promise<Result<readonly string[]>>;
-  /** How the ids of the Sentinels begin that are connected to a data server, whatever they call its master. */
+  /**
+   * The id prefixes of the Sentinels that are connected to a data server, whatever name they use for its
+   * master.
+   */
   watchersOf(server: string): Promise<Result<readonly string[]>>;
   idsOf(server: string): Promise<Result<ServerIds>>;
-  /** SENTINEL REMOVE; one that does not watch the master any more is content as well. */
+  /** Sends SENTINEL REMOVE. It also succeeds if the Sentinel no longer monitors the master. */
   remove(sentinel: string, master: string): Promise<Result<null>>;
 };
 
-/** A word as redis-cli reads it. */
+/** Quotes an argument for redis-cli. */
 export const quoted = (value: string): string =>
   /^[\w./:@+-]+$/.test(value) ? value : JSON.stringify(value);

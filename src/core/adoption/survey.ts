@@ -1,7 +1,7 @@
 /**
- * Surveys one master as every Sentinel that watches it sees it, and judges what an operator has to know before a takeover. The
- * survey begins with the Sentinel that the operator named, and goes on to all that any of them knows. A Sentinel that is
- * overlooked would go on control the master.
+ * Asks every Sentinel that monitors a master for its view, and reports what the operator must know before a
+ * takeover. The survey starts at the Sentinel that the operator named, and continues with every Sentinel that
+ * any of them knows. One that is overlooked would keep controlling the master.
  */
 
 import { splitAddress } from '../primitives/address.ts';
@@ -23,12 +23,12 @@ type UnheardSentinel = { readonly id: string; readonly address: string; readonly
 
 export type Survey = {
   readonly master: string;
-  /** The first is of the Sentinel that was named. */
+  /** The first entry is from the Sentinel that the operator named. */
   readonly seen: readonly MasterSeen[];
   readonly unheard: readonly UnheardSentinel[];
 };
 
-/** Each Sentinel hears of all others within seconds, so that the first of them knows all there are. */
+/** Sentinels discover each other within seconds, so one round normally finds them all. */
 const MOST_ROUNDS = 4;
 
 export async function surveyMaster(
@@ -66,9 +66,9 @@ export async function surveyMaster(
 }
 
 /**
- * Gives each server one address, although Sentinels and slaves may know it by a name here and by a number there. The servers
- * prove it themselves: one run id is one server, and a slave with the master's replication id follows that master.
- * The addresses in `preferred` win, then those of the Sentinel that was named.
+ * Gives each server one address, although some Sentinels or slaves may know it by host name and others by IP
+ * address. Addresses with the same run id are one server, and a slave with the master's replication id
+ * follows that master. The addresses in `preferred` win, then those of the Sentinel that the operator named.
  */
 export async function withOneAddressEach(
   port: SentinelPort,
@@ -117,7 +117,10 @@ function heard(expected: SentinelSeen, looked: Result<MasterSeen>): MasterSeen |
   return { id, address, why };
 }
 
-/** The IDC of a server that nobody has declared: what the operator says of its address, else the node's address ranges. */
+/**
+ * Gives the IDC of an undeclared server: from the operator's `--site` options, or else from the node's
+ * address ranges.
+ */
 export type Places = {
   /** By `host:port`, or by the host alone. */
   readonly said: ReadonlyMap<string, SiteName>;
@@ -134,7 +137,7 @@ export function placeOf({ said, idcOfAddress }: Places, address: string): Placed
   return found === null ? null : { site: found, placedBy: 'addressRange' };
 }
 
-/** Means another server on every host. */
+/** A loopback address is useless to other hosts, because it means a different server on each. */
 export const isLoopback = (address: string): boolean => {
   const host = splitAddress(address).host.toLowerCase();
   return /^(?:127\.|0\.0\.0\.0$)/.test(host) || ['::1', '::', 'localhost'].includes(host);
@@ -144,7 +147,10 @@ export const isLoopback = (address: string): boolean => {
 export type Finding = {
   readonly code: string;
   readonly message: string;
-  /** `takeover`: it may still be watched only, which changes nothing; for that the servers just have to be the right ones. */
+  /**
+   * `takeover` still allows a watch-only adoption, which changes nothing and only needs the right list of
+   * servers.
+   */
   readonly forbids: 'nothing' | 'takeover' | 'everything';
 };
 
@@ -154,7 +160,7 @@ const finding = (forbids: Finding['forbids'], code: string, message: string): Fi
   forbids,
 });
 
-/** Flags of a master, or of a slave, that is being failed over or turned round. */
+/** Sentinel's flags for a master or slave that is being failed over or reconfigured. */
 const IN_FAILOVER = ['o_down', 'failover_in_progress', 'force_failover'];
 const IN_TURN = ['promoted', 'reconf_sent', 'reconf_inprog'];
 const DOWN = ['s_down', 'disconnected', 'master_down'];
@@ -162,7 +168,7 @@ const DOWN = ['s_down', 'disconnected', 'master_down'];
 const flagsAmong = (flags: readonly string[], wanted: readonly string[]): readonly string[] =>
   flags.filter((flag) => wanted.includes(flag));
 
-/** Every slave that any Sentinel knows; of one that several know, as the first of them sees it. */
+/** Every slave that any Sentinel knows. If several know a slave, the first one's view is used. */
 export function slavesIn({ seen }: Survey): readonly SlaveSeen[] {
   const slaves = new Map<string, SlaveSeen>();
   for (const slave of seen.flatMap((one) => one.slaves)) {
@@ -185,7 +191,7 @@ export function judgeSurvey(survey: Survey, places: Places): readonly Finding[] 
       finding(
         'takeover',
         'sentinelUnheard',
-        `Sentinel ${address} watches ${survey.master} and cannot be told: ${why} Bring it back; if it is gone for good, SENTINEL RESET ${quoted(survey.master)} on the others makes them forget it.`,
+        `Sentinel ${address} watches ${survey.master}, but cannot be told to stop: ${why} Bring it back; if it is gone for good, SENTINEL RESET ${quoted(survey.master)} on the others makes them forget it.`,
       ),
     ),
     ...slaves.flatMap((slave) => slaveFindings(survey, slave)),
@@ -248,7 +254,7 @@ function slaveFindings({ master, seen }: Survey, slave: SlaveSeen): readonly Fin
     findings.push(finding('nothing', 'slaveUnknownToSome', message));
   }
   if (slave.priority === 0) {
-    const message = `Slave ${address} has replica-priority 0: Sentinels never promote it, and pollux does so only on an operator's word.`;
+    const message = `Slave ${address} has replica-priority 0: Sentinels never promote it, and pollux does so only at an operator's request.`;
     findings.push(finding('nothing', 'neverPromoted', message));
   }
   return findings;
@@ -257,7 +263,7 @@ function slaveFindings({ master, seen }: Survey, slave: SlaveSeen): readonly Fin
 function loopbackFindings(address: string, places: Places): readonly Finding[] {
   if (!isLoopback(address)) return [];
   if (placeOf(places, address)?.placedBy === 'site') return [];
-  const message = `${address} is announced, which is another server on every host. Set replica-announce-ip there; if all nodes run on its host, say so with ${optionsText({ site: `${address}=IDC` })}.`;
+  const message = `${address} is announced, but a loopback address means a different server on every host. Set replica-announce-ip there; if all nodes run on its host, say so with ${optionsText({ site: `${address}=IDC` })}.`;
   return [finding('everything', 'loopback', message)];
 }
 

@@ -1,6 +1,6 @@
 /**
- * The takeover itself: it surveys the Sentinels once more, tells one after the other to stop watching, and declares the
- * group. Once a Sentinel was told, every failure says what was done and how to put it back.
+ * The takeover itself. It surveys the Sentinels once more, sends SENTINEL REMOVE to one after the other, and
+ * declares the group. After the first SENTINEL REMOVE, every refusal says what was done and how to undo it.
  */
 
 import type { GroupDeclaration } from '../context/requests.ts';
@@ -41,10 +41,10 @@ import {
 } from './survey.ts';
 import { termsOf } from './terms.ts';
 
-/** What a Sentinel is told, as a line for redis-cli. */
+/** The command that stops a Sentinel from monitoring the master, as a line for redis-cli. */
 const removal = (master: string): string => `SENTINEL REMOVE ${quoted(master)}`;
 
-/** What makes a Sentinel watch the master again, with the settings that it has now, as lines for redis-cli. */
+/** The redis-cli lines that make a Sentinel monitor the master again, with its current settings. */
 export function putBack(
   master: string,
   { address, quorum, settings }: Pick<MasterSeen, 'address' | 'quorum' | 'settings'>,
@@ -56,7 +56,7 @@ export function putBack(
   return [monitor, `SENTINEL SET ${quoted(master)} ${options.join(' ')}`];
 }
 
-/** The same for a group that was adopted, with the master that it has now. */
+/** Like {@link putBack}, for a group that pollux already manages. The lines name its current master. */
 export function handBack(group: BrokerGroup, { name, sentinels }: FromSentinels) {
   const address = masterOf(group)?.endpoints.client;
   const linesOf = (one: (typeof sentinels)[number]): string[] =>
@@ -77,7 +77,7 @@ const addressesOf = (servers: readonly { readonly address: string }[]): string =
     .sort()
     .join();
 
-/** The preflight took its time; the Sentinels may have begun to move the master meanwhile. */
+/** Surveys the Sentinels again, because they may have started a failover during the preflight. */
 export async function lookAgain({ order, ports, adoption }: Course, before: Survey): Promise<Result<null>> {
   const told = await surveyMaster(ports.sentinels, order.sentinel, order.master);
   if (!told.ok) return told;
@@ -98,7 +98,7 @@ export async function lookAgain({ order, ports, adoption }: Course, before: Surv
   if (isSame) return accepted(null);
   return refused(
     'busy',
-    `The Sentinels of ${order.master} changed while the servers were looked at. Nothing was changed; try again.`,
+    `The Sentinels of ${order.master} changed while the servers were being checked. Nothing was changed; try again.`,
   );
 }
 
@@ -107,7 +107,8 @@ export async function takeOver(course: Course): Promise<Result<AdoptionReply>> {
   const told: string[] = [];
   for (const { address } of adoption.sentinels) {
     const removed = await ports.sentinels.remove(address, order.master);
-    // An error is a no; of one that is silent nobody knows whether it has done it.
+    // An error reply means that nothing was removed. Without a reply the Sentinel may have obeyed, so it
+    // counts as told.
     if (removed.ok || removed.refusal.code !== 'brokerRefused') told.push(address);
     if (!removed.ok) return stopped(course, told, removed.refusal, false);
   }
@@ -117,7 +118,10 @@ export async function takeOver(course: Course): Promise<Result<AdoptionReply>> {
   return reply.ok ? reply : stopped(course, told, reply.refusal, UNKNOWN.has(reply.refusal.code));
 }
 
-/** Waits until no Sentinel watches the servers any more. One that none of the others knows would stay. */
+/**
+ * Waits until no Sentinel is connected to the servers. It fails if a Sentinel unknown to the others stays
+ * connected.
+ */
 async function untilLetGo(course: Course): Promise<Result<null>> {
   let refusal: Refusal | null = null;
   for (let look = 0; look < TRIES; look += 1) {
@@ -136,15 +140,18 @@ async function untilLetGo(course: Course): Promise<Result<null>> {
 
 const unknownServerAt = (servers: readonly string[]): Refusal => ({
   code: 'preflightFailed',
-  message: `A Sentinel that none of the others knows still watches ${servers.join(', ')}. Find it and tell it SENTINEL REMOVE, or put the others back.`,
+  message: `A Sentinel that none of the others knows still watches ${servers.join(', ')}. Find it and send it SENTINEL REMOVE, or put the others back.`,
 });
 
-/** Nothing was changed, and soon it can be. */
+/** Refusals that changed nothing and are worth a retry. */
 const PASSING = new Set<RefusalCode>(['noLeader', 'overloaded']);
 /** Nobody knows whether the group was declared. */
 const UNKNOWN = new Set<RefusalCode>(['timedOut', 'notLeader', 'internalError']);
 
-/** Declares the group, and tries again where leadership changes meanwhile: by now nothing else watches the servers. */
+/**
+ * Declares the group, retrying across a change of leader, because nothing protects the servers until this
+ * succeeds.
+ */
 async function declared(course: Course): Promise<Result<AdoptionReply>> {
   let reply = await committed(course);
   for (let turn = 0; turn < TRIES && !reply.ok; turn += 1) {
@@ -159,7 +166,10 @@ async function declared(course: Course): Promise<Result<AdoptionReply>> {
   return reply;
 }
 
-/** As it was to be declared; somebody else's would have other servers, or be only watched. */
+/**
+ * Whether the group exists as this adoption declared it. A group declared by another request would have other
+ * servers, or be watch-only.
+ */
 function isThere({ declaration: { cluster, name }, ports, adoption }: Course): boolean {
   const group = ports.nodeApi.state().groups.get(groupKey(cluster, name));
   if (group === undefined || group.watchOnly) return false;
@@ -190,8 +200,8 @@ function stopped(
 }
 
 /**
- * What an adoption is about, by what the Sentinels say: its servers, the IDC of each, and the findings. Where the group was
- * only watched so far, its servers stay as they were declared.
+ * Builds the adoption's context from the survey: the servers, the IDC of each, and the findings. A group that
+ * was watch-only keeps its declared servers.
  */
 export async function courseOf(
   order: AdoptionOrder,
@@ -249,7 +259,7 @@ const declaredAlready = ({ key, watchOnly }: BrokerGroup): Finding => ({
 
 const sayWhere = (astray: readonly string[]): string => {
   const options = optionsText({ site: astray.map((address) => `${address}=IDC`) });
-  return `Say where each stands: ${options}; or add a range to addressRanges in the configuration of the nodes.`;
+  return `Give the IDC of each: ${options}; or add a range to addressRanges in the configuration of the nodes.`;
 };
 
 const declaredPlaces = (
@@ -276,7 +286,10 @@ const otherSites = (watched: BrokerGroup, places: Places): readonly Finding[] =>
     return [{ code: 'optionRefused', message, forbids: 'everything' }];
   });
 
-/** `survey` has the addresses as each Sentinel spells them, because one that resolves no names takes none back. */
+/**
+ * `survey` has the addresses as each Sentinel spells them, because a Sentinel without `resolve-hostnames`
+ * accepts no host name.
+ */
 function outlineOf(
   survey: Survey,
   declaration: GroupDeclaration,

@@ -1,6 +1,6 @@
 /**
- * The name and the settings of an adopted group. The operator's options come first, then what a watched group has, then what
- * the Sentinels were told, then the defaults.
+ * The name and settings of an adopted group. In order of precedence they come from the operator's options, an
+ * existing watch-only group, the Sentinels' configuration, and the defaults.
  */
 import { commandFor } from '../primitives/command-line.ts';
 import { type GroupName, groupKey, groupName } from '../primitives/identifiers.ts';
@@ -15,7 +15,7 @@ import type { Finding, Survey } from './survey.ts';
 
 /** Replica ids are the name and a suffix such as `-1`. */
 const LONGEST_NAME = LIMITS.nameCharacters - `-${LIMITS.replicasPerGroup}`.length;
-/** A name that pollux makes up leaves room for a checksum. */
+/** A generated name leaves room for a checksum. */
 const LONGEST_PLAIN_FORM = 100;
 
 const isGroupName = (name: string): boolean =>
@@ -39,7 +39,10 @@ const checksumOf = (text: string): string =>
     )
     .toString(16);
 
-/** A made-up name never takes the name of another group, or of another master of the same Sentinel. */
+/**
+ * Generates a group name that collides neither with another group nor with another master of the same
+ * Sentinel.
+ */
 async function defaultName(
   { sentinel, master, terms: { cluster } }: AdoptionOrder,
   { nodeApi, sentinels }: AdoptionPorts,
@@ -80,7 +83,7 @@ const DOWN_AFTER = 'down-after-milliseconds';
 /** The setting that takes the place of `down-after-milliseconds`. Before an upgrade is finished, that is the detection time. */
 const TIME_LIMIT = {
   setting: 'patienceMs',
-  title: 'patience',
+  title: 'busy timeout',
   shortestMs: LIMITS.shortestDetectionMs,
   longestMs: LIMITS.longestBusyTimeoutMs,
 } as const;
@@ -91,7 +94,10 @@ const DETECTION = {
   longestMs: LIMITS.longestDetectionMs,
 } as const;
 
-/** What stands in the place of the other settings. A release gives them back all the same. */
+/**
+ * What replaces each other Sentinel setting. The settings are still stored, so that a release can give them
+ * back.
+ */
 const REPLACEMENTS: Readonly<Record<Exclude<SentinelOption, typeof DOWN_AFTER> | 'quorum', string>> = {
   quorum: 'a majority of the nodes, at two sites',
   'failover-timeout': 'no limit: a failover goes on until it is done',
@@ -100,7 +106,7 @@ const REPLACEMENTS: Readonly<Record<Exclude<SentinelOption, typeof DOWN_AFTER> |
   'client-reconfig-script': 'not run: subscribe to +switch-master',
 };
 
-/** No command reads these from a Sentinel. */
+/** Settings that no Sentinel command reveals. */
 const UNREADABLE: readonly SentinelSetting[] = [
   {
     name: 'auth-user, auth-pass',
@@ -138,7 +144,10 @@ const longestDownAfterMs = (sentinels: readonly Pick<MasterSeen, 'settings'>[]):
     ...sentinels.map(({ settings }) => Number.parseInt(new Map(settings).get(DOWN_AFTER) ?? '', 10) || 0),
   );
 
-/** Of several values the longest is taken, so that no master is moved which one of the Sentinels would have waited for. */
+/**
+ * If the Sentinels disagree, the longest value wins, so that pollux never fails over sooner than one of them
+ * would have.
+ */
 function carriedDownAfter({ order, survey, watched, featureLevel }: Sources) {
   const { setting, title, shortestMs, longestMs } = featureLevel < BUSY_TIMEOUT_LEVEL ? DETECTION : TIME_LIMIT;
   const carried = (valueMs: number, why: string) => ({
@@ -157,7 +166,10 @@ function carriedDownAfter({ order, survey, watched, featureLevel }: Sources) {
   return carried(toldMs, valuesOf(survey, DOWN_AFTER).length > 1 ? ', the longest of them' : '');
 }
 
-/** A script may move an address that applications write to, so its end is more than a row of the plan. */
+/**
+ * A Sentinel script may move a virtual IP that applications write to. So the plan warns that it will no
+ * longer run.
+ */
 const scriptFindings = (settings: readonly SentinelSetting[]): Finding[] =>
   settings
     .filter(({ name }) => name.endsWith('-script'))
@@ -167,7 +179,7 @@ const scriptFindings = (settings: readonly SentinelSetting[]): Finding[] =>
       forbids: 'nothing',
     }));
 
-/** Options that cannot be obeyed. */
+/** Reports the operator's options that cannot be applied. */
 function optionFindings({ order, watched, featureLevel }: Sources, terms: AdoptionTerms): Finding[] {
   const messages: string[] = [];
   if (terms.watchOnly && order.alignSettings === true)

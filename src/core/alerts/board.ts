@@ -1,6 +1,6 @@
 /**
- * The alerts that are up. The leader's rules write its board, every follower mirrors it, and a new leader inherits its
- * mirror. So a change of leader neither clears an alert nor raises it anew.
+ * The raised alerts. The leader's rules write to its board, every follower mirrors that board, and a new
+ * leader starts from its mirror. So a change of leader neither clears an alert nor raises it again.
  */
 import type { Instant } from '../primitives/instant.ts';
 import {
@@ -16,14 +16,14 @@ import type { AlertCode } from './released.ts';
 import { type AlertSubject, subjectKey } from './subject.ts';
 
 export type Alert = {
-  /** Follows from name and subject, so it is the same on every node and each time that the alert is raised. */
+  /** Derived from name and subject, so it is the same on every node and each time the alert is raised. */
   readonly id: string;
-  /** Of the catalogue, unless a leader of a later release has raised the alert. */
+  /** A name from the catalogue, unless a leader of a later release has raised the alert. */
   readonly name: string;
   readonly severity: Severity;
   readonly code: AlertCode;
   readonly subject: AlertSubject;
-  /** What was seen, and the exact command that helps. */
+  /** Says what happened, and ends with the command that helps. */
   readonly message: string;
   readonly sinceWallMs: number;
 };
@@ -83,7 +83,9 @@ export class AlertBoard {
     return before?.inheritedUntilMs !== null;
   }
 
-  /** For a rule that knows that the condition has ended. `except`: the one of these alerts that takes their place. */
+  /**
+   * Clears at once, even an inherited alert. `except` names the alert that replaces the others, and is kept.
+   */
   clear(names: AlertName | readonly AlertName[], subject: AlertSubject, except?: AlertName): void {
     for (const { alert } of this.#slotsOf(subject)?.values() ?? [])
       if (alert.name !== except && isNamed(alert, ...[names].flat())) this.#remove(alert);
@@ -113,19 +115,22 @@ export class AlertBoard {
     for (const { name, subject, message } of findings) this.raise(name, subject, message, now);
   }
 
-  /** For subjects that no longer exist. */
+  /** Clears the matching alerts, for example those whose subject no longer exists. */
   clearWhere(matches: (alert: Alert) => boolean): void {
     for (const { alert } of this.#slots()) if (matches(alert)) this.#remove(alert);
   }
 
-  /** On a follower: takes the leader's alerts, and clears the others among those that its message covers. */
+  /**
+   * On a follower: stores the leader's alerts, and clears those that the leader's message covers but no
+   * longer lists.
+   */
   mirror(alerts: readonly Alert[], isCovered: (id: string) => boolean): void {
     const shown = new Set(alerts.map(({ id }) => id));
     this.clearWhere(({ id }) => isCovered(id) && !shown.has(id));
     for (const alert of alerts) this.#put(alert);
   }
 
-  /** This node has become the leader. */
+  /** Called when this node becomes the leader: starts the recheck time of every mirrored alert. */
   inherit({ monotonicMs }: Instant): void {
     for (const slot of this.#slots())
       slot.inheritedUntilMs = monotonicMs + (entryOf(slot.alert.name)?.recheckMs ?? RECHECK_MS);
@@ -151,7 +156,9 @@ export class AlertBoard {
       .sort((one, other) => other.sinceWallMs - one.sinceWallMs);
   }
 
-  /** Rules ask at every probe, and the board is usually empty: no key is built then. */
+  /**
+   * Rules call this after every probe and the board is usually empty, so the key is built only when needed.
+   */
   #slotsOf(subject: AlertSubject): Map<string, Slot> | undefined {
     return this.#subjects.size === 0 ? undefined : this.#subjects.get(subjectKey(subject));
   }

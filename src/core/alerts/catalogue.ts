@@ -1,14 +1,15 @@
 /**
- * Every alert that pollux can raise. The command line, the console, the metrics and the manual's page follow from this
- * table. A name keeps its meaning for ever, because operators route and silence by it.
+ * Every alert that pollux can raise. The command line, the console, the metrics and the manual's page are
+ * derived from this table. A name never changes its meaning, because operators route and silence alerts by
+ * name.
  */
 import type { AlertCode } from './released.ts';
 import type { SubjectKind } from './subject.ts';
 
 /**
- * Most severe first. `critical`: writes are refused, acknowledged messages are lost, or no failover could come.
- * `warning`: it can wait for the morning. `notice`: it does not count against the tier's health, because it would hide
- * every warning for weeks.
+ * Most severe first. `critical`: writes are refused, acknowledged messages are lost, or a failover is
+ * impossible. `warning`: it can wait for the morning. `notice`: it does not count against the tier's health,
+ * because it may last for weeks and would hide every warning meanwhile.
  */
 export const SEVERITIES = ['critical', 'warning', 'notice'] as const;
 
@@ -20,7 +21,7 @@ export type AlertEntry = {
   /** One statement without a full stop. The console uses it as a title. */
   readonly meaning: string;
   readonly remedy: string;
-  /** The page of the manual that says more. */
+  /** The page of the manual that says more, relative to `docs/`. */
   readonly page?: string;
   /** Only for alerts that had a code other than `deviation` before there were names. */
   readonly code?: AlertCode;
@@ -32,7 +33,7 @@ export type AlertEntry = {
 export const RECHECK_MS = 15_000;
 /** The settings of all servers of a large tier are read within this time. */
 const SERVER_CHECK_MS = 60_000;
-/** One pass over the Streams of a master, and the 30 s for which a failure has to last. */
+/** Covers one scan of a master's Streams, plus the 30 s that a failure must last before it is reported. */
 const STREAMS_CHECK_MS = 60_000;
 /** A new leader's governance worker has sampled every broker set within this time. */
 const SAMPLING_MS = 120_000;
@@ -44,9 +45,9 @@ export const ALERTS = {
   unprovable: {
     severity: 'critical',
     subjects: ['group', 'brokerSet'],
-    meaning: 'No failover can be proven lossless',
+    meaning: 'A failover is blocked, because no slave is proven to have every acknowledged write',
     remedy:
-      'Wait for a server that is loading, and bring back one that is gone. Only if that is impossible, accept the loss with the command in the alert.',
+      'Start the old master or the missing slaves, and wait for those that are loading. Only if that is impossible, accept the loss with the command in the alert.',
     page: 'guides/failures.md',
     code: 'unprovable',
   },
@@ -54,24 +55,24 @@ export const ALERTS = {
     severity: 'critical',
     subjects: ['brokerSet'],
     meaning: 'The broker set has no master',
-    remedy: 'Start a member of its sync state set, or use `pollux broker-set elect`.',
+    remedy: 'Start a broker of its sync state set, or choose a master with `pollux broker-set elect`.',
     page: 'guides/rocketmq-failover.md',
     code: 'masterless',
   },
   automaticStopped: {
     severity: 'critical',
     subjects: ['group', 'brokerSet'],
-    meaning: "An operator's stop holds the failover back",
+    meaning: 'A failover is needed, but an operator has paused automation',
     remedy:
-      '`pollux automation list` shows the stops. Lift the one that applies, or fail over by hand.',
+      'Find the pause with `pollux automation list`. Fail over by hand, or end the pause with `pollux automation resume`.',
     page: 'guides/planned-work.md',
     code: 'automaticStopped',
   },
   coolingDown: {
     severity: 'critical',
     subjects: ['group', 'brokerSet'],
-    meaning: 'The master is silent, and the cool-down holds the failover back',
-    remedy: 'Check for a flapping network. Then wait, or run the command in the alert.',
+    meaning: 'The master does not answer, but the cool-down after the last failover delays the next one',
+    remedy: 'Check for a flapping network. Then wait for the cool-down to end, or run the command in the alert.',
     page: 'guides/failures.md',
     code: 'coolingDown',
   },
@@ -88,7 +89,7 @@ export const ALERTS = {
     subjects: ['group', 'brokerSet'],
     meaning: 'Too few slaves are left to acknowledge writes',
     remedy:
-      'Bring back the slaves that the alert names, or accept fewer copies with `--on-shortage degrade`.',
+      'Bring back the slaves that the alert names. To accept writes with fewer copies, set `--on-shortage degrade`.',
     page: 'guides/failures.md#writes-wait-shortage',
     code: 'shortage',
     recheckMs: 30_000,
@@ -103,8 +104,8 @@ export const ALERTS = {
   masterBusy: {
     severity: 'critical',
     subjects: ['group'],
-    meaning: 'The master has not answered for 2 s, and its host is up',
-    remedy: 'Wait, then read its `SLOWLOG`. pollux replaces it after the busy timeout.',
+    meaning: 'The master has not answered for 2 s, although its host is up',
+    remedy: 'A slow command is the usual cause. pollux replaces the master after the busy timeout. If it recovers first, read its `SLOWLOG`.',
     page: 'guides/failures.md#busy-gone-or-unable-to-serve',
     code: 'held',
   },
@@ -112,7 +113,7 @@ export const ALERTS = {
     severity: 'critical',
     subjects: ['group'],
     meaning: 'The master runs a script and answers BUSY',
-    remedy: 'Wait, or send `SCRIPT KILL` or `FUNCTION KILL`.',
+    remedy: 'Wait for the script to end, or send `SCRIPT KILL` or `FUNCTION KILL`.',
     page: 'guides/failures.md#busy-gone-or-unable-to-serve',
     code: 'held',
   },
@@ -120,7 +121,7 @@ export const ALERTS = {
     severity: 'critical',
     subjects: ['group'],
     meaning: 'The master refuses writes, because it cannot write to its disk',
-    remedy: 'Free or repair its disk.',
+    remedy: 'Free space on its disk, or repair the disk.',
     page: 'guides/failures.md#busy-gone-or-unable-to-serve',
     code: 'held',
   },
@@ -134,9 +135,9 @@ export const ALERTS = {
   held: {
     severity: 'warning',
     subjects: ['group', 'brokerSet'],
-    meaning: 'The master is in doubt, and pollux does not replace it',
+    meaning: 'The master is suspected to have failed, but pollux is holding the failover back',
     remedy:
-      'The alert gives the reason, often the network between nodes and master. If its clients fail too, move the master with the command in the alert.',
+      'The alert gives the reason, often a network fault between the nodes and the master. If clients cannot use the master either, move the master with the command in the alert.',
     page: 'guides/failures.md',
     code: 'held',
   },
@@ -144,27 +145,27 @@ export const ALERTS = {
     severity: 'warning',
     subjects: ['group', 'brokerSet'],
     meaning: 'Writes have fewer copies than the policy asks for',
-    remedy: 'Bring back the missing slaves. One more failure may lose writes.',
+    remedy: 'One more failure may lose acknowledged writes. Bring back the missing slaves.',
     page: 'guides/missing-slaves.md',
     code: 'degraded',
   },
   errorsAfterMove: {
     severity: 'warning',
     subjects: ['group'],
-    meaning: 'Programs get NOSCRIPT, OOM or NOPERM since a planned move',
+    meaning: 'Clients have been getting NOSCRIPT, OOM or NOPERM errors since a switchover',
     remedy:
-      'Load the scripts, give memory or the missing right, or move back. The alert clears 10 s after the last error.',
+      'On the new master, load the scripts, raise `maxmemory` or grant the missing permission. Or switch back. The alert clears 10 s after the last error.',
     page: 'guides/planned-work.md#what-programs-notice-of-a-move',
   },
   retained: {
     severity: 'warning',
     subjects: ['server'],
-    meaning: 'The server may hold writes that the master lacks, so it follows nobody',
-    remedy: 'Copy what you need from it, then run `pollux server resync`.',
+    meaning: 'The server may hold writes that the master lacks, so pollux keeps it out of replication',
+    remedy: 'Copy the data that you need from the server. Then overwrite it with the master\'s data: `pollux server resync`.',
     page: 'guides/failures.md',
   },
 
-  // A slave that has acknowledged nothing for 5 s, by the cause.
+  // A slave has acknowledged nothing for 5 s. There is one alert for each cause.
   noAnswer: {
     severity: 'warning',
     subjects: ['server'],
@@ -183,48 +184,48 @@ export const ALERTS = {
     severity: 'warning',
     subjects: ['server'],
     meaning: 'The slave is loading its data',
-    remedy: 'Wait. It joins by itself.',
+    remedy: 'Wait. The slave rejoins the sync set by itself.',
     page: 'guides/missing-slaves.md',
   },
   resyncing: {
     severity: 'warning',
     subjects: ['server'],
     meaning: 'The slave is in a full resync',
-    remedy: 'Wait. It joins by itself.',
+    remedy: 'Wait. The slave rejoins the sync set by itself.',
     page: 'guides/missing-slaves.md',
   },
   catchingUp: {
     severity: 'warning',
     subjects: ['server'],
     meaning: 'The slave is catching up',
-    remedy: 'Wait. It joins by itself.',
+    remedy: 'Wait. The slave rejoins the sync set by itself.',
     page: 'guides/missing-slaves.md',
   },
   resyncQueued: {
     severity: 'warning',
     subjects: ['server'],
-    meaning: 'The slave waits, because eight servers of the tier resync already',
-    remedy: 'Wait. It joins by itself.',
+    meaning: 'The slave waits for its resync, because the tier already runs the maximum of eight',
+    remedy: 'Wait. The slave rejoins the sync set by itself.',
     page: 'guides/missing-slaves.md',
   },
   outputBuffer: {
     severity: 'warning',
     subjects: ['server'],
-    meaning: "Each resync fails, because the upstream's output buffer overflows",
-    remedy: 'Raise `client-output-buffer-limit`.',
+    meaning: "The slave's resyncs fail, because the output buffer of its upstream overflows",
+    remedy: 'Raise `client-output-buffer-limit` for the class `replica`.',
     page: 'guides/missing-slaves.md',
   },
   backlog: {
     severity: 'warning',
     subjects: ['server'],
-    meaning: 'Each break of the link costs a full resync',
+    meaning: 'The slave needs a full resync after every disconnection, because the replication backlog is too small',
     remedy: 'Raise `repl-backlog-size`.',
     page: 'guides/missing-slaves.md',
   },
   replTimeout: {
     severity: 'warning',
     subjects: ['server'],
-    meaning: 'Each resync fails after the replication timeout',
+    meaning: "The slave's resyncs run into the replication timeout",
     remedy: 'Raise `repl-timeout`.',
     page: 'guides/missing-slaves.md',
   },
@@ -238,14 +239,14 @@ export const ALERTS = {
   snapshotNotLoaded: {
     severity: 'warning',
     subjects: ['server'],
-    meaning: 'Each resync fails early',
+    meaning: "The slave's resyncs fail soon after they start",
     remedy: "Check the slave's disk, version and modules.",
     page: 'guides/missing-slaves.md',
   },
   upstreamFull: {
     severity: 'warning',
     subjects: ['server'],
-    meaning: "The slave's upstream is at maxclients, and pollux could not make room",
+    meaning: "The slave's upstream is at maxclients, and pollux could not free a connection for the slave",
     remedy: 'Move clients away, or raise `maxclients`.',
     page: 'guides/missing-slaves.md',
   },
@@ -253,7 +254,7 @@ export const ALERTS = {
     severity: 'warning',
     subjects: ['server'],
     meaning: 'The slave cannot log in at its upstream',
-    remedy: 'Find out what changes its user on the upstream.',
+    remedy: "Find out who or what changes the slave's replication user on the upstream.",
     page: 'guides/missing-slaves.md',
   },
   upstreamUnreachable: {
@@ -280,8 +281,8 @@ export const ALERTS = {
   notAttached: {
     severity: 'warning',
     subjects: ['server'],
-    meaning: 'The slave follows no server of its group',
-    remedy: "pollux keeps trying. The leader's log says what fails.",
+    meaning: 'The slave does not replicate from any server of its group',
+    remedy: "pollux keeps trying to attach the slave. The leader's log says why that fails.",
     page: 'guides/missing-slaves.md',
   },
 
@@ -305,14 +306,14 @@ export const ALERTS = {
     severity: 'warning',
     subjects: ['server'],
     meaning: "The slave's settings differ from its master's",
-    remedy: 'Run `pollux group align`, with `--plan` first. The alert names what needs a restart instead.',
+    remedy: 'Run `pollux group align`, with `--plan` first. The alert names the settings that need a restart instead.',
     page: 'guides/server-settings.md',
     recheckMs: SERVER_CHECK_MS,
   },
   clockDiffers: {
     severity: 'warning',
     subjects: ['server'],
-    meaning: "The clocks of a master and a slave differ, and this server's is further from the nodes' time",
+    meaning: "The server's clock differs from that of its master or slave, and is the one further from the nodes' time",
     remedy: 'Synchronise the clocks of the hosts.',
     page: 'guides/server-settings.md',
   },
@@ -341,7 +342,7 @@ export const ALERTS = {
   bootsUnfenced: {
     severity: 'warning',
     subjects: ['server'],
-    meaning: 'The server booted without its fence',
+    meaning: 'The server started without the fence that keeps it from taking writes after a restart',
     remedy: 'Remove the `replicaof` that overrides the fence, and restart the server while it is a slave.',
     page: 'guides/server-files.md',
     recheckMs: UNTIL_CLEARED,
@@ -349,7 +350,7 @@ export const ALERTS = {
   readerCutOff: {
     severity: 'warning',
     subjects: ['server'],
-    meaning: 'A reader of the group receives nothing',
+    meaning: 'A reader of the group, such as a backup replica, receives no replication stream',
     remedy: 'Follow the advice in the alert, or remove the reader.',
     page: 'guides/readers.md',
   },
@@ -358,34 +359,35 @@ export const ALERTS = {
   outOfService: {
     severity: 'warning',
     subjects: ['group'],
-    meaning: 'A slave is drained, or its drain or removal cannot go on',
+    meaning: 'A slave is drained, or its drain or removal is stuck',
     remedy: 'Restart or resume the slave, or run the command in the alert.',
     page: 'guides/change-servers.md',
   },
   notAdded: {
     severity: 'warning',
     subjects: ['server'],
-    meaning: 'The new server restarted, refused a command, or was not reached within two minutes',
+    meaning: 'Adding the server failed: it restarted, refused a command, or was unreachable for two minutes',
     remedy: 'Fix the cause and add the server again, or remove it.',
     page: 'guides/change-servers.md',
   },
   notGivenBack: {
     severity: 'warning',
     subjects: ['server'],
-    meaning: 'The removed server refused a command, or has come back',
+    meaning: 'A removed server still has the configuration of pollux: it refused a command, or was down at the removal',
     remedy: 'Run `pollux server remove` again.',
     page: 'guides/change-servers.md',
   },
   notReleased: {
     severity: 'warning',
     subjects: ['server'],
-    meaning: 'A server of a released group still boots fenced',
+    meaning: 'A server of a released group still has the fence in its file, and would refuse writes after a restart',
     remedy:
-      'Run `pollux group release` again once the server is ready, with `--forget` if it is gone for good.',
+      'Run `pollux group release` again once the server is ready. Add `--forget` if the server no longer exists.',
     page: 'guides/release-group.md',
   },
 
-  // An address at which pollux does not find the server that it manages.
+  // The server that answers at a declared address is not the one that pollux manages, or cannot be
+  // identified.
   commandMissing: {
     severity: 'warning',
     subjects: ['server'],
@@ -398,7 +400,7 @@ export const ALERTS = {
     severity: 'warning',
     subjects: ['server'],
     meaning: 'The server needs a password that pollux does not have',
-    remedy: "Run `pollux server take`, which takes the server only if it is the group's.",
+    remedy: "Run `pollux server take`. It takes control only if the server belongs to the group.",
     page: 'guides/server-identity.md',
     code: 'brokerRefused',
   },
@@ -414,7 +416,7 @@ export const ALERTS = {
     severity: 'warning',
     subjects: ['server'],
     meaning: 'A server with the data of another group answers at this address',
-    remedy: 'Move it back: it may hold the only copy.',
+    remedy: 'Move the server back to its own address. Do not wipe it: it may hold the only copy of that data.',
     page: 'guides/server-identity.md',
     code: 'brokerRefused',
   },
@@ -429,7 +431,7 @@ export const ALERTS = {
   otherLogin: {
     severity: 'warning',
     subjects: ['server'],
-    meaning: 'An empty server that pollux may not administrate answers at this address',
+    meaning: 'An empty server answers at this address, and pollux has no administrator login for it',
     remedy: 'Run `pollux server take`.',
     page: 'guides/server-identity.md',
     code: 'brokerRefused',
@@ -438,7 +440,7 @@ export const ALERTS = {
     severity: 'warning',
     subjects: ['server'],
     meaning: 'A server with keys of unknown origin answers at this address',
-    remedy: 'Find its owner.',
+    remedy: 'Find out whose data this is before you change the server.',
     page: 'guides/server-identity.md',
     code: 'brokerRefused',
   },
@@ -453,7 +455,7 @@ export const ALERTS = {
   otherTier: {
     severity: 'warning',
     subjects: ['server'],
-    meaning: 'Another tier has taken the server',
+    meaning: 'Another pollux tier has taken control of the server',
     remedy: 'Stop the tier that was replaced.',
     page: 'guides/server-identity.md#two-tiers',
     code: 'brokerRefused',
@@ -461,8 +463,8 @@ export const ALERTS = {
   notPrepared: {
     severity: 'warning',
     subjects: ['server'],
-    meaning: 'Another tier may have released the server',
-    remedy: '`pollux server take --plan` shows what taking it back would cost.',
+    meaning: 'The server is no longer prepared for pollux, perhaps because another tier released it',
+    remedy: 'Before you take the server back, read what that would change: `pollux server take --plan`.',
     page: 'guides/server-identity.md#two-tiers',
     code: 'brokerRefused',
   },
@@ -477,19 +479,19 @@ export const ALERTS = {
   notTaken: {
     severity: 'warning',
     subjects: ['server'],
-    meaning: "The server's file cannot be written, so the server is fenced only in memory",
-    remedy: 'Put the lines of `pollux server config` into its file, and restart it.',
+    meaning: "The server's configuration file cannot be written, so the server is fenced only in memory",
+    remedy: 'Add the lines that `pollux server config` prints to the file, and restart the server.',
     page: 'guides/server-identity.md',
     code: 'brokerRefused',
     recheckMs: UNTIL_CLEARED,
   },
 
-  // A node that cannot connect to a server that may be well.
+  // A node cannot connect to a server, although the server itself may be healthy.
   nameNotResolved: {
     severity: 'warning',
     subjects: ['server'],
     meaning: "A node cannot resolve the server's name",
-    remedy: "Correct the name, DNS or the node's hosts file. A witness counts only while it leads.",
+    remedy: "Correct the name, DNS or the node's hosts file. A witness node causes this alert only while it is the leader.",
     page: 'guides/reaching-servers.md',
   },
   certificate: {
@@ -502,7 +504,7 @@ export const ALERTS = {
   serverFull: {
     severity: 'warning',
     subjects: ['server'],
-    meaning: 'The server turns new connections of a node away',
+    meaning: 'The server rejects new connections from a node, because it has too many clients',
     remedy: "Move clients away, or raise `maxclients` and the server's limit of open files.",
     page: 'guides/reaching-servers.md',
   },
@@ -549,7 +551,7 @@ export const ALERTS = {
   topicsLeftOut: {
     severity: 'warning',
     subjects: ['brokerSet'],
-    meaning: 'Topics of the broker set are in no route',
+    meaning: 'Some topics of the broker set are missing from the routes',
     remedy: 'Correct or delete the topics that the alert names, with `mqadmin`.',
     page: 'guides/rocketmq-topics.md',
   },
@@ -557,7 +559,7 @@ export const ALERTS = {
     severity: 'warning',
     subjects: ['brokerSet'],
     meaning: 'An operator has wiped the write permission of the broker set',
-    remedy: 'Give it back with `mqadmin addWritePerm` when the work is over.',
+    remedy: 'When the maintenance is over, restore the permission with `mqadmin addWritePerm`.',
     page: 'guides/rocketmq-topics.md',
   },
   knownFault: {
@@ -583,7 +585,7 @@ export const ALERTS = {
     meaning:
       'Something other than pollux has deleted a queue with unacknowledged messages in the last 10 minutes',
     remedy:
-      'Find who ran `FLUSHALL` or `DEL`, or whether the master evicts keys. Tell the owners of the consumer groups.',
+      'Find out who ran `FLUSHALL` or `DEL`, or whether the master evicts keys. Tell the owners of the consumer groups.',
     page: 'guides/retention.md',
     recheckMs: 600_000,
   },
@@ -622,7 +624,7 @@ export const ALERTS = {
   retentionHeld: {
     severity: 'warning',
     subjects: ['consumerGroup'],
-    meaning: 'The consumer group has held trimming back for an hour',
+    meaning: 'Messages that the consumer group has not acknowledged have prevented trimming for an hour',
     remedy: 'Start its consumers. If it is abandoned, run `pollux topic backlog forget`.',
     page: 'guides/retention.md',
     recheckMs: STREAMS_CHECK_MS,
@@ -630,7 +632,7 @@ export const ALERTS = {
   deadLettersPileUp: {
     severity: 'warning',
     subjects: ['consumerGroup'],
-    meaning: 'The consumer group has 100 dead letters of a topic on one master, or 16 MiB',
+    meaning: 'The consumer group has 100 dead letters, or 16 MiB of them, for one topic on one master',
     remedy: 'Read them with `pollux topic dead-letters list`, then resend or drop them.',
     page: 'guides/dead-letters.md',
     recheckMs: STREAMS_CHECK_MS,
@@ -639,7 +641,7 @@ export const ALERTS = {
     severity: 'warning',
     subjects: ['group'],
     meaning: "The master uses 80% of maxmemory, or of its host's memory",
-    remedy: 'Give it memory, or free what the alert names as the largest part.',
+    remedy: 'Give the master more memory, or delete data. The alert says what uses the most.',
     page: 'guides/retention.md',
     recheckMs: STREAMS_CHECK_MS,
   },
@@ -655,7 +657,7 @@ export const ALERTS = {
     severity: 'warning',
     subjects: ['group'],
     meaning: 'Trimming, delayed delivery or the scan for undeclared Streams has failed for 30 s',
-    remedy: 'Fix what the alert names, such as a renamed `EVAL`.',
+    remedy: 'Fix the cause that the alert names, such as a renamed `EVAL`.',
     page: 'guides/retention.md',
     recheckMs: STREAMS_CHECK_MS,
   },
@@ -698,8 +700,8 @@ export const ALERTS = {
   declarationsNotApplied: {
     severity: 'warning',
     subjects: ['brokerSet'],
-    meaning: 'The master has not taken the topics, groups or pauses that the tier keeps',
-    remedy: "Fix what the alert names, often a right that the nodes' account lacks.",
+    meaning: 'The topics, consumer groups or pauses declared in pollux could not be applied to the master',
+    remedy: "Fix the cause that the alert names, often a permission that the nodes' account lacks.",
     page: 'guides/rocketmq-consumers.md#what-the-tier-keeps',
     recheckMs: SAMPLING_MS,
   },
@@ -708,7 +710,7 @@ export const ALERTS = {
     subjects: ['brokerSet'],
     meaning: 'No node can read the consumers and backlogs of the broker set',
     remedy:
-      "Fix what the alert names, often a right that the nodes' account lacks. Until then unread queues go unnoticed.",
+      "Fix the cause that the alert names, often a permission that the nodes' account lacks. Until then unread queues go unnoticed.",
     page: 'guides/rocketmq-consumers.md#the-sampler',
     recheckMs: SAMPLING_MS,
   },
@@ -717,14 +719,14 @@ export const ALERTS = {
   noMajority: {
     severity: 'critical',
     subjects: ['node'],
-    meaning: 'The node hears too few other nodes',
-    remedy: 'Ask the other nodes, and start those that do not run.',
+    meaning: 'The node cannot reach a majority of the nodes',
+    remedy: 'Start the nodes that are down, or repair the network. To see the other side, run `pollux status` against each node.',
     page: 'guides/failures.md',
   },
   noLeader: {
     severity: 'critical',
     subjects: ['node'],
-    meaning: 'A majority is up, and has had no leader for 3 s',
+    meaning: 'A majority of the nodes is up, but has had no leader for 3 s',
     remedy: 'Check the network, disks and logs of the nodes.',
     page: 'guides/failures.md',
   },
@@ -738,28 +740,28 @@ export const ALERTS = {
   nodeSilent: {
     severity: 'warning',
     subjects: ['node'],
-    meaning: 'No node hears this node',
+    meaning: 'The node does not answer any other node',
     remedy: 'Start it, or repair its network. Stop no other node meanwhile.',
     page: 'guides/failures.md',
   },
   nodeLinkCut: {
     severity: 'warning',
     subjects: ['node'],
-    meaning: 'The node runs, and does not hear another node that runs',
+    meaning: 'The node cannot reach another node, although both are running',
     remedy: 'Repair the network to its peer port. Restart nothing.',
   },
   steeringSecretDiffers: {
     severity: 'warning',
     subjects: ['node'],
-    meaning: "The node's steeringSecret is not that of the others",
+    meaning: "The node's steeringSecret differs from that of the other nodes",
     remedy: 'Give it the secret with which the groups were added, and restart it.',
     page: 'guides/secrets.md',
   },
   configurationDiffers: {
     severity: 'warning',
     subjects: ['node'],
-    meaning: 'A shared setting of the node differs from that of the others',
-    remedy: 'Make the files alike, and restart one node at a time.',
+    meaning: 'A setting that must be the same on all nodes differs on this node',
+    remedy: 'Make the configuration files agree, and restart one node at a time.',
     page: 'guides/configuration.md',
   },
   brokerAccessRefused: {
@@ -773,7 +775,7 @@ export const ALERTS = {
     severity: 'warning',
     subjects: ['node'],
     meaning: "The node's clock is 2 s or more off",
-    remedy: 'Synchronise it. No restart is needed.',
+    remedy: 'Synchronise the clock. No restart is needed.',
   },
 } as const satisfies Record<string, AlertEntry>;
 

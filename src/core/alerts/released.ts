@@ -35,6 +35,9 @@ export const releasedName = ({
 export const nameOfReleased = ({ code, cause }: ReleasedName): string =>
   cause ?? (code === 'deviation' ? 'serverAltered' : code);
 
-/** A subject outside all groups stands in the cluster `(tier)`, which is no valid name. */
+/**
+ * A subject that belongs to no group gets the pseudo-cluster `(tier)`, which cannot collide with a valid
+ * name.
+ */
 export const releasedGroup = ({ group, node, application }: AlertSubject): GroupKey =>
   group ?? parseGroupKey(`(tier)/${node ?? application}`);

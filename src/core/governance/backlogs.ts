@@ -16,11 +16,14 @@ const byName = (
   other: { readonly consumerGroup: string },
 ): number => (one.consumerGroup < other.consumerGroup ? -1 : 1);
 
-/** `last`: the topic with which the page ends at the latest. */
+/** `last` is the last topic that the page may include. */
 const isOnPage = ({ topic, after = '' }: BacklogQuery, last: string | null, name: string): boolean =>
   (topic ?? name) === name && name > after && name <= (last ?? name);
 
-/** Every node has the leader's alerts. So a backlog asks only the masters on which the leader's scan has found something. */
+/**
+ * The groups with an `undeclaredStreams` alert. Every node has the leader's alerts, so only these masters
+ * need to be asked.
+ */
 export function groupsWithUndeclaredStreams(
   { groups }: MetadataState,
   alerts: readonly Alert[],
@@ -34,7 +37,10 @@ export function groupsWithUndeclaredStreams(
     .slice(0, GOVERNANCE_LIMITS.backlogPage.masters);
 }
 
-/** A consumer group that is on one master of a topic has not read anything on the others, so it is listed there too. */
+/**
+ * A consumer group that exists on only some of a topic's masters is listed for all of them: on the others it
+ * has read nothing.
+ */
 export function streamsRows(
   samples: readonly Aged<FindingOf<'streams'>>[],
   declarations: readonly Declaration[],
@@ -48,7 +54,8 @@ export function streamsRows(
   );
   // The samples of undeclared Streams come first. A later row of the same topic and master includes their queues.
   const rows = [...new Map(sampledRows.map((row) => [`${row.group}/${row.topic}`, row])).values()];
-  // A sample may be older than a declaration, and a command that follows one has to see it.
+  // A sample may predate a declaration. Use the current state, so that a request right after a declaration
+  // reflects it.
   const { cluster } = query;
   const declared = new Map<string, string>(
     declarations.flatMap((one) => (one.cluster === cluster ? [[one.name, one.owner]] : [])),
@@ -84,7 +91,7 @@ function groupRow(group: JoinedGroup, part: GroupPart, topic: string, queues: re
     pending: total(queues.map(({ inFlight }) => inFlight ?? 0)),
     oldestAgeMs: ages.length === 0 ? null : Math.max(...ages),
     deadLetters: part.deadLetters,
-    // RocketMQ deletes by age and disk space, whoever has yet to read.
+    // RocketMQ deletes by age and disk space, regardless of unread messages.
     holdsRetention: false,
     readers: [],
     queues: queues.map((queue) => {

@@ -45,7 +45,8 @@ function consumerRows(group: JoinedGroup): ClientRow[] {
   const rowOf = ({ clientId, idc, version, report, ageMs, isPaused: isNamed }: Member): ClientRow => {
     const usesLibrary = markOf(clientId) !== null;
     const held = (report?.held ?? []).filter(({ topic }) => isOwnTopic(topic));
-    // A pause that cannot reach the member, or that the brokers have not taken yet, is none.
+    // A member counts as paused only if the brokers enforce the pause, or the member uses the library and so
+    // obeys it.
     const isPaused = isStoppedByBrokers || (isNamed && usesLibrary);
     const assigned = assignment === null ? held : (assignment.get(clientId) ?? []);
     return {

@@ -1,6 +1,7 @@
 /**
- * Finds what is wrong with RocketMQ's consumer groups. Members rebalance each by itself, so for a moment any queue may have no
- * reader or two. A condition therefore becomes an alert only once samples have shown it for `confirmMs`.
+ * Finds problems of RocketMQ's consumer groups. Each member rebalances independently, so any queue may
+ * briefly have no reader or two. A condition therefore becomes an alert only after samples have shown it for
+ * `confirmMs`.
  */
 import { alertId } from '../alerts/board.ts';
 import type { SampledAlert } from '../context/session-requests.ts';
@@ -14,7 +15,7 @@ import type { GroupPart, JoinedGroup, Member } from './consumer-groups.ts';
 import { GOVERNANCE_LIMITS } from './limits.ts';
 import type { SampledQueue } from './samples.ts';
 
-/** Of names in one message. */
+/** The most names that one message lists. */
 const ITEMS_NAMED = 8;
 const LONGEST_MESSAGE = 1_500;
 
@@ -37,7 +38,10 @@ const subjectOf = ({ group, part, topic }: Place) =>
 const planCommand = ({ group, topic }: Place): string =>
   commandLine('topic plan-allocation', [topic], { 'consumer-group': group.name, cluster: group.cluster });
 
-/** Where holders are unknown, as behind a proxy, the broker still shows that nobody fetches. */
+/**
+ * If the members' queues are unknown, as behind a proxy, the broker's offsets still show whether any member
+ * fetches.
+ */
 function hasNoReader({ group, part, topic }: Place, { queue, behind, inFlight }: SampledQueue): boolean {
   if (behind === 0 || group.holdersOf(topic, part.set, queue).length > 0) return false;
   return group.areHoldersKnown || inFlight === 0;
@@ -74,7 +78,7 @@ function differenceText({ name, members }: JoinedGroup): string | null {
   return `The members of consumer group ${name} subscribe differently, so messages are skipped: ${listText(kinds)}.`;
 }
 
-/** How far a queue was written at the beginning of a window, and its rate over the window before. */
+/** A queue's end offset at the start of the current window, and its write rate during the previous window. */
 type Rate = { readonly atMs: number; readonly end: number; readonly perSecond: number | null };
 
 export class ConsumerAlerts {
@@ -84,7 +88,10 @@ export class ConsumerAlerts {
   #raised: ReadonlySet<string> = new Set();
   #nowMs = 0;
 
-  /** `raised`: the ids of the alerts that are up. A new worker does not confirm those anew, so they do not flap. */
+  /**
+   * `raised` holds the ids of the raised alerts. A new worker treats them as confirmed, so that they do not
+   * flap.
+   */
   find(groups: readonly JoinedGroup[], raised: ReadonlySet<string>, nowMs: number): SampledAlert[] {
     // What this pass does not see again is forgotten.
     this.#before = { sinceMs: this.#sinceMs, rates: this.#rates };
@@ -129,7 +136,7 @@ export class ConsumerAlerts {
 
   #withoutReader(place: Place, queues: readonly SampledQueue[]): SampledAlert[] {
     const name = 'queueWithoutReader';
-    // An offset that moves shows a reader, whatever the members say.
+    // If the committed offset advances, the queue has a reader, whatever the members report.
     const found = queues.filter(
       (one) => hasNoReader(place, one) && this.#hasLasted(name, place, `${one.queue} ${one.committed}`),
     );
@@ -153,7 +160,10 @@ export class ConsumerAlerts {
     return [{ name, subject: subjectOf(place), message }];
   }
 
-  /** An IDC whose members hold no queue is left out: its masters are elsewhere, and that is no fault of the group. */
+  /**
+   * An IDC whose members hold no queue is ignored: the masters are in the other IDC, which is not the group's
+   * fault.
+   */
   #unevenText(
     group: JoinedGroup,
     places: readonly (Place & { readonly queues: readonly SampledQueue[] })[],
@@ -195,7 +205,9 @@ export class ConsumerAlerts {
     return rate.perSecond ?? 0;
   }
 
-  /** Measures between samples, so one old sample that is judged again and again confirms nothing. */
+  /**
+   * The duration is measured between sample times, so evaluating one old sample repeatedly confirms nothing.
+   */
   #hasLasted(name: SampledAlert['name'], place: Place, detail: string): boolean {
     const id = alertId(name, subjectOf(place));
     const atMs = this.#nowMs - place.part.ageMs;
@@ -207,7 +219,7 @@ export class ConsumerAlerts {
   }
 }
 
-/** The first alerts of one name. The last of them says how many more there are. */
+/** Caps the number of alerts with one name. The last one kept says how many were omitted. */
 export function limited(alerts: readonly SampledAlert[]): SampledAlert[] {
   const idOf = ({ name, subject }: SampledAlert): string => alertId(name, subject);
   const shown = alerts

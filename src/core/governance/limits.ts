@@ -5,26 +5,32 @@ export const GOVERNANCE_LIMITS = {
   requestBytes: 8 * 1024,
   /** A job is repeated no sooner than this, however many readers ask. */
   shortestRestMs: 1_000,
-  /** Nor sooner than after this multiple of the time that it took. */
+  /** A job also rests for at least this multiple of its own duration. */
   restPerDuration: 3,
-  /** The rest after a failure at a RocketMQ broker doubles up to this. Anybody can register an address. */
+  /**
+   * After each failure at a RocketMQ broker the rest doubles, up to this. Anybody can register an address, so
+   * it may be no broker.
+   */
   longestBackoffMs: 30_000,
   /** The leader has each RocketMQ master sampled, and reconciled, this often where the budget allows it. */
   samplePeriodMs: 10_000,
   reconcilePeriodMs: 60_000,
-  /** A reader waits this long for a new sample, and then gets the one before. */
+  /** A reader waits this long for a new sample, and then gets the previous one. */
   readerWaitMs: 5_000,
   /** An operator's change waits this long for the masters. */
   changeWaitMs: 10_000,
-  /** A node that has not finished a job by then is passed over. */
+  /** If a node has not finished a job in this time, the next node is asked. */
   jobTimeoutMs: 30_000,
-  /** Of each kind at one node. */
+  /** Concurrent jobs of each kind on one node. */
   jobsAtOnce: 8,
-  /** Results at one node. The one that was stored longest ago goes first. */
+  /** Results cached on one node. The oldest is evicted first. */
   results: 20_000,
-  /** A result that nobody has renewed is dropped after this time, and after ten of its rests. */
+  /** A result that is not refreshed is dropped once both this time and ten of its job's rests have passed. */
   keptMs: 300_000,
-  /** At one broker. A broker has 16 threads for such requests, and elections need one of them. */
+  /**
+   * Concurrent requests to one broker. A broker has 16 threads for such requests, and elections need one of
+   * them.
+   */
   requestsAtOnce: 4,
   requestTimeoutMs: 5_000,
   /** A broker waits 10 s for a consumer's report, and one of its threads waits with it. */
@@ -33,21 +39,24 @@ export const GOVERNANCE_LIMITS = {
   reportsWithinMs: 10_000,
   /** A rebalance period, a first pull and a commit: after it, each queue that has a reader has an offset. */
   firstOffsetsWithinMs: 45_000,
-  /** A stock consumer looks this often which queues of its route are its own. */
+  /** The interval at which a stock consumer rebalances. */
   rebalancePeriodMs: 20_000,
-  /** Of Streams in one job. */
+  /** The most Streams that one job samples. */
   queuesPerJob: 500,
   backlogPage: { queues: 2_000, masters: 64 },
   clientsListed: 5_000,
-  /** Two rebalance periods of a stock consumer. What lasts less raises no alert. */
+  /** Two rebalance periods of a stock consumer. A shorter condition raises no alert. */
   confirmMs: 40_000,
   alertsPerName: 32,
-  /** The consumers of one IDC are called overloaded at this multiple of the other's messages, from this many a second. */
+  /**
+   * An IDC's consumers count as overloaded if each gets `ratio` times the messages of those in the other IDC,
+   * and at least `perSecond`.
+   */
   uneven: { ratio: 2.5, perSecond: 1 },
   /** A new master gets the topics that it lacks for this long after its election, if no earlier result is known. */
   restoreWithinMs: 600_000,
   problemsNamed: 5,
-  /** Of a result between nodes, compressed and not. */
+  /** The largest result that nodes exchange, compressed and uncompressed. */
   sharedBytes: { packed: 2 * 1024 * 1024, plain: 64 * 1024 * 1024 },
   /** Requests of readers that wait for the worker. */
   readersAtOnce: 64,

@@ -46,7 +46,10 @@ export type GovernancePort = {
   backlogs(query: BacklogQuery): Promise<Result<BacklogPage>>;
   /** RocketMQ's producers and consumers. */
   clients(query: ClientQuery): Promise<Result<SampledClients>>;
-  /** Gives the masters of these broker sets what the tier keeps now. Refuses unless each of them has taken it. */
+  /**
+   * Applies the declared topics, groups and pauses to the masters of these sets. Refuses unless every master
+   * accepted them.
+   */
   reconcile(sets: readonly string[]): Promise<Result<null>>;
   /** What the change of a RocketMQ topic's queues waits for. */
   queueChangeObstacles(topic: string): Promise<Result<readonly string[]>>;

@@ -1,7 +1,8 @@
 /**
- * Decides when members may be asked which queues they hold. A Java consumer that holds a queue without an offset asks the broker
- * for it while it makes its report, on the thread that would also deliver the answer. With few such threads, as in a container
- * with one processor, all its requests then time out. It has the offset once its first pull has ended, within about 25 s.
+ * Decides when it is safe to ask members which queues they hold. If a Java consumer holds a queue without an
+ * offset, it fetches the offset from the broker while building its report, and blocks the thread that would
+ * deliver the broker's reply. With few such threads, as in a container with one processor, all its requests
+ * then time out. The consumer has the offset once its first pull has ended, within about 25 s.
  */
 import { GOVERNANCE_LIMITS } from './limits.ts';
 import type { SampledGroup, SetSample } from './samples.ts';
@@ -13,7 +14,9 @@ const stateOf = ({ members, topics, mayConsume }: SampledGroup): string =>
     topics.map(({ topic, withoutOffset }) => `${topic} ${withoutOffset}`).sort(),
   ]);
 
-/** The groups with their `stableMs`, counted on from the sample that began `ageMs` before this one. */
+/**
+ * Adds `stableMs` to each group, continuing the count of the previous sample, which began `ageMs` earlier.
+ */
 export function withStability(
   groups: readonly SampledGroup[],
   before: { readonly value: SetSample; readonly ageMs: number } | null,

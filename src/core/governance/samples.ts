@@ -13,7 +13,7 @@ export const jobSchema = z.discriminatedUnion('kind', [
   z.object({ kind: z.literal('streams'), group: groupKeySchema, topics: z.array(z.string()) }),
   /** Samples the master of a RocketMQ broker set. */
   z.object({ kind: z.literal('rocketmq'), set: groupNameSchema }),
-  /** Gives that master the topics, groups and pauses that the tier keeps. */
+  /** Applies the declared topics, consumer groups and pauses to that master. */
   z.object({ kind: z.literal('reconcile'), set: groupNameSchema }),
   /** Takes the change of a RocketMQ topic's queues one round further. */
   z.object({ kind: z.literal('queueChange'), topic: z.string() }),
@@ -52,7 +52,10 @@ const streamsBacklogSchema = z.object({
 });
 export type StreamsBacklog = z.output<typeof streamsBacklogSchema>;
 
-/** A consumer group of this name shows, in a sample, the backlog of any group that is on other masters only. */
+/**
+ * Each sample includes this pseudo-group. Its backlog applies to every consumer group that exists only on
+ * other masters.
+ */
 export const ABSENT_GROUP = '(no such group)';
 
 const streamsSampleSchema = z.object({ kind: z.literal('streams'), backlogs: z.array(streamsBacklogSchema) });
@@ -62,7 +65,7 @@ const clientShape = { clientId: z.string(), idc: siteNameSchema.nullable(), vers
 /** What a consumer says of itself. */
 const memberReportSchema = z.object({
   subscriptions: z.array(z.object({ topic: z.string(), expression: z.string() })),
-  /** On all broker sets. Null for a POP consumer, which holds no queue. */
+  /** The queues held on all broker sets. Null for a POP consumer, which holds no queue. */
   held: z
     .array(z.object({ topic: z.string(), group: groupNameSchema, queues: z.array(z.number()) }))
     .nullable(),
@@ -82,7 +85,9 @@ const queueSchema = z.object({
   committed: z.number(),
   /** Not acknowledged, and still stored. */
   behind: z.number(),
-  /** Those of them that a consumer has fetched. Brokers of release 4 do not say. */
+  /**
+   * The part of `behind` that a consumer has fetched. Null for RocketMQ 4 brokers, which do not report it.
+   */
   inFlight: z.number().nullable(),
   oldestAgeMs: z.number().nullable(),
 });
@@ -100,7 +105,7 @@ const groupSchema = z.object({
   members: z.array(memberSchema),
   /** `withoutOffset`: the number of queues in which the group has never committed. */
   topics: z.array(z.object({ topic: z.string(), queues: z.array(queueSchema), withoutOffset: z.number() })),
-  /** For so long, neither its members nor those numbers have changed. */
+  /** The time for which neither the members nor the `withoutOffset` counts have changed. */
   stableMs: z.number(),
   deadLetters: z.number(),
 });
@@ -132,7 +137,7 @@ const reconciledSchema = z.object({
   deletedTopics: z.array(z.string()),
   /** Topics that the master lacked after its election. */
   restoredTopics: z.array(z.string()),
-  /** What routes do not say of a topic, for the topics that have any of it. */
+  /** Topic settings that routes do not carry, for the topics that have any. */
   traits: z.array(topicTraitsSchema),
   /** What the master has refused. */
   problems: z.array(z.string()),
@@ -143,9 +148,12 @@ const queueChangeRoundSchema = z.object({
   kind: z.literal('queueChange'),
   /** The phase and the masters that the next two fields are about. */
   key: z.string(),
-  /** For so long, masters and routes have had the counts of the phase. Null while they differ. */
+  /** The time for which masters and routes have shown this phase's queue counts. Null while they differ. */
   settledMs: z.number().nullable(),
-  /** For each set that gives up queues: where its delay levels ended once producers had changed over. */
+  /**
+   * For each set that gives up queues: the end offsets of its delay levels after producers had switched to
+   * the new queues.
+   */
   delayEnds: z.array(z.array(z.number())).nullable(),
   waitsFor: z.array(z.string()),
 });

@@ -26,7 +26,7 @@ export type SetTask = {
   readonly idc: SiteName | null;
   readonly masterAddress: string;
   readonly slaveAddresses: readonly string[];
-  /** Of the same cluster. */
+  /** The other broker sets of the same cluster. */
   readonly otherSets: readonly GroupName[];
   /** How many sets share the budget of requests. */
   readonly setCount: number;
@@ -53,7 +53,10 @@ export type SetTask = {
   }[];
 };
 
-/** A consumer registers with every set of its routes. One set in each IDC asks it, since zone mode hides it from the other IDC. */
+/**
+ * A consumer registers with every set of its routes, but only one set per IDC requests its report. One set
+ * overall would not do, because in zone mode a consumer registers only in its own IDC.
+ */
 function isReportedElsewhere(
   state: MetadataState,
   name: GroupName,
@@ -116,14 +119,17 @@ function declarationAt(state: MetadataState, declared: DeclaredTopic, name: Grou
   return { ...topic, queues: topic.queues.filter(({ set }) => set === name) };
 }
 
-/** The change of queues creates the topic there, because it also copies what only the other masters know of it. */
+/**
+ * Whether a change of queues is adding the topic to this set. That change creates the topic itself, because
+ * it also copies settings that only the other masters know.
+ */
 function isJoining({ rocketmqQueueChanges }: MetadataState, topic: string, name: GroupName): boolean {
   const change = rocketmqQueueChanges.get(topic);
   return change?.phase === 'preparing' && countsOn(change.from, name).readQueues === 0;
 }
 
 export function* setTaskOf(state: MetadataState, name: GroupName, wallMs: number): Steps<Result<SetTask>> {
-  // The scan pauses, so all that must be of one moment is read after it.
+  // The scan yields, and the state may change meanwhile. So read everything that must be consistent after it.
   const routed = yield* topicsOfSet(state, name);
   const brokers = brokersOf(state, name);
   if (!brokers.ok) return brokers;

@@ -11,7 +11,7 @@ const MINUTE_MS = 60_000;
 const DAY_MS = 86_400_000;
 /** 1970-01-01 was a Thursday. */
 const FIRST_WEEKDAY = 3;
-/** Formats that are kept, because making one takes a millisecond. */
+/** The number of cached formatters. Creating one takes about a millisecond. */
 const ZONES_KEPT = 64;
 
 const isLeapYear = (year: number): boolean => year % 4 === 0 && (year % 100 !== 0 || year % 400 === 0);
@@ -71,7 +71,7 @@ function formatOf(timeZone: string): Intl.DateTimeFormat {
   return format;
 }
 
-/** Abbreviations are no zones, although the runtime takes some: to it, BST is the time of Bangladesh. */
+/** Rejects abbreviations, although the runtime accepts some: it reads BST as Bangladesh time. */
 export function isTimeZone(name: string): boolean {
   if (name.toUpperCase() !== 'UTC' && !name.includes('/')) return false;
   try {
@@ -96,8 +96,9 @@ export const dayAt = (timeZone: string, wallMs: number): number =>
   Math.floor(shownMs(timeZone, wallMs) / DAY_MS);
 
 /**
- * The first moment at which clocks of the zone show that time of that day, or a later one. So a time that they show twice
- * means its first coming, and one that they skip means the moment of their jump.
+ * The first moment at which the zone's clocks show the given day and time, or a later time. A time that
+ * occurs twice at a change of daylight saving means its first occurrence, and a skipped time means the moment
+ * of the jump.
  */
 export function momentOf(timeZone: string, day: number, minute: number): number {
   const wantedMs = day * DAY_MS + minute * MINUTE_MS;

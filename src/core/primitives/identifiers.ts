@@ -7,7 +7,7 @@ declare const brand: unique symbol;
 
 type Branded<Base, Name extends string> = Base & { readonly [brand]: Name };
 
-/** Where a node stands: an IDC, or the witness site. */
+/** The location of a node: an IDC, or the witness site. */
 export type SiteName = Branded<string, 'SiteName'>;
 /** One pollux process, a Raft member. */
 export type NodeName = Branded<string, 'NodeName'>;
@@ -24,9 +24,9 @@ export type Lineage = Branded<string, 'Lineage'>;
 export type TopicName = Branded<string, 'TopicName'>;
 export type ConsumerGroupName = Branded<string, 'ConsumerGroupName'>;
 export type MemberId = Branded<string, 'MemberId'>;
-/** Number of a master's epoch in its group; only grows. */
+/** Numbers the successive masters of a group. It only grows. */
 export type Epoch = Branded<number, 'Epoch'>;
-/** Raft's term. Control is guarded by it; reigns are numbered by epoch. */
+/** Raft's term. It fences a former leader's commands to servers, whereas the epoch fences a former master. */
 export type Term = Branded<number, 'Term'>;
 
 /**

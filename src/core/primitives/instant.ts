@@ -9,6 +9,6 @@ export type Instant = {
   readonly wallMs: number;
 };
 
-/** The pause after the `times`-th attempt in a row that came to nothing: twice as long each time, up to the longest. */
+/** Exponential backoff: the pause after `times` failed attempts in a row. */
 export const pauseMs = ({ first, longest }: { first: number; longest: number }, times: number): number =>
   Math.min(longest, first * 2 ** Math.max(0, times - 1));

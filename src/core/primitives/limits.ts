@@ -9,7 +9,10 @@ export const LIMITS = {
   commandBytes: 256 * 1024,
   /** Commands taken into one log batch. */
   entriesPerAppend: 1_024,
-  /** A leader does not cut what waits into messages and batches of fewer entries than these, but for the last one. */
+  /**
+   * The smallest number of entries into which a leader splits waiting entries for messages and disk batches,
+   * except for the last part.
+   */
   entriesWorthAWrite: 16,
   /** Bytes of entries in one append message. A single larger entry still travels alone. */
   bytesPerAppend: 1024 * 1024,
@@ -17,17 +20,20 @@ export const LIMITS = {
   appendsInFlight: 64,
   /** Bytes of appends on the way to one follower before the leader waits for an answer. */
   appendBytesInFlight: 8 * 1024 * 1024,
-  /** Bytes of commands that a leader takes before a majority has them; more are not taken. */
+  /** Bytes of uncommitted commands at a leader; beyond this it refuses proposals. */
   uncommittedBytes: 64 * 1024 * 1024,
   /** Linearizable reads that wait for their round. */
   readsWaiting: 16_384,
   /** Committed entries handed out for application in one go; the rest follows in the next batch. */
   entriesPerApply: 8_192,
-  /** Rounds of a leader whose send time is remembered; an answer to an older one renews no lease. */
+  /**
+   * Heartbeat rounds whose send time a leader remembers. An answer to an older round does not renew its
+   * lease.
+   */
   roundsRemembered: 4_096,
   /** The replicated state in encoded bytes, as `state/budget.ts` counts them: the sum of the shares below. */
   stateBytes: 208 * 1024 * 1024,
-  /** Broker groups, with drills and where masters belong. */
+  /** Broker groups, drills, and the home IDCs of masters. */
   groupBytes: 44 * 1024 * 1024,
   /** Declared topics and consumer groups. */
   topicBytes: 32 * 1024 * 1024,
@@ -41,14 +47,17 @@ export const LIMITS = {
   historyBytes: 8 * 1024 * 1024,
   /** Stops of automatic action, tokens, sites and nodes. */
   tierBytes: 4 * 1024 * 1024,
-  /** Settings of one Redis server: in its profile or waiting for its file, and in one request; the length of each. */
+  /** Redis settings stored for one server, settings in one request, and the length of each. */
   serverSettings: 64,
   serverSettingsAtOnce: 16,
   serverSettingCharacters: 200,
   /** Write commands that a server is asked about, so that the answer stays within its limit. */
   comparedCommands: 320,
   modulesPerServer: 32,
-  /** What a group, a broker set and a registration count at least: room for their epochs, epochs and versions to come. */
+  /**
+   * The least that a group, a broker set and a registration count in the budget. It reserves room for their
+   * future failovers.
+   */
   groupReservedBytes: 4_096,
   brokerSetReservedBytes: 1_024,
   registrationReservedBytes: 512,
@@ -70,11 +79,11 @@ export const LIMITS = {
   logBlockBytes: 256 * 1024,
   /** Old entries that one batch deletes behind a snapshot; the rest goes with the next batches. */
   deletesPerPersist: 2_048,
-  /** Bytes of one peer handed to the system at a time; what waits behind them can still be dropped. */
+  /** Bytes written to a peer's socket at a time. Messages that still wait in the queue can be dropped. */
   peerBytesInSocket: 1024 * 1024,
-  /** Connections from addresses of no node that have not proven yet that they know the tier's secret. */
+  /** Unauthenticated peer connections from addresses that belong to no node. */
   peerHandshakes: 64,
-  /** One frame of a peer that has proven nothing yet. */
+  /** One frame from a peer that is not authenticated yet. */
   peerHandshakeFrameBytes: 4 * 1024,
   /** Log entries kept before a snapshot is taken, and their bytes: whichever is reached first. */
   entriesBeforeSnapshot: 50_000,
@@ -90,11 +99,11 @@ export const LIMITS = {
   httpBodyBytes: 256 * 1024,
   clusters: 64,
   groups: 10_000,
-  /** Groups that a leader looks at in one turn, beside those that it hears of. */
+  /** Groups that a leader's periodic sweep checks in one turn, in addition to those with new evidence. */
   groupsPerSweep: 64,
-  /** Fresh probes that a node has out because somebody doubts a master; the oldest question is dropped for a new one. */
+  /** Pending probes of a node that confirm a suspicion. A new request evicts the oldest. */
   confirmationProbes: 20_000,
-  /** Servers that were looked at for a declaration not long ago. */
+  /** Servers that a recent preflight has claimed for a declaration. */
   preflightClaims: 4_096,
   /** Servers of removed groups that wait to be given back. */
   releasesWaiting: 4_096,
@@ -116,17 +125,20 @@ export const LIMITS = {
   brokersSeenAtOnce: 500,
   /** Lines of a broker's epoch file in one answer. */
   brokerEpochs: 4_096,
-  /** Epochs that an answer carries on from one node to another: the newest decide. */
+  /** Broker epochs that one node forwards to another. Only the newest matter. */
   brokerEpochsPassedOn: 16,
-  /** Questions to RocketMQ brokers that a leader has out. */
+  /** Pending requests of a leader to RocketMQ brokers. */
   brokerAsksOut: 4_096,
-  /** Masters that a node asks at one time because it has not heard them since it was started. */
+  /** Concurrent probes of RocketMQ masters from which a node has had no heartbeat since its start. */
   mastersReachedForAtOnce: 64,
   /** Rounds about suspected RocketMQ brokers that are open at once; further suspicions wait for their turn. */
   brokerRounds: 1_024,
-  /** Who may wait for the master of one RocketMQ broker set. */
+  /** Requesters that may wait for the master of one RocketMQ broker set. */
   brokerSetRequesters: 64,
-  /** Deviations that one look at a server names, and administrators outside of the tier; more are left out. */
+  /**
+   * Findings that one check of a server reports, and administrator users other than pollux's. Further ones
+   * are omitted.
+   */
   findingsPerCheck: 256,
   administratorsPerCheck: 256,
   /** The operator's ACL users that are compared and kept for one group, and their bytes as one server reports them. */
@@ -141,9 +153,12 @@ export const LIMITS = {
   /** How long the former passwords of a user stay valid beside its new one. */
   defaultKeepOldMs: 24 * 3_600_000,
   longestKeepOldMs: 365 * 24 * 3_600_000,
-  /** Replicas of which one node shows distributions of its own; of all others the smoothed answer time. */
+  /**
+   * Servers for which a node exports histograms of probe times. For the others it exports only the smoothed
+   * time.
+   */
   replicasMeasured: 2_000,
-  /** Servers that come back and may need all data of their group, over all groups, at once. */
+  /** Concurrent full resyncs of returning servers, over all groups. */
   resyncsAtOnce: 8,
   topics: 100_000,
   queuesPerTopic: 1_024,
@@ -153,7 +168,7 @@ export const LIMITS = {
   pausesPerConsumerGroup: 64,
   /** The owner of a queue begins no handler later than this after its last renewal. */
   queueLeaseMs: 4_000,
-  /** The most that the settings of a consumer group may say. */
+  /** Upper bounds for the settings of a consumer group. */
   attemptsPerMessage: 1_000_000,
   longestRetryDelayMs: 86_400_000,
   handlersPerMember: 65_536,
@@ -163,7 +178,7 @@ export const LIMITS = {
   longestRetentionMs: 50 * 365 * 86_400_000,
   /** RocketMQ broker sets of the Controller, and of the NameServer. */
   brokerSets: 4_096,
-  /** Stops of automatic action; there is one a scope. */
+  /** Pauses of automation. Each scope has at most one. */
   automaticStops: 16_384,
   /** Elections and lost masters of broker sets kept, oldest dropped first. */
   brokerSetRecords: 1_000,
@@ -184,9 +199,9 @@ export const LIMITS = {
   topicRemovals: 1_000,
   /** RocketMQ topics whose queues are being changed. */
   rocketmqQueueChanges: 1_000,
-  /** Beyond a client's period, for its poll of the routes to be answered and for sends under way to end. */
+  /** Added to a client's poll period, so that its poll is answered and its sends in progress end. */
   rocketmqPollSlackMs: 2_000,
-  /** In one command of the governance worker about RocketMQ topics. */
+  /** RocketMQ topics in one command of the governance worker. */
   topicsPerNote: 100,
   /** A planned election waits this long for a slave to copy topics, groups and offsets. Slaves copy every 12 s. */
   slaveCopyMs: 28_000,
@@ -197,7 +212,7 @@ export const LIMITS = {
   /** Topics of a broker set whose latest changes are remembered, and those that its alert names as left out. */
   rewritesPerSet: 16,
   leftOutTopicsNamed: 5,
-  /** Different kinds of queues (numbers and permission) that are held once only, of all broker sets. */
+  /** Distinct queue configurations (counts and permission) that are interned, over all broker sets. */
   queueKinds: 8_192,
   /** Topics with a rule of their own about near and far. */
   topicNears: 10_000,
@@ -211,7 +226,7 @@ export const LIMITS = {
   labelsPerObject: 32,
   keyValues: 10_000,
   operatorTokens: 256,
-  /** Of the secrets of a new tier, and of new operator tokens. */
+  /** Minimum length of the secrets of a new tier, and of new operator tokens. */
   shortestSecretCharacters: 32,
   tokenCharacters: 512,
   /** Random bytes of a token that pollux makes. */
@@ -232,11 +247,11 @@ export const LIMITS = {
   drillTroublesKept: 32,
   /** Groups that the preview of a drill shows; it has to fit into one answer between nodes. */
   drillPlanRows: 2_000,
-  /** Groups that a drill may be told by name. */
+  /** Groups that a drill may list by name. */
   groupsPerNamedDrill: 256,
-  /** Groups in their move at once that a drill may ask for. */
+  /** The most groups that a drill may move concurrently. */
   drillMovesAtOnce: 64,
-  /** Full resyncs at once up to which a drill may go on to begin moves. */
+  /** The highest limit on concurrent full resyncs that a drill may be given. */
   drillResyncsAtOnce: 64,
   /** Times that a drill tries to move one group. */
   drillAttempts: 5,
@@ -256,7 +271,7 @@ export const LIMITS = {
   quietDatesPerSchedule: 128,
   /** Longest time of health that a return may wait for. */
   returnAfterMs: 7 * 86_400_000,
-  /** Masters do not come back by themselves sooner, or they might never stay anywhere. */
+  /** Shortest such time. With less, masters could move back and forth constantly. */
   returnAfterAtLeastMs: 1_000,
   /** Longest time for which a planned move holds writes back on the master. */
   writesHeldMs: 2_000,
@@ -268,7 +283,10 @@ export const LIMITS = {
   notesPerSecond: 50,
   /** Evidence lines kept with one history record. */
   evidencePerRecord: 64,
-  /** Tails of old masters that a node keeps, and their bytes together; the oldest go first. */
+  /**
+   * Tails (an old master's unreplicated writes) that a node keeps, and their total bytes. The oldest are
+   * deleted first.
+   */
   tailsKept: 64,
   tailBytesKept: 1024 * 1024 * 1024,
   /** Commands of a kept tail that one answer shows, and their bytes together. */
@@ -287,12 +305,15 @@ export const LIMITS = {
   restoreStepsAtOnce: 100,
   /** Highest epoch at which a restore may begin; those above it are left for failovers. */
   restoredEpoch: 2_000_000_000,
-  /** Terms and versions of sync sets grow faster than epochs: after a restore they go on from this many times its epoch. */
+  /**
+   * Terms and sync set versions grow faster than epochs, so after a restore they continue from this multiple
+   * of its epoch.
+   */
   countsPerRestoredEpoch: 1_000,
   /** Bytes of a tail that are gone through before other work gets its turn. */
   tailBytesParsedAtOnce: 1024 * 1024,
   nameCharacters: 127,
-  /** Opaque words of others: incarnations, lineages, record and token ids, `host:port`. */
+  /** Opaque identifiers: incarnations, lineages, record and token ids, `host:port`. */
   opaqueCharacters: 512,
   /** Reasons, owners, and the detail of one history line; longer details are cut when they are stored. */
   textCharacters: 512,
@@ -304,26 +325,29 @@ export const LIMITS = {
   tierMembers: 9,
   /** Groups that one topic is spread over. */
   groupsPerTopic: 1_024,
-  /** Ended reigns remembered for a group, the running one included. */
+  /** Epoch records kept for a group, including the current one. */
   epochsPerGroup: 16,
   /**
-   * Aborted promotions in a row that a group remembers. The oldest is dropped first. A server that a forgotten one was the
-   * last to let in, or to make a master, counts for nothing.
+   * Consecutive aborted promotions that a group remembers; the oldest is dropped first. A server whose latest
+   * role came from a forgotten promotion no longer counts in any proof.
    */
   abortedPromotions: 16,
   /** Steps that may be added to one history record; those of its phases always fit. */
   stepsPerRecord: 64,
-  /** Longest that a group may let a master without its slaves go on for clients that do not wait, in seconds. */
+  /**
+   * The longest time fence: how long a master without its slaves keeps accepting writes from clients that do
+   * not use WAIT.
+   */
   timeFenceSeconds: 600,
   /** Shortest and longest silence before suspicion that a group may ask for. */
   shortestDetectionMs: 100,
   longestDetectionMs: 60_000,
   longestBusyTimeoutMs: 3_600_000,
-  /** A detection time holds so many probes at least, or one late answer would be a suspicion. */
+  /** The detection time must span at least this many probes, or one late answer would raise a suspicion. */
   probesPerDetection: 2,
   /** Longest time for which automatic action may be stopped before it goes on by itself. */
   longestStopMs: 2_592_000_000,
-  /** Longest time for which a group may ask to be left alone after an automatic failover. */
+  /** The longest cool-down after an automatic failover. */
   longestCooldownMs: 86_400_000,
   /** Longest that a heartbeat's answer is held open, in milliseconds. */
   heartbeatHoldMs: 30_000,
@@ -353,12 +377,12 @@ export const LIMITS = {
   sentinelRequestBytes: 256 * 1024,
   /** A line of a request: the head of an array or word, or an inline command. */
   sentinelLineBytes: 64 * 1024,
-  /** Channels and patterns of one client, and the characters of each, as of what a client calls itself. */
+  /** Channels and patterns of one client, and the length of each, which also applies to a client's name. */
   sentinelSubscriptions: 1_024,
   sentinelNameCharacters: 256,
   /** Bytes that wait for one client of the Sentinel listener before it is cut off. */
   sentinelClientBytes: 1024 * 1024,
-  /** Subscribers that a node which is cut off sends away in one go; the next ones follow with its next look. */
+  /** Subscribers that an isolated node disconnects in one batch. The rest follow at its next check. */
   sentinelSentAwayAtOnce: 512,
   /** Users that a node's configuration may name for the Sentinel listener. */
   sentinelUsers: 1_024,
@@ -367,7 +391,7 @@ export const LIMITS = {
   slavesPerMaster: 64,
   /** Sentinels of one master that are asked when it is taken over. */
   sentinelsPerMaster: 32,
-  /** Servers whose IDC an operator says in one request. */
+  /** Servers whose IDC an operator gives in one request. */
   serversPlaced: 1_024,
   /** Open connections of the RocketMQ listener. */
   rocketmqConnections: 16_384,
@@ -381,11 +405,11 @@ export const LIMITS = {
   rocketmqReadyAnswerBytes: 64 * 1024 * 1024,
   /** Bytes of checksums of registrations that a node's RocketMQ listener keeps to compare the next ones with. */
   rocketmqPrintBytes: 16 * 1024 * 1024,
-  /** Requests that one node holds up until it knows that it is current. */
+  /** RocketMQ requests that one node holds until it has confirmed that its state is up to date. */
   rocketmqWaitingForCurrent: 4_096,
   /** Brokers that speak over one connection; those of one process may share it. */
   rocketmqBrokersPerConnection: 64,
-  /** Brokers of which one node remembers what they said last. */
+  /** Brokers whose latest heartbeat one node remembers. */
   rocketmqBrokersHeard: 20_000,
   /** Sync-set rules of one group that may be in force at once while memberships change. */
   rulesInForce: 8,
@@ -408,7 +432,10 @@ export type StateShare = (typeof STATE_SHARES)[number];
 export const GROUP_DEFAULTS = {
   policy: 'cross-idc',
   onShortage: 'block',
-  /** Measured: load alone refuses nothing even at 1, but a slave that stands still for longer than this stops its master. */
+  /**
+   * Load alone does not trip the fence even at 1 s, but a slave that stalls for longer than this stops its
+   * master's writes.
+   */
   timeFenceSeconds: 3,
   detectionMs: 1_000,
   cooldownMs: 60_000,
@@ -423,7 +450,7 @@ export const ROTATION_DEFAULTS = {
 } as const;
 
 export const GUARD_DEFAULTS = {
-  /** Above what the death of the leading node costs a group in its move. */
+  /** Longer than the stall that the leader's death causes for a group in the middle of a move. */
   stallMs: 5_000,
   lagBytes: 16 * 1024 * 1024,
   resumeAfterMs: 10_000,

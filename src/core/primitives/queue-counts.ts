@@ -8,7 +8,10 @@ export type QueueCounts<Name extends string = string> = {
 };
 type Layout<Name extends string = string> = readonly QueueCounts<Name>[];
 
-/** `set`: only the named groups change, and one with no queues is left. `move`: all queues, or those of `from`. */
+/**
+ * `set` changes only the named groups, and a count of 0 removes a group. `move` moves all queues, or those of
+ * `from`.
+ */
 export type QueueRequest<Name extends string> =
   | { readonly kind: 'set'; readonly queues: Layout<Name> }
   | { readonly kind: 'move'; readonly from: Name | null; readonly to: readonly Name[] };
@@ -26,7 +29,7 @@ export const haveSame = (count: 'readQueues' | 'writeQueues', one: Layout, other
 export const isSameLayout = (one: Layout, other: Layout): boolean =>
   haveSame('readQueues', one, other) && haveSame('writeQueues', one, other);
 
-/** As `--queues` takes it. */
+/** Formats a layout in the syntax of `--queues`. */
 export const layoutText = (layout: Layout): string =>
   layout
     .map(
@@ -92,8 +95,9 @@ function positionOf(layout: Layout, name: string, queue: number): number | null 
 }
 
 /**
- * A key's queue is its hash modulo the number of write queues. So a key keeps its remainder modulo the greatest common divisor
- * of both numbers, and only queues of one such class can share keys. Null: the queue takes no writes in that layout.
+ * A key's queue is its hash modulo the number of write queues. When that number changes, the key's position
+ * keeps its remainder modulo the greatest common divisor of the old and new number. That remainder is the key
+ * class: only queues of the same class can share keys. Null if the queue takes no writes in that layout.
  */
 export function keyClassOf(
   change: { readonly from: Layout; readonly to: Layout },

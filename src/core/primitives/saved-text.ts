@@ -1,10 +1,16 @@
 /** The one decoder of text files that people save: configuration, secrets, tokens, certificates and lists. */
 import { flawOfPassword } from './secret-strength.ts';
 
-/** Stands in a decoded text for bytes of an unknown encoding. In a comment they do no harm, so callers judge. */
+/**
+ * The replacement character, which marks bytes of an unknown encoding. Callers decide whether it matters; in
+ * a comment it does not.
+ */
 export const UNDECODED = '\ufffd';
 
-/** Windows saves UTF-16, mostly with a mark in front. Without one, every second byte of the first characters is 0. */
+/**
+ * Windows tools save UTF-16, usually with a byte order mark. Without one, it shows as a 0 in every second
+ * byte.
+ */
 function encodingOf(bytes: Uint8Array): 'utf-8' | 'utf-16le' | 'utf-16be' {
   const [first, second, third, fourth] = bytes;
   if ((first === 0xff && second === 0xfe) || (second === 0 && fourth === 0)) return 'utf-16le';
@@ -19,7 +25,10 @@ export const decodeText = (bytes: Uint8Array): string =>
     .replaceAll(/\r\r\n|\r\n?/g, '\n')
     .replaceAll(/^\ufeff/gm, '');
 
-/** `flaw` says why the secret is hardly the one that was meant, as the predicate of a sentence. */
+/**
+ * `flaw` says why the decoded secret is probably not the intended one. It is worded to follow the secret's
+ * name.
+ */
 type DecodedSecret = { readonly secret: string; readonly flaw: string | null };
 
 export function decodePassword(bytes: Uint8Array): DecodedSecret {
@@ -31,8 +40,8 @@ export function decodePassword(bytes: Uint8Array): DecodedSecret {
 }
 
 /**
- * The peer secret or the steering secret in a file. Any bytes serve as such a key, and passwords on servers follow from it, so
- * it is never decoded in another way.
+ * Decodes `peerSecret` or `steeringSecret` from a file. Any bytes are valid in such a key, and servers'
+ * passwords are derived from it, so this decoding must never change.
  */
 export function decodeKey(bytes: Uint8Array): DecodedSecret {
   const key = new TextDecoder().decode(bytes).trim();

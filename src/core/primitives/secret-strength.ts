@@ -3,12 +3,12 @@ import { LIMITS } from './limits.ts';
 
 export const MAKE_SECRET_COMMAND = 'openssl rand -base64 32';
 
-/** Of 32 random hexadecimal digits, one text in thirty million has fewer. */
+/** Only one in thirty million random strings of 32 hexadecimal digits has fewer different characters. */
 const FEWEST_DIFFERENT_CHARACTERS = 8;
 
 /**
- * What is wrong with a secret, as the predicate of a sentence; null for a good one. Nobody can see whether a text is random.
- * This finds the short one, and the short one that was padded or repeated.
+ * Why a secret is weak, worded to follow its name, or null if it is not. Randomness cannot be tested, so this
+ * only catches short secrets, including those that were padded or repeated.
  */
 export function weaknessOfSecret(secret: string): string | null {
   const least = LIMITS.shortestSecretCharacters;

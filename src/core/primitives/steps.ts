@@ -1,6 +1,9 @@
-/** Work that is too long for one turn of the loop. It is a generator that pauses often; its caller decides when it goes on. */
+/**
+ * Work that is too long for one turn of the event loop, written as a generator that yields often. The caller
+ * decides when to resume it.
+ */
 
-/** Each pause says how much work was done since the last one, in bytes that could be encoded in the same time. */
+/** Each yield gives the work done since the last one. The unit is the time needed to encode one byte. */
 export type Steps<Result> = Generator<number, Result, void>;
 
 /** The work of handling one value, beside that of its bytes. */
@@ -18,7 +21,7 @@ export function advance<Result>(steps: Steps<Result>, workBytes: number): { read
   return null;
 }
 
-/** Does all of the work at once, for callers that hold up nobody. */
+/** Runs the work to completion, for callers that may block. */
 export function finish<Result>(steps: Steps<Result>): Result {
   for (;;) {
     const step = steps.next();

@@ -1,6 +1,7 @@
 /**
- * Text from outside as people may be shown it. A terminal obeys control characters, and bidirectional marks reorder what
- * stands around them. So a server's error or a broker's zone could rewrite an operator's screen.
+ * Escapes untrusted text for display. A terminal obeys control characters, and bidirectional marks reorder
+ * the text around them, so a server's error or a broker's zone name could otherwise rewrite an operator's
+ * screen.
  */
 
 /** Joiners are not among them: Persian, Indic scripts and emoji need them. `Cs` is half of a surrogate pair. */
@@ -17,7 +18,7 @@ const escapeOf = (character: string): string =>
  */
 export const visibleText = (text: string): string => text.replace(INVISIBLE, escapeOf);
 
-/** The same for text whose line breaks are the writer's own. */
+/** Like {@link visibleText}, but keeps line breaks. Use it only where pollux itself wrote them. */
 export const visibleLines = (text: string): string => text.split('\n').map(visibleText).join('\n');
 
 /** `JSON.stringify` alone escapes only the first 32 control characters. */

@@ -1,6 +1,7 @@
 /**
- * What holds while the nodes have no majority or no leader. Only a leader shrinks a sync set, so `degrade` does nothing then, and
- * the time fence on the master keeps its count.
+ * The sentence that tells operators what to expect without a majority or a leader. Only a leader shrinks a
+ * sync set, so `degrade` has no effect then, and the master's time fence keeps requiring the same number of
+ * slaves.
  */
 export const WITHOUT_MAJORITY =
-  'Nothing fails over and nothing can be changed. A master that lacks a slave which its writes need acknowledges none, also with on-shortage degrade, and its time fence refuses all writes.';
+  'Nothing fails over and nothing can be changed. A master that lacks a slave required by its policy acknowledges no writes, even with on-shortage degrade, and its time fence refuses all writes.';

@@ -1,7 +1,8 @@
 /**
- * Allocates a topic's queues to the members of a consumer group, by IDC. Each IDC's queues go evenly to that IDC's members.
- * The queues of all IDCs without members form one pool, which is dealt out evenly over all members. A member that got one
- * queue more in its own IDC comes last in that deal.
+ * Allocates a topic's queues to the members of a consumer group, by IDC. Each IDC's queues go evenly to that
+ * IDC's members. The queues of all IDCs without members form one pool, which is divided evenly among all
+ * members. A member that got an extra queue in its own IDC is the last to get one from the pool. Balancing
+ * each such IDC separately would let a join move queues although the members are already even.
  *
  * Invariants:
  *  - A queue has one owner as soon as there is a member, and never two.
@@ -16,10 +17,10 @@ import { standsIn } from './route.ts';
 
 export type QueueRef = { readonly group: GroupName; readonly queue: number };
 
-/** `idc`: where the group's master stands; null counts as an IDC without members. */
+/** `idc` is the IDC of the group's master. Null counts as an IDC without members. */
 export type AllocatableQueue = QueueRef & { readonly idc: SiteName | null };
 
-/** `idc` null: the member does not know where it stands and takes part in the pool only. */
+/** A member whose `idc` is null gets queues only from the pool. */
 export type AllocationMember = { readonly member: MemberId; readonly idc: SiteName | null };
 
 export type Allocation = {
@@ -32,27 +33,27 @@ export type Allocation = {
 export type AllocationInput = {
   readonly queues: readonly AllocatableQueue[];
   readonly members: readonly AllocationMember[];
-  /** What is in force now; its queues stay where they are as far as evenness permits. */
+  /** The current allocation. Queues stay with their owners as far as evenness permits. */
   readonly previous?: Allocation;
 };
 
-/** Bookkeeping of one member while IDCs and pool are dealt out; the counts are those of the deal under way. */
-type Seat = {
+/** One member's state during an allocation. The counts refer to the IDC or pool that is being divided. */
+type Recipient = {
   readonly member: MemberId;
   readonly idc: SiteName | null;
-  readonly cards: Card[];
-  /** It got one queue more than others of its IDC. */
+  readonly slots: QueueSlot[];
+  /** The member got one queue more than other members of its IDC. */
   favoured: boolean;
   ownedBefore: number;
   target: number;
 };
 
-/** A queue with its place in the order by group and number, and the seat that owned it before. */
-type Card = {
+/** A queue, with its position in the order by group and number, and its previous owner. */
+type QueueSlot = {
   readonly ref: QueueRef;
   readonly rank: number;
   readonly idc: SiteName | null;
-  readonly previousOwner: Seat | undefined;
+  readonly previousOwner: Recipient | undefined;
 };
 
 /**
@@ -60,124 +61,135 @@ type Card = {
  * once, with the first of its IDCs in sorted order.
  */
 export function allocateByIdc(input: AllocationInput): Allocation {
-  const seats = sortedSeats(input.members);
-  const cards = sortedCards(input.queues, previousOwners(input.previous, seats));
-  if (seats.length === 0) return { assignments: [], unowned: cards.map((card) => card.ref) };
+  const recipients = sortedRecipients(input.members);
+  const slots = sortedSlots(input.queues, previousOwners(input.previous, recipients));
+  if (recipients.length === 0) return { assignments: [], unowned: slots.map((slot) => slot.ref) };
 
-  const seatsByIdc = new Map<SiteName, Seat[]>();
-  for (const seat of seats) if (seat.idc !== null) pushTo(seatsByIdc, seat.idc, seat);
-  const cardsByIdc = new Map<SiteName | null, Card[]>();
-  for (const card of cards) pushTo(cardsByIdc, card.idc, card);
+  const recipientsByIdc = new Map<SiteName, Recipient[]>();
+  for (const recipient of recipients)
+    if (recipient.idc !== null) pushTo(recipientsByIdc, recipient.idc, recipient);
+  const slotsByIdc = new Map<SiteName | null, QueueSlot[]>();
+  for (const slot of slots) pushTo(slotsByIdc, slot.idc, slot);
 
-  const pool: Card[] = [];
-  for (const [idc, own] of [...cardsByIdc].sort(([left], [right]) => compareIdcs(left, right))) {
-    const local = idc === null ? undefined : seatsByIdc.get(idc);
-    if (local === undefined) for (const card of own) pool.push(card);
-    else for (const seat of assignEvenly(own, local)) seat.favoured = true;
+  const pool: QueueSlot[] = [];
+  for (const [idc, own] of [...slotsByIdc].sort(([left], [right]) => compareIdcs(left, right))) {
+    const local = idc === null ? undefined : recipientsByIdc.get(idc);
+    if (local === undefined) for (const slot of own) pool.push(slot);
+    else for (const recipient of assignEvenly(own, local)) recipient.favoured = true;
   }
-  assignEvenly(pool, [...seats.filter((seat) => !seat.favoured), ...seats.filter((seat) => seat.favoured)]);
+  assignEvenly(pool, [
+    ...recipients.filter((recipient) => !recipient.favoured),
+    ...recipients.filter((recipient) => recipient.favoured),
+  ]);
   return {
-    assignments: seats.map(({ member, cards: own }) => ({
+    assignments: recipients.map(({ member, slots: own }) => ({
       member,
-      queues: own.sort(byRank).map((card) => card.ref),
+      queues: own.sort(byRank).map((slot) => slot.ref),
     })),
     unowned: [],
   };
 }
 
 /**
- * Deals cards out over seats, in the order given, each seat keeping what it owned before up to its share. The odd
- * cards go first to seats that would otherwise have to give one away. Returns the seats with an odd card.
+ * Divides the queues evenly among the members, in the order given. Each member keeps its previous queues up
+ * to its share. The remainder goes first to members that would otherwise lose a queue. Returns the holders
+ * that got an extra queue.
  */
-function assignEvenly(cards: readonly Card[], seats: readonly Seat[]): readonly Seat[] {
-  const share = Math.floor(cards.length / seats.length);
-  for (const seat of seats) {
-    seat.ownedBefore = 0;
-    seat.target = share;
+function assignEvenly(slots: readonly QueueSlot[], recipients: readonly Recipient[]): readonly Recipient[] {
+  const share = Math.floor(slots.length / recipients.length);
+  for (const recipient of recipients) {
+    recipient.ownedBefore = 0;
+    recipient.target = share;
   }
-  for (const { previousOwner } of cards) if (previousOwner !== undefined) previousOwner.ownedBefore += 1;
-  const givers = seats.filter((seat) => seat.ownedBefore > share);
-  const others = seats.filter((seat) => seat.ownedBefore <= share);
-  const favoured = [...givers, ...others].slice(0, cards.length % seats.length);
-  for (const seat of favoured) seat.target += 1;
+  for (const { previousOwner } of slots) if (previousOwner !== undefined) previousOwner.ownedBefore += 1;
+  const givers = recipients.filter((recipient) => recipient.ownedBefore > share);
+  const others = recipients.filter((recipient) => recipient.ownedBefore <= share);
+  const favoured = [...givers, ...others].slice(0, slots.length % recipients.length);
+  for (const recipient of favoured) recipient.target += 1;
 
-  const assigned = new Set(seats);
-  const free: Card[] = [];
-  for (const card of cards) {
-    const owner = card.previousOwner;
+  const assigned = new Set(recipients);
+  const free: QueueSlot[] = [];
+  for (const slot of slots) {
+    const owner = slot.previousOwner;
     if (owner !== undefined && assigned.has(owner) && owner.target > 0) {
       owner.target -= 1;
-      owner.cards.push(card);
+      owner.slots.push(slot);
     } else {
-      free.push(card);
+      free.push(slot);
     }
   }
-  assignRoundRobin(free, seats);
+  assignRoundRobin(free, recipients);
   return favoured;
 }
 
-/** One card to each seat in turn, so that the queues of one group are spread; a seat that has its share drops out. */
-function assignRoundRobin(cards: readonly Card[], seats: readonly Seat[]): void {
-  let turn = seats.filter((seat) => seat.target > 0);
+/**
+ * Assigns round-robin, so that the queues of one broker group are spread. A member drops out once it has its
+ * share.
+ */
+function assignRoundRobin(slots: readonly QueueSlot[], recipients: readonly Recipient[]): void {
+  let turn = recipients.filter((recipient) => recipient.target > 0);
   let next = 0;
   while (turn.length > 0) {
-    for (const seat of turn) {
-      const card = must(cards[next], 'shares add up to the cards that are dealt');
+    for (const recipient of turn) {
+      const slot = must(slots[next], 'the shares add up to the number of queues');
       next += 1;
-      seat.target -= 1;
-      seat.cards.push(card);
+      recipient.target -= 1;
+      recipient.slots.push(slot);
     }
-    turn = turn.filter((seat) => seat.target > 0);
+    turn = turn.filter((recipient) => recipient.target > 0);
   }
-  assert(next === cards.length, 'every card is dealt');
+  assert(next === slots.length, 'every queue is assigned');
 }
 
-type OwnersByGroup = ReadonlyMap<GroupName, ReadonlyMap<number, Seat>>;
+type OwnersByGroup = ReadonlyMap<GroupName, ReadonlyMap<number, Recipient>>;
 
-/** By group and number. Sorting each group's numbers apart spares comparing names a hundred thousand times. */
-function sortedCards(queues: readonly AllocatableQueue[], owners: OwnersByGroup): readonly Card[] {
+/**
+ * Sorts by group and number. Sorting the numbers within each group avoids a comparison of names for every
+ * pair of queues.
+ */
+function sortedSlots(queues: readonly AllocatableQueue[], owners: OwnersByGroup): readonly QueueSlot[] {
   const groups = new Map<GroupName, AllocatableQueue[]>();
   for (const queue of queues) pushTo(groups, queue.group, queue);
-  const cards: Card[] = [];
+  const slots: QueueSlot[] = [];
   for (const [group, members] of [...groups].sort(([left], [right]) => compareText(left, right))) {
     const ownersOfGroup = owners.get(group);
     let last = -1;
     for (const { queue, idc } of members.sort(byNumberAndIdc)) {
       if (queue === last) continue;
       last = queue;
-      cards.push({
+      slots.push({
         ref: { group, queue },
-        rank: cards.length,
+        rank: slots.length,
         idc,
         previousOwner: ownersOfGroup?.get(queue),
       });
     }
   }
-  return cards;
+  return slots;
 }
 
-function sortedSeats(members: readonly AllocationMember[]): readonly Seat[] {
+function sortedRecipients(members: readonly AllocationMember[]): readonly Recipient[] {
   const sorted = [...members].sort(
     (left, right) => compareIdcs(left.idc, right.idc) || compareText(left.member, right.member),
   );
-  const seats = new Map<MemberId, Seat>();
+  const recipients = new Map<MemberId, Recipient>();
   for (const { member, idc } of sorted) {
-    if (seats.has(member)) continue;
-    seats.set(member, { member, idc, cards: [], favoured: false, ownedBefore: 0, target: 0 });
+    if (recipients.has(member)) continue;
+    recipients.set(member, { member, idc, slots: [], favoured: false, ownedBefore: 0, target: 0 });
   }
-  return [...seats.values()];
+  return [...recipients.values()];
 }
 
-function previousOwners(previous: Allocation | undefined, seats: readonly Seat[]): OwnersByGroup {
-  const seatOf = new Map(seats.map((seat) => [seat.member, seat]));
-  const owners = new Map<GroupName, Map<number, Seat>>();
+function previousOwners(previous: Allocation | undefined, recipients: readonly Recipient[]): OwnersByGroup {
+  const recipientOf = new Map(recipients.map((recipient) => [recipient.member, recipient]));
+  const owners = new Map<GroupName, Map<number, Recipient>>();
   for (const { member, queues } of previous?.assignments ?? []) {
-    const seat = seatOf.get(member);
-    if (seat === undefined) continue;
+    const recipient = recipientOf.get(member);
+    if (recipient === undefined) continue;
     for (const { group, queue } of queues) {
       const numbers = owners.get(group);
-      if (numbers === undefined) owners.set(group, new Map([[queue, seat]]));
-      else numbers.set(queue, seat);
+      if (numbers === undefined) owners.set(group, new Map([[queue, recipient]]));
+      else numbers.set(queue, recipient);
     }
   }
   return owners;
@@ -200,11 +212,11 @@ function compareIdcs(left: SiteName | null, right: SiteName | null): number {
 const byNumberAndIdc = (left: AllocatableQueue, right: AllocatableQueue): number =>
   left.queue - right.queue || compareIdcs(left.idc, right.idc);
 
-const byRank = (left: Card, right: Card): number => left.rank - right.rank;
+const byRank = (left: QueueSlot, right: QueueSlot): number => left.rank - right.rank;
 
 /**
- * The queues of a topic that consumers share out, each with the IDC that its group stands in. There is one entry for each
- * read queue, and none for a topic that can't be read. LIMITS.queuesPerTopic bounds them.
+ * The queues of a topic that consumers share, each with the IDC of its group's master. There is one entry for
+ * each read queue, and none for a topic without read permission. LIMITS.queuesPerTopic bounds them.
  */
 export function queuesToAllocate(state: MetadataState, topic: Topic): readonly AllocatableQueue[] {
   if (topic.permission === 'write') return [];

@@ -1,11 +1,11 @@
 /**
  * Predicts who would read which queue of a RocketMQ topic, before a policy is switched on.
  *
- * A consumer registers with the brokers of the topic's route and of its retry topic's route. It asks a broker of the topic's
- * route, chosen at random, for the other consumers,
- * and shares out the queues of its route among these. Where routes differ, the consumers of one group therefore assume different
- * members, and a queue may have no reader, or two. Each consumer chooses its broker independently. So the plan says of each queue
- * who always reads it, and who sometimes does.
+ * A consumer registers with the brokers in the routes of the topic and of its retry topic. It gets the
+ * group's member list from a random broker of the topic's route, and divides the queues of its own route
+ * among those members. If routes differ, consumers of one group work with different member lists, and a queue
+ * may get no reader or two. Because the broker is chosen at random, the plan says for each queue who always
+ * reads it, and who sometimes does. The strategies CONSISTENT_HASH and CONFIG are not predicted.
  */
 
 import { assert, must } from '../primitives/assert.ts';
@@ -25,7 +25,10 @@ import { routeOfTopic, type TopicRoute } from './topic-route.ts';
 export type StockStrategy =
   | { readonly kind: 'average' }
   | { readonly kind: 'circle' }
-  /** `rooms`: those whose queues it reads at all, by names of broker sets of the form `IDC@name`. */
+  /**
+   * `rooms`: the machine rooms that the consumer reads. A broker set's room is the part of its name before
+   * `@`.
+   */
   | { readonly kind: 'machineRoom'; readonly rooms: ReadonlySet<string> }
   | {
       readonly kind: 'machineRoomNearby';
@@ -124,7 +127,7 @@ export type PlannedConsumer = {
   readonly clientId: string;
   readonly idc: SiteName | null;
   readonly zoneMode: boolean;
-  /** It uses pollux's Java library. */
+  /** True if the consumer uses pollux's Java library. */
   readonly usesLibrary?: boolean;
   /** Only a consumer with the library gives its queues up for a pause. */
   readonly isPaused?: boolean;
@@ -136,7 +139,7 @@ type AllocationPlanInput = {
   readonly consumers: readonly PlannedConsumer[];
   /** It may depend on the consumer: MACHINE_ROOM is configured with the rooms that each one reads. */
   readonly strategyOf: (consumer: PlannedConsumer) => StockStrategy;
-  /** Null: the rule in force. */
+  /** The nearness rule to plan with. Null means the topic's current rule. */
   readonly near: TopicNear | null;
 };
 
@@ -150,7 +153,7 @@ type ConsumerPlan = PlannedConsumer & {
   readonly route: readonly GroupName[];
   readonly fellBack: boolean;
   readonly refusal: string | null;
-  /** One for each set of colleagues that it may hear of. */
+  /** One share for each member list that a broker may give this consumer. */
   readonly shares: readonly PlannedShare[];
 };
 
@@ -158,7 +161,7 @@ export type AllocationPlan = {
   readonly near: TopicNear;
   readonly queues: readonly RocketmqQueue[];
   readonly consumers: readonly ConsumerPlan[];
-  /** `always`: whichever broker anybody asks. */
+  /** Queues without a reader. `always`: regardless of which brokers the consumers ask. */
   readonly orphans: readonly (RocketmqQueue & { readonly always: boolean })[];
   readonly doubleOwned: readonly (RocketmqQueue & {
     readonly always: boolean;
@@ -168,7 +171,10 @@ export type AllocationPlan = {
 
 const compareText = (one: string, other: string): number => (one < other ? -1 : one > other ? 1 : 0);
 
-/** Refused with unknownTopic, with invalidRequest for a static topic, and with limitReached. It reads `state` only before its first pause. */
+/**
+ * Refuses with `unknownTopic`, `limitReached`, or `invalidRequest` for a static topic. It reads `state` only
+ * before it first yields.
+ */
 export function* planAllocation(
   state: MetadataState,
   input: AllocationPlanInput,
@@ -204,14 +210,14 @@ export function* planAllocation(
     return refused('limitReached', why, { field: 'consumers' });
   }
   const queues = queuesOf(whole.value);
-  const seats = seatsOf(planned, input);
+  const participants = participantsOf(planned, input);
   const sharesOf = sharer(input, new Map(whole.value.sets.map(({ name }) => [name, idcOfSet(state, name)])));
-  const membersOf = yield* membersBySet(seats);
+  const membersOf = yield* membersBySet(participants);
   const consumers: ConsumerPlan[] = [];
-  for (const seat of seats) {
-    const plan = planOf(seat, membersOf, sharesOf);
+  for (const participant of participants) {
+    const plan = planOf(participant, membersOf, sharesOf);
     consumers.push(plan);
-    yield plan.shares.length * (seat.queues.length + seats.length) * VALUE_WORK_BYTES;
+    yield plan.shares.length * (participant.queues.length + participants.length) * VALUE_WORK_BYTES;
   }
   return accepted({ near, queues, consumers, ...judge(queues, consumers) });
 }
@@ -221,7 +227,7 @@ type Queues = TopicRoute['queues'][number];
 const readableOf = ({ permission, readQueues }: Queues): number =>
   (permission & PERMISSION_BITS.read) === 0 ? 0 : readQueues;
 
-/** What a consumer makes of its route, sorted as it sorts it. */
+/** The queues that a consumer derives from its route, in the order in which it sorts them. */
 function queuesOf(route: TopicRoute): readonly RocketmqQueue[] {
   return [...route.queues]
     .sort((one, other) => compareText(one.name, other.name))
@@ -230,7 +236,7 @@ function queuesOf(route: TopicRoute): readonly RocketmqQueue[] {
     );
 }
 
-type Seat = {
+type Participant = {
   readonly consumer: PlannedConsumer;
   readonly route: readonly GroupName[];
   readonly queues: readonly RocketmqQueue[];
@@ -240,14 +246,19 @@ type Seat = {
   readonly registeredAt: readonly GroupName[];
 };
 
-/** Consumers that look alike to us get the same route; it is made once for all of them. */
-function seatsOf(state: MetadataState, { topic, consumers }: AllocationPlanInput): readonly Seat[] {
+/**
+ * Consumers with the same IDC and zone settings get the same route, so it is computed once for all of them.
+ */
+function participantsOf(
+  state: MetadataState,
+  { topic, consumers }: AllocationPlanInput,
+): readonly Participant[] {
   // Brokers create the group's retry topic wherever a member registers, with all permissions.
   const retryTopic = RETRY_PREFIX + topic;
   const places = state.topicQueues.get(topic) ?? [];
   const retryPlaces = places.map((place) => ({ ...place, permission: PERMISSION_BITS.readWrite }));
   const ofRetries = { ...state, topicQueues: new Map([[retryTopic, retryPlaces]]) };
-  const known = new Map<string, Omit<Seat, 'consumer'>>();
+  const known = new Map<string, Omit<Participant, 'consumer'>>();
   return consumers.map((consumer) => {
     const { idc, zoneMode } = consumer;
     const key = `${zoneMode} ${idc ?? ''}`;
@@ -260,7 +271,7 @@ function seatsOf(state: MetadataState, { topic, consumers }: AllocationPlanInput
   });
 }
 
-function viewOf(route: Result<TopicRoute>, retryRoute: Result<TopicRoute>): Omit<Seat, 'consumer'> {
+function viewOf(route: Result<TopicRoute>, retryRoute: Result<TopicRoute>): Omit<Participant, 'consumer'> {
   const namesOf = (one: Result<TopicRoute>): GroupName[] =>
     one.ok ? one.value.sets.map(({ name }) => name) : [];
   const sets = { route: namesOf(route), registeredAt: [...new Set([route, retryRoute].flatMap(namesOf))] };
@@ -307,8 +318,12 @@ function sharer(
 }
 
 /** Which consumers each broker set knows of, sorted as consumers sort them. Sets that know the same ones share one list. */
-function* membersBySet(seats: readonly Seat[]): Steps<ReadonlyMap<GroupName, readonly string[]>> {
-  const sorted = seats.toSorted((one, other) => compareText(one.consumer.clientId, other.consumer.clientId));
+function* membersBySet(
+  participants: readonly Participant[],
+): Steps<ReadonlyMap<GroupName, readonly string[]>> {
+  const sorted = participants.toSorted((one, other) =>
+    compareText(one.consumer.clientId, other.consumer.clientId),
+  );
   const positionsBySet = new Map<GroupName, number[]>();
   for (const [position, { registeredAt }] of sorted.entries()) {
     for (const set of registeredAt) pushTo(positionsBySet, set, position);
@@ -328,7 +343,7 @@ function* membersBySet(seats: readonly Seat[]): Steps<ReadonlyMap<GroupName, rea
 }
 
 function planOf(
-  { consumer, route, queues, fellBack, refusal }: Seat,
+  { consumer, route, queues, fellBack, refusal }: Participant,
   membersOf: ReadonlyMap<GroupName, readonly string[]>,
   shareOf: ShareOf,
 ): ConsumerPlan {

@@ -1,6 +1,7 @@
 /**
- * Assigns RocketMQ queues to the consumers that use pollux's Java library, by the rule of Streams (`allocate.ts`). Members ask
- * any node, each by itself. The answer therefore depends only on the question and on the replicated state.
+ * Assigns RocketMQ queues to the consumers that use pollux's Java library, by the same rule as for Redis
+ * Streams (`allocate.ts`). Each member may ask a different node, so the answer must depend only on the
+ * request and the replicated state.
  */
 import { type GroupName, memberId, type SiteName } from '../primitives/identifiers.ts';
 import type { ConsumerGroup } from '../state/state.ts';

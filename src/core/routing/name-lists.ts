@@ -67,7 +67,10 @@ const UNIT_SUBSCRIPTION = 2;
 
 export type UnitFlags = { readonly isUnit: boolean; readonly hasUnitSubscription: boolean };
 
-/** Topics by their unit flags. As at a stock name server, the first broker set of a topic speaks for all. */
+/**
+ * Lists topics by their unit flags. As at a stock name server, only the flags on a topic's first broker set
+ * count.
+ */
 export function topicsByUnitFlags(
   state: MetadataState,
   isWanted: (flags: UnitFlags) => boolean,
@@ -85,9 +88,9 @@ export function topicsByUnitFlags(
 }
 
 export type SystemTopics = {
-  /** Names of clusters and of broker sets: each is a topic as well. */
+  /** The names of clusters and broker sets. RocketMQ creates a system topic for each. */
   readonly topics: readonly string[];
-  /** Of any broker. */
+  /** The address of an arbitrary broker. */
   readonly brokerAddress: string | null;
 };
 
@@ -98,7 +101,10 @@ export function systemTopicsOf(state: MetadataState): SystemTopics {
   return { topics: [...clusters.keys(), ...sets.map(({ name }) => name)], brokerAddress };
 }
 
-/** What is known of a broker's topics, and whether it has to register to make it what it says. */
+/**
+ * The data version stored for a broker, and whether it differs from the broker's own, so that the broker must
+ * register again.
+ */
 export function dataVersionOf(
   state: MetadataState,
   address: string,

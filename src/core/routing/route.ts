@@ -30,8 +30,9 @@ const replicaOf = (group: BrokerGroup, id: ReplicaId | null): Replica | null =>
   id === null ? null : (group.replicas.find((replica) => replica.id === id) ?? null);
 
 /**
- * The master that reigns now; null while an epoch ends or begins, even if a server still calls itself master. For a group that
- * is only watched it is null too: another tool moves its master, and pollux learns of that afterwards.
+ * The master of the active epoch. Null during a failover, even if a server still calls itself master. Also
+ * null for a watch-only group, because another tool moves its master and pollux learns of that only
+ * afterwards.
  */
 export const masterOfCurrentEpoch = (group: BrokerGroup): Replica | null =>
   group.phase.kind === 'active' && !group.watchOnly && !isMasterHidden(group)
@@ -55,7 +56,7 @@ export function standsIn(group: BrokerGroup): SiteName | null {
   }
 }
 
-/** Terms of a write; null outside of an active epoch, when nobody may acknowledge anything. */
+/** How a write must be acknowledged. Null outside an active epoch, when no write may be acknowledged. */
 export function writeTermsOf(group: BrokerGroup): WriteTerms | null {
   const syncSet = activeSyncSet(group);
   if (masterOfCurrentEpoch(group) === null || syncSet === null) return null;
@@ -74,18 +75,24 @@ export type RouteQuery = {
   readonly idc: SiteName | null;
 };
 
-/** How current the state is that the route is read from: its routes' log index, and whether that may be old. */
+/**
+ * The age of the state behind a route: the log index of the last change to any route, and whether the node
+ * may be behind.
+ */
 type RouteMoment = { readonly index: number; readonly stale: boolean };
 
 type RouteReplica = { readonly replica: ReplicaId; readonly idc: SiteName; readonly address: string };
 
-/** `readable`: caught up with the epoch, as a member of the sync set in force in the incarnation that was taken in. */
+/**
+ * `readable`: this process of the slave is a member of the current sync set, and has caught up with the
+ * epoch.
+ */
 type RouteSlave = RouteReplica & { readonly readable: boolean };
 
 type RouteGroup = {
   readonly group: GroupName;
   readonly epoch: Epoch;
-  /** Where the master stands (or stood last, or will stand); null before the first epoch. */
+  /** The IDC of the master, or during a failover of the last or next master. Null before the first epoch. */
   readonly idc: SiteName | null;
   readonly near: boolean;
   readonly writable: boolean;
@@ -101,7 +108,7 @@ type RouteGroup = {
 export type Route = {
   readonly cluster: ClusterName;
   readonly topic: TopicName;
-  /** Clients keep the highest that they saw of one incarnation, so that no answer takes them back. */
+  /** A client keeps the highest revision that it has seen of one tier, and ignores older routes. */
   readonly revision: {
     readonly incarnation: string;
     readonly index: number;
@@ -122,7 +129,10 @@ export const restoredPart = ({ restoredEpoch }: MetadataState): { readonly resto
 /** Names that a refusal lists; the rest is left to `pollux topic list`. */
 const NAMES_IN_REFUSAL = 10;
 
-/** Topics looked at to find those names, so that a refusal stays cheap in a tier of many clusters. */
+/**
+ * A refusal scans at most this many topics for those names, so that it stays cheap in a tier with many
+ * clusters.
+ */
 const TOPICS_SCANNED_FOR_REFUSAL = 1_000;
 
 /**

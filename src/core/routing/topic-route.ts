@@ -24,15 +24,20 @@ import { GOVERNANCE_LEVEL } from '../state/state-parts.ts';
 
 const { write: WRITE, readWrite: READ_AND_WRITE } = PERMISSION_BITS;
 
-/** Where brokers read who else is in their set; a part of a set would mislead them. */
+/**
+ * Brokers read the members of their own set from this topic's route, so that route must never be filtered.
+ */
 const MEMBER_TOPIC_PREFIX = 'rmq_sys_SYNC_BROKER_MEMBER_';
 
 export type RouteViewer = {
-  /** By its zone or its address; null: nobody knows, and nothing is near. */
+  /** The client's IDC, from its zone or address. If it is null, no broker set counts as near. */
   readonly site: SiteName | null;
-  /** The zone that it names, if any: it may be none of our sites, and still be what brokers call theirs. */
+  /**
+   * The zone that the client names, if any. It may match the brokers' zone without being one of the tier's
+   * sites.
+   */
   readonly zone: string | null;
-  /** It asks for broker sets of its zone only. */
+  /** The client's zone mode: it wants only the broker sets of its zone. */
   readonly zoneMode: boolean;
 };
 
@@ -42,7 +47,10 @@ export type RouteSet = {
   /** Id to address; 0 is the master. */
   readonly addresses: ReadonlyMap<number, string>;
   readonly enableActingMaster: boolean;
-  /** Of its master: replicas of one set stand in several IDCs. Null where it has none, or nobody knows. */
+  /**
+   * The IDC of the set's master; its slaves may be elsewhere. Null if there is no master, or its IDC is
+   * unknown.
+   */
   readonly site: SiteName | null;
   readonly zone: string | null;
   readonly near: boolean;
@@ -54,10 +62,10 @@ export type TopicRoute = {
   readonly topic: string;
   /** Near ones first, then by name. */
   readonly sets: readonly RouteSet[];
-  /** Of the same sets, in the same order; the permission is what holds now. */
+  /** The queues of `sets`, in the same order, with the permissions that are in effect. */
   readonly queues: readonly SetQueues[];
   readonly staticQueues: readonly StaticQueues[];
-  /** Near sets were wanted, and none takes writes, so producers write far. */
+  /** No near set takes writes, so producers write to the other IDC. */
   readonly fellBack: boolean;
 };
 
@@ -111,7 +119,10 @@ function lacksSlaves({ brokerSets }: MetadataState, { set }: Place): boolean {
   return controlled !== undefined && (hasTooFewInSync(controlled) || controlled.isBlocked === true);
 }
 
-/** Below the level, a move does not raise `brokersRevision`, so a cached route would not follow it. */
+/**
+ * Whether a drill is moving the set's master. Always false below the feature level, where a move does not
+ * raise `brokersRevision` and a cached route would miss it.
+ */
 function isMoving(state: MetadataState, { set }: Place): boolean {
   const controlled = state.brokerSets.get(set.name);
   return (
@@ -125,9 +136,9 @@ const withoutWrites = ({ set, queues }: Place): Place => ({
 });
 
 /**
- * The route as RocketMQ's clients need it where slaves act as masters (`enableSlaveActingMaster`). Clients lock queues and
- * ask for offsets at id 0 only, so in a set without a master the slave with the smallest id stands there. Its queues take no
- * writes (`inForce`). Brokers read the true ids from their member topic.
+ * Adapts a route for `enableSlaveActingMaster`. RocketMQ's clients lock queues and query offsets only at
+ * broker id 0. So in a set without a master, the slave with the smallest id is listed as id 0, and `inForce`
+ * removes its write permission. Brokers read the true ids from their member topic.
  */
 export const withActingMasters = (route: TopicRoute): TopicRoute =>
   route.topic.startsWith(MEMBER_TOPIC_PREFIX) ? route : { ...route, sets: route.sets.map(withActingMaster) };
@@ -172,7 +183,10 @@ function routeSetOf(state: MetadataState, set: NamedSet, viewer: RouteViewer): R
   return { cluster, name, addresses, enableActingMaster, site, zone, near };
 }
 
-/** A mark of an operator goes over what was registered; a set whose slave acts as master takes no writes. */
+/**
+ * The effective permission. An operator's `wipeWritePerm` or `addWritePerm` overrides the registered one, and
+ * a set whose slave acts as master takes no writes.
+ */
 function inForce(set: NamedSet, queues: SetQueues): SetQueues {
   const { permission } = queues;
   const marked =

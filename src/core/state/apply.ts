@@ -12,9 +12,10 @@ import { type BrokerGroup, type MutableMetadata, STATE_FIELDS } from './state.ts
 type LogPlace = { readonly index: number; readonly term: number };
 
 /**
- * Applies one committed command to the store in place, because a store of 100,000 topics cannot be copied for each command.
- * A refusal changes nothing but the place up to which the log is applied. Values inside the maps are replaced, never
- * mutated, so a reader may keep one. This judges no bytes: a node applies its commands through `budget.ts`.
+ * Applies one committed command to the store in place, because a store of 100,000 topics cannot be copied for
+ * each command. A refusal changes nothing but the applied index and term. Values inside the maps are
+ * replaced, never mutated, so a reader may keep one. This does not check the byte budget: a node applies its
+ * commands through `budget.ts`.
  */
 type ApplyCommand = (store: MutableMetadata, command: Command, at: LogPlace) => Result<null>;
 
@@ -24,7 +25,7 @@ export const createMetadata = (): MutableMetadata =>
     Object.entries(STATE_FIELDS).map(([name, field]) => [name, field.empty()]),
   ) as MutableMetadata;
 
-/** An entry without a command moves the applied place only. */
+/** For a log entry without a command: advances only the applied index and term. */
 export function markApplied(store: MutableMetadata, at: LogPlace): void {
   assert(at.index > store.appliedIndex, `entry ${at.index} is applied after entry ${store.appliedIndex}`);
   assert(
@@ -35,7 +36,7 @@ export function markApplied(store: MutableMetadata, at: LogPlace): void {
   store.appliedTerm = term(at.term);
 }
 
-/** What a command came to. `removed`: the group that it took out, as it was. */
+/** The result of applying a command. `removed` is the former value of the group that it removed, if any. */
 export type AppliedCommand = {
   readonly command: Command;
   readonly result: Result<null>;

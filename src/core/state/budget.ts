@@ -1,7 +1,8 @@
 /**
- * The budget of the replicated state in encoded bytes. Each kind of data has a share, so that none can starve another. A command
- * that adds data is applied, measured, and taken back if it grew a share beyond its limit. Every node does that at the same
- * place of the log, and comes to the same answer.
+ * The budget of the replicated state in encoded bytes. Each kind of data has a share, so that none can starve
+ * another. A command that adds data is applied, measured, and rolled back if it grew a share beyond its
+ * limit. Every node does so at the same log index and gets the same result, because the count depends only on
+ * the content.
  */
 import { LIMITS, STATE_SHARES, type StateShare } from '../primitives/limits.ts';
 import { accepted, type Result, refused } from '../primitives/refusal.ts';
@@ -12,12 +13,15 @@ import { type Change, recordingStore } from './journal.ts';
 import { FIELD_NAMES, type FieldName, fieldNamed, type MutableMetadata } from './state.ts';
 import type { References } from './state-field.ts';
 
-/** Nodes of lower levels accept what the budget refuses. Another way to count, or another limit, needs another level too. */
+/**
+ * The feature level from which the budget is enforced. Nodes below it accept what the budget refuses, so any
+ * change to a limit or to the counting also needs a new level.
+ */
 const BUDGET_LEVEL = 2;
-/** More than the names of all fields and the fields without a share take in a snapshot. */
+/** An upper bound for the snapshot bytes of all field names, and of the fields that have no share. */
 const FRAME_BYTES = 8 * 1024;
 
-/** Null for single values of a few bytes. */
+/** The share that each field counts towards. Null for single values of a few bytes. */
 const SHARE_OF: Readonly<Record<FieldName, StateShare | null>> = {
   groups: 'groupBytes',
   releases: 'groupBytes',
@@ -62,12 +66,15 @@ const SHARE_OF: Readonly<Record<FieldName, StateShare | null>> = {
   appliedTerm: null,
 };
 
-/** The newest report stays: its rows are elsewhere, so alone it is never the largest of a full history. */
+/**
+ * The lists that are trimmed when the history is full. The newest report is never dropped: its rows are
+ * stored elsewhere, so on its own it is never the largest list.
+ */
 const HISTORIES = ['history', 'brokerSetHistory', 'changes', 'reports'] as const;
 
 /**
- * The commands that add data. No other is refused for its bytes: a full tier still fails over, runs drills, lets nodes in and
- * replaces a token. What those commands add is bounded by counts.
+ * The commands that add data. Only these are refused for their size, so a full tier still fails over, runs
+ * drills, admits nodes and replaces tokens. What the other commands add is bounded by counts.
  */
 const ADDING: ReadonlySet<CommandType> = new Set([
   'group.add',
@@ -111,7 +118,7 @@ const REFUSALS: Readonly<Record<Exclude<StateShare, 'historyBytes'>, { what: str
   rocketmqTopicBytes: { what: 'RocketMQ topics', remedy: 'Delete some with `mqadmin deleteTopic`' },
   staticTopicBytes: { what: 'static topics', remedy: 'Delete some with `mqadmin deleteTopic`' },
   keyValueBytes: { what: 'key-values', remedy: 'Delete some, or replace them by shorter ones' },
-  tierBytes: { what: 'stops, tokens and nodes', remedy: 'Lift stops that are not needed' },
+  tierBytes: { what: 'pauses, tokens and nodes', remedy: 'End pauses of automation that are not needed' },
 };
 
 export type ShareBytes = Readonly<Record<StateShare, number>>;
@@ -125,9 +132,9 @@ export class StateBudget {
   readonly #used = Object.fromEntries(STATE_SHARES.map((share) => [share, 0])) as Record<StateShare, number>;
   readonly #fieldBytes = new Map<FieldName, number>();
   readonly #references: References = new Map();
-  /** Of the command under way, if it may have to be taken back. */
+  /** The changes made by the current command, recorded only if it may have to be rolled back. */
   #changes: Change[] | null = null;
-  /** For proposals under way, which `requestsInFlight` bounds. */
+  /** Bytes reserved for proposals that are not applied yet. `requestsInFlight` bounds their number. */
   #reserved: (Growth & { readonly index: number })[] = [];
 
   private constructor(store: MutableMetadata, limits: ShareBytes) {
@@ -156,12 +163,12 @@ export class StateBudget {
     return this.#used;
   }
 
-  /** A snapshot of the store takes no more than this. */
+  /** An upper bound for the size of a snapshot of the store. */
   snapshotBytes(): number {
     return STATE_SHARES.reduce((sum, share) => sum + this.#used[share], FRAME_BYTES);
   }
 
-  /** Gives a committed command to its rule. */
+  /** Applies a committed command within the budget. */
   apply(command: Command): Result<null> {
     if (this.#store.featureLevel < BUDGET_LEVEL) return applyRule(this.#recording, command);
     const result = ADDING.has(command.type)
@@ -172,8 +179,8 @@ export class StateBudget {
   }
 
   /**
-   * Until an upgrade is finished, the leader tries a client's command before it proposes it at `index`. What the command
-   * needs stays reserved until that index is applied.
+   * Below {@link BUDGET_LEVEL}, followers may not enforce the budget. So the leader tries a client's command
+   * before proposing it at `index`, and reserves the bytes until that index is applied.
    */
   checkProposal(command: Command, index: number): Result<null> {
     if (this.#store.featureLevel >= BUDGET_LEVEL || !ADDING.has(command.type)) return accepted(null);
@@ -204,7 +211,10 @@ export class StateBudget {
     return this.#refusal(excess, this.#used[excess.share]);
   }
 
-  /** Names only the shares that grew. All else fits always, or nobody could get back below a limit. */
+  /**
+   * Applies the command, and reports only the shares that grew. A share that shrinks must never cause a
+   * refusal, or a tier could not get back below a limit.
+   */
   #try(command: Command): { result: Result<null>; growth: readonly Growth[]; changes: readonly Change[] } {
     const before = { ...this.#used };
     const changes: Change[] = [];
@@ -236,7 +246,10 @@ export class StateBudget {
     }
   }
 
-  /** The largest list gives way, so that elections of a stranger's brokers cannot push out the failovers of groups. */
+  /**
+   * Trims the largest list first, so that elections of brokers that anybody can register cannot push out the
+   * failovers of groups.
+   */
   #trimHistory(): void {
     const bytesOf = (field: FieldName): number => this.#fieldBytes.get(field) ?? 0;
     while (this.#used.historyBytes > this.#limits.historyBytes) {

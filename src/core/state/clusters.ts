@@ -18,7 +18,7 @@ export function checkClusters(store: MetadataState, added: ClusterName): Result<
     : refused('limitReached', `The tier holds ${LIMITS.clusters} clusters already.`, { field: 'cluster' });
 }
 
-/** How many labels or attributes one object may carry. */
+/** Checks the number of labels or attributes on one object. */
 export function checkLabels(labels: Readonly<Record<string, string>>, field: string): Result<null> {
   const count = Object.keys(labels).length;
   return count <= LIMITS.labelsPerObject

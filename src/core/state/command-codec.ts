@@ -10,15 +10,21 @@ import { accepted, type Result, refused } from '../primitives/refusal.ts';
 import { type Command, commandSchema } from './command.ts';
 import { frameJson, taggedJson, unframeJson } from './tagged-json.ts';
 
-/** First byte of every encoded command; a format that older nodes cannot read gets another. */
+/** The first byte of every encoded command. A format that older nodes cannot read needs a new value. */
 const COMMAND_FORMAT = 1;
 
 const describe = (issue: z.core.$ZodIssue): string => `${issue.path.join('.')}: ${issue.message}`;
 
-/** Bytes of commands that passed the check: commands never change, so checking and writing them again would be waste. */
+/**
+ * Caches the encoding of commands that passed the check. Commands are immutable, so they need not be checked
+ * again.
+ */
 const CHECKED = new WeakMap<Command, Uint8Array>();
 
-/** Shape and words of a command, before it may be proposed; counts and references are judged when it is applied. */
+/**
+ * Validates a command's shape and text lengths before it is proposed. Counts and references are checked when
+ * it is applied.
+ */
 export function checkCommand(command: Command): Result<null> {
   const parsed = commandSchema.safeParse(command);
   if (!parsed.success) {

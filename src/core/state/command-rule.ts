@@ -1,6 +1,6 @@
 /**
- * A row of the table of commands: what a command looks like, what it does, and whom its change concerns. Each row stands
- * beside its rule; `command.ts` has the whole table.
+ * A row of the table of commands: a command's schema, the rule that applies it, and what clients are told of
+ * the change. Each row is declared next to its rule, and `command.ts` collects them.
  */
 import type { z } from 'zod';
 import type { GroupKey } from '../primitives/identifiers.ts';
@@ -12,15 +12,15 @@ type CommandSchema = z.ZodObject<{ readonly type: z.ZodLiteral<string> }, z.core
 type GroupCommandSchema = CommandSchema & z.ZodType<{ readonly key: GroupKey }>;
 
 /**
- * Which news for clients a command may bring. `phase`: the phase of its group changes, and with it routes. `routes`: where to
- * write and read changes, or which groups there are, since lists of groups are served beside routes. RocketMQ's routes have
- * their own listener, and a revision of their own (`brokersRevision`).
+ * What clients are notified of after a command. `phase`: the phase of its group changed, and so did routes.
+ * `routes`: the routes or the list of groups changed. RocketMQ's routes are not covered here; they have their
+ * own revision, `brokersRevision`.
  */
 export type Announced = 'phase' | 'routes' | 'nothing';
 
 /**
- * The feature level of the tier from which a command may be proposed, and each field that it got later, by its path, such as
- * `topic.retention`. What is left out may be proposed always.
+ * The feature level from which a command may be proposed, and the level of each field that was added later,
+ * by its path, such as `topic.retention`. Without an entry, a command or field is always allowed.
  */
 type Levels<Field extends string = string, Of = never> = {
   readonly command?: number;
@@ -55,7 +55,7 @@ export const groupCommandRule = <const Schema extends GroupCommandSchema>(
   levels: LevelsOf<Schema> = {},
 ): CommandRule<Schema> => ({ schema, apply, announces, isOfGroup: true, levels });
 
-/** Whether the value has that field; of a list, whether any member has it. */
+/** Whether the value has the field at `path`. For a list, whether any item has it. */
 function hasField(value: unknown, path: readonly string[]): boolean {
   const [step, ...rest] = path;
   if (step === undefined) return value !== undefined;
@@ -63,7 +63,7 @@ function hasField(value: unknown, path: readonly string[]): boolean {
   return typeof value === 'object' && value !== null && hasField(Reflect.get(value, step), rest);
 }
 
-/** Refuses a command that a member of a lower release could not read: it would end on it. */
+/** Refuses a command that a node of an older release could not decode, because that node would exit. */
 export function checkLevels<Of extends { readonly type: string }>(
   command: Of,
   { command: ofCommand = 0, fields = {}, values }: Levels<string, Of>,

@@ -73,7 +73,7 @@ export const commandSchema = z.discriminatedUnion('type', [
 export type Command = Replicated<typeof commandSchema>;
 export type CommandType = Command['type'];
 
-/** A row as it is looked up: it is given only commands of its own type. */
+/** A row with its command type erased, for look-up. It is only ever called with commands of its own type. */
 type Row = {
   apply(store: MutableMetadata, command: Command): Result<null>;
   readonly announces: Announced;
@@ -87,11 +87,11 @@ const ROWS: ReadonlyMap<string, Row> = new Map(
 
 const rowOf = (type: CommandType): Row => must(ROWS.get(type), `${type} is no command`);
 
-/** Gives the command to its rule. */
+/** Applies the command by the rule of its type. */
 export const applyRule = (store: MutableMetadata, command: Command): Result<null> =>
   rowOf(command.type).apply(store, command);
 
-/** Whether a tier of that level may be given the command. */
+/** Checks that the tier's feature level allows the command. */
 export const checkLevel = (command: Command, featureLevel: number): Result<null> =>
   checkLevels(command, rowOf(command.type).levels, featureLevel);
 

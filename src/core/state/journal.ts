@@ -1,6 +1,7 @@
 /**
- * Records what a rule changes in the store, so that the change can be measured and taken back. Rules need not know of it: they
- * get a store that passes everything on. Values are replaced and never changed, so the former value is all there is to keep.
+ * Records what a rule changes in the store, so that the change can be measured and rolled back. Rules are
+ * unaware of it: they get a wrapper around the store. Values are immutable, so keeping the former value is
+ * enough.
  */
 import { FIELD_NAMES, type FieldName, type MutableMetadata } from './state.ts';
 
@@ -80,7 +81,7 @@ function recordingField(
   };
 }
 
-/** The same store. `record` is called right after each change. */
+/** Wraps the store. `record` is called right after each change. */
 export function recordingStore(store: MutableMetadata, record: (change: Change) => void): MutableMetadata {
   const fields = FIELD_NAMES.map((field) => [field, recordingField(store, field, record)]);
   return Object.create(Object.prototype, Object.fromEntries(fields));

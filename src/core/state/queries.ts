@@ -39,7 +39,10 @@ export const findConsumerGroup = (
 export const findReplica = (group: BrokerGroup, id: ReplicaId): Replica | null =>
   group.replicas.find((replica) => replica.id === id) ?? null;
 
-/** Master of the epoch that is active, or was last; null before the first. Whether it reigns now, `phase` says. */
+/**
+ * The master of the current or last active epoch; null before the first. `phase` says whether it is still the
+ * master.
+ */
 export const masterOf = (group: BrokerGroup): Replica | null =>
   group.master === null ? null : findReplica(group, group.master);
 
@@ -47,7 +50,10 @@ export const masterOf = (group: BrokerGroup): Replica | null =>
 export const isLostToOtherTier = ({ replicas }: BrokerGroup): boolean =>
   2 * replicas.filter(({ stranger }) => stranger === 'otherTier').length > replicas.length;
 
-/** No client is told the master's address, because what answers there is not this tier's master. */
+/**
+ * True if the server at the master's address is not this tier's master. Clients are then not given that
+ * address.
+ */
 export const isMasterHidden = (group: BrokerGroup): boolean =>
   masterOf(group)?.stranger !== undefined || isLostToOtherTier(group);
 
@@ -58,14 +64,17 @@ export const activeSyncSet = (group: BrokerGroup): SyncSet | null => group.syncS
 export const isNamedByRules = ({ syncSets }: BrokerGroup, id: ReplicaId): boolean =>
   syncSets.some(({ members }) => members.some(({ replica }) => replica === id));
 
-/** k: members that acknowledge a write beside the master. More than there are members means that none ever is. */
+/**
+ * k: the number of members that must acknowledge a write in addition to the master. If it exceeds the
+ * members, no write is acknowledged.
+ */
 export const acknowledgingCount = ({ members, rule }: Pick<SyncSet, 'members' | 'rule'>): number =>
   rule.kind === 'allOf' ? members.length : rule.k;
 
 /**
- * Whether a slave streams from its master and has all that the epoch began with. A new sync set begins with no member caught
- * up, and the set before it stays until enough are. A replica that was caught up in that set, and is still a member, counts
- * as caught up meanwhile.
+ * Whether a slave replicates from the master and has all data from before this epoch. A new sync set starts
+ * with no member marked as caught up, and the previous set stays in force until enough are. Meanwhile a
+ * member counts as caught up if it was so in the previous set.
  */
 export function isCaughtUp(group: BrokerGroup, { id, incarnation, stranger }: Replica): boolean {
   if (stranger !== undefined) return false;
@@ -84,7 +93,10 @@ export const highestEpoch = (group: BrokerGroup): Epoch =>
 
 type StopIndex = { readonly wide: AutomaticStop[]; readonly ofGroups: Map<GroupKey, AutomaticStop> };
 
-/** Every look at a group asks for its stop, and there may be as many stops as groups. The list is replaced with each change. */
+/**
+ * An index of the pauses of automation, because every check of a group needs one look-up and there may be one
+ * pause per group. The key is the list, which is replaced on every change.
+ */
 const STOP_INDEXES = new WeakMap<MetadataState['stops'], StopIndex>();
 
 function indexOf(stops: MetadataState['stops']): StopIndex {
@@ -100,7 +112,10 @@ function indexOf(stops: MetadataState['stops']): StopIndex {
   return index;
 }
 
-/** The stop of the whole tier, else of an IDC that the group or broker set stands in, else its own. */
+/**
+ * The widest pause that applies to a group or broker set: that of the tier, then that of its IDC, then its
+ * own.
+ */
 export function widestStop(
   { stops }: Pick<MetadataState, 'stops'>,
   key: GroupKey,
@@ -111,11 +126,11 @@ export function widestStop(
 }
 
 /**
- * The stop that keeps automatic action from this group, the widest first; null where it may go on.
+ * The widest pause of automation that applies to this group, or null.
  *
- * A stop of an IDC applies to the groups whose master stands in that IDC, because maintenance there disturbs these masters.
- * If one replica were enough, stopping one IDC would stop nearly every group of the tier. A group that never had a master
- * is stopped where any of its replicas stands in that IDC.
+ * A pause of an IDC applies to the groups whose master is in that IDC, because maintenance there disturbs
+ * these masters. If any server in the IDC were enough, it would pause nearly every group of the tier. Only
+ * for a group that has never had a master does any server count.
  */
 export function isAutomaticStopped(
   state: Pick<MetadataState, 'stops'>,

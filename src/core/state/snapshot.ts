@@ -2,8 +2,8 @@
  * The whole replicated state as bytes: a format byte and one JSON object. Equal states give equal bytes on every node, whatever
  * order they were built in. A snapshot is written and read in steps, and never exists as one string.
  *
- * This file checks the shape only; whoever stores or sends the bytes ensures that they stay as they are. A snapshot of another
- * shape ends the process, because a node must not go on from half a state.
+ * This file checks only the shape; the disk log and the transport protect the bytes. A snapshot of an unknown
+ * shape ends the process, because a node must not run on a partial state.
  */
 import { z } from 'zod';
 import { InvariantError } from '../primitives/assert.ts';
@@ -21,8 +21,8 @@ import {
 import type { Pieces } from './state-field.ts';
 
 /**
- * First byte of a snapshot. A tier whose level was raised has another one, so that 793f217 speaks of a format that it does
- * not read, and not of damage.
+ * The first byte of a snapshot. It differs once the feature level is raised, so that release 793f217 reports
+ * an unknown format instead of a damaged snapshot.
  */
 const FORMATS = { original: 1, withLevel: 2 } as const;
 
@@ -65,8 +65,8 @@ export function* snapshotSlices(
 }
 
 /**
- * The same in one array, with a pause between slices. Where `expectedBytes` is enough, no byte is copied twice. The system
- * gives memory only for the part that is written.
+ * Writes the snapshot into one array, yielding between slices. If `expectedBytes` is large enough, no byte is
+ * copied twice. A generous estimate is cheap, because the system commits memory only as it is written.
  */
 export function* writeSnapshot(
   state: MetadataState,
@@ -140,7 +140,8 @@ export function* readSnapshot(
   const store = createMetadata();
   const damage = yield* readFields(encoded, store, wanted);
   if (damage === null) return store;
-  // What a later release added looks like damage, and may stand before its level.
+  // Fields of a later release look like damage, and may precede `featureLevel`. So read that field to tell
+  // the two cases apart.
   const ofLevel = yield* readFields(encoded, store, ['featureLevel']);
   if (ofLevel?.field === 'featureLevel')
     throw new InvariantError(`the snapshot is not one of this release: ${ofLevel.why}`);

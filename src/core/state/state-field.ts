@@ -8,7 +8,9 @@ import type { JsonCursor } from './json-cursor.ts';
 import type { Replicated } from './state-parts.ts';
 import { canonicalJson, jsonBytes } from './tagged-json.ts';
 
-/** JSON text in pieces. A number among them is a pause in work that writes nothing, as in {@link Steps}. */
+/**
+ * JSON text in pieces. A number among them is a yield point in work that writes nothing, as in {@link Steps}.
+ */
 export type Pieces = Iterable<string | number>;
 
 /** How many members refer to each value that a snapshot holds only once. */
@@ -32,8 +34,8 @@ export type StateField<Held> = Encoding<Held> & {
 };
 
 /**
- * What a member counts beside its text, where nothing else bounds the number of members well. Six million empty key-values
- * would fit into 64 MB of a snapshot, and take gigabytes of memory.
+ * The overhead that each member of a map counts, where no other limit bounds their number well. Without it,
+ * six million empty key-values would fit into 64 MB of snapshot, and take gigabytes of memory.
  */
 export const SMALL_MEMBER_BYTES = 128;
 /** Brackets and commas of a pair, and the brackets of a list in it. */
@@ -118,7 +120,7 @@ export function* changedMembers<Member>(
 type WholeOptions<Value> = {
   /** How the value is written where it holds maps. */
   readonly written?: (value: Value) => unknown;
-  /** It counts at least this much from the start, so that its ordinary changes need no further room. */
+  /** The minimum size that the value counts, so that its ordinary changes need no further budget. */
   readonly reservedBytes?: number;
 };
 
@@ -139,7 +141,7 @@ export function whole<Value>(schema: z.ZodType<Value>, options: WholeOptions<Val
 const replicated = <Schema extends z.ZodType>(schema: Schema): z.ZodType<Replicated<Schema>> =>
   schema as z.ZodType<Replicated<Schema>>;
 
-/** 1 for a member that came, -1 for one that went, 0 for one that was replaced. */
+/** 1 if a member was added, -1 if it was removed, 0 if it was replaced. */
 const arrivals = (before: unknown, after: unknown): number =>
   Number(after !== undefined) - Number(before !== undefined);
 
@@ -149,7 +151,7 @@ export const single = <Value>(schema: z.ZodType<Value>, empty: Value): StateFiel
   empty: () => empty,
 });
 
-/** Values in an order of their own. */
+/** A list whose order is part of the state. */
 export const list = <Schema extends z.ZodType>(
   schema: Schema,
 ): StateField<readonly Replicated<Schema>[]> => ({
@@ -170,7 +172,7 @@ export const list = <Schema extends z.ZodType>(
   empty: () => [],
 });
 
-/** Values by a key that each of them holds. */
+/** A map whose key is derived from each value. */
 export function valuesBy<Schema extends z.ZodType, Key extends string>(
   schema: Schema,
   keyOf: (value: Replicated<Schema>) => Key,
@@ -236,7 +238,7 @@ export const nestedPairs = <Key extends string, Value>(
   empty: () => new Map(),
 });
 
-/** Pairs of a key and a value that does not hold it. */
+/** A map whose key is not part of the value. */
 export const pairs = <Key extends string, Schema extends z.ZodType>(
   keySchema: z.ZodType<Key>,
   schema: Schema,

@@ -1,8 +1,8 @@
 /**
- * Values that several parts of the replicated state share. A schema says what a value looks like and how long its texts may
- * be, and its type is inferred from it. Each command's rule judges against the store how many there may be, and what they may
- * refer to. Objects are strict, because a node that does not know a field must stop instead of applying something else than
- * its peers.
+ * Values that several parts of the replicated state share. A schema defines a value's shape and the length of
+ * its texts, and its type is inferred from it. Counts and references are checked by each command's rule.
+ * Objects are strict, because a node that meets an unknown field must stop rather than diverge from its
+ * peers.
  */
 import { z } from 'zod';
 import {
@@ -23,8 +23,9 @@ import {
 import { LIMITS } from '../primitives/limits.ts';
 
 /**
- * What this release knows beyond 793f217, as a number: the next release that adds a command, a field or a rule to the
- * replicated state takes the next one. The tier uses what a level brings once `tier.raiseLevel` is committed.
+ * The highest feature level that this release supports; release 793f217 is level 0. A release that adds a
+ * command, a field or a rule to the replicated state takes the next number. The tier uses a level's features
+ * once `tier.raiseLevel` is committed.
  */
 export const FEATURE_LEVEL = 7;
 /** Brings all that version 0.2.0 adds, such as RocketMQ topics that the tier keeps, and samples that nodes share. */
@@ -72,17 +73,23 @@ export const epochSchema = branded<Epoch>(z.int().min(0).max(MAX_EPOCH));
 export const recordIdSchema = z.string().min(1).max(LIMITS.opaqueCharacters);
 
 export const countSchema = z.int().min(0);
-/** A node that does not know the tier's level must stop: it would apply commands otherwise than its peers. */
+/**
+ * A node that does not support the tier's level must stop, because it would apply commands differently from
+ * its peers.
+ */
 export const featureLevelSchema = countSchema.max(
   FEATURE_LEVEL,
   `this release knows feature level ${FEATURE_LEVEL}; run the release of the other nodes`,
 );
 export const offsetSchema = z.bigint().min(0n);
-/** Shown to people and never decided upon, so that a strange clock cannot hold up a failover. */
+/** A wall-clock time. It is not validated, so that a wrong clock cannot hold up a failover. */
 export const wallMsSchema = z.number();
-/** Words of an operator: refused when too long. */
+/** Text from an operator. It is refused if it is too long. */
 export const textSchema = z.string().max(LIMITS.textCharacters);
-/** Words of our own making: cut when they are stored, so that a long error message cannot hold up a failover. */
+/**
+ * Text that pollux generates. It is truncated when stored, so that a long error message cannot hold up a
+ * failover.
+ */
 export const detailSchema = z.string();
 
 /**
@@ -102,7 +109,7 @@ export const addressSchema = z
   .max(LIMITS.opaqueCharacters)
   .regex(/^(\[[0-9A-Fa-f:.%]+\]|[^\s:/[\]]+):[0-9]{1,5}$/, 'expected host:port');
 
-/** What becomes of a write policy that cannot be had: writes stop, or go on under a weaker one. */
+/** What happens when the write policy cannot be met: writes stop, or continue with fewer copies. */
 export const onShortageSchema = z.enum(['block', 'degrade']);
 export type OnShortage = Replicated<typeof onShortageSchema>;
 

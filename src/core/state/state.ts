@@ -106,11 +106,14 @@ export const accountsVersionSchema = z.literal([1, 2]);
 export const unknownServerKindSchema = z.enum(['otherServer', 'otherTier']);
 
 const replicaSchema = declaredReplicaSchema.extend({
-  /** What answers at its address in its place (`groups/unknown-servers.ts`). */
+  /** Set while an unknown server answers at this replica's address (`groups/unknown-servers.ts`). */
   stranger: unknownServerKindSchema.optional(),
-  /** The process that pollux has fenced and taken in; another one of the same id counts for nothing. */
+  /**
+   * The process (run id) that pollux has fenced and admitted. After a restart the server counts in no proof
+   * until it is admitted again.
+   */
   incarnation: incarnationSchema.nullable(),
-  /** Of pollux's accounts in the server's file (`groups/accounts.ts`); 1 where it is left out. */
+  /** The version of pollux's accounts in the server's file (`groups/accounts.ts`). Absent means 1. */
   accountsVersion: accountsVersionSchema.optional(),
   notes: serverNotesSchema.optional(),
   pendingAlignment: pendingAlignmentSchema.optional(),
@@ -126,12 +129,12 @@ const pendingServerSchema = z.strictObject({
 });
 export type PendingServer = Replicated<typeof pendingServerSchema>;
 
-/** Members that are about to be cut off, and the k of the others. */
+/** The members that are about to be disconnected, and the `k` that applies to the remaining ones. */
 export const leavingMembersSchema = z.strictObject({ replicas: replicaListSchema, k: countSchema });
 
 /**
- * How many members of a sync set acknowledge a write beside the master: any `k`, or all of them. Rules are made as
- * `anyOf` only; `allOf` is still read, and `acknowledgingCount` is what knows of it.
+ * How many members of a sync set must acknowledge a write in addition to the master: any `k`, or all. New
+ * rules are always `anyOf`. `allOf` is still read, and only `acknowledgingCount` handles it.
  */
 export const syncRuleSchema = z.discriminatedUnion('kind', [
   z.strictObject({ kind: z.literal('anyOf'), k: countSchema }),
@@ -165,7 +168,7 @@ const syncSetSchema = z.strictObject({
 });
 export type SyncSet = Replicated<typeof syncSetSchema>;
 
-/** Every group has the same; the log, snapshots and the HTTP interface carry them. */
+/** Constant for all groups. It remains because the released log, snapshots and HTTP interface carry it. */
 export const capabilitiesSchema = z.strictObject({
   canRevoke: z.literal(true),
   syncSetAuthor: z.literal('pollux'),
@@ -187,12 +190,12 @@ export const fencingReasonSchema = z.enum([
   'switchover',
   'operatorFailover',
   'promotionFailed',
-  /** Somebody else made it the master of a group that pollux only watches. */
+  /** Another tool changed the master of a watch-only group. */
   'observed',
 ]);
 export type FencingReason = Replicated<typeof fencingReasonSchema>;
 
-/** Of a candidate that was chosen: the process, and the place up to which it was revoked and read. */
+/** The chosen candidate: its process, and the replication position that was read after it was fenced. */
 const candidacyShape = {
   candidate: replicaIdSchema,
   incarnation: incarnationSchema,
@@ -226,41 +229,42 @@ const groupPhaseSchema = z.discriminatedUnion('kind', [
 export type GroupPhase = Replicated<typeof groupPhaseSchema>;
 
 /**
- * A promotion that was committed and never became active. Its candidate may have been made a master all the same, and
- * its members may have followed it: each of these processes was revoked and read on `cutLineage`, not beyond the cut.
+ * A promotion that was committed but never became active. Its candidate may have become a master anyway, and
+ * its members may have replicated from it. Each of these processes was fenced, and then read on `cutLineage`
+ * at or before the cut.
  */
 const abortedPromotionSchema = z.strictObject({
   epoch: epochSchema,
   ...candidacyShape,
   members: z.array(replicaIncarnationSchema),
-  /** The lineage that its candidate began; null as long as nobody who had it was read. */
+  /** The lineage that the candidate started. Null until a server with that lineage has been read. */
   lineage: lineageSchema.nullable(),
 });
 export type AbortedPromotion = Replicated<typeof abortedPromotionSchema>;
 
 /**
- * An epoch that ended or runs. A returning server's history is compared with it. An aborted promotion counts as a short epoch
- * once a later epoch has gone on from its stream. Where a master went on under another replication id, the list has two epochs
- * of the same epoch.
+ * The record of a past or current epoch. A returning server's replication history is compared with these
+ * records. An aborted promotion gets a record once a later epoch continues its stream. An epoch has a second
+ * record if its master changed its replication id.
  */
 const epochRecordSchema = z.strictObject({
   epoch: epochSchema,
   master: replicaIdSchema,
   incarnation: incarnationSchema,
   lineage: lineageSchema,
-  /** Offset at which the epoch, or its lineage, began, on the lineage before it. */
+  /** The offset on the previous lineage at which this epoch, or this lineage, began. */
   cut: offsetSchema,
 });
 export type EpochRecord = Replicated<typeof epochRecordSchema>;
 
-/** What a declaration says of a group that the group keeps as it is. */
+/** The fields that a group takes unchanged from its declaration. */
 const declaredShape = {
   cluster: clusterNameSchema,
   name: groupNameSchema,
   kind: brokerKindSchema,
   /**
-   * Somebody else controls it: pollux judges it as any other group and writes down what it would have done, and touches
-   * nothing. Its epochs and sync sets are what was seen, not what was controlled.
+   * True if another tool controls the group. pollux evaluates it like any other group and records what it
+   * would have done, but changes nothing. Its epochs and sync sets are only observed.
    */
   watchOnly: z.boolean(),
   ...groupSettingsShape,
@@ -286,16 +290,19 @@ export const restoredEpochsSchema = z.strictObject({
 });
 export type RestoredEpochs = Replicated<typeof restoredEpochsSchema>;
 
-/** A program that reads from a Redis group and is no member (`groups/readers.ts`). */
+/** A program that reads from a Redis group without being a member of it (`groups/readers.ts`). */
 export const readerSchema = z.strictObject({
   name: z.string().max(LIMITS.readerNameCharacters).regex(NAME_PATTERN),
   /** pollux points a `replica` to a slave. A `stream` connects to a slave by itself. An `exporter` does not replicate. */
   role: z.enum(['replica', 'stream', 'exporter']),
-  /** Of a replica. */
+  /** Only for the role `replica`. */
   address: addressSchema.nullable(),
-  /** Of its user; for a replica, of pollux's login there. Sealed under the steering secret. */
+  /**
+   * The password of the reader's user, or for a replica, of pollux's login there. Encrypted with
+   * `steeringSecret`.
+   */
   sealedPassword: z.string().max(LIMITS.sealedReaderCharacters).nullable(),
-  /** Whom a replica followed, and with which login, before pollux pointed it. */
+  /** A replica's master and replication login before pollux repointed it. */
   sealedOrigin: z.string().max(LIMITS.sealedReaderCharacters).nullable(),
 });
 export type Reader = Replicated<typeof readerSchema>;
@@ -306,9 +313,12 @@ const brokerGroupSchema = z.strictObject({
   ...declaredShape,
   replicas: z.array(replicaSchema),
   pendingServers: z.array(pendingServerSchema).optional(),
-  /** As it was last seen on the master. No successor is promoted with less. */
+  /** The master's last known memory limit. A successor is promoted with at least this limit. */
   memoryLimit: memoryLimitSchema.optional(),
-  /** Left out if it never had one. An empty list has the leader delete the users of former readers. */
+  /**
+   * Absent if the group never had a reader. An empty list makes the leader delete the users of former
+   * readers.
+   */
   readers: z.array(readerSchema).optional(),
   /** Epoch that is active, or was last; the tier's `restoredEpoch` before the first. A fencing phase names the next. */
   epoch: epochSchema,
@@ -317,7 +327,10 @@ const brokerGroupSchema = z.strictObject({
   phase: groupPhaseSchema,
   /** Rules in force, oldest first: promotion satisfies all of them, producers use the last. */
   syncSets: z.array(syncSetSchema),
-  /** Newest last; bounded. */
+  /**
+   * The group's epoch records, newest last, bounded by LIMITS.epochsPerGroup. The field keeps its released
+   * name.
+   */
   reigns: z.array(epochRecordSchema),
   /** Only of a group that came from the backup of another tier. */
   restored: restoredEpochsSchema.optional(),
@@ -326,13 +339,16 @@ const brokerGroupSchema = z.strictObject({
   ...asFoundShape,
   /** Promotions aborted since the newest epoch, oldest first; bounded. */
   givenUp: z.array(abortedPromotionSchema),
-  /** Highest offset on the newest lineage known to be held by an acknowledging set. */
+  /**
+   * The highest offset on the newest lineage that is known to be acknowledged. No server below it is
+   * promoted.
+   */
   floor: offsetSchema,
   checkpoint: checkpointSchema.optional(),
   retained: retainedSchema.optional(),
   /**
-   * The group failed over automatically: for its `cooldownMs` it is left alone. Null before the first time, and once an
-   * operator has acknowledged it or moved the master.
+   * Set by an automatic failover, which starts a cool-down of `cooldownMs`. Null before the first one, and
+   * after an operator has acknowledged it or moved the master.
    */
   cooldown: z.strictObject({ recordId: recordIdSchema, sinceWallMs: wallMsSchema }).nullable(),
 });
@@ -423,12 +439,12 @@ export const consumerGroupSchema = z.strictObject({
   owner: textSchema,
   labels: labelsSchema,
   allocationPolicy: z.literal('byIdc'),
-  /** Released nodes write it. `pauses` says who is paused. */
+  /** Always false. It remains because released nodes write it; `pauses` says who is paused. */
   paused: z.literal(false),
   pauses: z.array(pauseSchema).optional(),
   /**
-   * A pause of the whole group was lifted, so RocketMQ's brokers have to let it read. Without this, the tier leaves alone
-   * what an operator has set with `mqadmin updateSubGroup`.
+   * Set once a pause of the whole group has ended, so that the tier re-enables consuming at RocketMQ's
+   * brokers. Otherwise the tier leaves alone what an operator has set with `mqadmin updateSubGroup`.
    */
   wasResumed: z.literal(true).optional(),
   /** Their messages are kept for the group even before its first member has started. It may read others too. */
@@ -444,7 +460,7 @@ const clusterKey = ({ cluster, name }: Pick<Topic | ConsumerGroup, 'cluster' | '
 
 // Stops of automatic action, and what operators changed.
 
-/** What automatic action is stopped for. Evidence is never stopped. */
+/** The scope of a pause of automation, which the state calls a stop. Probing is never paused. */
 export const stopScopeSchema = z.discriminatedUnion('kind', [
   z.strictObject({ kind: z.literal('all') }),
   z.strictObject({ kind: z.literal('idc'), site: siteNameSchema }),
@@ -457,12 +473,12 @@ export const automaticStopSchema = z.strictObject({
   by: textSchema,
   reason: textSchema,
   sinceWallMs: wallMsSchema,
-  /** It ends by itself then, by a command of its own; null: only when it is lifted. */
+  /** When the pause expires, by the command `automatic.expire`. Null if only an operator ends it. */
   untilWallMs: wallMsSchema.nullable(),
 });
 export type AutomaticStop = Replicated<typeof automaticStopSchema>;
 
-/** What an operator changed, or what the end of a stop's time changed. */
+/** A change by an operator, or the expiry of a pause. */
 const historyChangeSchema = z.strictObject({
   /** What it applies to. */
   scope: stopScopeSchema,
@@ -525,13 +541,13 @@ export type SuspicionOutcome = Replicated<typeof suspicionOutcomeSchema>;
 
 const tailCountsShape = {
   writes: countSchema,
-  /** Deletions of one key: a client's, or the master's own of what had expired. */
+  /** Single-key deletions. Each may be a client's DEL, or the master's own deletion of an expired key. */
   perhapsExpiries: countSchema,
-  /** Pings, and what frames and selects. */
+  /** Commands that change no data: pings, transaction markers and SELECT. */
   others: countSchema,
 };
 
-/** The end of an old master's stream, and where it is kept. */
+/** An old master's unreplicated writes (its tail), and where a node has saved them. */
 export const keptTailSchema = z.strictObject({
   replica: replicaIdSchema,
   node: nodeNameSchema,
@@ -542,7 +558,7 @@ export const keptTailSchema = z.strictObject({
   cut: offsetSchema,
   offset: offsetSchema,
   bytes: countSchema,
-  /** All of it, and nothing cut in two. */
+  /** True if the whole tail was saved, with no command cut in two. */
   complete: z.boolean(),
   ...tailCountsShape,
 });
@@ -562,23 +578,23 @@ const historyRecordSchema = z.strictObject({
   candidates: z.array(historyCandidateSchema),
   /** Bytes of acknowledged writes; null where nobody can say. */
   loss: z.strictObject({
-    /** By what was known when the new master was chosen, or when nothing was done. */
+    /** The estimate at the time when the new master was chosen, or when the failover was held back. */
     predictedBytes: offsetSchema.nullable(),
-    /** What the old master held beyond the cut when it came back: at most this was lost. */
+    /** What the old master had beyond the cut when it returned. At most this much was lost. */
     measuredBytes: offsetSchema.nullable(),
   }),
-  /** What was kept of the old master's stream beyond the cut; null where nothing was, or it never came back so. */
+  /** The old master's saved tail. Null if nothing was saved, or the old master never returned with one. */
   tail: keptTailSchema.nullable(),
   outcome: z.enum(['running', 'completed', 'superseded', 'reinstated', ...suspicionOutcomeSchema.options]),
 });
 export type HistoryRecord = Replicated<typeof historyRecordSchema>;
 
-// The whole.
+// The whole state.
 
 const termSchema: z.ZodType<Term> = countSchema.transform(term);
 
 export const STATE_FIELDS = {
-  /** Chosen once, by the first command of a tier; a peer or a disk of another tier is refused by it. */
+  /** Set once, by the tier's first command. Nodes use it to refuse a peer or a disk of another tier. */
   tierId: single(z.string().nullable(), null),
   sites: valuesBy(siteSchema, ({ name }) => name),
   members: valuesBy(tierMemberSchema, ({ name }) => name),
@@ -624,9 +640,12 @@ export const STATE_FIELDS = {
   tokens: valuesBy(operatorTokenSchema, ({ id }) => id),
   keyValues: pairs(z.string(), z.string(), SMALL_MEMBER_BYTES),
   ...BROKER_SET_FIELDS,
-  /** What all members know, as `tier.raiseLevel` said last. Rules ask it, so that old logs replay alike. */
+  /**
+   * The feature level that all members support, as last committed by `tier.raiseLevel`. Rules check it, so
+   * that old logs replay identically.
+   */
   featureLevel: fromLevel(1, single(featureLevelSchema, 0)),
-  /** Above every epoch of the lost tier whose place this one took; 0 where there was none. */
+  /** After a restore, a number above every epoch of the lost tier. Otherwise 0. */
   restoredEpoch: fromLevel(2, single(epochSchema, epoch(0))),
   /** Always empty: released nodes write it. */
   behaviourFlags: behaviourFlags(),
@@ -648,7 +667,7 @@ export type FieldName = keyof typeof STATE_FIELDS;
 /** In the order in which a snapshot has them. */
 export const FIELD_NAMES: readonly FieldName[] = (Object.keys(STATE_FIELDS) as FieldName[]).sort();
 
-/** A row as it is looked up: it is given only values of its own field. */
+/** A field with its type erased, for look-up. It is only ever called with values of its own field. */
 export const fieldNamed = (name: FieldName): StateField<unknown> => STATE_FIELDS[name];
 
 /**

@@ -16,7 +16,10 @@ const tagBigint = (_key: string, value: unknown): unknown =>
 const hasMembers = (value: unknown): value is Record<string, unknown> =>
   typeof value === 'object' && value !== null;
 
-/** Changes what was just parsed. That takes a fraction of the time of a reviver, which is called for every value. */
+/**
+ * Converts tagged bigints in place after parsing. That is much faster than a reviver, which is called for
+ * every value.
+ */
 function untagBigints(value: unknown): unknown {
   if (!hasMembers(value)) return value;
   const digits = value[TAG];
@@ -27,7 +30,8 @@ function untagBigints(value: unknown): unknown {
 
 /** JSON text of the value, object keys in the order in which they were set. */
 export function taggedJson(value: unknown): string {
-  // Most values hold no bigint, and a replacer would visit each of their members; the writer refuses the others.
+  // Try without a replacer first, because it is slow and most values hold no bigint. `JSON.stringify` throws
+  // on those that do.
   try {
     return JSON.stringify(value);
   } catch {
@@ -57,7 +61,10 @@ export const parseTaggedJson = (text: string): unknown =>
 /** The same from UTF-8; throws TypeError for other bytes. */
 export const parseTaggedBytes = (bytes: Uint8Array): unknown => parseTaggedJson(decoder.decode(bytes));
 
-/** `version` is below 128, so that it is one byte as a character, too, and the text need not be copied behind it. */
+/**
+ * `version` must be below 128, so that it encodes as one byte and can be prepended to the text without
+ * another copy.
+ */
 export const frameJson = (version: number, text: string): Uint8Array =>
   encoder.encode(String.fromCharCode(version) + text);
 

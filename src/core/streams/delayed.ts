@@ -3,18 +3,22 @@
  * score is the due time in microseconds of the server's clock. The member is the key of the queue and the fields of the
  * entry, each as `<bytes>:<text>`. So a send that is repeated while its message waits replaces it.
  *
- * When the server's clock jumps against the nodes' time, nothing is due until the leader has recorded the jump. That sets all
- * waiting messages aside, and they come back in batches with scores by the new clock.
+ * When the server's clock jumps relative to the nodes' time, no message is due until the leader has recorded
+ * the jump. Recording it moves all waiting messages to a second set, from which they return in batches with
+ * scores by the new clock.
  */
 import { clockNote } from './keys.ts';
 import { type ClockRecord, MASTER_CLOCK_LIMITS } from './master-clock.ts';
 
 export const DELAYED_LIMITS = {
   longestDelayMs: 366 * 24 * 3_600_000,
-  /** One move ends at either bound, because the server does nothing else meanwhile. */
+  /** One run of the script stops at either bound, because a script blocks the server. */
   messagesPerMove: 256,
   bytesPerMove: 1024 * 1024,
-  /** A message that its queue refuses is due again after this time, and holds no others up. */
+  /**
+   * If adding a message to its queue fails, it is postponed by this time, so that it does not block the
+   * others.
+   */
   postponeMs: 10_000,
 } as const;
 
@@ -65,7 +69,8 @@ return {redis.call('ZCOUNT', KEYS[1], '-inf', due), redis.call('ZCARD', KEYS[2])
  * Moves due messages into their queues, oldest first. Answers how many it moved, how many are still due, and the error of a
  * queue that refused one, or an empty text.
  *
- * A full server lets a script go on once it has begun to write, so the first ZREM removes nothing and only opens the way.
+ * At `maxmemory`, Redis lets a script continue once it has written. The first ZREM removes nothing, and
+ * serves as that write.
  */
 export const MOVE_DUE_SCRIPT = `${DUE}
 ${PARTS}
@@ -90,9 +95,10 @@ end
 return {moved, redis.call('ZCOUNT', KEYS[1], '-inf', due), failure}`;
 
 /**
- * The arguments of {@link CLOCK_JUMPED_SCRIPT}, for a jump between `fromMs` and `untilMs` of the nodes' time. Messages that were
- * sent after the jump have the right score already. They are known by what the clock showed at their send, which is their
- * score less their delay. Where that fits both clocks, the later due time holds.
+ * The arguments of {@link CLOCK_JUMPED_SCRIPT}, for a jump between `fromMs` and `untilMs` of the nodes' time.
+ * Messages sent after the jump already have the right score. The script recognises them by their send time,
+ * which is their score minus their delay. If that time fits both the old and the new clock, the later due
+ * time is used.
  */
 export function jumpValues(
   before: ClockRecord,
@@ -108,7 +114,10 @@ export function jumpValues(
   return [...[...offsets, shiftMs, ...sentAfterJump].map(String), clockNote('').field, JSON.stringify(after)];
 }
 
-/** Records a jump and answers 1. It answers 0 while the jump before is not worked off, or if another leader was faster. */
+/**
+ * Records a jump and returns 1. Returns 0 if the previous jump's messages are not all rescheduled, or another
+ * leader recorded it first.
+ */
 export const CLOCK_JUMPED_SCRIPT = `#!lua flags=allow-oom
 if redis.call('ZCARD', KEYS[2]) > 0 or (redis.call('HGET', KEYS[3], 'offsetMs') or '0') ~= ARGV[1] then return 0 end
 if redis.call('ZCARD', KEYS[1]) > 0 then redis.call('RENAME', KEYS[1], KEYS[2]) end

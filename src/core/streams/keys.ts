@@ -1,6 +1,6 @@
 /**
- * Where things live on the servers of a broker group. The broker group is not part of a key, because each has servers of its
- * own. Names cannot hold colons or braces, so no two things share a key.
+ * The Redis keys on the servers of a broker group. A key does not name the group, because each group has its
+ * own servers. Names cannot contain colons or braces, so keys never collide.
  */
 
 /** The Stream of a queue. */
@@ -19,7 +19,10 @@ export function queueOfKey(key: string): { readonly topic: string; readonly queu
 /** The hash that says who reads a queue for a consumer group, and under which generation. */
 export const ownerKey = (stream: string, consumerGroup: string): string => `${stream}:owner:${consumerGroup}`;
 
-/** The Stream of what a consumer group has put aside. Each entry has the message's fields and {@link DEAD_LETTER_FIELDS}. */
+/**
+ * The Stream of a consumer group's dead letters. Each entry has the message's fields and {@link
+ * DEAD_LETTER_FIELDS}.
+ */
 export const deadLettersKey = (cluster: string, topic: string, consumerGroup: string): string =>
   `pollux:${cluster}:{${topic}}:dead:${consumerGroup}`;
 
@@ -37,10 +40,13 @@ export const ONLY_FOR_FIELD = 'onlyFor';
 /** A hash. Its field `messages` counts what a retention limit took from a queue before every group had acknowledged it. */
 export const droppedKey = (stream: string): string => `${stream}:dropped`;
 
-/** A field of a hash in which the leader keeps something. */
+/** A hash field in which the leader stores a note on the master. */
 export type NotePlace = { readonly key: string; readonly field: string };
 
-/** When a queue had which ids from the future. It shares the hash of the drops, so that both go with their queue. */
+/**
+ * The queue's sightings (see `master-clock.ts`). They share the hash of dropped messages, so that both are
+ * deleted with the queue.
+ */
 export const sightingsNote = (stream: string): NotePlace => ({ key: droppedKey(stream), field: 'sightings' });
 
 /** The Streams with unread messages that no topic declares. */
@@ -62,8 +68,10 @@ export const clockNote = (cluster: string): NotePlace => ({
 });
 
 /**
- * A hash that the tier writes while the queues of an ordered topic change. A consumer group takes no new entry beyond the
- * cut until it has passed, because older messages of the same keys may still wait in other queues.
+ * A hash that the tier writes while the queues of an ordered topic change. A consumer group reads no new
+ * entry after the cut until the tier lets it pass, because older messages with the same keys may still wait
+ * in other queues. Until then a take returns `blocked`. Pending entries and unordered reads are not held
+ * back.
  */
 export const cutKey = (stream: string): string => `${stream}:cut`;
 

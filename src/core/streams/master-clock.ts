@@ -1,7 +1,8 @@
 /**
- * The age of an entry by the nodes' time. An entry id holds what its master's clock showed, or more if the Stream had a higher
- * id already. So an id understates the time while that clock is behind, and overstates it after any id from the future.
- * Every rule here errs towards a younger entry.
+ * Computes the age of a Stream entry in the nodes' time. An entry id holds the master's clock at the time of
+ * XADD, or more if the Stream already had a higher id. So an id is too early while that clock is behind, and
+ * too late after any id from the future. Every rule here errs towards a younger entry, so that retention
+ * never deletes too soon.
  */
 
 import { z } from 'zod';
@@ -10,9 +11,9 @@ import { entryIdAfter, HIGHEST_ENTRY_ID, isLater } from './entry-ids.ts';
 export const MASTER_CLOCK_LIMITS = {
   /** A master's clock may move this far against the nodes' time before the leader records a new offset. */
   toleranceMs: 1_000,
-  /** Past periods in the record. Beyond this, the two oldest are merged. */
+  /** The most periods of a slow clock that the record keeps. Beyond this, the two oldest are merged. */
   lags: 16,
-  /** Sightings are thinned out as they age, so an age that rests on them is short by up to this share. */
+  /** Old sightings are thinned out, so an age computed from them may be too low by up to this fraction. */
   sightingErrorShare: 1 / 16,
   sightingPauseMs: { shortest: 1_000, longest: 60_000 },
 } as const;
@@ -31,14 +32,17 @@ export const RIGHT_CLOCK: ClockRecord = { offsetMs: 0, lags: [] };
 /** `nowMs` is the master's time less its recorded offset. */
 export type MasterTime = ClockRecord & { readonly nowMs: number };
 
-/** The master showed `masterMs` at some moment between the two others, which are the nodes' time. */
+/**
+ * A reading of the master's clock: it showed `masterMs` at some moment between the two other fields, which
+ * are in the nodes' time.
+ */
 export type ClockReading = {
   readonly masterMs: number;
   readonly askedMs: number;
   readonly answeredMs: number;
 };
 
-/** Returns the same record where the reading agrees with it. */
+/** Updates the record for a new reading. Returns the same object if the reading agrees with it. */
 export function recordAfter(
   record: ClockRecord,
   { masterMs, askedMs, answeredMs }: ClockReading,
@@ -58,11 +62,14 @@ export function recordAfter(
   return { offsetMs: fits(0) ? 0 : masterMs - askedMs, lags };
 }
 
-/** The Stream had this id as its last at that time, so no entry up to it is younger. Oldest first. */
+/**
+ * A sighting records the Stream's last id at a given time, which proves a minimum age for all entries up to
+ * that id. Oldest first.
+ */
 export const sightingsSchema = z.array(z.object({ id: z.string().regex(/^\d+-\d+$/), atMs: z.number() }));
 export type Sightings = Readonly<z.output<typeof sightingsSchema>>;
 
-/** Such an id says nothing about the age of its entry, or of those that follow it. */
+/** An id from the future says nothing about the age of its entry, or of the entries after it. */
 export const isFromFuture = ({ nowMs, offsetMs }: MasterTime, id: string): boolean =>
   Number.parseInt(id, 10) > nowMs + Math.min(0, offsetMs) + MASTER_CLOCK_LIMITS.toleranceMs;
 
@@ -70,7 +77,7 @@ export const isFromFuture = ({ nowMs, offsetMs }: MasterTime, id: string): boole
 export function withSighting(sightings: Sightings, seen: Sightings[number], keepMs: number): Sightings {
   const { sightingErrorShare: share, sightingPauseMs } = MASTER_CLOCK_LIMITS;
   const last = sightings.at(-1);
-  // A higher id belongs to a former Stream of this name.
+  // Ids never decrease, so a higher id in the list belongs to a deleted Stream of the same name.
   if (last === undefined || isLater(last.id, seen.id)) return [seen];
   const pauseMs = Math.min(sightingPauseMs.longest, Math.max(sightingPauseMs.shortest, keepMs * share));
   if (last.id === seen.id || seen.atMs - last.atMs < pauseMs) return sightings;
@@ -82,7 +89,7 @@ export function withSighting(sightings: Sightings, seen: Sightings[number], keep
   return [...kept, seen];
 }
 
-/** The entry has at least this age. */
+/** A lower bound for the age of the entry. */
 export function ageOf(time: MasterTime, sightings: Sightings, id: string): number {
   const idMs = Number.parseInt(id, 10);
   const byIdMs = Math.max(

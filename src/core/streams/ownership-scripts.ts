@@ -1,6 +1,19 @@
 /**
- * The scripts by which a consumer owns a queue and reads it. The README of this folder gives the rules and the fields.
+ * The scripts by which a consumer owns a queue and reads it. The README of this folder gives the rules.
  * All of them run at `maxmemory`, because only consuming lets a full server trim.
+ *
+ * The hash `<stream>:owner:<consumer group>` has these fields:
+ *
+ *  - `session`, `member`: the owner. A release deletes both.
+ *  - `generation`: rises with each owner, from {@link firstGenerationOf} in each epoch.
+ *  - `renewals`: rises with each claim and renewal. Together with the generation it is the owner's *mark*.
+ *  - `position`, `positionId`: how many entries the group had read at that id. If more than that are gone,
+ *    unread entries were trimmed.
+ *  - `start`: the id after which a new group reads. Without it, a claim creates the group at the beginning.
+ *  - `lateSuccesses`: how many entries were acknowledged without ownership.
+ *
+ * The delivery count of a pending entry encodes its attempts: 1 when it is fetched, 2n while attempt n runs
+ * after a crash, and 2n + 1 after attempt n has failed.
  */
 import { CUT_FIELDS, DEAD_LETTER_FIELDS, ONLY_FOR_FIELD } from './keys.ts';
 
@@ -10,7 +23,7 @@ export const OWNER_CONSUMER = 'pollux:owner';
 /** Begins the error of a script whose caller does not own the queue. */
 export const STALE_GENERATION = 'STALEGENERATION';
 
-/** The highest epoch times this is still an exact number. */
+/** Small enough that the highest epoch times this is still a safe integer. */
 const GENERATIONS_PER_EPOCH = 1_000_000;
 
 /** A new master may lack the last claims, so each epoch begins above all generations of the one before. */
@@ -22,7 +35,10 @@ const ENTRIES_PER_CHUNK = { first: 4, most: 16 } as const;
 /** What one script may read in search of a starting point. Each entry counts with its body and a fixed size. */
 const START_SEARCH = { bytes: 8 * 1024 * 1024, bytesPerEntry: 1024 } as const;
 
-/** Lua unpacks at most 8,000 values. Beyond this many fields, a dead letter keeps only those of a message. */
+/**
+ * Lua unpacks at most 8,000 values. Of an entry with more fields than this, a dead letter keeps only the
+ * standard message fields.
+ */
 const FIELDS_PER_DEAD_LETTER = 1_000;
 
 /** ARGV begins with the consumer group and the session. */
@@ -59,8 +75,9 @@ if not owns(owner, ARGV[3]) then return {err = '${STALE_GENERATION} the queue ha
  * Finds the id after which a new group reads. A start is `first`, `at MS WALL` or `ago MS WALL`, where WALL is the same moment
  * by the member's clock. The answer is the id of an entry, because an id beyond the end would hide later messages.
  *
- * Ids never go back, so after one id from the future they tell no time. The newest entries are then judged by their field
- * `born`. Once that search has spent its budget, the id decides, which repeats messages and skips none.
+ * Stream ids never decrease, so after one id from the future they no longer tell the time. The script then
+ * searches the newest entries by their field `born`. If that search exceeds its budget, it falls back to the
+ * id, which may repeat messages but skips none.
  */
 const START_ID = `
 local budget = ${START_SEARCH.bytes}
@@ -131,8 +148,9 @@ end
 return answers`;
 
 /**
- * KEYS as for a claim. ARGV: for each queue the generation, and the entries in the owner's hands. Their idle time starts
- * again, so that no XAUTOCLAIM takes them. Answers 1 for each queue that is still the caller's.
+ * KEYS as for a claim. ARGV: for each queue the generation, and the entries that the owner is working on. The
+ * script resets their idle time, so that no XAUTOCLAIM takes them. Answers 1 for each queue that the caller
+ * still owns.
  */
 export const RENEW = `${COMMON}
 local answers = {}
@@ -212,9 +230,10 @@ end
 `;
 
 /**
- * Counts how many entries the group has passed, because Redis 7.0 does not replicate its own count. XINFO STREAM copies the
- * whole first and last entry, so it is called only where the count is unknown or unread entries may be gone. Trimming begins
- * with the oldest entry: while the last one that the group had read is there, it has missed none.
+ * Counts the entries that the group has read, because Redis 7.0 does not replicate its own `entries-read`.
+ * XINFO STREAM copies the whole first and last entry, so it is called only if the count is unknown or unread
+ * entries may have been trimmed. Trimming starts at the oldest entry, so the group has missed nothing while
+ * the last entry that it read still exists.
  */
 const COUNT_PASSED = `
 local function countPassed(before, first, last, read)
@@ -343,9 +362,11 @@ call('XACK', stream, group, id)
 return 'putAside'`;
 
 /**
- * The one script that needs no ownership, because a message that was handled is done whoever owns its queue. KEYS: Stream and
- * owner key. ARGV[3]: `ordered`; then entry id, message id and `born` of each message, since a new master may have given the
- * entry id to another. An ordered queue that repeats a message repeats all that follow, so only its oldest entry may go.
+ * Acknowledges messages after their queue has changed owner. It is the only script that needs no ownership,
+ * because a handled message is done whoever owns the queue. KEYS: Stream and owner key. ARGV[3]: `ordered`;
+ * then entry id, message id and `born` of each message, because a new master may have reused the entry id. In
+ * an ordered queue only the oldest pending entry may be acknowledged, because repeating one message must
+ * repeat all that follow.
  */
 export const ACKNOWLEDGE_LATE = `${COMMON}
 local oldest, count = call('XPENDING', KEYS[1], group)[2], 0
@@ -359,6 +380,6 @@ end
 if count > 0 then call('HINCRBY', KEYS[2], 'lateSuccesses', decimal(count)) end
 return count`;
 
-/** The generation stays, so that the next one is higher. */
+/** Gives the queue up. The generation stays in the hash, so that the next owner's is higher. */
 export const RELEASE = `${AS_OWNER}
 return call('HDEL', owner, 'session', 'member')`;

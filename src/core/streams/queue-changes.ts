@@ -1,8 +1,9 @@
 /**
  * The scripts by which a topic's queues change. `redis/streams/changes/README.md` says why they keep the order of keys.
  *
- * KEYS[1] is the topic's route fence: a hash whose `index` is the oldest revision of a route of the tier `tier` that may still
- * write. ARGV begins with the caller's tier and a log index. Indexes only grow, so a late script of a former leader does nothing.
+ * KEYS[1] is the topic's route fence, a hash. Its `index` is the oldest route revision that may still write,
+ * and its `tier` is the tier that issued it. ARGV begins with the caller's tier and a log index. Indexes only
+ * grow, so a late script from a former leader has no effect.
  */
 import { CUT_FIELDS } from './keys.ts';
 
@@ -11,7 +12,7 @@ export const routeFenceKey = (cluster: string, topic: string): string => `pollux
 /** Begins the error of a write whose route is older than the fence. */
 export const OUTDATED_ROUTE = 'OUTDATEDROUTE';
 
-/** A producer writes past the fence only this long after the tier has confirmed its route. */
+/** A producer may bypass the fence check only for this long after the tier last confirmed its route. */
 export const ROUTE_TRUSTED_MS = 6_000;
 
 const FENCE = `local fence = redis.call('HMGET', KEYS[1], 'tier', 'index')
@@ -59,8 +60,9 @@ return 1`;
 const DELAYED_PER_PAGE = { members: 256, bytes: 1024 * 1024 } as const;
 
 /**
- * KEYS[1]: the delayed messages. ARGV: a cursor, then how the members for certain queues begin. Answers the next cursor, and
- * member and score of each that it found. A page that is too large is answered in part, with the same cursor.
+ * KEYS[1]: the delayed messages. ARGV: a cursor, then the member prefixes of the wanted queues. Answers the
+ * next cursor, and member and score of each match. A page that is too large is answered in part, with the
+ * same cursor.
  */
 export const FIND_DELAYED_SCRIPT = `local isWanted, found, bytes = {}, {}, 0
 for at = 2, #ARGV do isWanted[ARGV[at]] = true end
@@ -76,8 +78,8 @@ end
 return {page[1], found}`;
 
 /**
- * Runs the command ARGV[1] on KEYS[1] with the further arguments. A node sends each byte above 127 as two bytes of UTF-8, and
- * this script makes one of them again, so binary bodies arrive unchanged.
+ * Runs the command ARGV[1] on KEYS[1] with the further arguments. The node's client encodes each byte above
+ * 127 as two bytes of UTF-8. The script reverses that, so binary bodies arrive unchanged.
  */
 export const WITH_BYTES_SCRIPT = `#!lua flags=allow-oom
 local words = {}

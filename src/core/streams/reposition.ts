@@ -4,12 +4,15 @@
  * id beyond the end of the Stream, because such a position would hide later messages.
  */
 
-/** A move settles pending entries in the same script, while the server does nothing else. The SDK holds fewer than this. */
+/**
+ * A move acknowledges pending entries within one script, which blocks the server. The SDK never holds this
+ * many.
+ */
 export const MOST_PENDING_ENTRIES = 100_000;
 
 const PENDING_PER_PAGE = 1_000;
 
-/** A skip is what lets a full server trim, so the scripts run at `maxmemory`. */
+/** The scripts also run at `maxmemory`, because a skip may be the only way to let a full server trim. */
 const COMMON = `#!lua flags=allow-oom
 local call, unpack = redis.call, unpack or table.unpack
 local stream, owner, group = KEYS[1], KEYS[2], ARGV[1]

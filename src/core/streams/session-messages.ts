@@ -1,4 +1,7 @@
-/** What a producer or consumer and the tier say to each other. Each report is complete, so a new leader needs no memory. */
+/**
+ * The messages between a producer or consumer and the tier. Each report is complete, so a new leader needs no
+ * earlier state.
+ */
 import type { Refusal } from '../primitives/refusal.ts';
 
 /** Queues of one topic on one broker group. */
@@ -26,19 +29,19 @@ export type Measures = {
 /** The times in which a producer had messages waiting for one broker group, and no acknowledgement from it. */
 export type GroupGaps = {
   readonly group: string;
-  /** The longest ones of late. Reports repeat them. */
+  /** The longest recent gaps. Successive reports repeat them. */
   readonly ended: readonly { readonly durationMs: number; readonly endedMsAgo: number }[];
-  /** How long the present one has lasted; null while no message waits. */
+  /** The duration of the current gap. Null while no message waits. */
   readonly openMs: number | null;
 };
 
 export type ConsumerReport = {
   readonly consumerGroup: string;
-  /** For people. Two replicas of one deployment may share it. */
+  /** A display name. It need not be unique: two instances of one deployment may share it. */
   readonly member: string;
-  /** The newest allocation rule that it knows. */
+  /** The newest allocation rule that the consumer supports. */
   readonly allocationRule: number;
-  /** The queues of its last orders. */
+  /** The queues of the consumer's last assignment. */
   readonly assigned: readonly QueueSet[];
   /** The queues that it has claimed and not yet released. */
   readonly held: readonly QueueSet[];
@@ -57,9 +60,11 @@ export type SessionReport = {
   /** Null for a producer. */
   readonly consumer: ConsumerReport | null;
   readonly measures: Measures;
-  /** Only while the orders want them: nodes of earlier releases refuse the field. */
+  /**
+   * Sent only while the tier's answer has `wantsGaps`, because nodes of earlier releases refuse the field.
+   */
   readonly gaps?: readonly GroupGaps[] | undefined;
-  /** The answer is held for `holdMs`, or until the orders differ from these. */
+  /** The `orders` of the last answer. The tier holds its answer for `holdMs`, or until that value changes. */
   readonly ordersSeen: string | null;
   readonly holdMs: number;
   /** The last report of a session. */
@@ -93,13 +98,16 @@ export type ConsumerAssignment = {
 };
 
 export type SessionAssignment = {
-  /** Opaque; sent back as `ordersSeen`. */
+  /** An opaque version of this answer's assignment and settings. The client sends it back as `ordersSeen`. */
   readonly orders: string;
-  /** Null for a producer, and until the leader has dealt queues to this member: go on as before. */
+  /**
+   * Null for a producer, and until the leader has assigned queues to this member. The member then keeps its
+   * current queues.
+   */
   readonly consumer: ConsumerAssignment | null;
   /** Differs when a route of the session's topics may differ. */
   readonly routesIndex: number;
-  /** What is wrong, although the session goes on. */
+  /** Warnings that do not end the session. */
   readonly problems: readonly Refusal[];
   /** A drill is under way, so a producer reports its gaps. */
   readonly wantsGaps?: boolean | undefined;
@@ -108,12 +116,12 @@ export type SessionAssignment = {
 };
 
 /**
- * The newest allocation rule of this release. Rule 1 deals each topic by itself, and is that of consumers without a session.
- * Rule 2 evens out the queues of all topics together.
+ * The newest allocation rule of this release. Rule 1 assigns each topic separately; consumers without a
+ * session use it. Rule 2 balances the queues of all topics together.
  */
 export const ALLOCATION_RULE = 2;
 
-/** What one report may say. */
+/** Limits on the size of one report. */
 export const REPORT_LIMITS = {
   topics: 1_024,
   queueSets: 4_096,
@@ -131,7 +139,7 @@ export function* queuesIn(sets: readonly QueueSet[]): Generator<Queue> {
   for (const { topic, group, queues } of sets) for (const queue of queues) yield { topic, group, queue };
 }
 
-/** Neighbours of one topic and broker group share a set. */
+/** Groups consecutive queues of the same topic and broker group into one set. */
 export function setsOf(queues: Iterable<Queue>): QueueSet[] {
   const sets: { topic: string; group: string; queues: number[] }[] = [];
   for (const { topic, group, queue } of queues) {

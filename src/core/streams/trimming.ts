@@ -2,11 +2,11 @@
  * The scripts that trim a Stream and measure its backlog. Each decides and acts in one step, so one that arrives late is as
  * safe as any other. Their first write frees memory, so they run at `maxmemory`. They write nothing where nothing is due.
  *
- * KEYS[1] is the Stream. The last arguments name the topic's known consumer groups. One that the Stream lacks has
- * acknowledged nothing.
+ * KEYS[1] is the Stream. The last arguments name the topic's known consumer groups. A group that does not
+ * exist on the Stream counts as having acknowledged nothing.
  */
 
-/** What one script does at most, because the server does nothing else meanwhile. */
+/** Limits for one run of a script, because a script blocks the server. */
 const PER_SCRIPT = {
   trimmedEntries: 10_000,
   readEntries: 2_000,
@@ -49,7 +49,7 @@ local function positions(first, namesFrom)
   return all
 end`;
 
-/** Only approximate trimming takes a limit. The exact one follows when little is left. */
+/** XTRIM accepts LIMIT only with approximate trimming. An exact XTRIM follows once few entries are left. */
 const TRIMMING = `${POSITIONS}
 local function oldestHeld(first, namesFrom)
   local groups = positions(first, namesFrom)

@@ -1,4 +1,7 @@
-/** A failure, and what it leaves of the tier: who runs, who hears whom, who may lead, and what a quorum finds dead. */
+/**
+ * The tier after a failure: which nodes run, which reach each other, which may lead, and which masters a
+ * quorum finds dead.
+ */
 
 import { type DeathKind, judge, kindOfDeath } from '../detection/confirmation.ts';
 import type { ProbeResult } from '../detection/evidence.ts';
@@ -9,16 +12,16 @@ import type { NodeView, Present, ServerView } from './present.ts';
 export type ServerFailure = 'lost' | 'frozen' | 'diskFull' | 'lagging';
 
 export type Failure =
-  /** Nothing more fails: what the present comes to. */
+  /** No further failure: forecasts where the present state leads. */
   | { readonly kind: 'none' }
   | { readonly kind: 'siteLost'; readonly site: SiteName }
-  /** It ends or stands still; the others cannot tell these apart. */
+  /** The node exits or stalls. The other nodes cannot tell these apart. */
   | { readonly kind: 'nodeLost'; readonly node: NodeName }
   | { readonly kind: 'linkCut'; readonly sites: readonly [SiteName, SiteName] }
   | { readonly kind: 'server'; readonly how: ServerFailure; readonly group: GroupKey; readonly id: string }
   | { readonly kind: 'dnsGone' };
 
-/** `well`: the failure does not strike it. `down`: it does not answer even now. */
+/** What happens to a server. `well`: the failure does not affect it. `down`: it is already down. */
 export type Fate = 'well' | 'down' | 'siteLost' | ServerFailure;
 
 export const isGone = (fate: Fate): boolean => fate !== 'well' && fate !== 'lagging' && fate !== 'diskFull';
@@ -30,10 +33,13 @@ export class Aftermath {
   /** The leader if it keeps a majority, or the node that it hands over to; otherwise every node that can win an election. */
   readonly leaders: readonly NodeView[];
   readonly keepsLeader: boolean;
-  /** The leader is cut off from an IDC, and gives its place to a node that is not. */
+  /** The leader is cut off from an IDC, and transfers its leadership to a node that is not. */
   readonly handsOver: boolean;
 
-  /** `seeing`: the nodes that reach some server. A leader that reaches none gives its place to one of them. */
+  /**
+   * `seeing`: the nodes that reach at least one server. A leader that reaches none transfers its leadership
+   * to one of them.
+   */
   constructor(present: Present, failure: Failure, seeing: ReadonlySet<NodeName> = new Set()) {
     this.present = present;
     this.failure = failure;
@@ -100,8 +106,8 @@ export class Aftermath {
   }
 
   /**
-   * What the quorum of `core/detection` makes of the probe results that this leader would collect; null unless it finds the
-   * master dead. `knownTo`: the nodes that have ever reached it.
+   * The verdict of `core/detection` on the probe results that this leader would collect, or null unless the
+   * master is found dead. `knownTo`: the nodes that have ever reached the master.
    */
   deathOf(
     leader: NodeView,

@@ -1,7 +1,7 @@
 /**
- * What becomes of a RocketMQ broker set under one leader, by the rules of `core/rocketmq-sets`. The master keeps the sync
- * state set, and its own settings decide what it acknowledges. The tier does not see them, so the forecast takes them to be
- * those of `docs/guides/from-rocketmq.md`.
+ * Forecasts the outcome for a RocketMQ broker set, given one leader, by the rules of `core/rocketmq-sets`.
+ * The master maintains the sync state set, and its own settings decide what it acknowledges. The tier cannot
+ * see those settings, so the forecast assumes the ones that `docs/guides/from-rocketmq.md` recommends.
  */
 
 import { authorOf, lifting } from '../context/brakes.ts';
@@ -34,13 +34,13 @@ import {
 } from './present.ts';
 
 export const BROKER_SETTINGS_ASSUMED =
-  'RocketMQ brokers are taken to run with allAckInSyncStateSet=true, which pollux does not see. Without it a failover may lose messages.';
+  'RocketMQ brokers are assumed to run with allAckInSyncStateSet=true, which pollux does not see. Without it a failover may lose messages.';
 
 /** Times of the brokers themselves, with their default settings. */
 const ESTIMATES_MS = {
   /** From the verdict until a slave has joined the new master, and it takes messages. */
   election: 5_000,
-  /** `haMaxTimeSlaveNotCatchup`: so long a master waits before it drops a slave that lags. */
+  /** `haMaxTimeSlaveNotCatchup`: how long a master waits before it drops a lagging slave. */
   slaveDropped: 15_000,
 } as const;
 
@@ -71,13 +71,13 @@ export function forecastBrokerSet(
   const master = brokers.find(({ server }) => server === masterIn(view));
   if (master === undefined) {
     const command = commandLine('broker-set show', [set.name]);
-    return outlook('staysDown', 'noMaster', 'It has no master.', { command });
+    return outlook('staysDown', 'noMaster', 'The broker set has no master.', { command });
   }
   const slaves = brokers.filter((broker) => broker !== master);
   const scene = { after, set, master, slaves, leader, isUnaskable: view.isUnaskable ?? false };
   const { server, fate } = master;
   if (fate === 'diskFull') {
-    const detail = `${server.id} refuses messages and still sends heartbeats, so nobody is elected. Free its disk, or move it.`;
+    const detail = `${server.id} refuses messages and still sends heartbeats, so no election starts. Free its disk, or elect another master.`;
     return outlook('blocked', 'diskFull', detail, {
       nextMaster: server,
       command: electing(set, { to: 'ID' }),
@@ -90,17 +90,20 @@ export function forecastBrokerSet(
   if (leader !== null && death !== null) return replace(scene, leader, death);
   if (!isGone(fate)) return keep(scene);
   if (leader === null)
-    return outlook('staysDown', 'noMajority', `${NO_MAJORITY}, so nobody is elected. Bring a node back.`);
+    return outlook('staysDown', 'noMajority', `${NO_MAJORITY}, so no master is elected. Bring a node back.`);
   const detail = `Too few nodes hear ${server.id} to confirm its death: that takes a majority at two sites.`;
   return outlook('staysDown', 'notConfirmed', detail, { command: electing(set, { to: 'ID' }) });
 }
 
 const stopped = (set: BrokerSet, stop: AutomaticStop): Outlook =>
-  outlook('staysDown', 'automaticStopped', `Automatic action is stopped by ${authorOf(stop)}.`, {
+  outlook('staysDown', 'automaticStopped', `Automation is paused by ${authorOf(stop)}.`, {
     command: lifting(stop, set),
   });
 
-/** A master without a slave takes messages or not, by a setting of its own. */
+/**
+ * Whether a master without a slave accepts messages depends on its `minInSyncReplicas`, so both cases are
+ * shown.
+ */
 function alone(master: ServerView, otherwise: Outlook): Outlook {
   const detail = `${master.id} is left without a slave. With minInSyncReplicas=2 it refuses messages until one is back.`;
   const blocked = outlook('blocked', 'masterAlone', detail, { nextMaster: master });
@@ -109,7 +112,7 @@ function alone(master: ServerView, otherwise: Outlook): Outlook {
   ]);
 }
 
-/** Members hold all that was acknowledged, so they are taken to be equally far. */
+/** Members of the sync state set have every acknowledged message, so their offsets are treated as equal. */
 const asAsked = (set: BrokerSet, { id, server }: Broker): AskedBroker => ({
   id,
   site: server.site,
@@ -128,7 +131,7 @@ const asAsked = (set: BrokerSet, { id, server }: Broker): AskedBroker => ({
 function withoutSuccessor({ set, master }: Scene, left: readonly Broker[]): Outlook {
   const [outsider] = left;
   if (outsider === undefined) {
-    const detail = `No slave is left. The set is back when ${master.server.id} is, with what its disk has kept.`;
+    const detail = `No slave is left. The set stays down until ${master.server.id} returns, with the data on its disk.`;
     return outlook('staysDown', 'noSlave', detail, { loss: UNKNOWN_LOSS });
   }
   const [held, own] = [master.server.heartbeat?.maxOffset, outsider.server.heartbeat?.maxOffset];
@@ -139,7 +142,10 @@ function withoutSuccessor({ set, master }: Scene, left: readonly Broker[]): Outl
   });
 }
 
-/** Only the leader knows which elections followed silence. At worst all did. */
+/**
+ * Only the leader knows which past elections were caused by a silent master. The forecast assumes that all
+ * were.
+ */
 function coolingMs({ after: { present }, set }: Scene, death: DeathKind): number {
   if (death !== 'silence') return 0;
   const silentElectionsMs = present.brokerSetHistory
@@ -151,7 +157,10 @@ function coolingMs({ after: { present }, set }: Scene, death: DeathKind): number
   });
 }
 
-/** The election waits for a heartbeat of a broker that cannot be asked, and that broker for its turn to ask. */
+/**
+ * The extra delay for a broker that the nodes cannot call: the election waits for its next heartbeat, and the
+ * broker learns its role only at its next poll.
+ */
 const untoldMs = ({ server: { periods } }: Broker): number =>
   (periods?.heartbeatMs ?? DEFAULT_HEARTBEAT_MS) + (periods?.rolePollMs ?? DEFAULT_ROLE_POLL_MS);
 
@@ -182,13 +191,13 @@ function replace(scene: Scene, leader: NodeView, death: DeathKind): Outlook {
   const waitsMs = coolingMs(scene, death);
   const isCooling = waitsMs > detectionMs;
   const when = isCooling
-    ? ' If its last two elections followed silence too, that waits for the end of their minute.'
+    ? ' If a silent master also caused its last two elections, this one waits for their one-minute cool-down.'
     : '';
   const who = isUnclean
     ? 'No member of its sync state set is left, and unclean election is on: another broker is elected.'
     : 'A member of its sync state set is elected.';
   const how = scene.isUnaskable
-    ? ' The nodes cannot ask its brokers, so these fetch their roles themselves.'
+    ? ' The nodes cannot ask its brokers, so each broker learns its role only at its next poll.'
     : '';
   const detail = `${who}${how}${when}`;
   const elected = outlook('failsOver', isCooling ? 'coolingDown' : 'masterLost', detail, {
@@ -222,7 +231,7 @@ function keep({ after, set, master, slaves, leader }: Scene): Outlook {
     return blocked('masterInDoubt', `${nextMaster.id} reaches no node that could shrink its sync state set.`);
   const syncStateSet = set.syncStateSet.filter((id) => !absent.some((broker) => broker.id === id));
   if (losesLastRemoteMember(set, syncStateSet)) {
-    const why = `No other member stands outside the master's IDC, and on shortage this set blocks.`;
+    const why = `No other member is outside the master's IDC, and the set blocks writes in that case.`;
     return blocked('shortage', why, commandLine('broker-set set', [set.name], { 'on-shortage': 'degrade' }));
   }
   const isStuck = syncStateSet.length > 1 && absent.every(({ fate }) => fate !== 'lagging');

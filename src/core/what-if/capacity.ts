@@ -28,7 +28,10 @@ const rateText = (bytesPerSecond: number): string => `${sizeText(bytesPerSecond)
 const rateOf = ({ masters, unmeasured, bytesPerSecond }: Load): number | null =>
   masters > 0 && unmeasured === masters ? null : bytesPerSecond;
 
-/** An operator's declaration goes before what was seen. A rate that was never reached is unknown, not too much. */
+/**
+ * A declared capacity takes precedence over the measured one. A rate above the highest one measured gives
+ * `unknown`, not `no`.
+ */
 function judgeLoad(
   idc: SiteName,
   after: Load,
@@ -53,14 +56,14 @@ function judgeLoad(
     ];
   if (proven !== null && needed <= proven)
     return ['yes', `${carries}, and has carried ${rateText(proven)} for a minute.`];
-  const seen = proven === null ? 'Nothing is proven yet' : `It was seen to carry ${rateText(proven)} at most`;
+  const seen = proven === null ? 'Nothing is proven yet' : `The most that it has carried is ${rateText(proven)}`;
   return [
     'unknown',
     `${carries}. ${seen}; '${commandLine('idc capacity', [idc, 'RATE'])}' declares what it can carry.`,
   ];
 }
 
-/** `gains`: a master moves into it. */
+/** `gains`: the failure moves at least one master into this IDC. */
 export function idcLoad(idc: SiteName, now: Load, after: Load, gains: boolean, capacity: Capacity): IdcLoad {
   const [carries, detail] = judgeLoad(idc, after, gains, capacity);
   return {

@@ -1,4 +1,7 @@
-/** The whole answer: every group's outlook, the order in which they come back, the tier, the IDCs' load, and the verdict. */
+/**
+ * Assembles a forecast: each group's outlook, the order of recovery, the tier's majority, the IDCs' load, and
+ * the verdict.
+ */
 
 import { counted, durationText } from '../primitives/figure-text.ts';
 import type { NodeName, SiteName } from '../primitives/identifiers.ts';
@@ -23,9 +26,12 @@ import {
 } from './outlook.ts';
 import { masterIn, type NodeView, namesOf, type Present, type View } from './present.ts';
 
-/** One leader fails over all groups of a lost IDC side by side. Each costs the others about this long (`bench -- mass`). */
+/**
+ * The leader fails over all groups of a lost IDC concurrently. Each delays the others by about this much
+ * (`bench -- mass`).
+ */
 const CROWDING_MS = 14;
-/** Groups whose pauses differ by less come back in no order that could be told. */
+/** Groups whose pauses differ by less than this share a rank, because their order cannot be predicted. */
 const SAME_PLACE_MS = 250;
 
 function underLeader(after: Aftermath, view: View, leader: NodeView | null): Outlook {
@@ -34,11 +40,11 @@ function underLeader(after: Aftermath, view: View, leader: NodeView | null): Out
   const master = masterIn(view);
   if (master === null || after.fateOf(view.set.key, master) === 'well') return untouched(master, false);
   const detail =
-    'The tier is only its name server, and elects nobody. Its own controller decides, if it has one.';
+    'pollux is only the name server of this broker set, and elects no master. Its own controller decides, if it has one.';
   return outlook('unknown', 'routesOnly', detail, { loss: UNKNOWN_LOSS });
 }
 
-/** What becomes of one group, whoever wins the election. */
+/** The worst outlook of one group over all nodes that could win the election. */
 export function outlookOf(after: Aftermath, view: View): Outlook {
   const seesAll = (leader: NodeView): boolean =>
     after.heardBy(leader).length === after.running.length &&
@@ -55,7 +61,7 @@ export function outlookOf(after: Aftermath, view: View): Outlook {
 export type Row = Outlook & {
   readonly view: View;
   readonly order: number | null;
-  /** It takes no writes even without this failure. */
+  /** The group takes no writes even without this failure. */
   readonly isDownAlready: boolean;
 };
 
@@ -110,7 +116,7 @@ function tierForecast(after: Aftermath): TierForecast {
 
 const byPause = (one: Row, other: Row): number => (one.pauseMs ?? 0) - (other.pauseMs ?? 0);
 
-/** Gives the groups that fail over their places, and each the time by which the last of its place is back. */
+/** Ranks the groups that fail over. Each gets the time at which the last group of its rank has recovered. */
 function* ordered(rows: readonly Row[]): Steps<Row[]> {
   const places: Row[][] = [];
   for (const row of rows.filter(({ outcome }) => outcome === 'failsOver').sort(byPause)) {
@@ -131,7 +137,7 @@ function* ordered(rows: readonly Row[]): Steps<Row[]> {
   return all.sort((one, other) => rank(one) - rank(other) || byPause(one, other));
 }
 
-/** A group that stays down counts where it would come back: its producers do not stop for good. */
+/** A group that stays down counts towards the IDC where it would recover, because its load will return. */
 function siteAfter(after: Aftermath, { view, nextMaster }: Row): SiteName | null {
   const { key } = namesOf(view);
   const server = nextMaster ?? view.servers.find((one) => !isGone(after.fateOf(key, one)));
@@ -185,7 +191,7 @@ function groupsText({ counts, longestPauseMs, rows }: Sums): string {
   ] as const;
   const said = parts.filter(([count]) => count > 0).map(([, text]) => text);
   if (said.length === 0)
-    return rows.length === 0 ? 'no group is there to suffer' : 'no group stops taking writes';
+    return rows.length === 0 ? 'there is no group to be affected' : 'no group stops taking writes';
   return listText(counts.unaffected === 0 ? said : [...said, counted(counts.unaffected, 'goes on', 'go on')]);
 }
 
@@ -223,12 +229,12 @@ function notesOf({ present, failure }: Aftermath, views: readonly View[]): strin
     [down > 0, `${counted(down, 'server does', 'servers do')} not answer already.`],
     [
       present.stops.length > 0,
-      `Automatic action is stopped somewhere; 'pollux automation list' says where.`,
+      `Automation is paused somewhere; 'pollux automation list' says where.`,
     ],
     [idcs.length === 2, 'Applications reach only the masters of their own IDC while the link is cut.'],
     [
       failure.kind === 'dnsGone',
-      'A node or an application that starts meanwhile knows no address of any name.',
+      'A node or application that starts during the outage cannot resolve any host name.',
     ],
     [views.some(({ kind }) => kind === 'brokerSet'), BROKER_SETTINGS_ASSUMED],
   ] as const;
@@ -237,11 +243,11 @@ function notesOf({ present, failure }: Aftermath, views: readonly View[]): strin
 
 export type Question = {
   readonly failure: Failure;
-  /** It goes on from "If". */
+  /** The failure in words, to follow "If". */
   readonly text: string;
 };
 
-/** It pauses after each group, and counts its work in groups. */
+/** Yields after each group, so that the caller can run it in slices. */
 export function* forecast(
   present: Present,
   views: readonly View[],

@@ -1,6 +1,7 @@
 /**
- * What becomes of a group of Redis servers or HTTP brokers under one leader. The rules that would decide are asked in the
- * order of `core/groups`, with the reports that would be left. Only the times are estimated here.
+ * Forecasts the outcome for a group of Redis servers or HTTP brokers, given one leader. It calls the real
+ * failover rules in the same order as `core/groups`, with the server reports that would remain after the
+ * failure. Only the times are estimates.
  */
 
 import { authorOf, cooldownLeftMs, lifting } from '../context/brakes.ts';
@@ -46,17 +47,20 @@ import {
 } from './outlook.ts';
 import { type GroupView, masterIn, type NodeView, type ServerView, serverOf } from './present.ts';
 
-/** Times that no setting gives. `test/real/what-if.test.ts` prints them beside what it measures. */
+/**
+ * Durations that do not follow from a setting. `test/real/what-if.test.ts` prints them beside its
+ * measurements.
+ */
 const ESTIMATES_MS = {
-  /** From a verdict to the first acknowledgement: three commits, and the orders to the servers. */
+  /** From the verdict to the first acknowledged write: three commits, and the commands to the servers. */
   promotion: 100,
   /** From the end of a process to the probe that shows it. */
   processEnded: 100,
   /** Until two nodes have found a slave's host gone, while its master still answers. */
   hostGone: 1_300,
-  /** A link that brings nothing says `up` for so long, and is then given time to connect again. */
+  /** A silent replication link is still reported as `up` for a while, and is then given time to reconnect. */
   silentLink: 3_500,
-  /** Until a leader finds itself cut off from an IDC, and gives its place away. */
+  /** Until a leader notices that it is cut off from an IDC, and transfers its leadership. */
   handOver: 2_500,
   /** A slave outside the sync set catches up and joins. */
   joining: 2_000,
@@ -82,13 +86,13 @@ export function forecastGroup(after: Aftermath, view: GroupView, leader: NodeVie
   const { group } = view;
   const master = masterIn(view);
   const command = commandFor(group, 'group show');
-  if (master === null) return outlook('staysDown', 'noMaster', 'It has never had a master.', { command });
+  if (master === null) return outlook('staysDown', 'noMaster', 'The group has never had a master.', { command });
   if (group.phase.kind !== 'active')
-    return outlook('unknown', 'moving', `It is ${group.phase.kind}. Ask again when that is over.`, {
+    return outlook('unknown', 'moving', `The group is ${group.phase.kind}. Ask again when that is over.`, {
       command,
     });
   if (isMasterHidden(group))
-    return outlook('unknown', 'stranger', "What answers is not proven to be the group's master.", {
+    return outlook('unknown', 'stranger', "The server at the master's address may not be the master.", {
       command,
     });
   if (view.servers.every(({ isUp, report }) => !isUp || report === null))
@@ -107,7 +111,8 @@ function follow(scene: Scene): Outlook {
   const isRestarted =
     master.report !== null && master.report.incarnation !== group.reigns.at(-1)?.incarnation;
   const fate = isRestarted ? 'down' : fateOf(master);
-  // A server that is down answers nobody. Whoever reaches the other servers of its group has most likely reached it.
+  // A master that is already down answers no node. Assume that the nodes which reach the group's other
+  // servers have reached it before.
   const knownTo = master.isUp ? master.reachedBy : scene.view.servers.flatMap(({ reachedBy }) => reachedBy);
   const isSuspected = leader !== null && knownTo.includes(leader.node) && !hearsMaster(scene, leader);
   const death =
@@ -115,14 +120,14 @@ function follow(scene: Scene): Outlook {
   if (!isGone(fate) && death === null)
     return group.watchOnly ? untouched(master, false) : keep(scene, isSuspected);
   if (group.watchOnly) {
-    const detail = 'pollux only watches it, and promotes nobody. Whoever controls it decides.';
+    const detail = 'The group is watch-only, so pollux promotes no slave. Its Sentinels, if it has them, decide.';
     return outlook('unknown', 'watchOnly', detail, {
       loss: UNKNOWN_LOSS,
       command: commandFor(group, 'group take'),
     });
   }
   if (leader === null) {
-    const detail = `${NO_MAJORITY}, so nobody is promoted. Bring a node back.`;
+    const detail = `${NO_MAJORITY}, so no slave is promoted. Bring a node back.`;
     return outlook('staysDown', 'noMajority', detail, { loss: choose(scene, null, 0).loss });
   }
   if (death === null || !knownTo.includes(leader.node)) return unconfirmed(scene, leader, knownTo);
@@ -160,8 +165,8 @@ function detectionMs({ after, group }: Scene, fate: Fate): number {
 
 function stopped({ after, group }: Scene, stop: AutomaticStop, rest: Partial<Outlook> = {}): Outlook {
   const leftMs = stop.untilWallMs === null ? null : Math.max(0, stop.untilWallMs - after.present.wallMs);
-  const ends = leftMs === null ? '' : ` The stop ends by itself in ${Math.ceil(leftMs / 60_000)} min.`;
-  const detail = `Automatic action is stopped by ${authorOf(stop)}.${ends}`;
+  const ends = leftMs === null ? '' : ` The pause ends by itself in ${Math.ceil(leftMs / 60_000)} min.`;
+  const detail = `Automation is paused by ${authorOf(stop)}.${ends}`;
   return outlook('staysDown', 'automaticStopped', detail, { command: lifting(stop, group), ...rest });
 }
 
@@ -179,10 +184,10 @@ function replace(scene: Scene, leader: NodeView, fate: Fate, death: DeathKind): 
     const held = stopped(scene, stop, { loss: chosen.loss });
     return chosen.outcome === 'failsOver' || chosen.command === held.command
       ? held
-      : { ...held, detail: `${held.detail} Lifting that is not enough. ${chosen.detail}` };
+      : { ...held, detail: `${held.detail} Resuming automation is not enough. ${chosen.detail}` };
   }
   if (coolingMs <= confirmedMs || chosen.outcome !== 'failsOver') return chosen;
-  const detail = `It has just failed over, so a silent master is waited for until the cool-down ends. ${chosen.detail}`;
+  const detail = `The group has just failed over, so a silent master is replaced only after the cool-down. ${chosen.detail}`;
   return { ...chosen, cause: 'coolingDown', detail, command: commandFor(group, 'group acknowledge') };
 }
 
@@ -197,8 +202,8 @@ const withOffset = (read: ServerRead, offset: bigint): ServerRead => ({
 });
 
 /**
- * Probes read the slaves at different moments, so small differences between their offsets mean nothing. Those that keep up are
- * taken to be level, and then each of them is tried one byte ahead.
+ * Probes read the slaves at different moments, so small differences between their offsets mean nothing.
+ * Slaves that keep up are treated as equal, and then the choice is repeated with each of them one byte ahead.
  */
 function choose(scene: Scene, leader: NodeView | null, pauseMs: number): Outlook {
   const { after, group, fateOf } = scene;
@@ -233,7 +238,7 @@ function eligibilityIn({ after, group, view }: Scene): ReadonlyMap<ReplicaId, El
   );
 }
 
-/** What the master holds beyond `offset`, and what it takes between two probes. */
+/** The bytes that the master has beyond `offset`, plus those that it is written between two probes. */
 function bytesAtStake({ after, view, master }: Scene, offset: bigint | null): number | null {
   if (offset === null || master.report === null) return null;
   const unseenBytes = ((view.bytesPerSecond ?? 0) * after.present.probeIntervalMs) / 1_000;
@@ -243,7 +248,7 @@ function bytesAtStake({ after, view, master }: Scene, offset: bigint | null): nu
 function unprovable(scene: Scene, reads: readonly ServerRead[], why: string, best: bigint | null): Outlook {
   const { group, master } = scene;
   if (reads.length === 0) {
-    const detail = `No slave is left. The group is back when ${master.id} is, with what its disk has kept.`;
+    const detail = `No slave is left. The group stays down until ${master.id} returns, with the data on its disk.`;
     return outlook('staysDown', 'noSlave', detail, { loss: UNKNOWN_LOSS });
   }
   return outlook('staysDown', 'unprovable', `No slave is proven to hold every acknowledged write: ${why}.`, {
@@ -270,7 +275,7 @@ function promote(scene: Scene, reads: readonly ServerRead[], pauseMs: number): O
     closedSites: closedSites(after.present, reason),
     collectionOver: true,
   });
-  if (choice.kind === 'promote') return epochRecord(scene, choice, reads, pauseMs);
+  if (choice.kind === 'promote') return newEpoch(scene, choice, reads, pauseMs);
   if (choice.kind === 'barred') return barred(scene, prediction.members, eligibility);
   if (choice.kind !== 'closed') return unprovable(scene, reads, choice.detail, choice.bestOffset);
   const sites = prediction.members.map((id) => siteOf(scene, id));
@@ -296,7 +301,7 @@ const degradedText = ({ policy }: BrokerGroup, { rule: { k } }: Pick<WriteRule, 
   `The policy ${policy} cannot be met then: writes are acknowledged by the master ${k === 0 ? 'alone' : `and ${k} more`}.`;
 
 function shortage({ group }: Scene, nextMaster: ServerView, before: string): Outlook {
-  const detail = `${before} The policy ${group.policy} cannot be met then, and on shortage this group blocks.`;
+  const detail = `${before} The policy ${group.policy} cannot be met then, and the group is set to block writes in that case.`;
   const command = commandFor(group, 'group set', { 'on-shortage': 'degrade' });
   return outlook('blocked', 'shortage', detail, { nextMaster, command });
 }
@@ -318,7 +323,7 @@ const ruleWith = (scene: Scene, master: ServerView, slaves: readonly ServerView[
     slaves.map(({ id }) => ({ replica: replicaId(id) })),
   );
 
-/** A new master, with the slaves that it comes to have. */
+/** The outlook when `next` is promoted, given the slaves that would replicate from it. */
 function succeed(scene: Scene, next: ServerView, said: string, rest: Partial<Outlook>): Outlook {
   const slaves = slavesLeft(scene, next).filter((server) => server !== scene.master);
   const rule = ruleWith(scene, next, slaves);
@@ -327,7 +332,7 @@ function succeed(scene: Scene, next: ServerView, said: string, rest: Partial<Out
   return outlook('failsOver', 'masterLost', detail, { nextMaster: next, degraded: rule.degraded, ...rest });
 }
 
-function epochRecord(
+function newEpoch(
   scene: Scene,
   choice: Extract<Choice, { kind: 'promote' }>,
   reads: readonly ServerRead[],
@@ -340,7 +345,7 @@ function epochRecord(
   const loss: Loss = isProven ? NO_LOSS : { kind: 'possible', bytes: bytesAtStake(scene, choice.cut) };
   const said = isProven
     ? 'A slave that is proven to hold every acknowledged write takes over.'
-    : 'The furthest slave takes over. The policy promises nothing: what no slave has received is lost.';
+    : 'The slave with the most data takes over. Under this policy, writes that no slave has received are lost.';
   return succeed(scene, next, said, { pauseMs: pauseMs + waitsMs, loss });
 }
 
@@ -370,12 +375,12 @@ function withoutDns({ group, master }: Scene, degraded: boolean): Outlook {
   )
     return untouched(master, degraded);
   const detail =
-    'Its connections stand, and nodes remember the addresses. Servers resolve names themselves, so after a failover or ' +
+    'Open connections stay up, and nodes remember the addresses. Servers resolve names themselves, so after a failover or ' +
     'a broken link a slave finds no master. Put the names into the hosts files of the servers, or declare IP addresses.';
   return outlook('unaffected', NAMES_IN_USE, detail, { nextMaster: master, degraded });
 }
 
-/** Who stays in the sync set once the absent members were waited for; null where it cannot change. */
+/** The members that remain after the absent ones have timed out, or null if the sync set cannot change. */
 function membersAfter(scene: Scene, linked: readonly ServerView[]): ServerView[] | null {
   const { group, view, master } = scene;
   const stateOf = (server: ServerView): ReplicaState => {
@@ -406,7 +411,7 @@ function whyFrozen({ after, leader, master }: Scene, isSuspected: boolean): [str
   ];
 }
 
-/** What clients that never wait get of a master with too few slaves. */
+/** Describes how a master with too few slaves treats clients that do not use WAIT. */
 function timeFenceText({ kind, timeFenceSeconds }: BrokerGroup): string {
   if (kind !== 'redis') return '';
   return timeFenceSeconds === 0
@@ -434,7 +439,7 @@ function keep(scene: Scene, isSuspected: boolean): Outlook {
     const detail = `No acknowledgement has to wait for ${idsText(absent)}.`;
     return outlook('unaffected', 'slaveSpared', detail, { nextMaster: master, degraded: set.degraded });
   }
-  const waits = absent.length === 0 ? 'Its sync set is too small.' : `Writes wait for ${idsText(absent)}.`;
+  const waits = absent.length === 0 ? 'The sync set is too small.' : `Writes wait for ${idsText(absent)}.`;
   if (frozen !== null)
     return outlook('blocked', frozen[0], `${waits}${timeFenceText(group)} ${frozen[1]}`, {
       nextMaster: master,
@@ -451,7 +456,7 @@ function keep(scene: Scene, isSuspected: boolean): Outlook {
   const isEnough = ruleWith(scene, master, staying).rule.k <= linked.length;
   const rule = ruleWith(scene, master, isEnough ? staying : left);
   if (rule.short && !rule.degraded) return shortage(scene, master, waits);
-  const change = isEnough && absent.length > 0 ? `does without ${idsText(absent)}` : 'has another member';
+  const change = isEnough && absent.length > 0 ? `drops ${idsText(absent)}` : 'gains another member';
   const goesOn = `Writes wait until the sync set ${change}.`;
   return outlook('goesOn', 'slaveLost', rule.degraded ? `${goesOn} ${degradedText(group, rule)}` : goesOn, {
     nextMaster: master,
@@ -473,13 +478,16 @@ function lag({ group, master }: Scene, slave: ServerView, isNeeded: boolean, deg
 
 // A disk is full.
 
-/** A master that refuses writes and still replicates is moved as in a switchover, once the group's patience is over. */
+/**
+ * A master that refuses writes but still replicates is replaced by a switchover, after the group's busy
+ * timeout.
+ */
 function moveAway(scene: Scene): Outlook {
   const { after, group, view, master, leader } = scene;
   const refuses = `${master.id} refuses every write.`;
   const blocked = (cause: string, why: string, command: string | null): Outlook =>
     outlook('blocked', cause, `${refuses} ${why}`, { nextMaster: master, command });
-  if (group.watchOnly) return blocked('watchOnly', 'pollux only watches it. Free its disk.', null);
+  if (group.watchOnly) return blocked('watchOnly', 'The group is watch-only. Free its disk.', null);
   if (leader === null)
     return blocked('noMajority', `${NO_MAJORITY}, so it is not moved. Free its disk.`, null);
   const stop = isAutomaticStopped(after.present, group);
@@ -502,15 +510,16 @@ function moveAway(scene: Scene): Outlook {
       continue;
     const next = must(serverOf(view, plan.value.to.id), 'the successor has answered');
     const pauseMs = busyTimeoutOf(group).unableMs + ESTIMATES_MS.promotion;
-    const said = `${refuses} It is moved without loss once the group's patience is over.`;
+    const said = `${refuses} After the busy timeout, a slave takes over without loss.`;
     return succeed(scene, next, said, { cause: 'diskFull', pauseMs });
   }
   return blocked('diskFull', 'No slave is fit to take over. Free its disk.', commandFor(group, 'group show'));
 }
 
 /**
- * Redis ends when it cannot keep a write as a slave, or as a master that syncs every write. Probes show whether a server has
- * an append-only file. They show neither how often it syncs that, nor whether it saves snapshots.
+ * Redis exits on a failed disk write if it is a slave, or a master with `appendfsync always`. Probes show
+ * whether a server has an append-only file, but neither its `appendfsync` nor whether it saves snapshots. So
+ * each possibility is forecast.
  */
 function fillDisk(scene: Scene, full: ServerView): Outlook {
   const { group, master } = scene;
@@ -523,7 +532,7 @@ function fillDisk(scene: Scene, full: ServerView): Outlook {
     const unsaved = { condition: 'it saves none', outlook: as('well') };
     return worstOf({ condition: `${full.id} saves snapshots`, outlook: failing }, [unsaved]);
   }
-  const always = { condition: 'it has appendfsync always, and so ends', outlook: as('lost') };
+  const always = { condition: 'it has appendfsync always, and so exits', outlook: as('lost') };
   return worstOf(
     { condition: `${full.id} keeps running`, outlook: failing },
     full === master ? [always] : [],

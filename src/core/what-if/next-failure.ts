@@ -1,4 +1,7 @@
-/** The worst that the loss of one more server, or of one IDC, would do to a group. Pages ask for it every second. */
+/**
+ * The worst effect that the loss of one more server or IDC would have on a group. The console asks for it
+ * every second.
+ */
 
 import { isReceiving } from '../detection/suspicion.ts';
 import { Aftermath, type Failure } from './aftermath.ts';
@@ -7,7 +10,10 @@ import { type Outlook, takesWrites } from './outlook.ts';
 import { masterIn, namesOf, type Present, type ServerView, type View } from './present.ts';
 
 export type NextFailure = {
-  /** `nothing`: writes go on or come back by themselves. `stop`: they stand still. `loss`: acknowledged writes may go. */
+  /**
+   * `nothing`: writes continue or resume by themselves. `stop`: the group takes no writes. `loss`:
+   * acknowledged writes may be lost.
+   */
   readonly cost: 'nothing' | 'stop' | 'loss';
   /** The server or IDC whose loss costs that. */
   readonly of: string | null;
@@ -41,7 +47,9 @@ function worstFailure(present: Present, view: View): NextFailure {
   return worst;
 }
 
-/** What of a server the cost depends on. Offsets are not among it: they change with every probe. */
+/**
+ * The part of the cache key that describes a server. It omits offsets, because they change with every probe.
+ */
 const serverText = ({ isUp, reachedBy, report }: ServerView): string =>
   `${isUp} ${reachedBy} ${report?.incarnation} ${report !== null && isReceiving(report)} ${report?.traits?.priority}`;
 
@@ -57,7 +65,9 @@ function tierText(present: Present): string {
 
 type Known = { readonly stops: Present['stops']; readonly seen: string; readonly cost: NextFailure };
 
-/** By the group's value in the state, which every change replaces. So an entry lives no longer than that value. */
+/**
+ * A cache keyed by the group's object in the state. Every change replaces that object, which drops the entry.
+ */
 const known = new WeakMap<object, Known>();
 
 /** Null while the group has no master that answers, and where pollux does not control it. */

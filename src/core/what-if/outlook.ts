@@ -1,4 +1,6 @@
-/** What becomes of one group, and how several possible courses make one answer. */
+/**
+ * The forecast for one group (its outlook), and how several possible courses of events are merged into one.
+ */
 
 import type { ServerView } from './present.ts';
 
@@ -49,9 +51,9 @@ export const outlook = (
 export const UNTOUCHED = 'untouched';
 
 export const untouched = (master: ServerView | null, degraded: boolean): Outlook =>
-  outlook('unaffected', UNTOUCHED, 'The failure does not touch it.', { nextMaster: master, degraded });
+  outlook('unaffected', UNTOUCHED, 'The failure does not affect it.', { nextMaster: master, degraded });
 
-export const NO_MAJORITY = 'The nodes that are left are no majority';
+export const NO_MAJORITY = 'The remaining nodes are not a majority';
 
 /** `a`, `a and b`, `a, b and c`. */
 export function listText(words: readonly string[], joint = 'and'): string {
@@ -64,17 +66,17 @@ const OUTCOME_WORDS: Readonly<Record<Outcome, string>> = {
   unaffected: 'writes go on',
   goesOn: 'writes go on after a pause',
   failsOver: 'it fails over',
-  unknown: 'nobody can tell',
+  unknown: 'the outcome is unknown',
   blocked: 'writes are blocked',
   staysDown: 'it stays down',
 };
 
-/** One way that it may go. `condition` follows "if". */
+/** One possible course of events. `condition` is worded to follow "If". */
 export type Course = { readonly condition: string; readonly outlook: Outlook };
 
 /**
- * The worst of the courses, and the first of equally bad ones. The masters of the others become its other candidates. Where
- * their outcomes differ, the answer says on what that depends.
+ * Returns the worst course, or the first of equally bad ones. The masters of the other courses become its
+ * `otherCandidates`. If the outcomes differ, `race` says what they depend on.
  */
 export function worstOf(first: Course, others: readonly Course[]): Outlook {
   if (others.length === 0) return first.outlook;

@@ -16,7 +16,7 @@ export type NodeView = {
   readonly unheard: readonly NodeName[];
 };
 
-/** It holds nothing that a later command changes, so a forecast may take several turns of the loop. */
+/** An immutable copy of the tier's state, so a forecast may run over several turns of the event loop. */
 export type Present = Timing &
   Pick<MetadataState, 'stops' | 'sites' | 'brokerSetHistory'> & {
     /** IDCs that are evacuated, or are being emptied. */
@@ -28,7 +28,7 @@ export type Present = Timing &
 
 type NodesSeen = { readonly nodes: readonly (Omit<NodeView, 'isUp'> & { readonly state: string })[] };
 
-/** A node that has not been listened for long enough counts as up, as it does in the status. */
+/** A node whose state is still unknown counts as up, as it does in the status. */
 export const presentOf = (
   state: Pick<MetadataState, 'stops' | 'sites' | 'idcStates' | 'brokerSetHistory'>,
   { nodes }: NodesSeen,
@@ -53,23 +53,23 @@ export type ServerView = {
   readonly site: SiteName | null;
   readonly address: string;
   readonly isUp: boolean;
-  /** The nodes that it answers. */
+  /** The nodes whose probes the server answers. */
   readonly reachedBy: readonly NodeName[];
-  /** The newest one of a group's server. */
+  /** The latest report, if this is a server of a broker group. */
   readonly report: ServerReport | null;
-  /** The newest one of a RocketMQ broker. */
+  /** The latest heartbeat, if this is a RocketMQ broker. */
   readonly heartbeat: {
     readonly epoch: number;
     readonly maxOffset: bigint;
     readonly priority: number | null;
   } | null;
-  /** Of a RocketMQ broker that sends heartbeats. */
+  /** The heartbeat and poll periods, if this is a RocketMQ broker that sends heartbeats. */
   readonly periods?: BrokerPeriods | null;
 };
 
 type Seen = {
   readonly servers: readonly ServerView[];
-  /** Written to its master; null or left out where that is not measured. */
+  /** The master's write rate. Null or absent if it is not measured. */
   readonly bytesPerSecond?: number | null;
 };
 

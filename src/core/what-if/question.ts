@@ -1,4 +1,4 @@
-/** From the names that somebody typed to the failure that is meant, or to a refusal that says which names there are. */
+/** Resolves the names in a what-if question to a failure. A refusal lists the valid names. */
 
 import { commandLine, DEFAULT_CLUSTER } from '../primitives/command-line.ts';
 import type { SiteName } from '../primitives/identifiers.ts';
@@ -15,10 +15,10 @@ export type Asked = {
   readonly cluster?: string | undefined;
 };
 
-/** `command` asks the same at the command line. */
+/** `command` is the command line that asks the same question. */
 export type Understood = Question & { readonly command: string };
 
-/** A refusal names so many of the servers that might be meant. */
+/** The maximum number of candidates that a refusal lists. */
 const NAMES_SHOWN = 8;
 
 type Server = { readonly kind: 'server'; readonly view: View; readonly server: ServerView };
@@ -55,7 +55,10 @@ function serversNamed(views: readonly View[], isName: (name: string) => boolean)
   });
 }
 
-/** Sites go before nodes, nodes before servers and groups, and all of them before the words `leader` and `witness`. */
+/**
+ * A name is tried as a site, then as a node, then as a server or group, and last as the keyword `leader` or
+ * `witness`.
+ */
 function targetsNamed(
   present: Present,
   views: readonly View[],
@@ -110,7 +113,7 @@ function find(present: Present, views: readonly View[], name: string, field: str
   const [target] = found;
   if (target === undefined) return unknownName(present, views, name, field);
   if (found.length === 1) return accepted(target);
-  const message = `${name} may mean ${found.length} things; name one of them in full.`;
+  const message = `${name} has ${found.length} matches; name one of them in full.`;
   return refused('invalidRequest', message, { field, expected: someText(found.map(nameOf)) });
 }
 
@@ -162,7 +165,7 @@ function ofTarget(present: Present, target: Target, how: ServerFailure): Result<
   if (target.kind === 'server') return ofServer(target, how);
   const name = nameOf(target);
   const command = commandLine(WORDS[how].verb, [name]);
-  // A node that cannot write its log ends.
+  // A node with a full disk exits, and a frozen one is silent, so both count as a lost node.
   if (target.kind === 'node' && how !== 'lagging') {
     const text = `${name === present.leader ? 'the leading node' : 'node'} ${name} ${WORDS[how].said}`;
     return accepted({ failure: { kind: 'nodeLost', node: target.node.node }, text, command });
@@ -177,7 +180,7 @@ function ofTarget(present: Present, target: Target, how: ServerFailure): Result<
     });
   }
   const expected = how === 'lagging' ? 'a slave' : 'a server or a node';
-  const message = `${name} is a ${target.kind}, and this failure strikes ${expected}.`;
+  const message = `${name} is a ${target.kind}, but this failure applies only to ${expected}.`;
   return refused('invalidRequest', message, { field: 'target', expected });
 }
 
@@ -192,7 +195,7 @@ export function understand(present: Present, all: readonly View[], asked: Asked)
   if (failure === 'dnsGone') {
     return target === undefined
       ? accepted({ failure: { kind: 'dnsGone' }, text: 'DNS is gone', command: 'pollux what-if dns' })
-      : refused('invalidRequest', 'DNS is gone for everybody; name nothing.', { field: 'target' });
+      : refused('invalidRequest', 'A DNS failure affects all hosts, so it takes no target.', { field: 'target' });
   }
   if (target === undefined) {
     const expected = `a server, a group, a node, or one of ${[...present.sites.keys()].join(', ')}`;

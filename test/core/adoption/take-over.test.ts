@@ -19,7 +19,7 @@ describe('take over', () => {
     changed.sentinels.beforeLook = () => {
       if (changed.sentinels.looks === 4) changed.sentinels.add(4);
     };
-    assert.match(await changed.refusal('busy'), /changed while the servers were looked at/);
+    assert.match(await changed.refusal('busy'), /changed while the servers were being checked/);
     changed.untouched();
     const grown = new Ground();
     const more = ['10.1.0.2:6379', '10.2.0.3:6379', '10.2.0.4:6379'].map((address) => slaveSeen(address));

@@ -40,7 +40,7 @@ async function adopted(ground: Ground, order: Partial<AdoptionOrder> = {}) {
   return { adoption, group: groups.get(parseGroupKey(`default/${adoption.group}`)) };
 }
 
-test('the longest down-after becomes the patience, and the plan says who was told what', async () => {
+test('the longest down-after becomes the busy timeout, and the plan says who was told what', async () => {
   const ground = groundAt(4);
   ground.sentinels.of(2).word = {
     ...wordOf(MASTER, ground.sentinels.of(1).word?.slaves ?? [], 0),
@@ -57,7 +57,7 @@ test('the longest down-after becomes the patience, and the plan says who was tol
       { value: '3000', sentinels: ['10.0.0.1:26379', '10.0.0.3:26379'] },
       { value: '30000', sentinels: ['10.0.0.2:26379'] },
     ],
-    becomes: 'patience 30000 ms, the longest of them',
+    becomes: 'busy timeout 30000 ms, the longest of them',
   });
   assert.match(adoption.findings[0]?.message ?? '', /run \/opt\/move-address as client-reconfig-script/);
   assert.equal((await adopted(groundAt(4), given({ patienceMs: 700 }))).group?.patienceMs, 700);
@@ -95,7 +95,7 @@ test('a watched group is taken with the options that are given, and keeps what i
   );
 });
 
-test('a watched group gets the down-after of the day of its takeover, unless an operator chose its patience', async () => {
+test('a watched group gets the down-after of the day of its takeover, unless an operator chose its busy timeout', async () => {
   for (const patienceMs of [undefined, 700]) {
     const ground = groundAt(4);
     await adopted(ground, given({ watchOnly: true, patienceMs }));

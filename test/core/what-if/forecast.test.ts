@@ -74,7 +74,7 @@ test('names are found as people type them, and a wrong one gets the known ones',
   );
   assert.match(
     said({ failure: 'lost', target: 'm' }, [named('one'), named('two')]),
-    /may mean 2 .*main\/one\/m, main\/two\/m/,
+    /has 2 matches.*main\/one\/m, main\/two\/m/,
   );
   assert.match(said({ failure: 'lagging', target: 'orders' }), /only a slave can lag. \[a2, b1\]/);
   assert.match(said({ failure: 'frozen', target: 'idc-a' }), /idc-a is a site/);
@@ -112,7 +112,7 @@ test('without a majority, the tier and the groups agree that a master which lack
   assert.match(verdict, /2 groups take no writes/);
   assert.match(
     tier.detail,
-    /with 2 of 3 nodes, which do not reach each other\. .*acknowledges none, also with/,
+    /with 2 of 3 nodes, which do not reach each other\. .*acknowledges no writes, even with/,
   );
   assert.doesNotMatch(tier.detail, /go on serving/);
   assert.match(rows[0]?.detail ?? '', /The time fence refuses all writes/);

@@ -1,6 +1,7 @@
 /**
- * The version of pollux's accounts on each Redis server, and from it the logins that may be sent to its address.
- * Version 1 has the same passwords on all servers. Version 2 has passwords for each server, and a keeper that may probe.
+ * The version of pollux's accounts on each Redis server, which determines the logins that may be sent to its
+ * address. Version 1 has the same passwords on all servers. Version 2 has separate passwords for each server,
+ * and lets the keeper (pollux's ACL admin user) probe.
  *
  * Invariant: once the version of a server's file is committed, no older password is sent there, whatever answers.
  */
@@ -27,23 +28,32 @@ export type AccountsVersion = Replicated<typeof accountsVersionSchema>;
 export const SHARED_ACCOUNTS = 1;
 export const OWN_ACCOUNTS = 2;
 const OWN_ACCOUNTS_LEVEL = 2;
-/** From this level on servers carry marks, and have to prove whose they are. */
+/** From this feature level on, each server carries a mark that proves which tier and group it belongs to. */
 export const IDENTITY_LEVEL = 3;
 
-/** Nodes below this level would take the mark of a raised `maxclients` for one of the operator's users. */
+/**
+ * A server whose `maxclients` pollux has raised is marked by an ACL user. Nodes below this level would
+ * mistake that user for one of the operator's.
+ */
 const ROOM_MARK_LEVEL = 4;
 
-/** An adoption counts as its operator's request for this long. `group add` waits half of it. */
+/**
+ * For this long after `group add`, the adoption may use the operator's login. The command itself waits half
+ * as long.
+ */
 export const ADOPTION_REQUEST_MS = 120_000;
 
-/** The tier that controls. `claim` says why it may replace the mark of another tier, provided that one is gone. */
+/**
+ * The tier that controls the server. `claim` says why it may replace the mark of another tier, provided that
+ * tier is gone.
+ */
 export type ControllingTier = { readonly id: string; readonly claim: 'adoption' | 'restore' | null };
 
 /** What a driver has to know to log in at one server. */
 export type ServerAccounts = {
   /** The version that the server is to have. */
   readonly version: AccountsVersion;
-  /** The version that it may boot with. */
+  /** The version in the server's file, which it has again after a restart. */
   readonly fileVersion: AccountsVersion;
   /** The operator's users of its group. */
   readonly users?: UserRecord | undefined;
@@ -51,7 +61,7 @@ export type ServerAccounts = {
   readonly usersIn?: UsersIn | 'unknown' | undefined;
   /** Until when the operator's own login may be sent to it; null outside of an adoption. */
   readonly requestedUntilWallMs: number | null;
-  /** The servers that it may follow. Each takes another password from it. */
+  /** The servers that it may replicate from. It uses a different password at each. */
   readonly upstreams: readonly { readonly replica: ReplicaId; readonly address: string }[];
   /** Left out below {@link ROOM_MARK_LEVEL}. */
   readonly marksRoom?: boolean | undefined;
@@ -76,7 +86,8 @@ export function beingAdopted(state: MetadataState, replica: Omit<Replica, 'incar
 }
 
 function requestedUntil(state: MetadataState, { phase, restored }: BrokerGroup): number | null {
-  // The servers of a backup are prepared, and their addresses may be somebody else's by now.
+  // A restored group's servers are already prepared, and their addresses may belong to other servers by now.
+  // So the operator's login is not sent.
   if (restored !== undefined) return null;
   if (phase.kind !== 'fencing' || phase.reason !== 'adoption') return null;
   const began = findRecord(state, phase.recordId)?.steps[0];

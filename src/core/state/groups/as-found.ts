@@ -1,15 +1,21 @@
-/** What a group remembers of its Redis servers, so that their files stay valid and a release can give everything back. */
+/**
+ * Records how each Redis server was configured before pollux changed it ("as found"). The records keep the
+ * servers' files valid, and let a release restore everything.
+ */
 import { z } from 'zod';
 import { LIMITS } from '../../primitives/limits.ts';
 import { incarnationSchema, opaqueSchema, type Replicated, replicaIdSchema } from '../state-parts.ts';
 
 export const AS_FOUND_LEVEL = 3;
-/** The record of one server as JSON. Those of the largest group fit into one command. */
+/**
+ * The limit for one server's record as JSON, chosen so that the records of the largest group fit into one
+ * command.
+ */
 export const AS_FOUND_BYTES = 16 * 1024;
 /** Included users that are remembered by name. */
 const INCLUDED_USERS_NAMED = 256;
 
-/** `masteruser` and `masterauth`, encrypted under the steering secret. */
+/** `masteruser` and `masterauth`, encrypted with `steeringSecret`. */
 export const sealedLoginSchema = z.string().max(AS_FOUND_BYTES);
 
 /** A server before pollux changed it. It holds no password and no hash in clear. */
@@ -19,7 +25,7 @@ export const serverAsFoundSchema = z.strictObject({
   incarnation: incarnationSchema.nullable(),
   /** The address of its master; null for a master. */
   follows: opaqueSchema.nullable(),
-  /** Its own configuration fenced it already, as `fenced.conf` does. */
+  /** True if the server's own configuration already fenced it, as `fenced.conf` does. */
   wasFenced: z.boolean(),
   settings: z.array(z.tuple([opaqueSchema, opaqueSchema])),
   login: sealedLoginSchema.nullable(),
@@ -43,13 +49,13 @@ export type IncludedUsers = Replicated<typeof includedUsersSchema>;
 export const asFoundShape = {
   /** A server is missing here if an earlier release or a lost tier prepared it. */
   asFound: groupAsFoundSchema.optional(),
-  /** What the last restart of each server showed. */
+  /** For each server, the users that its last restart showed to be declared in included files. */
   includes: z
     .array(z.strictObject({ replica: replicaIdSchema, users: includedUsersSchema }))
     .max(LIMITS.replicasPerGroup)
     .optional(),
 };
 
-/** Where the operator declares the servers' users. Redis cannot tell. */
+/** Which files declare the servers' users. The operator has to say, because Redis does not report it. */
 export const usersInSchema = z.enum(['main-file', 'include', 'include-except-default']);
 export type UsersIn = Replicated<typeof usersInSchema>;

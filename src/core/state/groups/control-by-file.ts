@@ -6,16 +6,16 @@ import { includedUsersSchema, sealedLoginSchema, serverAsFoundSchema } from './a
 
 const roleSchema = z.discriminatedUnion('kind', [
   z.object({ kind: z.literal('unchanged') }),
-  /** It follows the master, unless it holds data of another lineage. */
+  /** The server becomes a slave of the master, unless it holds data of another lineage. */
   z.object({ kind: z.literal('slave'), masterAddress: z.string(), lineage: lineageSchema }),
-  /** The adoption never ended. The process that was found gets its role back. */
+  /** The adoption never finished, so the process that was found gets its original role back. */
   z.object({ kind: z.literal('asFound'), follows: z.string().nullable(), incarnation: incarnationSchema }),
 ]);
 
 export const releaseOrderSchema = z.object({
   /** Null for a server without a record. */
   asFound: serverAsFoundSchema.nullable(),
-  /** For its master. With null the server chooses one by its own users. */
+  /** The replication login for its master. If null, the server chooses one from its own users. */
   login: sealedLoginSchema.nullable(),
   /** These users stay out of its main file. */
   includedUsers: includedUsersSchema,
@@ -26,7 +26,10 @@ export type ReleaseOrder = Replicated<typeof releaseOrderSchema>;
 export const FILE_ACTION_SCHEMAS = [
   /** After a restart: the users that the file holds as saved copies get their own names back. */
   z.object({ kind: z.literal('restoreUsers') }),
-  /** Changes nothing. For each former login, the master names one that it will accept once it is released. */
+  /**
+   * A read-only action. For each former replication login, it finds one that the master will accept after the
+   * release.
+   */
   z.object({
     kind: z.literal('chooseLogins'),
     asFound: serverAsFoundSchema.nullable(),
@@ -35,9 +38,11 @@ export const FILE_ACTION_SCHEMAS = [
 ] as const;
 export type FileAction = Replicated<(typeof FILE_ACTION_SCHEMAS)[number]>;
 
-/** Further fields of an action that is done. */
+/** Additional fields in the result of a completed action. */
 export const fileOutcomeSchema = z.object({
-  /** Saved users were restored. These existed already, so another file declares them. */
+  /**
+   * After `restoreUsers`: the users that existed already, which means that an included file declares them.
+   */
   includedUsers: includedUsersSchema.optional(),
   /** Of `revoke`: the server had a role that pollux did not give it. */
   wasUnfenced: z.boolean().optional(),

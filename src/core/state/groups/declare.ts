@@ -1,4 +1,4 @@
-/** Broker groups are declared, changed and removed, and one that was only watched is adopted. */
+/** The commands that declare, change and remove broker groups, and take control of a watch-only group. */
 
 import { z } from 'zod';
 import {
@@ -44,7 +44,10 @@ import { RESTARTS_LEVEL } from './restart-state.ts';
 import { changeText, groupChangeShape, BUSY_TIMEOUT_LEVEL, settingsAfter } from './settings.ts';
 import { USERS_LEVEL, userRecordSchema } from './user-record.ts';
 
-/** Declares a broker group. It starts fenced for its first epoch (adoption), with the history record of that. */
+/**
+ * Declares a broker group. It starts in the phase `fencing` for its first epoch (the adoption), with a
+ * history record for that.
+ */
 const groupAddSchema = z.strictObject({
   type: z.literal('group.add'),
   key: groupKeySchema,
@@ -60,8 +63,8 @@ const groupAddSchema = z.strictObject({
 type GroupAdd = Replicated<typeof groupAddSchema>;
 
 /**
- * 1, or one above the epochs that the history knows of a removed group of that name: clients keep the highest epoch
- * that they saw.
+ * Usually 1. If the history knows a removed group of this name, the new one continues above its epochs,
+ * because clients remember the highest epoch that they have seen.
  */
 function firstEpoch(store: MutableMetadata, key: GroupKey): Epoch {
   const kept = store.history.filter((record) => record.group === key).map((record) => record.epoch);
@@ -81,7 +84,7 @@ export function checkSites(store: MetadataState, command: Pick<GroupAdd, 'replic
     const idcs = [...store.sites.values()].filter(isIdc).map((site) => site.name);
     return refused(
       'unknownSite',
-      `Replica ${replica.id} stands at ${replica.site}, which is not an IDC of this tier.`,
+      `Replica ${replica.id} is at ${replica.site}, which is not an IDC of this tier.`,
       {
         field: `replicas.${position}.site`,
         expected: idcs.join(', '),
@@ -116,7 +119,7 @@ function checkDistinct(command: GroupAdd): Result<null> {
   return accepted(null);
 }
 
-/** An id is unique within its cluster; an address names one server wherever it is written. */
+/** A replica id must be unique within its cluster, and an address within the whole tier. */
 export function checkNotTaken(
   store: MetadataState,
   command: Pick<GroupAdd, 'cluster' | 'replicas'>,
@@ -195,7 +198,10 @@ function checkDeclaration(store: MetadataState, command: GroupAdd): Result<null>
   return accepted(null);
 }
 
-/** The rule alone, so that a declaration can be refused before any server is asked. */
+/**
+ * Checks the command without applying it, so that a declaration can be refused before any server is
+ * contacted.
+ */
 export function checkGroupAdd(store: MetadataState, command: GroupAdd): Result<null> {
   const checks = [
     () => checkDeclaration(store, command),
@@ -266,13 +272,13 @@ export function groupAdd(store: MutableMetadata, command: GroupAdd): Result<null
 }
 
 /**
- * Removes a broker group, in any phase, because a group whose adoption never gets an answer has to be removable. The stop of
- * automatic action for this group is removed too, and its row of a drill. Its history stays.
+ * Removes a broker group in any phase, because a group whose adoption hangs must be removable. The group's
+ * pause of automation and its row in a drill are removed too. Its history stays.
  */
 const groupRemoveSchema = z.strictObject({
   type: z.literal('group.remove'),
   key: groupKeySchema,
-  /** With it, Redis servers are remembered until they are given back. */
+  /** If set, the Redis servers are remembered until they are released (`releases.ts`). */
   releasedWallMs: wallMsSchema.optional(),
 });
 type GroupRemove = Replicated<typeof groupRemoveSchema>;
@@ -307,8 +313,8 @@ export function groupRemove(store: MutableMetadata, { key, releasedWallMs }: Gro
 }
 
 /**
- * What the group's owner wants. The rule that acknowledges writes changes only when a sync set that follows from the
- * policy is committed; detection and cool-down hold from this commit on, also for a cool-down that is under way.
+ * Changes a group's settings. A new policy takes effect only when a sync set that follows from it is
+ * committed. Detection time and cool-down apply from this commit on, even to a running cool-down.
  */
 const groupSetSchema = z.strictObject({
   type: z.literal('group.set'),
@@ -331,8 +337,9 @@ function groupSet(store: MutableMetadata, command: GroupSet): Result<null> {
 }
 
 /**
- * Ends watch-only. The epochs and sync sets that were seen prove nothing, because pollux did not control them. So the group is
- * adopted like one that was just declared. Only its epochs go on, because history and clients know them.
+ * Takes control of a watch-only group. Its observed epochs and sync sets prove nothing, because pollux did
+ * not control them, so the group is adopted like a newly declared one. Only the epoch number continues,
+ * because the history and clients know it.
  */
 const groupTakeSchema = z.strictObject({
   type: z.literal('group.take'),
@@ -347,7 +354,10 @@ const groupTakeSchema = z.strictObject({
 });
 type GroupTake = Replicated<typeof groupTakeSchema>;
 
-/** The rule alone, so that it can be refused before any server is asked. The result has the command's terms. */
+/**
+ * Checks the command without applying it, so that it can be refused before any server is contacted. Returns
+ * the group with the command's settings.
+ */
 export function checkGroupTake(store: MetadataState, command: GroupTake): Result<BrokerGroup> {
   const found = requireGroup(store, command.key);
   if (!found.ok) return found;

@@ -1,6 +1,6 @@
 /**
- * The phases of a broker group's failover: fencing, promoting and active again, with what becomes of a promotion that is
- * aborted. `core/promotion` decides; these rules are the last line of defence.
+ * The commands that take a broker group through a failover: fencing, promoting, and active again.
+ * `core/promotion` makes the decisions, and these rules check them once more as the last line of defence.
  */
 import { z } from 'zod';
 import { unreachable } from '../../primitives/assert.ts';
@@ -72,9 +72,9 @@ type Promoting = Extract<GroupPhase, { kind: 'promoting' }>;
 type Branch = { readonly epoch: number; readonly lineage: AbortedPromotion['lineage'] };
 
 /**
- * The group's aborted promotions once another fencing ends the phase under way. They are kept until the next epoch is
- * active, because a candidate may have been made a master all the same. A failover has to know which process that was, where
- * its stream branched off, and whom it let in.
+ * The group's aborted promotions after a new fencing interrupts the current phase. They are kept until the
+ * next epoch is active, because their candidate may have become a master anyway. A failover must know which
+ * process that was, where its replication stream branched off, and which slaves it admitted.
  */
 export function abortedWith(group: Pick<BrokerGroup, 'phase' | 'givenUp' | 'syncSets'>): AbortedPromotion[] {
   const { phase, givenUp, syncSets } = group;
@@ -88,7 +88,10 @@ export function abortedWith(group: Pick<BrokerGroup, 'phase' | 'givenUp' | 'sync
   return [...givenUp, promotion].slice(-LIMITS.abortedPromotions);
 }
 
-/** With the lineages that were found out meanwhile. What was found first stays. */
+/**
+ * Adds newly discovered lineages to the aborted promotions. A lineage that is already known is never
+ * replaced.
+ */
 export const withBranches = (
   givenUp: readonly AbortedPromotion[],
   branches: readonly Branch[],
@@ -100,9 +103,9 @@ export const withBranches = (
   }));
 
 /**
- * The group's reigns once `epochRecord`, out of `phase`, is the newest. Aborted promotions that its stream runs through become
- * short reigns; all others leave the history. Where it is not known what its stream goes on from, no older place can be
- * compared with it, and the history begins with it.
+ * The group's epoch records after `epochRecord` becomes active. Aborted promotions that the new master's
+ * stream passed through become short epochs, and all others are dropped. If the stream's origin is unknown,
+ * older offsets cannot be compared with it, so the list starts again with this record.
  */
 export function epochRecordsWith(
   group: Pick<BrokerGroup, 'reigns' | 'givenUp'>,
@@ -135,7 +138,7 @@ const groupFenceSchema = z.strictObject({
   unsafe: z.boolean(),
   recordId: recordIdSchema,
   by: textSchema,
-  /** Why, in the words of the operator who asked for it. */
+  /** The operator's reason, if an operator asked for the move. */
   note: detailSchema,
   evidence: z.array(historyEvidenceSchema),
   wallMs: wallMsSchema,
@@ -143,8 +146,9 @@ const groupFenceSchema = z.strictObject({
 type GroupFence = Replicated<typeof groupFenceSchema>;
 
 /**
- * Only its own failure or an operator ends a phase under way. A master can be lost, restarted or switched over only while it
- * reigns. Adoption starts with the declaration.
+ * Checks that the reason fits the phase. Only a failed promotion or an operator may interrupt a failover. A
+ * master can be lost, restarted or switched over only while the group is active. An adoption starts only with
+ * the declaration.
  */
 function checkReason(group: BrokerGroup, reason: GroupFence['reason']): Result<null> {
   const underWay = group.phase.kind !== 'active';
@@ -156,7 +160,7 @@ function checkReason(group: BrokerGroup, reason: GroupFence['reason']): Result<n
         ? accepted(null)
         : refused('staleEpoch', `${group.key} is active; no promotion is under way that could have failed.`);
     case 'observed':
-      return refused('invalidRequest', 'What somebody else did is committed by group.observe.', {
+      return refused('invalidRequest', 'A failover by another tool is recorded with group.observe.', {
         field: 'reason',
       });
     case 'adoption':
@@ -172,14 +176,17 @@ function checkReason(group: BrokerGroup, reason: GroupFence['reason']): Result<n
   }
 }
 
-/** A stop that was committed before holds a move that was proposed before it, too. */
+/**
+ * Checks for a pause of automation at apply time, so that a pause also holds a move that was proposed before
+ * it but committed after.
+ */
 function checkStop(store: MutableMetadata, group: BrokerGroup, reason: GroupFence['reason']): Result<null> {
   const checked = checkReason(group, reason);
   if (!checked.ok || (reason !== 'masterLost' && reason !== 'masterRestarted')) return checked;
   const stop = isAutomaticStopped(store, group);
   return stop === null
     ? checked
-    : refused('automaticStopped', `${group.key}: automatic action is stopped by ${stop.by}.`);
+    : refused('automaticStopped', `${group.key}: automation is paused by ${stop.by}.`);
 }
 
 function checkFence(store: MutableMetadata, group: BrokerGroup, command: GroupFence): Result<null> {
@@ -202,11 +209,14 @@ function checkFence(store: MutableMetadata, group: BrokerGroup, command: GroupFe
   return checkStop(store, group, command.reason);
 }
 
-/** Somebody was found dead, was left alone, and has not answered since. */
+/** Whether the record is of a master that was found dead, was not replaced, and has not answered since. */
 const isOpen = ({ outcome, steps }: HistoryRecord): boolean =>
   wasLeftAlone(outcome) && steps.at(-1)?.step !== 'answersAgain';
 
-/** The record of a phase that this one puts an end to says so; so does the note of a suspicion that was waited with. */
+/**
+ * Closes the history record of the phase that the new fencing interrupts, or the note of the suspicion that
+ * led to it.
+ */
 function supersede(store: MutableMetadata, { phase, key, epoch }: BrokerGroup, command: GroupFence): void {
   if (phase.kind === 'active') {
     const note = findNote(store, key, epoch);
@@ -255,8 +265,8 @@ function groupFence(store: MutableMetadata, command: GroupFence): Result<null> {
 }
 
 /**
- * PROMOTE(e+1): who becomes master, as which process, from which offset, and who may acknowledge beside it. The rules
- * of earlier epochs stay in force until they are settled, so that a promotion that fails leaves all of them standing.
+ * PROMOTE(e+1): commits which process becomes the master, at which offset, and its sync set. The sync sets of
+ * earlier epochs stay in force until they are settled, so they still apply if this promotion fails.
  */
 const groupPromoteSchema = z.strictObject({
   type: z.literal('group.promote'),
@@ -273,10 +283,10 @@ const groupPromoteSchema = z.strictObject({
   rule: syncRuleSchema,
   degraded: z.boolean(),
   candidates: z.array(historyCandidateSchema),
-  /** Acknowledged bytes that this choice may lose, by what is known; null where nobody can say. */
+  /** The acknowledged bytes that this choice may lose, or null if that is unknown. */
   predictedLossBytes: offsetSchema.nullable(),
   incarnations: z.array(replicaIncarnationSchema),
-  /** The choice rests on the disks of restarted servers, and on no proof. */
+  /** The candidate was chosen by comparing the disks of restarted servers, without a proof. */
   restarted: z.literal(true).optional(),
   /** What the candidate held when it was read. */
   checkpoint: checkpointSchema.optional(),
@@ -288,12 +298,13 @@ type GroupPromote = Replicated<typeof groupPromoteSchema>;
 type Fencing = Extract<GroupPhase, { kind: 'fencing' }>;
 
 /**
- * The last line of defence of the promise: on the lineage of the last epoch, an offset below the floor lacks writes
- * that an acknowledging set is known to hold. Where the rule in force asks for no acknowledgement at all, nothing was
- * promised; an unsafe fence is an operator's word that the loss is accepted.
+ * The last line of defence against losing writes. On the last epoch's lineage, a candidate below the floor
+ * lacks acknowledged writes, and is refused. There are two exceptions: the rule in force requires no
+ * acknowledgements, so nothing was promised, or an operator has accepted the loss with an unsafe fence.
  */
 function checkFloor(group: BrokerGroup, phase: Fencing, command: GroupPromote): Result<null> {
-  // The floor counts pings too, which no snapshot has to hold. The checkpoint stands in for it.
+  // The floor includes replication pings, which an RDB file need not contain. After a restart the checkpoint
+  // is checked instead.
   if (command.restarted === true) return accepted(null);
   const rule = activeSyncSet(group)?.rule;
   const promised = rule !== undefined && (rule.kind === 'allOf' || rule.k > 0);
@@ -301,7 +312,7 @@ function checkFloor(group: BrokerGroup, phase: Fencing, command: GroupPromote): 
   if (phase.unsafe || !promised || !comparable || command.cut >= group.floor) return accepted(null);
   return refused(
     'unprovable',
-    `${command.candidate} stands at ${command.cut}, ${group.floor} is held elsewhere.`,
+    `${command.candidate} is at offset ${command.cut}, but writes up to ${group.floor} were acknowledged.`,
     {
       field: 'cut',
       expected: `at least ${group.floor}`,
@@ -325,7 +336,10 @@ function checkCandidate(group: BrokerGroup, command: GroupPromote): Result<null>
   return accepted(null);
 }
 
-/** What the candidate's place was read from has to be what is committed, or later places could not be compared. */
+/**
+ * The epochs that the command refers to must be known to the group, or later offsets could not be compared
+ * with this one.
+ */
 function checkPlace(group: BrokerGroup, command: GroupPromote): Result<null> {
   const { cutEpoch, branches } = command;
   const knows = (number: number): boolean => group.givenUp.some(({ epoch }) => epoch === number);
@@ -341,7 +355,10 @@ function checkPlace(group: BrokerGroup, command: GroupPromote): Result<null> {
   });
 }
 
-/** A stop that was committed before keeps out a promotion that was proposed before it, too. */
+/**
+ * Checks for a pause of the candidate's IDC at apply time, so that it also holds a promotion that was
+ * proposed before it.
+ */
 function checkOpen(
   state: MetadataState,
   group: BrokerGroup,
@@ -354,14 +371,14 @@ function checkOpen(
   if (goesOn || site === undefined || !closedSites(state, phase.reason).has(site)) return accepted(null);
   return refused(
     'automaticStopped',
-    `${command.candidate} stands in ${site}, where automatic action is stopped.`,
+    `${command.candidate} is in ${site}, where automation is paused.`,
     {
       field: 'candidate',
     },
   );
 }
 
-/** The replicas as they will be, once every part of the promotion is found sound. */
+/** Validates the whole promotion, and returns the replicas as they will be afterwards. */
 function checkPromotion(
   group: BrokerGroup,
   phase: Fencing,
@@ -369,7 +386,7 @@ function checkPromotion(
 ): Result<readonly Replica[]> {
   const candidate = checkCandidate(group, command);
   if (!candidate.ok) return candidate;
-  // An operator took that back while this was on its way; whoever asked looks again.
+  // An operator switched `degrade` off after this was proposed. The leader will decide again.
   if (command.degraded && group.onShortage !== 'degrade')
     return refuseStale(group, 'on shortage degrade', `on shortage ${group.onShortage}`);
   const place = checkPlace(group, command);
@@ -403,7 +420,8 @@ function groupPromote(store: MutableMetadata, command: GroupPromote): Result<nul
   if (!checked.ok) return checked;
   const open = checkOpen(store, group, phase, command);
   if (!open.ok) return open;
-  // Failed promotions fill the list. One without a proof drops the oldest rule, or no command could ever end this.
+  // Failed promotions can fill the list of rules. A promotion without a proof drops the oldest rule, or the
+  // group could never recover.
   const rules = rulesThatStay(group);
   const full = rules.length >= LIMITS.rulesInForce;
   if (full && !phase.unsafe && command.restarted !== true) return refuseRulesInForce(group);
@@ -437,8 +455,9 @@ function groupPromote(store: MutableMetadata, command: GroupPromote): Result<nul
 }
 
 /**
- * ACTIVE(e+1, lineage): the candidate reigns. Offsets continue over a promotion, so the floor stays what it was. Only an
- * unsafe cut below the floor lowers it to the cut, because what lies beyond was written in an epoch that is over.
+ * ACTIVE(e+1, lineage): the candidate is now the master. Offsets continue across a promotion, so the floor is
+ * unchanged. Only an unsafe cut below the floor lowers it to the cut, because the writes beyond the cut are
+ * given up.
  */
 const groupActivateSchema = z.strictObject({
   type: z.literal('group.activate'),
@@ -450,7 +469,7 @@ const groupActivateSchema = z.strictObject({
 });
 type GroupActivate = Replicated<typeof groupActivateSchema>;
 
-/** Whether the group is left alone for a while now: nobody asked for this move. */
+/** Whether a move for this reason starts the cool-down. Only automatic moves do. */
 function startsCooldown(reason: FencingReason): boolean {
   switch (reason) {
     case 'masterLost':

@@ -25,18 +25,20 @@ export const refuseUnknownReplica = (group: BrokerGroup, id: ReplicaId, field: s
 export const refuseStale = (group: BrokerGroup, found: string, expected: string): Refused =>
   refused('staleEpoch', `${group.key}: ${found}, expected ${expected}.`, { expected });
 
-/** Nothing is controlled where pollux only watches, so nothing is committed either that would have it controlled. */
+/**
+ * pollux does not control a watch-only group, so it refuses every command that would lead to controlling it.
+ */
 export const refuseWatchOnly = (group: BrokerGroup): Refused =>
   refused('watchOnly', `${group.key} is watch-only; \`${commandFor(group, 'group take')}\` takes it over.`);
 
-/** Refuses unless the epoch of that epoch is active and undisturbed. */
+/** Refuses unless the group is active in exactly this epoch. */
 export function requireEpoch(group: BrokerGroup, wanted: number): Result<null> {
   if (wanted !== group.epoch) return refuseStale(group, `epoch ${wanted}`, `epoch ${group.epoch}`);
   if (group.phase.kind === 'active') return accepted(null);
   return refused('notActive', `${group.key} is ${group.phase.kind} for epoch ${group.phase.epoch}.`);
 }
 
-/** The replicas with these incarnations taken in; refused where one is unknown or named twice. */
+/** The group's replicas with these incarnations recorded. Refuses if a replica is unknown or listed twice. */
 export function withIncarnations(
   group: BrokerGroup,
   incarnations: readonly ReplicaIncarnation[],
@@ -58,9 +60,9 @@ export function withIncarnations(
 }
 
 /**
- * A sync set that may stand beside `master`: its members are other replicas, each once, as the processes that
- * `replicas` say are taken in. `k` may exceed the number of members: under `onShortage: block` that is how a group
- * says that nothing is acknowledged until members return. It never exceeds the replicas that a group may have.
+ * Validates a sync set for `master`. Its members must be other replicas, each listed once, with the
+ * incarnations recorded in `replicas`. `k` may exceed the number of members: under `onShortage: block` that
+ * means that no write is acknowledged until members return. `k` never exceeds the largest possible group.
  */
 export function checkSyncSet(
   group: BrokerGroup,
@@ -104,14 +106,17 @@ export function checkSyncSet(
 const mayAcknowledge = (set: SyncSet): boolean => acknowledgingCount(set) <= set.members.length;
 
 /**
- * The rules that stay in force when a newer one follows them. Nothing was ever acknowledged under a rule that asks for more
- * members than it has, so such a rule is dropped once it is not the newest. Otherwise a group that blocks would collect such
- * rules over a few failovers, until no member could join any more.
+ * The rules that stay in force when a newer one is added. A rule that requires more members than it has never
+ * acknowledged anything, so it is dropped. Otherwise a blocked group would collect such rules over a few
+ * failovers, until no member could join.
  */
 export const rulesThatStay = (group: Pick<BrokerGroup, 'syncSets'>): readonly SyncSet[] =>
   group.syncSets.filter(mayAcknowledge);
 
-/** Version of the next sync set; versions grow across reigns and start at 1, or above those of a lost tier. */
+/**
+ * The version of the next sync set. Versions grow across epochs, and start at 1 or above those of a lost
+ * tier.
+ */
 export const nextSyncSetVersion = (group: BrokerGroup): number =>
   (group.syncSets.at(-1)?.version ?? group.epoch * LIMITS.countsPerRestoredEpoch) + 1;
 

@@ -1,4 +1,7 @@
-/** What is told of a broker group without control it: the epochs of a watch-only group, and an operator's acknowledgement. */
+/**
+ * Commands that record facts without controlling a server: the epochs of a watch-only group, and an
+ * operator's acknowledgement.
+ */
 import { z } from 'zod';
 import { MAX_EPOCH } from '../../primitives/identifiers.ts';
 import { LIMITS } from '../../primitives/limits.ts';
@@ -34,8 +37,9 @@ import {
 } from './group-changes.ts';
 
 /**
- * What a watch-only group was seen to be: who reigns, as which process, and who holds its data. Another tool controls the group
- * without asking pollux, so this is committed afterwards. It binds nobody, but pollux judges the group by it.
+ * Records what was observed of a watch-only group: which process is the master, and which slaves have its
+ * data. Another tool controls the group, so this is committed after the fact. It promises nothing, but lets
+ * the usual rules evaluate the group.
  */
 const groupObserveSchema = z.strictObject({
   type: z.literal('group.observe'),
@@ -54,7 +58,7 @@ const groupObserveSchema = z.strictObject({
 });
 type GroupObserve = Replicated<typeof groupObserveSchema>;
 
-/** The epoch that is known already. */
+/** Whether the observation continues the epoch that is already recorded. */
 function goesOn({ phase, epoch, reigns }: BrokerGroup, command: GroupObserve): boolean {
   const epochRecord = reigns.at(-1);
   return (
@@ -96,7 +100,9 @@ function checkObservation(
   return checked.ok ? replicas : checked;
 }
 
-/** The first one ends the record of the declaration; of any further one there is nothing yet. */
+/**
+ * The first observation completes the history record of the declaration. Each later one gets a new record.
+ */
 function record(store: MutableMetadata, group: BrokerGroup, command: GroupObserve): void {
   const { epoch, master, recordId, detail, wallMs } = command;
   const step = historyStep('observed', wallMs, detail);
@@ -140,7 +146,7 @@ function groupObserve(store: MutableMetadata, command: GroupObserve): Result<nul
     master,
     replicas: checked.value,
     phase: { kind: 'active' },
-    // Nothing that was acknowledged before is promised by us, so that older rules bind nobody.
+    // pollux promised nothing for earlier writes of a watch-only group, so the older rules are dropped.
     syncSets: [
       {
         version: nextSyncSetVersion(group),
@@ -159,8 +165,8 @@ function groupObserve(store: MutableMetadata, command: GroupObserve): Result<nul
 }
 
 /**
- * An operator has looked at the group's last automatic failover: the next one may follow at once. Nothing to
- * acknowledge is no error: the operator has what was asked for.
+ * An operator acknowledges the group's last automatic failover, which ends the cool-down. It succeeds even if
+ * there is no cool-down.
  */
 const groupAcknowledgeSchema = z.strictObject({
   type: z.literal('group.acknowledge'),

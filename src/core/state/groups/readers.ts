@@ -1,4 +1,4 @@
-/** Readers of a group are declared and removed. They belong to the group, and go with it. */
+/** The commands that declare and remove a group's readers. Readers are removed with their group. */
 import { z } from 'zod';
 import { commandFor } from '../../primitives/command-line.ts';
 import { type ReplicaId, replicaId } from '../../primitives/identifiers.ts';
@@ -19,7 +19,10 @@ import { requireGroup } from './group-changes.ts';
 
 export const READERS_LEVEL = 3;
 
-/** Users with the first prefix may replicate. So a name alone tells which users a fence has to delete. */
+/**
+ * Users with the first prefix may replicate, so a fence can tell by the name alone which users it must
+ * delete.
+ */
 export const READER_USER_PREFIX = 'pollux-reader-';
 export const EXPORTER_USER_PREFIX = 'pollux-exporter-';
 
@@ -27,13 +30,15 @@ export const EXPORTER_USER_PREFIX = 'pollux-exporter-';
 export const readerUser = ({ name, role }: Pick<Reader, 'name' | 'role'>): ReplicaId =>
   replicaId(`${role === 'exporter' ? EXPORTER_USER_PREFIX : READER_USER_PREFIX}${name}`);
 
-/** The user on an outside replica as which pollux points it to a slave, and the rights that it needs. */
+/**
+ * The user, and its permissions, with which pollux sends REPLICAOF to a reader that is an outside replica.
+ */
 export const POINTER_USER = {
   name: 'pollux',
   rights: '+info +config|get +config|set +replicaof +multi +exec',
 } as const;
 
-/** What the passwords of a group's readers are sealed for. */
+/** The purpose string that binds sealed reader passwords to their group. */
 export const readerPurpose = (key: BrokerGroup['key']): string => `readers of ${key}`;
 
 const authorShape = { by: textSchema, wallMs: wallMsSchema };
@@ -46,7 +51,7 @@ const readerSetSchema = z.strictObject({
   ...authorShape,
 });
 
-/** Two that point one server would take turns for ever. */
+/** Two readers must not share an address, or pollux would repoint that server back and forth for ever. */
 function checkAddress(
   store: MetadataState,
   group: BrokerGroup,

@@ -1,4 +1,7 @@
-/** What a release gives back to each Redis server: as an order for the driver, and in words for the operator. */
+/**
+ * What a release restores on each Redis server: as an action for the driver, and as text for the operator's
+ * plan.
+ */
 
 import { commandFor } from '../../primitives/command-line.ts';
 import type { ReplicaId } from '../../primitives/identifiers.ts';
@@ -32,7 +35,10 @@ function roleOf(group: BrokerGroup, id: ReplicaId): ReleaseOrder['role'] {
   return { kind: 'asFound', follows: found.follows, incarnation: found.incarnation };
 }
 
-/** The servers of one group are usually configured alike. */
+/**
+ * If a server's included users are unknown, assumes those of another server: a group's servers are usually
+ * configured alike.
+ */
 const assumedIncludes = (group: BrokerGroup, id: ReplicaId): IncludedUsers =>
   includedUsersOf(group, id) ?? group.includes?.at(-1)?.users ?? [];
 

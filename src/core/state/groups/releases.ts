@@ -1,6 +1,6 @@
 /**
- * A removed group of Redis servers stays in the state as a release, until each server is given back or the operator
- * forgets it. So any leader can go on with it, and a server that is away keeps its record.
+ * A removed group of Redis servers stays in the state as a release, until each server is restored or the
+ * operator forgets it. So any leader can continue the release, and a server that is down keeps its record.
  */
 import { z } from 'zod';
 import type { GroupKey, ReplicaId } from '../../primitives/identifiers.ts';
@@ -29,7 +29,10 @@ import { refuseUnknownReplica, requireGroup } from './group-changes.ts';
 export const asFoundOf = (group: BrokerGroup, id: ReplicaId): ServerAsFound | null =>
   group.asFound?.find(({ replica }) => replica === id) ?? null;
 
-/** What the operator said, or else what the server showed. Null if neither is known. */
+/**
+ * The users in a server's included files: from the operator's setting, or else as observed. Null if neither
+ * is known.
+ */
 export function includedUsersOf(group: BrokerGroup, id: ReplicaId): IncludedUsers | null {
   if (group.usersIn !== undefined) return group.usersIn === 'main-file' ? [] : 'all';
   const shown = group.includes?.find(({ replica }) => replica === id);
@@ -56,7 +59,10 @@ export const notGivenBack = ({ group, givenBack }: Release): readonly Replica[] 
 export const isSameServer = (one: Pick<Replica, 'endpoints'>, other: Pick<Replica, 'endpoints'>): boolean =>
   one.endpoints.client.toLowerCase() === other.endpoints.client.toLowerCase();
 
-/** A server that is declared again before it was given back shows only pollux's changes. It keeps its first record. */
+/**
+ * A server that is declared again before its release has finished still has pollux's configuration. So it
+ * keeps its first record.
+ */
 export function recordsAtAdoption(
   store: MetadataState,
   { replicas, asFound: earlier = [] }: BrokerGroup,

@@ -1,4 +1,7 @@
-/** What a group keeps for the day when its servers restart together, and after a choice that nobody could prove. */
+/**
+ * What a group stores to choose a master after all its servers have restarted, and to protect data after an
+ * unproven choice.
+ */
 import { z } from 'zod';
 import { LIMITS } from '../../primitives/limits.ts';
 import {
@@ -16,7 +19,7 @@ export const RESTARTS_LEVEL = 3;
 const byteRangeSchema = z.strictObject({ least: z.int(), most: z.int() });
 export type ByteRange = Replicated<typeof byteRangeSchema>;
 
-/** The append-only file of one server, as it was last seen on the master's stream. */
+/** One server's append-only file, as last seen while the server replicated the master's stream. */
 const seenFileSchema = z.strictObject({
   replica: replicaIdSchema,
   bytes: countSchema,
@@ -24,17 +27,23 @@ const seenFileSchema = z.strictObject({
   base: byteRangeSchema,
   /** The server's offset when it was last seen with no rewrite under way. */
   offsetBeforeRewrite: offsetSchema,
-  /** How much longer it is than the master's file when both hold the same writes; null where that is unknown. */
+  /** The bytes by which this file exceeds the master's when both contain the same writes. Null if unknown. */
   surplus: byteRangeSchema.nullable(),
 });
 export type SeenFile = Replicated<typeof seenFileSchema>;
 
-/** What the master of `epoch` was last seen to hold. A disk that comes back with less is an older one. */
+/**
+ * The data that the master of `epoch` was last seen to have. A server that restarts with less has an outdated
+ * disk.
+ */
 export const checkpointSchema = z.strictObject({
   epoch: epochSchema,
   syncSetVersion: countSchema,
   master: replicaIdSchema,
-  /** Its place when its data was last seen to change. Pings move an offset too, and no disk has to hold them. */
+  /**
+   * The master's replication position when its data last changed. Pings also advance the offset, but are not
+   * persisted.
+   */
   lineage: lineageSchema,
   offset: offsetSchema,
   keys: countSchema,
@@ -45,7 +54,10 @@ export type Checkpoint = Replicated<typeof checkpointSchema>;
 
 export const replicaListSchema = z.array(replicaIdSchema).max(LIMITS.replicasPerGroup);
 
-/** Servers that may hold what the master lacks, and the place at which that master was chosen. They follow nobody. */
+/**
+ * Servers that may have writes which the master lacks, and the position at which that master was chosen. They
+ * do not replicate.
+ */
 export const retainedSchema = z.strictObject({
   replicas: replicaListSchema.min(1),
   cutLineage: lineageSchema,

@@ -46,11 +46,17 @@ function noteCheckpoint(
   return accepted(null);
 }
 
-/** The server may follow the master again, which overwrites its data. */
+/**
+ * Lets a retained server replicate from the master again, which overwrites its data. This is `pollux server
+ * resync`.
+ */
 const releaseReplicaSchema = z.strictObject({
   type: z.literal('group.releaseReplica'),
   key: groupKeySchema,
-  /** The newest epoch that the author knew. After a later promotion the server may be the only copy of other writes. */
+  /**
+   * The newest epoch that the operator knew. After a later promotion, the server may hold the only copy of
+   * other writes.
+   */
   epoch: epochSchema,
   replica: replicaIdSchema,
   by: textSchema,
@@ -70,7 +76,7 @@ function releaseReplica(
   if (retained?.replicas.includes(replica) !== true) {
     return refused(
       'invalidRequest',
-      `${replica} of ${key} is not retained, so there is nothing to release.`,
+      `${replica} of ${key} is not retained, so it needs no resync.`,
       {
         field: 'replica',
         expected: retained?.replicas.join(', ') ?? 'a retained server',
@@ -80,7 +86,7 @@ function releaseReplica(
   if (group.phase.kind !== 'active' || epoch !== highestEpoch(group))
     return refused(
       'busy',
-      `The master of ${key} is changing. Look at the new one, then release ${replica} again.`,
+      `The master of ${key} is changing. Check the new master, then resync ${replica} again.`,
     );
   const replicas = retained.replicas.filter((id) => id !== replica);
   store.groups.set(key, withRetained(group, { ...retained, replicas }));

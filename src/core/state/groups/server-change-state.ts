@@ -1,4 +1,7 @@
-/** What a group keeps while its servers change. `core/groups/server-changes` has the way from one stage to the next. */
+/**
+ * What a group stores while servers are added, drained or removed. `core/groups/server-changes` drives the
+ * stages.
+ */
 import { z } from 'zod';
 import { incarnationSchema, replicaIdSchema } from '../state-parts.ts';
 import { serverAsFoundSchema } from './as-found.ts';
@@ -14,7 +17,10 @@ export const replicaMarksShape = {
   joining: z.strictObject({ replaces: replicaIdSchema.nullable() }).optional(),
   /** It is removed as soon as no rule in force names it. */
   leaving: z.literal(true).optional(),
-  /** Its committed process stays out of the sync set, so that it can be stopped. The next process joins again. */
+  /**
+   * The replica's current process stays out of the sync set, so that it can be stopped. After a restart it
+   * joins again.
+   */
   drainedBy: z.enum(['operator', 'evacuation']).optional(),
 };
 
@@ -23,18 +29,18 @@ export const preparationSchema = z.strictObject({
   /** The process that passed preflight; null for a broker that registers by itself. */
   incarnation: incarnationSchema.nullable(),
   asFound: serverAsFoundSchema.nullable(),
-  /** What it gets of the master. */
+  /** The settings and users that are copied to it from the master. */
   carry: z.strictObject({ settings: settingValuesSchema, users: serverUsersSchema.optional() }).nullable(),
   replaces: replicaIdSchema.nullable(),
 });
 
-/** What is still to be done on a server that is no replica yet, or no longer. */
+/** The remaining work on a server that is not yet a replica, or no longer one. */
 export const serverTaskSchema = z.discriminatedUnion('kind', [
   preparationSchema,
   z.strictObject({
     kind: z.literal('giveBack'),
     order: releaseOrderSchema,
-    /** No node reached it. An operator has to ask again. */
+    /** No node could reach the server. An operator has to repeat the request. */
     isAway: z.boolean(),
   }),
 ]);

@@ -62,13 +62,13 @@ const orderSchema = z.strictObject({
 });
 export type ReplicaOrder = Replicated<typeof orderSchema>;
 
-/** The leader has brought a server to its next stage. */
+/** Records that the leader has brought a server to its next stage. */
 const noteSchema = z.strictObject({
   type: z.literal('replica.note'),
   ...authorShape,
   replica: replicaIdSchema,
   stage: z.enum(['prepared', 'joined', 'removed', 'away', 'givenBack']),
-  /** Of the pending server that is meant. An operator may have asked for something else since. */
+  /** Identifies the request that this note belongs to, because an operator may have made a newer one. */
   requestedWallMs: wallMsSchema.nullable(),
   detail: detailSchema,
 });
@@ -79,7 +79,10 @@ export const pendingOf = (group: BrokerGroup): readonly PendingServer[] => group
 const findPending = (group: BrokerGroup, id: ReplicaId): PendingServer | null =>
   pendingOf(group).find(({ server }) => server.id === id) ?? null;
 
-/** Null ends the entry. A full list forgets the server that was removed first. */
+/**
+ * Sets a server's pending entry, or removes it for null. If the list is full, the server that was removed
+ * first is dropped.
+ */
 function withPending(before: BrokerGroup, id: ReplicaId, entry: PendingServer | null): BrokerGroup {
   const { pendingServers: earlier = [], ...group } = before;
   const all = earlier.filter(({ server }) => server.id !== id).concat(entry ?? []);
@@ -133,7 +136,7 @@ function checkPlace(state: MetadataState, group: BrokerGroup, server: ReplicaAdd
   return accepted(null);
 }
 
-/** The group after the command. Preflight asks here too, before it looks at any server. */
+/** The group after the command. The preflight calls this too, before it contacts any server. */
 export function afterAdd(
   state: MetadataState,
   group: BrokerGroup,
@@ -187,7 +190,10 @@ export function including(group: BrokerGroup, { server, task }: PendingServer): 
   };
 }
 
-/** The server is fenced before it is given back, and keeps that role. So it never becomes a second master. */
+/**
+ * A removed server is fenced before it is released, and stays fenced, so that it never becomes a second
+ * master.
+ */
 function toGiveBack(group: BrokerGroup, server: Replica, requestedWallMs: number): PendingServer {
   const order = {
     ...releaseOrder({ group, requestedWallMs, logins: null, givenBack: [] }, server.id),

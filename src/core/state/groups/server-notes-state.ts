@@ -1,6 +1,7 @@
 /**
- * What the tier remembers of a group's Redis servers beside their data. A master may die together with the leader that had
- * looked at it, and the next leader still has to know which slaves can take its place.
+ * Replicated notes on how a group's Redis servers differ from their master. They are replicated because the
+ * master may die together with the leader that compared them, and the next leader must still know which
+ * slaves can be promoted.
  */
 import { z } from 'zod';
 import { LIMITS } from '../../primitives/limits.ts';
@@ -23,7 +24,7 @@ export type MemoryLimit = Replicated<typeof memoryLimitSchema>;
 export const serverNotesSchema = z.strictObject({
   /** It has `replica-announced no`. */
   isHidden: z.literal(true).optional(),
-  /** The worst cost among its differences from the master. */
+  /** The worst effect of the settings in which it differs from the master. */
   drift: z.enum(['behaviour', 'data']).optional(),
   /** This process lacks data of the master, whatever its offset says. */
   gap: z.strictObject({ incarnation: incarnationSchema, why: valueSchema }).optional(),
@@ -36,6 +37,6 @@ export type ServerNotes = Replicated<typeof serverNotesSchema>;
 export const pendingAlignmentSchema = z.strictObject({
   id: recordIdSchema,
   settings: settingValuesSchema,
-  /** The process that has the settings in memory. Any other one has booted without them. */
+  /** The process that has the settings in memory. A restarted process has lost them. */
   heldBy: incarnationSchema.nullable(),
 });

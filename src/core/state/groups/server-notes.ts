@@ -28,7 +28,7 @@ import {
 /** Whether clients are told of this server while it is a slave. */
 export const isAnnounced = ({ notes }: Replica): boolean => notes?.isHidden !== true;
 
-/** The aligned settings that this process has missed, because it was away or has booted from the old file. */
+/** The aligned settings that this process lacks, because it was down or has restarted from the old file. */
 export const missedSettings = ({ pendingAlignment }: Replica, incarnation: Incarnation): SettingValues =>
   pendingAlignment === undefined || pendingAlignment.heldBy === incarnation ? {} : pendingAlignment.settings;
 
@@ -58,7 +58,7 @@ function noteServers(store: MutableMetadata, command: Replicated<typeof noteServ
   return accepted(null);
 }
 
-/** An operator has aligned these servers in memory. Their files are to follow. */
+/** Records that an operator has aligned these servers' settings in memory. Their files are written later. */
 const alignSchema = z.strictObject({
   type: z.literal('group.align'),
   key: groupKeySchema,

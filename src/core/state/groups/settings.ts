@@ -1,7 +1,7 @@
 /**
- * What the owner of a broker group decides about it: declared with the group, and changed while it runs. Whatever carries
- * the settings (commands, the group itself, requests, peers' messages) takes them from here. A setting that is added
- * later is `.optional()` in both shapes, because older logs and snapshots lack it.
+ * The settings of a broker group, which its owner declares and may change at run time. Commands, the group,
+ * requests and peer messages all take their shape from here. A setting that is added later must be
+ * `.optional()` in both shapes, because older logs and snapshots lack it.
  */
 import { z } from 'zod';
 import { DEFAULT_BUSY_TIMEOUT_MS, GROUP_DEFAULTS, LIMITS } from '../../primitives/limits.ts';
@@ -15,24 +15,27 @@ const timeFenceSecondsSchema = z.int().min(0).max(LIMITS.timeFenceSeconds);
 const cooldownMsSchema = z.int().min(0).max(LIMITS.longestCooldownMs);
 const busyTimeoutMsSchema = z.int().min(LIMITS.shortestDetectionMs).max(LIMITS.longestBusyTimeoutMs);
 
-/** The feature level from which a group can have `patienceMs`. */
+/** The feature level from which a group can have a busy timeout (`patienceMs`). */
 export const BUSY_TIMEOUT_LEVEL = 4;
 
 export const groupSettingsShape = {
   policy: writePolicySchema,
   onShortage: onShortageSchema,
-  /** A master whose rule is not met for so long stops for clients that do not wait, too; 0: it does not. */
+  /**
+   * After this long without the required slaves, the master also refuses writes of clients that do not use
+   * WAIT. 0 turns that off.
+   */
   timeFenceSeconds: timeFenceSecondsSchema,
   /** Silence after which the master is suspected. */
   detectionMs: detectionMsSchema,
-  /** How long a master may be busy: its host accepts connections, and the server does not answer. */
+  /** The busy timeout: how long the master may fail to answer while its host still accepts connections. */
   patienceMs: busyTimeoutMsSchema.optional(),
-  /** How long the group is left alone after an automatic failover; 0: not at all. */
+  /** The cool-down after an automatic failover. 0 turns it off. */
   cooldownMs: cooldownMsSchema,
   usersIn: usersInSchema.optional(),
 };
 
-/** The same in a change; null leaves a setting as it is. */
+/** The settings in a change. Null leaves a setting as it is. */
 export const groupChangeShape = {
   policy: writePolicySchema.nullable(),
   onShortage: onShortageSchema.nullable(),
@@ -51,17 +54,19 @@ type GroupChange = Replicated<typeof groupChangeSchema>;
 
 /** How long a group waits for a master that does not serve. */
 export type BusyTimeout = {
-  /** Its host is there, and it does not answer. */
+  /** The timeout for a master that does not answer although its host is up. */
   readonly busyMs: number;
-  /** It answers, and cannot serve. */
+  /** The timeout for a master that answers but cannot serve. */
   readonly unableMs: number;
-  /** A host that is gone under traffic is given up before the detection time. */
+  /**
+   * Whether a master whose host disappears under traffic is replaced before the detection time has passed.
+   */
   readonly hurriesWhenGone: boolean;
 };
 
 /**
- * A detection time that somebody has chosen holds for every kind of silence, unless a patience is set too. Released
- * clients fill the default in, so only another value counts as chosen.
+ * An explicit detection time applies to every kind of silence, unless a busy timeout is set too. Released
+ * clients send the default explicitly, so only a different value counts as chosen.
  */
 export function busyTimeoutOf({
   detectionMs,
@@ -79,7 +84,7 @@ export function busyTimeoutOf({
 export const checkBusyTimeout = (featureLevel: number, patienceMs: number | undefined): Result<null> =>
   patienceMs === undefined || featureLevel >= BUSY_TIMEOUT_LEVEL
     ? accepted(null)
-    : refused('upgradeUnfinished', 'Run `pollux tier upgrade finish` before you give a group a patience.', {
+    : refused('upgradeUnfinished', 'Run `pollux tier upgrade finish` before you give a group a busy timeout.', {
         field: 'patienceMs',
       });
 
@@ -89,7 +94,7 @@ const names = groupSettingsSchema.keyof().options;
 const eachSetting = (valueFor: (name: keyof GroupSettings) => unknown): object =>
   Object.fromEntries(names.map((name) => [name, valueFor(name)]).filter(([, value]) => value !== undefined));
 
-/** The settings out of a value that holds more than them. */
+/** Picks the settings out of a larger value. */
 export const settingsOf = (from: GroupSettings): GroupSettings =>
   eachSetting((name) => from[name]) as GroupSettings;
 
@@ -107,7 +112,7 @@ export const changeOf = (
 export const settingsAfter = (settings: GroupSettings, change: GroupChange): GroupSettings =>
   eachSetting((name) => change[name] ?? settings[name]) as GroupSettings;
 
-/** In words, from what to what. */
+/** Describes a change, with the old and new values. */
 export const changeText = (settings: GroupSettings, change: GroupChange): string =>
   names
     .filter((name) => (change[name] ?? null) !== null)

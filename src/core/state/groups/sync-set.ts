@@ -1,4 +1,4 @@
-/** Sync sets of the running epoch, and what is learned of the epoch while it runs. */
+/** The commands that change the sync set, the floor and the lineage of a group's active epoch. */
 import { z } from 'zod';
 import { must } from '../../primitives/assert.ts';
 import type { SiteName } from '../../primitives/identifiers.ts';
@@ -44,8 +44,8 @@ import {
 import { SERVER_CHANGES_LEVEL } from './server-change-state.ts';
 
 /**
- * A new sync set of the running epoch. It joins the rules in force before anyone may acknowledge under it; the older
- * ones leave by `group.settleRules`, once nobody can acknowledge under them any more.
+ * Adds a sync set to the active epoch. It is in force before any write is acknowledged under it.
+ * `group.settleRules` removes the older ones, once no write can be acknowledged under them.
  */
 const groupChangeSyncSetSchema = z.strictObject({
   type: z.literal('group.changeSyncSet'),
@@ -68,7 +68,7 @@ function checkChange(group: BrokerGroup, command: GroupChangeSyncSet): Result<re
   if (command.expectedVersion !== version) {
     return refuseStale(group, `sync set ${command.expectedVersion}`, `sync set ${version}`);
   }
-  // An operator took that back while this was on its way; whoever asked looks again.
+  // An operator switched `degrade` off after this was proposed. The leader will decide again.
   if (command.degraded && group.onShortage !== 'degrade')
     return refuseStale(group, 'on shortage degrade', `on shortage ${group.onShortage}`);
   const replicas = withIncarnations(group, command.incarnations);
@@ -76,7 +76,7 @@ function checkChange(group: BrokerGroup, command: GroupChangeSyncSet): Result<re
   const { master } = group;
   if (master === null) return refused('notActive', `${group.key} never had a master.`);
   if (command.incarnations.some(({ replica }) => replica === master)) {
-    return refused('invalidRequest', `${master} is the master; as another process its epoch would be over.`, {
+    return refused('invalidRequest', `${master} is the master; if it has restarted, its epoch has ended.`, {
       field: 'incarnations',
     });
   }
@@ -106,7 +106,7 @@ function groupChangeSyncSet(store: MutableMetadata, command: GroupChangeSyncSet)
   return accepted(null);
 }
 
-/** Changes of an epoch are kept in the record that it began with, as long as that has room. */
+/** Changes of the sync set are added to the history record that started the epoch, while it has room. */
 function recordChange(
   store: MutableMetadata,
   group: BrokerGroup,
@@ -126,8 +126,8 @@ function recordChange(
 }
 
 /**
- * Ends the force of older sync sets, only while the epoch is active. During a failover every rule that could have acknowledged
- * must be met, so a command that arrives late is refused.
+ * Removes older sync sets, but only while the group is active. A failover must satisfy every rule under which
+ * a write could have been acknowledged, so a command that arrives during one is refused.
  */
 const groupSettleRulesSchema = z.strictObject({
   type: z.literal('group.settleRules'),
@@ -156,8 +156,8 @@ function groupSettleRules(store: MutableMetadata, command: GroupSettleRules): Re
 }
 
 /**
- * Members of the newest sync set that were seen to hold everything of the epochs before it. That stays true in every
- * phase, so it is accepted in every phase; epoch and version say which set is meant.
+ * Marks members of the newest sync set that were seen to have all data of earlier epochs. That fact stays
+ * true, so the command is accepted in every phase. Epoch and version identify the set.
  */
 const groupMarkCaughtUpSchema = z.strictObject({
   type: z.literal('group.markCaughtUp'),
@@ -192,7 +192,10 @@ function groupMarkCaughtUp(store: MutableMetadata, command: GroupMarkCaughtUp): 
   return accepted(null);
 }
 
-/** Members that still acknowledge are to leave. This is committed before they are cut off, and is never taken back. */
+/**
+ * Marks members that still acknowledge writes as leaving. This is committed before they are disconnected, and
+ * is never undone.
+ */
 const groupMarkLeavingSchema = z.strictObject({
   type: z.literal('group.markLeaving'),
   key: groupKeySchema,
@@ -233,7 +236,7 @@ export function setSlavesDrained(store: MutableMetadata, idc: SiteName, isDraine
   }
 }
 
-/** Raises the offset that an acknowledging set is known to hold. A lower one is old news and changes nothing. */
+/** Raises the floor: the highest offset that is known to be acknowledged. A lower value changes nothing. */
 const groupRaiseFloorSchema = z.strictObject({
   type: z.literal('group.raiseFloor'),
   key: groupKeySchema,
@@ -253,9 +256,9 @@ function groupRaiseFloor(store: MutableMetadata, command: GroupRaiseFloor): Resu
 }
 
 /**
- * The master of the running epoch goes on under another replication id. That happens when somebody ordered it to fail over,
- * without pollux, and the target did not let it in. It is still the same process with all its data. So the epoch goes on as a
- * further one of the same epoch, which began where the new id did.
+ * Records that the master continues under a new replication id. Redis changes the id when an operator sends
+ * FAILOVER directly, and the target refuses the master. The process and its data are unchanged, so the epoch
+ * gets a second record, which begins where the new id does.
  */
 const groupNoteLineageSchema = z.strictObject({
   type: z.literal('group.noteLineage'),

@@ -1,4 +1,7 @@
-/** Addresses at which another server answers than the declared one. They are committed, so that no node sends clients there. */
+/**
+ * Records that an unknown server answers at a replica's address. This is committed, so that no node sends
+ * clients there.
+ */
 import { z } from 'zod';
 import { accepted, type Result } from '../../primitives/refusal.ts';
 import { groupCommandRule } from '../command-rule.ts';
@@ -20,9 +23,12 @@ const noteUnknownServerSchema = z.strictObject({
   type: z.literal('group.noteStranger'),
   key: groupKeySchema,
   replica: replicaIdSchema,
-  /** Null: the server at the address is the replica again. */
+  /**
+   * The kind of unknown server; the field keeps its released name. Null: the declared server answers at the
+   * address again.
+   */
   stranger: unknownServerKindSchema.nullable(),
-  /** A line for the history, where the server was taken. */
+  /** A line for the history, if `pollux server take` took the server. */
   taken: z.strictObject({ by: textSchema, detail: detailSchema, wallMs: wallMsSchema }).optional(),
 });
 

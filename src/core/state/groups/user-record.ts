@@ -2,7 +2,8 @@
  * What the tier keeps of the operator's ACL users of one group. Redis does not replicate users, and the file of a running
  * master is never written. So this record gives a restarted server what its file lacks.
  *
- * Passwords and their hashes are sealed under the steering secret. Equal ones are sealed alike, so `core` can compare them.
+ * Passwords and their hashes are sealed (encrypted) with `steeringSecret`. Sealing is deterministic, so
+ * `core` can compare them.
  */
 import { z } from 'zod';
 import type { ReplicaId } from '../../primitives/identifiers.ts';
@@ -39,7 +40,10 @@ export const serverUsersSchema = z.array(serverUserSchema).max(LIMITS.usersPerGr
 export const sealedPasswordSchema = z.strictObject({ hash: z.string(), text: z.string() });
 export type SealedPassword = Replicated<typeof sealedPasswordSchema>;
 
-/** The time in which former passwords stay valid. Leaders count it down, so no wrong clock ends it early. */
+/**
+ * The overlap during which former passwords stay valid. Leaders count it down in elapsed time, so a wrong
+ * clock cannot end it early.
+ */
 const overlapSchema = z.strictObject({
   totalMs: countSchema,
   leftMs: countSchema,
@@ -50,7 +54,10 @@ const recordedUserSchema = serverUserSchema.extend({
   /** The revisions of the record that changed each part last; 0 for what the adoption found. */
   rightsRevision: countSchema,
   passwordsRevision: countSchema,
-  /** What each part was before. A server that boots with one of these has an outdated file, not an edited one. */
+  /**
+   * Earlier values of each part. A server that starts with one of them has an outdated file, not one that an
+   * operator edited.
+   */
   formerRights: z.array(z.string()),
   formerPasswords: z.array(passwordsSchema),
   /** The operator's last `password change`, for as long as the user has that password. */
@@ -111,7 +118,7 @@ export const areSamePasswords = (one: readonly string[], other: readonly string[
 export const isSameUser = (one: ServerUser, other: ServerUser): boolean =>
   one.rights === other.rights && areSamePasswords(one.passwords, other.passwords);
 
-/** Whoever could log in before still can. A user that accepts every password goes on doing so. */
+/** Adds passwords without invalidating any. A user that accepts every password continues to do so. */
 export const addPasswords = (passwords: readonly string[], added: readonly string[]): readonly string[] =>
   passwords.includes(ANY_PASSWORD)
     ? passwords

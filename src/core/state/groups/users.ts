@@ -34,7 +34,10 @@ import {
 
 type Author = { readonly by: string; readonly wallMs: number };
 
-/** The first value stays for good, because tools put back the file from before the adoption. */
+/**
+ * Adds a former value. The first one is always kept, because configuration management may restore the file
+ * from before the adoption.
+ */
 const remember = <Value>(former: readonly Value[], value: Value): readonly Value[] =>
   former.length < LIMITS.formerValuesPerUser ? [...former, value] : [...former.toSpliced(1, 1), value];
 
@@ -74,7 +77,8 @@ function keep(
   detail: string,
 ): Result<null> {
   store.groups.set(group.key, { ...group, users });
-  // The first record of a group is no change of its users, and thousands of them would fill the history.
+  // A group's first record of users is not a change, and is left out of the history: thousands of groups
+  // would fill it.
   if (group.users !== undefined)
     addChange(store, { scope: { kind: 'group', group: group.key }, change: 'groupSet', by, detail, wallMs });
   return accepted(null);
@@ -112,7 +116,10 @@ function requireUser(group: BrokerGroup, name: string): Result<RecordedUser> {
 
 const orderShape = { key: groupKeySchema, user: textSchema, by: textSchema, wallMs: wallMsSchema };
 
-/** Gives a user a new password. Its others end after `keepOldMs`, also those of a change that is still under way. */
+/**
+ * Gives a user a new password. All its other passwords expire after `keepOldMs`, including those of an
+ * unfinished change.
+ */
 const changePasswordSchema = z.strictObject({
   type: z.literal('group.changePassword'),
   ...orderShape,
@@ -147,7 +154,10 @@ function changePassword(
   return keep(store, group.value, revised(record, [changed]), command, detail);
 }
 
-/** Ends the former passwords. The leader names the revision whose time it has counted; an operator names none. */
+/**
+ * Expires the former passwords. The leader gives the revision whose overlap it has counted down; an operator
+ * gives none.
+ */
 const finishPasswordSchema = z.strictObject({
   type: z.literal('group.finishPassword'),
   ...orderShape,
@@ -178,7 +188,7 @@ function finishPassword(
 
 const findingShape = { key: groupKeySchema, expectedRevision: countSchema, wallMs: wallMsSchema };
 
-/** Users that somebody changed alike on the running `servers`. */
+/** Records users that an operator changed identically on the running `servers`. */
 const learnUsersSchema = z.strictObject({
   type: z.literal('group.learnUsers'),
   ...findingShape,
@@ -226,7 +236,10 @@ function learnUsers(store: MutableMetadata, command: Replicated<typeof learnUser
   );
 }
 
-/** How far the servers are, and how long former passwords still stay valid. The next leader goes on from there. */
+/**
+ * Records the revision of users that each server has, and the remaining overlap, so that the next leader can
+ * continue.
+ */
 const noteUsersSchema = z.strictObject({
   type: z.literal('group.noteUsers'),
   ...findingShape,

@@ -10,7 +10,10 @@ import { brokerByAddress, isDegraded } from './broker-set-queries.ts';
 import { type Broker, type BrokerSet, type BrokerSetRecord, NO_ROLE_ID } from './broker-set-state.ts';
 import { checkAddress, checkSetName, markBrokersChanged } from './registration-rules.ts';
 
-/** The bounded history of elections, for people: an election reads nothing from it, but for the epochs of sets cleaned away. */
+/**
+ * Appends to the bounded history of elections. Rules read it only to find the epochs of a set that was
+ * removed.
+ */
 export function addBrokerSetRecord(store: MutableMetadata, record: BrokerSetRecord): void {
   const kept: BrokerSetRecord = {
     ...record,
@@ -27,7 +30,7 @@ const highestMasterEpoch = (state: MetadataState, name: GroupName): number =>
     0,
   );
 
-/** Silence after which a master is suspected, where nobody said otherwise. */
+/** The default detection time of a broker set. */
 const DETECTION_MS = 3_000;
 
 export function requireBrokerSet(state: MetadataState, name: GroupName): Result<BrokerSet> {
@@ -45,7 +48,10 @@ export const requireEpoch = (set: BrokerSet, expected: number): Result<null> =>
         expected: `${set.masterEpoch}`,
       });
 
-/** Routes show masters and what slaves are told of them, so every change of a set counts for them. */
+/**
+ * Stores the set and invalidates cached routes, because routes and the answers to slaves depend on the
+ * master.
+ */
 export function changeBrokerSet(store: MutableMetadata, set: BrokerSet): void {
   store.brokerSets.set(set.name, set);
   markBrokersChanged(store);
@@ -60,7 +66,10 @@ export function removeBrokerSet(store: MutableMetadata, set: BrokerSet): void {
   markBrokersChanged(store);
 }
 
-/** A set that is declared anew goes on above the epochs that the history still knows: brokers keep theirs on disk. */
+/**
+ * A new set continues above any epochs that the history knows for its name, because brokers keep their epochs
+ * on disk.
+ */
 export const newBrokerSet = (state: MetadataState, cluster: ClusterName, name: GroupName): BrokerSet => ({
   key: groupKey(cluster, name),
   cluster,
@@ -85,7 +94,7 @@ type BrokerClaim = {
   readonly address: string;
 };
 
-/** Whether a broker may be at that address: neither a registered one of another set nor of another id is there. */
+/** Checks that the address is not registered for another broker set, or under another broker id. */
 export function checkClaim(state: MetadataState, claim: BrokerClaim): Result<null> {
   const { cluster, name, brokerId, address } = claim;
   const nameChecked = checkSetName(state, cluster, name);
@@ -102,7 +111,10 @@ export function checkClaim(state: MetadataState, claim: BrokerClaim): Result<nul
       });
 }
 
-/** Ids are given one after the other, above all that there were: one out of the air would use the others up. */
+/**
+ * How far a claimed id may be ahead of the next one. Ids only grow, so an arbitrary large one would exhaust
+ * them.
+ */
 const MOST_IDS_AHEAD = 1_000_000;
 
 export function checkNewBroker(state: MetadataState, claim: BrokerClaim): Result<null> {
@@ -129,7 +141,10 @@ export function checkNewBroker(state: MetadataState, claim: BrokerClaim): Result
     : refused('limitReached', `At most ${LIMITS.brokerSets} broker sets.`);
 }
 
-/** Whoever else was at that address is not there any more: asking there would be asking somebody else. */
+/**
+ * Removes the address from any other broker that had it, because requests to it would now reach a different
+ * broker.
+ */
 function releaseAddress(store: MutableMetadata, address: string, of: GroupName, brokerId: number): void {
   for (const set of store.brokerSets.values()) {
     const former = [...set.brokers.values()].filter(
@@ -164,7 +179,7 @@ export function putBroker(
   return { ...after, degraded: isDegraded(after) };
 }
 
-/** What a registration says of a broker that the Controller knows. */
+/** Updates a broker that the Controller knows with the details from its registration. */
 export function learnBroker(
   store: MutableMetadata,
   name: GroupName,

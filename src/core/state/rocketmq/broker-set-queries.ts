@@ -16,8 +16,8 @@ export const masterBrokerOf = (set: BrokerSet): Broker | null =>
   set.master === null ? null : (set.brokers.get(set.master) ?? null);
 
 /**
- * Whether this broker may still believe that it is the master of its set, although another one is. It may where it lost id 0
- * by an election and has registered in no other role since, or where it is not registered at all.
+ * Whether a deposed broker may still believe that it is the master. It may if it lost id 0 in an election and
+ * has not registered in another role since, or if it is not registered at all.
  */
 export function claimsToBeMaster(
   { registrations }: Pick<MetadataState, 'registrations'>,
@@ -31,7 +31,7 @@ export function claimsToBeMaster(
 
 export type EpochRecord = { readonly brokerId: number; readonly epoch: number };
 
-/** The last one before the one that runs, by another broker. */
+/** The most recent earlier epoch in which another broker was the master. */
 export function formerMasterEpoch(
   { brokerSetHistory }: Pick<MetadataState, 'brokerSetHistory'>,
   { name, master, masterEpoch }: BrokerSet,
@@ -60,7 +60,9 @@ export function brokerByAddress(set: BrokerSet, address: string): Broker | null 
   return null;
 }
 
-/** Nobody has ever written to it: whoever asks first may become its master. */
+/**
+ * The set has never had a master and so has no messages. The first broker that asks may become its master.
+ */
 export const wasNeverMastered = (set: BrokerSet): boolean =>
   set.master === null && set.syncStateSet.length === 0 && !set.unproven;
 
@@ -80,7 +82,10 @@ export const losesLastRemoteMember = (set: BrokerSet, syncStateSet: readonly num
   hasRemoteMember(set) &&
   !hasRemoteMember({ ...set, syncStateSet });
 
-/** It has a broker outside the master's IDC and wants one in the sync state set, and none is. */
+/**
+ * Whether the policy wants a member outside the master's IDC and such a broker exists, but none is in the
+ * sync state set.
+ */
 export function isDegraded(set: BrokerSet): boolean {
   const master = masterBrokerOf(set);
   if (master === null || set.policy !== 'cross-idc' || hasRemoteMember(set)) return false;
@@ -106,7 +111,10 @@ export function idcOfSet({ namedSets, registrations }: MetadataState, name: Grou
 export const setsOfCluster = ({ namedSets }: MetadataState, cluster: string): NamedSet[] =>
   [...namedSets.values()].filter((set) => set.cluster === cluster);
 
-/** A tier that has only RocketMQ has nothing in the default cluster. A reader who names no other then means all sets. */
+/**
+ * The sets of a cluster. A tier with only RocketMQ has nothing in the default cluster, so there the default
+ * means all sets.
+ */
 export function setsMeantBy(state: MetadataState, cluster: string | undefined): NamedSet[] {
   const own = cluster === undefined ? [] : setsOfCluster(state, cluster);
   const meansAll =
@@ -136,8 +144,8 @@ export function findNamedSetByKey(state: MetadataState, key: GroupKey): NamedSet
 }
 
 /**
- * The stop that keeps automatic action from this set, the widest first; null where it may go on. A stop of an IDC
- * applies where the master stands there. Without a master it applies where every broker that could become one stands there.
+ * The widest pause of automation that applies to this set, or null. A pause of an IDC applies if the master
+ * is there, or, without a master, if all candidates are there.
  */
 export function stopOfBrokerSet(state: Pick<MetadataState, 'stops'>, set: BrokerSet): AutomaticStop | null {
   const ids = set.master !== null ? [set.master] : set.unproven ? [...set.brokers.keys()] : set.syncStateSet;
@@ -152,8 +160,8 @@ export function stopOfBrokerSet(state: Pick<MetadataState, 'stops'>, set: Broker
 const LAST_RELEASE_THAT_STEPS_DOWN_SAFELY = 479;
 
 /**
- * Whether this broker is known to acknowledge nothing that its slaves lack when it is replaced while it runs. Newer releases
- * answer SEND_OK to what is under way at that moment.
+ * Whether this broker, if it is deposed while running, is known not to acknowledge messages that its slaves
+ * lack. Releases after 5.3.3 answer SEND_OK to the sends that are in progress at that moment.
  */
 export const stepsDownSafely = (
   { registrations }: Pick<MetadataState, 'registrations'>,

@@ -1,6 +1,7 @@
 /**
- * RocketMQ's fields of the replicated state. Topics are the bulk of a snapshot: a tier of 5,000 topics on 50 broker sets
- * has 250,000 places of few kinds, so a kind is written once, and a topic as the numbers of its kinds.
+ * RocketMQ's fields of the replicated state. Topics are the bulk of a snapshot: 5,000 topics on 50 broker
+ * sets make 250,000 places (pairs of topic and set). Most places have the same queue counts and permission,
+ * which is called their kind. So each kind is written once, and a topic as a list of kind numbers.
  */
 import { z } from 'zod';
 import { must } from '../../primitives/assert.ts';
@@ -49,7 +50,7 @@ const kindList = list(setQueuesSchema);
 const placesSchema = z.tuple([z.string(), z.array(countSchema)]);
 const partNames = { kinds: z.literal('kinds'), places: z.literal('places') };
 
-/** Most equal kinds are one object, so few keys are made. */
+/** Caches the key of each kind. Equal kinds are usually one object, so few keys are computed. */
 const KIND_KEYS = new WeakMap<SetQueues, string>();
 
 function keyOf(kind: SetQueues): string {
@@ -100,7 +101,7 @@ function* readQueues(cursor: JsonCursor): Steps<Map<string, Places>> {
   return topics;
 }
 
-/** A kind counts from its first place until its last one is gone. */
+/** Counts the bytes of a kind once, for as long as any place refers to it. */
 function* growthOfPlaces(
   before: Places | undefined,
   after: Places | undefined,
@@ -160,6 +161,9 @@ export const BROKER_SET_FIELDS = {
   orderedTopics: fromLevel(GOVERNANCE_LEVEL, pairs(z.string(), z.array(groupNameSchema))),
   /** RocketMQ's key-value configuration, by namespace. */
   namespaces: nestedPairs(z.string(), namespace),
-  /** Log index of the newest change of what the routes of many topics depend on: all of the above but `topicQueues`. */
+  /**
+   * The log index of the last change to any field above except `topicQueues`. Such a change invalidates all
+   * cached routes.
+   */
   brokersRevision: single(countSchema, 0),
 };

@@ -1,7 +1,8 @@
 /**
- * What the tier keeps of RocketMQ: as a Controller the broker sets with ids, epochs and sync state sets, as a NameServer
- * the registrations and what they say of topics. Both know one another: an election moves the registered master at
- * commit. A brokerName is unique over all clusters, and so is the key of every map here.
+ * The replicated state for RocketMQ. As a Controller, the tier stores broker sets with their ids, epochs and
+ * sync state sets. As a NameServer, it stores registrations and their topics. The two are linked: an election
+ * changes the registered master in the same commit. A brokerName is unique over all clusters, and is the key
+ * of every map here.
  */
 import { z } from 'zod';
 import { MAX_EPOCH } from '../../primitives/identifiers.ts';
@@ -26,8 +27,8 @@ import {
 } from '../state-parts.ts';
 
 /**
- * Brings longer names and values, topics that are left out or dropped, brokers without a role, and write permissions that
- * stay wiped.
+ * The feature level that adds longer names and values, left-out and dropped topics, brokers without a role,
+ * and write permissions that stay wiped.
  */
 export const REGISTRATIONS_LEVEL = 6;
 
@@ -52,7 +53,7 @@ const javaIntSchema = z
   .min(-(2 ** 31))
   .max(MAX_EPOCH);
 
-/** Id of the controller; 0 exists only in registrations. */
+/** A broker id assigned by the Controller. Id 0 exists only in registrations. */
 export const controllerIdSchema = z.int().min(1).max(MAX_EPOCH);
 export const masterEpochSchema = z.int().min(0).max(MAX_EPOCH);
 export const syncStateSetSchema = z.array(controllerIdSchema).max(LIMITS.brokersPerSet);
@@ -67,13 +68,17 @@ export const registerCheckCodeSchema = z.string().min(1).max(LIMITS.opaqueCharac
 const brokerSchema = z.strictObject({
   /** At least 1, and never given to another; 0 means "the master" and exists only in registrations. */
   id: controllerIdSchema,
-  /** `host:port` that clients use; empty while nobody said, or when another broker took it over. */
+  /**
+   * The `host:port` that clients use. Empty while it is unknown, or after another broker took the address.
+   */
   address: z.string(),
-  /** Of its own registration; null until then. */
+  /** The replication address from the broker's registration. Null until it has registered. */
   haAddress: z.string().nullable(),
-  /** By the zone that it named, else by address ranges; null where neither says. */
+  /** From the broker's zone, or else from the address ranges. Null if neither gives an IDC. */
   site: siteOrNoneSchema,
-  /** Of the request that applied for the id; null where the broker had its id before we knew of it. */
+  /**
+   * The check code with which the broker applied for its id. Null if it had the id before the tier knew it.
+   */
   registerCheckCode: z.string().nullable(),
 });
 export type Broker = Replicated<typeof brokerSchema>;
@@ -90,19 +95,23 @@ export const brokerSetSchema = z.strictObject({
   /** Above every id that was ever given out or adopted in this set. */
   nextBrokerId: countSchema,
   master: controllerIdSchema.nullable(),
-  /** Only grows, by elections, lost masters and epochs of brokers that were ahead of ours. */
+  /** Only grows: with each election, when the master is lost, and when a broker reports a higher epoch. */
   masterEpoch: masterEpochSchema,
   /** Ids in ascending order: every one of them holds all that was acknowledged. */
   syncStateSet: syncStateSetSchema,
   syncStateSetEpoch: countSchema,
   /**
-   * Nobody can tell who holds what was acknowledged: its brokers had ids or epochs before we knew of them, or the last
-   * members of its sync state set were cleaned away. Its next master is chosen by what all of them hold, not by who asks.
+   * True if it is unknown which brokers have all acknowledged messages: they had ids or epochs before the
+   * tier knew them, or the last members of the sync state set were removed. The next master is then chosen by
+   * comparing the data of all brokers.
    */
   unproven: z.boolean(),
   policy: brokerSetPolicySchema,
   onShortage: onShortageSchema,
-  /** It has brokers outside the master's IDC, its policy wants one of them in the sync state set, and none is. */
+  /**
+   * True if the policy wants a member outside the master's IDC and such a broker exists, but none is in the
+   * sync state set.
+   */
   degraded: z.boolean(),
   /** Silence after which the leader suspects its master, as far as the master's own periods allow. */
   detectionMs: detectionMsSchema,
@@ -120,10 +129,10 @@ export type BrokerSet = Replicated<typeof brokerSetSchema>;
 /** Why a set got another master, or lost its own. */
 export const electionReasonSchema = z.enum([
   'firstMaster',
-  /** Of a set whose brokers had ids or epochs before we knew of them. */
+  /** The first election of a set whose brokers had ids or epochs before the tier knew them. */
   'adoption',
   'masterLost',
-  /** The set had none, and a member of its sync state set is back. */
+  /** The set had no master, and a member of its sync state set has returned. */
   'masterBack',
   'operator',
   'drill',
@@ -166,7 +175,10 @@ export type BrokerSetRecord = Replicated<typeof brokerSetRecordSchema>;
 
 // The NameServer's registrations.
 
-/** RocketMQ's mark of a broker's topic table; equal if all three are. `stateVersion` is the master epoch. */
+/**
+ * RocketMQ's `DataVersion` of a broker's topic table. Two are equal if all fields are. `stateVersion` is the
+ * master epoch.
+ */
 export const dataVersionSchema = z.strictObject({
   stateVersion: z.int(),
   timestamp: z.int(),
@@ -197,16 +209,19 @@ export const registrationHeadSchema = z.strictObject({
   ...reportedShape,
   /** 0: the master. */
   brokerId: registeredIdSchema,
-  /** Null: the broker is of a release that does not know of it. */
+  /** Null if the broker's release does not have this setting. */
   enableActingMaster: z.boolean().nullable(),
 });
 
-/** What a name server knows of one broker process, by its own word (103). Keyed by address. */
+/** One broker process, as it registered itself at the NameServer (request 103). Keyed by address. */
 export const registrationSchema = z.strictObject({
   ...reportedShape,
-  /** 0: the master. Null: registered, but another one has its id by now. */
+  /** 0 is the master. Null if another broker has taken this one's id since it registered. */
   brokerId: registeredIdSchema.nullable(),
-  /** No part of its last registration is missing; if not, its next registration counts as changed. */
+  /**
+   * True once all parts of its last registration are applied. Otherwise its next registration counts as
+   * changed.
+   */
   complete: z.boolean(),
 });
 export type Registration = Replicated<typeof registrationSchema>;
@@ -222,7 +237,10 @@ export const leftOutSchema = z.strictObject({
 export type LeftOut = Replicated<typeof leftOutSchema>;
 export type LeftOutTopic = LeftOut['named'][number];
 
-/** Which topics of a set were changed or removed lately. A node that has compared a topic before need not do so again. */
+/**
+ * The topics of a set that were changed or removed recently. A node can skip comparing any other topic that
+ * it has compared before.
+ */
 const rewritesSchema = z.strictObject({
   /** Log index from which they are counted. */
   sinceIndex: countSchema,
@@ -238,7 +256,10 @@ export const namedSetSchema = z.strictObject({
   /** Id to address; 0 is the master. */
   addresses: z.array(z.tuple([registeredIdSchema, brokerAddressSchema])).transform((pairs) => new Map(pairs)),
   enableActingMaster: z.boolean(),
-  /** `wiped` (205) stands until it is added or its master restarts, `added` (327) until its topics change. */
+  /**
+   * `wiped` (request 205) lasts until it is added again or the master restarts. `added` (327) lasts until the
+   * set's topics change.
+   */
   writePermission: z.enum(['asRegistered', 'wiped', 'added']),
   /** Topics that list it. */
   topics: countSchema,
@@ -252,7 +273,10 @@ export type NamedSet = Replicated<typeof namedSetSchema>;
 const queueNumbers = {
   readQueues: javaIntSchema,
   writeQueues: javaIntSchema,
-  /** RocketMQ's bits: 8 priority, 4 read, 2 write, 1 inherit. As registered: what the set's state masks is not masked here. */
+  /**
+   * RocketMQ's bits, as registered: 8 priority, 4 read, 2 write, 1 inherit. The set's `writePermission` is
+   * applied only in routes.
+   */
   permission: javaIntSchema,
   sysFlag: javaIntSchema,
 };
@@ -261,7 +285,7 @@ const queueNumbers = {
 export const setQueuesSchema = z.strictObject({ name: groupNameSchema, ...queueNumbers });
 export type SetQueues = Replicated<typeof setQueuesSchema>;
 
-/** The same text for equal ones. */
+/** A key that is equal for equal queue settings. */
 export const kindKey = ({ name, readQueues, writeQueues, permission, sysFlag }: SetQueues): string =>
   `${name}/${readQueues}/${writeQueues}/${permission}/${sysFlag}`;
 
@@ -284,7 +308,7 @@ const staticPart = {
 export const staticQueuesSchema = z.strictObject({ name: groupNameSchema, ...staticPart });
 export type StaticQueues = Replicated<typeof staticQueuesSchema>;
 
-/** The same as the registering broker reports it. */
+/** The part of a static topic, as the registering broker reports it. */
 export const staticTopicSchema = z.strictObject({ topic: rocketmqTopicSchema, ...staticPart });
 export type StaticTopic = Replicated<typeof staticTopicSchema>;
 

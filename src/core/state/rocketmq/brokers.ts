@@ -1,4 +1,4 @@
-/** Brokers of RocketMQ's broker sets come and go: their ids, and where they are. */
+/** The commands that add and remove the brokers of RocketMQ's broker sets, with their ids and addresses. */
 import { z } from 'zod';
 import { LIMITS } from '../../primitives/limits.ts';
 import { accepted, type Result, refused } from '../../primitives/refusal.ts';
@@ -33,8 +33,9 @@ import {
 import { moveMasterId } from './registration-rules.ts';
 
 /**
- * A broker says where it is (1003). An unknown broker is adopted, with its set if need be, because it has its id on disk and
- * would never apply for another one. Where no sync state set is committed, nobody can tell then what it and the others hold.
+ * A broker registers its address with the Controller (request 1003). An unknown broker is adopted, along with
+ * its set if necessary, because a broker with an id on disk never applies for another. If the set has no
+ * committed sync state set, it becomes `unproven`.
  */
 const brokerSetRegisterBrokerSchema = z.strictObject({
   type: z.literal('brokerSet.registerBroker'),
@@ -113,9 +114,9 @@ function brokerSetApplyId(store: MutableMetadata, command: BrokerSetApplyId): Re
 }
 
 /**
- * An operator removes brokers for good (1011), or a whole set. The listener has checked before whether one of them is alive.
- * The current master goes only with its whole set, and only where the operator insists. Brokers that still run then come
- * back by themselves, as a set that is adopted.
+ * An operator removes brokers, or a whole set (request 1011). The listener has already checked whether any of
+ * them is alive. The master can be removed only with its whole set, and only if the operator insists. Brokers
+ * that still run then register again, and are adopted as a new set.
  */
 const brokerSetCleanSchema = z.strictObject({
   type: z.literal('brokerSet.clean'),

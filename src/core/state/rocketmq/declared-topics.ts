@@ -73,7 +73,10 @@ export function checkTopic(state: MetadataState, topic: DeclaredTopic): Result<n
   return checks.find(({ ok }) => !ok) ?? checkQueues(state, topic);
 }
 
-/** Brokers may have the topic already. `near` becomes its rule; null leaves the rule as it is. */
+/**
+ * Declares a topic, which brokers may have already. `near` sets its nearness rule; null keeps the current
+ * one.
+ */
 const addSchema = z.strictObject({
   type: z.literal('rocketmqTopic.add'),
   topic: declaredTopicSchema,
@@ -94,7 +97,10 @@ function add(store: MutableMetadata, { topic, near, ...author }: Replicated<type
   return accepted(null);
 }
 
-/** Changes what it names. Only a restore names `queues`, for the sets that change. A topic that only brokers knew becomes declared. */
+/**
+ * Changes the given fields. Only a restore gives `queues`, for the sets that change. An undeclared topic
+ * becomes declared.
+ */
 const setSchema = z.strictObject({
   type: z.literal('rocketmqTopic.set'),
   name: rocketmqTopicSchema,
@@ -195,7 +201,7 @@ function noteRemoved(store: MutableMetadata, command: Replicated<typeof noteRemo
   return accepted(null);
 }
 
-/** The master of a set has these topics as ordered ones, or no longer. */
+/** Records which topics are ordered at the master of a set, and which no longer are. */
 const noteOrderedSchema = z.strictObject({
   type: z.literal('rocketmqTopic.noteOrdered'),
   set: groupNameSchema,

@@ -44,9 +44,10 @@ import {
 import { moveMasterId } from './registration-rules.ts';
 
 /**
- * A new master. It is a member of the committed sync state set, every one of which holds all that was acknowledged; anybody
- * else needs an operator who accepts the loss, or a set that is adopted or begins. At the same commit its address becomes
- * that of id 0, so that routes and the slaves' HA addresses never wait for the new master's own registration.
+ * Elects a master. It must be a member of the committed sync state set, since only members are sure to have
+ * all acknowledged messages. The exceptions are an operator who accepts the loss, and a set that is new or
+ * being adopted. The same commit gives it id 0 in the registrations, so routes and the slaves' HA addresses
+ * need not wait for it to register.
  */
 const brokerSetElectSchema = z.strictObject({
   type: z.literal('brokerSet.elect'),
@@ -107,21 +108,25 @@ export function brokerSetElect(store: MutableMetadata, command: BrokerSetElect):
   return accepted(null);
 }
 
-/** What the old master held beyond a member of its sync state set was not acknowledged by all of that set. */
+/**
+ * Electing a member of the sync state set loses nothing: what the old master had beyond it was never
+ * acknowledged by the whole set.
+ */
 function lostBytesOf(store: MutableMetadata, set: BrokerSet, command: BrokerSetElect): bigint | null {
   if (!set.syncStateSet.includes(command.master)) return command.predictedLossBytes;
   const running = command.reason === 'masterLost' ? null : masterBrokerOf(set);
   return running === null || stepsDownSafely(store, running) ? 0n : null;
 }
 
-/** More changes of its sync state set than any epoch sees. */
+/** An upper bound for the changes of a sync state set within one master epoch. */
 const CHANGES_PER_EPOCH = 65_536;
-/** What is left to count up from there: the numbers are those of 32 bits. */
+/** The highest value to jump to. Epochs are 32-bit integers, so this leaves room to count on. */
 const HIGHEST_LEAP = 2 ** 30;
 
 /**
- * A broker keeps the highest epoch of a sync state set that it ever got, and ignores any that is not above it. Nobody can read
- * that number from a broker that had its id before the tier knew it. Its master epochs can be read, and they count reigns.
+ * A broker remembers the highest sync state set epoch that it has seen, and ignores any that is not higher.
+ * For an adopted broker that number cannot be read. Its master epoch can, so the new epoch jumps above all
+ * that so many masters could have used.
  */
 function nextSyncStateSetEpoch(set: BrokerSet, { master, masterEpoch }: BrokerSetElect): number {
   const hadALifeBefore = set.brokers.get(master)?.registerCheckCode === null;
@@ -129,7 +134,7 @@ function nextSyncStateSetEpoch(set: BrokerSet, { master, masterEpoch }: BrokerSe
   return Math.max(set.syncStateSetEpoch, leap) + 1;
 }
 
-/** The address of the new master. */
+/** Validates an election, and returns the address of the new master. */
 function judgeElection(set: BrokerSet, command: BrokerSetElect): Result<string> {
   const { name, master, masterEpoch, reason } = command;
   const expected = requireEpoch(set, command.expectedMasterEpoch);
@@ -205,8 +210,9 @@ function brokerSetLoseMaster(store: MutableMetadata, command: BrokerSetLoseMaste
 }
 
 /**
- * A broker was seen in an epoch above that of its set, which has no master: the next election will be above it. Where a
- * master reigns, only an election may go up, or two masters would epoch in one epoch.
+ * Raises the epoch of a set without a master, because a broker reported a higher one. The next election will
+ * be above it. If the set has a master, only an election may raise the epoch, or one epoch could have two
+ * masters.
  */
 const brokerSetRaiseEpochSchema = z.strictObject({
   type: z.literal('brokerSet.raiseEpoch'),
@@ -229,8 +235,8 @@ function brokerSetRaiseEpoch(
 }
 
 /**
- * The master says who is in sync with it (1001). The leader has asked before whether the members are alive. This rule judges
- * that a member stays outside the master's IDC, where the policy wants one and there is one now.
+ * The master proposes a new sync state set (request 1001). The leader has already checked that the members
+ * are alive. This rule keeps the last member outside the master's IDC, if the policy requires one.
  */
 const brokerSetAlterSyncStateSetSchema = z.strictObject({
   type: z.literal('brokerSet.alterSyncStateSet'),
@@ -263,7 +269,9 @@ function brokerSetAlterSyncStateSet(
   return accepted(null);
 }
 
-/** The new set in ascending order; what is checked, and in which order, is the protocol's. */
+/**
+ * Returns the new set in ascending order. The checks and their order follow RocketMQ's Controller protocol.
+ */
 function judgeSyncStateSet(set: BrokerSet, command: BrokerSetAlterSyncStateSet): Result<readonly number[]> {
   const { masterBrokerId, masterEpoch, syncStateSetEpoch } = command;
   const wanted = [...new Set(command.syncStateSet)].sort((one, other) => one - other);
@@ -352,7 +360,7 @@ function brokerSetAddStep(store: MutableMetadata, command: BrokerSetAddStep): Re
   return accepted(null);
 }
 
-/** What was found out about whether the master takes writes. Routes then send producers to other sets. */
+/** Records whether the master takes writes. If it does not, routes send producers to other sets. */
 const brokerSetNoteWritesSchema = z.strictObject({
   type: z.literal('brokerSet.noteWrites'),
   name: groupNameSchema,

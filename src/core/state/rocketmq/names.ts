@@ -116,7 +116,7 @@ function namingPutKeyValue(
   return accepted(null);
 }
 
-/** Removes one key of a namespace; one that is not there is none, as at a stock name server. */
+/** Removes one key of a namespace. As at a stock name server, a missing key is not an error. */
 const namingDeleteKeyValueSchema = z.strictObject({
   type: z.literal('naming.deleteKeyValue'),
   namespace: z.string(),
@@ -135,10 +135,7 @@ function namingDeleteKeyValue(
   return accepted(null);
 }
 
-/**
- * Which broker sets a topic's route lists, or those of all topics without a rule of their own. The topic need not be there
- * yet: a rule may come first.
- */
+/** Sets a topic's nearness rule, or the default for all topics without one. The topic need not exist yet. */
 const namingSetTopicNearSchema = z.strictObject({
   type: z.literal('naming.setTopicNear'),
   topic: rocketmqTopicSchema,
@@ -166,8 +163,8 @@ export function namingSetTopicNear(
 }
 
 /**
- * Wipes (205) or adds (327) the write permission of a broker set. Nothing of its topics is rewritten: the mark is read
- * where routes are made.
+ * Wipes (request 205) or adds (327) the write permission of a broker set. It only marks the set; routes apply
+ * the mark to its topics.
  */
 const namingSetWritePermissionSchema = z.strictObject({
   type: z.literal('naming.setWritePermission'),
@@ -191,7 +188,7 @@ const LONG_TOPICS = {
 };
 
 function longKeyValue(command: NamingPutKeyValue): string | null {
-  // An upgrade does not help with what no release takes.
+  // A value that no release accepts is refused as invalid, not as needing an upgrade.
   if (!namingPutKeyValueSchema.safeParse(command).success) return null;
   const { namespace, key, value } = command;
   const { keyCharacters, valueCharacters } = EARLIER_LIMITS;

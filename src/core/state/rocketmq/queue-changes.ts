@@ -55,7 +55,10 @@ export function declarationInForce(
   return { ...topic, queues: declaredQueues(layoutInPhase(change)), ...(isClosed && { permission: 'read' }) };
 }
 
-/** With the queues that brokers have beyond the declaration, because those may hold messages too. */
+/**
+ * The topic's layout, including queues that brokers have beyond the declaration, because those may hold
+ * messages too.
+ */
 export function currentLayout(state: MetadataState, topic: DeclaredTopic): Layout {
   const declared = declarationInForce(state, topic).queues.map(({ set: group, ...counts }) => ({
     group,
@@ -72,7 +75,10 @@ export function currentLayout(state: MetadataState, topic: DeclaredTopic): Layou
   }));
 }
 
-/** A backup has only the declaration. A restore of this one leaves no queue unread, whatever the phase was. */
+/**
+ * The declaration to store during a change. A backup restores only declarations, so this one covers every
+ * queue that may hold messages.
+ */
 const declarationDuring = (topic: DeclaredTopic, change: RocketmqQueueChange): DeclaredTopic => ({
   ...topic,
   queues: declaredQueues(layoutInPhase({ ...change, phase: 'draining' })).map((queues) => ({
@@ -188,7 +194,8 @@ function advance(store: MutableMetadata, command: Replicated<typeof advanceSchem
     return accepted(null);
   }
   store.rocketmqQueueChanges.delete(name);
-  // After an abort, a set of a topic that only brokers knew may be without write queues. It cannot be declared, and stays as it is.
+  // After an abort, a formerly undeclared topic may have a set without write queues. That set cannot be
+  // declared, and is left as it is.
   const queues = declaredQueues(change.to.filter(({ writeQueues }) => writeQueues > 0));
   if (queues.length > 0) store.declaredTopics.set(name, { ...topic, queues });
   else store.declaredTopics.delete(name);

@@ -1,9 +1,9 @@
 /**
- * The commands that a registration (103) comes to. Only what differs from the replicated state is proposed, in parts that
- * fit into commands, and nothing at all where there is no news.
+ * Turns a broker's registration (request 103) into commands. Only the differences from the replicated state
+ * are proposed, split into parts that fit into a command. An unchanged registration costs no command.
  *
- * The data version does not tell whether there is news. Brokers of release 5 send single topics and parts of their table,
- * and several such bodies may carry one version. So topics are always compared.
+ * The data version does not show whether anything changed: RocketMQ 5 brokers send single topics and parts of
+ * their table, and several such bodies may carry the same version. So topics are always compared.
  */
 import type { GroupName } from '../../primitives/identifiers.ts';
 import { LIMITS } from '../../primitives/limits.ts';
@@ -41,9 +41,9 @@ export type Reported = {
 };
 
 type Standing = {
-  /** The state has this broker with this data version, and all else that its head says. */
+  /** The state already has this broker with the same data version and header fields. */
   readonly isHeadKnown: boolean;
-  /** Its topics count for the set. */
+  /** This broker's registration defines the topics of its set. */
   readonly isAuthor: boolean;
 };
 
@@ -62,7 +62,10 @@ export function registrationStanding(
   });
 }
 
-/** Separates what no command can carry, so that it does not cost the rest. A static topic goes with its mapping. */
+/**
+ * Sets aside the topics that no command can carry, so that the others are still registered. A static topic is
+ * set aside with its mapping.
+ */
 export function screenTopics(
   { featureLevel }: MetadataState,
   { topics, staticTopics }: Reported,
@@ -106,8 +109,8 @@ export const newsIn = (state: MetadataState, name: GroupName, reported: Reported
 });
 
 /**
- * Whether the state already has all that this command of a registration says. That is so where the broker sent the same to
- * another node, which was quicker. The command would change nothing, and cost a commit.
+ * Whether the command would change nothing. That is the case if the broker sent the same registration to
+ * another node, which was faster. Skipping it saves a commit.
  */
 export function isDoneAlready(state: MetadataState, command: Command): boolean {
   if (command.type === 'registration.set') {
@@ -127,8 +130,8 @@ export function isDoneAlready(state: MetadataState, command: Command): boolean {
 }
 
 /**
- * What is proposed, in this order, each once the one before it is applied; empty where nothing is news. `topicCount`: of
- * the whole body, of which `topics` may be a part.
+ * The commands to propose, each after the previous one is applied. Empty if nothing changed. `topicCount`
+ * counts the whole body, of which `topics` may be a part.
  */
 export function planRegistration(
   state: MetadataState,
@@ -163,8 +166,8 @@ export function planRegistration(
 }
 
 /**
- * For a registration that a later one of the same broker has overtaken. It must undo nothing. But the later one may have
- * held other topics, so those that the set lacks are added.
+ * Plans a registration that a later one from the same broker has overtaken. It must not undo the later one,
+ * but that may have carried other topics. So it only adds the topics that the set lacks.
  */
 export function planOvertaken(
   state: MetadataState,
@@ -185,8 +188,8 @@ export function planOvertaken(
 const SYSTEM_TOPICS = ['SELF_TEST_TOPIC', 'SCHEDULE_TOPIC_XXXX', 'OFFSET_MOVED_EVENT'];
 
 /**
- * The topics of a set that a body with these names does not have. None for a body that lacks a system topic of the set: it
- * is an increment or a part, and says nothing about the other topics.
+ * The set's topics that are missing from a registration. Empty if the registration lacks one of the set's
+ * system topics, because it is then an increment or a part, and says nothing about other topics.
  */
 export function topicsMissingFrom(
   state: MetadataState,

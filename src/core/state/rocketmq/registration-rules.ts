@@ -1,6 +1,6 @@
 /**
- * What becomes of a registration (103): which id it gets, and when it is ignored or refused. The listener asks before it
- * proposes, the rule asks again when it is applied.
+ * Decides which id a registration (request 103) gets, and when it is ignored or refused. The listener checks
+ * this before it proposes, and the rule checks again at apply time.
  */
 import type { ClusterName, GroupName } from '../../primitives/identifiers.ts';
 import { LIMITS } from '../../primitives/limits.ts';
@@ -17,10 +17,10 @@ import {
 } from './broker-set-state.ts';
 import { removePlacesOf } from './topic-places.ts';
 
-/** A registration but for its topics. */
+/** A registration without its topics. */
 export type RegistrationHead = Replicated<typeof registrationHeadSchema>;
 
-/** Without whatever else the caller's object carries: a command is strict. */
+/** Copies only the fields of the head, because command schemas refuse unknown fields. */
 export const headOf = (
   header: Omit<RegistrationHead, 'dataVersion'>,
   dataVersion: DataVersion,
@@ -51,7 +51,7 @@ export function checkSetName(state: MetadataState, cluster: ClusterName, name: G
     : refused('brokerNameTaken', `${name} is a broker set of cluster ${owner}.`, { field: 'name' });
 }
 
-/** A registered broker keeps its address: one of another set that claims it is told, and changes nothing. */
+/** A registered broker keeps its address. A broker of another set that claims it is refused. */
 export function checkAddress(state: MetadataState, name: GroupName, address: string): Result<null> {
   const owner = state.registrations.get(address)?.name ?? name;
   return owner === name
@@ -73,8 +73,8 @@ function checkLimits(state: MetadataState, set: NamedSet | null, head: Registrat
 }
 
 /**
- * The id under which it goes into the routes, by what the Controller knows of the set. A broker may not know yet that it was
- * elected, or that it was deposed, with or without a successor.
+ * The id under which the broker appears in routes, according to the Controller's state. The broker may not
+ * know yet that it was elected or deposed.
  */
 function idByElection(state: MetadataState, head: RegistrationHead): Result<number> {
   const { name, address, brokerId, dataVersion } = head;
@@ -107,7 +107,7 @@ function idByElection(state: MetadataState, head: RegistrationHead): Result<numb
 const isRegistered = (state: MetadataState, name: GroupName, address: string): boolean =>
   state.registrations.get(address)?.name === name;
 
-/** The id that it gets. `topicCount` null: the body was not looked at yet. */
+/** Returns the id that the broker gets. `topicCount` is null if the body has not been parsed yet. */
 export function judgeRegistration(
   state: MetadataState,
   head: RegistrationHead,
@@ -155,7 +155,7 @@ const authorIdOf = (addresses: ReadonlyMap<number, string>): number =>
 export const topicAuthorOf = ({ addresses }: NamedSet): string | null =>
   addresses.get(authorIdOf(addresses)) ?? null;
 
-/** Nothing in its head is news. Its topics may be: bodies of one data version can differ. */
+/** Whether the state already has this head. The topics may still differ, even under the same data version. */
 export function isHeadKnown(state: MetadataState, head: RegistrationHead, id: number): boolean {
   const kept = state.registrations.get(head.address);
   const set = state.namedSets.get(head.name);
@@ -178,14 +178,14 @@ const saysTheSame = (kept: Registration, head: RegistrationHead): boolean =>
   kept.version === head.version &&
   kept.timeoutMs === head.timeoutMs;
 
-/** What routes of many topics depend on has changed. */
+/** Invalidates all cached routes. */
 export function markBrokersChanged(store: MutableMetadata): void {
   store.brokersRevision = store.appliedIndex;
 }
 
 /**
- * A set's `addresses` and the `brokerId` of its registrations say the same, and an id has one address at most. A registration
- * whose id another broker took has none until it registers anew.
+ * Sets a registration's id. A set's `addresses` must agree with the `brokerId` of its registrations, and an
+ * id has at most one address. A broker whose id was taken by another has none until it registers again.
  */
 function giveId(store: MutableMetadata, address: string, brokerId: number | null): void {
   const registration = store.registrations.get(address);
@@ -205,14 +205,16 @@ function setAddresses(store: MutableMetadata, set: NamedSet, addresses: Readonly
   markBrokersChanged(store);
 }
 
-/** The ids of a set once `address` has `id`: it had none other, and nobody else has that one. */
+/**
+ * The set's addresses after `address` gets `id`. It loses any other id, and any other holder loses this one.
+ */
 function addressesWith(set: NamedSet | null, id: number, address: string): Map<number, string> {
   const addresses = new Map(set?.addresses);
   for (const [other, held] of addresses) if (held === address && other !== id) addresses.delete(other);
   return addresses.set(id, address);
 }
 
-/** Puts the registration in, under its id, which it takes from whoever had it. */
+/** Stores the registration under its id, taking the id from its previous holder. */
 export function putRegistration(
   store: MutableMetadata,
   registration: Registration & { readonly brokerId: number },
@@ -242,7 +244,7 @@ export function putRegistration(
   setAddresses(store, after, addressesWith(set, brokerId, address));
 }
 
-/** The set ends with the last of its brokers that had an id. */
+/** Removes a registration. The set is removed with the last of its brokers that has an id. */
 export function removeRegistration(store: MutableMetadata, { name, address }: Registration): void {
   store.registrations.delete(address);
   const set = store.namedSets.get(name);
@@ -275,7 +277,7 @@ export function moveMasterId(store: MutableMetadata, name: GroupName, address: s
   setAddresses(store, set, addressesWith(set, 0, address));
 }
 
-/** What the rules of registered broker sets share. */
+/** Finds a registered broker set, or refuses. */
 export function requireRegistered(state: MetadataState, name: GroupName): Result<NamedSet> {
   const set = state.namedSets.get(name);
   return set === undefined
@@ -283,7 +285,7 @@ export function requireRegistered(state: MetadataState, name: GroupName): Result
     : accepted(set);
 }
 
-/** The mark, where the set is registered and has another one. */
+/** Sets the mark on the write permission, if the set is registered and the mark differs. */
 export function setWritePermission(
   store: MutableMetadata,
   name: GroupName,

@@ -32,11 +32,12 @@ import {
 import { checkTopics, putStaticTopics, putTopics, removePlace } from './topic-places.ts';
 
 /**
- * A broker registers with the NameServer (103), or says something new. Its id goes to its address; its topics count if it
- * is the one whose word on topics counts; and where the Controller knows the broker, it learns its HA address and site.
+ * A broker registers with the NameServer (request 103), or changes its registration. The id is bound to its
+ * address. Its topics count if it defines the set's topics (`isTopicAuthor`). If the Controller knows the
+ * broker, its HA address and site are updated.
  *
- * `topics` are those that changed, `topicCount` counts all of the request. Not `complete`: further topics follow in
- * `registration.putTopics`, the last of which completes it.
+ * `topics` are the changed ones, and `topicCount` counts all in the request. If `complete` is false, more
+ * topics follow in `registration.putTopics`, the last of which completes the registration.
  */
 const registrationSetSchema = registrationHeadSchema.extend({
   type: z.literal('registration.set'),
@@ -89,8 +90,8 @@ function endsMark(
 }
 
 /**
- * Removes the registration of a broker. Nothing changes where the broker is not registered, or belongs to another set by now,
- * because its own request, its expiry and its confirmed death may all lead to this command.
+ * Removes a broker's registration. It is no error if the broker is not registered or now belongs to another
+ * set, because its own request, its expiry and its confirmed death may all propose this command.
  */
 const registrationRemoveSchema = z.strictObject({
   type: z.literal('registration.remove'),
@@ -130,7 +131,7 @@ function registrationPutTopics(store: MutableMetadata, command: RegistrationPutT
     topicAuthorOf(set.value) !== address ||
     !isSameVersion(registration.dataVersion, dataVersion)
   ) {
-    return refused('staleRegistration', `The topics of ${name} are not those of ${address} by now.`, {
+    return refused('staleRegistration', `The topics of ${name} no longer come from ${address}.`, {
       field: 'address',
     });
   }
@@ -157,7 +158,7 @@ function registrationDropTopics(store: MutableMetadata, command: RegistrationDro
   const set = requireRegistered(store, name);
   if (!set.ok) return set;
   if (set.value.addresses.get(0) !== address)
-    return refused('staleRegistration', `${address} is not the master of ${name} by now.`, {
+    return refused('staleRegistration', `${address} is no longer the master of ${name}.`, {
       field: 'address',
     });
   if (topics.some((topic) => store.staticTopics.has(topic))) markBrokersChanged(store);
@@ -165,7 +166,9 @@ function registrationDropTopics(store: MutableMetadata, command: RegistrationDro
   return accepted(null);
 }
 
-/** Says which topics of a set could not be taken, for its alert; null once all are. */
+/**
+ * Records, for the alert `topicsLeftOut`, which topics of a set could not be registered. Null once all are.
+ */
 const registrationNoteLeftOutSchema = z.strictObject({
   type: z.literal('registration.noteLeftOut'),
   name: groupNameSchema,

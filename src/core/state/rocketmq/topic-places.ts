@@ -1,6 +1,7 @@
 /**
- * Which broker sets hold which topics. A topic's places are an array sorted by the sets' names, for binary search. Arrays are
- * replaced, never changed. Topics that a set holds with the same settings share one object.
+ * Which broker sets hold which topics. A place is one topic on one set. A topic's places are an array sorted
+ * by set name, for binary search. Arrays are replaced, never changed. Topics that a set holds with the same
+ * settings share one object.
  */
 import { must } from '../../primitives/assert.ts';
 import type { GroupName } from '../../primitives/identifiers.ts';
@@ -118,7 +119,10 @@ export function topicHash(topic: string): number {
   return hash >>> 0;
 }
 
-/** The set's own object is replaced with every change of its topics, so that one can tell that there was none. */
+/**
+ * Replaces the set's object on every change of its topics, so that an identical object proves that nothing
+ * changed.
+ */
 function noteChange(
   store: MutableMetadata,
   name: GroupName,
@@ -138,7 +142,10 @@ function noteChange(
   store.namedSets.set(name, { ...set, topics: set.topics + added, ...noted });
 }
 
-/** Hashes of the topics that were changed or removed between two looks at a set; null where that cannot be told. */
+/**
+ * The hashes of the topics that were changed or removed between two versions of a set, or null if that is
+ * unknown.
+ */
 export function rewrittenBetween(before: NamedSet, after: NamedSet): readonly number[] | null {
   if (before === after) return [];
   if (before.rewrites === undefined || after.rewrites?.sinceIndex !== before.rewrites.sinceIndex) return null;

@@ -1,6 +1,6 @@
 /**
- * How long moves will take, by how long they took. A plan and the report of its run ask here alike. Reports keep what was
- * predicted, so these numbers are part of the rules: changing them needs a feature level.
+ * Predicts the duration of moves from earlier ones. Both a plan and the report of its run use this. Reports
+ * store the prediction in the replicated state, so changing these numbers needs a feature level.
  */
 
 import type { SiteName } from '../../primitives/identifiers.ts';
@@ -30,7 +30,10 @@ export type Prediction = Pace & { readonly basis: 'own' | 'alike' | 'default' };
 const median = (values: readonly number[]): number =>
   values.toSorted((one, other) => one - other)[Math.floor(values.length / 2)] ?? 0;
 
-/** Null where a failure or a change of leaders came between: that says nothing of the next move. */
+/**
+ * The measured pace of a row. Null if a failure or a change of leader interfered, because that predicts
+ * nothing.
+ */
 function paceOf(row: ReportRow, idcs: readonly SiteName[]): Pace | null {
   const gapMs = longestGapMs(row, idcs);
   const tookMs = row.moves.flatMap(({ state, startedWallMs, changedWallMs }) =>
@@ -57,7 +60,10 @@ export function typicalPaces(rows: readonly ReportRow[], idcs: readonly SiteName
 
 export type Predict = (standing: Standing) => Prediction;
 
-/** By the group's own moves in the newest report, else by those of its kind in the newest report that has any. */
+/**
+ * Predicts from the group's own moves in the newest report, or else from the newest report with moves of the
+ * same kind.
+ */
 export function predictorOf(state: MetadataState): Predict {
   const idcs = idcsOf(state);
   const older = state.reports.reduce<Paces>((paces, { archive }) => Object.assign(paces, archive?.paces), {});

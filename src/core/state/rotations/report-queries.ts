@@ -7,7 +7,7 @@ import type { Pause, Report, ReportRow, RotationTerms, Step, Totals } from './re
 type Reports = Pick<MetadataState, 'reports'>;
 export type Rotation = Report & { readonly terms: RotationTerms };
 
-/** Who acts where no operator does. */
+/** The author that is recorded for automatic actions. */
 export const AUTOMATIC_BY = 'pollux';
 
 export const isRotation = (report: Report): report is Rotation => report.terms !== null;
@@ -60,7 +60,7 @@ function tierGapMs({ moves, incident }: ReportRow): number | null {
 
 type Gap = { readonly longestMs: number | null; readonly source: 'producers' | 'tier' | null };
 
-/** What producers of that IDC measured; without any, what the tier saw. */
+/** The gap that this IDC's producers measured, or without a measurement, the gap that the tier saw. */
 export function gapIn(row: ReportRow, idc: SiteName): Gap {
   const measured = row.gaps.find((gap) => gap.idc === idc);
   if (measured !== undefined) return { longestMs: measured.longestMs, source: 'producers' };
@@ -106,7 +106,10 @@ export function totalsOf(rows: readonly ReportRow[], idcs: readonly SiteName[]):
   };
 }
 
-/** A loss, then a failure or a move that failed, then the longest gap. The order is the same on every node. */
+/**
+ * Sorts rows by trouble: losses first, then failures and failed moves, then the longest gaps. The order is
+ * the same on every node.
+ */
 export function troubleFirst(rows: Iterable<ReportRow>, idcs: readonly SiteName[]): ReportRow[] {
   const troubleOf = ({ lostBytes, incident, moves }: ReportRow): number =>
     2 * Number(lostBytes !== 0n) + Number(incident !== null || moves.some(({ state }) => state === 'failed'));

@@ -1,6 +1,6 @@
 /**
- * What is replicated of rotations. A report is both the course of a rotation and its record: any new leader goes on from it.
- * An evacuation or a return outside a rotation has a report too, of one step.
+ * The replicated state of rotations. A report is both the progress of a rotation and its record, so any new
+ * leader can continue from it. An evacuation or return outside a rotation also has a report, with one step.
  */
 import { z } from 'zod';
 import { WEEKDAYS } from '../../primitives/calendar.ts';
@@ -45,7 +45,7 @@ const stepSchema = z.strictObject({
   predictedMs: countSchema,
   startedWallMs: wallMsSchema.nullable(),
   endedWallMs: wallMsSchema.nullable(),
-  /** Of pauses that have ended. */
+  /** The total time of the pauses that have ended. */
   pausedMs: z.number(),
   groups: countSchema,
   moved: countSchema,
@@ -77,7 +77,9 @@ const reportedMoveSchema = z.strictObject({
   state: drillMoveStateSchema,
   from: replicaIdSchema,
   to: replicaIdSchema.nullable(),
-  /** The longest of its tries; null once a leader has missed the beginning of one. */
+  /**
+   * The longest time for which an attempt held writes back. Null if a leader missed the start of an attempt.
+   */
   heldMs: countSchema.nullable(),
   recordId: recordIdSchema.nullable(),
   detail: detailSchema,
@@ -91,7 +93,7 @@ export const reportRowSchema = z.strictObject({
   ...movableShape,
   kind: movedKindSchema,
   began: placeSchema,
-  /** Follows its master until the report ends. */
+  /** The group's current master, updated until the report ends. */
   latest: placeSchema.nullable(),
   predictedGapMs: countSchema,
   /** The longest that producers of each IDC have measured. */
@@ -113,7 +115,10 @@ const totalsSchema = z.strictObject({
 });
 export type Totals = Replicated<typeof totalsSchema>;
 
-/** How long a move leaves a group without acknowledgements, and how long it takes a place among those that move. */
+/**
+ * How long a move leaves a group without acknowledgements, and how long it occupies one of the drill's
+ * parallel slots.
+ */
 const paceSchema = z.strictObject({ gapMs: countSchema, moveMs: countSchema });
 export type Pace = Replicated<typeof paceSchema>;
 
@@ -128,7 +133,7 @@ export const reportSchema = z.strictObject({
   startedWallMs: wallMsSchema,
   endedWallMs: wallMsSchema.nullable(),
   steps: z.array(stepSchema),
-  /** Only the last one may still last. */
+  /** Only the last pause may still be in effect. */
   pauses: z.array(pauseSchema),
   /** `stay`: masters are not brought back. */
   abort: z
@@ -165,7 +170,7 @@ export const scheduleRuleSchema = z.strictObject({
 });
 export type ScheduleRule = Replicated<typeof scheduleRuleSchema>;
 
-/** The windows that a schedule is done with. */
+/** The windows that a schedule has used or missed. */
 export const scheduleProgressSchema = z.strictObject({
   last: z
     .strictObject({ day: daySchema, rotationId: recordIdSchema.nullable(), detail: detailSchema })

@@ -1,6 +1,6 @@
 /**
- * Keeps the newest report: the rules of drills, failovers and elections tell it what they have done. Nothing here refuses, and
- * nothing happens where no report runs, as in a tier below its feature level.
+ * Maintains the newest report. The rules of drills, failovers and elections call these functions. They never
+ * refuse, and do nothing if no report is running, as in a tier below the feature level.
  */
 import type { SiteName } from '../../primitives/identifiers.ts';
 import { LIMITS } from '../../primitives/limits.ts';
@@ -135,7 +135,7 @@ type MasterChange = {
   readonly lostBytes: bigint | null;
 };
 
-/** A group or a broker set has got a master, whoever asked for it. */
+/** Records that a group or broker set has a new master, whatever the cause. */
 export function reportMaster(store: MutableMetadata, movable: Movable, change: MasterChange): void {
   const row = store.reportRows.get(movableKey(movable));
   if (row === undefined || runningReport(store) === null) return;
@@ -187,8 +187,8 @@ export function openIdc(store: MutableMetadata, idc: SiteName): void {
 }
 
 /**
- * Gives up the rest of a rotation. Its IDC opens at once, whatever becomes of the moves under way. Only the return into
- * that IDC is still to come, unless masters are to stay.
+ * Abandons the rest of a rotation. The evacuated IDC is reopened at once, even while moves are in progress.
+ * The only remaining step is the return to that IDC, unless the masters are to stay.
  */
 export function turnBack(store: MutableMetadata, rotation: Report, abort: Abort): void {
   endPause(store, abort.by, abort.wallMs);

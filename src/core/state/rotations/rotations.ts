@@ -46,7 +46,7 @@ import {
 } from './report-state.ts';
 import { beginReport, changeReport, changeStep, endPause, turnBack } from './reports.ts';
 
-/** Leaves room for the number of a step, which the id of its drill has behind it. */
+/** Shorter than a drill's id, which is this id followed by the number of the step. */
 export const rotationIdSchema = z.string().min(1).max(LIMITS.nameCharacters);
 
 export function checkTerms(state: MetadataState, { idcs }: RotationTerms): Result<null> {
@@ -88,7 +88,7 @@ const rotationBeginSchema = z.strictObject({
   wallMs: wallMsSchema,
 });
 
-/** Its groups and its predictions follow from the state at this place of the log. */
+/** Starts a rotation. Its groups and predictions are derived from the state at this log index. */
 export function beginRotation(
   store: MutableMetadata,
   { rotationId: id, terms, by, wallMs }: Omit<Replicated<typeof rotationBeginSchema>, 'type'>,
@@ -120,7 +120,7 @@ const rotationStepSchema = z.strictObject({
   step: countSchema,
 });
 
-/** Those that began in this IDC, and have another master now. */
+/** The groups whose master was in this IDC when the rotation began, and is a different server now. */
 const awayFrom = (state: MetadataState, { idc }: Step): Standing[] =>
   [...state.reportRows.values()]
     .filter((row) => row.began.site === idc && isAway(row))
@@ -157,7 +157,7 @@ function rotationStep(store: MutableMetadata, command: Replicated<typeof rotatio
   return accepted(null);
 }
 
-/** An operator's pause takes the place of a guard's, so that nothing but an operator ends it. */
+/** An operator's pause replaces a guard's pause, and only an operator can end it. */
 const rotationPauseSchema = z.strictObject({
   type: z.literal('rotation.pause'),
   ...ofRotation,
@@ -193,7 +193,7 @@ function rotationPause(
   return accepted(null);
 }
 
-/** What the leader decided before it knew of an operator's pause must not end that pause. */
+/** An automatic command that was proposed before an operator's pause must not end that pause. */
 const checkOwner = (rotation: Rotation, isAutomatic: boolean): Result<null> =>
   isAutomatic && lastingPause(rotation)?.cause === 'operator'
     ? refused('staleEpoch', `An operator has paused rotation ${rotation.id}.`)
@@ -213,7 +213,7 @@ function rotationResume(store: MutableMetadata, command: Replicated<typeof rotat
   return checked;
 }
 
-/** `stay` may follow an abort without it, and ends the way back. */
+/** Aborts a rotation. A second abort with `stay` cancels the return of the masters. */
 const rotationAbortSchema = z.strictObject({
   type: z.literal('rotation.abort'),
   ...ofRotation,
@@ -231,7 +231,7 @@ function rotationAbort(
   const found = requireRotation(store, rotationId);
   if (!found.ok) return found;
   const rotation = found.value;
-  // An abort that moves nothing is within any pause.
+  // An abort with `stay` moves nothing, so it is allowed during an operator's pause.
   const checked = checkOwner(rotation, command.isAutomatic && !stay);
   if (!checked.ok) return checked;
   if (currentStep(rotation) < 0) return accepted(null);
@@ -242,7 +242,10 @@ function rotationAbort(
   return accepted(null);
 }
 
-/** Follows the last step once producers have told their gaps, so that an ended report changes no more. */
+/**
+ * Ends the report. It is proposed only after producers have reported their gaps, so that an ended report
+ * never changes.
+ */
 const rotationEndSchema = z.strictObject({ type: z.literal('rotation.end'), ...ofRotation });
 
 function rotationEnd(store: MutableMetadata, command: Replicated<typeof rotationEndSchema>): Result<null> {

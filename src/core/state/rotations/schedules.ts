@@ -1,6 +1,7 @@
 /**
- * Schedules of rotations. The leader works out when a window is open, because the rules of a time zone may differ from node to
- * node. The state knows a window by its day, and takes each day once: so no leader repeats a run.
+ * Schedules of rotations. The leader decides when a window is open, because nodes may have different time
+ * zone data. The state identifies a window by its day and accepts each day once, so a new leader never
+ * repeats a run.
  */
 import { z } from 'zod';
 import { dateText } from '../../primitives/calendar.ts';
@@ -42,7 +43,10 @@ function scheduleSet(store: MutableMetadata, command: Replicated<typeof schedule
   return accepted(null);
 }
 
-/** Released clients know no other word for a change of the whole tier. */
+/**
+ * Records a change of schedules under an existing kind, because released clients know no other for the whole
+ * tier.
+ */
 function noteChange(store: MutableMetadata, detail: string, { by, wallMs }: { by: string; wallMs: number }) {
   addChange(store, { scope: { kind: 'all' }, change: 'groupSet', by, detail, wallMs });
 }

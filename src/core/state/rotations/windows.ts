@@ -1,12 +1,12 @@
 /**
- * The windows of a schedule as moments, and how much of one a rotation needs. No rule of the state asks here: what comes out
- * depends on the runtime's knowledge of time zones.
+ * Computes the start and end of a schedule's windows, and the time that a rotation needs. Rules of the state
+ * must not call this, because the result depends on the runtime's time zone data.
  */
 import { dayAt, isTimeZone, momentOf, weekdayOf } from '../../primitives/calendar.ts';
 import { predictedMsOf } from './prediction.ts';
 import type { Schedule, ScheduleRule, Step } from './report-state.ts';
 
-/** A window that opened longer ago is not even called missed. */
+/** A window that opened longer ago is not even reported as missed. */
 const DAYS_LOOKED_BACK = 8;
 const DAYS_LOOKED_AHEAD = 800;
 /** A return gets twice its predicted time, and this much more. */
@@ -17,7 +17,7 @@ export type Window = { readonly day: number; readonly opensWallMs: number; reado
 const isQuiet = ({ quietWeekdays, quietDays }: ScheduleRule, day: number): boolean =>
   quietWeekdays.includes(weekdayOf(day)) || quietDays.some(({ first, last }) => first <= day && day <= last);
 
-/** Null on a day without one. It is empty where clocks skip all of it. */
+/** The window on a day, or null. It is empty if a change to daylight saving time skips all of it. */
 function windowOn(rule: ScheduleRule, day: number): Window | null {
   const { timeZone, weekdays, fromMinute, untilMinute } = rule;
   if (!weekdays.includes(weekdayOf(day)) || isQuiet(rule, day)) return null;

@@ -29,8 +29,8 @@ export function runningDrill(state: Pick<MetadataState, 'drills'>): Drill | null
 }
 
 /**
- * Whether the group is fenced by a move of a drill that was aborted meanwhile. Then its old master is preferred, and wins as
- * long as it holds as much as any other server.
+ * Whether the group is being fenced for a drill that has since been aborted. The old master is then
+ * preferred, and wins if it has as much data as any other server.
  */
 export function isTakenBack(
   state: Pick<MetadataState, 'drills' | 'drillMoves'>,
@@ -53,7 +53,7 @@ type Idcs = Pick<MetadataState, 'sites' | 'idcStates'>;
 export const stateOfIdc = ({ idcStates }: Pick<MetadataState, 'idcStates'>, idc: SiteName): IdcState =>
   idcStates.get(idc) ?? 'active';
 
-/** IDCs that no drill keeps masters out of. */
+/** The IDCs that are open to masters. */
 export const activeIdcs = (state: Idcs): SiteName[] =>
   [...state.sites.values()]
     .filter(({ name, kind }) => kind === 'idc' && stateOfIdc(state, name) === 'active')
@@ -74,11 +74,11 @@ export const homeOf = (
 export const hostsReplica = (group: BrokerGroup, idc: SiteName): boolean =>
   group.replicas.some(({ site }) => site === idc);
 
-/** Groups that an evacuation of this IDC has to move, or has to name because somebody else controls them. */
+/** The groups that an evacuation of this IDC must move, or must report because another tool controls them. */
 export const groupsToEvacuate = (state: MetadataState, idc: SiteName): BrokerGroup[] =>
   [...state.groups.values()].filter((group) => masterOf(group)?.site === idc);
 
-/** Groups that belong into this IDC, could be moved there, and do not stand there. */
+/** The groups whose home is this IDC, whose master is elsewhere, and that could be moved back. */
 export const groupsToReturn = (state: MetadataState, idc: SiteName): BrokerGroup[] =>
   [...state.groups.values()].filter((group) => {
     const master = masterOf(group);
@@ -86,7 +86,7 @@ export const groupsToReturn = (state: MetadataState, idc: SiteName): BrokerGroup
     return isAway && hostsReplica(group, idc) && !group.watchOnly;
   });
 
-/** A group or a broker set that has a master, and where that stands. */
+/** A group or broker set with its master and the master's IDC. */
 export type Standing = Movable & { readonly kind: MovedKind; readonly master: Place; readonly epoch: Epoch };
 
 export function standingOfGroup(group: BrokerGroup): Standing | null {

@@ -18,8 +18,8 @@ import {
 } from '../state-parts.ts';
 
 /**
- * `draining`: masters leave it, `drained`: none is left. Either way it gets a new one only where nothing else can be
- * proven.
+ * `draining`: masters are being moved out of the IDC. `drained`: none is left. In both states a failover
+ * promotes a server there only if no other is proven to have all writes.
  */
 export const closedIdcSchema = z.enum(['draining', 'drained']);
 export type IdcState = 'active' | Replicated<typeof closedIdcSchema>;
@@ -28,8 +28,8 @@ export const drillKindSchema = z.enum(['evacuation', 'return']);
 export type DrillKind = Replicated<typeof drillKindSchema>;
 
 /**
- * `waiting` and `moving` go on; the others are ends. `notBegun`: the drill was aborted or paused first; `takenBack`: it
- * was aborted while the group was in its move, and the old master goes on.
+ * `waiting` and `moving` are temporary, and the others are final. `notBegun`: the drill was aborted or paused
+ * before the move. `takenBack`: the drill was aborted during the move, and the old master stayed.
  */
 export const drillMoveStateSchema = z.enum(['waiting', 'moving', 'moved', 'failed', 'notBegun', 'takenBack']);
 export type DrillMoveState = Replicated<typeof drillMoveStateSchema>;
@@ -51,22 +51,22 @@ export const drillMoveSchema = z.strictObject({
   to: replicaIdSchema.nullable(),
   /** Tries so far, the one under way included. */
   attempts: countSchema,
-  /** Epoch of the epoch that the last try was to end. */
+  /** The epoch that the last attempt was meant to end. */
   epoch: epochSchema,
   detail: detailSchema,
   changedWallMs: wallMsSchema,
 });
 export type DrillMove = Replicated<typeof drillMoveSchema>;
 
-/** What an operator says of a drill when it begins. */
+/** The options of a drill. */
 export const drillTermsShape = {
   kind: drillKindSchema,
   idc: siteNameSchema,
-  /** Groups that may be in their move at once. */
+  /** The maximum number of groups that move concurrently. */
   parallel: z.int().min(1).max(LIMITS.drillMovesAtOnce),
-  /** No further group is begun while this many servers are in a full resync. */
+  /** The maximum number of concurrent full resyncs. Further groups wait. */
   resyncs: z.int().min(1).max(LIMITS.drillResyncsAtOnce),
-  /** Return: for how long a group's servers in the IDC have to be well before it is moved. */
+  /** For a return: how long a group's servers in the IDC must have been healthy before it is moved. */
   healthyMs: z.int().min(0).max(LIMITS.returnAfterMs),
   by: textSchema,
 };
@@ -81,15 +81,15 @@ export const drillSchema = z.strictObject({
   abort: z.strictObject({ by: textSchema, wallMs: wallMsSchema }).nullable(),
   outcome: z.enum(['running', 'completed', 'incomplete', 'aborted']),
   endedWallMs: wallMsSchema.nullable(),
-  /** Of its rows, by state. */
+  /** The number of its rows in each state. */
   counts: z.record(drillMoveStateSchema, countSchema),
-  /** The first of its groups that did not end as asked, kept when the rows are not any more. */
+  /** The first few groups that did not move as asked. They are kept after the rows are dropped. */
   troubles: z.array(z.strictObject({ group: groupKeySchema, detail: detailSchema })),
 });
 export type Drill = Replicated<typeof drillSchema>;
 export type DrillCounts = Drill['counts'];
 
-/** Where masters are to stand when all is well, and after how long of that they are brought back by themselves. */
+/** The preferred IDC for masters, and how long it must be healthy before they return automatically. */
 export const returnRuleSchema = z.strictObject({
   preferredIdc: siteNameSchema,
   /** Null: only when an operator says so. */

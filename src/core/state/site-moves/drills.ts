@@ -73,7 +73,7 @@ function replaceNewest(store: MutableMetadata, change: (drill: Drill) => Drill):
   if (newest !== undefined) store.drills = store.drills.with(-1, change(newest));
 }
 
-/** Puts a row in the place of the one that its group has; null takes that one out. */
+/** Replaces a group's row in the drill, or removes it for null. */
 export function setMove(store: MutableMetadata, key: string, move: DrillMove | null): void {
   const before = store.drillMoves.get(key);
   if (move === null) store.drillMoves.delete(key);
@@ -114,7 +114,7 @@ export function endWhenDone(store: MutableMetadata): void {
     if (drill.abort !== null) return 'aborted';
     if (drill.counts.notBegun > 0) return 'incomplete';
     if (drill.counts.failed > 0) return 'incomplete';
-    // An IDC is drained when no master is left there, whoever brought it there while the drill ran.
+    // An IDC is drained only if no master is left, including any that a failover put there during the drill.
     const isLeft = drill.kind === 'evacuation' && standingsIn(store, drill.idc).length > 0;
     return isLeft ? 'incomplete' : 'completed';
   };
@@ -129,15 +129,15 @@ export function endWhenDone(store: MutableMetadata): void {
 }
 
 /**
- * Begins to move masters out of an IDC, or back into it, and decides of which groups. Which those are follows from the
- * state at this place of the log, so that a tier of thousands needs no longer command than one of dozens. A return opens
- * the IDC at once: new masters may stand there again whether or not any is moved.
+ * Starts an evacuation or a return. The groups are derived from the state at this log index, so the command
+ * stays small even for thousands of groups. A return reopens the IDC at once, whether or not any master
+ * moves.
  */
 const drillBeginSchema = z.strictObject({
   type: z.literal('drill.begin'),
   drillId: recordIdSchema,
   ...drillTermsShape,
-  /** Null: all that it concerns at this place of the log. */
+  /** Null means all groups that the drill concerns at this log index. */
   groups: z.array(groupKeySchema).max(LIMITS.groupsPerNamedDrill).nullable(),
   wallMs: wallMsSchema,
 });
@@ -234,7 +234,7 @@ export function drillBegin(store: MutableMetadata, command: DrillBegin): Result<
 
 type DrillHead = Omit<Drill, 'changedWallMs' | 'abort' | 'outcome' | 'endedWallMs' | 'counts' | 'troubles'>;
 
-/** Whoever calls it has seen to it that no other drill runs. */
+/** The caller must have checked that no other drill is running. */
 export function startDrill(store: MutableMetadata, head: DrillHead, concerned: readonly Standing[]): void {
   const { kind, idc, startedWallMs } = head;
   const byKey = new Map(concerned.map((standing) => [movableKey(standing), standing]));
@@ -270,8 +270,9 @@ const waiting = ({ group, isBrokerSet, master, epoch }: Standing, wallMs: number
 });
 
 /**
- * What became of one group of the running drill. It is committed before a move begins. This rule keeps the number of moves under
- * way within `parallel`, whichever leader proposes them. A note is refused where the row has changed since it was made.
+ * Records the progress of one group in the running drill. It is committed before a move begins, so this rule
+ * limits concurrent moves to `parallel` under any leader. A note is refused if the row has changed since the
+ * note was made.
  */
 const drillNoteSchema = z.strictObject({
   type: z.literal('drill.note'),
@@ -299,15 +300,16 @@ function checkStep(drill: Drill, kept: DrillMove, command: DrillNote): Result<nu
     );
   }
   if (kept.state !== 'waiting' && kept.state !== 'moving')
-    return refused('staleEpoch', `${kept.group} is ${kept.state}; that is its end.`);
+    return refused('staleEpoch', `${kept.group} is ${kept.state}, which is final.`);
   if (attempts !== kept.attempts && attempts !== kept.attempts + 1)
     return refused('invalidRequest', `Tries are counted one by one.`, { field: 'attempts' });
-  // Proposed before the abort was known: a row that waits under it would never end, and the drill with it.
+  // The note was proposed before the abort. A row that waits in an aborted drill would never end, and neither
+  // would the drill.
   if (drill.abort !== null && (state === 'moving' || state === 'waiting'))
     return refused('busy', `The ${drill.kind} of ${drill.idc} was aborted.`);
   if (state !== 'moving') return accepted(null);
   if (kept.state === 'waiting' && drill.counts.moving >= drill.parallel)
-    return refused('busy', `${drill.parallel} groups are in their move already.`);
+    return refused('busy', `${drill.parallel} groups are being moved already.`);
   return accepted(null);
 }
 
@@ -349,7 +351,7 @@ export function drillNote(store: MutableMetadata, command: DrillNote): Result<nu
   return accepted(null);
 }
 
-/** A group that was taken out of an IDC belongs there until it is brought back. A rotation leaves that as it found it. */
+/** Remembers the IDC that a group was evacuated from, until it returns. A rotation does not change this. */
 function remember(store: MutableMetadata, { kind, idc, rotationId }: Drill, moved: Movable): void {
   const homes = moved.isBrokerSet ? store.evacuatedSets : store.evacuatedFrom;
   const isPlain = rotationId === undefined;
@@ -362,8 +364,8 @@ function remember(store: MutableMetadata, { kind, idc, rotationId }: Drill, move
 }
 
 /**
- * Ends a drill early. No further group is begun; what is moved stays; a move that is not promoted yet is taken back, see
- * isTakenBack.
+ * Aborts a drill. No further move begins, and completed moves stay. A move that has not reached its promotion
+ * is undone (see `isTakenBack`).
  */
 const drillAbortSchema = z.strictObject({
   type: z.literal('drill.abort'),
@@ -377,7 +379,8 @@ export function drillAbort(store: MutableMetadata, { idc, by, wallMs }: DrillAbo
   const drill = runningDrill(store);
   if (drill === null || drill.idc !== idc)
     return refused('notRunning', `No evacuation and no return of ${idc} is under way.`, { field: 'idc' });
-  // What is moved stays, as after any abort of a drill: the next step must not begin.
+  // Abort the rotation too, so that its next step does not begin. Completed moves stay, as after any abort of
+  // a drill.
   const rotation = runningRotation(store);
   if (rotation !== null) turnBack(store, rotation, { by, reason: '', stay: true, wallMs });
   abortRunningDrill(store, by, wallMs);
@@ -395,8 +398,8 @@ export function abortRunningDrill(store: MutableMetadata, by: string, wallMs: nu
 }
 
 /**
- * Says where masters should stand when all is well, for the tier or for one group, and whether pollux brings them back
- * automatically. There is one rule a scope; null removes it.
+ * Sets the preferred IDC for masters, for the tier or one group, and whether pollux returns them there
+ * automatically. Each scope has one rule; null removes it.
  */
 const returnSetRuleSchema = z.strictObject({
   type: z.literal('return.setRule'),

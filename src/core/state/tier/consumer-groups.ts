@@ -49,7 +49,7 @@ export function requireConsumerGroup(
   );
 }
 
-/** A default delay gives way to the other delay where only that one was set. */
+/** If only one of the two retry delays is set, the default of the other is adjusted to fit it. */
 export function retryPolicyOf({ retry }: Pick<ConsumerGroup, 'retry'>): RetryPolicy {
   if (retry === undefined) return DEFAULT_RETRY_POLICY;
   const policy = patched(DEFAULT_RETRY_POLICY, retry);
@@ -60,7 +60,10 @@ export function retryPolicyOf({ retry }: Pick<ConsumerGroup, 'retry'>): RetryPol
 export const isWhollyPaused = ({ pauses = [] }: Pick<ConsumerGroup, 'pauses'>): boolean =>
   pauses.some(({ scope }) => scope.kind === 'group');
 
-/** On which terms a member reads. An undeclared group has the defaults, unless the tier refuses it. */
+/**
+ * The settings with which a member reads. An undeclared group has the defaults, unless the tier refuses such
+ * groups.
+ */
 export function termsOf(
   state: MetadataState,
   cluster: string,
@@ -78,7 +81,7 @@ export function termsOf(
 }
 
 const authorShape = { by: textSchema, wallMs: wallMsSchema };
-/** What every change of a declared group says. */
+/** The fields that every change of a declared group has. */
 const changeSchema = consumerGroupSchema.pick({ cluster: true, name: true }).extend(authorShape);
 
 function record(
@@ -184,7 +187,7 @@ function checkScope({ sites }: MetadataState, scope: Scope | null): Result<null>
     : accepted(null);
 }
 
-/** There is one pause a scope. Asked for again, it stays as it is, unless there is a new reason. */
+/** Each scope has at most one pause. Repeating a pause changes nothing, unless it gives a new reason. */
 const pauseSchema = changeSchema.extend({
   type: z.literal('consumerGroup.pause'),
   scope: pauseScopeSchema,
@@ -206,7 +209,7 @@ function pause(store: MutableMetadata, command: Replicated<typeof pauseSchema>):
   return stored;
 }
 
-/** Lifts the pause of exactly this scope, or with null all pauses. Nothing paused there is no error. */
+/** Ends the pause of exactly this scope, or all pauses for null. It succeeds even if nothing is paused. */
 const resumeSchema = changeSchema.extend({
   type: z.literal('consumerGroup.resume'),
   scope: pauseScopeSchema.nullable(),

@@ -35,8 +35,9 @@ import {
 } from './history.ts';
 
 /**
- * A suspicion that the other nodes were asked about, and that moved nothing. When the same suspicion returns it adds a line to
- * the same record, so that a flapping network does not fill the history. Such records have a share of the history of their own.
+ * Records a suspicion that the other nodes were asked to confirm, but that led to no failover. A repeated
+ * suspicion adds a line to the same record, so that a flapping network does not fill the history. Such notes
+ * have their own quota.
  */
 const historyNoteSchema = z.strictObject({
   type: z.literal('history.note'),
@@ -107,7 +108,7 @@ const historyAddStepSchema = z.strictObject({
   recordId: recordIdSchema,
   step: detailSchema,
   detail: detailSchema,
-  /** Where the step says how much was lost at most. */
+  /** Set if the step gives an upper bound for the loss. */
   measuredLossBytes: offsetSchema.nullable(),
   wallMs: wallMsSchema,
 });
@@ -130,7 +131,7 @@ function historyAddStep(store: MutableMetadata, command: HistoryAddStep): Result
   return accepted(null);
 }
 
-/** Which node keeps the end of an old master's stream, in the record of the failover that cut it off. */
+/** Adds to a failover's record which node has saved the old master's unreplicated writes. */
 const historyKeepTailSchema = z.strictObject({
   type: z.literal('history.keepTail'),
   recordId: recordIdSchema,

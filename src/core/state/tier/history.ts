@@ -1,8 +1,8 @@
 /**
- * The bounded history, for people: failover reads nothing from it. When it is full, the oldest record without a move under way
- * is dropped. Where every record has one, the oldest is dropped all the same: a phase may outlive its record, and a change of a
- * dropped record has no effect. Notes of suspicions that moved nothing have a share of their own, so that a flapping network
- * never pushes a move out.
+ * The bounded history for operators. No failover depends on it. When it is full, the oldest record of a
+ * finished move is dropped, or else the oldest of all: a phase may outlive its record, and updating a dropped
+ * record does nothing. Notes of suspicions have their own quota, so that a flapping network never pushes a
+ * move out.
  */
 import { unreachable } from '../../primitives/assert.ts';
 import type { GroupKey } from '../../primitives/identifiers.ts';
@@ -40,7 +40,7 @@ export const withStep = (record: HistoryRecord, step: HistoryStep): HistoryRecor
 export const findRecord = (store: MetadataState, recordId: string): HistoryRecord | null =>
   store.history.find((record) => record.id === recordId) ?? null;
 
-/** What came of a master that was found dead and is left alone, for now. */
+/** The outcomes in which a master was found dead but has not been replaced. */
 export const LEFT_ALONE = ['unprovable', 'automaticStopped', 'coolingDown', 'wouldHave'] as const;
 
 export type LeftAlone = (typeof LEFT_ALONE)[number];
@@ -76,13 +76,13 @@ export function isNote<Kept extends Pick<HistoryRecord, 'outcome'>>(
   }
 }
 
-/** The newest note about the epoch of `epoch`. */
+/** The newest note about this epoch of the group. */
 export const findNote = (store: MetadataState, group: GroupKey, epoch: number): Note | null =>
   store.history.findLast(
     (record): record is Note => record.group === group && record.epoch === epoch && isNote(record),
   ) ?? null;
 
-/** The record of the move that the epoch of `epoch` began with. */
+/** The record of the move that started this epoch. */
 export const findMove = (store: MetadataState, group: GroupKey, epoch: number): HistoryRecord | null =>
   store.history.findLast((record) => record.group === group && record.epoch === epoch && !isNote(record)) ??
   null;
@@ -100,7 +100,7 @@ export function addRecord(store: MutableMetadata, record: HistoryRecord): void {
   store.history = [...records, record];
 }
 
-/** The oldest notes give way to new ones, wherever in the history they stand. */
+/** Adds a note. If the quota of notes is full, the oldest note is dropped. */
 export function addNote(store: MutableMetadata, note: HistoryRecord): void {
   const notes = store.history.filter(isNote);
   if (notes.length >= LIMITS.historyNotes) {

@@ -1,4 +1,7 @@
-/** Changes that name only what is to differ, so that two operators who set different things do not undo each other. */
+/**
+ * Patches name only the fields to change, so that two operators who set different fields do not undo each
+ * other.
+ */
 import { z } from 'zod';
 import { labelsSchema } from '../state-parts.ts';
 

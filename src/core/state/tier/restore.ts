@@ -1,6 +1,7 @@
 /**
- * What a tier takes over from the backup of a lost one, beside ordinary declarations. Nobody knows how far the lost tier
- * counted after its backup. So the new one goes on from an epoch that no tier can have reached yet.
+ * The commands that restore a lost tier's backup, apart from ordinary declarations. How far the lost tier's
+ * epochs advanced after the backup is unknown, so the new tier continues from an epoch that no tier can have
+ * reached.
  */
 
 import { z } from 'zod';
@@ -61,7 +62,10 @@ function restoreBegin(store: MutableMetadata, command: Replicated<typeof restore
   return accepted(null);
 }
 
-/** The running master of a restored group. It is committed before any server is revoked, which erases the evidence. */
+/**
+ * Records the running master of a restored group. It is committed before any server is fenced, because
+ * fencing erases the evidence.
+ */
 const restoreMasterSchema = replicaIncarnationSchema.extend({
   type: z.literal('restore.master'),
   key: groupKeySchema,
@@ -93,8 +97,9 @@ function restoreMaster(
 }
 
 /**
- * A RocketMQ broker set without its master and sync state set, which may have changed. It is adopted like any set whose
- * brokers had ids before, once all of them have answered. Brokers that came before the restore stay as they are.
+ * Restores a RocketMQ broker set without its master and sync state set, which may have changed since the
+ * backup. Once all its brokers have answered, it is adopted like any set with existing ids. Brokers that
+ * registered before the restore are kept.
  */
 const restoreBrokerSetSchema = brokerSetSchema
   .pick({
@@ -138,7 +143,8 @@ function restoreBrokerSet(
     const checked = checkNewBroker(store, { cluster, name, brokerId: broker.id, address: broker.address });
     if (!checked.ok) return checked;
     const haAddress = store.registrations.get(broker.address)?.haAddress ?? null;
-    // Without a check code, the next election leaps over the epochs of sync state sets that the broker remembers.
+    // Without a check code, the next election jumps above the sync state set epochs that the broker may
+    // remember.
     brokers.set(broker.id, { ...broker, haAddress, registerCheckCode: null });
   }
   if (brokers.size > LIMITS.brokersPerSet)
@@ -184,7 +190,7 @@ function restoreIdc(
   return checked;
 }
 
-/** A group whose master a return into that IDC brings back. */
+/** Restores the IDC that a group was evacuated from, so that a return brings its master back. */
 const restoreEvacuatedSchema = z.strictObject({
   type: z.literal('restore.evacuatedGroup'),
   key: groupKeySchema,

@@ -1,4 +1,7 @@
-/** Stops of automatic action. There is one a scope; a newer one replaces it. */
+/**
+ * Pauses of automation, which the replicated state calls stops. Each scope has at most one, and a newer one
+ * replaces it.
+ */
 import { z } from 'zod';
 import { unreachable } from '../../primitives/assert.ts';
 import type { GroupKey, SiteName } from '../../primitives/identifiers.ts';
@@ -17,7 +20,7 @@ import {
 import { type Replicated, textSchema, wallMsSchema } from '../state-parts.ts';
 import { addChange } from './history.ts';
 
-/** What a stop of automatic action may name, and when two name the same. */
+/** Whether two pauses have the same scope. */
 function isSameScope(one: StopScope, other: StopScope): boolean {
   switch (one.kind) {
     case 'all':
@@ -48,13 +51,16 @@ function checkScope(store: MutableMetadata, scope: StopScope, field: string): Re
   }
 }
 
-/** A set of RocketMQ that only registers as yet counts too: it is stopped before the tier becomes its Controller. */
+/**
+ * A RocketMQ set that only registers also counts, so that it can be paused before the tier becomes its
+ * Controller.
+ */
 const isKnown = (store: MutableMetadata, key: GroupKey): boolean =>
   store.groups.has(key) || findBrokerSetByKey(store, key) !== null || findNamedSetByKey(store, key) !== null;
 
 /**
- * Stops automatic action for a scope. There is one stop a scope; a newer one replaces who, why and since when. A stop may
- * outlive its scope, such as a RocketMQ broker set whose brokers are all gone, so the number of stops is bounded.
+ * Pauses automation for a scope, replacing any earlier pause of that scope. A pause may outlive its scope,
+ * such as a broker set whose brokers are all gone, so the number of pauses is limited.
  */
 const automaticStopCommandSchema = z.strictObject({
   type: z.literal('automatic.stop'),
@@ -67,7 +73,7 @@ export function automaticStop(store: MutableMetadata, { stop }: AutomaticStopCom
   if (!checked.ok) return checked;
   const others = store.stops.filter((other) => !isSameScope(other.scope, stop.scope));
   if (others.length >= LIMITS.automaticStops)
-    return refused('limitReached', `There are ${LIMITS.automaticStops} stops already; lift one.`);
+    return refused('limitReached', `There are ${LIMITS.automaticStops} pauses of automation already; end one.`);
   store.stops = [...others, stop];
   const until = stop.untilWallMs === null ? '' : ' until its time is over';
   const detail = `${stop.reason}${until}`;
@@ -76,7 +82,7 @@ export function automaticStop(store: MutableMetadata, { stop }: AutomaticStopCom
   return accepted(null);
 }
 
-/** Lifts the stop of exactly this scope. Nothing stopped there is no error: the operator has what was asked for. */
+/** Ends the pause of exactly this scope. It succeeds even if that scope is not paused. */
 const automaticResumeSchema = z.strictObject({
   type: z.literal('automatic.resume'),
   scope: stopScopeSchema,
@@ -87,7 +93,8 @@ type AutomaticResume = Replicated<typeof automaticResumeSchema>;
 
 function automaticResume(store: MutableMetadata, { scope, by, wallMs }: AutomaticResume): Result<null> {
   const left = store.stops.filter((stop) => !isSameScope(stop.scope, scope));
-  // What is stopped may be gone by now: the brokers of a set of RocketMQ that only registered, say.
+  // An existing pause can be ended even if its scope is gone, such as a RocketMQ set whose brokers have
+  // unregistered.
   const checked = left.length < store.stops.length ? accepted(null) : checkScope(store, scope, 'scope');
   if (!checked.ok) return checked;
   if (left.length < store.stops.length)
@@ -97,8 +104,8 @@ function automaticResume(store: MutableMetadata, { scope, by, wallMs }: Automati
 }
 
 /**
- * Ends a stop of automatic action whose time is over. The time is committed, so that every node agrees on it. The command ends
- * only the stop that was set until then, not a newer one of the same scope.
+ * Ends a pause whose time is over. The expiry is a command, so that all nodes agree on it. It names the
+ * pause's end time, so it cannot end a newer pause of the same scope.
  */
 const automaticExpireSchema = z.strictObject({
   type: z.literal('automatic.expire'),
@@ -125,8 +132,8 @@ function automaticExpire(
 const NONE: ReadonlySet<SiteName> = new Set();
 
 /**
- * IDCs that automatic promotion stays out of, because an operator has stopped automatic action there. An operator's own
- * move goes where it was asked to, and a master that is still the same process may go on wherever it stands.
+ * The IDCs in which no server is promoted automatically, because an operator has paused automation there. An
+ * operator's own move is exempt, and so is a master that continues as the same process.
  */
 export function closedSites(
   { stops }: Pick<MetadataState, 'stops'>,

@@ -6,7 +6,7 @@ import { commandRule } from '../command-rule.ts';
 import { type MutableMetadata, operatorTokenSchema, siteSchema, tierMemberSchema } from '../state.ts';
 import { nodeNameSchema, type Replicated, recordIdSchema } from '../state-parts.ts';
 
-/** First command of a tier: who it is, where its nodes stand, and the first operator token. */
+/** The first command of a tier: its id, its sites and nodes, and the first operator token. */
 const tierBootstrapSchema = z.strictObject({
   type: z.literal('tier.bootstrap'),
   tierId: recordIdSchema,
@@ -34,7 +34,7 @@ function tierBootstrap(store: MutableMetadata, command: TierBootstrap): Result<n
   }
   for (const [position, member] of command.members.entries()) {
     if (!sites.has(member.site)) {
-      return refused('unknownSite', `Node ${member.name} stands at ${member.site}, which is not declared.`, {
+      return refused('unknownSite', `Node ${member.name} is at ${member.site}, which is not declared.`, {
         field: `members.${position}.site`,
         expected: [...sites.keys()].join(', '),
       });
@@ -48,9 +48,10 @@ function tierBootstrap(store: MutableMetadata, command: TierBootstrap): Result<n
 }
 
 /**
- * A node takes part under its name from now on, with one data directory. A node that comes back with another one has
- * lost what it promised (votes, entries it acknowledged), and this mark is how the tier knows. A replacement moves the
- * mark: it is committed while the node is silent, hence by a majority without it, which then holds all that it forgot.
+ * Binds a node's name to the id of its data directory. A node that returns with another directory has
+ * forgotten its votes and acknowledged entries, and the tier detects that by this id. With `isReplacement`
+ * the id is replaced. That is safe because the node does not vote meanwhile: a majority without it commits
+ * the command, and so has everything that the node forgot.
  */
 const memberJoinSchema = z.strictObject({
   type: z.literal('member.join'),

@@ -1,8 +1,9 @@
 /**
  * Operator tokens, kept as their hashes. The id of a token is its name, which records show as their author.
  *
- * The tier always keeps a token that somebody holds. Each command names the token of its author, which has to be valid when
- * the command is applied, and no token revokes itself. So of two operators who revoke each other at once, one stays.
+ * The tier always keeps at least one token that an operator holds. Each command names its author's token,
+ * which must still be valid at apply time, and no token can revoke itself. So if two operators revoke each
+ * other at once, one token survives.
  */
 import { z } from 'zod';
 import { LIMITS } from '../../primitives/limits.ts';
@@ -12,7 +13,10 @@ import { type MetadataState, type MutableMetadata, operatorTokenSchema } from '.
 import { opaqueSchema, type Replicated, wallMsSchema } from '../state-parts.ts';
 import { addChange } from './history.ts';
 
-/** A token as somebody presented it. The id alone would outlive a rotation. */
+/**
+ * The token that authorised a request. It includes the hash, because the id alone stays the same after a
+ * rotation.
+ */
 const presentedTokenSchema = operatorTokenSchema.pick({ id: true, sha256: true });
 export type PresentedToken = Replicated<typeof presentedTokenSchema>;
 
@@ -80,7 +84,7 @@ function tokenIssue(store: MutableMetadata, command: Replicated<typeof tokenIssu
   return added.ok ? recorded(store, 'tokenAdded', command) : added;
 }
 
-/** Another token takes the name. The former one ends with the same command. */
+/** Replaces the token of a name. The old token becomes invalid in the same command. */
 const tokenRotateSchema = z.strictObject({
   type: z.literal('token.rotate'),
   ...changeShape,

@@ -28,7 +28,10 @@ import {
 import { addChange } from './history.ts';
 import { checkQueues } from './topics.ts';
 
-/** The keys of an ordered topic get other queues, so consumers have to finish the old ones first. */
+/**
+ * Whether the change sends keys of an ordered topic to other queues, so that consumers must finish the old
+ * queues first.
+ */
 export const needsCut = (
   { order }: Pick<Topic, 'order'>,
   { from, to }: Pick<QueueChange, 'from' | 'to'>,
@@ -49,7 +52,10 @@ export function withChange(topic: Topic, change: QueueChange): Topic {
   return { ...topic, queues, change };
 }
 
-/** For a restore: the log indexes of another tier mean nothing, and its masters may have moved on since the backup. */
+/**
+ * Restarts a change after a restore. The lost tier's log indexes mean nothing here, and the masters may have
+ * progressed since the backup.
+ */
 export const withChangeBegunAnew = (topic: Topic): Topic =>
   topic.change === undefined
     ? topic
@@ -128,7 +134,10 @@ function begin(store: MutableMetadata, command: Replicated<typeof beginSchema>):
   return save(store, begun.value);
 }
 
-/** Once producers have changed over, the new queues hold messages. The leader then turns the change round. */
+/**
+ * Aborts a change. If producers have already switched, the new queues hold messages, so the leader runs the
+ * change in reverse.
+ */
 const abortSchema = z.strictObject({ type: z.literal('queueChange.abort'), ...ofTopic, ...author });
 
 function abort(store: MutableMetadata, command: Replicated<typeof abortSchema>): Result<null> {

@@ -10,8 +10,8 @@ import { type MetadataState, type MutableMetadata, retentionSchema } from '../st
 import { CONSUMERS_LEVEL, FEATURE_LEVEL, featureLevelSchema, type Replicated } from '../state-parts.ts';
 
 /**
- * All members know this level, and so the optional fields. {@link planRaise} sees to that, since the tier's own level cannot.
- * Those fields count only in the command that reaches {@link CONSUMERS_LEVEL}.
+ * Raises the feature level. {@link planRaise} ensures that all members support the new level, and so can
+ * decode the optional fields. Those fields apply only in the command that reaches {@link CONSUMERS_LEVEL}.
  */
 const raiseLevelSchema = z.strictObject({
   type: z.literal('tier.raiseLevel'),
@@ -47,7 +47,7 @@ function raiseLevel(store: MutableMetadata, command: RaiseLevel): Result<null> {
 
 export const UPGRADE_COMMANDS = [commandRule(raiseLevelSchema, raiseLevel, 'nothing')] as const;
 
-/** What a peer said of its program when it was last connected to. */
+/** A peer's release, as it stated in its last handshake. */
 export type PeerRelease = {
   readonly connected: boolean;
   /** Null for 793f217, which does not say it. */
@@ -71,7 +71,10 @@ export const memberReleases = (
 
 const namesOf = (members: readonly MemberRelease[]): string => members.map(({ node }) => node).join(', ');
 
-/** The command that raises the tier to the highest level among its members, or which of them stand against it. */
+/**
+ * The command that raises the tier to the highest level among its members, or a refusal that names the
+ * members that prevent it.
+ */
 export function planRaise(members: readonly MemberRelease[]): Result<RaiseLevel> {
   const level = Math.max(0, ...members.map(({ featureLevel }) => featureLevel ?? 0));
   const older = members.filter(({ featureLevel }) => featureLevel !== null && featureLevel < level);
@@ -92,7 +95,7 @@ export function planRaise(members: readonly MemberRelease[]): Result<RaiseLevel>
   return accepted({ type: 'tier.raiseLevel', level });
 }
 
-/** Whether no member knows more than the tier uses. */
+/** Whether the tier already uses the highest level that any member supports. */
 export const isUpgraded = (
   { featureLevel }: Pick<MetadataState, 'featureLevel'>,
   members: readonly MemberRelease[],
