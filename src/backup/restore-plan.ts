@@ -87,7 +87,7 @@ type Sides = {
   readonly author: { readonly by: string; readonly wallMs: number };
 };
 
-/** What lets `findRestoredMaster` recognise servers that stayed behind in an epoch which the backup knows. */
+/** The backup's epochs, by which `findRestoredMaster` recognises a server that is still in an old one. */
 export function epochRecordsOf(group: BrokerGroup): RestoredEpochs {
   if (group.reigns.length === 0 && group.restored !== undefined) return group.restored;
   const rank = group.kind === 'http' ? group.epoch : (group.syncSets.at(-1)?.version ?? 0);

@@ -1,8 +1,10 @@
 /**
- * The schema of a node's configuration file. Unknown keys are refused, so that a typo never silently means the default.
+ * The schema of a node's configuration file. Unknown keys are refused, so that a typo never silently means
+ * the default.
  *
- * The manual's page of keys is generated from this schema. A description is a key's meaning there, and a `title` names its
- * type. `implied` documents a default that the schema does not fill in: the code that reads the key applies it.
+ * The manual's page of keys is generated from this schema. A description is a key's meaning there, and a
+ * `title` names its type. `implied` documents a default that the schema does not fill in: the code that reads
+ * the key applies it.
  */
 import { z } from 'zod';
 import { addressFilterOf } from '../connections/address-ranges.ts';

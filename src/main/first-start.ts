@@ -20,7 +20,7 @@
  *
  * Limits:
  *
- *  - Nodes whose files list different nodes at the founding may found two tiers, which then refuse each other.
+ *  - Nodes whose files list different nodes at the founding may found two tiers, which refuse each other.
  *  - A founder commits its `member.join` moments after the founding. A disk lost before that goes unnoticed,
  *    which is harmless while a majority is running.
  *  - If a node loses its disk before another node has ever started, the two found a new tier unless an older

@@ -92,7 +92,7 @@ export type SentinelSetting = {
 
 export type Adoption = {
   readonly group: string;
-  /** What clients ask the Sentinel listener for. */
+  /** The name under which clients find the group at the Sentinel listener. */
   readonly masterName: string;
   readonly settings: readonly SentinelSetting[];
   readonly policy: WritePolicy;

@@ -5,7 +5,7 @@ import type { ClientList } from '../context/session-requests.ts';
 import type { Refusal, Result } from '../primitives/refusal.ts';
 import type { ConsumerBacklog, StreamsBacklog } from './samples.ts';
 
-/** Of one RocketMQ queue. `readers` is null where a member has not said which queues it holds. */
+/** The backlog of one RocketMQ queue. `readers` is null if a member has not reported its queues. */
 export type QueueBacklog = {
   readonly queue: number;
   readonly unread: number;
@@ -13,7 +13,7 @@ export type QueueBacklog = {
   readonly readers: string[] | null;
 };
 
-/** Of one topic on one broker group or broker set. */
+/** The backlog of one topic on one broker group or broker set. */
 export type Backlog = Omit<StreamsBacklog, 'consumerGroups'> & {
   readonly kind: 'streams' | 'rocketmq';
   readonly sampledMsAgo: number;

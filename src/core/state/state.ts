@@ -622,11 +622,11 @@ export const STATE_FIELDS = {
   evacuatedFrom: pairs(groupKeySchema, siteNameSchema),
   /** The same for RocketMQ's broker sets. */
   evacuatedSets: fromLevel(ROTATIONS_LEVEL, pairs(groupKeySchema, siteNameSchema)),
-  /** Of rotations, evacuations and returns, oldest first; at most the newest runs. */
+  /** The reports of rotations, evacuations and returns, oldest first. Only the newest may be running. */
   reports: fromLevel(ROTATIONS_LEVEL, list(reportSchema)),
   /** Rows of the newest report. */
   reportRows: fromLevel(ROTATIONS_LEVEL, valuesBy(reportRowSchema, movableKey)),
-  /** Of rotations. */
+  /** The schedules of rotations. */
   schedules: fromLevel(
     ROTATIONS_LEVEL,
     valuesBy(scheduleSchema, ({ rule }) => rule.name),

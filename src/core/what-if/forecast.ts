@@ -82,7 +82,10 @@ export type Forecast = {
   readonly counts: Record<Outcome, number>;
   readonly longestPauseMs: number | null;
   readonly loss: { readonly groups: number; readonly bytes: number | null };
-  /** Of all groups: those that do not come back, then the others by their time, then the untouched ones. */
+  /**
+   * One row per group: first those that do not recover, then the others by their pause, then the unaffected
+   * ones.
+   */
   readonly rows: readonly Row[];
   readonly idcs: IdcLoad[];
   readonly notes: string[];

@@ -31,7 +31,9 @@ export const serverAsFoundSchema = z.strictObject({
   login: sealedLoginSchema.nullable(),
   /** `commands` are the user's ACL rules for commands. They are left out where pollux takes nothing from the user. */
   users: z.array(z.strictObject({ name: z.string(), commands: z.string().optional() })),
-  /** It has users besides `default`, and no `aclfile`. */
+  /**
+   * True if the server has users besides `default` and no `aclfile`, so an included file may declare them.
+   */
   mayIncludeUsers: z.boolean(),
 });
 export type ServerAsFound = Replicated<typeof serverAsFoundSchema>;

@@ -31,7 +31,7 @@ export const fromSentinelsSchema = z.strictObject({
 });
 export type FromSentinels = Replicated<typeof fromSentinelsSchema>;
 
-/** What a watched group gets when it is taken over from its Sentinels. */
+/** The settings that a watch-only group gets when it is taken over from its Sentinels. */
 export const takeoverTermsSchema = z.strictObject({
   ...groupSettingsShape,
   owner: textSchema,

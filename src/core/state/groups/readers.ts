@@ -124,7 +124,10 @@ function removeReader(store: MutableMetadata, command: Replicated<typeof readerR
   return accepted(null);
 }
 
-/** It is committed before an outside replica is changed, so that a release can put back what it had. */
+/**
+ * Records an outside replica's original master and login before pollux changes them, so that a release can
+ * restore them.
+ */
 const noteOriginSchema = z.strictObject({
   type: z.literal('reader.noteOrigin'),
   key: groupKeySchema,

@@ -25,7 +25,7 @@ export function withRetained({ retained: _before, ...group }: BrokerGroup, retai
   return retained.replicas.length === 0 ? group : { ...group, retained };
 }
 
-/** It is accepted in every phase, until the next promotion brings its own checkpoint. */
+/** Updates the checkpoint. It is accepted in every phase, until the next promotion sets its own. */
 const noteCheckpointSchema = z.strictObject({
   type: z.literal('group.noteCheckpoint'),
   key: groupKeySchema,

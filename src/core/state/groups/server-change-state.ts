@@ -13,9 +13,9 @@ export const SERVER_CHANGES_LEVEL = 4;
 
 /** The marks of a replica. */
 export const replicaMarksShape = {
-  /** It was added, and has not caught up as a member yet. Once it has, the replica that it `replaces` leaves. */
+  /** Set until a new replica has caught up in the sync set. The replica that it `replaces` then leaves. */
   joining: z.strictObject({ replaces: replicaIdSchema.nullable() }).optional(),
-  /** It is removed as soon as no rule in force names it. */
+  /** The replica is removed as soon as no sync set in force contains it. */
   leaving: z.literal(true).optional(),
   /**
    * The replica's current process stays out of the sync set, so that it can be stopped. After a restart it

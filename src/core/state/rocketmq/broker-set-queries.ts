@@ -122,7 +122,7 @@ export function setsMeantBy(state: MetadataState, cluster: string | undefined): 
   return meansAll ? [...state.namedSets.values()] : own;
 }
 
-/** What the answer to a slave's registration says of its master; null where it would be of no use. */
+/** The master's addresses, as sent in the answer to a slave's registration. */
 type MasterAddresses = { readonly address: string; readonly haAddress: string };
 
 /**

@@ -281,7 +281,7 @@ const queueNumbers = {
   sysFlag: javaIntSchema,
 };
 
-/** What one broker set holds of a topic. Equal ones are one object, however many topics share it. */
+/** A topic's queue counts and permission on one broker set. Topics with equal values share one object. */
 export const setQueuesSchema = z.strictObject({ name: groupNameSchema, ...queueNumbers });
 export type SetQueues = Replicated<typeof setQueuesSchema>;
 
@@ -359,7 +359,7 @@ export const rocketmqQueueChangeSchema = z.strictObject({
   phase: z.enum(['preparing', 'draining', 'closing']),
   /** The log index at which the phase began. */
   sinceIndex: countSchema,
-  /** It was aborted, and `to` is what the topic had before. */
+  /** True if the change was aborted. `to` is then the topic's original layout. */
   isReturning: z.boolean(),
 });
 export type RocketmqQueueChange = Replicated<typeof rocketmqQueueChangeSchema>;

@@ -109,8 +109,8 @@ export function brokerSetElect(store: MutableMetadata, command: BrokerSetElect):
 }
 
 /**
- * Electing a member of the sync state set loses nothing: what the old master had beyond it was never
- * acknowledged by the whole set.
+ * Electing a member of the sync state set loses nothing, because what the old master had beyond it was never
+ * acknowledged. The loss is unknown if a running master is deposed and does not step down safely.
  */
 function lostBytesOf(store: MutableMetadata, set: BrokerSet, command: BrokerSetElect): bigint | null {
   if (!set.syncStateSet.includes(command.master)) return command.predictedLossBytes;

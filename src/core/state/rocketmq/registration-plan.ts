@@ -47,7 +47,7 @@ type Standing = {
   readonly isAuthor: boolean;
 };
 
-/** What can be told before the topics are parsed. */
+/** Checks a registration's head, before its topics are parsed. */
 export function registrationStanding(
   state: MetadataState,
   head: RegistrationHead,
@@ -102,7 +102,7 @@ function hasStaticTopic(state: MetadataState, name: GroupName, reported: StaticT
   return kept !== null && isSamePart(kept, reported);
 }
 
-/** What the set lacks, or has with other settings. */
+/** The reported topics that the set lacks, or has with other settings. */
 export const newsIn = (state: MetadataState, name: GroupName, reported: Reported): Reported => ({
   topics: reported.topics.filter((one) => !hasTopic(state, name, one.topic, one)),
   staticTopics: reported.staticTopics.filter((one) => !hasStaticTopic(state, name, one)),

@@ -127,7 +127,7 @@ export const reportSchema = z.strictObject({
   kind: z.enum(['rotation', 'evacuation', 'return']),
   by: textSchema,
   terms: rotationTermsSchema.nullable(),
-  /** Of the schedule that began it. */
+  /** The window of the schedule that started the rotation, if a schedule did. */
   window: z.strictObject({ schedule: groupNameSchema, closesWallMs: wallMsSchema }).nullable(),
   outcome: z.enum(['running', 'completed', 'incomplete', 'aborted']),
   startedWallMs: wallMsSchema,
@@ -139,7 +139,10 @@ export const reportSchema = z.strictObject({
   abort: z
     .strictObject({ by: textSchema, reason: detailSchema, stay: z.boolean(), wallMs: wallMsSchema })
     .nullable(),
-  /** What is kept of its rows once a newer report has begun. Null until then: they are in `reportRows`. */
+  /**
+   * The summary that replaces the rows once a newer report has begun. Null while they are still in
+   * `reportRows`.
+   */
   archive: z
     .strictObject({
       rows: z.array(reportRowSchema),
@@ -156,7 +159,7 @@ const weekdaysSchema = z.array(z.enum(WEEKDAYS)).max(WEEKDAYS.length);
 /** Counted from 1970-01-01, in the schedule's zone. */
 export const daySchema = countSchema;
 
-/** What an operator says of a schedule; `contract/rotations.ts` explains it. */
+/** A schedule as the operator defines it. `contract/rotations.ts` explains the fields. */
 export const scheduleRuleSchema = z.strictObject({
   name: groupNameSchema,
   timeZone: textSchema,
