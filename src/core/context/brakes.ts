@@ -1,6 +1,10 @@
 /**
- * What keeps a confirmed death from being acted on although a promotion would be lossless: an operator's stop, or the
- * cool-down of a group that has just failed over. Both are shown and written down; neither stops evidence.
+ * A brake delays an automatic failover although the master is confirmed dead and a promotion would be lossless. There
+ * are two: an operator's stop of automatic action, and the cool-down of a group that has just failed over. Both raise
+ * an alert and are recorded in the history. Probing continues under both.
+ *
+ * A stop covers the tier, an IDC or a group. The state checks it again when it applies a command, so a stop that is
+ * committed first wins. A failover that has already fenced the group continues, because a fenced group serves nobody.
  */
 
 import type { DeathKind } from '../detection/confirmation.ts';
@@ -31,17 +35,17 @@ export function lifting({ scope }: AutomaticStop, group: Pick<BrokerGroup, 'clus
 
 export const authorOf = ({ by, reason }: AutomaticStop): string => (reason === '' ? by : `${by} (${reason})`);
 
-/** `fate`: what became of the master, as the start of a sentence. */
+/** `fate` says what happened to the master, and begins the message. */
 export function stopBrake(group: BrokerGroup, fate: string, stop: AutomaticStop): Brake {
   return {
     outcome: 'automaticStopped',
     message:
       `${fate}, but automatic action is stopped by ${authorOf(stop)}. ` +
-      `Lift that with ${lifting(stop, group)}, or move by hand with ${commandFor(group, 'group failover')}.`,
+      `Lift that with ${lifting(stop, group)}, or fail over by hand with ${commandFor(group, 'group failover')}.`,
   };
 }
 
-/** Whoever could be promoted stands in an IDC that an operator keeps automatic promotion out of. */
+/** The brake that applies when every candidate with the most data is in an IDC where automatic action is stopped. */
 export function closedBrake(
   state: Pick<MetadataState, 'stops'>,
   group: BrokerGroup,
@@ -61,15 +65,19 @@ export function closedBrake(
   return {
     outcome: 'automaticStopped',
     message:
-      `Master ${group.master} needs a successor, but whoever holds everything (${furthest.join(', ')}) stands where automatic action ` +
-      `is stopped by ${authorOf(stop)}. Lift that with ${lifting(stop, group)}, or move by hand with ` +
+      `Master ${group.master} needs a successor, but every candidate with all the data (${furthest.join(', ')}) is in an IDC where automatic action ` +
+      `is stopped by ${authorOf(stop)}. Lift that with ${lifting(stop, group)}, or fail over by hand with ` +
       `${commandFor(group, 'group failover')}.`,
   };
 }
 
 /**
- * A flapping network looks like silence, so silence is what a cool-down waits with. A process that ended, or an IDC that
- * nobody hears, is another fault than the last one, however soon it follows: waiting would only prolong the outage.
+ * The cool-down guards against a flapping network, where a live master looks silent. So it delays a failover only for a
+ * silent master. A process that ended, or a whole IDC that is unreachable, is a new fault however soon it follows, and
+ * waiting would only prolong the outage.
+ *
+ * Every failover is proven lossless, with or without a cool-down. A missing brake therefore costs a short interruption
+ * at worst, while a needless one costs an outage.
  */
 export function cooldownBrake(
   group: BrokerGroup,
@@ -84,13 +92,16 @@ export function cooldownBrake(
   return {
     outcome: 'coolingDown',
     message:
-      `Master ${death.replica} is silent, and a promotion would be lossless; but the group has just failed over ` +
-      `(${commandLine('history show', [cooldown.recordId])}) and nothing shows that the process ended, so it is left alone for another ` +
-      `${Math.ceil(leftMs / 1_000)} s. ${commandFor(group, 'group acknowledge')} lets it go on at once.`,
+      `Master ${death.replica} is silent, but is not replaced yet, because the group has just failed over ` +
+      `(${commandLine('history show', [cooldown.recordId])}) and nothing shows that the process has ended. The cool-down lasts another ` +
+      `${Math.ceil(leftMs / 1_000)} s. A promotion would be lossless. To fail over at once, run: ${commandFor(group, 'group acknowledge')}`,
   };
 }
 
-/** By the wall clock of the record, or by what this leader has watched itself, whichever ends first. */
+/**
+ * The cool-down ends by the record's wall time or by this leader's monotonic time, whichever is earlier, so that a
+ * wrong clock cannot prolong it.
+ */
 export function cooldownLeftMs({ cooldown, cooldownMs }: BrokerGroup, run: GroupRun, now: Instant): number {
   if (cooldown === null) return 0;
   const byWallMs = cooldown.sinceWallMs + cooldownMs - now.wallMs;

@@ -1,6 +1,6 @@
 /**
- * What the coordinator's rules work with: the state to read, the evidence, the dispatcher of actions on servers, and the
- * list of effects. One object a node; the rules are functions over it.
+ * Everything that the coordinator's rules work with: the replicated state, the evidence from probes, the dispatcher of
+ * actions on servers, and the list of effects. Each node has one context, and the rules are functions over it.
  */
 
 import { AlertBoard, type AlertChange } from '../alerts/board.ts';
@@ -40,7 +40,7 @@ export type CoordinatorOptions = {
   readonly site: SiteName;
   /** All voters with their sites, self included. */
   readonly voters: readonly { readonly node: NodeName; readonly site: SiteName }[];
-  /** What this node would make the tier's first command, should it lead a tier without one. */
+  /** The content of the tier's first command. This node proposes it if it becomes the leader of an empty tier. */
   readonly bootstrap: {
     readonly tierId: string;
     readonly sites: readonly Site[];
@@ -54,7 +54,7 @@ export type CoordinatorOptions = {
   readonly clientPollMs?: number;
 };
 
-/** Leadership as the coordinator sees it; `leading` only once an entry of the own term is applied. */
+/** Leadership as the coordinator sees it. `leading` becomes true only once an entry of the current term is applied. */
 export type Leadership = {
   readonly term: Term;
   readonly leader: NodeName | null;
@@ -65,21 +65,21 @@ export type Leadership = {
 /** A command that was proposed and not seen applied within this time is proposed again by its rule. */
 const PROPOSAL_TIMEOUT_MS = 2_000;
 /**
- * Pauses before a server that failed an action is asked again: twice as long after every further failure, so that a
- * thousand servers that are gone cost a leader next to nothing.
+ * Exponential backoff before a failed action on a server is retried, so that a thousand unreachable servers cost the
+ * leader very little.
  */
 const CONTROL_RETRY_MS = { first: 200, longest: 3_200 } as const;
 
-/** Nodes speak to each other twice a second; one that says nothing for this long does not count as heard. */
+/** Nodes exchange messages twice a second. A node that sends nothing for this long counts as silent. */
 export const PEER_SILENT_MS = 1_500;
-/** Older word from another node is no reason to act through it. */
+/** An action is relayed through another node only if that node has reached the server within this time. */
 const PEER_EVIDENCE_MS = 1_500;
 
 export class Context {
   readonly options: CoordinatorOptions;
   readonly state: () => MetadataState;
   readonly evidenceStore = new EvidenceStore();
-  /** What the other nodes see of the servers of groups. */
+  /** The probe results that the other nodes have shared. */
   readonly observerReports = new ObserverReports<ReplicaRef, ProbeOutcome>({
     keyOf: replicaKey,
     reaches: ({ kind }) => kind === 'answered',
@@ -92,20 +92,20 @@ export class Context {
   readonly claims = createPreflightClaims();
   readonly resyncs = new Resyncs();
   readonly runs = new Map<GroupKey, GroupRun>();
-  /** Who waits for a move's FENCING to be committed, by history record. */
+  /** The requesters who wait for the fence of their move to be committed, by the id of its history record. */
   readonly moveRequesters = new Map<string, Requester>();
   leadership: Leadership;
-  /** End of the last stall of this process or jump of its clocks: it must not accuse anybody soon after. */
+  /** When this process last recovered from a stall or a clock jump. It must not suspect any server soon afterwards. */
   stalledUntilMs: number | null = null;
-  /** When this leader last asked another node to take its place. */
+  /** When this leader last tried to transfer its leadership. */
   handedOverMs = Number.NEGATIVE_INFINITY;
-  /** When a leader last looked whether it sees any broker at all. */
+  /** When this leader last checked whether it should transfer its leadership. */
   lookedForSuccessorMs = Number.NEGATIVE_INFINITY;
-  /** Since when this node watches each group without a gap. */
+  /** Since when this node has been probing each group without interruption. */
   readonly watchingSinceMs = new Map<GroupKey, number>();
-  /** Notes of suspicions in the second that runs. */
+  /** Rate limit for history notes about suspicions: how many were proposed in the current second. */
   #notes = { sinceMs: Number.NEGATIVE_INFINITY, count: 0 };
-  /** When each peer was last heard, whatever it said. */
+  /** When the last message of any kind arrived from each peer. */
   readonly peerHeardMs = new Map<NodeName, number>();
   #out: CoordinatorEffect[] = [];
   #nextId = 1;
@@ -127,7 +127,7 @@ export class Context {
     return id;
   }
 
-  /** Whether this node may act on the outside world at this moment. */
+  /** Whether this node is the leader and holds a valid lease. Only then may it act on servers. */
   leads(now: Instant): boolean {
     return this.leadership.leading && now.monotonicMs < this.leadership.leaseUntilMs;
   }
@@ -155,7 +155,9 @@ export class Context {
     return run;
   }
 
-  /** Proposes a command of a group; its rules rest until it is applied, or until it must be taken for lost. */
+  /**
+   * Proposes a command for a group. The group's rules then wait until it is applied, or until the proposal times out.
+   */
   propose(run: GroupRun, command: Command, now: Instant, requester: Requester | null = null): void {
     run.proposedAtMs = now.monotonicMs;
     run.proposedType = command.type;
@@ -167,8 +169,8 @@ export class Context {
   }
 
   /**
-   * Asks for one action on one server of a group, through a node that can reach it. Returns false when nothing was
-   * issued: no lease, another action is out, or a failure was too recent.
+   * Issues one action on one server of a group, through a node that can reach it. Returns false if nothing was issued:
+   * the lease has expired, another action on that server is in flight, or the server is in its retry backoff.
    */
   control(group: BrokerGroup, run: GroupRun, id: ReplicaId, action: ControlAction, now: Instant): boolean {
     const replica = findReplica(group, id);
@@ -197,7 +199,10 @@ export class Context {
     run.retryAtMs.set(id, now.monotonicMs + pauseMs);
   }
 
-  /** Null: from here. A server that does not answer this node is controlled through one that it does answer, if any. */
+  /**
+   * The node that should relay actions to this server, or null for this node. A relay is used if only other nodes reach
+   * the server.
+   */
   viaFor(group: BrokerGroup, id: ReplicaId, now: Instant): NodeName | null {
     const ref = { group: group.key, replica: id };
     const heardAtMs = this.evidenceStore.of(ref)?.heardAtMs ?? Number.NEGATIVE_INFINITY;
@@ -206,14 +211,14 @@ export class Context {
     return this.nodesThatReach(ref, now).at(0) ?? null;
   }
 
-  /** Other nodes that had an answer of this server not long ago, the newest first. */
+  /** The other nodes that the server has answered recently, the most recent first. */
   nodesThatReach(ref: ReplicaRef, now: Instant): NodeName[] {
     const reaching = this.observerReports.reaching(ref, now.monotonicMs - PEER_EVIDENCE_MS);
     const unhindered = reaching.filter(({ said }) => said.obstacle?.cannotControl !== true);
     return (unhindered.length > 0 ? unhindered : reaching).map(({ node }) => node);
   }
 
-  /** What the server said within the detection time: to this node, or else to another one. */
+  /** The server's report from within the detection time. This node's own probe is preferred over another node's. */
   freshReport(group: BrokerGroup, replica: ReplicaId, now: Instant): ServerReport | null {
     const ref = { group: group.key, replica };
     const sinceMs = now.monotonicMs - group.detectionMs;
@@ -233,7 +238,7 @@ export class Context {
     this.emit({ kind: 'publish', event: { ...change, index: this.state().appliedIndex } });
   }
 
-  /** A planned move that ends before its FENCING was proposed: whoever asked for it is told. */
+  /** Tells the requester of a planned move that it was aborted before its fence was proposed. */
   answerMove(move: PlannedMove | null, why: string): void {
     if (move === null || move.requester === null) return;
     this.emit({ kind: 'reply', requester: move.requester, reply: refused('busy', `The move was aborted: ${why}.`) });
@@ -248,7 +253,7 @@ export class Context {
     this.watchingSinceMs.delete(group);
   }
 
-  /** Takes one of the notes of suspicions that may be committed in a second. */
+  /** Whether the rate limit allows another history note about a suspicion. If so, the note is counted. */
   mayNote(now: Instant): boolean {
     if (now.monotonicMs - this.#notes.sinceMs >= 1_000) this.#notes = { sinceMs: now.monotonicMs, count: 0 };
     if (this.#notes.count >= LIMITS.notesPerSecond) return false;
@@ -260,19 +265,19 @@ export class Context {
     return `${this.options.idPrefix}-${this.takeId()}`;
   }
 
-  /** Whether another node said anything a short while ago. */
+  /** Whether a message from that node has arrived recently. */
   hears(node: NodeName, now: Instant): boolean {
     return now.monotonicMs - (this.peerHeardMs.get(node) ?? Number.NEGATIVE_INFINITY) < PEER_SILENT_MS;
   }
 
-  /** Whether this node hears a node of that site; null when it cannot say, as no node but itself stands there. */
+  /** Whether any other node at that site is reachable. Null if the site has no other node. */
   hearsSite(site: SiteName, now: Instant): boolean | null {
     const { self, voters } = this.options;
     const others = voters.filter((voter) => voter.site === site && voter.node !== self);
     return others.length === 0 ? null : others.some(({ node }) => this.hears(node, now));
   }
 
-  /** The process that answered last on this replica; null when it never answered here. */
+  /** The incarnation (process) of the replica's last answer to this node. Null if it has never answered here. */
   seenIncarnation(group: GroupKey, replica: ReplicaId): Incarnation | null {
     return this.evidenceStore.of({ group, replica })?.answered?.report.incarnation ?? null;
   }
@@ -282,14 +287,18 @@ export class Context {
 const CLAIMED_FOR_MS = 5_000;
 
 /**
- * Which group each server was looked at for, by its process, for a short while. Two declarations may name one server under
- * two addresses at the same time, and a preflight that only knows the groups of the state would pass both. The leader
- * alone keeps the claims; once a group is declared, probes tell whose process answers there.
+ * Reserves server processes for a group between preflight and the commit of its declaration. Two concurrent
+ * declarations may name one server under two addresses, and preflight would pass both, because it knows only committed
+ * groups. Only the leader keeps the claims. Once a group is declared, its probes show which process answers at each
+ * address.
  */
 export function createPreflightClaims() {
   const claims = new Map<Incarnation, { readonly group: GroupKey; readonly untilMs: number }>();
   return {
-    /** Claims these processes for a group; or names the other group that has one of them, and claims nothing. */
+    /**
+     * Claims these processes for a group. If another group has claimed one of them, returns that group and claims
+     * nothing.
+     */
     claim(group: GroupKey, processes: readonly Incarnation[], nowMs: number): GroupKey | null {
       for (const [process, { untilMs }] of claims) if (untilMs <= nowMs) claims.delete(process);
       for (const process of processes) {
@@ -310,18 +319,20 @@ export function createPreflightClaims() {
   };
 }
 
-/** A server that was told to follow shows within this time that it does; a resync of any length is seen going on. */
+/**
+ * A server that was told to replicate shows within this time that it has started. A running resync has no time limit.
+ */
 const BEGINS_WITHIN_MS = 5_000;
 
 type LetIn = { readonly ref: ReplicaRef; readonly sinceMs: number };
 
 /**
- * Servers that come back catch up some at a time. Each of them may need all data of its group; a tier that lets hundreds
- * in at once fills its lines and its masters' memory, and none is done sooner. Members that follow a new master are not
- * counted: they go on from where they are, and writes wait for them.
+ * Limits how many returning servers catch up at the same time. Each may need a full resync, and hundreds at once would
+ * saturate the network and the masters' memory without finishing any sooner. Members that only switch to a new master
+ * are not counted: they continue with a partial resync, and writers are waiting for them.
  *
- * Invariant: at most `limit` servers are let in and not yet through. One that is told to follow and never begins, or that
- * is gone, does not keep its place.
+ * Invariant: at most `limit` servers are admitted and not yet in sync. A server that never starts its resync, or stops
+ * answering, loses its slot.
  */
 export class Resyncs {
   readonly #limit: number;
@@ -331,7 +342,7 @@ export class Resyncs {
     this.#limit = limit;
   }
 
-  /** Whether the server may begin, or go on, to catch up now. True takes a place. */
+  /** Whether the server may start or continue catching up now. If so, it occupies a slot. */
   admits(ref: ReplicaRef, evidenceOf: (ref: ReplicaRef) => ReplicaEvidence | null, nowMs: number): boolean {
     const key = replicaKey(ref);
     for (const [other, entry] of this.#letIn)

@@ -1,10 +1,10 @@
 /**
- * Keeps the leader's actions on servers in order: at most one action is out for each server, each has an id and a time limit, and
- * where this node cannot reach a server the action goes through a node that can. Nothing is issued without a lease.
+ * Orders the leader's actions on servers. At most one action is in flight for each server, and each has an id and a
+ * timeout. If this node cannot reach a server, another node relays the action. Callers issue nothing without a lease.
  *
- * An action that went without a result may still be on its way, for as long as a node or a network likes to hold it
- * back. Through the same node it stays in order with further ones; another path to the server gets a greater number, by
- * which drivers silence what comes late on earlier ones.
+ * An action that has timed out may still be delayed in a node or in the network. On the same path, later actions stay
+ * in order behind it. When the path to a server changes, the new path gets a higher number, and drivers use that number
+ * to shut out actions that arrive late on an older path.
  */
 
 import { type ReplicaRef, replicaKey } from '../detection/evidence.ts';
@@ -18,7 +18,10 @@ import type { CoordinatorEffect } from './effects.ts';
 
 /** After this long without a result an action counts as failed; it may still arrive, and every action is idempotent. */
 const CONTROL_TIMEOUT_MS = 3_000;
-/** An old master's tail may take longer to read. Preparing or releasing a server takes dozens of round trips. */
+/**
+ * For slow actions: reading an old master's unreplicated writes, and preparing or releasing a server (dozens of round
+ * trips).
+ */
 const LONG_TIMEOUT_MS = 12_000;
 
 const timeoutMsOf = (action: ControlAction): number =>
@@ -33,11 +36,11 @@ const timeoutMsOf = (action: ControlAction): number =>
 export const SERVER_IS_BUSY =
   'another action on this server is under way, or this leader lost its lease; try again';
 
-/** No other action waits for the result of these. */
+/** Background actions, which any other action may overtake without waiting for their result. */
 const givesWay = (action: ControlAction): boolean =>
   action.kind === 'check' || (action.kind === 'upkeep' && action.task.kind !== 'releaseReader');
 
-/** Servers whose path is remembered; forgetting one only costs it a new number. */
+/** How many servers have their last path remembered. A server that is forgotten merely gets a new path number. */
 const PATHS_KEPT = LIMITS.groups * LIMITS.replicasPerGroup;
 
 type Outstanding = {
@@ -45,23 +48,29 @@ type Outstanding = {
   readonly action: ControlAction;
   readonly issuedMs: number;
   readonly via: NodeName | null;
-  /** Phase of the group that asked for it. */
+  /** The group's phase at the time when the action was issued. */
   readonly phaseKey: string;
-  /** Called with the outcome instead of the group's phase handler (preflight of a group that is not declared yet). */
+  /**
+   * If set, it receives the outcome instead of the handler of the group's phase, as in the preflight of an undeclared
+   * group.
+   */
   readonly onOutcome: ((outcome: ControlOutcome) => void) | null;
 };
 
 export type ControlDone = {
   readonly ref: ReplicaRef;
   readonly action: ControlAction;
-  /** Phase of the group that asked for it: what was done in an earlier one proves nothing in a later one. */
+  /**
+   * The group's phase at the time when the action was issued. A result from an earlier phase proves nothing in a later
+   * one.
+   */
   readonly phaseKey: string;
   readonly outcome: ControlOutcome;
 };
 
 /**
- * The path last used to each server in this term, numbered by the first action on it; 0 for the first path that was
- * ever used.
+ * The path that was last used to each server in this term. A path's number is the id of the first action sent on it,
+ * except for a server's first path, which has the number 0.
  */
 function createPaths() {
   const paths = new Map<string, { readonly via: NodeName | null; readonly number: number }>();
@@ -75,7 +84,7 @@ function createPaths() {
       const [oldest] = paths.keys();
       if (paths.size > PATHS_KEPT && oldest !== undefined) {
         paths.delete(oldest);
-        // Of a server that is met again nobody knows which paths were used to it.
+        // The paths used to a forgotten server are unknown, so its next path needs a number above all earlier ones.
         unknown = steerId + 1;
       }
       return number;
@@ -96,7 +105,10 @@ type Where = {
   readonly accounts?: ServerAccounts;
 };
 
-/** Nodes of 793f217 may pass the request on for as long as the tier has version 1. */
+/**
+ * Omits version 1 of the accounts, because a node of the first release may relay the request and does not know that
+ * field.
+ */
 const targetOf = ({ ref, address }: Where, accounts: ServerAccounts | undefined): ControlRequest['target'] =>
   accounts === undefined || accounts.version === SHARED_ACCOUNTS
     ? { ...ref, address }
@@ -121,8 +133,8 @@ export function createControlDispatcher({ takeId, isWatchOnly, accountsOf }: Con
   };
 
   /**
-   * A look at a server waits for nobody: whatever else is to be done goes behind it on the same path, where the driver
-   * keeps the order, and its result is not awaited any more.
+   * Returns whether the server is free for `action`. A background action in flight does not block an urgent one on the
+   * same path: the driver keeps their order, and the background action's result is discarded.
    */
   const makeWay = (ref: ReplicaRef, action: ControlAction, via: NodeName | null): boolean => {
     const steerId = busy.get(replicaKey(ref)) ?? -1;
@@ -133,7 +145,7 @@ export function createControlDispatcher({ takeId, isWatchOnly, accountsOf }: Con
   };
 
   return {
-    /** Whether an action is out for the server; a look at it keeps nobody from anything. */
+    /** Whether an action is in flight for the server. Background actions do not count. */
     isBusy: (ref: ReplicaRef): boolean => {
       const entry = outstanding.get(busy.get(replicaKey(ref)) ?? -1);
       return entry !== undefined && !givesWay(entry.action);
@@ -142,7 +154,7 @@ export function createControlDispatcher({ takeId, isWatchOnly, accountsOf }: Con
     /** The node that the last action on this server went through; null for this one. */
     lastVia: (ref: ReplicaRef): NodeName | null => paths.viaOf(replicaKey(ref)),
 
-    /** Builds the effect for one action; null while another one is out for the same server. */
+    /** Builds the effect for one action. Returns null while another action is in flight for the same server. */
     issue(
       where: Where,
       action: ControlAction,
@@ -154,7 +166,7 @@ export function createControlDispatcher({ takeId, isWatchOnly, accountsOf }: Con
       },
       onOutcome: Outstanding['onOutcome'] = null,
     ): CoordinatorEffect | null {
-      // An operator who is about to take the group over may have its servers looked at; nothing else ever leaves.
+      // The servers of a watch-only group may only be inspected, for an operator who is about to take the group over.
       assert(
         action.kind === 'inspect' || !isWatchOnly(where.ref.group),
         `${where.ref.group} is watch-only: ${action.kind} must not be asked of ${where.ref.replica}`,
@@ -176,7 +188,7 @@ export function createControlDispatcher({ takeId, isWatchOnly, accountsOf }: Con
         : { kind: 'send', to: at.via, message: { type: 'steer', broker: where.broker, request } };
     },
 
-    /** The action that a result belongs to; null when it is not awaited any more. */
+    /** Matches a result with its action. Returns null if the action is no longer awaited, or has its own callback. */
     take(result: ControlResult): ControlDone | null {
       const entry = outstanding.get(result.steerId);
       if (entry === undefined) return null;
@@ -188,7 +200,7 @@ export function createControlDispatcher({ takeId, isWatchOnly, accountsOf }: Con
       return { ref: entry.ref, action: entry.action, phaseKey: entry.phaseKey, outcome: result.outcome };
     },
 
-    /** Actions that have been out for too long, as failures. */
+    /** Fails the actions that have timed out. */
     expire(nowMs: number): ControlDone[] {
       const expired: ControlDone[] = [];
       for (const [steerId, entry] of outstanding) {
@@ -203,7 +215,7 @@ export function createControlDispatcher({ takeId, isWatchOnly, accountsOf }: Con
       return expired;
     },
 
-    /** The term is over: results that still arrive belong to nobody; whoever waits for one is told. */
+    /** Called when the term ends. Callbacks get a failure, and results that still arrive are ignored. */
     abandonAll(detail: string): void {
       const abandoned = [...outstanding.values()];
       outstanding.clear();

@@ -1,6 +1,6 @@
 /**
- * What the coordinator wants done. It returns these and does nothing itself; the node's loop adds consensus and
- * hands them to the ports. Order within one step is kept.
+ * The effects that the coordinator returns instead of performing I/O itself. The node's loop adds those of consensus
+ * and passes them to the ports, in the order in which they were emitted.
  */
 
 import type { AlertChange } from '../alerts/board.ts';
@@ -15,9 +15,11 @@ import type { BrokerAsk } from './rocketmq-port.ts';
 export type WatchTarget = ControlTarget & {
   readonly kind: BrokerKind;
   readonly detectionMs: number;
-  /** Where its slaves follow it, so that a driver can tell whom an address belongs to; `address` where it is left out. */
+  /**
+   * The address that its slaves replicate from, so that a driver can map addresses to servers. Defaults to `address`.
+   */
   readonly replicationAddress?: string;
-  /** It is not prepared and stays so: only the operator's account is to be tried there. */
+  /** pollux has created no users on this server, so the driver may log in only with the operator's account. */
   readonly watchOnly: boolean;
 };
 
@@ -26,7 +28,7 @@ export type Requester =
   | { readonly kind: 'local'; readonly requestId: number }
   | { readonly kind: 'peer'; readonly node: NodeName; readonly forwardId: number };
 
-/** Something that committed and that clients or operators may wait for. `index` is the log index. */
+/** A change that clients or operators can subscribe to. `index` is its log index. */
 export type TierEvent =
   | {
       readonly type: 'routesChanged';
@@ -74,7 +76,10 @@ export type CoordinatorEffect =
     }
   | { readonly kind: 'watch'; readonly targets: readonly WatchTarget[] }
   | { readonly kind: 'reply'; readonly requester: Requester; readonly reply: ClientReply }
-  /** A self-registering broker's heartbeat: noted here; answered with orders where this node leads (`requester` set). */
+  /**
+   * The heartbeat of a self-registering broker. Every node records it. The leader (`requester` is set) answers with the
+   * broker's instructions.
+   */
   | { readonly kind: 'heartbeat'; readonly heartbeat: Heartbeat; readonly requester: Requester | null }
   | { readonly kind: 'publish'; readonly event: TierEvent }
   | {

@@ -1,6 +1,10 @@
 /**
- * What a leader knows of one group beyond the replicated state: what it has asked for, and what came back. It is
- * forgotten with the term; a new leader starts from the committed phase and from evidence, and asks again.
+ * The leader's in-memory state for one group: the actions that it has issued, and their results. The fields here are
+ * those of detection, failover and the sync set. Other features keep their state in their own files
+ * (`feature-state.ts`).
+ *
+ * A run ends with the term. A new leader starts from the committed phase and from evidence, and issues the actions
+ * again.
  */
 
 import type { FeatureStates } from './feature-state.ts';
@@ -14,21 +18,21 @@ import type { BrokerGroup, SuspicionOutcome } from '../state/state.ts';
 import type { Requester } from './effects.ts';
 import type { MoveProgress } from './move-run.ts';
 
-/** A server that may be dead, and the process that is asked about. */
+/** A server that may be dead, with the incarnation (process) that the suspicion is about. */
 export type Suspect = { readonly ref: ReplicaRef; readonly incarnation: Incarnation };
 
-/** A planned move of mastership between its request and the commit of FENCING. */
+/** A planned move of the master role (a switchover), between its request and the commit of FENCING. */
 export type PlannedMove = MoveProgress & {
   readonly to: ReplicaId;
   readonly by: string;
-  /** Null: a drill made it, and reads off the group what came of it. */
+  /** Null if pollux began the move itself, as in a drill. Its outcome is then read from the group's state. */
   readonly requester: Requester | null;
   /** The slave was still connecting to the master when the move was asked for. */
   readonly awaitsLink?: boolean;
   readonly startedMs: number;
-  /** When the master confirmed that it holds writes back, and its place since then. */
+  /** When the master confirmed that it has paused writes, and its replication offset from then on. */
   held: { readonly atMs: number; readonly offset: bigint } | null;
-  /** When the slave was last probed because it has to catch up. */
+  /** When the target slave was last probed to see whether it has caught up. */
   probedMs: number | null;
 };
 
@@ -38,43 +42,50 @@ export type GroupRun = {
   /** Phase and epoch that the fields below belong to. */
   phaseKey: string;
   phaseSinceMs: number;
-  /** A command of this group is on its way through consensus: decide nothing on the state that it will change. */
+  /**
+   * When a command for this group was proposed that is not applied yet. Until then, no rule decides on the old state.
+   */
   proposedAtMs: number | null;
-  /** Which kind it is: another one that is applied meanwhile (a client's, say) does not stand for it. */
+  /** The type of that command. Another command that is applied meanwhile, such as a client's, does not end the wait. */
   proposedType: CommandType | null;
   round: Round<Suspect> | null;
-  /** The next round of confirmation may start then. */
+  /** The earliest start of the next confirmation round. */
   nextRoundMs: number;
-  /** Rounds in a row that found nobody dead. */
+  /** Consecutive confirmation rounds that did not find the master dead. */
   emptyRounds: number;
-  /** Evidence of a confirmed death that waits until promotion can be proven. */
+  /** A confirmed death of the master, kept until a lossless promotion can be proven. */
   confirmed:
     | (ConfirmedDeath & {
         readonly replica: ReplicaId;
-        /** What was written down of it already. */
+        /** The outcome that the history already has for this death. */
         readonly noted: SuspicionOutcome | null;
       })
     | null;
-  /** Replicas revoked and read in this phase, by what they said after the revocation. */
+  /** The replicas that were fenced in this phase, with the report that each gave after its fence. */
   readonly reads: Map<ReplicaId, ServerReport>;
   /**
-   * Replicas that were seen in a full resync shortly before they were revoked, with their place at that time: their
-   * data may be half, unless they have left it.
+   * The replicas that were seen in a full resync shortly before they were fenced, with their lineage and offset at that
+   * time. Their data may be incomplete unless they have advanced from there.
    */
   readonly wasSyncing: Map<ReplicaId, Pick<ServerReport, 'lineage' | 'offset'>>;
   /** Replicas known to be fenced in this epoch, with the process that was fenced. */
   readonly fenced: Map<ReplicaId, Incarnation>;
-  /** The newest grant, or promotion, that the master confirmed. */
+  /**
+   * The newest grant that the master has confirmed: which slaves may replicate from it, and which sync set producers
+   * write under.
+   */
   granted: ControlProgress['granted'];
-  /** Inbound users that members confirmed for those that catch up below them; gone with the member's process. */
+  /**
+   * For each member, the replicas that it has allowed to catch up from it. Such a grant ends with the member's process.
+   */
   readonly chainGrants: Map<ReplicaId, ChainGrant>;
-  /** Whom a replica was told to follow not long ago: evidence needs a probe to show it. */
+  /** The upstream that each replica was last told to follow. Evidence shows that only after the next probe. */
   readonly attached: Map<ReplicaId, { readonly address: string; readonly atMs: number }>;
-  /** Not to be controlled again before then, after a failure. */
+  /** Retry backoff: no action is issued on the replica before this time. */
   readonly retryAtMs: Map<ReplicaId, number>;
   /** Failures in a row, by server. */
   readonly failures: Map<ReplicaId, number>;
-  /** Highest offset seen to be held by an acknowledging set in this epoch. */
+  /** The highest offset in this epoch that enough servers were seen to hold for an acknowledgement. */
   floor: bigint;
   /** The planned move that is open. At most one change of master is under way for a group. */
   move: PlannedMove | null;
@@ -108,8 +119,9 @@ export const phaseKeyOf = (group: BrokerGroup): string =>
   group.phase.kind === 'active' ? `active:${group.epoch}` : `${group.phase.kind}:${group.phase.epoch}`;
 
 /**
- * Forgets what belonged to an earlier phase. What is fenced stays fenced until a new epoch grants anything; the floor is
- * that of the last epoch until the next one is active, for it is while fencing that it is asked for.
+ * Resets the state that belonged to the previous phase. Fenced servers stay known as fenced until the next fencing
+ * begins. The floor of the old epoch is kept until the next epoch is active, because the choice of a candidate needs
+ * it.
  */
 export function enterPhase(run: GroupRun, group: BrokerGroup, nowMs: number): void {
   const key = phaseKeyOf(group);
@@ -125,7 +137,7 @@ export function enterPhase(run: GroupRun, group: BrokerGroup, nowMs: number): vo
   for (const [feature, state] of run.features) feature.enterPhase?.(state, group.phase.kind);
   switch (group.phase.kind) {
     case 'active':
-      // From here on servers follow somebody again: whether one is in a resync must be noted anew.
+      // Servers replicate again from now on, so `noteResync` has to track their resyncs again.
       run.reads.clear();
       run.floor = 0n;
       return;
@@ -152,8 +164,9 @@ export function forgetReplica(run: GroupRun, id: ReplicaId): void {
 }
 
 /**
- * Remembers a full resync that is seen, for a revocation may cut it short; a link that is up shows that it is over. A
- * server that boots from its own file loads, too, and is in none. What was revoked and read is judged by that alone.
+ * Tracks whether a replica is in a full resync, because a fence may interrupt it and leave partial data. A link that is
+ * up shows that the resync is over. Loading alone does not count, since a server also loads its own file at boot. A
+ * replica that was already fenced and read in this phase is judged by that report alone.
  */
 export function noteResync(run: GroupRun, replica: ReplicaId, report: ServerReport): void {
   if (run.reads.has(replica)) return;
@@ -162,13 +175,14 @@ export function noteResync(run: GroupRun, replica: ReplicaId, report: ServerRepo
 }
 
 /**
- * Whether a full resync that was seen may have been cut short. A server takes its master's lineage, or a further place on
- * its own, only once it has everything; so the probe that would have shown the finished resync need not have come.
+ * Whether a full resync that was seen earlier may have been interrupted. A server adopts its master's lineage, or
+ * advances on its own lineage, only once the resync is complete. Either therefore proves completion, even if no probe
+ * saw it.
  */
 export function mayBeCutShort(run: GroupRun, replica: ReplicaId, report: ServerReport): boolean {
   const before = run.wasSyncing.get(replica);
   if (before === undefined) return false;
   if (report.lineage === before.lineage) return report.offset <= before.offset;
-  // Made a master by hand it goes on from the lineage that it had.
+  // A server that was made a master by hand has a new lineage, but still only the data of its former one.
   return report.secondLineage === before.lineage;
 }

@@ -1,20 +1,23 @@
-/** What a leader remembers of a planned move, before its fence and after it. */
+/** The leader's in-memory progress of a planned move. */
 import type { ProgramsRead, Receiver } from '../promotion/programs.ts';
 
 export type OffsetAt = { readonly atMs: number; readonly offset: bigint };
 export type ProgramsAt = { readonly atMs: number; readonly read: ProgramsRead };
 
 export type MoveProgress = {
-  /** The chosen slave's first offset in this move. Its speed is measured from there. */
+  /** The target slave's first offset in this move. Its replication speed is measured from there. */
   firstOffset: OffsetAt | null;
-  /** The master was told to hold writes, and not yet to let them go. */
+  /** The master was told to pause writes, and has not been told to resume them. */
   isHoldOrdered: boolean;
   holds: number;
-  /** The first and the newest reading of the master's programs. */
+  /** The first and the newest reading of the master's client connections and error counters. */
   programs: { readonly first: ProgramsAt; readonly newest: ProgramsAt } | null;
   programsDueMs: number;
-  /** Connections that had replies waiting at every reading. Null before the first reading, and again when a hold begins. */
+  /**
+   * The client connections that had unsent replies at every reading. Null before the first reading, and again when
+   * writes are paused.
+   */
   receivers: readonly Receiver[] | null;
-  /** When the last of them was seen to have passed its replies to the network. */
+  /** When one of those connections was last seen to have flushed its replies. */
   sentMs: number;
 };

@@ -1,11 +1,14 @@
-/** What drills ask of the rules of RocketMQ's broker sets, which stand beside those of groups and not below them. */
+/**
+ * The interface through which drills move RocketMQ's broker sets. It is here because `core/groups` may not import
+ * `core/rocketmq-sets`.
+ */
 import type { SiteName } from '../primitives/identifiers.ts';
 import type { Instant } from '../primitives/instant.ts';
 import type { Result } from '../primitives/refusal.ts';
 import type { Broker, BrokerSet } from '../state/rocketmq/broker-set-state.ts';
 
 export type ElectionWish = {
-  /** Wanted by id; null: the best in a fit IDC. */
+  /** The id of the broker to elect, or null for the best broker in an IDC that passes `isFit`. */
   readonly to: number | null;
   readonly isFit: (site: SiteName) => boolean;
 };
@@ -17,18 +20,24 @@ export type ElectionTarget = {
 };
 
 export type PlannedElections = {
-  /** Whether, and to whom, the master's place could go now without loss. */
+  /** Whether the master role could be moved now without loss, and to which broker. */
   plan(set: BrokerSet, wish: ElectionWish, now: Instant): Result<ElectionTarget>;
-  /** Waits until that broker has copied its master's metadata, asks the brokers afresh, and elects that one if it still is close to its master. */
+  /**
+   * Waits until that broker has copied its master's metadata, probes the brokers again, and elects it if its lag is
+   * still small.
+   */
   begin(set: BrokerSet, to: number, by: string, now: Instant): void;
-  /** Whether a master is looked for, for whatever reason, or an election waits for its commit. */
+  /** Whether a search for a master is running, for whatever reason, or an election is waiting for its commit. */
   isUnderWay(set: BrokerSet, now: Instant): boolean;
   /** Gives a planned election up, unless it is proposed already. */
   cancel(set: BrokerSet, now: Instant): void;
   /** Why the last planned election elected nobody. */
   failureOf(set: BrokerSet, now: Instant): string | null;
-  /** What is wrong with the first of these brokers that is not heard, or not in the sync state set. */
+  /**
+   * The problem of the first broker that passes `counts` and is silent or outside the sync state set. Null if there is
+   * none.
+   */
   whyNotWell(set: BrokerSet, counts: (broker: Broker) => boolean, now: Instant): string | null;
-  /** By the heartbeats of both; 0 where one is not heard here. */
+  /** The broker's lag behind its master, by their heartbeats. 0 if this node has no heartbeat of one of them. */
   lagBytes(set: BrokerSet, broker: Broker): bigint;
 };

@@ -1,4 +1,4 @@
-/** Rewinding and skipping a consumer group: what a listener asks of Streams and of RocketMQ alike, and what it hears back. */
+/** Requests and results for rewinding or skipping a consumer group. Redis Streams and RocketMQ share them. */
 import { type Refusal, type Result, refused } from '../primitives/refusal.ts';
 
 export type Reposition = {
@@ -24,7 +24,7 @@ export type QueueReposition = {
 export type Repositioned = {
   readonly queues: readonly QueueReposition[];
   readonly notes: readonly string[];
-  /** What failed once changes had begun. A failure before that refuses the whole request. */
+  /** Failures that occurred after changes had begun. An earlier failure refuses the whole request instead. */
   readonly problems: readonly Refusal[];
 };
 

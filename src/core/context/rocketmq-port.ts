@@ -1,6 +1,6 @@
 /**
- * How a node asks a RocketMQ broker. The driver never decides: it asks what it is told to, on a connection of its own,
- * and says what came back. Every answer is a value; `ask` never rejects.
+ * The port through which a node sends requests to a RocketMQ broker. The driver decides nothing: it sends the request
+ * on a connection of its own and reports the result. Failures are values too, so `ask` never rejects.
  */
 
 /** One line of a broker's epoch file. The running epoch's end is 2^63 - 1 on the wire. */
@@ -36,14 +36,17 @@ export type BrokerAsk =
       readonly brokerName: string;
       readonly minBrokerId: number;
       readonly minBrokerAddress: string;
-      /** Of the broker that left. */
+      /** The address of the broker that went offline. */
       readonly offlineAddress: string | null;
       /** Where slaves replicate from, should the smallest id be the master's. */
       readonly haAddress: string | null;
     };
 
 export type BrokerAnswer =
-  /** To a probe. What is null was not in the answer. `brokerId` is 0 on a broker that believes to be the master. */
+  /**
+   * The answer to a probe. A field is null if the answer lacked it. `brokerId` is 0 on a broker that believes it is the
+   * master.
+   */
   | {
       readonly kind: 'answered';
       readonly answerMs: number;
@@ -52,9 +55,9 @@ export type BrokerAnswer =
       readonly brokerId: number | null;
       readonly brokerName: string | null;
     }
-  /** To anything but a probe. */
+  /** The positive answer to any other request. */
   | { readonly kind: 'acknowledged' }
-  /** A well-formed answer that says no: a broker outside of controller mode, an error while it changed its role. */
+  /** A well-formed error, for example from a broker that is not in controller mode or failed to change its role. */
   | { readonly kind: 'answeredError'; readonly code: number; readonly remark: string }
   /** A new connection was refused. */
   | { readonly kind: 'refused'; readonly error: string }

@@ -1,4 +1,7 @@
-/** Rules that Redis groups and RocketMQ sets share: what a leader checks of a client's command, and looks in turns. */
+/**
+ * Rules that Redis groups and RocketMQ's broker sets share: the leader's checks of a client's command, and the
+ * round-robin sweep.
+ */
 
 import type { GroupKey } from '../primitives/identifiers.ts';
 import { LIMITS } from '../primitives/limits.ts';
@@ -10,8 +13,8 @@ import type { Context } from './context.ts';
 import type { Requester } from './effects.ts';
 
 /**
- * Probes are each node's own setting, which the state does not know: the leader goes by its own. With fewer probes in
- * a detection time one late answer would be a suspicion.
+ * Refuses a detection time that spans too few probes, because one late answer would then cause a suspicion. The probe
+ * interval is a setting of each node and not part of the state, so the leader checks against its own.
  */
 export function checkDetection(context: Context, detectionMs: number): Result<null> {
   const { probeIntervalMs } = context.options;
@@ -25,8 +28,8 @@ export function checkDetection(context: Context, detectionMs: number): Result<nu
 }
 
 /**
- * Proposes a command that a client asks for. Its own rule judges it when it is applied; before that, the leader checks
- * what only it knows. False where it was refused, and the requester knows.
+ * Proposes a client's command after the checks that only the leader can make. The state validates the command again
+ * when it is applied. Returns false if the command was refused, in which case the requester has been answered.
  */
 export function proposeForClient(context: Context, requester: Requester, command: Command): boolean {
   const checks = [
@@ -47,16 +50,16 @@ export function proposeForClient(context: Context, requester: Requester, command
 }
 
 /**
- * Looks at all groups, or whatever else is kept by key, in turns. Each tick looks at a bounded number of them, so that a
- * tier of thousands costs no more than one of dozens. Whatever is heard of a group is looked at at once, beside the turns.
+ * Visits all groups, or any other keyed values, round-robin. Each tick visits a bounded number, so a tick costs no more
+ * with thousands of groups than with dozens. New evidence about a group is handled at once, independently of the sweep.
  */
 export class GroupSweep<Key = GroupKey, Kept = BrokerGroup> {
   #groups: ReadonlyMap<Key, Kept> | null = null;
   #rest: Iterator<Kept> = [].values();
 
-  /** The groups whose turn it is, at most so many; every group has had a turn before one has its second. */
+  /** The next groups to visit, at most `atOnce`. Every group is visited once before any is visited twice. */
   next(groups: ReadonlyMap<Key, Kept>, atOnce: number = LIMITS.groupsPerSweep): Kept[] {
-    // A snapshot replaces the whole state; an iterator over the old one would go on for a while.
+    // A snapshot replaces the whole state, and the old iterator would keep yielding outdated groups.
     if (groups !== this.#groups) {
       this.#groups = groups;
       this.#rest = groups.values();

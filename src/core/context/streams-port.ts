@@ -1,4 +1,4 @@
-/** What a listener may ask of the Streams on Redis masters. No call rejects. */
+/** The operations on Redis Streams that listeners may use. No call rejects. */
 import type { Refusal, Result } from '../primitives/refusal.ts';
 import type { Topic } from '../state/state.ts';
 import type { Reposition, Repositioned } from './reposition.ts';
@@ -27,9 +27,9 @@ export type DeadLetterQuery = { readonly after?: string | undefined; readonly li
 export type Subscription = { readonly topic: Topic; readonly consumerGroup: string };
 
 export type StreamsPort = {
-  /** What keeps the change of a topic's queues from ending, in sentences. */
+  /** The reasons why the change of a topic's queues cannot finish yet, as sentences for operators. */
   changeObstacles(topic: Topic): Promise<Result<readonly string[]>>;
-  /** Answers on how many queues the group was. */
+  /** Removes the consumer group from the topic's queues, and returns from how many. */
   forget(of: Subscription): Promise<Result<{ readonly queues: number }>>;
   reposition(topics: readonly Topic[], order: Reposition): Promise<Result<Repositioned>>;
   deadLetters(of: Subscription, query: DeadLetterQuery): Promise<Result<DeadLetterPage>>;

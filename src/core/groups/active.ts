@@ -1,7 +1,6 @@
 /**
- * A running group: is its master well, is a planned move under way, and what does its sync set need next? One step
- * at a time, each derived from the committed state and from evidence, so that a new leader goes on where the last one
- * stopped.
+ * Supervises an active group: the health of its master, planned moves, and its sync set. Each step is derived from the
+ * committed state and from evidence, so a new leader continues where the last one stopped.
  */
 
 import { statePerReplica } from '../context/feature-state.ts';
@@ -45,11 +44,11 @@ import { repairLinks } from './maintenance/link-repair.ts';
 import { driveReaders } from './maintenance/readers.ts';
 import { hasMaintenance } from './maintenance/tasks.ts';
 
-/** Evidence shows within this time whom a replica follows after it was told. */
+/** After a replica is told to follow a new upstream, probes show the change within this time. */
 const ATTACH_SHOWS_MS = 500;
-/** Between two orders to one replica to follow the same master. */
+/** The minimum interval between two commands to one replica to follow the same master. */
 const REATTACH_MS = 2_000;
-/** A member whose link fell silent gets this long to connect again, before the master goes on without it. */
+/** A member whose link fell silent has this long to reconnect before it may be removed from the sync set. */
 const RECONNECT_GRACE_MS = 600;
 
 /**
@@ -142,7 +141,7 @@ function nextStep(context: Context, group: BrokerGroup, run: GroupRun, now: Inst
   });
 }
 
-/** A grant is in memory only: it is gone with the member's process. */
+/** The chain grants that are still valid. A grant is only in the member's memory, so a restart loses it. */
 function chained(
   context: Context,
   group: BrokerGroup,
@@ -154,7 +153,10 @@ function chained(
   return new Map(grants.map(([below, { inbound }]) => [below, inbound]));
 }
 
-/** Servers that are being controlled, or that failed a moment ago. */
+/**
+ * The servers that the next step must leave alone: an action is in flight, a backoff is running, or the server missed
+ * the fence.
+ */
 function notNow(context: Context, group: BrokerGroup, run: GroupRun, now: Instant): ReadonlySet<ReplicaId> {
   const ids = group.replicas.map(({ id }) => id);
   return new Set(
@@ -168,7 +170,7 @@ function notNow(context: Context, group: BrokerGroup, run: GroupRun, now: Instan
   );
 }
 
-/** Between the order to follow somebody and the first probe that shows it, the order is taken for done. */
+/** Assumes that a replica follows the upstream that it was just given, until a probe has had time to show that. */
 function asToldToFollow(run: GroupRun, id: ReplicaId, report: ServerReport, now: Instant): ServerReport {
   const told = run.attached.get(id);
   if (told === undefined || report.follows?.address === told.address) return report;
@@ -194,9 +196,9 @@ function awayForMs(
   if (mayReconnect && now.monotonicMs - silence.noticedMs < RECONNECT_GRACE_MS) return 1;
   const watchingMs = context.watchingSinceMs.get(group.key) ?? now.monotonicMs;
   const seenLinkedMs = context.evidenceStore.of({ group: group.key, replica: id })?.linkedAtMs ?? 0;
-  // A link that is up and brings nothing was one until its last byte.
+  // A link that reports `up` but delivers nothing counts as lost since its last byte.
   const linkedMs = silence?.sinceMs ?? seenLinkedMs;
-  // At least one: not linked now is away, however briefly.
+  // At least 1, because 0 means that the replica is linked now.
   return Math.max(1, now.monotonicMs - Math.max(linkedMs, run.phaseSinceMs, watchingMs));
 }
 
@@ -205,7 +207,7 @@ function missingText(group: BrokerGroup, run: GroupRun, now: Instant): string {
     if (drainedBy === undefined || id === group.master) return [];
     const command =
       drainedBy === 'operator' ? commandFor(group, 'server resume', id) : commandLine('idc return', [site]);
-    return [`${id} is drained until it restarts, or until: ${command}`];
+    return [`${id} is drained until it restarts, or until you run: ${command}`];
   });
   return [absencesText(run, now), ...drained].join('. ');
 }
@@ -223,7 +225,10 @@ function alertOnDegraded(context: Context, group: BrokerGroup, run: GroupRun, no
   } else context.alerts.clear('degraded', aboutGroup(group.key));
 }
 
-/** Why no write is acknowledged. An epoch may begin with too few members, and then no change of its sync set is held. */
+/**
+ * Why no write can be acknowledged, or null. An epoch may begin with too few members, in which case there is no `hold`
+ * step to report it.
+ */
 function shortageOf(group: BrokerGroup, run: GroupRun, step: ChangeStep, now: Instant): string | null {
   if (step.kind === 'hold') return `${step.detail}. ${shortageText(group, run, now)}`;
   const set = activeSyncSet(group);
@@ -232,7 +237,10 @@ function shortageOf(group: BrokerGroup, run: GroupRun, step: ChangeStep, now: In
   return `${group.policy} cannot be met: no write is acknowledged. ${shortageText(group, run, now)}`;
 }
 
-/** Steps of other kinds come between those that report a shortage, so the alert stays until enough members are present. */
+/**
+ * Only some steps report a shortage. So the alert is cleared only once enough members are present, not after any other
+ * step.
+ */
 function setShortageAlert(
   context: Context,
   group: BrokerGroup,
@@ -317,13 +325,13 @@ function perform(context: Context, group: BrokerGroup, run: GroupRun, step: Chan
 function mayCatchUp(context: Context, group: BrokerGroup, replica: ReplicaId, now: Instant): boolean {
   const ref = { group: group.key, replica };
   if (context.resyncs.admits(ref, (one) => context.evidenceStore.of(one), now.monotonicMs)) return true;
-  // The others of the group wait behind this one.
+  // The group's other absent slaves are queued behind this one.
   for (const absence of absencesOf(context.run(group.key, now)).values())
     absence.queuedMs = now.monotonicMs;
   return false;
 }
 
-/** Step 9: a server follows the master of the epoch. */
+/** Failover step "reattach": tells a server to replicate from the given upstream. */
 function reattach(
   context: Context,
   group: BrokerGroup,
@@ -336,7 +344,10 @@ function reattach(
   context.control(group, run, step.replica, action, now);
 }
 
-/** The member below which a replica catches up lets it in first; then the replica is told to follow it. */
+/**
+ * Lets a replica catch up from a member instead of the master. The member grants it access first, and the replica is
+ * attached afterwards.
+ */
 function chain(
   context: Context,
   group: BrokerGroup,
@@ -348,7 +359,7 @@ function chain(
   const incarnation = context.seenIncarnation(group.key, step.below);
   if (incarnation === null) return;
   const confirmed = run.chainGrants.get(step.below);
-  // A grant is in memory only: another process of the member has to be told again.
+  // A grant is only in memory, so a restarted member needs it again.
   if (confirmed?.incarnation === incarnation && confirmed.inbound.join() === step.inbound.join()) {
     reattach(context, group, run, step, below.endpoints.replication, now);
     return;
@@ -380,7 +391,7 @@ function commit(
   if (step.change === 'add') noteLetIn(run, joining, expectedVersion + 1);
   for (const id of activeSyncSet(group)?.leaving?.replicas ?? []) {
     rejoinsOf(run).delete(id);
-    // It is fenced once more, which ends the connections of its clients and readers.
+    // Fence the leaving member again, which closes the connections of its clients and readers.
     run.fenced.delete(id);
   }
   for (const id of leaversOf(group, members))
@@ -426,7 +437,7 @@ export function onActiveControlDone(
     return;
   }
   if (action.kind === 'check') {
-    // It says nothing of what else the server does, and is made again in its turn.
+    // A check has its own schedule, so its failure causes no retry backoff and no alert about other actions.
     if (outcome.kind === 'checked') serverChecked(context, group, run, replica, action, outcome.check, now);
     else fileAttempted(run, replica, action, false, now);
     return;
@@ -438,7 +449,7 @@ export function onActiveControlDone(
       context.alerts.raise(
         'brokerRefused',
         aboutServer(group.key, replica),
-        `${replica} refused to ${action.kind}: ${outcome.detail}. Repair that on the server; pollux keeps trying`,
+        `${replica} refused to ${action.kind}: ${outcome.detail}. Fix that on the server; pollux keeps trying`,
         now,
       );
     }
@@ -449,7 +460,7 @@ export function onActiveControlDone(
   if (action.kind === 'grant' && replica !== group.master)
     run.chainGrants.set(replica, { incarnation: action.expectedIncarnation, inbound: action.members });
   if (action.kind === 'attach') {
-    // What was told before is told again from time to time only.
+    // Repeating the same attach is rate-limited.
     if (run.attached.get(replica)?.address === action.masterAddress)
       run.retryAtMs.set(replica, now.monotonicMs + REATTACH_MS);
     run.attached.set(replica, { address: action.masterAddress, atMs: now.monotonicMs });
@@ -468,13 +479,14 @@ export function onActiveControlDone(
       connectedSlaves,
       awaitsJoiner: action.awaitsJoiner === true,
     };
-    // Somebody who was cut off is connected still: asked again, but not at the speed of the network.
+    // A slave whose access was revoked is still connected. Repeat the grant, but with a backoff.
     if (connectedSlaves > action.members.length) context.retryLater(run, replica, now);
   }
   if (action.kind === 'revoke') {
     run.chainGrants.delete(replica);
     if (run.fenced.get(replica) !== outcome.report.incarnation) run.attached.delete(replica);
-    // Until a probe shows it fenced, the last answer would have it fenced again and again.
+    // Wait for a probe to show the fence. The server's last report would otherwise cause it to be fenced again and
+    // again.
     run.retryAtMs.set(replica, now.monotonicMs + 2 * context.options.probeIntervalMs);
     run.fenced.set(replica, outcome.report.incarnation);
     noteFencedReturn(context, group, replica, outcome.report, now);
@@ -482,9 +494,10 @@ export function onActiveControlDone(
 }
 
 /**
- * A master that goes on under another replication id. Somebody has ordered it past pollux to fail over, and its target lets
- * nobody in, so that it is a master again, of a history by another name. Its slaves follow it there, and as long as that
- * name is not committed nothing that they hold could prove anything once the master is gone. True where it was proposed.
+ * Commits the new lineage (replication id) of a master that has changed it. This happens when somebody runs FAILOVER on
+ * the master behind pollux's back: the target refuses its login, and it becomes a master again under a new replication
+ * id. Its slaves adopt that id, and their offsets could prove nothing in a failover until it is committed. Returns true
+ * if a command was proposed.
  */
 export function proposeLineage(context: Context, group: BrokerGroup, run: GroupRun, now: Instant): boolean {
   const epochRecord = must(group.reigns.at(-1), 'an active group has an epoch');
@@ -504,22 +517,22 @@ export function proposeLineage(context: Context, group: BrokerGroup, run: GroupR
 }
 
 /*
- * Rejoin backoff. A replica may catch up below a member, be let in, and never get through to the master, because just
- * that connection is cut. Letting it in holds up the acknowledgements that count on it, so each such return makes the
- * next one wait longer. Only the leader remembers it, for its term.
+ * Rejoin backoff. A replica may catch up from a member, be admitted to the sync set, and then never reach the master
+ * because only that connection is broken. Acknowledgements wait for it in the meantime, so each failed rejoin doubles
+ * the wait before the next. The backoff is kept only in the leader's memory.
  */
 
-/** The wait after the first return that failed; each further one doubles it. */
+/** The wait after the first failed rejoin. Each further failure doubles it. */
 const REJOIN_WAIT_MS = { first: 5_000, longest: 120_000 } as const;
-/** Whoever is removed no later than this after its first chance was never linked. */
+/** A member that is removed within `removeAfterMs` plus this time of its admission never had a link to the master. */
 const SLACK_MS = 1_500;
 
 type Rejoin = {
-  /** Of the sync set that let it in. */
+  /** The version of the sync set that admitted the replica. */
   readonly version: number;
-  /** How often in a row it was let in and never came. */
+  /** How often in a row the replica was admitted and then never connected to the master. */
   readonly failedTimes: number;
-  /** It is not let in again before then. */
+  /** The replica is not admitted again before this time. */
   readonly untilMs: number;
 };
 
@@ -532,7 +545,7 @@ function noteLetIn(run: GroupRun, joining: readonly ReplicaId[], version: number
   }
 }
 
-/** Members are being removed for having been away for `removeAfterMs`. */
+/** Starts or extends the backoff of members that are removed for having been absent for `removeAfterMs`. */
 function noteRemoved(
   run: GroupRun,
   removed: readonly ReplicaId[],
@@ -559,6 +572,6 @@ function noteRemoved(
   }
 }
 
-/** Its last return failed, and the next one is not due yet. */
+/** Whether the replica's last rejoin failed and the next is not due yet. */
 const isInRejoinBackoff = (run: GroupRun, id: ReplicaId, now: Instant): boolean =>
   (rejoinsOf(run).get(id)?.untilMs ?? Number.NEGATIVE_INFINITY) > now.monotonicMs;

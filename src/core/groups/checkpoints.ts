@@ -1,6 +1,7 @@
 /**
- * Keeps a group's checkpoint. The leader renews its own with every probe. It commits that from time to time, because a
- * power cut may end the nodes together with the servers.
+ * Maintains a group's checkpoint, against which the servers' disks are measured after a restart. The leader renews it
+ * in memory with every probe. It also commits it periodically, because a power cut may stop the nodes together with the
+ * servers.
  */
 import { featureState } from '../context/feature-state.ts';
 import type { ServerReport } from '../detection/evidence.ts';
@@ -12,9 +13,9 @@ import { type Checkpoint, RESTARTS_LEVEL } from '../state/groups/restart-state.t
 import { activeSyncSet } from '../state/queries.ts';
 import type { BrokerGroup } from '../state/state.ts';
 
-/** Between two commits for a group whose data changes. An idle group commits none. */
+/** The interval between two commits for a group whose data changes. An idle group commits none. */
 const COMMIT_EVERY_MS = 1_000;
-/** A tier with more groups than this commits for each less often. */
+/** The limit for the whole tier. With more groups than this, each commits less often. */
 const COMMITS_PER_SECOND = 20;
 
 /** Whether all nodes know checkpoints and retained servers. */
@@ -39,7 +40,7 @@ export const asLastSeen = (group: BrokerGroup, run: GroupRun): BrokerGroup => ({
   checkpoint: newestCheckpoint(group, run),
 });
 
-/** All that a restart is judged by. Pings change none of it. */
+/** The parts of a checkpoint that a restart is judged by. Replication pings change none of them. */
 const essenceOf = ({ syncSetVersion, offset, files }: Checkpoint): string =>
   JSON.stringify([
     syncSetVersion,
@@ -73,7 +74,7 @@ export function proposeCheckpoint(context: Context, group: BrokerGroup, run: Gro
   const everyMs = Math.max(COMMIT_EVERY_MS, (context.state().groups.size * 1_000) / COMMITS_PER_SECOND);
   checkpointRunOf(run).dueMs = now.monotonicMs + everyMs;
   if (group.checkpoint !== undefined && essenceOf(group.checkpoint) === essenceOf(checkpoint)) return;
-  // No failover waits for this command.
+  // Not through `context.propose`: a failover must not wait for a checkpoint.
   context.emit({
     kind: 'propose',
     command: { type: 'group.noteCheckpoint', key: group.key, checkpoint },

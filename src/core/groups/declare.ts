@@ -1,6 +1,6 @@
 /**
- * What operators ask for, at the leader: groups to adopt or to give back, and moves of mastership. Refusals come
- * before anything is touched.
+ * Handles operators' requests on the leader: adding or taking over a group, failovers and switchovers. A request is
+ * refused before any server is changed.
  */
 
 import { aboutGroup } from '../alerts/subject.ts';
@@ -49,7 +49,10 @@ import { accountsForPreflight, leftBehind, proveFilesInTurn, withRecords } from 
 import { readerCommands, withReaders } from './maintenance/reader-plan.ts';
 import { withFirstUsers } from './users-watch.ts';
 
-/** A plan that is not fit as a refusal: the first finding gives the code and the field, the sentence holds all of them. */
+/**
+ * Turns an unfit plan into a refusal. The first problem gives the code and the field, and the message lists all
+ * problems.
+ */
 export function refusalOfPlan(
   declaration: GroupDeclaration,
   { problems }: GroupPlan,
@@ -60,7 +63,7 @@ export function refusalOfPlan(
   const found = problems.map(({ replica, message }) => `${replica ?? declaration.name}: ${message}`);
   return refused(
     codeOf(first?.code),
-    `${found.join('; ')}. ${changed}; look again with --plan.`,
+    `${found.join('; ')}. ${changed}; check again with --plan.`,
     where < 0
       ? { field: 'replicas' }
       : { field: `replicas.${where}.endpoints.client`, expected: 'a server that preflight finds fit' },
@@ -82,8 +85,8 @@ function codeOf(finding: string | undefined): RefusalCode {
 }
 
 /**
- * Is this declaration of a group fit to be adopted? Pure: what the servers said of themselves goes in, the plan that
- * an operator reads comes out. Nothing is changed by it, and nothing may be changed before it says `fit`.
+ * Preflight: decides from the servers' inspections whether the declared group can be adopted, and returns the plan that
+ * the operator reads. The function is pure. No server may be changed until the plan is `fit`.
  */
 type Problem = GroupPlan['problems'][number];
 
@@ -110,7 +113,7 @@ export function planGroup(
   const master = firstMaster(declaration, inspected);
   const compared = compareInspected(inspected, master.replica, terms);
   const problems: Problem[] = [
-    // First, because it is the cause of the others: such a server takes no login under this group's name.
+    // Listed first because it causes other problems: a server of another group refuses this group's logins.
     ...managedElsewhere(state, declaration, outcomes, seenIncarnation),
     ...servers.flatMap(({ replica, address }) => failedLook(replica, address, outcomes.get(replica))),
     ...inspected.flatMap(({ replica, inspection }) =>
@@ -148,25 +151,28 @@ export function planGroup(
   };
 }
 
-/** A server that answers, but not to us, has to be told from one that is not there. */
+/** Explains a failed inspection. A server that refuses pollux is reported differently from one that is unreachable. */
 function failedLook(replica: ReplicaId, address: string, outcome: ControlOutcome | undefined): Problem[] {
   if (outcome?.kind !== 'failed') return [];
   if (outcome.reason === 'superseded')
     return [
-      { replica, code: 'notLeader', message: `${outcome.detail} while ${address} was looked at; ask again` },
+      { replica, code: 'notLeader', message: `${outcome.detail} while ${address} was inspected; try again` },
     ];
   if (outcome.detail === SERVER_IS_BUSY)
-    return [{ replica, code: 'busy', message: `${address} was not looked at: ${outcome.detail}` }];
+    return [{ replica, code: 'busy', message: `${address} was not inspected: ${outcome.detail}` }];
   if (/^(badAddress|certificate):/.test(outcome.detail))
     return [{ replica, code: 'unreachable', message: `${address} cannot be asked: ${outcome.detail}` }];
   return outcome.reason === 'unreachable'
     ? [{ replica, code: 'unreachable', message: `${address} does not answer: ${outcome.detail}` }]
-    : [{ replica, code: 'brokerRefused', message: `${address} cannot be looked at: ${outcome.detail}` }];
+    : [{ replica, code: 'brokerRefused', message: `${address} cannot be inspected: ${outcome.detail}` }];
 }
 
 const holdsData = ({ inspection }: Inspected): boolean => inspection.keys > 0n;
 
-/** Whose data the group will carry: the named one, else the only master or the only server that holds data. */
+/**
+ * The server whose data the group keeps: the one that the operator named, or else the only master or the only server
+ * with data.
+ */
 function firstMaster(
   declaration: GroupDeclaration,
   inspected: readonly Inspected[],
@@ -178,7 +184,7 @@ function firstMaster(
   );
   const [only, second] = followed.length > 0 ? followed : inspected.filter(holdsData);
   if (second !== undefined && only !== undefined) {
-    // Slaves of one stream all hold the data; the furthest of them is no choice to be made silently.
+    // Several slaves of one master all hold its data. pollux does not silently pick the most advanced of them.
     const message = `${only.replica} and ${second.replica} both hold data: name the one whose data is kept with --preferred-master`;
     return { replica: null, problems: [{ replica: null, code: 'severalMasters', message }] };
   }
@@ -186,7 +192,7 @@ function firstMaster(
   return { replica: only?.replica ?? willing?.replica ?? declaration.replicas[0]?.id ?? null, problems: [] };
 }
 
-/** A server that holds data of another stream than the first master's would lose it. */
+/** A server with data of another lineage than the first master's would lose that data in the resync. */
 function foreignData(inspected: readonly Inspected[], master: ReplicaId): Problem[] {
   const lineage = inspected.find(({ replica }) => replica === master)?.inspection.report.lineage;
   return inspected
@@ -231,7 +237,8 @@ function managedElsewhere(
     group.key === own
       ? []
       : group.replicas.flatMap((other) => {
-          // One that was restarted, or is being adopted, is known by the process that answers there now.
+          // A server that has restarted, or is being adopted, is recognised by the process that answers at its address
+          // now.
           const processes = [other.incarnation, seenIncarnation(group.key, other.id)];
           const match = answering.find(({ incarnation }) => processes.includes(incarnation));
           if (match === undefined) return [];
@@ -250,7 +257,7 @@ type AddGroup = Extract<ClientRequest, { type: 'addGroup' }>;
 type Failover = Extract<ClientRequest, { type: 'failover' }>;
 type Switchover = Extract<ClientRequest, { type: 'switchover' }>;
 
-/** Looks at every server, then answers with the plan or commits the group. */
+/** Inspects every server, and then either returns the plan or proposes the group. */
 export function addGroup(
   context: Context,
   requester: Requester,
@@ -262,7 +269,8 @@ export function addGroup(
   const reply = (answer: ClientReply): void => context.emit({ kind: 'reply', requester, reply: answer });
   const commandOf = (master: ReplicaId | null, at: Instant) => groupAddCommand(context, request, master, at);
   const command = commandOf(declaration.preferredMaster, now);
-  // A command that is not fit for the log would end the leader: an id that was made of a long name may be too long.
+  // A malformed command would crash the leader, so check it first. An id derived from a long name may be too long, for
+  // example.
   const checks = [
     () => checkCommand(command),
     () => checkLevel(command, context.state().featureLevel),
@@ -276,7 +284,7 @@ export function addGroup(
     return;
   }
   if (declaration.watchOnly) {
-    // Probes show whether it is what was declared; to look closer would be to touch it.
+    // A watch-only group has no preflight, which would touch its servers. Probes show whether the declaration is right.
     if (request.alignSettings === true)
       reply(refused('invalidRequest', NOTHING_ALIGNED, { field: 'alignSettings', expected: 'false' }));
     else if (request.planOnly)
@@ -298,7 +306,7 @@ const NOTHING_ALIGNED =
 const PLAN_OF_NOTHING =
   'Watching changes nothing on any server, so there is nothing to plan; `pollux group take --plan` shows what taking over would change.';
 
-/** The ordinary adoption of a group that was only watched. */
+/** Adopts a group that was watch-only, with the same preflight as a new group. */
 export function takeGroup(
   context: Context,
   requester: Requester,
@@ -342,7 +350,9 @@ type Adoption = {
   readonly requester: Requester;
   readonly declaration: GroupDeclaration;
   readonly planOnly: boolean;
-  /** Of a plan: each file is written as its server runs, once nothing but a Sentinel stands against it. */
+  /**
+   * For a plan: also test that each server can rewrite its file, provided that a watching Sentinel is the only problem.
+   */
   readonly proveWritable: boolean;
   /** Servers are aligned once their files are proven writable. */
   readonly alignSettings: boolean;
@@ -363,20 +373,23 @@ function commitPlan(
   const key = groupKey(declaration.cluster, declaration.name);
   const rival = claimServers(context, plan, key, now);
   if (rival !== null) {
-    const why = `A server of these is being declared as one of ${rival}; nothing was changed.`;
+    const why = `One of these servers is being added to ${rival}; nothing was changed.`;
     reply(refused('replicaInOtherGroup', why, { field: 'replicas' }));
     return;
   }
   const adoption = withFirstUsers(context, plan, withRecords(commandOf(plan.master, now), plan));
   context.emit({ kind: 'propose', requester, command: adoption });
-  // The master may die before the first look at it.
+  // Commit the notes now, because the master may die before its first periodic check.
   const notes = context.state().featureLevel < SERVER_NOTES_LEVEL ? null : firstNotes(key, plan);
   if (notes !== null) context.emit({ kind: 'propose', requester: null, command: notes });
   for (const command of readerCommands(context.state(), declaration, plan, now.wallMs))
     context.emit({ kind: 'propose', requester: null, command });
 }
 
-/** Preflight has up to three rounds: look, prove that files can be written, align. Each needs a fit plan from the one before. */
+/**
+ * Preflight has up to three rounds: inspect, test that the files can be written, and align. Each needs a fit plan from
+ * the one before.
+ */
 function lookAndCommit(
   context: Context,
   adoption: Adoption,
@@ -425,11 +438,11 @@ function lookAndCommit(
   });
 }
 
-/** One look at all servers. */
+/** One round of inspections. */
 type Round = {
   readonly proveWritable: boolean;
   readonly carries?: ReadonlyMap<ReplicaId, Carry>;
-  /** The whole group, where only a part of it is looked at. */
+  /** All servers of the group, if this round inspects only some of them. */
   readonly among?: GroupDeclaration['replicas'];
 };
 
@@ -443,7 +456,7 @@ function claimServers(context: Context, plan: GroupPlan, key: GroupKey, now: Ins
   return context.claims.claim(key, processes, now.monotonicMs);
 }
 
-/** Each server is looked at from here, or else through the first other node that reaches it. */
+/** Inspects each server from this node, or else through the first other node that reaches it. */
 export function inspectAll(
   context: Context,
   declaration: GroupDeclaration,
@@ -486,7 +499,8 @@ export function inspectAll(
     .map(({ node }) => node)
     .filter((node) => node !== self && context.hears(node, currentInstant()));
   for (const { id, endpoints } of declaration.replicas) {
-    // Files are written in turn, so a path that is known to fail would cost a timeout for each server.
+    // Files are written one server at a time, so start with the path that worked. A failing one would cost a timeout
+    // for each server.
     const first = proveWritable ? context.dispatcher.lastVia({ group: key, replica: id }) : null;
     look(id, endpoints.client, [...new Set([first, null, ...others])]);
   }
@@ -519,7 +533,9 @@ function groupAddCommand(
   };
 }
 
-/** A fenced group that stands still says what it waits for, as its alert does. */
+/**
+ * Refuses a request for a group that is already failing over. If the group is stalled, the refusal repeats its alert.
+ */
 function refuseUnderWay(context: Context, group: BrokerGroup): ClientReply {
   const stands = context.alerts.find('unprovable', aboutGroup(group.key));
   if (stands !== null) return refused('unprovable', `Nothing was done: ${stands.message}`);
@@ -527,11 +543,11 @@ function refuseUnderWay(context: Context, group: BrokerGroup): ClientReply {
   const force = commandFor(group, 'group failover', { unsafe: true, to, reason: 'why the loss is accepted' });
   return refused(
     'busy',
-    `${group.key} is ${group.phase.kind} already; should it stand still, this forces it on: ${force}`,
+    `${group.key} is ${group.phase.kind} already. If it is stalled, force the failover with: ${force}`,
   );
 }
 
-/** A forced move: refused where it could not be proven lossless, unless the operator accepts the loss. */
+/** An operator's failover. It is refused unless it can be proven lossless, or the operator accepts the loss. */
 export function failover(context: Context, requester: Requester, request: Failover, now: Instant): void {
   const reply = (answer: ClientReply): void => context.emit({ kind: 'reply', requester, reply: answer });
   const group = findGroup(context.state(), request.group);
@@ -557,7 +573,7 @@ export function failover(context: Context, requester: Requester, request: Failov
     reply(refused('busy', `Another move of ${group.key} is under way.`));
     return;
   }
-  // Offsets do not order the epochs since a backup, so an operator has to name the server.
+  // Offsets cannot be compared across the epochs since a backup, so the operator has to name the server.
   const needsName = isBeingRestored(group) && request.to === null;
   if (
     group.phase.kind !== 'active' &&
@@ -588,7 +604,7 @@ export function failover(context: Context, requester: Requester, request: Failov
   context.moveRequesters.set(recordId, requester);
 }
 
-/** A planned move: opened here, carried on by driveMove. */
+/** Opens a planned move, which `driveMove` then carries out. */
 export function switchover(context: Context, requester: Requester, request: Switchover, now: Instant): void {
   const reply = (answer: ClientReply): void => context.emit({ kind: 'reply', requester, reply: answer });
   const group = findGroup(context.state(), request.group);
@@ -601,7 +617,8 @@ export function switchover(context: Context, requester: Requester, request: Swit
     reply(accepted(openMovePlan(context, group, run.move, now)));
     return;
   }
-  // A member is committed before it is attached. Whoever sees it in the sync set may ask for it at once.
+  // A member is committed before it is attached, so an operator may name one that is still connecting. The move then
+  // waits for its link.
   const atOnce = planMove(context, group, { to: request.to, into: null }, now);
   const awaitsLink = !atOnce.ok;
   const plan = awaitsLink
@@ -616,7 +633,7 @@ export function switchover(context: Context, requester: Requester, request: Swit
     const steps = [
       `choose ${to.id}: ${why}`,
       ...(awaitsLink ? [`wait until ${to.id} has connected to ${from.id}`] : []),
-      `hold writes back on ${from.id} once ${to.id} is close, and let its replies leave`,
+      `hold writes back on ${from.id} once ${to.id} has nearly caught up, and let it send its pending replies`,
       `wait until ${to.id} has all of it (${lagBytes} bytes behind now)`,
       `commit epoch ${group.epoch + 1}, fence ${group.replicas.map(({ id }) => id).join(', ')}`,
       `promote ${to.id}, publish the route`,

@@ -1,7 +1,7 @@
 /**
- * Phase FENCING(e+1): collect, choose, promote. Every server that can be reached is revoked and read after that. PROMOTE is
- * committed as soon as the servers read prove that nothing acknowledged is missing. Until then the group stands still, and
- * an alert says what is missing.
+ * The phase FENCING, with the failover steps collect, choose and promote. Every reachable server is fenced (the action
+ * `revoke`), and its offset is read afterwards. PROMOTE is committed as soon as those reads prove that the candidate
+ * has every acknowledged write. Until then the group takes no writes, and an alert says what is missing.
  */
 
 import { aboutGroup, aboutServer } from '../alerts/subject.ts';
@@ -34,14 +34,16 @@ import { abortPromotion } from './promoting.ts';
 import { grantRead, seekRestoredMaster } from './restored.ts';
 import { alertOnRetained } from './retained.ts';
 
-/** Servers that have not answered by then are not waited for where a choice is possible without them. */
+/** After this time the choice no longer waits for silent servers, if it can be made without them. */
 const COLLECTION_MS = 1_000;
 
 /**
- * Once the proof is complete, servers that answer probes and are being revoked at this moment are waited for this long: each
- * that is read begins the new epoch as a member, and with too few of them a policy would have to be degraded at once.
+ * Even with a complete proof, wait until this time for servers whose fence is still in flight. Each server that is read
+ * starts the new epoch as a member, and with too few members the policy would be degraded at once.
  */
 const LATE_READS_MS = 250;
+
+const STALLED = 'The failover is stalled, and the group takes no writes.';
 
 type Fencing = Extract<GroupPhase, { kind: 'fencing' }>;
 
@@ -62,7 +64,7 @@ export function driveFencing(
   if (!context.awaitsProposal(run, now)) choose(context, group, phase, run, now);
 }
 
-/** Step 5: whoever was not read in this phase is revoked, and says afterwards what it holds. */
+/** Failover step "collect": fences each remaining server. The fence's result includes the server's offset. */
 function collect(context: Context, group: BrokerGroup, phase: Fencing, run: GroupRun, now: Instant): void {
   // The servers of a restored group are prepared already, and any of them may be a deposed master with clients.
   const isRestored = isBeingRestored(group);
@@ -78,8 +80,8 @@ function collect(context: Context, group: BrokerGroup, phase: Fencing, run: Grou
 }
 
 /**
- * Whom to revoke now. A running group that is being adopted keeps its master writable until every slave has had its turn,
- * so that its clients are interrupted for one moment only.
+ * The servers to fence now. When a running group is adopted, its master is fenced last, so that its clients are
+ * interrupted only briefly.
  */
 function revocable(group: BrokerGroup, phase: Fencing, run: GroupRun): ReplicaId[] {
   const open = group.replicas.map(({ id }) => id).filter((id) => !run.reads.has(id));
@@ -107,14 +109,15 @@ export function onFencingControlDone(
   }
   context.retryLater(run, replica, now);
   if (outcome.kind === 'failed' && outcome.reason === 'refused') {
-    const why = `${replica} cannot be fenced: ${outcome.detail}. Repair that on the server; pollux keeps trying`;
+    const why = `${replica} cannot be fenced: ${outcome.detail}. Fix that on the server; pollux keeps trying`;
     context.alerts.raise('brokerRefused', aboutServer(group.key, replica), why, now);
   }
 }
 
 /**
- * The servers that a planned move goes on without, also after its promotion has failed. Once the old master is read, it proves
- * everything. Without it, only a server that has ended is not waited for.
+ * The servers that a planned move stops waiting for, also after its promotion has failed. Once the old master is read,
+ * its offset alone is the proof, so every silent server can be skipped. Before that, only servers whose process has
+ * ended are skipped.
  */
 function dropouts(
   context: Context,
@@ -132,7 +135,7 @@ function dropouts(
   );
 }
 
-/** Step 6: who holds everything that was acknowledged? */
+/** Failover step "choose": finds a candidate that provably holds every acknowledged write. */
 function choose(context: Context, group: BrokerGroup, phase: Fencing, run: GroupRun, now: Instant): void {
   const reads: ServerRead[] = [...run.reads].map(([replica, report]) => ({
     replica,
@@ -140,7 +143,8 @@ function choose(context: Context, group: BrokerGroup, phase: Fencing, run: Group
     wasSyncing: mayBeCutShort(run, replica, report),
   }));
   const lost = dropouts(context, group, phase, run, now);
-  // Nobody has asked for a third server, so the move ends, and the next epoch prefers the old master.
+  // The target of the move has dropped out, and nobody asked for another server. Abort, so that the next epoch prefers
+  // the old master.
   if (lost.some((id) => id === phase.preferred) && reads.some(({ replica }) => replica === group.master)) {
     abortPromotion(context, group, run, `${phase.preferred} stopped answering before it was read`, now, []);
     return;
@@ -168,13 +172,14 @@ function choose(context: Context, group: BrokerGroup, phase: Fencing, run: Group
   }
   if (choice.kind === 'unprovable') {
     const detail = shortfallText(context, group, run, choice, reachableReads(context, group, run, now, null));
-    if (!context.alerts.raise('unprovable', aboutGroup(group.key), detail, now)) return;
+    const message = `${STALLED} No promotion could be proven lossless: ${detail}`;
+    if (!context.alerts.raise('unprovable', aboutGroup(group.key), message, now)) return;
     const record = findRecord(context.state(), phase.recordId);
     addStep(context, record, { step: 'unprovable', detail, measuredLossBytes: null }, now);
   }
   if (
     choice.kind === 'barred' &&
-    context.alerts.raise('unprovable', aboutGroup(group.key), choice.detail, now)
+    context.alerts.raise('unprovable', aboutGroup(group.key), `${STALLED} ${choice.detail}`, now)
   ) {
     const line = { step: 'barred', detail: choice.detail, measuredLossBytes: null };
     addStep(context, findRecord(context.state(), phase.recordId), line, now);
@@ -186,9 +191,9 @@ function choose(context: Context, group: BrokerGroup, phase: Fencing, run: Group
 }
 
 const closedText = (group: BrokerGroup, detail: string): string =>
-  `${detail}. 'pollux automation list' says by whom. Lift that stop, and ${group.name} goes on without loss`;
+  `${detail}. Once that stop is lifted, ${group.name} fails over without loss. To see who set it, run: pollux automation list`;
 
-/** What acknowledged writes the choice may cost: nothing where it was proven. */
+/** How many bytes of acknowledged writes the choice may lose: 0 if it is proven, and null if unknown. */
 function predictedLossBytes(
   context: Context,
   group: BrokerGroup,
@@ -203,14 +208,14 @@ function predictedLossBytes(
     case 'async':
       return worstCaseBytes(context, group, run, choice.cut);
     case 'unsafe':
-      // The offset of a server without a place counts something else.
+      // The offset of a server that is on no known lineage cannot be compared.
       return choice.cutEpoch === null ? null : worstCaseBytes(context, group, run, choice.cut);
     default:
       return unreachable(choice.ground);
   }
 }
 
-/** A server that answers probes is being revoked at this moment: its word is about to come. */
+/** Whether a fence is in flight on a server that answers probes, so that its offset will arrive shortly. */
 function isBeingRead(context: Context, group: BrokerGroup, run: GroupRun, now: Instant): boolean {
   return group.replicas.some(({ id }) => {
     const ref = { group: group.key, replica: id };
@@ -221,7 +226,7 @@ function isBeingRead(context: Context, group: BrokerGroup, run: GroupRun, now: I
   });
 }
 
-/** Step 7: commits who is promoted, and with which sync set. What follows is in `promoting.ts`. */
+/** Failover step "promote": proposes the candidate and its sync set. `promoting.ts` continues. */
 function promote(
   context: Context,
   group: BrokerGroup,

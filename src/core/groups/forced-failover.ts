@@ -1,4 +1,7 @@
-/** What a forced failover would do now: who holds what, who would be chosen, and what each choice costs. Nothing is touched. */
+/**
+ * Plans an operator's failover: what each server holds, which would be chosen, and what each choice would lose. It
+ * changes nothing.
+ */
 import type { Context } from '../context/context.ts';
 import type { GroupRun } from '../context/group-run.ts';
 import type { ClientReply, ClientRequest, FailoverPlan } from '../context/requests.ts';
@@ -44,7 +47,7 @@ export function checkLoss(
   const prediction = predictSet(group, reads, (id) => whyUnread(context, group, id, now));
   const seen = asLastSeen(group, run);
   const isNamedAway = to !== null && !reads.some((read) => read.replica === to);
-  // The group would be fenced, and then wait for that server.
+  // Otherwise the group would be fenced, and would then wait for the unreachable server.
   if (
     unsafe &&
     isNamedAway &&
@@ -93,7 +96,7 @@ function foresee(
   });
 }
 
-/** What the group would lack with this server as its master. */
+/** Describes the data that would be lost if this server became the master. */
 function costOf(group: BrokerGroup, read: ServerRead, reads: readonly ServerRead[]): string {
   if (!isAtRest(read)) return 'cannot be chosen: it is loading its data';
   if (isEmpty(group, read)) return 'all data: it is empty';
@@ -151,7 +154,7 @@ function outcomeOf(
   if (wish.to !== null) return nobody(`${wish.to} cannot be chosen now`);
   const equals = toBeNamed(context, group, choice, reads);
   return nobody(
-    equals === null ? 'no server can be chosen now' : `${equals.why}; --to names a server all the same`,
+    equals === null ? 'no server can be chosen now' : `${equals.why}; name the new master with --to`,
   );
 }
 

@@ -1,6 +1,7 @@
 /**
- * What a planned move waits for. Before writes are held, waiting costs nobody anything: so the slave's speed is measured
- * first, and long replies are let out first. While writes are held, the move waits only for the rest of both.
+ * The conditions that a planned move waits for. Waiting is free while writes still flow, so the move first measures the
+ * slave's speed and lets long replies drain. Once writes are held (paused), it waits only for the remaining lag and
+ * replies.
  */
 
 import type { Context } from '../context/context.ts';
@@ -17,13 +18,18 @@ import { masterOf } from '../state/queries.ts';
 import type { BrokerGroup, Replica } from '../state/state.ts';
 import { needsBaseline, readsPrograms } from './program-errors.ts';
 
-/** What keeps a move from its next step. It is also the refusal, should the move's time run out. */
+/** The reason why a move cannot take its next step. It becomes the refusal if the move times out. */
 export type Obstacle = { readonly code: RefusalCode; readonly why: string };
 
-/** For this long a move waits for a moment at which a short hold will do. After that it accepts a longer one. */
+/**
+ * For this long a move waits for a moment at which a short pause of writes is enough. After that it accepts a longer
+ * pause.
+ */
 const SHORT_HOLD_SOUGHT_MS = 4_000;
 const EXPECTED_HOLD_MS = { short: 100, long: LIMITS.catchUpMs / 2 } as const;
-/** The end of a long reply still lies in the kernel. A reset would discard it there. */
+/**
+ * The end of a long reply may still be in the kernel's send buffer, where resetting the connection would discard it.
+ */
 const LINGER_MS = 200;
 /** While writes are held, replies that a program can ask for again are waited for this long. */
 const REPEATABLE_REPLIES_MS = 600;
@@ -50,8 +56,9 @@ export function hasEnded(context: Context, group: BrokerGroup, id: ReplicaId): b
 }
 
 /**
- * The server has ended, or is silent while the old master answers. That is no verdict, and needs none: the old master holds
- * everything, so a mistake costs only the move. Silence is measured against the master, because this node may stall too.
+ * Whether the server's process has ended, or it is silent while the old master answers. This needs no quorum: the old
+ * master holds all data, so a mistake only aborts the move. Silence is measured against the master's last answer,
+ * because this node may be stalled too.
  */
 export function hasDroppedOut(context: Context, group: BrokerGroup, id: ReplicaId): boolean {
   const evidence = evidenceOf(context, group, id);
@@ -64,7 +71,10 @@ export function hasDroppedOut(context: Context, group: BrokerGroup, id: ReplicaI
   );
 }
 
-/** A slave that dropped out before this epoch must not join it on its last report: writes would wait for it. */
+/**
+ * Whether the slave dropped out before this epoch began. It must not join the sync set on its last report, or writes
+ * would wait for it.
+ */
 export function hasMissedTheFence(
   context: Context,
   group: BrokerGroup,
@@ -78,7 +88,7 @@ export function hasMissedTheFence(
   return now.monotonicMs - run.phaseSinceMs < group.detectionMs && hasDroppedOut(context, group, id);
 }
 
-/** Null unless the server has just answered a question that was asked during this move. */
+/** The server's offset, if it has recently answered a probe that was sent during this move. Null otherwise. */
 export function currentOffset(
   context: Context,
   group: BrokerGroup,
@@ -147,11 +157,14 @@ function obstacleToHold(
   if (expectedMs > EXPECTED_HOLD_MS[seeksShortHold ? 'short' : 'long']) return behind(move, lagBytes);
   if (!seeksShortHold || !readsPrograms(context, group)) return null;
   if (move.receivers === null || needsBaseline(move))
-    return { code: 'busy', why: `the programs at ${group.master} are being looked at` };
+    return { code: 'busy', why: `the programs at ${group.master} are being checked` };
   return stillSending(group, move.receivers);
 }
 
-/** The master's offset is final while writes are held. Whoever was seen there on its stream has everything. */
+/**
+ * The master's offset is final while writes are held, so a slave that is linked to it and has reached that offset has
+ * all data.
+ */
 function obstacleToFence(
   context: Context,
   group: BrokerGroup,
@@ -185,13 +198,16 @@ export const obstacleOf = (
     ? obstacleToHold(context, group, move, now)
     : obstacleToFence(context, group, move, move.held, now);
 
-/** For whoever follows the move. */
+/** Describes the move's progress for an operator. */
 export function progressText(context: Context, group: BrokerGroup, move: PlannedMove, now: Instant): string {
   const { why } = obstacleOf(context, group, move, now) ?? silentMaster(group);
   return `${why}; ${move.held === null ? 'writes go on' : 'writes are held'}`;
 }
 
-/** Reads go on during a hold and bring new replies. So a connection is done once it was seen without any. */
+/**
+ * Reads continue while writes are held, and produce new replies. So a connection counts as drained once any reading
+ * shows it without unsent replies.
+ */
 export function notePrograms(move: PlannedMove, read: ProgramsRead, now: Instant): void {
   const newest = { atMs: now.monotonicMs, read };
   move.programs = { first: move.programs?.first ?? newest, newest };

@@ -1,7 +1,8 @@
 /**
- * The tail of an old master that comes back and is still a master: what it wrote beyond the cut. It would be lost once the
- * server follows its successor, so one attempt is made to save it before the server is fenced. The attempt has a time limit;
- * the server is fenced whatever came of it, and the record says why a tail was not saved.
+ * Saves the unreplicated writes (the tail beyond the cut) of an old master that returns and still acts as a master. No
+ * policy acknowledged them, but its clients may want them, and they are lost once it follows its successor. So one
+ * attempt, with a timeout, saves them to a file. The server is then fenced in any case, and the history says why if the
+ * attempt failed.
  */
 
 import { statePerReplica } from '../context/feature-state.ts';
@@ -20,7 +21,7 @@ const CAVEAT = 'an offset beyond the cut alone proves no loss: pings and expiry 
 /** The process of each old master for which the one attempt has been made. */
 const tailsTriedOf = statePerReplica<Incarnation>();
 
-/** The epoch that cut this process's own epoch off, where it holds something beyond that. */
+/** The epoch that replaced this process as the master, if the process holds writes beyond that epoch's cut. */
 function cutOffBy(group: BrokerGroup, replica: ReplicaId, report: ServerReport): EpochRecord | null {
   const own = group.reigns.findLastIndex(
     (epochRecord) =>
@@ -32,7 +33,7 @@ function cutOffBy(group: BrokerGroup, replica: ReplicaId, report: ServerReport):
   return next !== undefined && report.role === 'master' && report.offset > next.cut ? next : null;
 }
 
-/** True where the tail is being saved, or is about to be; the server is fenced after that. */
+/** Starts saving the tail if there is one. Returns true if the server's fence has to wait for that. */
 export function keepsTail(
   context: Context,
   group: BrokerGroup,
@@ -65,7 +66,7 @@ function textOf(tail: KeptTail): string {
   );
 }
 
-/** Takes the outcome in; whatever it is, the server is not asked for its tail again. */
+/** Records the outcome. Even after a failure, the server is not asked for its tail again. */
 export function onTailControlDone(
   context: Context,
   group: BrokerGroup,

@@ -1,7 +1,8 @@
 /**
- * A planned move of one group's mastership without loss: wait until the chosen slave can catch up quickly, hold writes back
- * on the master, wait until the slave and the programs have everything, then go through the phases of any failover. Until
- * FENCING is committed the move can be given up without a trace. `move-readiness.ts` says what it waits for.
+ * A planned move (switchover) of one group's master, without loss. It waits until the target slave can catch up
+ * quickly, holds writes on the master, and waits until the slave has all data and clients have their replies. It then
+ * goes through the same phases as a failover. Until FENCING is committed, the move can be aborted without a trace.
+ * `move-readiness.ts` has the conditions.
  */
 
 import { featureState } from '../context/feature-state.ts';
@@ -36,16 +37,18 @@ import {
 import { askForPrograms, errorsRead, needsBaseline, newErrorWatch, readsPrograms, watchErrors, errorsRunOf } from './program-errors.ts';
 import { PROBE_NOW_TIMEOUT_MS, probeNow } from './promoting.ts';
 
-/** Writes have to be held by then, so that whoever asked is answered within the time of a request. */
+/** Writes must be held within this time, so that the requester is answered before the request times out. */
 const HOLD_WITHIN_MS = 6_000;
-/** A master that is busy for longer is better not moved now. */
+/** The move is aborted if the master does not answer for this long. */
 const MASTER_SILENT_MS = 2_000;
-/** Between two fresh probes of a server that is waited for; the first one is asked at once. */
+/** The interval between extra probes of a server that the move waits for. The first is sent at once. */
 const PROBE_EVERY_MS = 5;
-/** A longer wait with flowing writes relies on the periodic probes. */
+/** While writes still flow, extra probes are sent only for this long. After that the periodic probes are enough. */
 const FRESH_PROBES_FOR_MS = 100;
 const READ_PROGRAMS_EVERY_MS = 20;
-/** A hold ends when the slave falls silent. It may have stalled only, so it gets another one. */
+/**
+ * Writes are resumed if the target slave falls silent. It may only have stalled briefly, so the move tries once more.
+ */
 const HOLDS_PER_MOVE = 2;
 
 /** What a move leaves behind when it is aborted before its fence. */
@@ -134,7 +137,7 @@ function reasonToGiveUp(
     return { code: 'notCaughtUp', why: `${move.to} refuses connections` };
   if (!move.isHoldOrdered && move.holds >= HOLDS_PER_MOVE)
     return { code: 'notCaughtUp', why: `${move.to} fell silent whenever writes were held` };
-  // An order to hold writes has its own time limit.
+  // The action that holds writes has its own timeout.
   if (move.isHoldOrdered && move.held === null) return null;
   const master = context.evidenceStore.of({ group: group.key, replica: masterIdOf(group) });
   if (now.monotonicMs - Math.max(move.startedMs, master?.answered?.atMs ?? 0) > MASTER_SILENT_MS)
@@ -149,7 +152,7 @@ function reasonToGiveUp(
   return { code, why: `${why} after ${limitMs} ms${move.held === null ? '' : ' of held writes'}` };
 }
 
-/** Ends a move, or its hold, that cannot succeed any more, whatever else keeps the group busy. */
+/** Aborts a move that can no longer succeed, and resumes writes if the target slave has dropped out. */
 export function abortFailedMove(context: Context, group: BrokerGroup, run: GroupRun, now: Instant): void {
   const { move } = run;
   if (move?.held != null && hasDroppedOut(context, group, move.to)) {
@@ -162,12 +165,18 @@ export function abortFailedMove(context: Context, group: BrokerGroup, run: Group
   else resumeIfOwed(context, group, run, now);
 }
 
-/** It is asked for until the master confirms it: the order to hold may still be out, or this one may get lost. */
+/**
+ * Repeats `resumeWrites` until the master confirms it, because the pause may still be in flight, or the resume may get
+ * lost.
+ */
 function resumeIfOwed(context: Context, group: BrokerGroup, run: GroupRun, now: Instant): void {
   if (abortedMoveOf(run).owesResume) context.control(group, run, masterIdOf(group), { kind: 'resumeWrites' }, now);
 }
 
-/** Carries an open move on by one step. True while writes are held for it: nothing else is changed then. */
+/**
+ * Advances an open move by one step. Returns true while writes are held for it, in which case nothing else may be
+ * changed.
+ */
 export function driveMove(context: Context, group: BrokerGroup, run: GroupRun, now: Instant): boolean {
   const { move } = run;
   if (move === null) {
@@ -248,7 +257,7 @@ function fenceForMove(
   run.move = null;
 }
 
-/** True where the outcome concerns nothing but moves. */
+/** Returns true if the outcome is fully handled here, and concerns nothing but moves. */
 export function onMoveControlDone(
   context: Context,
   group: BrokerGroup,
@@ -287,7 +296,7 @@ function holdAnswered(
   } else move.held = { atMs: now.monotonicMs, offset: outcome.report.offset };
 }
 
-/** Lets writes go on; whoever asked for the move is told. */
+/** Aborts the open move: resumes writes, and answers the requester. */
 export function abortMove(
   context: Context,
   group: BrokerGroup,
@@ -311,11 +320,13 @@ export function abortMove(
 }
 
 /*
- * Whether, and to whom, a group's mastership could be moved now without loss, and why to that one. Plans that are shown
- * and moves that are made ask here alike, so that a preview cannot promise what the run would not do.
+ * Choosing the target of a move. Previews and real moves both use these functions, so a preview cannot promise what the
+ * move would not do.
  */
 
-/** What a group's write policy could promise under another master, by the arithmetic that would make the rule. */
+/**
+ * What the group's write policy could promise under another master. It uses the same calculation as the real sync set.
+ */
 export function policyOutlook(
   group: BrokerGroup,
   master: Replica,
@@ -343,16 +354,16 @@ export function policyOutlook(
 
 export type MoveQuestion = {
   readonly group: BrokerGroup;
-  /** Wanted by name; null: the best. */
+  /** The requested target, or null for the best one. */
   readonly to: ReplicaId | null;
-  /** A master is to stand here; null: anywhere. */
+  /** The IDC that the new master must be in, or null for any. */
   readonly into: SiteName | null;
-  /** IDCs that a master is not to be moved into unless it is wanted by name. */
+  /** IDCs that get no master, unless `to` names a server there. */
   readonly avoided: ReadonlySet<SiteName>;
   readonly eligibility?: ReadonlyMap<ReplicaId, Eligibility>;
   /** Members that are still connecting to the master count too. */
   readonly awaitsLink?: boolean;
-  /** What each server said a moment ago; null where it does not answer. */
+  /** Each server's recent report. Null if it does not answer. */
   readonly reportOf: (replica: ReplicaId) => ServerReport | null;
 };
 
@@ -360,11 +371,11 @@ export type MoveTarget = {
   readonly from: Replica;
   readonly to: Replica;
   readonly lagBytes: bigint;
-  /** Why this one, in one sentence. */
+  /** Why this target was chosen, in one sentence. */
   readonly why: string;
-  /** With the old master as a slave. */
+  /** The policy's outlook after the move, with the old master as a slave. */
   readonly after: PolicyOutlook;
-  /** With every server of the old master's IDC switched off; null where it stays in that IDC. */
+  /** The outlook if every server in the old master's IDC is switched off. Null if the master stays in that IDC. */
   readonly withoutOldIdc: PolicyOutlook | null;
 };
 
@@ -381,7 +392,10 @@ const PREFERENCES = [
   ['priority', 'its replica-priority is lower than that of'],
 ] as const;
 
-/** The first thing in the servers' own settings that tells them apart. A negative `order` prefers `one`. */
+/**
+ * Compares two candidates by drift, version and `replica-priority`, and returns the first difference. A negative
+ * `order` prefers `one`.
+ */
 function preference({ eligibility }: MoveQuestion, one: Candidate, other: Candidate) {
   const [mine, theirs] = [eligibility?.get(one.to.id), eligibility?.get(other.to.id)];
   return PREFERENCES.map(([name, why]) => ({
@@ -390,7 +404,10 @@ function preference({ eligibility }: MoveQuestion, one: Candidate, other: Candid
   })).find(({ order }) => order !== 0);
 }
 
-/** What the policy can promise is the same under all of them: it hangs on which IDCs are left, not on who reigns. */
+/**
+ * Ranks by priority, then lag, then name. The policy's outlook is no criterion, because it depends on which IDCs are
+ * left and not on the master.
+ */
 const better = (one: Candidate, other: Candidate): number =>
   one.to.priority - other.to.priority ||
   (far(one) === far(other) ? 0 : far(one) < far(other) ? -1 : 1) ||
@@ -406,7 +423,7 @@ function reasonFor(best: Candidate, next: Candidate | undefined): string {
   return `as good as ${other}, first by name`;
 }
 
-/** Members of the sync set in force, as the committed processes, that follow the master now. */
+/** The members of the active sync set that still run as their committed process and follow the master now. */
 function followersOf({ group, reportOf, awaitsLink }: MoveQuestion, from: Replica): Replica[] {
   const members = activeSyncSet(group)?.members ?? [];
   return group.replicas.filter(({ id }) => {

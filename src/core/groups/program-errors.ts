@@ -1,9 +1,10 @@
 /**
- * Errors of programs that begin with a planned move. Redis replicates neither its script cache nor its users, and a slave
- * ignores `maxmemory`. So a move that loses nothing can still break programs. The new master's counters show that.
+ * Detects errors that client programs start to get after a planned move. Redis replicates neither its script cache nor
+ * its users, and a slave ignores `maxmemory`. So a move that loses no data can still break programs, which the new
+ * master's error counters show.
  *
- * An evacuation ends by moving the leadership out of its IDC. So the watch follows from the move's history record, and any leader
- * continues it.
+ * An evacuation ends by moving the Raft leadership out of its IDC. The watch is therefore derived from the move's
+ * history record, so that any leader can continue it.
  */
 
 import { featureState } from '../context/feature-state.ts';
@@ -24,7 +25,10 @@ import type { BrokerGroup, HistoryRecord } from '../state/state.ts';
 import { addStep, recordOfFailover } from './detection/records.ts';
 import { hasMaintenance, pacedMs } from './maintenance/tasks.ts';
 
-/** An old master that has ever answered such errors is watched this long, to see whether it still does. */
+/**
+ * If the old master has ever returned such errors, it is observed this long before the move, to see whether it still
+ * does.
+ */
 const BASELINE_MS = 500;
 /** Programs find the new master and show their errors within this time. */
 const TRIAL_MS = 2_500;
@@ -33,10 +37,13 @@ const READ_EVERY_MS = { inTrial: 250, later: 1_000 } as const;
 const WATCH_MS = 60_000;
 /** An error that has not grown for this long has ended. */
 const QUIET_MS = 10_000;
-/** One burst is no trouble: libraries load a script when they first miss it. */
+/**
+ * An error counts only if it grows in this many readings. One burst is normal, because libraries load a script after
+ * its first NOSCRIPT.
+ */
 const LASTING_READINGS = 2;
 
-/** The errors of programs at the master that a planned move has brought. */
+/** Tracks the errors that client programs get from the new master after a planned move. */
 type ErrorWatch = {
   readonly epoch: number;
   /** An earlier leader made the move. */
@@ -45,7 +52,7 @@ type ErrorWatch = {
   readonly errorsBefore: readonly ProgramError[];
   /** How many scripts the old master had cached. Null if this leader has not read that. */
   readonly scriptsBefore: number | null;
-  /** Counted from the start of the phase at this leader. Errors that go on keep the watch open for longer. */
+  /** How long the watch lasts, from when this leader saw the phase begin. Continuing errors extend it. */
   readonly lastsMs: number;
   newest: ProgramsAt | null;
   dueMs: number;
@@ -80,7 +87,7 @@ export const askForPrograms = (
     now,
   );
 
-/** Missed scripts do not count while programs load theirs. */
+/** NOSCRIPT does not count while the script cache is growing, because programs are then loading their scripts. */
 function growthOf(code: ProgramError, before: ProgramsRead, after: ProgramsRead): number {
   if (code === 'NOSCRIPT' && after.cachedScripts > before.cachedScripts) return 0;
   return (after.errors[code] ?? 0) - (before.errors[code] ?? 0);
@@ -101,7 +108,10 @@ export function newErrorWatch(epoch: number, programs: MoveProgress['programs'])
   return { epoch, isInherited: false, errorsBefore, scriptsBefore, lastsMs: WATCH_MS, ...unread };
 }
 
-/** The rest of an earlier leader's watch. Errors that it has recorded may still go on, however long ago the move was. */
+/**
+ * Continues an earlier leader's watch. Errors that it has recorded may still be occurring, however long ago the move
+ * was.
+ */
 function inheritedWatch(record: HistoryRecord | null, run: GroupRun, now: Instant): ErrorWatch | null {
   if (record?.reason !== 'switchover') return null;
   const stepOf = (name: string) => record.steps.find(({ step }) => step === name);
@@ -121,7 +131,10 @@ function watchOf(group: BrokerGroup, run: GroupRun): ErrorWatch | null {
   return watch?.epoch === group.epoch ? watch : null;
 }
 
-/** Acts once per epoch and leader: it records what a later leader needs of this one's watch, or continues an earlier one's. */
+/**
+ * Runs once for each epoch and leader. It records this leader's baseline for later leaders, or continues an earlier
+ * leader's watch.
+ */
 export function beginErrorWatch(context: Context, group: BrokerGroup, run: GroupRun, now: Instant): void {
   if (errorsRunOf(run).decidedEpoch === group.epoch || !readsPrograms(context, group)) return;
   errorsRunOf(run).decidedEpoch = group.epoch;
@@ -142,7 +155,10 @@ export function errorsSinceMove(group: BrokerGroup, run: GroupRun): string | nul
   return errors.length === 0 ? null : `${group.master} has answered ${errors.join(' and ')} since the move`;
 }
 
-/** Whether it is too early to say that programs work at the new master. Without a sign of danger one reading is enough. */
+/**
+ * Whether it is too early to say that programs work with the new master. One reading is enough if there are no scripts
+ * and memory is not nearly full.
+ */
 export function isOnTrial(group: BrokerGroup, run: GroupRun, now: Instant): boolean {
   const watch = watchOf(group, run);
   if (watch === null || now.monotonicMs - run.phaseSinceMs > TRIAL_MS) return false;
@@ -154,8 +170,8 @@ function remedyFor(group: BrokerGroup, code: ProgramError): string {
   const remedies: Readonly<Record<ProgramError, string>> = {
     NOSCRIPT:
       'Redis does not replicate scripts: load them there with SCRIPT LOAD, or restart the programs that call them.',
-    OOM: `Its memory is full: ${commandFor(group, 'group align', { set: 'maxmemory=BYTES' })} gives it more.`,
-    NOPERM: 'A user lacks a right there: ACL LOG on that server names both.',
+    OOM: `Its memory is full. Raise the limit with ${commandFor(group, 'group align', { set: 'maxmemory=BYTES' })}.`,
+    NOPERM: 'A user lacks a permission there: ACL LOG on that server names the user and the permission.',
   };
   return remedies[code];
 }
@@ -177,7 +193,7 @@ function showErrors(context: Context, group: BrokerGroup, run: GroupRun, now: In
     addStep(context, record, { step: PROGRAM_STEPS.after, detail, measuredLossBytes: null }, now);
 }
 
-/** Asks the new master when its turn has come, and ends the watch with its time or its epoch. */
+/** Reads the new master's error counters when due, and ends the watch when its time is up or the epoch changes. */
 export function watchErrors(context: Context, group: BrokerGroup, run: GroupRun, now: Instant): void {
   beginErrorWatch(context, group, run, now);
   const watch = errorsRunOf(run).watch;

@@ -1,6 +1,7 @@
 /**
- * Phase PROMOTE(e+1, candidate): make exactly that process the master, at or above the cut, for exactly the new sync
- * set; then commit ACTIVE with the lineage that it began. Any mismatch aborts this promotion: FENCING(e+2) follows.
+ * The phase PROMOTE: makes exactly the committed process the master, at or above the cut, with exactly the new sync
+ * set. ACTIVE is then committed with the new master's lineage. Any mismatch aborts the promotion, and the group is
+ * fenced again in a further epoch.
  */
 
 import { aboutServer } from '../alerts/subject.ts';
@@ -22,12 +23,12 @@ import type { ServerConfirmations } from './detection/confirmation.ts';
 import { confirmDeath } from './detection/suspicion.ts';
 import { hasDroppedOut, hasEnded } from './move-readiness.ts';
 
-/** After this the periodic probes are relied on again. */
+/** The timeout of an extra probe. After it, the periodic probes take over. */
 export const PROBE_NOW_TIMEOUT_MS = 100;
 
 /**
- * A look at one server beside the periodic probes, where waiting for the next of those would cost clients most of the
- * time for which they wait. What it finds is evidence like any other.
+ * Probes one server at once. It is used where waiting for the next periodic probe would be most of the clients'
+ * downtime. The result is ordinary evidence.
  */
 export function probeNow(context: Context, group: BrokerGroup, id: ReplicaId): void {
   const replica = must(findReplica(group, id), 'who is looked at is a replica of its group');
@@ -75,8 +76,9 @@ export function drivePromoting(
 }
 
 /**
- * The candidate of a planned move needs no verdict, while the old master and all other members of the new epoch answer. They
- * prove the next promotion, whatever has become of this one.
+ * Whether a planned move's candidate has dropped out and can be abandoned without a quorum's verdict. That is safe
+ * while the old master and all other members answer, because they can prove the next promotion whatever became of this
+ * one.
  */
 function hasLeftPlannedMove(context: Context, group: BrokerGroup, phase: Promoting, now: Instant): boolean {
   if (!hasDroppedOut(context, group, phase.candidate)) return false;
@@ -92,7 +94,10 @@ function hasLeftPlannedMove(context: Context, group: BrokerGroup, phase: Promoti
   );
 }
 
-/** A candidate that does not answer for a detection time is asked about like a master; dead means another choice. */
+/**
+ * A candidate that is silent for a detection time goes through confirmation like a master. If it is dead, the promotion
+ * is aborted.
+ */
 function watchCandidate(
   context: Context,
   confirmations: ServerConfirmations,
@@ -150,13 +155,13 @@ export function onPromotingControlDone(
     context.alerts.raise(
       'brokerRefused',
       aboutServer(group.key, phase.candidate),
-      `${phase.candidate} cannot be promoted: ${outcome.detail}. Repair that on the server; pollux keeps trying`,
+      `${phase.candidate} cannot be promoted: ${outcome.detail}. Fix that on the server; pollux keeps trying`,
       now,
     );
   }
 }
 
-/** Step 8: the candidate reigns for its new sync set; ACTIVE is committed, and the route published by that. */
+/** Failover step "activate": the candidate is now the master. Committing ACTIVE publishes the new route. */
 function activate(
   context: Context,
   group: BrokerGroup,
@@ -174,7 +179,7 @@ function activate(
     connectedSlaves: report.connectedSlaves,
     versionSinceMs: now.monotonicMs,
   };
-  // Once ACTIVE is committed, slaves are told to follow it only after it was seen as a master.
+  // Slaves are attached only after a probe has shown the candidate as a master, so probe it now.
   probeNow(context, group, phase.candidate);
   context.propose(
     run,
@@ -191,8 +196,8 @@ function activate(
 }
 
 /**
- * A candidate may end between its promotion and the first probe that would show it as a master. Its members are told to follow
- * it all the same, because their failing links are what proves its death quickly.
+ * Attaches the members to a new master that died before any probe saw it as a master. Their failing links are the
+ * evidence that proves its death quickly.
  */
 export function attachToEndedMaster(context: Context, group: BrokerGroup, run: GroupRun, now: Instant): void {
   const master = must(masterOf(group), 'an active group has a master');

@@ -1,9 +1,10 @@
 /**
- * Carries out the releases in the replicated state. The master first names the replication logins that it will accept.
- * The slaves take them while their links are still up. The master goes last, so the slaves reconnect at once.
+ * Carries out the committed releases, which restore the Redis servers of a removed group as they were found. First the
+ * master reports which replication logins it will accept. The slaves get those while their links are still up. The
+ * master is released last, so the slaves reconnect at once.
  *
- * A release sends the operator's passwords, and an address may belong to somebody else later. So servers are tried only
- * for a short time after the operator's request. An alert names each server that is left.
+ * A release sends the operator's passwords, and an address may later belong to somebody else. So servers are tried only
+ * for a short time after the operator's request. An alert names each server that remains.
  */
 import { aboutServer } from '../alerts/subject.ts';
 import type { Context } from '../context/context.ts';
@@ -19,7 +20,7 @@ import { asFoundOf, notGivenBack } from '../state/groups/releases.ts';
 import { masterOf } from '../state/queries.ts';
 import type { BrokerGroup, MetadataState, Release, Replica } from '../state/state.ts';
 
-/** A release counts as the operator's request for this long. A finished one is shown for the same time. */
+/** Servers are tried for this long after the operator's request. A finished release stays visible for the same time. */
 const REQUEST_MS = 120_000;
 /** Between two tries at one server, and between two proposals of one result. */
 const RETRY_MS = 2_000;
@@ -31,7 +32,7 @@ type Failure = Extract<ControlOutcome, { kind: 'failed' }>;
 /** One action on one server, until its result is committed. */
 type Task = { tries: number; dueMs: number; failure: Failure | null; result: Command | null };
 
-/** What this leader knows of a release since the operator last asked for it. */
+/** This leader's progress with a release, since the operator last requested it. */
 type Run = {
   readonly requestedWallMs: number;
   readonly logins: Task;
@@ -47,7 +48,10 @@ type Work = {
 
 const newTask = (): Task => ({ tries: 0, dueMs: Number.NEGATIVE_INFINITY, failure: null, result: null });
 
-/** A group of the same name may be watch-only, or spell the address differently. */
+/**
+ * Whether the group's name or the server's address is in use again. The name counts too, because the new group may
+ * spell the address differently.
+ */
 export function isDeclaredAgain({ groups }: MetadataState, key: GroupKey, server: Replica): boolean {
   if (groups.has(key)) return true;
   const addresses = addressesOf(server.endpoints);
@@ -56,7 +60,10 @@ export function isDeclaredAgain({ groups }: MetadataState, key: GroupKey, server
   return [...groups.values()].some(({ replicas }) => replicas.some(isIt));
 }
 
-/** A refusal needs the operator, and each further try could cut clients off. Loading ends by itself. */
+/**
+ * A refusal is not retried, because each try could disconnect clients. The exception is `loading`, which ends by
+ * itself.
+ */
 const needsOperator = (failure: Failure | null): boolean =>
   failure?.reason === 'refused' && !failure.detail.startsWith('loading');
 
@@ -182,7 +189,7 @@ export class RedisReleases {
     this.#context.emit({ kind: 'propose', command, requester: null });
   }
 
-  /** Nobody probes the servers of a removed group, so each node that is heard gets a turn at reaching them. */
+  /** Nobody probes the servers of a removed group, so the paths through all reachable nodes are tried in turn. */
   #paths(now: Instant): readonly (NodeName | null)[] {
     const { self, voters } = this.#context.options;
     const others = voters.map(({ node }) => node).filter((node) => node !== self);

@@ -1,7 +1,7 @@
 /**
- * Gives back the servers of a removed group that leaves no release in the state (`redis-releases.ts`): self-registering
- * brokers, and Redis servers while the tier's upgrade is unfinished. Each server is tried once, and a failure is logged.
- * Every node notes them for a while, because another node may lead when the removal is committed.
+ * Releases the servers of a removed group that has no committed release (compare `redis-releases.ts`): self-registering
+ * brokers, and Redis servers while the tier's upgrade is unfinished. Each server is tried once, and a failure is
+ * logged. Every node remembers the servers for a while, because the leader may change around the commit of the removal.
  */
 
 import type { Context } from '../context/context.ts';
@@ -14,7 +14,7 @@ import { AS_FOUND_LEVEL } from '../state/groups/as-found.ts';
 import type { BrokerGroup, Replica } from '../state/state.ts';
 import { isDeclaredAgain } from './redis-releases.ts';
 
-/** Longer than it takes to elect another leader; a server that was given back already loses nothing by it. */
+/** Longer than an election. Releasing a server twice does no harm. */
 const NOTED_FOR_MS = 15_000;
 
 type Release = { readonly group: BrokerGroup; readonly server: Replica; readonly untilMs: number };
@@ -64,7 +64,7 @@ export function createReleases(context: Context) {
   };
 
   return {
-    /** To be called before evidence of the group is dropped: it says through which node a server is reached. */
+    /** Call this before the group's evidence is dropped, because the evidence says which node reaches each server. */
     removed(group: BrokerGroup, now: Instant): void {
       if (group.watchOnly || context.state().releases.get(group.key)?.group === group) return;
       const untilMs = now.monotonicMs + NOTED_FOR_MS;

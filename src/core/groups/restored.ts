@@ -44,11 +44,11 @@ export function seekRestoredMaster(context: Context, group: BrokerGroup, run: Gr
       : `It waits for ${unread.join(', ')}: see 'pollux status'. Only if waiting cannot help, name`;
   const message =
     `The group was restored, and its master is not known: ${found.detail}. Seen: ${seen}. ` +
-    `${first} the server whose data the group goes on with: ${force}`;
+    `${first} the server whose data the group keeps: ${force}`;
   context.alerts.raise('unprovable', aboutGroup(group.key), message, now);
 }
 
-/** The servers that answer. A Redis master is among them once it has told its sync set. */
+/** The servers that answer. A Redis master is included once the version of its sync set has been read. */
 function rankedServers(context: Context, group: BrokerGroup, run: GroupRun, now: Instant): RankedServer[] {
   return group.replicas.flatMap(({ id: replica }) => {
     const report = context.freshReport(group, replica, now);
@@ -69,7 +69,7 @@ function standingText({ kind }: BrokerGroup, { replica, report, rank }: RankedSe
   const ranked = rank === null ? '' : ` of ${kind === 'http' ? 'epoch' : 'sync set'} ${rank}`;
   const keys = report.holds === undefined ? '' : ` with ${report.holds.keys} keys`;
   const stream = report.lineage.slice(0, LINEAGE_CHARACTERS);
-  return `${replica} is a ${report.role}${ranked}${keys}, at offset ${report.offset} of stream ${stream}`;
+  return `${replica} is a ${report.role}${ranked}${keys}, at offset ${report.offset} of replication id ${stream}`;
 }
 
 export function grantRead(

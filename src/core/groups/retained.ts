@@ -1,6 +1,7 @@
 /**
- * Servers that may hold the only copy of writes which the master lacks. Each stays fenced and follows nobody, and an alert
- * names it. An operator releases it. The leader does so only once the server shows that it has nothing to lose.
+ * Retained servers may hold the only copy of writes that the master lacks. Each stays fenced, follows no master, and
+ * has an alert. An operator releases it with `pollux server resync`. The leader releases it by itself only if it has
+ * nothing to lose.
  */
 import { aboutServer } from '../alerts/subject.ts';
 import type { Context } from '../context/context.ts';
@@ -24,7 +25,7 @@ function alertText(context: Context, group: BrokerGroup, { id, endpoints }: Repl
   const isBlocked = set !== null && acknowledgingCount(set) > set.members.length;
   const degrade = commandFor(group, 'group set', { 'on-shortage': 'degrade' });
   return [
-    `${id} (${endpoints.client}) is retained: it may hold writes that the master lacks, so it is attached to nobody.`,
+    `${id} (${endpoints.client}) is retained: it may hold writes that the master lacks, so it stays fenced and does not replicate.`,
     `It ${report === null ? whyUnread(context, group, id, now) : answer}.`,
     ...(isBlocked
       ? [`Too few slaves are left to acknowledge any write; '${degrade}' lets writes go on meanwhile.`]
@@ -69,7 +70,10 @@ function driveRetainedServer(context: Context, group: BrokerGroup, run: GroupRun
   );
 }
 
-/** Of a running group: a retained server that returns is fenced, because it may still be a master with clients. */
+/**
+ * Fences each retained server that returns, because it may still be a master with clients. Proposes its release if it
+ * has nothing to lose.
+ */
 export function driveRetainedServers(context: Context, group: BrokerGroup, run: GroupRun, now: Instant): void {
   alertOnRetained(context, group, now);
   for (const replica of retainedOf(group)) driveRetainedServer(context, group, run, replica, now);

@@ -1,6 +1,6 @@
 /**
- * What the leader does about the files of Redis servers. No command shows a file. The leader learns about one when the
- * server writes it, boots from it, or loads its users from it.
+ * The leader's rules about the configuration files of Redis servers. No Redis command shows a file's content, so the
+ * leader learns about a file only when the server writes it, boots from it, or loads its users from it.
  */
 import { statePerReplica } from '../context/feature-state.ts';
 import { serverWatchesOf } from './server-watches.ts';
@@ -21,7 +21,10 @@ import { asFoundOf, isSameServer, notGivenBack } from '../state/groups/releases.
 import { findReplica } from '../state/queries.ts';
 import type { BrokerGroup, MetadataState } from '../state/state.ts';
 
-/** A restarted server is usually revoked at once, which restores its users. After this time they are restored alone. */
+/**
+ * A restarted server is usually fenced at once, which also restores its users. If it is not fenced within this time,
+ * they are restored separately.
+ */
 const RESTORE_AFTER_MS = 200;
 const RESTORE_RETRY_MS = 5_000;
 
@@ -39,14 +42,17 @@ export function accountsForPreflight(
   return state.featureLevel < AS_FOUND_LEVEL ? accounts : { ...accounts, usersIn: usersIn ?? 'unknown' };
 }
 
-/** The record is committed with the adoption, so it exists before any server is changed. */
+/**
+ * Adds each server's original configuration to the adoption command, so that it is committed before any server is
+ * changed.
+ */
 export function withRecords(command: Command, { servers }: GroupPlan): Command {
   const asFound = servers.flatMap(({ inspection }) => inspection?.asFound ?? []);
   const adopts = command.type === 'group.add' || command.type === 'group.take';
   return adopts && asFound.length > 0 ? { ...command, asFound } : command;
 }
 
-/** Declaring a group's name again ends its release. */
+/** Warns of servers that an earlier group of this name has not released. Declaring the name again ends that release. */
 export function leftBehind(state: MetadataState, declaration: GroupDeclaration): PlanFinding[] {
   const release = state.releases.get(groupKey(declaration.cluster, declaration.name));
   return (release === undefined ? [] : notGivenBack(release))
@@ -62,7 +68,10 @@ const hasPassed = (outcome: ControlOutcome | undefined): boolean =>
   outcome?.kind === 'inspected' &&
   outcome.inspection.problems.every(({ code }) => code === 'watchedBySentinel');
 
-/** The refusal has to name the files that now declare the users, because no adoption follows to take them out. */
+/**
+ * Adds to a failure which files the test has already rewritten. They now declare the users, and no adoption follows to
+ * remove them.
+ */
 function namingWritten(outcome: ControlOutcome, written: readonly ReplicaId[]): ControlOutcome {
   if (written.length === 0) return outcome;
   const message = `${written.join(', ')} had passed the test with CONFIG REWRITE. If an included file declares their users, delete those users from their main files before a restart`;
@@ -73,8 +82,8 @@ function namingWritten(outcome: ControlOutcome, written: readonly ReplicaId[]): 
 }
 
 /**
- * Only writing a file shows that it can be written. So the servers write one at a time, the master last, and the first
- * failure ends it. `prove` inspects the servers of the declaration that it is given.
+ * Tests that each server can write its file, which only writing it can show. The servers write one at a time, the
+ * master last, and the first failure ends the test. `prove` inspects the servers of the declaration that it is given.
  */
 export function proveFilesInTurn(
   declaration: GroupDeclaration,
@@ -103,8 +112,9 @@ export function proveFilesInTurn(
 }
 
 /**
- * `ACL LOAD` deletes the grants, which are in no file, and so cuts off all slaves at once. A master that loses its last
- * slave is therefore checked now, and a member is told again who may follow it. Call this before the observation is recorded.
+ * Reacts to a server that has just lost all its slaves. `ACL LOAD` may be the cause, since it deletes the replication
+ * users (grants), which are in no file. So a master is checked at once, and a member gets its grant again. Call this
+ * before the observation is recorded.
  */
 export function noticeLostGrants(context: Context, group: BrokerGroup, { ref, outcome }: Observation): void {
   if (group.kind !== 'redis' || outcome.kind !== 'answered' || outcome.report.connectedSlaves > 0) return;
@@ -115,7 +125,10 @@ export function noticeLostGrants(context: Context, group: BrokerGroup, { ref, ou
   if (watch !== undefined && ref.replica === group.master) watch.dueMs = 0;
 }
 
-/** Nobody revokes a server that loads its data, or whose group stands still. Its operator still has to log in. */
+/**
+ * Restores the saved users of a restarted server that is not being fenced, because it is loading or its group is
+ * stalled. The operator still needs to log in there.
+ */
 export function restoreUsersAfterRestart(
   context: Context,
   group: BrokerGroup,
@@ -135,7 +148,7 @@ export function restoreUsersAfterRestart(
   }
 }
 
-/** Takes in what an action found out about how the server booted. That stays true in every phase. */
+/** Records what an action has revealed about how the server booted. That is valid in every phase. */
 export function noteBoot(
   context: Context,
   group: BrokerGroup,

@@ -4,22 +4,24 @@ import type { AccountsVersion } from '../state/groups/accounts.ts';
 import type { Finding } from '../promotion/control.ts';
 import type { Incarnation } from '../primitives/identifiers.ts';
 
-/** What a leader remembers of the looks at one server. */
+/** The results and schedule of the periodic checks of one server. */
 export type ServerWatch = {
   dueMs: number;
-  /** The process that the rest belongs to. */
+  /** The process that the fields below describe. */
   incarnation: Incarnation;
-  /** At the first look; null before it. */
+  /** The baseline from the first check. Null before that check. */
   first: { readonly administrators: readonly string[]; readonly fileWrites: number } | null;
   isFileSuspect: boolean;
-  /** As of the last look; null before it. */
+  /** The server's count of OOM errors at the last check. Null before the first check. */
   outOfMemoryErrors: number | null;
-  /** The version of accounts that the last look was to bring, and the one that a look has confirmed. */
+  /**
+   * The version of pollux's accounts that the last check was to install, and the version that a check has confirmed.
+   */
   askedAccounts: AccountsVersion;
   confirmedAccounts: AccountsVersion | null;
-  /** The revision of the group's users that the last look was to bring. */
+  /** The revision of the group's ACL users that the last check was to install. */
   askedUsersRevision: number;
-  /** Attempts in a row to write the file that failed, and when the next may be made. */
+  /** Consecutive failures to rewrite the configuration file, and when the next attempt is allowed. */
   fileFailures: number;
   fileDueMs: number;
   findings: readonly Finding[];

@@ -1,10 +1,10 @@
 /**
- * The slow look at what every server of a running group leans on (`src/redis/actions/check.ts`): one server at a
- * time, in turns, never while something more urgent is to be done for the group. What was found stands as an alert until
- * a later look finds it gone; what was put right is in the history of the epoch.
+ * The periodic check of the settings and users that the no-loss promise depends on (`src/redis/actions/check.ts`).
+ * Servers are checked one at a time, and only while the group has nothing more urgent to do. A finding raises an alert
+ * until a later check no longer sees it. Repairs are recorded in the epoch's history.
  *
- * What only a comparison over time shows, a file that somebody had written and an administrator that is new, is known as
- * far as this leader's first look at the process. A file is written again where that is safe: on a slave.
+ * Two findings need a baseline, and so are detected only from this leader's first check of a process: a file that
+ * somebody else has rewritten, and a new administrator. Such a file is rewritten only on a slave, where that is safe.
  */
 
 import { type ServerWatch, serverWatchesOf } from './server-watches.ts';
@@ -31,23 +31,23 @@ import { addStep, recordOfFailover } from './detection/records.ts';
 import { followsNow } from './move-readiness.ts';
 import { usersChecked, watchUsers, usersRunOf } from './users-watch.ts';
 
-/** Between two looks at one server. */
+/** The interval between two checks of one server. */
 const LOOK_EVERY_MS = 10_000;
-/** A file that cannot be written is tried again after up to two to this power times that. */
+/** After failures to write a file, the retry interval doubles at most this many times. */
 const FILE_DOUBLINGS = 6;
 /** Probes show by then whether a slave that wrote its file follows its master again. */
 const NEXT_FILE_AFTER_MS = 500;
-/** An epoch has settled by then. */
+/** A new epoch has settled within this time. */
 const FIRST_LOOK_AFTER_MS = 1_000;
-/** More servers than a leader can look at in that time are looked at less often. */
+/** The limit for the whole tier. With many servers, each is checked less often. */
 const LOOKS_PER_SECOND = 50;
 const SERVERS_PER_GROUP = 3;
 
 type Check = Extract<ControlAction, { kind: 'check' }>;
 
 /**
- * A look takes a dozen round trips, and what the server is told next stands in line behind it. So none begins during a
- * planned move, or while writers wait for the slaves of a new epoch to follow.
+ * A check takes a dozen round trips, and later actions on the server queue behind it. So no check begins during a
+ * planned move, or while writers wait for the slaves of a new epoch to attach.
  */
 function areWritersWaiting(context: Context, group: BrokerGroup, run: GroupRun, now: Instant): boolean {
   if (run.move !== null) return true;
@@ -59,7 +59,7 @@ function areWritersWaiting(context: Context, group: BrokerGroup, run: GroupRun, 
   });
 }
 
-/** Looks at the next server of the group that is due, if any. */
+/** Checks the next server of the group that is due, if any. */
 export function watchServers(context: Context, group: BrokerGroup, run: GroupRun, now: Instant): void {
   if (group.kind !== 'redis' || run.granted === null) return;
   const { groups } = context.state();
@@ -75,14 +75,15 @@ export function watchServers(context: Context, group: BrokerGroup, run: GroupRun
     if (id === null || incarnation === null) continue;
     const watch = watchOf(run, id, incarnation, version);
     const renewsFile = id === outdated;
-    // A look renews accounts and users in memory, so a change of either makes every look due.
+    // A check also installs accounts and users in memory, so a change of either makes all checks due.
     const isAsked = watch.askedAccounts === version && watch.askedUsersRevision === usersRevision;
     if (now.monotonicMs < watch.dueMs && isAsked && !renewsFile) continue;
     const check = withAlignment(group, id, checkOf(group, run, id, watch, now));
     if (!context.control(group, run, id, renewsFile ? { ...check, writeFile: true } : check, now)) continue;
     watch.askedAccounts = version;
     watch.askedUsersRevision = usersRevision;
-    // In a large tier the next turn is minutes away, and this look may fail.
+    // A check that installs users is repeated soon, because it may fail, and in a large tier the next regular one is
+    // minutes away.
     const bringsUsers = progressOf(recordOf(group), id).revision < usersRevision;
     watch.dueMs = now.monotonicMs + (bringsUsers ? LOOK_EVERY_MS : everyMs);
     return;
@@ -90,8 +91,8 @@ export function watchServers(context: Context, group: BrokerGroup, run: GroupRun
 }
 
 /**
- * The slave whose file gets new accounts or users next. It lets go of its master for that moment. So the master has to take the
- * new password already, and all members have to be linked.
+ * The next slave whose file needs new accounts or users. A slave detaches from its master to write its file. So the
+ * master must already accept the new password, and all members must be linked.
  */
 function nextFileToRenew(
   context: Context,
@@ -113,11 +114,14 @@ function nextFileToRenew(
   return older.find((id) => members.includes(id) && isRenewed(id) && isDue(id)) ?? null;
 }
 
-/** A server that takes no login gives no report, so no look and no other action would ever name it. */
+/**
+ * Raises an alert for each server that refuses the probe's login. It gives no report, so no check or action would ever
+ * name it.
+ */
 export function alertOnLockedOut(context: Context, group: BrokerGroup, now: Instant): void {
   for (const { id, endpoints } of group.replicas) {
     const outcome = context.evidenceStore.of({ group: group.key, replica: id })?.newest.outcome;
-    // From that level on, `identity/` says who answers there.
+    // From that feature level on, `identity/` raises a more precise alert.
     if (outcome !== undefined && isLockedOut(outcome) && context.state().featureLevel < IDENTITY_LEVEL) {
       const advice =
         'Another server listens there, or its file was replaced: see Passwords in docs/guides/manage-redis.md';
@@ -173,8 +177,8 @@ function checkOf(group: BrokerGroup, run: GroupRun, id: ReplicaId, watch: Server
 }
 
 /**
- * To write its file a slave lets go of its master and of whom it let in, whether the file takes it or not: what failed is
- * tried less and less often.
+ * Records an attempt to write a slave's file. Even a failed attempt detaches the slave from its master and drops its
+ * grants, so failures back off exponentially.
  */
 export function fileAttempted(
   run: GroupRun,
@@ -193,7 +197,7 @@ export function fileAttempted(
     one.fileDueMs = Math.max(one.fileDueMs, now.monotonicMs + NEXT_FILE_AFTER_MS);
 }
 
-/** Takes the answer in; what it says of another process than the one that runs now is void. */
+/** Handles the result of a check. It is ignored if the server has restarted since. */
 export function serverChecked(
   context: Context,
   group: BrokerGroup,
@@ -209,14 +213,14 @@ export function serverChecked(
   const version = watch.askedAccounts;
   watch.confirmedAccounts = version;
   const isOlder = withOlderFiles(context.state(), group).some(({ id }) => id === replica);
-  // Where another command is under way, the file is written once more after it.
+  // If another command is pending, this note is skipped, and the file is written once more later.
   if (check.fileWritten && isOlder && !context.awaitsProposal(run, now))
     context.propose(run, { type: 'group.noteAccounts', key: group.key, replica, version }, now);
   profileChecked({ context, group, run, now }, replica, action, check);
   usersChecked(run, replica, action.expectedIncarnation, check);
   const isRepaired = check.fileWritten && watch.isFileSuspect;
   const { administrators, fileWrites } = check;
-  // Counters start anew when somebody resets them.
+  // A count below the baseline means that somebody has reset the server's statistics.
   if (watch.first === null || check.fileWritten || fileWrites < watch.first.fileWrites)
     watch.first = { administrators: watch.first?.administrators ?? administrators, fileWrites };
   watch.isFileSuspect = fileWrites > watch.first.fileWrites;
@@ -237,7 +241,7 @@ export function serverChecked(
   for (const finding of watch.findings) {
     if (!finding.mended) continue;
     const line = { step: 'putRight', detail: lineOf(group, replica, finding), measuredLossBytes: null };
-    // Something that is changed back and forth for ever must not fill the record.
+    // Each distinct line is added once, so a setting that keeps being changed back cannot fill the record.
     addStep(context, record, line, now, 'line');
   }
 }
@@ -250,23 +254,26 @@ const fileRepaired: Finding = {
   advice: 'find out who ran CONFIG REWRITE or ACL SAVE',
 };
 
-/** A running master's file cannot be written again without writing its fence out of it. */
+/**
+ * A running master's file cannot be rewritten, because that would remove the `replicaof` line which makes it boot
+ * fenced.
+ */
 const fileFinding = (group: BrokerGroup, replica: ReplicaId): Finding => ({
   ...fileRepaired,
   found: 'written by somebody else, so that it may not boot fenced any more',
   mended: false,
   advice:
     replica === group.master
-      ? `do not restart it; make it a slave, and its file is put right: ${commandFor(group, 'group switchover')}`
-      : 'do not restart it until this is put right',
+      ? `do not restart it; pollux repairs its file once it is a slave: ${commandFor(group, 'group switchover')}`
+      : 'do not restart it until pollux has repaired its file',
 });
 
 const administratorFinding = (name: string): Finding => ({
   what: `user ${name}`,
   expected: 'no further administrator',
-  found: 'may administrate since this leader looks at the server',
+  found: 'a new administrator',
   mended: false,
-  advice: `if nobody of yours made it: ACL DELUSER ${name}`,
+  advice: `if you did not intend that: ACL DELUSER ${name}`,
 });
 
 function lineOf(group: BrokerGroup, replica: ReplicaId, finding: Finding): string {

@@ -1,9 +1,10 @@
 /**
- * Keeps a group's record of users in step with its servers. The checks of `settings-watch.ts` bring the record to each
- * server and report its users. From those reports the leader learns what was changed by hand, notes how far each server
- * is, and ends former passwords.
+ * Keeps a group's record of ACL users in step with its servers. The checks of `settings-watch.ts` install the record on
+ * each server and report the server's users. From those reports the leader learns changes that were made by hand,
+ * commits each server's progress, and expires former passwords.
  *
- * A change is learnt only when the master and all members have it. Its commands hold up no failover and no planned move.
+ * A change is learnt only once the master and all members have it. No failover or planned move waits for these
+ * commands.
  */
 
 import { serverWatchesOf } from './server-watches.ts';
@@ -35,25 +36,28 @@ import type { BrokerGroup } from '../state/state.ts';
 
 /** A command that is not applied by then is proposed again. */
 const PROPOSE_AGAIN_MS = 2_000;
-/** After that many attempts to learn the same users, the state has no room for them. */
+/** If the same change is still not learnt after this many attempts, the state is assumed to have no room for it. */
 const LEARNING = { attempts: 3, againAfterRefusalMs: 600_000 } as const;
 /** The time that is left is committed in steps. A change of leaders prolongs it by one step at most. */
 const COUNTDOWN = { steps: 16, shortestStepMs: 1_000, longestStepMs: 600_000 } as const;
 
-/** What the last check of one process found. */
+/** The result of the last check of one server process. */
 type UsersLook = {
   readonly replica: ReplicaId;
   readonly incarnation: Incarnation;
-  /** The revision of the record that it was given, and the one that this leader had written into its file. */
+  /**
+   * The revision of the user record that the server has in memory, and the one that this leader had written into its
+   * file.
+   */
   readonly revision: number;
   readonly fileRevision: number;
-  /** Null if they are too many. */
+  /** Null if the server has more users than pollux can record. */
   readonly users: readonly ServerUser[] | null;
   /** Its users have changed since this leader first saw it, or had its file written. */
   readonly isUnsaved: boolean;
   /** The users of another server have changed since, so its own may have changed too. */
   isStale: boolean;
-  /** It has just replaced another process, and may have lost a change that the record does not have yet. */
+  /** The server has just restarted, and may have lost a change that the record does not have yet. */
   isJustRestarted: boolean;
 };
 
@@ -65,9 +69,12 @@ type UsersRun = {
   record: UserRecord | undefined;
   dueMs: number;
   proposedUntilMs: number;
-  /** How often the leader has proposed to learn the servers' users, and when it does so again. */
+  /**
+   * How often the leader has proposed to add the servers' changes to the record, and when it may try again after a
+   * refusal.
+   */
   learning: { readonly attempts: number; readonly againMs: number };
-  /** The slaves whose files lack something. */
+  /** The slaves whose configuration files lack a change of users. */
   unsaved: readonly ReplicaId[];
 };
 
@@ -98,7 +105,7 @@ const areSameUsers = (one: UsersLook['users'], other: UsersLook['users']): boole
     ? one === other
     : one.length === other.length && one.every((user) => isSameUser(user, userNamed(other, user.name)));
 
-/** Takes in what a check found. After a change on one server, the others are checked at once. */
+/** Records the users that a check has found. After a change on one server, the others are checked at once. */
 export function usersChecked(
   run: GroupRun,
   replica: ReplicaId,
@@ -135,7 +142,10 @@ export function usersChecked(
   usersRunOf(run).unsaved = [];
 }
 
-/** The master's first. Null while one of them is missing or out of date. */
+/**
+ * The newest checks of the master and all members, the master's first. Null while one of them is missing or out of
+ * date.
+ */
 function currentLooks(
   context: Context,
   group: BrokerGroup,
@@ -149,7 +159,10 @@ function currentLooks(
   return current.length === ids.length ? current : null;
 }
 
-/** The users that differ from the record alike on all these servers. Rights and passwords count apart. */
+/**
+ * The users that differ from the record in the same way on all these servers. Rights and passwords are compared
+ * separately.
+ */
 function agreedChanges(
   record: UserRecord,
   servers: readonly (readonly ServerUser[])[],
@@ -205,7 +218,10 @@ function progressCommand(group: BrokerGroup, { looks }: UsersRun, now: Instant):
     : { type: 'group.noteUsers', ...foundAt(group, now), servers, overlaps: [] };
 }
 
-/** The time runs from when the master takes the new password, because no application can change over before. */
+/**
+ * Counts down the overlap of an old and a new password. It starts when the master accepts the new one, because no
+ * application can switch earlier.
+ */
 function countdownCommand(group: BrokerGroup, { countdowns }: UsersRun, now: Instant): Command | null {
   const record = recordOf(group);
   const masterRevision = group.master === null ? 0 : progressOf(record, group.master).revision;
@@ -227,7 +243,10 @@ function countdownCommand(group: BrokerGroup, { countdowns }: UsersRun, now: Ins
   return null;
 }
 
-/** A slave that was brought back in line by hand needs its file too. A change that only some servers have writes none. */
+/**
+ * The slaves whose files need rewriting. That includes one that was corrected by hand, but not a change that only some
+ * servers have.
+ */
 function unsavedSlaves(record: UserRecord, [master, ...slaves]: readonly UsersLook[]): readonly ReplicaId[] {
   const areAlike = slaves.every(({ users }) => areSameUsers(users, master?.users ?? null));
   const lacks = ({ replica, isUnsaved }: UsersLook): boolean =>
@@ -236,10 +255,10 @@ function unsavedSlaves(record: UserRecord, [master, ...slaves]: readonly UsersLo
 }
 
 const NOT_KEPT =
-  `pollux cannot keep the ACL users of this group, so a restart may undo what is changed by hand. It keeps ${LIMITS.usersPerGroup} ` +
+  `pollux cannot keep the ACL users of this group, so a restart may undo changes made by hand. It keeps at most ${LIMITS.usersPerGroup} ` +
   `users and ${LIMITS.usersBytes} bytes a group, within groupBytes of the tier. Delete unused users (ACL DELUSER), or release unused groups`;
 
-/** What is to be learnt next. Once there is nothing, the files have their turn. */
+/** The command that learns the next change. If there is none, marks the slaves whose files need rewriting. */
 function compareWithRecord(
   context: Context,
   group: BrokerGroup,
@@ -263,7 +282,10 @@ function compareWithRecord(
   return null;
 }
 
-/** Proposes the one next command, if any. It works only after a check, a change of the record, or while a time runs. */
+/**
+ * Proposes the next command, if any. It does work only after a check, after a change of the record, or during a
+ * countdown.
+ */
 export function watchUsers(
   context: Context,
   group: BrokerGroup,
@@ -283,6 +305,7 @@ export function watchUsers(
   const isIdle = command === null && run.countdowns.size === 0;
   run.dueMs = isIdle ? Number.POSITIVE_INFINITY : now.monotonicMs + COUNTDOWN.shortestStepMs;
   run.proposedUntilMs = command === null ? 0 : now.monotonicMs + PROPOSE_AGAIN_MS;
-  // Servers decide how large it is, and a command that is not fit for the log would end the leader.
+  // The command's size depends on the servers' users, and a command that is too large for the log would crash the
+  // leader.
   if (command !== null && checkCommand(command).ok) context.emit({ kind: 'propose', command, requester: null });
 }

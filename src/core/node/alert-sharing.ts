@@ -11,8 +11,8 @@ import { LIMITS } from '../primitives/limits.ts';
 import type { MetadataState } from '../state/state.ts';
 
 /**
- * An election is over within this time. A node that is without a leader for longer stops showing the mirrored alerts,
- * because nobody keeps them true: they would call a server dead that is back.
+ * An election takes less than this. A node that has no leader for longer hides the mirrored alerts, because nobody
+ * updates them any more: they might call a server dead that has come back.
  */
 export const SHOWN_WITHOUT_LEADER_MS = 10_000;
 
@@ -62,7 +62,7 @@ export class AlertSharing {
     return isKeptTrue ? this.#context.alerts.list() : [];
   }
 
-  /** What the followers are sent now; null unless this node leads. */
+  /** The next message of alerts for the followers. Null unless this node is the leader. */
   nextMessage(now: Instant): AlertsMessage | null {
     const context = this.#context;
     if (!context.leads(now)) return null;

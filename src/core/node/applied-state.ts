@@ -1,6 +1,6 @@
 /**
- * The replicated state of this node, changed by committed entries in log order and by nothing else. Its store is
- * replaced as a whole by a snapshot, so readers ask for it anew each time.
+ * This node's copy of the replicated state. Only committed entries change it, in log order. A snapshot replaces the
+ * whole store, so readers must call `state()` each time instead of keeping its result.
  */
 
 import { finish, type Steps } from '../primitives/steps.ts';
@@ -15,7 +15,7 @@ import type { MetadataState, MutableMetadata } from '../state/state.ts';
 
 export type LoadedState = { readonly store: MutableMetadata; readonly budget: StateBudget };
 
-/** Reads and measures a snapshot; without one, the state before the first command. */
+/** Decodes a snapshot and measures its size. Without a snapshot, returns the empty state. */
 export function* loadState(snapshot: RaftSnapshot | null): Steps<LoadedState> {
   const store = snapshot === null ? createMetadata() : yield* readSnapshot(snapshot.data);
   return { store, budget: yield* StateBudget.measure(store) };
@@ -25,7 +25,7 @@ export class AppliedState {
   #loaded: LoadedState;
   #routesRevision: number;
 
-  /** Reads the snapshot at once: nobody waits for a loop that is being made. */
+  /** Decodes the snapshot synchronously. That blocks nobody, because the node is still starting. */
   constructor(snapshot: RaftSnapshot | null) {
     this.#loaded = finish(loadState(snapshot));
     this.#routesRevision = this.#loaded.store.appliedIndex;

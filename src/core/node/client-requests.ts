@@ -1,4 +1,4 @@
-/** What clients ask of a leader, each handed to the rule that knows of it. */
+/** Dispatches each client request on the leader to the rule that handles it. */
 
 import type { LeaderFeatures } from './leader-features.ts';
 import { isNamed } from '../alerts/board.ts';
@@ -30,7 +30,7 @@ import type { BrokerGroup } from '../state/state.ts';
 export type RequestParts = LeaderFeatures & {
   readonly context: Context;
   readonly reconcile: (group: BrokerGroup) => void;
-  /** The time at the newest input: what a request began goes on long after it came. */
+  /** The time of the newest input. Callbacks use it, because they run long after the request arrived. */
   readonly newest: () => Instant;
 };
 
@@ -78,7 +78,7 @@ export function handleRequest(parts: RequestParts, requester: Requester, request
       context.emit({ kind: 'reply', requester, reply: accepted(planRotation(parts, request.terms, now)) });
       return;
     case 'removeGroup':
-      // The declaration goes first; then the servers are given back as ordinary ones where they can be reached.
+      // The removal is committed first. The servers that can be reached are then restored as ordinary Redis servers.
       context.emit({ kind: 'propose', command: removalOf(context, request.group, now), requester });
       return;
     case 'assess':
@@ -91,7 +91,7 @@ export function handleRequest(parts: RequestParts, requester: Requester, request
       brokerSets.request(requester, request.request, now);
       return;
     case 'readBarrier':
-      // Answered by the node's loop, which knows of read index.
+      // The node's loop normally answers this itself, with Raft's ReadIndex.
       answerCurrent(context, requester);
       return;
     default:

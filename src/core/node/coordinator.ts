@@ -1,7 +1,7 @@
 /**
- * Joins the rules that judge and decide over the replicated state. It knows four things of consensus: proposals, commits,
- * leadership, and the read barrier, which the node's loop answers. Every entry point runs to completion and returns its effects.
- * It awaits nothing and reads no clock, so there is one writer.
+ * Connects the rules that detect failures and decide over the replicated state. Of consensus it knows only proposals,
+ * commits and leadership. Every entry point runs to completion and returns its effects. Nothing here awaits or reads a
+ * clock, so there is a single writer.
  */
 
 import { createLeaderFeatures, type LeaderFeatures } from './leader-features.ts';
@@ -62,7 +62,10 @@ type RelayedAction = Pick<ControlRequest, 'term'>;
 
 const relayKey = ({ term, steerId }: Pick<ControlRequest, 'term' | 'steerId'>): string => `${term}#${steerId}`;
 
-/** How often groups are looked at in turns, beside the moments at which something about one is heard. */
+/**
+ * The interval of the round-robin sweep over groups. A group is also supervised whenever there is new evidence about
+ * it.
+ */
 const SWEEP_INTERVAL_MS = 20;
 
 export class Coordinator {
@@ -105,7 +108,7 @@ export class Coordinator {
     return this.#context.leads(now);
   }
 
-  /** The node that leadership should be transferred to, named once; null where it should stay here. */
+  /** The node that leadership should be transferred to, or null. A successor is returned once, not on every call. */
   successor(now: Instant, outvotedBy: () => readonly NodeName[]): NodeName | null {
     const context = this.#context;
     const successor = successorWithBrokerAccess(context, this.#features.brokerSets, now);
@@ -165,7 +168,7 @@ export class Coordinator {
     const before = context.leadership;
     context.leadership = next;
     if (before.leading === next.leading && before.term === next.term) return [];
-    // Whatever another term asked for is void: the next leader starts from the committed phase and from evidence.
+    // All work of the previous term is void. The next leader starts from the committed phase and from evidence.
     context.dispatcher.abandonAll('leadership moved');
     this.#relay.clear();
     this.#confirmations.clear();
@@ -175,7 +178,7 @@ export class Coordinator {
     context.runs.clear();
     context.claims.clear();
     context.resyncs.clear();
-    const reply = refused('notLeader', 'Leadership moved; look at pollux history.');
+    const reply = refused('notLeader', 'Leadership moved while the request was under way. To see whether the master was moved, run: pollux history list');
     for (const requester of context.moveRequesters.values()) context.emit({ kind: 'reply', requester, reply });
     context.moveRequesters.clear();
     if (next.leading) {
@@ -227,7 +230,7 @@ export class Coordinator {
     for (const run of this.#context.runs.values()) run.proposedAtMs = null;
     for (const feature of this.#features.all) feature.proposalsRefused?.();
     for (const { command } of proposals) {
-      const why = 'Leadership moved before the command was taken; nothing was changed.';
+      const why = 'Leadership moved before the command was accepted; nothing was changed.';
       this.#answerMove(command, refused('notLeader', why));
     }
     return this.#context.takeEffects();
@@ -245,7 +248,7 @@ export class Coordinator {
     if (outcome.kind === 'answered') {
       const run = context.runs.get(group.key);
       const { report } = outcome;
-      // The process that was revoked and read is gone, and with it whatever its data proved.
+      // The server has restarted since it was fenced and read, so that report no longer proves anything.
       if ((run?.reads.get(ref.replica)?.incarnation ?? report.incarnation) !== report.incarnation)
         run?.reads.delete(ref.replica);
       if (run !== undefined) noteResync(run, ref.replica, report);
@@ -356,7 +359,7 @@ export class Coordinator {
     noteBoot(context, group, run, done, now);
     if (done.action.kind === 'restoreUsers') return;
     noteDispute(run, done);
-    // What was done in an earlier phase proves nothing in this one; it is asked for again where it is needed.
+    // A result from an earlier phase proves nothing in this one. The action is issued again if it is still needed.
     if (done.phaseKey !== run.phaseKey) {
       this.#reconcile(group, now);
       return;
@@ -425,7 +428,7 @@ export class Coordinator {
     this.#context.emit({ kind: 'reply', requester, reply });
   }
 
-  /** Tells clients and operators what a command of a group changed; drivers once a tick, however many there were. */
+  /** Publishes the change that a group's command has made. Drivers get their new targets once, at the next tick. */
   #announce(type: CommandType, key: GroupKey, group: BrokerGroup | null, index: number): void {
     if (type === 'group.remove') this.#context.forgetGroup(key);
     // The logins of probes change with each step of an adoption, and with the accounts in a file.

@@ -1,6 +1,7 @@
 /**
- * Which master of a group this node may name to clients. A current node goes by its state, once a new master takes writes.
- * Any other node goes by what the servers prove (`core/promotion/epoch-proof.ts`).
+ * Decides which master of a group this node may name to clients. A node whose state is current uses that state, as soon
+ * as a new master accepts writes. Any other node relies on what the servers' own reports prove
+ * (`core/promotion/epoch-proof.ts`).
  */
 
 import type { Context } from '../context/context.ts';
@@ -13,11 +14,11 @@ import { findGroup, findReplica } from '../state/queries.ts';
 import type { BrokerGroup } from '../state/state.ts';
 
 export type MasterStanding =
-  /** The node is current, and its state says all. */
+  /** The node is current, so the master in its state is the right one. */
   | { readonly kind: 'committed' }
   /** The node is current. The master is new, and refuses writes until its slaves have attached. */
   | { readonly kind: 'awaitsSlaves' }
-  /** The node is not current. The servers prove that this one reigns. */
+  /** The node is not current, but the servers' reports prove that this server is the master. */
   | { readonly kind: 'proven'; readonly master: ReplicaId }
   | { readonly kind: 'unproven' };
 
@@ -26,9 +27,11 @@ const UNPROVEN: MasterStanding = { kind: 'unproven' };
 
 /** A report counts for one probe interval and this long, from the moment at which it was asked for. */
 const REPORT_SLACK_MS = 400;
-/** Reading a grant costs a connection, so it is done less often than a probe. */
+/** Reading which sync set a master was granted needs a new connection, so it is done less often than probing. */
 const GRANT_READS = { everyMs: 700, validMs: 2_000, groupsPerTick: 10 } as const;
-/** After this long the group has a shortage. Its master is named all the same, for those who read. */
+/**
+ * After this time the group counts as short of slaves. Its master is named anyway, so that clients can at least read.
+ */
 export const SLAVES_AWAITED_MS = 5_000;
 
 type GrantRead = { readonly probeId: number; readonly askedMs: number };

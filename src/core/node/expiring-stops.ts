@@ -1,12 +1,13 @@
 /**
- * Ends stops of automatic action whose time is over. Every node reads once how much of a stop is left, and counts that down in
- * monotonic time. So a stop lasts as long as it was asked for, also when all clocks are set or another node comes to lead.
+ * Ends stops of automatic action when they expire. Every node reads the remaining time of a stop once, and then counts
+ * it down in monotonic time. So a stop lasts as long as was requested, even if all clocks are changed or the leader
+ * changes.
  */
 import type { Context } from '../context/context.ts';
 import type { Instant } from '../primitives/instant.ts';
 import type { AutomaticStop } from '../state/state.ts';
 
-/** An end that was proposed and is not committed is proposed again after this time. */
+/** An expiry that was proposed but not committed is proposed again after this time. */
 const AGAIN_MS = 2_000;
 
 export class ExpiringStops {
@@ -18,7 +19,7 @@ export class ExpiringStops {
     this.#context = context;
   }
 
-  /** Only for a node that is current: one that has just started does not know the tier's time yet. */
+  /** Call this only on a node that is current. A node that has just started does not know the tier's time yet. */
   proceed(now: Instant): void {
     const context = this.#context;
     const mayPropose = now.monotonicMs - this.#proposedMs >= AGAIN_MS && context.leads(now);
@@ -36,7 +37,7 @@ export class ExpiringStops {
     }
   }
 
-  /** Leadership has moved; the countdowns go on. */
+  /** Called when leadership changes. The countdowns continue, and only the pending proposal is forgotten. */
   clear(): void {
     this.#proposedMs = Number.NEGATIVE_INFINITY;
   }

@@ -1,6 +1,6 @@
 /**
- * What this node knows of leadership beyond consensus itself: when its leader was last heard, what has changed, and how old
- * the own state may be.
+ * What this node knows of leadership beyond Raft's own status: when it last heard from the leader, what has changed,
+ * and how stale its own state may be.
  */
 
 import type { NodeName } from '../primitives/identifiers.ts';
@@ -10,13 +10,14 @@ import type { MetadataState } from '../state/state.ts';
 export type LeadershipChange = {
   /** Another node leads, or none is known any more. */
   readonly leaderChanged: boolean;
-  /** This node led until now, in the term that it then knew: its clients will not learn the outcome from it. */
+  /** This node was the leader until now. It can no longer tell its clients the outcome of their pending requests. */
   readonly lostHere: boolean;
 };
 
 /**
- * Whether the node leads and may decide. It may once it has applied an entry of its own term, and so everything before. That
- * earlier entries are committed is not enough, because the node decides by its applied state.
+ * Whether the node is the leader and may decide. That requires an applied entry of its own term, which implies that all
+ * earlier entries are applied too (Raft paper, section 8). Committed is not enough, because the node decides from its
+ * applied state.
  */
 export const mayDecide = (
   { role, term }: Pick<RaftStatus, 'role' | 'term'>,
@@ -33,7 +34,7 @@ export class LeaderWatch {
     return this.#leading;
   }
 
-  /** A message from a peer, after consensus has taken it. */
+  /** Call this after Raft has processed the peer's message. */
   heard(from: NodeName, message: RaftMessage, status: RaftStatus, nowMs: number): void {
     if (message.type !== 'append' && message.type !== 'snapshotChunk') return;
     if (status.term === message.term && status.leader === from) this.#heardMs = nowMs;
@@ -60,22 +61,28 @@ export class LeaderWatch {
   }
 }
 
-/** Questions of a follower that may be under way: the newest one counts, and late answers to older ones still tell something. */
+/**
+ * How many of a follower's queries may be in flight. A late answer to an older query still gives a bound on staleness.
+ */
 const QUESTIONS_UNDER_WAY = 4;
-/** So often is a leader asked within one election timeout: two answers may be late before the state counts as old. */
+/** Queries to the leader in each election timeout. Two answers may be late before the state counts as stale. */
 const QUESTIONS_PER_TIMEOUT = 4;
 
 /**
- * How old a follower's state may be. What the leader sends by itself does not tell: it may have been on its way, or unread in
- * this process, for seconds. So the follower asks, and the answer names what was committed at some time after the question
- * left. Once that is applied, the state is as new as the question.
+ * Bounds how stale a follower's state may be. The leader's own heartbeats cannot do that, because they may have been
+ * delayed for seconds in the network or in this process. So the follower asks the leader for its commit index. The
+ * answer was true at some time after the query was sent, so once that index is applied, the state is at least as new as
+ * the query.
  */
 export class Currency {
   readonly #electionTimeoutMs: number;
   #asked: { readonly id: number; readonly atMs: number }[] = [];
   #nextMs = Number.NEGATIVE_INFINITY;
   #told: { readonly index: number; readonly atMs: number } | null = null;
-  /** When the state was current that had been applied before the newest answer; until that one is applied, it counts. */
+  /**
+   * The time up to which the state was known to be current before the newest answer. It applies until that answer's
+   * index is applied.
+   */
   #caughtUpMs: number | null = null;
 
   constructor(electionTimeoutMs: number) {
@@ -86,7 +93,7 @@ export class Currency {
     return nowMs >= this.#nextMs;
   }
 
-  /** Another node leads: it is asked at once. */
+  /** The new leader is queried at once. */
   leaderChanged(): void {
     this.#nextMs = Number.NEGATIVE_INFINITY;
   }
@@ -96,7 +103,7 @@ export class Currency {
     this.#nextMs = nowMs + this.#electionTimeoutMs / QUESTIONS_PER_TIMEOUT;
   }
 
-  /** False where this was no question of this follower. `index` is null for a refusal. */
+  /** Returns false if `id` belongs to no query of this follower. `index` is null for a refusal. */
   answered(id: number, index: number | null, appliedIndex: number): boolean {
     const question = this.#asked.find((asked) => asked.id === id);
     if (question === undefined) return false;

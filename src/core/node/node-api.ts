@@ -1,6 +1,6 @@
 /**
- * What a listener sees of the node: the applied state to read from, one way to ask for anything else, and events.
- * Listeners never see consensus or the coordinator.
+ * The node's interface for listeners: the applied state for reading, `submit` for every other request, and events.
+ * Listeners never see Raft or the coordinator.
  */
 
 import type { Alert } from '../alerts/board.ts';
@@ -39,11 +39,14 @@ export type NodeStatus = {
   readonly leaderHeardMsAgo: number | null;
 };
 
-/** With the node's own times, from which forecasts work out how long things take. */
+/** Includes the node's timing settings, from which forecasts compute how long a failover takes. */
 export type NodeFigures = GroupFigures & { readonly timing: Timing };
 
 export type NodeApi = {
-  /** The applied state; read it within one turn and do not keep it. Its values may be kept. */
+  /**
+   * The applied state. Use it within one turn of the event loop and do not keep it. The values in it are immutable and
+   * may be kept.
+   */
   state(): MetadataState;
   /** Log index of the newest change that any route depends on. Rises only when a route may differ. */
   routesRevision(): number;
@@ -54,18 +57,18 @@ export type NodeApi = {
   status(): NodeStatus;
   /** This node's own evidence (and, on the leader, the others'), newest per replica and observer. */
   evidence(): readonly EvidenceRow[];
-  /** The same of these RocketMQ brokers, of every observer. */
+  /** The evidence of all observers about these RocketMQ brokers. */
   brokerEvidence(refs: readonly BrokerRef[]): readonly BrokerEvidenceRow[];
-  /** Who is up, as this node sees it, with or without a leader. */
+  /** Which nodes are up, as this node sees it. It works without a leader. */
   nodeHealth(): NodesView;
   serverHealth(): readonly ServerHealth[];
-  /** The same for single groups, with their rates and lags. */
+  /** The health of single groups, with their write rates and lags. */
   figures(): NodeFigures;
-  /** What needs an operator, newest first; the leader's view, elsewhere as it last told. */
+  /** The active alerts, newest first. A follower has those that the leader last sent. */
   alerts(): readonly Alert[];
-  /** Of the producers and consumers that this node hears from as the leader. */
+  /** Figures about the producers and consumers that report to this node while it is the leader. */
   clientFigures?(): ClientFigures;
-  /** A sign of a RocketMQ broker at a listener of this node; nobody waits for it. */
+  /** Reports that a listener has heard from a RocketMQ broker. There is no answer. */
   brokerHeard(heard: BrokerHeard): void;
   submit(request: ClientRequest): Promise<ClientReply>;
   subscribe(listener: (event: TierEvent) => void): () => void;
@@ -73,7 +76,7 @@ export type NodeApi = {
   onApplied(listener: () => void): () => void;
 };
 
-/** What a node says of itself to listeners: consensus as it stands, and how long ago its leader was heard. */
+/** The node's status for listeners: Raft's status, and how long ago the leader was last heard. */
 export function nodeStatus(
   { raft, coordinator }: NodeOptions,
   { role, term, leader, commitIndex, appliedIndex, lastIndex, snapshotIndex }: RaftStatus,

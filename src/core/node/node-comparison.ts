@@ -1,6 +1,6 @@
 /**
- * Nodes compare their settings and their clocks. Both travel as further fields of messages that are sent anyway, which older
- * releases ignore. Every node judges by itself, so a difference shows without a leader too.
+ * Compares the nodes' settings and clocks. Both are piggybacked on regular messages, in fields that older releases
+ * ignore. Every node compares by itself, so a difference is reported even without a leader.
  */
 import type { NodeName } from '../primitives/identifiers.ts';
 import type { Instant } from '../primitives/instant.ts';
@@ -9,17 +9,20 @@ import type { NodeEffect, NodeOptions, PeerMessage, SharedSettings } from './por
 import { PEER_WORD_MS, TierClock } from './tier-clock.ts';
 
 export const STEERING_SETTING = 'redis.steeringSecret';
-/** Begins a value that stands for a secret or a list. No message shows it. */
+/** The prefix of a value that is the digest of a secret or a list. Messages never show such a value. */
 export const DIGEST_MARK = '#';
 
 /** Above the error of a measurement and the tolerance of the tier's clock together. */
 const CLOCK_DIFFERS_MS = 2_000;
 
 type Stated = { readonly node: NodeName; readonly value: string };
-/** A node whose value is not that of most nodes. Where there is no such value, each node has a difference. */
+/** A node whose value differs from the majority's. If no value has a majority, every node counts as different. */
 type Difference = Stated & { readonly setting: string; readonly others: readonly Stated[] };
 
-/** A candidate's votes and a follower's question how current it is bring it the tier's time before it decides or stamps anything. */
+/**
+ * Votes and read barriers carry the clock too, so that a new leader or a follower has the tier's time before it uses
+ * it.
+ */
 function carriesClock(sent: PeerMessage): boolean {
   switch (sent.kind) {
     case 'raft':
@@ -44,7 +47,7 @@ const ADVICE = {
     'A node with the wrong secret can neither watch nor control Redis, so one more lost node stops all failovers. ' +
     'Give all nodes the secret with which the groups were added, and restart those that you changed, one at a time.',
   configurationDiffers:
-    'The tier behaves differently by which node leads or is asked. ' +
+    'The tier now behaves differently depending on which node leads or is asked. ' +
     'Make the configurations alike, and restart the nodes that you changed, one at a time.',
 } as const;
 
@@ -53,7 +56,7 @@ const causeOf = ({ setting }: Difference): keyof typeof ADVICE =>
 
 const clockMessage = (node: NodeName, aheadMs: number): string =>
   `The clock of ${node} is ${Math.round(Math.abs(aheadMs) / 1_000)} s ${aheadMs > 0 ? 'ahead of' : 'behind'} the tier's time. ` +
-  `Stops and cool-downs go by the tier's time; the log of ${node} and its checks of certificates do not. ` +
+  `Stops and cool-downs are not affected, but the timestamps in the log of ${node} and its checks of certificates are. ` +
   'Synchronise the clocks of the machines (NTP); no restart is needed.';
 
 /** Every `machine` is an instant by this machine's own clocks. */
@@ -71,7 +74,7 @@ export class NodeComparison {
     this.#own = sharedSettings;
   }
 
-  /** Adds what this node says of itself, where the effect is a message that carries it. */
+  /** Adds this node's clock and settings to an outgoing message of a kind that carries them. */
   annotate(effect: NodeEffect, machine: Instant): NodeEffect {
     if (effect.kind !== 'send' || !carriesClock(effect.message)) return effect;
     const message = { ...effect.message, clock: this.clock.noteFor(effect.to, machine) };
@@ -103,7 +106,7 @@ export class NodeComparison {
     });
   }
 
-  /** The nodes that have the majority's settings for Redis, if this one has not. */
+  /** If this node's Redis settings differ from the majority's, returns the nodes of that majority. */
   outvotedBy(nowMs: number): readonly NodeName[] {
     const differences = this.#differences(nowMs).filter(({ setting }) => setting.startsWith('redis.'));
     const others = differences.find(({ node }) => node === this.#self)?.others ?? [];

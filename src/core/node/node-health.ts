@@ -1,6 +1,6 @@
 /**
- * Which nodes are up. Every node works that out by itself, so that it is known without a leader and without a majority.
- * It is for operators, and tells a leader which node is better connected. No verdict on a broker rests on it.
+ * Tracks which nodes are up. Every node computes this by itself, so it works without a leader or a majority. It informs
+ * operators, and tells a leader which node is better connected. No verdict about a broker depends on it.
  */
 
 import type { AlertFinding } from '../alerts/board.ts';
@@ -13,14 +13,17 @@ import { WITHOUT_MAJORITY } from '../primitives/without-majority.ts';
 export type NodeHealth = {
   readonly node: NodeName;
   readonly site: SiteName;
-  /** `partlyCut`: it does not hear a node that is up. `unknown`: this node has not listened long enough to say. */
+  /**
+   * `partlyCut`: the node cannot hear some other node that is up. `unknown`: this node has not listened long enough to
+   * tell.
+   */
   readonly state: 'up' | 'partlyCut' | 'silent' | 'unknown';
-  /** By any node that this one hears; null: never. */
+  /** Time since this node or one of its peers last heard from the node. Null if never. */
   readonly heardMsAgo: number | null;
-  /** Entries of the log that another node has applied, and this one has not. */
+  /** How many log entries the node is behind the most advanced one. */
   readonly lagEntries: number | null;
   readonly restartedMsAgo: number | null;
-  /** The nodes that are up, and that it does not hear. */
+  /** The nodes that are up, but from which this node receives nothing. */
   readonly unheard: readonly NodeName[];
 };
 
@@ -28,7 +31,7 @@ export type NodesView = {
   readonly self: NodeName;
   readonly nodes: readonly NodeHealth[];
   readonly leaderlessMs: number;
-  /** Since this node's loop ran last. A disk that hangs stops the loop, while the listeners go on. */
+  /** Time since this node's loop last ran. A hanging disk stops the loop, while the listeners keep answering. */
   readonly stalledMs: number;
 };
 
@@ -39,11 +42,11 @@ export type NodeFinding = {
   readonly message: string;
 };
 
-/** After a longer pause between two ticks, this node may have missed what others said. */
+/** After a longer gap between two ticks, this node may have missed messages. */
 const LONGEST_TICK_GAP_MS = 700;
 /** Longer than {@link PEER_SILENT_MS}, so that a node which has just died is not taken for a broken link. */
 const LINK_SILENT_MS = 2_000;
-/** The time that nodes get to connect to one that is back, to elect a leader, or to finish a write. */
+/** The time that nodes are given to reconnect to a returning node, to elect a leader, or to finish a write. */
 const SETTLE_MS = 3_000;
 
 type Received = { readonly report: NodeReport; readonly atMs: number; readonly entriesAhead: number };
@@ -76,12 +79,15 @@ export class NodeWatch {
     if (this.#context.leadership.leader !== null) this.#leaderKnownMs = monotonicMs;
   }
 
-  /** How long this node has listened without a gap. It calls nobody silent for a time in which it stood still itself. */
+  /**
+   * How long this node has listened without a gap. Time in which it was stalled itself does not count as a peer's
+   * silence.
+   */
   listenedMs({ monotonicMs }: Instant): number {
     return monotonicMs - this.#tickedMs > LONGEST_TICK_GAP_MS ? 0 : monotonicMs - this.#listeningSinceMs;
   }
 
-  /** Notes who is up, and returns what the others are told. */
+  /** Updates which nodes are up, and returns the report for the other nodes. */
   nextReport(now: Instant): NodeReport {
     for (const { node } of this.#context.options.voters) {
       if (!this.#isUp(node, now)) this.#upSinceMs.delete(node);
@@ -155,17 +161,17 @@ export class NodeWatch {
 const ageIn = ({ heard }: NodeReport, node: NodeName): number =>
   heard.find((one) => one.node === node)?.ageMs ?? Infinity;
 
-/** `problem`: why this node has no connection to the silent one; null while one stands. */
+/** `problem`: why this node has no connection to the silent one. Null if it has a connection. */
 function silenceAdvice(problem: string | null): string {
   if (problem?.includes('ECONNREFUSED')) return 'Its host refuses connections to its peer port: start it';
   const seen = problem === null ? 'Nothing arrives on its connection' : `Connecting to it fails (${problem})`;
   return `${seen}. Check its process, its log, its disk and the network`;
 }
 
-/** `spare`: how many more nodes may be lost before the majority is. */
+/** `spare`: how many more nodes may fail before the majority is lost. */
 function ownFinding({ self: node, nodes, leaderlessMs, stalledMs }: NodesView, spare: number): NodeFinding[] {
   if (stalledMs >= SETTLE_MS) {
-    const message = `Node ${node} is stalled, so it knows nothing new. Check its disk and its host, and ask another node`;
+    const message = `Node ${node} is stalled, so its answers are out of date. Check its disk and its host, and ask another node`;
     return [{ node, name: 'nodeStalled', message }];
   }
   if (spare < 0) {
@@ -183,7 +189,7 @@ export function nodeFindings(view: NodesView, problemOf: (node: NodeName) => str
   const { nodes } = view;
   const left = nodes.filter(({ state }) => state !== 'silent').length;
   const spare = left - (Math.floor(nodes.length / 2) + 1);
-  const stake = spare === 0 ? ' The tier lives on its last majority: stop no other node.' : '';
+  const stake = spare === 0 ? ' The tier is down to its last majority: stop no other node.' : '';
   const others = nodes.flatMap(({ node, site, state, unheard }): NodeFinding[] => {
     if (state === 'silent') {
       const message = `Node ${node} (${site}) is silent.${stake} ${silenceAdvice(problemOf(node))}`;

@@ -1,13 +1,13 @@
 /**
- * The one loop that joins consensus and coordinator: an input goes in with the time, effects come out, nothing is
- * awaited. The order persist -> send -> apply -> reply is decided here and nowhere else:
+ * The one loop that joins Raft and the coordinator. It takes an input and the time, returns effects, and awaits
+ * nothing. The order persist -> send -> apply -> reply is decided here and nowhere else:
  *
- *  - A batch of consensus leaves as a `persist` effect. Until its end is reported, whatever could change the log, the term or
- *    the vote waits in the inbox, so that the batch stays as it was taken.
- *  - Meanwhile a leader goes on with what only adds: it sends new commands to its followers, and applies what a majority and
- *    its own disk hold. Evidence and requests never wait for a disk.
- *  - What a batch promises (votes, append answers) is sent only after it is on disk.
- *  - Committed entries are applied in order, once they are on this node's disk. Whoever waits for one is answered after that.
+ *  - A Raft batch leaves as a `persist` effect. Until it is reported as written, every input that could change the log,
+ *    the term or the vote waits in the inbox, so that the batch stays valid.
+ *  - Meanwhile a leader continues with work that only appends: it sends new commands to its followers, and applies
+ *    entries that a majority and its own disk hold. Evidence and requests never wait for the disk.
+ *  - Votes and append responses are sent only after their batch is on disk.
+ *  - Committed entries are applied in order, once they are on this node's disk. Requesters are answered after that.
  */
 
 import type { Requester, CoordinatorEffect } from '../context/effects.ts';
@@ -39,8 +39,8 @@ import { RequestRouter } from './request-router.ts';
 import { Snapshots } from './snapshots.ts';
 
 /**
- * Whether this input has to wait while a batch is on its way to the disk. Only consensus has such inputs; evidence, control
- * and requests never wait.
+ * Whether this input has to wait while a batch is being written. Only inputs to Raft do. Evidence, results of actions
+ * and client requests never wait.
  */
 export function waitsForDisk(input: NodeInput, raft: Pick<RaftCore, 'mayStepAhead'>): boolean {
   switch (input.kind) {
@@ -55,8 +55,9 @@ export function waitsForDisk(input: NodeInput, raft: Pick<RaftCore, 'mayStepAhea
 }
 
 /**
- * Whether nobody would say this again: the answer to what this node asked or did, and what it must not overlook. There are as
- * many of these as there are questions, which are bounded. Peers resend, probes repeat themselves, and clients are told.
+ * Whether this input would never be repeated, so that a full inbox must not drop it. Most such inputs answer this
+ * node's own requests, whose number is bounded. Other inputs may be dropped: peers resend, probes repeat, and clients
+ * get a refusal.
  */
 function comesOnce(input: NodeInput): boolean {
   switch (input.kind) {
@@ -74,7 +75,7 @@ function comesOnce(input: NodeInput): boolean {
   }
 }
 
-/** Inputs that wait for the disk, in order of arrival. All that would be repeated is bounded. */
+/** Inputs that wait for the disk, in order of arrival. The limit applies only to inputs that would be repeated. */
 export class Inbox {
   readonly #limit: number;
   #waiting: NodeInput[] = [];
@@ -99,7 +100,7 @@ export class Inbox {
 
 const OLDER_COPY =
   'The node came back with an older copy of its data directory than the one with which it acknowledged entries. ' +
-  'It is let in again and sent what it lacks. Never run a node on a restored copy of its directory.';
+  'It is readmitted, and the leader sends it the missing entries. Never run a node on a restored copy of its directory.';
 
 export class NodeLoop {
   readonly #options: NodeOptions;
@@ -115,18 +116,20 @@ export class NodeLoop {
   #persistOut: { readonly id: number; readonly sinceMs: number } | null = null;
   #isSettleAsked = false;
   readonly #snapshots: Snapshots;
-  /** Heartbeats held by the driver here, by id, for whoever asked. */
+  /** The requesters of the heartbeats that this node's driver has yet to answer, by id. */
   readonly #heartbeats = new Map<number, Requester>();
   #nextId: number;
   readonly #leaderWatch = new LeaderWatch();
   readonly #currency: Currency;
   readonly #comparison: NodeComparison;
-  /** Until when nobody else asks to let a follower in again that came back with an older copy of its disk. */
+  /**
+   * For each follower that came back with an older copy of its disk: until when its readmission is not proposed again.
+   */
   readonly #lettingIn = new Map<NodeName, number>();
 
   constructor(options: NodeOptions, restored: RestoredLog, random: SeededRandom, now: Instant) {
     this.#options = options;
-    // Ids of an earlier process of this node must not be taken for those of this one.
+    // Ids start at a random value, so that a late answer to an earlier process of this node matches none of them.
     this.#nextId = random.integer(1, 2 ** 40);
     this.#raft = createRaftCore(options.raft, restored, random, now.monotonicMs, this.#nextId);
     this.#comparison = new NodeComparison(options);
@@ -182,12 +185,12 @@ export class NodeLoop {
   }
 
   /**
-   * A disk that takes longer than an election silences the node. Otherwise its followers would stand by a leader that can
-   * commit nothing.
+   * If a write takes longer than an election timeout, all inputs wait and the node falls silent. Otherwise its
+   * followers would keep a leader that cannot commit anything.
    */
   #waits(input: NodeInput, now: Instant): boolean {
     if (this.#persistOut === null || input.kind === 'persisted') return false;
-    // The batch that is out may be waiting for the slices of its snapshot.
+    // The pending batch may itself be waiting for the slices of its snapshot.
     if (input.kind === 'snapshotSlice' || input.kind === 'snapshotStaged') return false;
     const waitedMs = now.monotonicMs - this.#persistOut.sinceMs;
     return waitedMs >= this.#options.raft.electionTimeoutMs || waitsForDisk(input, this.#raft);
@@ -205,7 +208,10 @@ export class NodeLoop {
     this.#out.push({ kind: 'reply', requestId: input.requestId, reply: refused('overloaded', why) });
   }
 
-  /** A leader batches the commands that arrive in one turn. Their messages also tell followers of commits. */
+  /**
+   * Asks for a `settle` input, at which the leader appends all commands of this turn as one batch. The same messages
+   * carry the new commit index.
+   */
   #askToSettle(): void {
     const isDue = this.#persistOut === null ? this.#raft.hasReady() : this.#raft.hasAhead();
     if (this.#isSettleAsked || (!isDue && this.#proposals.count === 0)) return;
@@ -225,7 +231,10 @@ export class NodeLoop {
     return this.#applied.routesRevision();
   }
 
-  /** Whether an answer may be called current: the leader within its lease, one that has applied what it lately said. */
+  /**
+   * Whether this node's state is up to date: a leader needs a valid lease, and a follower must have applied a recent
+   * commit index of the leader.
+   */
   isCurrent(now: Instant): boolean {
     if (this.#leaderWatch.leading) return this.#coordinator.leads(now);
     return this.#currency.isCurrent(this.#applied.state().appliedIndex, now.monotonicMs);
@@ -417,7 +426,7 @@ export class NodeLoop {
     }
   }
 
-  /** Runs consensus until it has nothing to do or a batch is on its way to the disk. */
+  /** Runs Raft until it has nothing to do, or until a batch is being written. */
   #pump(now: Instant): void {
     if (this.#persistOut !== null) this.#pumpAhead(now);
     while (this.#persistOut === null) {
@@ -427,7 +436,7 @@ export class NodeLoop {
     }
   }
 
-  /** `sendsLater`: the disk need not wait for the messages that a leader still batches. */
+  /** `sendsLater`: start the write now, and let the leader keep batching its messages. */
   #takeBatch(sendsLater: boolean, now: Instant): void {
     const ready = this.#raft.takeReady(sendsLater);
     this.#noticeLeadership(now);
@@ -439,7 +448,10 @@ export class NodeLoop {
     }
   }
 
-  /** While the own batch is on its way: followers get what came after it, and what both it and they hold is applied. */
+  /**
+   * While the leader's batch is being written, sends newer entries to the followers and applies entries that are
+   * already durable.
+   */
   #pumpAhead(now: Instant): void {
     for (;;) {
       this.#appendProposals(now);
@@ -456,7 +468,7 @@ export class NodeLoop {
     if (refusedOnes.length > 0) this.#perform(this.#coordinator.proposalsRefused(refusedOnes, now));
   }
 
-  /** The second half of a batch: it is on disk, so its promises may leave and its commits may be applied. */
+  /** The batch is on disk, so its votes and append responses may be sent, and its committed entries applied. */
   #finishBatch(now: Instant): void {
     const done = this.#raft.acknowledge();
     this.#out.raft(done.messages);
@@ -505,9 +517,10 @@ export class NodeLoop {
   }
 
   /**
-   * A follower that lacks what it acknowledged has lost its promises, as one with a lost disk has. It is let in again in the
-   * same way: the command is committed by a majority without it, which then holds all that it forgot (see
-   * `main/first-start.ts`). Once the command is applied, the follower is sent what it lacks.
+   * Readmits a follower that lacks entries which it had acknowledged. Like a node that lost its disk, it has broken
+   * Raft's durability promise, and it is readmitted in the same way: a majority without it commits `member.join`, so
+   * that majority holds everything that the follower forgot (see `main/first-start.ts`). The follower is then sent the
+   * entries that it lacks.
    */
   #letInAgain(now: Instant): void {
     const regressed = this.#raft.regressed();
@@ -523,7 +536,7 @@ export class NodeLoop {
     }
   }
 
-  /** Whenever messages leave: one of them may have ended this node's lease. */
+  /** Called before messages are sent, because one of them may end this node's lease. */
   #noticeLeadership(now: Instant): void {
     const status = this.#raft.status();
     const { term, leader, leaseUntilMs, commitIndex } = status;

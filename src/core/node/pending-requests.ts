@@ -1,6 +1,6 @@
 /**
- * Requests under way: who waits for what, the commands of the next append, and the effects of one step. Everything that
- * waits has a deadline, so that a caller always gets an answer: the outcome, or that it is not known.
+ * Bookkeeping for requests in flight: who waits for what, the commands of the next append, and the effects of one step.
+ * Every wait has a deadline, so a caller always gets an answer, even if only that the outcome is unknown.
  */
 import type { Requester, CoordinatorEffect } from '../context/effects.ts';
 import type { CoordinatorMessage } from '../context/messages.ts';
@@ -17,7 +17,7 @@ import type { NodeEffect } from './ports.ts';
 
 type Waiting = { readonly requester: Requester; readonly deadlineMs: number };
 type WaitingForIndex = Waiting & { readonly term: number };
-/** Of a request that the leader has: whether its client wants to see the outcome on this node. */
+/** A request that was forwarded to the leader. `untilApplied`: answer only once this node has applied the outcome. */
 type Forwarded = Waiting & { readonly untilApplied: boolean };
 
 type Answer = { readonly requester: Requester; readonly reply: ClientReply };
@@ -27,8 +27,8 @@ const outcomeUnknown = (requester: Requester, code: 'timedOut' | 'notLeader'): A
   reply: refused(
     code,
     code === 'timedOut'
-      ? 'No answer in time; the change may or may not have been made. Read it back before trying again.'
-      : 'Leadership moved while the request was under way; the change may or may not have been made. Read it back.',
+      ? 'No answer in time; the change may or may not have been made. Check the current state before trying again.'
+      : 'Leadership moved while the request was under way; the change may or may not have been made. Check the current state before trying again.',
   ),
 });
 
@@ -48,14 +48,17 @@ export function createPendingRequests(requestTimeoutMs: number) {
   const size = (): number => proposals.size + forwards.size + reads.size + barriers.length;
 
   return {
-    /** `unappended` further ones are about to be noted. */
+    /** `unappended`: the number of commands that are not appended yet, and so are not counted here. */
     isFull: (unappended: number): boolean => size() + unappended >= LIMITS.requestsInFlight,
 
     waitForCommit(index: number, term: number, requester: Requester, nowMs: number): void {
       proposals.set(index, { requester, term, deadlineMs: nowMs + requestTimeoutMs });
     },
 
-    /** The requester of the command applied at `index`; a different term means that its command was overwritten. */
+    /**
+     * The requester waiting for the entry at `index`. `own` is false if another leader's entry has overwritten its
+     * command.
+     */
     committed(index: number, term: number): { readonly requester: Requester; readonly own: boolean } | null {
       const waiting = proposals.get(index);
       if (waiting === undefined) return null;
@@ -91,7 +94,7 @@ export function createPendingRequests(requestTimeoutMs: number) {
       return reached.map(({ requester, value }) => ({ requester, reply: { ok: true, value } }));
     },
 
-    /** Leadership is gone: nobody here will learn what became of their proposals. */
+    /** This node is no longer the leader, so the outcome of its pending proposals and reads is unknown. */
     leadershipLost(): Answer[] {
       const answers = [...proposals.values(), ...reads.values()].map(({ requester }) =>
         outcomeUnknown(requester, 'notLeader'),
@@ -121,7 +124,7 @@ export function createPendingRequests(requestTimeoutMs: number) {
   };
 }
 
-/** The effects of one step, in the order in which they were wished for. Nothing is performed here. */
+/** Collects the effects of one step, in order. Nothing is performed here. */
 export class Outgoing {
   #effects: NodeEffect[] = [];
 
@@ -164,14 +167,16 @@ type Proposal = Extract<CoordinatorEffect, { kind: 'propose' }>;
 const NONE: readonly Proposal[] = [];
 
 /**
- * Commands on their way into the log. Those that arrive in one turn are appended together. Each requester is then either noted
- * as waiting for its log index, or told at once that the command was not taken.
+ * Commands that are waiting to be appended to the log. Those of one turn of the event loop are appended together. Each
+ * requester then either waits for its log index, or is told at once that Raft did not accept the command.
  */
 export class Proposals {
   readonly #checkLevel: (command: Command) => Result<null>;
   #unappended: Proposal[] = [];
 
-  /** `checkLevel`: whether all members of the tier know the command. It is asked about everything that gets into the log. */
+  /**
+   * `checkLevel` says whether all members of the tier know a command. Every command passes it before it is appended.
+   */
   constructor(checkLevel: (command: Command) => Result<null>) {
     this.#checkLevel = checkLevel;
   }
@@ -184,7 +189,7 @@ export class Proposals {
     this.#unappended.push(proposal);
   }
 
-  /** Appends all waiting commands at once. Returns them where consensus did not take them. */
+  /** Appends all waiting commands at once. Returns them if Raft did not accept them. */
   appendTo(raft: RaftCore, pending: PendingRequests, out: Outgoing, now: Instant): readonly Proposal[] {
     if (this.count === 0) return NONE;
     const proposals = this.#unappended.filter((proposal) => this.#isKnownToAll(proposal, out));
@@ -196,14 +201,17 @@ export class Proposals {
       if (requester === null) return;
       const index = appended?.indexes[position];
       if (appended === null || index === undefined) {
-        const why = 'Leadership moved before the command was taken; nothing was changed.';
+        const why = 'Leadership moved before the command was accepted; nothing was changed.';
         out.answer(requester, refused('notLeader', why));
       } else pending.waitForCommit(index, appended.term, requester, now.monotonicMs);
     });
     return appended === null ? proposals : NONE;
   }
 
-  /** What this node proposes by itself should have asked for the level first: nobody else hears of the refusal. */
+  /**
+   * A refused command without a requester is logged as an error: the rule that proposed it should have checked the
+   * feature level.
+   */
   #isKnownToAll({ command, requester }: Proposal, out: Outgoing): boolean {
     const checked = this.#checkLevel(command);
     if (checked.ok) return true;

@@ -19,11 +19,11 @@ import type { KeptTail } from '../state/state.ts';
 import type { ClockNote } from './tier-clock.ts';
 
 /**
- * What nodes say to each other: consensus messages as they are, and the few of the coordinator. The wire codec in
- * `platform/peers/codec.ts` carries exactly this union; `protocolVersion` there rises when it changes.
+ * A message between nodes: Raft's own, or one of the coordinator's. The wire codec in `platform/peers/codec.ts` carries
+ * exactly this union, and its `protocolVersion` rises when the union changes.
  */
 export type PeerMessage = PeerContent & {
-  /** What the sender says of itself, see `node-comparison.ts`. */
+  /** The sender's clock and settings; see `node-comparison.ts`. */
   readonly clock?: ClockNote;
   readonly settings?: SharedSettings;
 };
@@ -38,26 +38,30 @@ type PeerContent =
   | { readonly kind: 'forward'; readonly forwardId: number; readonly request: ClientRequest }
   | { readonly kind: 'forwardReply'; readonly forwardId: number; readonly reply: ClientReply };
 
-/** Monotonic and wall time. Monotonic time goes on while the machine is suspended: leases rest on it. */
+/**
+ * Monotonic and wall time. Monotonic time must keep running while the machine is suspended, because leases depend on
+ * it.
+ */
 export type ClockPort = { now(): Instant };
 
 /** Timers. Tests and the simulator move their time themselves. */
 export type TimerPort = {
-  /** Runs `action` once after `delayMs`; the returned function takes that back. */
+  /** Runs `action` once after `delayMs`. The returned function cancels it. */
   after(delayMs: number, action: () => void): () => void;
 };
 
 /**
- * The disk. `persist` resolves when the batch survives a power cut; batches are written in call order. It
- * rejects only when the promise cannot be kept: the process must then end.
+ * The disk. `persist` resolves once the batch would survive a power cut, and batches are written in call order. It
+ * rejects only if durability cannot be guaranteed, and the process must then exit.
  */
 export type LogPort = {
   /** Reads everything back; refuses (throws DamagedLogError) what it cannot trust. */
   load(): Promise<RestoredLog>;
   persist(batch: PersistBatch): Promise<void>;
   /**
-   * Writes the bytes of a snapshot between the batches, so that the batch which brings this very `data` is short. Until that
-   * batch, the log reads back as if this had not been called. Another snapshot, staged or persisted, takes its place.
+   * Writes a snapshot's bytes in the background, so that the later batch with this same `data` is quick. Until that
+   * batch is written, the log reads back as if this had not been called. Any later snapshot, staged or persisted,
+   * replaces the staged one.
    */
   stageSnapshot(index: number, data: Uint8Array): Promise<void>;
   close(): Promise<void>;
@@ -74,19 +78,21 @@ export type TransportPort = {
   close(): Promise<void>;
 };
 
-/** What is kept of an old master's stream. */
+/** Describes the unreplicated writes (the tail) that were saved from an old master. */
 export type TailNote = Omit<KeptTail, 'node' | 'file' | 'sha256'> & {
   readonly group: GroupKey;
   readonly epoch: Epoch;
 };
 
-/** Where a node keeps such tails; within its bounds the oldest go. */
+/** Stores such tails. When its limits are reached, it deletes the oldest. */
 export type TailPort = {
   /** Resolves when it survives a power cut. */
   keep(note: TailNote, bytes: Uint8Array): Promise<Pick<KeptTail, 'node' | 'file' | 'sha256'>>;
 };
 
-/** One kind of broker. Drivers never decide; they look, and do what they are told. */
+/**
+ * The driver for one kind of broker. Drivers decide nothing: they probe, and perform the actions that they are given.
+ */
 export type DriverPort = {
   /** The complete set of replicas of this kind to probe from now on; called again whenever it changes. */
   watch(targets: readonly WatchTarget[]): void;
@@ -104,23 +110,23 @@ export type NodeInput =
   | { readonly kind: 'tick' }
   | { readonly kind: 'peer'; readonly from: NodeName; readonly message: PeerMessage }
   | { readonly kind: 'persisted'; readonly persistId: number }
-  /** The turn that the effect of this name asked for. */
+  /** Continues the work on a snapshot, as the effect of the same name has requested. */
   | { readonly kind: 'snapshotSlice' }
   | { readonly kind: 'snapshotStaged'; readonly index: number }
   | { readonly kind: 'request'; readonly requestId: number; readonly request: ClientRequest }
   | { readonly kind: 'observed'; readonly observation: Observation }
   | { readonly kind: 'freshlyProbed'; readonly probeId: number; readonly observation: Observation }
   | { readonly kind: 'steered'; readonly result: ControlResult }
-  /** Orders for a broker whose heartbeat was held; `orders` is a refusal when the broker is unknown. */
+  /** The instructions for a broker whose heartbeat was held open. `orders` is a refusal if the broker is unknown. */
   | {
       readonly kind: 'heartbeatAnswered';
       readonly heartbeatId: number;
       readonly orders: Result<HeartbeatOrders>;
     }
-  /** A sign of a RocketMQ broker at a listener of this node. */
+  /** A listener of this node has heard from a RocketMQ broker. */
   | { readonly kind: 'broker'; readonly heard: BrokerHeard }
   | { readonly kind: 'brokerAnswered'; readonly askId: number; readonly answer: BrokerAnswer }
-  /** This process stood still, or its clocks disagree, for so long: it must not accuse anybody. */
+  /** This process was stalled, or its clocks jumped, for this long. It must not suspect any server for that silence. */
   | { readonly kind: 'stalled'; readonly stalledMs: number }
   /** Transfer leadership before a planned stop. */
   | { readonly kind: 'handOver' }
@@ -136,23 +142,26 @@ type PassedOn = Extract<
 export type NodeEffect =
   | PassedOn
   | { readonly kind: 'persist'; readonly persistId: number; readonly batch: PersistBatch }
-  /** Asks for a `snapshotSlice` input behind all inputs that are there by now. */
+  /** Requests a `snapshotSlice` input, to be queued after all inputs that have already arrived. */
   | { readonly kind: 'snapshotSlice' }
   | { readonly kind: 'stageSnapshot'; readonly index: number; readonly data: Uint8Array }
-  /** Nobody reads these bytes any more; the disk keeps its own. */
+  /** The snapshot's bytes in memory are no longer needed. The copy on disk stays. */
   | { readonly kind: 'freeSnapshot'; readonly snapshot: RaftSnapshot }
   | { readonly kind: 'send'; readonly to: NodeName; readonly message: PeerMessage }
-  /** Asks for a `settle` input behind all inputs that are there by now. A leader batches what arrives until then. */
+  /**
+   * Requests a `settle` input, to be queued after all inputs that have already arrived. A leader batches commands until
+   * then.
+   */
   | { readonly kind: 'settle' }
   | { readonly kind: 'reply'; readonly requestId: number; readonly reply: ClientReply }
-  /** `heartbeatId` null: only noted as evidence here, the leader answers it. */
+  /** If `heartbeatId` is null, this node only records the heartbeat as evidence, and the leader answers it. */
   | {
       readonly kind: 'heartbeat';
       readonly heartbeatId: number | null;
       readonly heartbeat: Extract<ClientRequest, { type: 'heartbeat' }>['heartbeat'];
     };
 
-/** What a node's loop is told once, at its start. */
+/** The configuration of a node's loop. */
 export type NodeOptions = {
   readonly raft: RaftOptions;
   readonly coordinator: CoordinatorOptions;
@@ -160,10 +169,10 @@ export type NodeOptions = {
   /** How long a client's request may wait before it is told that its outcome is unknown. */
   readonly requestTimeoutMs: number;
   readonly entriesBeforeSnapshot: number;
-  /** Lower than the bound of primitives/limits.ts where a test wants snapshots sooner. */
+  /** Tests set this and the next two below the defaults of `primitives/limits.ts`. */
   readonly bytesBeforeSnapshot?: number;
-  /** The same for the inputs that wait for a disk. */
+  /** How many inputs may wait for the disk. */
   readonly inboxInputs?: number;
-  /** The same for a slice of a snapshot. */
+  /** The size of one slice of a snapshot. */
   readonly snapshotSliceBytes?: number;
 };

@@ -25,8 +25,8 @@ import type { Outgoing, PendingRequests } from './pending-requests.ts';
 import { SessionForwards } from './session-forwards.ts';
 
 /**
- * Whether a request can be passed on at all. Listeners submit what users wrote. A node that receives a message that it
- * cannot parse ends the connection, and all other messages between the two nodes are lost with it.
+ * Checks a request before it is forwarded, because listeners submit user input. A node that receives a message which it
+ * cannot parse closes the connection, and all other messages between the two nodes are lost with it.
  */
 export function checkRequest(request: ClientRequest): Result<null> {
   switch (request.type) {
@@ -37,7 +37,7 @@ export function checkRequest(request: ClientRequest): Result<null> {
     case 'sampledAlerts':
     case 'streamAlerts':
     case 'queuesSeen':
-      return refused('noLeader', 'This node does not lead, and the leader looks at the Streams itself.');
+      return refused('noLeader', 'This node does not lead, and only the leader reports on the Streams.');
     default:
       return accepted(null);
   }
@@ -46,7 +46,7 @@ export function checkRequest(request: ClientRequest): Result<null> {
 const TAKING_OVER = 'A new leader is taking over; nothing was changed. Try again shortly.';
 const NO_LEADER = 'No leader is known at the moment; nothing was changed. Try again shortly.';
 
-/** Answers of these kinds are only true once the own state is as new as they are. */
+/** Answers of these kinds may be passed on only once this node has applied their index. */
 const isTrueOnceApplied = (
   value: ReplyValue,
 ): value is Extract<ReplyValue, { kind: 'current' | 'applied' }> =>
@@ -58,13 +58,16 @@ type RequestRouterParts = {
   readonly applied: AppliedState;
   readonly out: Outgoing;
   readonly takeId: () => number;
-  /** Whether all members of the tier know the command: a leader of an older release would end the connection. */
+  /**
+   * Whether all members of the tier know the command. A leader of an older release would close the connection
+   * otherwise.
+   */
   readonly checkLevel: (command: Command) => Result<null>;
   /** How many commands wait for the next append, and are not in `pending` yet. */
   readonly unappended: () => number;
-  /** Whether the applied state is known to be the tier's. */
+  /** Whether the applied state is known to be up to date. */
   readonly isCurrent: (now: Instant) => boolean;
-  /** The leader's own answer. */
+  /** Handles the request on the leader. */
   readonly decide: (requester: Requester, request: ClientRequest, now: Instant) => void;
 };
 
@@ -105,7 +108,7 @@ export class RequestRouter {
     this.#passOn(requester, request, now);
   }
 
-  /** What the leader made of a request that was passed on. */
+  /** Handles the leader's reply to a forwarded request. */
   forwardReply(forwardId: number, reply: ClientReply, now: Instant): void {
     const { pending, out } = this.#parts;
     const client = this.#sessionForwards.take(forwardId);
@@ -118,7 +121,7 @@ export class RequestRouter {
     else out.answer(waiting.requester, reply);
   }
 
-  /** A read that a quorum confirmed, good from `index` on. */
+  /** A quorum has confirmed the read. It is answered once `index` is applied. */
   readConfirmed(readId: number, index: number, now: Instant): void {
     const requester = this.#parts.pending.takeRead(readId);
     if (requester !== null) this.#awaitApplied({ kind: 'current', index }, requester, now);
@@ -133,12 +136,12 @@ export class RequestRouter {
   committed(at: { readonly index: number; readonly term: number }, result: Result<null>): void {
     const waiting = this.#parts.pending.committed(at.index, at.term);
     if (waiting === null) return;
-    const why = 'Another leader took this place in the log; nothing was changed.';
+    const why = 'Another leader overwrote the command in the log; nothing was changed.';
     const answer = result.ok ? accepted({ kind: 'committed', index: at.index } as const) : result;
     this.#parts.out.answer(waiting.requester, waiting.own ? answer : refused('notLeader', why));
   }
 
-  /** The own state has moved on. */
+  /** Answers the requests that were waiting for entries which are now applied. */
   applied(): void {
     const { pending, applied, out } = this.#parts;
     out.answerAll(pending.applied(applied.state().appliedIndex));
@@ -152,7 +155,7 @@ export class RequestRouter {
       );
   }
 
-  /** Clients have to report to the next leader before it deals. */
+  /** Fails the forwarded reports at once, so that clients report to the next leader before it rebalances. */
   leaderChanged(): void {
     for (const requester of this.#sessionForwards.takeAll()) this.#parts.out.answer(requester, LEADER_CHANGED);
   }

@@ -1,6 +1,6 @@
 /**
- * Which servers are up, by this node's own evidence and by what the other nodes tell it. It needs no leader, and does
- * not wait for a group's detection time. It is for operators only: no decision rests on it.
+ * Tracks which servers are up, from this node's probes and those that other nodes share. It needs no leader, and does
+ * not wait for a group's detection time. It only informs operators: no decision depends on it.
  */
 
 import type { Context } from '../context/context.ts';
@@ -73,26 +73,26 @@ export type ServerFigures = {
   readonly lag: Lag | null;
 };
 
-/** What this node has measured, one group at a time. It is of one moment: use it within one turn. */
+/** This node's measurements, computed for one group at a time. Use the object within one turn of the event loop. */
 export type GroupFigures = {
   ofGroup(group: BrokerGroup): readonly ServerFigures[];
   /**
-   * A quick look. True: by this node's own probes all servers are up, and none lags by `lagMs`. False: only {@link ofGroup}
-   * can tell.
+   * A cheap check. True means that this node's own probes find all servers up, and none lagging by `lagMs`. If it is
+   * false, only {@link ofGroup} can tell.
    */
   looksWell(group: BrokerGroup, lagMs: number): boolean;
   ofBrokerSet(name: GroupName): readonly ServerFigures[];
-  /** Null unless some node has lately had an answer of that server. */
+  /** The server's last report. Null unless some node has had an answer recently. */
   reportOf(group: GroupKey, replica: ReplicaId): ServerReport | null;
-  /** This node if it has ever reached that server, and the others that had an answer when they last told of it. */
+  /** This node if it has ever reached the server, and the other nodes whose last shared probe was answered. */
   reachedBy(group: GroupKey, replica: ReplicaId): readonly NodeName[];
   brokerEvidence: BrokerEvidenceOf;
   hasUnaskableBrokers(set: GroupKey): boolean;
-  /** Of a group or a broker set; see `WriteRates`. */
+  /** The write rate of a group or a broker set; see `WriteRates`. */
   bytesPerSecond(group: GroupKey, overMs?: number): number | null;
 };
 
-/** Beyond the pause between two probes or heartbeats. */
+/** A server is shown as silent after this time plus its probe or heartbeat interval. */
 const SILENT_AFTER_MS = 1_400;
 const UP: Condition = { state: 'up', detail: '' };
 const UNKNOWN: Condition = { state: 'unknown', detail: 'this node cannot tell' };
@@ -103,13 +103,16 @@ type LastReport = { readonly ref: ReplicaRef; report: ServerReport; seenMs: numb
 /** `listenedMs`: how long this node has listened without a gap. */
 type Moment = { readonly now: Instant; readonly listenedMs: number };
 type BrokerEvidenceOf = (ref: BrokerRef) => readonly BrokerEvidenceRow[];
-/** `brokers`: how many the nodes tell each other of. */
+/** `brokers`: the number of brokers about which the nodes share evidence. */
 type BrokersSeen = Moment & { readonly evidenceOf: BrokerEvidenceOf; readonly brokers: number };
 
 const isAnswer = ({ said }: Sighting): boolean =>
   said.kind === 'answered' || said.kind === 'answeredError' || isLockedOut(said);
 
-/** Nodes tell their evidence in portions, so in a large tier the newest word of a server is this much older. */
+/**
+ * Nodes share their evidence in batches, so in a large tier the newest shared result for a server may be this much
+ * older.
+ */
 const sharingDelayMs = (servers: number, atOnce: number): number =>
   Math.floor(servers / atOnce) * SHARE_INTERVAL_MS;
 
@@ -122,9 +125,9 @@ const roleOf = (isMaster: boolean, isMember: boolean): ServerHealth['role'] =>
 function conditionOfReport(group: BrokerGroup, { id, stranger }: Replica, report: ServerReport): Condition {
   const { follows, role } = report;
   if (stranger != null) return { state: 'failing', detail: "it is not proven to be the group's server" };
-  if (report.loading) return { state: 'loading', detail: 'it reads its data in' };
+  if (report.loading) return { state: 'loading', detail: 'it is loading its data from disk' };
   if (report.diskFailure !== undefined) return { state: 'failing', detail: 'it cannot write to its disk' };
-  // Between two epochs no server has a role or a link.
+  // During a failover all servers are fenced, so roles and links say nothing about their health.
   if (group.phase.kind !== 'active' || group.master === null) return UP;
   if ((id === group.master) !== (role === 'master'))
     return { state: 'wrongRole', detail: `it answers as a ${role}` };
@@ -137,7 +140,7 @@ function conditionOfReport(group: BrokerGroup, { id, stranger }: Replica, report
 
 export class ServerWatch {
   readonly #context: Context;
-  /** One for each declared server. It outlasts the server, whichever node had the report. */
+  /** The last report of each declared server, from whichever node. It is kept while the server is down. */
   readonly #last = new ReplicaMap<LastReport>();
 
   constructor(context: Context) {
@@ -271,7 +274,7 @@ export class ServerWatch {
       evidence === null ? [] : [{ node: self, said: evidence.newest.outcome, seenMs: evidence.newest.atMs }];
     const isEnough = own[0]?.said.kind === 'answered' && now.monotonicMs - ownMs < limitMs;
     const told = isEnough ? [] : context.observerReports.of(ref).filter(({ node }) => context.hears(node, now));
-    // An older word of another node counts only if that node had an answer long after this one had its last.
+    // A delayed result from another node counts only if it is much newer than this node's own last answer.
     const delayMs = sharingDelayMs(this.#last.size, SHARED_AT_ONCE);
     const current = [...own, ...told].filter(
       ({ seenMs }) => now.monotonicMs - seenMs < limitMs + (seenMs - ownMs > limitMs ? delayMs : 0),
@@ -332,7 +335,7 @@ function registeredBroker(
   return { ref: { cluster, name, address }, id, site, role, masterAddress: undefined, limitMs: timeoutMs };
 }
 
-/** Those with an id of the controller, then those that only registered. */
+/** The brokers that have an id from the controller, then those that have only registered. */
 function knownBrokers(context: Context): KnownBroker[] {
   const { brokerSets, registrations } = context.state();
   const known = [...brokerSets.values()].flatMap(brokersOfSet);
@@ -343,7 +346,7 @@ function knownBrokers(context: Context): KnownBroker[] {
   return known;
 }
 
-/** The same of one set, without a registered broker whose id another one has taken. */
+/** The known brokers of one set. A registered broker is left out if another one has taken its id. */
 function brokersNamed(context: Context, name: GroupName): KnownBroker[] {
   const { brokerSets, namedSets, registrations } = context.state();
   const set = brokerSets.get(name);

@@ -1,10 +1,11 @@
 /**
- * When a node takes a snapshot, and how it gets through a large one without standing still. The work goes slice by slice, and
- * all other inputs have their turn between two slices. A snapshot that takes one slice is done within the input that began it.
+ * Decides when to take a snapshot, and processes large ones without stalling the node. The work is done in slices, and
+ * other inputs are handled between two slices. A snapshot of one slice is finished within the input that began it.
  *
- *  - An own snapshot is written while commands go on being applied, and staged on the disk beside the batches. Only then does
- *    consensus learn of it, so that its batch is as quick as any other.
- *  - A leader's snapshot is read before its batch goes to the disk, and becomes the state once it is there.
+ *  - The node's own snapshot is encoded while commands continue to be applied, and is staged on disk in the background.
+ *    Only then is it handed to Raft, so its batch is as quick as any other.
+ *  - A snapshot from the leader is decoded before its batch is written, and becomes the state once the batch is on
+ *    disk.
  */
 import { must } from '../primitives/assert.ts';
 import { LIMITS } from '../primitives/limits.ts';
@@ -38,7 +39,10 @@ export class Snapshots {
   #work: Work = NONE;
   #isSliceAsked = false;
   #isTooLarge = false;
-  /** Of what was applied: it lies in the log, in memory and on disk, until a snapshot takes its place. */
+  /**
+   * The size of the entries applied since the last snapshot. They stay in the log, in memory and on disk, until the
+   * next one.
+   */
   #bytesSinceSnapshot = 0;
 
   constructor(options: NodeOptions, raft: RaftCore, applied: AppliedState, out: Outgoing) {
@@ -53,7 +57,7 @@ export class Snapshots {
     this.#bytesSinceSnapshot += bytes;
   }
 
-  /** Begins an own snapshot where the log is long. No batch may be out. */
+  /** Begins a snapshot if the log is long enough. Must not be called while a batch is being written. */
   beginIfDue(): void {
     if (this.#work.kind !== 'none' || !this.#isLogLong() || !this.#fits()) return;
     const state = this.#applied.state();
@@ -72,7 +76,7 @@ export class Snapshots {
     this.#askForSlice();
   }
 
-  /** The turn that was asked for has come. */
+  /** Processes the next slice. */
   slice(): void {
     this.#isSliceAsked = false;
     if (this.#work.kind === 'writing') this.#write(this.#work);
@@ -84,7 +88,7 @@ export class Snapshots {
       this.#work = { ...this.#work, kind: 'staged' };
   }
 
-  /** Hands a staged snapshot to consensus. No batch may be out. */
+  /** Hands a staged snapshot to Raft. Must not be called while a batch is being written. */
   compactIfStaged(): void {
     if (this.#work.kind !== 'staged') return;
     const { index, data } = this.#work;
@@ -98,7 +102,10 @@ export class Snapshots {
     });
   }
 
-  /** Sends a batch to the disk. A leader's snapshot in it is read first, and ends the work on an own one. */
+  /**
+   * Sends a batch to the disk. If it holds a snapshot from the leader, that is decoded first, and replaces any snapshot
+   * in progress.
+   */
   persist(persist: Persist): void {
     const { snapshot } = persist.batch;
     if (snapshot === null || snapshot.index <= this.#applied.state().appliedIndex) {
@@ -146,7 +153,10 @@ export class Snapshots {
     return entries >= entriesBeforeSnapshot || this.#bytesSinceSnapshot >= bytesBeforeSnapshot;
   }
 
-  /** A release without a budget may have left more than peers accept. The node serves on, so that data can be removed. */
+  /**
+   * An older release without a size budget may have left a state larger than peers accept. The node keeps serving, so
+   * that data can be removed.
+   */
   #fits(): boolean {
     const bytes = this.#applied.budget().snapshotBytes();
     const limitBytes = this.#options.raft.limits?.snapshotBytes ?? LIMITS.snapshotBytes;

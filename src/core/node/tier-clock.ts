@@ -1,20 +1,21 @@
 /**
- * The time of day that all nodes go by. One node sets the end of a stop, a cool-down or a request, and another one judges it,
- * so no single wall clock may decide.
+ * The wall-clock time that all nodes share. One node sets the end of a stop, a cool-down or a request, and another node
+ * may have to judge it, so no single machine's clock may decide.
  *
- * Nodes measure each other's clocks by round trips. The tier's time runs on with monotonic time, and moves only when most
- * clocks are on one side of it. With all nodes there, it is the median. Leases and timeouts never depend on it.
+ * Nodes measure each other's clocks by round trips. The tier's time advances with monotonic time, and is adjusted only
+ * when a majority of the clocks is ahead of it or behind it. With all nodes present it is their median. Leases and
+ * timeouts never depend on it.
  */
 import type { NodeName } from '../primitives/identifiers.ts';
 import type { Instant } from '../primitives/instant.ts';
 
 /** A machine's clock that is this near to the tier's time is used as it is. */
 const NEAR_MS = 1_000;
-/** The tier's time does not follow the noise of measurements. */
+/** Smaller corrections are measurement noise, and are ignored. */
 const SMALLEST_STEP_MS = 250;
 /** A measurement is off by up to half of its round trip. Slower ones are dropped. */
 const LONGEST_ROUND_TRIP_MS = 1_000;
-/** What a peer said of itself counts for this long. It speaks twice a second. */
+/** How long a peer's clock reading and settings stay valid. Peers send them twice a second. */
 export const PEER_WORD_MS = 5_000;
 
 /** Travels with messages that nodes send anyway. */
@@ -26,7 +27,7 @@ export type ClockNote = Instant & {
   readonly echoMs: number | null;
 };
 
-/** Times of day are kept as origins: what the clock showed when this node's monotonic time was 0. */
+/** A wall time is stored as an origin: what that clock showed when this node's monotonic time was 0. */
 type TierTime = { readonly originMs: number; readonly isConfirmed: boolean };
 type Reading = { readonly atMs: number; readonly wallOriginMs: number; readonly tier: TierTime };
 
@@ -37,7 +38,10 @@ export class TierClock {
   /** By peer: its monotonic time in its last note, minus ours at the arrival. */
   readonly #echoes = new Map<NodeName, number>();
   readonly #readings = new Map<NodeName, Reading>();
-  /** Null until a majority was measured: in a tier of one, or among nodes of a release that sends no notes. */
+  /**
+   * Null until a majority of the clocks was measured. It stays null in a tier of one, and among releases that send no
+   * clock.
+   */
   #time: TierTime | null = null;
 
   constructor(self: NodeName, voters: number) {
@@ -73,7 +77,7 @@ export class TierClock {
     this.#readings.set(peer, {
       atMs,
       wallOriginMs: note.wallMs + roundTripMs / 2 - atMs,
-      // The latest that it can be, or two nodes would pull each other back by their errors.
+      // Use the upper bound of the measurement. Otherwise two nodes would keep pulling each other back by their errors.
       tier: { originMs: note.tierMs + roundTripMs - atMs, isConfirmed: note.isConfirmed },
     });
     this.#agree(machine);
@@ -97,7 +101,8 @@ export class TierClock {
     const clocks = readings.map(({ wallOriginMs }) => wallOriginMs).sort((one, other) => one - other);
     const [earliestMs, latestMs] = [clocks.at(-this.#majority), clocks.at(this.#majority - 1)];
     if (earliestMs === undefined || latestMs === undefined) return;
-    // Where clocks are tied, the time from before the tie goes on. Without one the earlier counts: nothing ends too soon.
+    // If the clocks are tied, keep the time that was confirmed before. Without one, take the earliest, so that nothing
+    // expires too soon.
     const confirmed = readings.filter(({ tier }) => tier.isConfirmed);
     const keptMs = Math.min(
       ...(confirmed.length > 0 ? confirmed : readings).map(({ tier }) => tier.originMs),

@@ -1,4 +1,7 @@
-/** One word for the whole tier, with its reasons: the first line of `pollux status`, its `--check`, and `pollux_health`. */
+/**
+ * The health level of the whole tier, with its reasons: the first line of `pollux status`, its `--check`, and
+ * `pollux_health`.
+ */
 
 import { type Alert, isCritical, isTrouble } from '../alerts/board.ts';
 import { releasedGroup } from '../alerts/released.ts';
@@ -8,7 +11,7 @@ import type { BrokerGroup, MetadataState } from '../state/state.ts';
 import type { NodeApi } from './node-api.ts';
 import type { ServerHealth } from './server-health.ts';
 
-/** `critical`: writes stand still somewhere, or no failover could come. `warning`: anything else that is amiss. */
+/** `critical`: some group takes no writes, or no failover would be possible. `warning`: any other problem. */
 export type TierHealth = { readonly level: 'ok' | 'warning' | 'critical'; readonly reasons: string[] };
 
 const NAMES_PER_REASON = 3;
@@ -31,10 +34,10 @@ export function groupTrouble(group: BrokerGroup): Trouble | null {
   return activeSyncSet(group)?.degraded === true ? { isCritical: false, what: 'degraded', who } : null;
 }
 
-/** A step costs more than a look at a group without trouble. */
+/** Yielding costs more than checking a healthy group, so this many are checked between two yields. */
 const CALM_GROUPS_PER_STEP = 16;
 
-/** Null for groups and broker sets that are well, so that its caller can pause. */
+/** Yields null for healthy groups and broker sets, so that the caller can pause. */
 function* stateTroubles({ groups, brokerSets, namedSets, stops }: MetadataState): Generator<Trouble | null> {
   let looked = 0;
   for (const group of groups.values()) {

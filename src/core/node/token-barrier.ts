@@ -1,6 +1,6 @@
 /**
- * Makes a change of tokens effective on every node as soon as it is answered. A follower may lag, and a node that is cut off
- * hears of no revocation. So a listener passes a read barrier before it judges a token by the node's own state.
+ * Makes a change of tokens effective on every node as soon as it is acknowledged. A follower may lag, and a partitioned
+ * node learns of no revocation. So a listener passes a read barrier before it checks a token against the node's state.
  */
 import { LIMITS } from '../primitives/limits.ts';
 import { accepted, type Result, refused } from '../primitives/refusal.ts';
@@ -40,8 +40,8 @@ export class TokenBarrier {
   }
 
   /**
-   * The same for a token that may have been added a moment ago. Anybody can cause this, so only a few wait at once. The others
-   * go on with the state as it is.
+   * The barrier for a login whose token may have been added a moment ago. Unauthenticated clients can trigger this, so
+   * only a few wait at once, and the rest are checked against the state as it is.
    */
   async passForLogin(): Promise<Result<null>> {
     if (this.#logins >= LIMITS.loginsAtBarrier) return accepted(null);

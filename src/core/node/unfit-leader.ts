@@ -1,7 +1,8 @@
 /**
- * A leader that cannot control Redis gives its place to a node that can. It may well hear other brokers: a wrong steering secret
- * locks it out of managed Redis servers only. A leader whose Redis settings are not the majority's gives way too, before it
- * prepares servers with them. What the servers accept goes before the majority, so leadership never comes back.
+ * A leader that cannot control Redis transfers leadership to a node that can. It may still reach other brokers, because
+ * a wrong `steeringSecret` locks it out of managed Redis servers only. A leader whose Redis settings differ from the
+ * majority's steps down too, before it prepares servers with them. The successor must be a node that the servers
+ * accept, whatever the majority's settings are, so leadership does not bounce back.
  */
 import type { Context } from '../context/context.ts';
 import type { ReplicaRef } from '../detection/evidence.ts';
@@ -9,7 +10,7 @@ import type { NodeName } from '../primitives/identifiers.ts';
 import type { Instant } from '../primitives/instant.ts';
 import { UNHEARD_MS } from './watching.ts';
 
-/** Without those that this node has watched too briefly to expect an answer. */
+/** The managed Redis servers, except those that this node has not probed for long enough to expect an answer. */
 function* managedServers(context: Context, sinceMs: number): Generator<ReplicaRef> {
   for (const { key, kind, watchOnly, replicas } of context.state().groups.values()) {
     if (kind !== 'redis' || watchOnly || (context.watchingSinceMs.get(key) ?? sinceMs) >= sinceMs) continue;
@@ -28,7 +29,8 @@ function isLockedOut(context: Context, sinceMs: number): boolean {
 
 function nodesThatControl(context: Context, sinceMs: number, now: Instant): readonly NodeName[] {
   const { groups, sites } = context.state();
-  // Before the first group nobody has proven anything, and the witness often has no route to servers.
+  // Without any Redis group there is no evidence of access. Choose the IDCs' nodes, since a witness often has no route
+  // to servers.
   if (![...groups.values()].some(({ kind }) => kind === 'redis'))
     return context.options.voters
       .filter(({ site }) => sites.get(site)?.kind === 'idc')

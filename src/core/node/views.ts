@@ -1,4 +1,4 @@
-/** What a node has measured of a group, in the form that `core/what-if` asks for. */
+/** Converts a node's measurements of a group into the views that `core/what-if` takes. */
 
 import { type GroupName, groupKey, replicaId } from '../primitives/identifiers.ts';
 import type { Steps } from '../primitives/steps.ts';
@@ -78,7 +78,7 @@ export function viewOfBrokerSet(
   return { kind: 'routesOnly', set: { key: groupKey(cluster, name), cluster, name }, servers, master };
 }
 
-/** Of all groups and broker sets. It pauses after each, and counts its work in groups. */
+/** The views of all groups and broker sets. It yields after each one, and counts its work in groups. */
 export function* viewsOf(nodeApi: Pick<NodeApi, 'state' | 'figures'>): Steps<View[]> {
   const { groups, brokerSets, namedSets } = nodeApi.state();
   const setNames = new Set([...brokerSets.keys(), ...namedSets.keys()]);

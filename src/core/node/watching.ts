@@ -1,6 +1,6 @@
 /**
- * What a node does about brokers beside judging them: whom it probes, what it tells clients, operators and other nodes, and
- * to whom a leader gives its place that has no broker access, or is cut off from an IDC.
+ * A node's work around probing: which servers it probes, what it publishes to clients, operators and other nodes, and
+ * which node a leader hands over to if it reaches no brokers or is cut off from an IDC.
  */
 
 import type { Context } from '../context/context.ts';
@@ -27,7 +27,7 @@ import type { NodesView } from './node-health.ts';
 export const isDeclared = (context: Context, { group, replica }: ReplicaRef): boolean =>
   findGroup(context.state(), group)?.replicas.some(({ id }) => id === replica) === true;
 
-/** Every replica of every group; evidence of replicas that are gone is dropped on the way. */
+/** Every replica of every group. As a side effect, evidence about removed replicas is dropped. */
 export function watchTargets(context: Context, now: Instant): WatchTarget[] {
   const { groups } = context.state();
   const targets: WatchTarget[] = [];
@@ -71,7 +71,7 @@ export function announceGroup(context: Context, type: CommandType, group: Broker
 
 /** Observations in one message to another node; further ones follow in the next messages. */
 export const SHARED_AT_ONCE = 500;
-/** How often a node tells the others what it sees. */
+/** How often a node shares its evidence with the other nodes. */
 export const SHARE_INTERVAL_MS = 500;
 
 function standingOf(
@@ -126,7 +126,9 @@ type SharedObservations = Extract<CoordinatorMessage, { type: 'evidence' }>['obs
 
 const HOST_IS_GONE = { kind: 'silent', waitedMs: 0, host: 'gone' } as const;
 
-/** The check of a host ends before the probe that it is about, so the newest outcome may still be an answer. */
+/**
+ * The TCP check of a host ends before the probe that triggered it, so the newest outcome may still be an older answer.
+ */
 function sharedOutcome(evidence: ReplicaEvidence): ProbeOutcome {
   const { outcome } = evidence.newest;
   if (!isHostGone(evidence)) return outcome;
@@ -139,7 +141,7 @@ const sharedEvidence = (context: Context, now: Instant): SharedObservations =>
     ageMs: now.monotonicMs - evidence.newest.atMs,
   }));
 
-/** Writers may be waiting for a slave whose host is gone, so the leader hears of that out of turn. */
+/** Tells the leader at once that a slave's host is gone, because writers may be waiting for that slave. */
 export function shareLostHost(
   context: Context,
   group: BrokerGroup,
@@ -154,7 +156,11 @@ export function shareLostHost(
   context.emit({ kind: 'send', to: leader, message: { type: 'evidence', sender: report(), observations } });
 }
 
-/** Every node tells the others what it sees; the leader, what it makes of it. */
+/**
+ * Sends this node's evidence, and the leader's alerts, to all other nodes. Followers share with each other too: a node
+ * that has never reached a broker can then still say whether it hears the broker's site, which a verdict needs
+ * (`core/detection`).
+ */
 export function shareWithOthers(
   context: Context,
   sender: NodeReport,
@@ -173,7 +179,7 @@ export function shareWithOthers(
 
 /** A leader that has heard no broker for this long has no broker access. */
 export const UNHEARD_MS = 3_000;
-/** Nothing can be proposed during a transfer of leadership, so a successor that did not take it is not asked again soon. */
+/** Nothing can be proposed during a transfer of leadership, so a failed transfer is not repeated sooner than this. */
 const AGAIN_AFTER_MS = 10_000;
 
 /** How often a leader checks its broker access. */
@@ -186,9 +192,10 @@ type HeardBrokers = {
 };
 
 /**
- * To whom leadership should go now, or null. A leader without broker access gives its place to a node that has it. The
- * witness often has no route to broker ports. It would never suspect a master, as it has never heard one, and it could not
- * see a slave catch up. The context notes when this was last asked and when a successor was named.
+ * The node that should lead instead of this one, or null. A leader that reaches no broker hands over to a node that
+ * does. This is typically the witness, which often has no route to the brokers: it would never suspect a master that it
+ * has never heard, and could not see a slave catch up. The times of the last check and the last transfer are kept in
+ * the context.
  */
 export function successorWithBrokerAccess(
   context: Context,
@@ -202,7 +209,7 @@ export function successorWithBrokerAccess(
   if (outside !== null) return outside;
   if (brokers.hearsBrokers(now)) return null;
   let successor = brokers.nodeThatHears(now);
-  // Spares the walk through all replicas where everybody is as cut off as this node.
+  // Skip the scan of all replicas if no other node reaches any server either.
   if (successor === null && !context.observerReports.reachAny()) return null;
   for (const group of context.state().groups.values()) {
     const watchingSinceMs = context.watchingSinceMs.get(group.key) ?? now.monotonicMs;
@@ -218,9 +225,10 @@ export function successorWithBrokerAccess(
 }
 
 /**
- * A leader that is cut off from an IDC gives its place to a node that hears all others. That is the witness when the link
- * between the IDCs is cut. The cut-off IDC's masters would otherwise wait for their remote slaves until the link is back,
- * because a leader changes no sync set of a master that it suspects. Its node would not be current either.
+ * A leader that is cut off from an IDC hands over to a node that hears all others. If the link between the IDCs is cut,
+ * that is the witness. Otherwise the masters in the other IDC would wait for their remote slaves until the link is
+ * back, because a leader does not change the sync set of a master that it suspects. The node in that IDC would stay
+ * stale, too.
  */
 export function successorAcrossCut(
   context: Context,

@@ -23,7 +23,7 @@ test('nothing is promoted while too few are read, and the alert says what is mis
   tier.servers.of(A2).answers.set('revoke', unreachable);
   tier.servers.kill(M);
   tier.until(() => tier.alerts.includes('unprovable'), 'alert', 5_000);
-  assert.match(tier.alert('unprovable'), /Missing: .*a2.*worst case/);
+  assert.match(tier.alert('unprovable'), /Missing: .*a2.*Worst-case loss/);
   assert.equal(tier.phase(), 'fencing 2');
   assert.deepEqual(tier.servers.writable(), []);
   tier.servers.of(A2).answers.clear();
@@ -113,7 +113,7 @@ test('an offset that an acknowledging set was seen to hold is a floor for the pr
   tier.servers.of(A2).offset = 105n;
   tier.servers.of(B1).offset = 105n;
   tier.until(() => tier.alerts.includes('unprovable'), 'alert', 5_000);
-  assert.match(tier.alert('unprovable'), /110 is known to be acknowledged.*worst case 5 bytes/);
+  assert.match(tier.alert('unprovable'), /110 is known to be acknowledged.*Worst-case loss: 5 bytes/);
 });
 
 test('an operator who accepts the loss ends a fencing that cannot be proven', () => {

@@ -1,4 +1,4 @@
-/** Mistakes of nodes that get no new connection. */
+/** Mistakes of nodes that cannot open a new connection to a server. */
 import type { Mutant } from './mutant.ts';
 
 export const ACCESS_MUTANTS: readonly Mutant[] = [

@@ -363,13 +363,13 @@ const OLD_NEWS: readonly Omit<Mutant, 'profile'>[] = [
     file: 'src/core/raft/raft-core.ts',
     find: 'if (message.term === this.#state.term) this.#leadership?.onReply(from, message);',
     replace: 'this.#leadership?.onReply(from, message);',
-    // The numbers of rounds hold it off, too.
+    // The round numbers also prevent this bug, so that check is removed too.
     also: [ROUNDS_ANEW, ROUNDS_IMPORT],
     seeds: 2_000,
   },
 ];
 
-/** What the first release did. */
+/** Bugs that the first release had. */
 const RELEASED: readonly Omit<Mutant, 'profile'>[] = [
   {
     name: 'number-the-rounds-anew-in-each-term',

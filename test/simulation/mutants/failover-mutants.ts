@@ -216,7 +216,7 @@ const SERVERS: readonly Omit<Mutant, 'profile'>[] = [
   },
 ];
 
-/** Bugs that were there once and that a kept scenario shows. */
+/** Bugs that the code once had, and that a recorded scenario reproduces. */
 const ONCE_THERE: readonly Omit<Mutant, 'profile'>[] = [
   {
     name: 'wait-for-a-process-that-is-gone',
@@ -270,7 +270,7 @@ const ONCE_THERE: readonly Omit<Mutant, 'profile'>[] = [
   {
     name: 'leave-the-advice-to-accept-a-loss',
     file: 'src/core/groups/detection/suspicion.ts',
-    find: `      // It is not dead after all: nobody may be told to accept a loss for it.
+    find: `      // The master is not dead after all, so clear the alerts that advise accepting a loss.
       context.alerts.clear(LEFT_ALONE, aboutGroup(group.key));
 `,
     replace: '',
@@ -285,7 +285,7 @@ const ONCE_THERE: readonly Omit<Mutant, 'profile'>[] = [
   },
 ];
 
-/** What makes a master look dead that is not. */
+/** Mistakes that make a live master look dead. */
 const JUDGEMENT: readonly Omit<Mutant, 'profile'>[] = [
   {
     name: 'condemn-a-master-by-one-word',
@@ -304,7 +304,7 @@ const JUDGEMENT: readonly Omit<Mutant, 'profile'>[] = [
   },
 ];
 
-/** What moves masters out of an IDC and back. */
+/** Mistakes in evacuating an IDC and returning to it. */
 const DRILLS: readonly Omit<Mutant, 'profile'>[] = [
   {
     name: 'call-an-idc-drained-that-is-not',

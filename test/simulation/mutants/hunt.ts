@@ -4,7 +4,7 @@ import path from 'node:path';
 import { z } from 'zod';
 import { repositoryRoot } from '../../support/repository.ts';
 
-/** A planted bug may also make a run go on for ever: that is no violation that anybody named, so it is not counted. */
+/** A planted bug may also make a run hang. No oracle has reported a violation then, so it does not count as caught. */
 const TIMEOUT_MS = 900_000;
 
 const summarySchema = z.looseObject({

@@ -3,9 +3,9 @@
  * could make; the simulation must notice it by what it does, within a bounded number of runs.
  */
 export type Change = {
-  /** Below the root of the repository. */
+  /** Relative to the root of the repository. */
   readonly file: string;
-  /** Stands in the file exactly once. */
+  /** Must occur in the file exactly once. */
   readonly find: string;
   readonly replace: string;
 };
@@ -13,7 +13,7 @@ export type Change = {
 export type Mutant = Change & {
   /** Kebab case, unique; says what the code does wrongly. */
   readonly name: string;
-  /** Where one mistake is held off in several places: the others. */
+  /** Further changes, for a bug that the code prevents in several places. */
   readonly also?: readonly Change[];
   /** The name of one of `profiles/registry.ts`. */
   readonly profile: string;

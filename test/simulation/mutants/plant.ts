@@ -13,7 +13,7 @@ export const changesOf = (mutant: Change & Pick<Mutant, 'also'>): readonly Chang
   ...(mutant.also ?? []),
 ];
 
-/** Why a change cannot be made; null where it can. The code has moved on, and the list has to follow it. */
+/** Why a change cannot be applied, or null. Usually the source has changed, and the `find` text needs updating. */
 export function objectionTo({ find, replace }: Change, source: string): string | null {
   const places = source.split(find).length - 1;
   if (places !== 1) return `what it replaces stands in the file ${places} times, not once`;
@@ -33,7 +33,7 @@ export class PlantedCopy {
   /** `root` is that of the repository, with `dist` built. */
   constructor(root: string) {
     this.#root = root;
-    // A single file does not say of which package it is, and would be taken for one of CommonJS.
+    // A file that is compiled alone has no package.json, and would be treated as CommonJS.
     this.#options = { ...compilerOptions(root), module: ts.ModuleKind.ESNext, sourceMap: false };
     this.directory = mkdtempSync(path.join(root, 'dist', 'mutants-'));
     for (const part of ['src', 'test/simulation', 'test/core', 'test/redis', 'test/support'])

@@ -1,6 +1,6 @@
 /**
- * `npm run -s sim:mutants`: plants one bug after the other and lets the simulation find it. Ends with 0 when every one
- * was caught within its bound and the code as it is was not accused; with 1 otherwise; with 2 for a wrong call.
+ * `npm run -s sim:mutants`: plants one bug after the other, and lets the simulation find it. Exits with 0 if every bug
+ * was caught within its bound and the unchanged code passed, with 1 otherwise, and with 2 for wrong arguments.
  */
 import path from 'node:path';
 import { parseArgs } from 'node:util';
@@ -20,7 +20,7 @@ const USAGE = `usage: npm run -s sim:mutants [-- OPTIONS]
   --json         one object as the last line
 `;
 const EXIT_USAGE = 2;
-/** Simulated clusters of the unchanged copy, which must not be accused. A few suffice: `huntFor` has a control for each bug. */
+/** How many runs the unchanged code has to pass. A few suffice: `huntFor` has a control for each bug. */
 const CONTROL_SEEDS = 3;
 
 type Row = { readonly name: string; readonly seconds: number; readonly hunt: Hunt };

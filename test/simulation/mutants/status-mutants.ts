@@ -1,4 +1,4 @@
-/** Mistakes in what a node says of the others. */
+/** Mistakes in how a node reports the other nodes' health. */
 import type { Mutant } from './mutant.ts';
 
 export const STATUS_MUTANTS: readonly Mutant[] = [

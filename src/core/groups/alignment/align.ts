@@ -1,6 +1,7 @@
 /**
- * `pollux group align`: gives the slaves of a running group what its master has, after changing settings on all of them if the
- * operator asks for that. Memory is changed during the request. The committed command has the files follow (`drift.ts`).
+ * `pollux group align`: copies the master's settings to the slaves of a running group. If the operator gives new
+ * values, they are set on all servers first. The request changes the servers' memory. Once its command is committed,
+ * the periodic checks rewrite their files (`drift.ts`).
  */
 import type { Context } from '../../context/context.ts';
 import type { Requester } from '../../context/effects.ts';
@@ -42,7 +43,7 @@ type Alignment = {
   readonly currentInstant: () => Instant;
 };
 
-/** Every server that was asked is in one of the two. */
+/** Every server that was asked is in exactly one of the two maps. */
 type Answers = {
   readonly profiles: Map<ReplicaId, ServerProfile>;
   readonly failures: Map<ReplicaId, string>;
@@ -52,18 +53,18 @@ const IN_ITS_FILE = "change it in each server's file, and restart one server at 
 const NOT_SETTABLE: Partial<Record<Treatment, string>> = {
   managed: 'pollux sets it itself',
   access: 'it belongs to users and passwords, which docs/guides/secrets.md covers',
-  alias: 'it is a second name; use the one that src/redis/README.md lists',
+  alias: 'it is a second name; use the one that docs/reference/redis-servers.md lists',
   cluster: 'it has no effect outside of cluster mode',
   host: `it belongs to one host; ${IN_ITS_FILE}`,
 };
 
 function whyNotSettable(name: string, only: ReplicaId | null): string | null {
   const treatment = treatmentOf(name);
-  if (treatment === null) return 'pollux does not know it; src/redis/README.md lists all settings';
+  if (treatment === null) return 'pollux does not know it; docs/reference/redis-servers.md lists all settings';
   if (COMPARED_SETTINGS.some(({ names, needsRestart }) => needsRestart && names.includes(name)))
     return `a server reads it only when it starts; ${IN_ITS_FILE}`;
-  if (treatment === 'obeyed' && only === null) return 'each server has its own; name one with --replica';
-  if (treatment === 'compared' && only !== null) return 'all servers need the same; leave --replica out';
+  if (treatment === 'obeyed' && only === null) return 'each server has its own value; name one with --replica';
+  if (treatment === 'compared' && only !== null) return 'all servers need the same value; leave --replica out';
   return NOT_SETTABLE[treatment] ?? null;
 }
 
@@ -85,7 +86,10 @@ function checkRequest(context: Context, { group: key, set, replica }: AlignGroup
   return refused('busy', `The master of ${key} is being moved; align it when that is over.`);
 }
 
-/** The processes that answer and that pollux has taken in or fenced. Any other one may be a stranger. */
+/**
+ * The answering processes that pollux has admitted or fenced. Any other process may be an unknown server at that
+ * address.
+ */
 function knownProcesses(context: Context, group: BrokerGroup, now: Instant): Alignment['processes'] {
   const processes = new Map<ReplicaId, Incarnation>();
   for (const { id, incarnation } of group.replicas) {
@@ -96,7 +100,7 @@ function knownProcesses(context: Context, group: BrokerGroup, now: Instant): Ali
   return processes;
 }
 
-/** Asks these servers at once. */
+/** Sends the `align` action to these servers in parallel. A null value only reads the server's profile. */
 function ask(
   { context, group, request, processes, currentInstant }: Alignment,
   orders: ReadonlyMap<ReplicaId, Carry | null>,
@@ -177,7 +181,7 @@ function planOf(alignment: Alignment, model: ServerProfile, { profiles, failures
   return { master: alignment.master, servers };
 }
 
-/** One mistyped unit would empty the master. */
+/** Refuses a memory limit below the master's data size, because one mistyped unit could evict all its keys. */
 function checkDataFits({ request: { set, unsafe }, master }: Alignment, model: ServerProfile): Result<null> {
   const limit = memoryLimitIn(withValues(model, set).settings);
   const isTighter = Object.keys(memoryShortfall(memoryLimitIn(model.settings), limit)).length > 0;
@@ -204,14 +208,14 @@ export function alignGroup(
   if ([...processes.keys()].some((replica) => context.dispatcher.isBusy({ group: group.key, replica }))) {
     reply(
       { context, requester },
-      refused('busy', `A server of ${group.key} is being controlled; nothing was changed. Try again.`),
+      refused('busy', `A server of ${group.key} is being reconfigured by pollux; nothing was changed. Try again.`),
     );
     return;
   }
   const alignment = { context, requester, request, group, master, processes, currentInstant };
   ask(alignment, new Map([master, ...targetsOf(alignment)].map((id) => [id, null])), (read) => {
     const model = read.profiles.get(master);
-    // The first server to be changed judges the values, so it has to be there.
+    // The first server to be changed validates the values, so it must be reachable.
     const absent = [master, request.replica ?? master].find((id) => read.failures.has(id));
     if (model === undefined || absent !== undefined) {
       const why = `${absent} cannot be read: ${read.failures.get(absent ?? master)}. Nothing was changed.`;
@@ -244,7 +248,8 @@ function change(alignment: Alignment, before: ReadonlyMap<ReplicaId, ServerProfi
     }
     const profiles = new Map([...before, ...tried.profiles]);
     const model = must(profiles.get(master), 'the master was read');
-    // The server's own form is complete where a request names only a part, such as one class of buffer limits.
+    // Pass on the values as the server reports them. They are complete even if the request named only a part, such as
+    // one class of buffer limits.
     const taken = Object.entries(profiles.get(first)?.settings ?? {}).filter(([name]) => name in request.set);
     const set = Object.fromEntries(taken);
     const orders = new Map<ReplicaId, Carry>();
@@ -298,7 +303,7 @@ function commit(
     alignment,
     refused(
       'brokerRefused',
-      `${lines.join(' ')} The other servers are. Repair that, and run the command again.`,
+      `${lines.join(' ')} The other servers are aligned. Fix that, and run the command again.`,
     ),
   );
 }

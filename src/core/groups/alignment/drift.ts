@@ -1,7 +1,8 @@
 /**
- * Compares the slaves of a running group with their master. Settings come from the ten-second look. Clocks, versions and
- * `replica-announced` come with every probe. What differs stands as an alert, and what a failover has to know is committed.
- * A note stays as it is until this leader has seen both servers itself.
+ * Compares the slaves of a running group with their master. Settings come from the periodic check
+ * (`settings-watch.ts`), while clocks, versions and `replica-announced` come with every probe. Each difference raises
+ * an alert, and those that matter to a failover are committed as notes. A new leader keeps a committed note until it
+ * has seen both servers itself.
  */
 import { serverWatchesOf } from '../server-watches.ts';
 import { featureState } from '../../context/feature-state.ts';
@@ -31,15 +32,17 @@ import { activeSyncSet, findReplica } from '../../state/queries.ts';
 import type { BrokerGroup, Replica } from '../../state/state.ts';
 
 const COMPARE_EVERY_MS = 250;
-/** An answer that waited in this node makes its server's clock seem behind. So this many readings have to agree. */
+/**
+ * An answer that was delayed in this node makes the server's clock seem behind, so this many readings have to agree.
+ */
 const CLOCK_READINGS = 3;
 /** A note that was proposed and is not applied is proposed again after this time. */
 const NOTE_AGAIN_MS = 1_000;
 const DIFFERENCES_PER_ALERT = 8;
 
-/** What a leader remembers to compare the slaves with their master. Each map has at most one entry a replica. */
+/** The state of the comparison between the slaves and their master. Each map has at most one entry for each replica. */
 type Comparison = {
-  /** The epoch whose master they were last compared with. */
+  /** The epoch in which the slaves were last compared with the master. */
   epoch: number;
   dueMs: number;
   noteDueMs: number;
@@ -49,7 +52,7 @@ type Comparison = {
   >;
   readonly evictedAlone: Map<ReplicaId, Incarnation>;
   readonly clockReadings: Map<ReplicaId, readonly { readonly atMs: number; readonly aheadMs: number }[]>;
-  /** What the committed notes are to become. */
+  /** The notes as they should be. They are proposed when they differ from the committed ones. */
   readonly notes: Map<ReplicaId, ServerNotes>;
 };
 
@@ -77,13 +80,16 @@ type Scope = {
   readonly now: Instant;
 };
 
-/** Forgets a server's profile, and makes its next look due. */
+/** Forgets a server's profile, and makes its next check due. */
 export function checkAgain(run: GroupRun, id: ReplicaId): void {
   const watch = serverWatchesOf(run).get(id);
   if (comparisonOf(run).profiles.delete(id) && watch !== undefined) watch.dueMs = 0;
 }
 
-/** The slave whose file gets its alignment next. It lets go of its master for that moment, so all members have to be linked. */
+/**
+ * The next slave whose file needs the aligned settings. A slave detaches from its master to write its file, so all
+ * members must be linked first.
+ */
 export function nextFileToAlign(
   context: Context,
   group: BrokerGroup,
@@ -103,7 +109,10 @@ export function nextFileToAlign(
   return areLinked ? next.replica : null;
 }
 
-/** Adds a slave's pending alignment to its look. A master has got what it had missed when it was promoted. */
+/**
+ * Adds a slave's pending alignment to its check. A master needs none, because it was given the missed settings at its
+ * promotion.
+ */
 export function withAlignment(group: BrokerGroup, id: ReplicaId, check: Check): Check {
   const replica = findReplica(group, id);
   if (replica?.pendingAlignment === undefined || check.master !== null) return check;
@@ -111,7 +120,7 @@ export function withAlignment(group: BrokerGroup, id: ReplicaId, check: Check): 
   return { ...check, alignment: { id: replica.pendingAlignment.id, missed } };
 }
 
-/** Takes in the profile that a look has read. */
+/** Records the profile that a check has read. */
 export function profileChecked(
   { context, group, run, now }: Omit<Scope, 'master'>,
   replica: ReplicaId,
@@ -123,10 +132,11 @@ export function profileChecked(
   if (profile === undefined) return;
   const { profiles, evictedAlone } = comparisonOf(run);
   const before = profiles.get(replica)?.profile;
-  // The same change may have been made on the others since their last look.
+  // The same change may have been made on the other servers since their last check.
   if (before !== undefined && differencesOf(before, profile).length > 0)
     for (const { id } of group.replicas) if (id !== replica) checkAgain(run, id);
-  // The look has put `replica-ignore-maxmemory` right, so no later profile shows this.
+  // The check has repaired `replica-ignore-maxmemory`, so later profiles no longer show that the slave has evicted
+  // keys.
   if (profile.hasEvictedAlone) evictedAlone.set(replica, incarnation);
   const hasEvictedAlone = evictedAlone.get(replica) === incarnation;
   profiles.set(replica, { incarnation, profile: { ...profile, hasEvictedAlone }, isCompared: false });
@@ -151,7 +161,7 @@ function driftText({ context, group }: Scope, differences: readonly Difference[]
   if (differences.length > lines.length) lines.push(`${differences.length - lines.length} more differ`);
   const first = context.state().featureLevel < SERVER_NOTES_LEVEL ? 'pollux tier upgrade finish, then ' : '';
   if (differences.some(isCarried))
-    lines.push(`Give it what the master has: ${first}${commandFor(group, 'group align')}`);
+    lines.push(`Copy the master's settings to it: ${first}${commandFor(group, 'group align')}`);
   return lines.join('. ');
 }
 
@@ -165,12 +175,12 @@ function compareSettings(scope: Scope, slave: Replica, notes: ServerNotes): Serv
   alert(scope, slave, 'settingsDiffer', driftText(scope, differences));
   const drift = worstCost(differences);
   const why = gapOf(model.profile, own.profile)?.slice(0, LIMITS.serverSettingCharacters);
-  // Repairing the cause brings no lost key back, so a gap lasts as long as its process.
+  // Fixing the cause does not bring lost keys back, so a gap in the data lasts until the process restarts.
   const gap = notes.gap ?? (why === undefined ? undefined : { incarnation: own.incarnation, why });
   return { ...notes, drift, gap };
 }
 
-/** A server's time of day at this moment, by its newest answer. */
+/** The server's wall time now, extrapolated from its newest answer. Null if that answer is too old or was too slow. */
 function clockOf({ context, group, now }: Scope, replica: ReplicaId) {
   const answered = context.evidenceStore.of({ group: group.key, replica })?.answered;
   if (answered?.report.traits === undefined) return null;
@@ -199,7 +209,7 @@ function compareClock(scope: Scope, { id }: Replica, noted: ServerNotes['clock']
 
 type ClockNote = NonNullable<ServerNotes['clock']>;
 
-/** Of two clocks that differ, the one that is further from the nodes' time is the odd one. */
+/** If two clocks differ, the one that is further from the nodes' time is taken to be wrong. */
 const masterAheadMs = ({ aheadMs, aheadOfNodeMs }: ClockNote): number => aheadOfNodeMs - aheadMs;
 const isMasterOdd = (clock: ClockNote): boolean =>
   Math.abs(masterAheadMs(clock)) > Math.abs(clock.aheadOfNodeMs);
@@ -222,7 +232,10 @@ function masterClockText({ group, run }: Scope): string | null {
   return `the master's clock is ${Math.round(Math.abs(aheadMs) / 1_000)} s ${aheadMs > 0 ? 'ahead of' : 'behind'} the nodes' time, and differs from that of ${counted(clocks.length, 'slave')}.${bar} Synchronise the clock of its host.`;
 }
 
-/** A server of another stream needs a full resync. One that shares the master's may get by with a partial one. */
+/**
+ * Explains why a slave cannot load the master's snapshot. A member on the master's lineage is exempt, as a partial
+ * resync may be enough for it.
+ */
 function snapshotText({ context, group, master, now }: Scope, { id }: Replica): string | null {
   const [model, own] = [context.freshReport(group, master, now), context.freshReport(group, id, now)];
   if (model?.traits === undefined || own?.traits === undefined || own.follows?.linkUp === true) return null;
@@ -252,7 +265,7 @@ function compareServer(scope: Scope, replica: Replica): ServerNotes {
   const notes = isMaster ? { isHidden: before.isHidden } : slaveNotes(scope, replica, before);
   seen.set(replica.id, notes);
   if (isMaster) alert(scope, replica, 'settingsDiffer', null);
-  const gap = notes.gap && `${notes.gap.why}. It is not promoted. Repair that, and ${START_EMPTY}.`;
+  const gap = notes.gap && `${notes.gap.why}. It will not be promoted. Fix the cause, and ${START_EMPTY}.`;
   alert(scope, replica, 'incompleteCopy', gap ?? null);
   if (!isMaster) alert(scope, replica, 'clockDiffers', slaveClockText(scope, notes.clock));
   alert(scope, replica, 'cannotLoadSnapshot', isMaster ? null : snapshotText(scope, replica));
@@ -266,7 +279,7 @@ const areSame = (one: ServerNotes, other: ServerNotes): boolean =>
   one.clock?.aheadMs === other.clock?.aheadMs &&
   one.clock?.aheadOfNodeMs === other.clock?.aheadOfNodeMs;
 
-/** A promotion may change settings, and so does a restart. */
+/** Drops the profiles that a promotion or a restart may have changed. */
 function forgetOutdated({ context, group, run, master }: Scope): void {
   const comparison = comparisonOf(run);
   if (comparison.epoch !== group.epoch) {

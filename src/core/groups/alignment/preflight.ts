@@ -26,7 +26,7 @@ export type ComparisonTerms = {
 
 type Finding = Omit<PlanFinding, 'replica'> & { readonly kind: 'problem' | 'warning' | 'change' };
 
-/** Nodes of 793f217 read no profile. */
+/** Keeps the servers that have a profile. Nodes of the first release do not read one. */
 const profiled = (
   servers: readonly { readonly replica: ReplicaId; readonly inspection: Inspection | null }[],
 ): Profiled[] =>
@@ -48,7 +48,7 @@ const differenceFindings = (
   differencesOf(master.profile, other.profile).map((difference) => {
     const { code, message, cost, remedy } = difference;
     if (alignSettings && isCarried(difference)) return { kind: 'change', code, message: `align: ${message}` };
-    const advice = remedy ?? "--align-settings carries the master's over";
+    const advice = remedy ?? "--align-settings copies the master's value";
     return {
       kind: cost === 'data' || difference.locksOut ? 'problem' : 'warning',
       code,
@@ -70,12 +70,15 @@ function clockFindings(
   ];
 }
 
-/** A server that shares the master's stream keeps its copy. Any other one needs the master's snapshot. */
+/**
+ * A server on the master's lineage keeps its data, so that copy must be complete. Any other server must be able to load
+ * the master's snapshot.
+ */
 function copyFindings(master: Profiled, other: Profiled): Finding[] {
   if (other.report.lineage === master.report.lineage) {
     const gap = gapOf(master.profile, other.profile);
     if (gap === null) return [];
-    return [{ kind: 'problem', code: 'incompleteCopy', message: `${gap}; repair that, and ${START_EMPTY}` }];
+    return [{ kind: 'problem', code: 'incompleteCopy', message: `${gap}; fix the cause, and ${START_EMPTY}` }];
   }
   const { version } = master.profile;
   if (canLoad(other.profile.version, version)) return [];
@@ -83,7 +86,7 @@ function copyFindings(master: Profiled, other: Profiled): Finding[] {
   return [{ kind: 'problem', code: 'cannotLoadSnapshot', message }];
 }
 
-/** Naming a slave as the first master promotes it, so it has to keep the data of the master that runs now. */
+/** Naming a slave as the first master promotes it, so it must be able to keep all data of the current master. */
 function firstMasterFindings(
   first: Profiled,
   servers: readonly Profiled[],
@@ -103,7 +106,7 @@ function firstMasterFindings(
   return losses.map(({ code, message }) => ({ kind: 'problem', code, message: `${message}; ${advice}` }));
 }
 
-/** What the server's own settings ask for. */
+/** Warnings about the server's own settings, regardless of the other servers. */
 function ownFindings({ profile }: Profiled, isMaster: boolean): Finding[] {
   const findings: Finding[] = [];
   const warn = (code: string, message: string): void => {
@@ -153,7 +156,7 @@ export function compareInspected(
   };
 }
 
-/** Aligning comes before everything else that an adoption changes. */
+/** Adds the alignment to each server's planned changes. It is listed first, because an adoption aligns first. */
 export const withChanges = (
   servers: GroupPlan['servers'],
   aligned: readonly PlanFinding[],
@@ -169,7 +172,7 @@ export const withChanges = (
 const masterProfile = ({ servers, master }: GroupPlan): ServerProfile | undefined =>
   servers.find(({ replica }) => replica === master)?.inspection?.profile;
 
-/** What each server that differs has to be given. */
+/** The settings that have to be copied to each server that differs from the master. */
 export function carriesOf(plan: GroupPlan): ReadonlyMap<ReplicaId, Carry> {
   const model = masterProfile(plan);
   if (model === undefined) return new Map();
@@ -179,7 +182,7 @@ export function carriesOf(plan: GroupPlan): ReadonlyMap<ReplicaId, Carry> {
   return new Map(differing.map(({ replica, profile }) => [replica, carryFor(model, profile)]));
 }
 
-/** What preflight has seen, for the group's state. */
+/** The command that commits preflight's comparison as the group's first notes. */
 export function firstNotes(key: GroupKey, plan: GroupPlan): Command | null {
   const model = masterProfile(plan);
   if (model === undefined) return null;

@@ -1,4 +1,4 @@
-/** What a failover or a planned move asks about the settings of its candidates. */
+/** Checks the settings and clocks of candidates, for failovers and planned moves. */
 import type { Context } from '../../context/context.ts';
 import type { ServerReport } from '../../detection/evidence.ts';
 import type { Incarnation, ReplicaId } from '../../primitives/identifiers.ts';
@@ -16,9 +16,9 @@ import { findRecord } from '../../state/tier/history.ts';
 import { addStep } from '../detection/records.ts';
 
 /**
- * The eligibility of every server that was read, or that answers. A group may wait long after its reads, so the newest probe
- * goes first: it shows a priority or a clock that an operator has repaired. `readAtMs` is about when the
- * reads were made.
+ * The eligibility for promotion of every server that was read or that answers. A fenced group may wait long after its
+ * servers were read, so a newer probe takes precedence: it shows a priority or a clock that an operator has fixed
+ * since. `readAtMs` is roughly when the reads were made.
  */
 export function eligibilityNow(
   context: Context,
@@ -38,7 +38,7 @@ export function eligibilityNow(
     const read = reads.find((one) => one.replica === replica.id)?.report;
     const probed = context.evidenceStore.of({ group: group.key, replica: replica.id })?.answered ?? null;
     const fresh = context.freshReport(group, replica.id, now);
-    // Of another node's probe only the earliest possible moment is known.
+    // For another node's probe, only the earliest time at which it could have been made is known.
     const freshAtMs =
       probed?.report === fresh ? probed.atMs - probed.answerMs : now.monotonicMs - group.detectionMs;
     if (fresh !== null && freshAtMs > readAtMs) judge(fresh, freshAtMs);
@@ -62,7 +62,10 @@ export function allBarredText(
   return texts.includes(null) ? null : (texts[0] ?? null);
 }
 
-/** Fencing helps nobody while all slaves are barred, unless the master itself is back as another process. */
+/**
+ * Prevents the fence while all slaves are barred from promotion, unless the master has restarted and is a candidate
+ * itself.
+ */
 export function barredBrake(
   context: Context,
   group: BrokerGroup,
@@ -77,7 +80,10 @@ export function barredBrake(
 
 type Order = { readonly to: ReplicaId | null; readonly unsafe: boolean };
 
-/** Whether an operator names a server that only its priority bars. That needs no `--unsafe`, because it loses nothing. */
+/**
+ * Whether the operator has named a server that is barred only by its priority. That loses no data, so it needs no
+ * `--unsafe`.
+ */
 export const overrulesPriority = (
   context: Context,
   group: BrokerGroup,
@@ -106,7 +112,7 @@ export function barOnFailover(
     );
   const bar = eligibilityNow(context, group, now).get(to)?.bar;
   return bar?.losesData === true
-    ? `${to} is not promoted, because ${bar.why}. Repair that, or ${overrulingText(group, to, bar)}`
+    ? `${to} is not promoted, because ${bar.why}. Fix that, or ${overrulingText(group, to, bar)}`
     : null;
 }
 
@@ -116,7 +122,10 @@ type Candidacy = {
   readonly recordId: string;
 };
 
-/** The first master, and a master that goes on, keep the settings that they run with. */
+/**
+ * The settings that a candidate gets at its promotion. The first master, and a master that stays in its role, keep
+ * their own.
+ */
 export function inheritanceFor(
   group: BrokerGroup,
   { candidate, incarnation }: Candidacy,

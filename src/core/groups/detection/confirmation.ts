@@ -1,6 +1,6 @@
 /**
- * Confirming the death of a group's server: how it is named to the other nodes, and how this node probes it afresh
- * before it testifies. The rounds themselves are those of `core/detection`.
+ * Confirms the death of a group's server: the messages that ask other nodes about it, and the fresh probe from which
+ * this node gives its own result. The rounds and the quorum are in `core/detection`.
  */
 
 import type { Context } from '../../context/context.ts';
@@ -18,7 +18,7 @@ import type { BrokerGroup } from '../../state/state.ts';
 type OnObservation = (observation: Observation, now: Instant) => void;
 
 export class ServerConfirmations extends Confirmations<Suspect> {
-  /** Fresh probes that are out because somebody asked, by their ids. */
+  /** The callbacks of the confirmation probes in flight, by probe id. */
   readonly #probes: Map<number, OnObservation>;
 
   constructor(context: Context, onProbeResult: (round: Round<Suspect>, now: Instant) => void) {
@@ -40,7 +40,7 @@ export class ServerConfirmations extends Confirmations<Suspect> {
     this.#probes = probes;
   }
 
-  /** A fresh probe came back, whoever had asked for it. */
+  /** Handles the result of a fresh probe. Probes that no confirmation has asked for are ignored. */
   probed(probeId: number, observation: Observation, now: Instant): void {
     const onObservation = this.#probes.get(probeId);
     this.#probes.delete(probeId);
@@ -91,7 +91,10 @@ function probeAndReport(
 /** A short probe gets this time, beside the three round trips to connect, log in and ask. */
 const SHORT_PROBE_MS = 30;
 
-/** While a host may be gone, a node probes briefly and repeatedly. So it testifies as soon as its own check has ended. */
+/**
+ * The timeout of a confirmation probe. While the host may be gone, probes are short and repeated, so that the node can
+ * report as soon as its check of the host has ended.
+ */
 function probeTimeMs(observer: ObserverInput): number {
   const { master, timeLimit, detectionMs, now } = observer;
   const fullMs = Math.min(CONFIRMATION_PROBE_MS, detectionMs);
@@ -136,7 +139,10 @@ export function observerOf(
   };
 }
 
-/** Slaves that somebody else controls may know their master by another name or number. Their lineage shows that it is the same. */
+/**
+ * The address at which the slaves follow their master. In a watch-only group it may differ from the declared one, and
+ * the shared lineage shows that it is the same server.
+ */
 function followedAddress({ evidenceStore }: Context, group: BrokerGroup, declared: string): string {
   if (!group.watchOnly) return declared;
   const followed = group.replicas.flatMap(({ id }) => {

@@ -1,6 +1,6 @@
 /**
- * Whether a slave has just died, so that nobody waits for it or believes its last report. After `removeAfterMs` the
- * ordinary rules for absent members take over.
+ * Detects a slave that has just died, so that the sync set neither waits for it nor trusts its last report. After
+ * `removeAfterMs` the ordinary rules for absent members take over.
  */
 
 import type { Context } from '../../context/context.ts';
@@ -12,9 +12,12 @@ import { busyTimeoutOf } from '../../state/groups/settings.ts';
 import { activeSyncSet } from '../../state/queries.ts';
 import type { BrokerGroup } from '../../state/state.ts';
 
-/** A member that is away for shorter than this is waited for, whatever the detection time. */
+/** An absent member is waited for at least this long, whatever the detection time. */
 export const REMOVE_AFTER_AT_LEAST_MS = 2_000;
-/** A master that is lost together with its slave needs a failover. So it has to answer this much later than the slave did. */
+/**
+ * A slave counts as lost only if the master still answered this long after it. If both were lost together, the group
+ * needs a failover instead.
+ */
 const MASTER_OUTLIVES_MS = 300;
 
 export const removeAfterMs = (group: BrokerGroup): number =>
@@ -30,8 +33,8 @@ const evidenceOfMaster = (context: Context, group: BrokerGroup): ReplicaEvidence
   evidenceOf(context, group, must(group.master, 'an active group has a master'));
 
 /**
- * The probe's connection has ended, and a new one was refused. That alone may be a firewall in front of this node, so the
- * master has to have lost as many links of members.
+ * Whether the slave's process has ended: the probe's connection was closed, and a new one was refused. A firewall in
+ * front of this node would look the same, so for a member the master's count of connected slaves must have dropped too.
  */
 export function hasProcessEnded(context: Context, group: BrokerGroup, id: ReplicaId, now: Instant): boolean {
   const refuses = (replica: ReplicaId): boolean => {
@@ -50,8 +53,8 @@ export function hasProcessEnded(context: Context, group: BrokerGroup, id: Replic
 }
 
 /**
- * Its host answers no node that has reached it before. A node that is silent itself cannot say so. That keeps a short
- * break between the IDCs from weakening the policy.
+ * Whether the slave's host is unreachable from this node, another node confirms that, and no node still reaches it. A
+ * node that is cut off itself cannot confirm, so a short break between the IDCs does not weaken the policy.
  */
 function hasLostItsHost(context: Context, group: BrokerGroup, id: ReplicaId, now: Instant): boolean {
   const evidence = evidenceOf(context, group, id);
@@ -60,7 +63,7 @@ function hasLostItsHost(context: Context, group: BrokerGroup, id: ReplicaId, now
   if (now.monotonicMs - heardMs >= removeAfterMs(group) || (context.stalledUntilMs ?? 0) > heardMs)
     return false;
   const master = evidenceOfMaster(context, group);
-  // What hid the master has hidden its slave too, and has just ended.
+  // The master just became reachable again. The same outage probably hid this slave.
   if (master === null || (master.returnedAtMs ?? 0) > heardMs) return false;
   const { outcome, atMs } = master.newest;
   if (outcome.kind !== 'answered' || atMs - outcome.answerMs < heardMs + MASTER_OUTLIVES_MS) return false;

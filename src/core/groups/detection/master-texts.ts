@@ -1,4 +1,7 @@
-/** What alerts say of a master in doubt. Nobody is told that a server is dead which answers, or to start one that runs. */
+/**
+ * The wording of alerts about a suspect master. They never call a server dead that answers, or advise starting one that
+ * runs.
+ */
 
 import type { Context } from '../../context/context.ts';
 import { isLockedOut, wasNotAsked } from '../../detection/evidence.ts';
@@ -10,13 +13,13 @@ import type { Instant } from '../../primitives/instant.ts';
 import { masterOf } from '../../state/queries.ts';
 import type { BrokerGroup } from '../../state/state.ts';
 
-/** Whether a server is there, although it gives no report. */
+/** Whether the server answers probes, but only with an error or a refused login. */
 export function answersWithError(context: Context, { key }: BrokerGroup, replica: ReplicaId): boolean {
   const outcome = context.evidenceStore.of({ group: key, replica })?.newest.outcome;
   return outcome !== undefined && (outcome.kind === 'answeredError' || isLockedOut(outcome));
 }
 
-/** The first words of an alert about a master that a quorum has given up. */
+/** The opening words of an alert about a master whose failure a quorum has confirmed. */
 export function masterFate(context: Context, group: BrokerGroup): string {
   const { id } = must(masterOf(group), 'an active group has a master');
   if (answersWithError(context, group, id)) return `Master ${id} answers only with an error`;
@@ -29,13 +32,13 @@ export function masterFate(context: Context, group: BrokerGroup): string {
 export function heldAdvice(context: Context, group: BrokerGroup, now: Instant): string {
   const { id, endpoints } = must(masterOf(group), 'an active group has a master');
   const move = group.watchOnly
-    ? 'leave the failover to whoever controls the group'
+    ? 'leave the failover to the Sentinels or scripts that control the group'
     : `move the master, which is refused if writes could be lost: ${commandFor(group, 'group failover')}`;
   const report = context.freshReport(group, id, now);
   if (report !== null && report.incarnation !== group.reigns.at(-1)?.incarnation)
-    return `It was restarted. See in 'pollux status' that all nodes are up, or ${move}`;
+    return `It was restarted. Check with 'pollux status' that all nodes are up, or ${move}`;
   if (report?.role === 'slave') return `Stop what controls it, such as a Sentinel or a script. Then ${move}`;
-  if (answersWithError(context, group, id)) return `It runs: see its log. If that lasts, ${move}`;
+  if (answersWithError(context, group, id)) return `It runs: see its log. If the error persists, ${move}`;
   const outcome = context.evidenceStore.of({ group: group.key, replica: id })?.newest.outcome;
   if (wasNotAsked(outcome))
     return `It may be well: do not restart it. The leader cannot ask it: ${outcome.obstacle.detail}`;

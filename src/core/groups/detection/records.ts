@@ -1,6 +1,6 @@
 /**
- * What the history and operators are told of a group's failovers: suspicions that moved nothing, and what came after a
- * move. One doubt has one record, with lines that become rarer the longer it lasts.
+ * Writes the history around failovers: suspicions that led to no failover, and events after one. A continuing suspicion
+ * has a single record, whose lines become rarer the longer it lasts.
  */
 
 import { featureState } from '../../context/feature-state.ts';
@@ -17,10 +17,10 @@ import type { BrokerGroup, HistoryRecord, HistoryCandidate, SuspicionOutcome } f
 import { findMove, findNote, historyStep, wasLeftAlone } from '../../state/tier/history.ts';
 import { heldAdvice } from './master-texts.ts';
 
-/** A doubt without a quorum is written down after this time; mostly the next round decides. */
+/** A suspicion without a quorum is recorded only after this time, because the next round usually decides it. */
 const UNDECIDED_MS = 5_000;
 
-/** What came of a suspicion that moved nothing. */
+/** The outcome of a suspicion that did not lead to a failover. */
 export type Noted = {
   readonly outcome: SuspicionOutcome;
   readonly reason: 'masterLost' | 'masterRestarted';
@@ -30,7 +30,7 @@ export type Noted = {
   readonly predictedLossBytes: bigint | null;
 };
 
-/** What the history says of the doubt about the running epoch. */
+/** The open history record about suspicions of the current master. */
 type OpenNote = Doubt<SuspicionOutcome> & {
   readonly recordId: string;
   readonly answersAgain: boolean;
@@ -52,7 +52,10 @@ export const suspicionHistoryOf = featureState<SuspicionHistory>({
   },
 });
 
-/** A round ended without a move; written down where its turn has come. */
+/**
+ * Records that a confirmation round ended without a failover, subject to the record's backoff and the tier's rate
+ * limit.
+ */
 export function noteSuspicion(
   context: Context,
   group: BrokerGroup,
@@ -84,7 +87,7 @@ export function noteSuspicion(
   });
 }
 
-/** A round that no quorum decided: the doubt goes on. */
+/** Handles a round that reached no quorum. If that lasts, it raises the alert and is recorded. */
 export function noteUndecided(
   context: Context,
   group: BrokerGroup,
@@ -99,13 +102,13 @@ export function noteUndecided(
   endUndecided(context, group, run, now);
 }
 
-/** The master stays for now, and an operator may know better. */
+/** Raises the alert that a suspect master is not being replaced. An operator may know more than pollux does. */
 export function raiseHeld(context: Context, group: BrokerGroup, why: string, now: Instant): void {
-  const message = `Master ${group.master} is held: ${why}. ${heldAdvice(context, group, now)}`;
+  const message = `Master ${group.master} is suspected, but its failover is held back: ${why}. ${heldAdvice(context, group, now)}`;
   context.alerts.raise('held', aboutGroup(group.key), message, now);
 }
 
-/** The doubt ended without a decision. */
+/** Records the undecided suspicion, if there is one. */
 export function endUndecided(context: Context, group: BrokerGroup, run: GroupRun, now: Instant): void {
   const history = suspicionHistoryOf(run);
   const { undecided } = history;
@@ -114,7 +117,7 @@ export function endUndecided(context: Context, group: BrokerGroup, run: GroupRun
   noteSuspicion(context, group, run, undecided.noted, now);
 }
 
-/** A master that was found dead, and left alone, answers again. */
+/** Records that a master answers again which was found dead but was not replaced. */
 export function noteAnswersAgain(context: Context, group: BrokerGroup, run: GroupRun, now: Instant): void {
   const history = suspicionHistoryOf(run);
   const { note } = history;
@@ -133,18 +136,18 @@ export function noteAnswersAgain(context: Context, group: BrokerGroup, run: Grou
   });
 }
 
-/** The record that a further line belongs into; null where a new one begins. */
+/** The record that the next line is added to. Null if a new record has to begin. */
 function openNote(context: Context, group: BrokerGroup, run: GroupRun, now: Instant): OpenNote | null {
   const history = suspicionHistoryOf(run);
   history.note ??= inherited(context, group, now);
   if (history.note === null) return null;
   const isOld = now.monotonicMs - history.note.atMs > LONGEST_WAIT_MS;
-  // One line is left for the end of the doubt.
+  // Reserve one line for the end of the suspicion.
   const isFull = history.note.lines >= LIMITS.stepsPerRecord - 1;
   return isOld || isFull ? null : history.note;
 }
 
-/** What a leader before this one has written. */
+/** The open record that an earlier leader has left, if it is recent. */
 function inherited(context: Context, group: BrokerGroup, now: Instant): OpenNote | null {
   const record = findNote(context.state(), group.key, group.epoch);
   const last = record?.steps.at(-1);
@@ -161,7 +164,7 @@ function inherited(context: Context, group: BrokerGroup, now: Instant): OpenNote
   };
 }
 
-/** Nobody waits for it: what is decided about the group does not hang on what is written of it. */
+/** Proposes a history note without `context.propose`, so that no decision about the group waits for it. */
 function emit(
   context: Context,
   group: BrokerGroup,
@@ -177,16 +180,16 @@ function emit(
 }
 
 /*
- * What is added to the record of a failover after it: the old master's return, and what its tail says of the loss.
+ * Lines that are added to a failover's record later: the old master's return, and how many unreplicated bytes it held.
  */
 
-/** The record of the epoch that runs, where the master of the epoch before is named. */
+/** The record of the failover or move that began the current epoch. */
 export const recordOfFailover = (context: Context, group: BrokerGroup): HistoryRecord | null =>
   findMove(context.state(), group.key, group.epoch);
 
 /**
- * Bytes that a former master holds beyond the cut. Null where it came back under another stream id, as it does after a
- * restart without it: its offset then counts something else.
+ * The bytes that a former master holds beyond the cut. Null if it came back with another lineage, as it may after a
+ * restart, because its offset is then not comparable.
  */
 function tailBytes(group: BrokerGroup, report: ServerReport): bigint | null {
   const [before, running] = group.reigns.slice(-2);
@@ -196,7 +199,7 @@ function tailBytes(group: BrokerGroup, report: ServerReport): bigint | null {
 
 function tailText(record: HistoryRecord, bytes: bigint | null): string {
   if (bytes === null)
-    return 'under another stream id, so that what it held beyond the cut cannot be measured';
+    return 'under another replication id, so its unreplicated writes cannot be measured';
   if (bytes === 0n) return 'nothing beyond the cut';
   const lost =
     record.loss.predictedBytes === 0n
@@ -221,7 +224,7 @@ export function noteFencedReturn(
 
 type Line = { readonly step: string; readonly detail: string; readonly measuredLossBytes: bigint | null };
 
-/** Once a step; `once: 'line'`: the same step may follow again if it says something else. What is full takes nothing. */
+/** A record takes each step once, or with `once: 'line'` once for each distinct detail. A full record takes nothing. */
 function mayAddStep({ steps }: HistoryRecord, line: Line, once: 'step' | 'line'): boolean {
   if (steps.length >= LIMITS.stepsPerRecord) return false;
   const asKept = historyStep(line.step, 0, line.detail);

@@ -1,6 +1,6 @@
 /**
- * What operators are told where no promotion can be proven lossless: the same words in alerts, refusals and the history.
- * They say why servers do not count, what each holds, what may be lost at worst, and which command accepts that.
+ * The explanation for operators when no promotion can be proven lossless. Alerts, refusals and the history share it. It
+ * says why servers do not count, what each holds, the worst-case loss, and which command accepts that loss.
  */
 import type { Context } from '../../context/context.ts';
 import type { GroupRun } from '../../context/group-run.ts';
@@ -17,7 +17,7 @@ import type { BrokerGroup } from '../../state/state.ts';
 import { asLastSeen, knowsRestarts } from '../checkpoints.ts';
 import { answersWithError } from './master-texts.ts';
 
-/** Why a choice has no report of this server, as the rest of a sentence about it. */
+/** Why there is no report of this server, as a phrase that follows the server's name. */
 export function whyUnread(context: Context, group: BrokerGroup, replica: ReplicaId, now: Instant): string {
   const outcome = context.evidenceStore.of({ group: group.key, replica })?.newest.outcome;
   if (outcome?.kind === 'answeredError') return 'answers probes with an error';
@@ -33,8 +33,8 @@ export function whyUnread(context: Context, group: BrokerGroup, replica: Replica
 }
 
 /**
- * Bytes between the best server that could be promoted and the furthest that is known: the floor, which was
- * acknowledged, or the place where the current master was seen last. Null where nobody could be promoted at all.
+ * The bytes between the best candidate and the highest known offset, which is the floor or the master's last seen
+ * offset. Null if there is no candidate.
  */
 export function worstCaseBytes(
   context: Context,
@@ -58,11 +58,11 @@ type Shortfall = {
   /** What the proof lacks, and why servers that answer do not count. */
   readonly detail: string;
   readonly missing: readonly ReplicaId[];
-  /** Of the best server that counts; null where none does. */
+  /** The offset of the best server that counts for the proof. Null if none does. */
   readonly bestOffset: bigint | null;
 };
 
-/** Servers of which an operator who accepts the loss has to name one; null where the choice is clear. */
+/** The servers among which an operator who accepts the loss has to choose. Null if the choice is clear. */
 export function toBeNamed(
   context: Context,
   group: BrokerGroup,
@@ -79,7 +79,7 @@ export function toBeNamed(
   return why === null ? null : { why, among: reads };
 }
 
-/** What a person can choose by, for one server. */
+/** Describes one server's data, to help an operator choose. */
 function holdingsText(group: BrokerGroup, read: ServerRead): string {
   const { replica, report } = read;
   const server = `${replica} (${membershipOf(group, replica)})`;
@@ -93,9 +93,9 @@ function holdingsText(group: BrokerGroup, read: ServerRead): string {
 
 function restartText(group: BrokerGroup, reads: readonly ServerRead[]): string[] {
   const restart = judgeRestart(group, reads);
-  if (restart?.kind === 'doubt') return [`The disks do not settle it: ${restart.detail}.`];
+  if (restart?.kind === 'doubt') return [`The data on the disks does not prove which server is complete: ${restart.detail}.`];
   if (restart?.kind !== 'wait') return [];
-  return [`The group goes on by itself once it finds all data on ${restart.awaited.join(' and ')}.`];
+  return [`The group recovers by itself once it finds all data on ${restart.awaited.join(' and ')}.`];
 }
 
 /** `reads`: the servers that answer. */
@@ -111,12 +111,12 @@ export function shortfallText(
   const worst =
     worstBytes === null
       ? 'unknown, as no server counts for a proof'
-      : `${worstBytes} bytes by what was seen last, and what was written since`;
+      : `${worstBytes} bytes as of the last probe, plus any later writes`;
   const silent = shortfall.missing.filter((id) => !reads.some(({ replica }) => replica === id));
   const unread =
     group.phase.kind === 'fencing' ? shortfall.missing.filter((id) => !run.reads.has(id)) : silent;
   const known = [
-    `${shortfall.detail}. Missing: ${unread.join(', ') || 'nothing'}; worst case ${worst}.`,
+    `${shortfall.detail}. Missing: ${unread.join(', ') || 'nothing'}. Worst-case loss: ${worst}.`,
     ...restartText(group, reads),
   ].join(' ');
   const force = (to?: string): string =>
@@ -130,7 +130,7 @@ export function shortfallText(
   if (equals !== null) {
     const name = knowsRestarts(context)
       ? 'Wait for that, or name the new master'
-      : 'Name the server whose data is kept, the others are emptied';
+      : 'Name the server whose data is kept (the others are emptied)';
     return `${known} ${equals.why}: ${held(equals.among)}. ${name}: ${force('SERVER')}`;
   }
   const plan = commandFor(group, 'group failover', { unsafe: true, plan: true });
@@ -139,7 +139,7 @@ export function shortfallText(
   const failing = silent.filter((id) => answersWithError(context, group, id));
   const gone = silent.filter((id) => !failing.includes(id));
   const remedies = [
-    failing.length === 0 ? '' : `Repair the error that 'pollux status' shows for ${failing.join(' and ')}. `,
+    failing.length === 0 ? '' : `Fix the error that 'pollux status' shows for ${failing.join(' and ')}. `,
     gone.length === 0 ? '' : `Bring ${gone.join(' or ')} back. `,
   ].join('');
   const accept =

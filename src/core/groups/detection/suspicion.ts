@@ -1,7 +1,7 @@
 /**
- * From suspicion to FENCING(e+1): suspect, confirm, predict, fence. The leader suspects from its own evidence, every node
- * is asked, and a quorum's verdict is kept with what each node said. Before anything is touched it is predicted whether a
- * promotion could be proven lossless.
+ * The first four steps of a failover: suspect, confirm, predict, fence. The leader suspects the master from its own
+ * evidence, and asks every node to probe it. A quorum's verdict is recorded with each node's result. The group is
+ * fenced (phase FENCING of the next epoch) only if a lossless promotion is predicted.
  */
 
 import { aboutGroup } from '../../alerts/subject.ts';
@@ -40,14 +40,17 @@ import { endUndecided, noteAnswersAgain, noteSuspicion, noteUndecided, raiseHeld
 import { shortfallText, whyUnread, worstCaseBytes } from './shortfall.ts';
 
 /**
- * Pauses between rounds that find nobody dead. The first is short: the other nodes may just not have asked the slaves yet
- * since the master died.
+ * Pauses between confirmation rounds that did not find the master dead. The first is short, because the other nodes may
+ * simply not have probed the slaves since the master died.
  */
 const NEXT_ROUND_MS = { first: 50, longest: 500 } as const;
 
 const MASTER_IN_DOUBT = ['held', ...LEFT_ALONE] as const;
 
-/** Step 1: does the master look dead? True while it is in doubt: nothing else is decided about the group then. */
+/**
+ * Failover step "suspect". Returns true while the master is in doubt, in which case nothing else is decided about the
+ * group.
+ */
 export function suspectMaster(
   context: Context,
   confirmations: ServerConfirmations,
@@ -58,7 +61,7 @@ export function suspectMaster(
   const master = must(masterOf(group), 'an active group has a master');
   const server = { ref: { group: group.key, replica: master.id }, incarnation: masterIncarnation(group) };
   const suspicion = suspicionOf(context, group, run, observerOf(context, group, server, now));
-  // A death that was confirmed is void as soon as anything speaks for the master again.
+  // A confirmed death is void as soon as any evidence shows the master alive.
   if (suspicion.kind !== 'suspect') {
     confirmations.close(run.round);
     run.round = null;
@@ -75,7 +78,7 @@ export function suspectMaster(
       if (suspicion.alert) raiseHeld(context, group, suspicion.detail, now);
       return false;
     case 'held':
-      // It is not dead after all: nobody may be told to accept a loss for it.
+      // The master is not dead after all, so clear the alerts that advise accepting a loss.
       context.alerts.clear(LEFT_ALONE, aboutGroup(group.key));
       if (suspicion.alert) raiseHeld(context, group, suspicion.detail, now);
       return true;
@@ -102,8 +105,8 @@ const MAY_BE_RUNNING: Readonly<Record<Extract<Suspicion, { kind: 'suspect' }>['p
 };
 
 /**
- * A master that was heard a moment ago, or still answers, is suspected only if a lossless failover can follow. Otherwise
- * an operator would be told to accept a loss for it.
+ * A master that still answers, or did a moment ago, is suspected only if a lossless failover can follow at once.
+ * Otherwise an alert would advise the operator to accept a loss for a master that may be well.
  */
 function suspicionOf(context: Context, group: BrokerGroup, run: GroupRun, observer: ObserverInput): Suspicion {
   const suspicion = suspect(observer, run.phaseSinceMs);
@@ -118,14 +121,15 @@ function suspicionOf(context: Context, group: BrokerGroup, run: GroupRun, observ
   const reachable = reachableReads(context, group, run, now, group.master);
   const reads = isHostLost ? reachable.filter(outlived) : reachable;
   const prediction = predictSet(group, reads);
-  // A master that needs no acknowledgement may be serving beside a slave that is out of sight.
+  // Under a policy that needs no acknowledgement, the master may still be serving next to a slave that this node cannot
+  // reach.
   const missesSlave = isHostLost && reads.length !== observer.followers.length;
   const isProven = prediction.provable && !(prediction.nothingPromised && missesSlave);
   const isBraked = cooldownLeftMs(group, run, now) > 0 || isAutomaticStopped(context.state(), group) !== null;
   return isProven && !isBraked ? suspicion : { kind: 'held', alert: !isHostLost, detail };
 }
 
-/** Step 2: every node is asked whether the server is dead. */
+/** Failover step "confirm": asks every node to probe the server. */
 export function confirmDeath(
   context: Context,
   confirmations: ServerConfirmations,
@@ -140,12 +144,12 @@ export function confirmDeath(
   if (run.round !== null) context.log('warn', 'master.suspected', { group, replica, suspicion });
 }
 
-/** The process whose epoch is active. */
+/** The incarnation (process) of the current epoch's master. */
 export function masterIncarnation(group: BrokerGroup): Incarnation {
   return must(group.reigns.at(-1), 'an active group has an epoch').incarnation;
 }
 
-/** Takes in what the nodes made of it, once that is clear. */
+/** Acts on the confirmation round's verdict, once there is one. */
 function applyVerdict(
   context: Context,
   confirmations: ServerConfirmations,
@@ -187,7 +191,10 @@ type Left = Pick<Noted, 'candidates' | 'predictedLossBytes'> & {
   readonly message: string;
 };
 
-/** A death that nothing is done about, for now: an alert, and once for each confirmation a line in the history. */
+/**
+ * Reports a confirmed death that leads to no failover for now: an alert, and one line in the history for each
+ * confirmation.
+ */
 function leaveAlone(
   context: Context,
   group: BrokerGroup,
@@ -198,7 +205,7 @@ function leaveAlone(
 ): void {
   const confirmed = must(run.confirmed, 'a death is confirmed');
   context.alerts.clear(LEFT_ALONE, aboutGroup(group.key), outcome);
-  // These speak of a master that is there.
+  // These alerts assume a live master.
   context.alerts.clear(['held', 'degraded', 'shortage', 'masterFull'], aboutGroup(group.key));
   context.alerts.raise(outcome, aboutGroup(group.key), message, now);
   if (confirmed.noted === outcome) return;
@@ -209,8 +216,8 @@ function leaveAlone(
 }
 
 /**
- * Step 3: could the group be promoted without loss, and may that be done now? Then it is fenced. Else it is left alone,
- * because its master may come back by itself.
+ * Failover step "predict": fences the group if a lossless promotion is expected and no brake applies. Otherwise the
+ * group is left alone, because its master may come back by itself.
  */
 function predictPromotion(
   context: Context,
@@ -232,7 +239,7 @@ function predictPromotion(
     );
     return;
   }
-  // The master may be back as another process, with everything on its disk.
+  // The master may have restarted with all its data on disk, and is then a candidate too.
   const answering = reachableReads(context, group, run, now, null).filter(
     ({ replica, report }) =>
       replica !== master.id || report.loading || report.incarnation !== masterIncarnation(group),
@@ -270,12 +277,15 @@ export type FenceOrder = {
   readonly preferred: ReplicaId | null;
   readonly unsafe: boolean;
   readonly by: string;
-  /** Why, in the words of the operator who asked for it. */
+  /** The reason that the operator gave. */
   readonly note?: string | undefined;
   readonly evidence: readonly HistoryEvidence[];
 };
 
-/** Step 4: proposes FENCING(e+1), and returns the id of its history record. What follows is in `fencing.ts`. */
+/**
+ * Failover step "fence": proposes the phase FENCING of the next epoch, and returns the id of its history record.
+ * `fencing.ts` continues.
+ */
 export function fence(
   context: Context,
   group: BrokerGroup,
@@ -292,7 +302,7 @@ export function fence(
     reason: order.reason,
     by: order.by,
   });
-  // The next leader may have to choose: what this one saw acknowledged goes into the log just before.
+  // Commit the floor first, because a different leader may have to choose the candidate.
   if (group.phase.kind === 'active' && run.floor > group.floor) {
     const command = {
       type: 'group.raiseFloor',
@@ -320,7 +330,7 @@ export function fence(
   return recordId;
 }
 
-/** The newest report of every server that answered this node, or else another one, within the detection time. */
+/** The newest report of every server that has answered any node within the detection time. */
 export function reachableReads(
   context: Context,
   group: BrokerGroup,
@@ -334,7 +344,7 @@ export function reachableReads(
   });
 }
 
-/** Raises the leader's own floor: the highest offset that an acknowledging set is seen to hold. */
+/** Raises the leader's in-memory floor to the highest offset that enough servers hold for an acknowledgement. */
 export function recordFloor(context: Context, group: BrokerGroup, run: GroupRun): void {
   const reports = new Map<ReplicaId, ServerReport>();
   for (const { id } of group.replicas) {
@@ -346,8 +356,8 @@ export function recordFloor(context: Context, group: BrokerGroup, run: GroupRun)
 }
 
 /**
- * Could a group be promoted now without loss, if its master died this moment? The same prediction that stands before every
- * automatic failover, asked ahead of time; nothing is touched. Refusal: unknownGroup.
+ * Whether the group could fail over without loss if its master died now. It runs the same prediction as an automatic
+ * failover, and changes nothing. An unknown group is refused with `unknownGroup`.
  */
 export function assess(context: Context, key: GroupKey, now: Instant): ClientReply {
   const group = findGroup(context.state(), key);
@@ -363,5 +373,5 @@ export function assess(context: Context, key: GroupKey, now: Instant): ClientRep
   );
 }
 
-/** Said only where it applies: `detail` explains what is not provable. */
+/** Callers show `detail` only if `provable` is false. */
 const NOTHING_PROMISED = 'the policy promises nothing: acknowledged writes may be on the master alone';

@@ -1,7 +1,7 @@
 /**
- * A master that is there and does not serve. An alert names the cause. Once the group's patience is over, a script is
- * ended, and a master whose disk fails is moved like in a switchover, because it still replicates. What neither repairs
- * becomes a suspicion in `core/detection`.
+ * Handles a master that is reachable but does not serve. An alert names the cause. After the group's busy timeout, a
+ * running script is killed. A master with a failing disk is replaced by a switchover, which works because it still
+ * replicates. If neither helps, `core/detection` suspects the master.
  */
 
 import { featureState } from '../../context/feature-state.ts';
@@ -23,7 +23,7 @@ import { issueMaintenance } from '../maintenance/tasks.ts';
 import { observerOf } from './confirmation.ts';
 import { masterIncarnation } from './suspicion.ts';
 
-/** One slow command wakes nobody. */
+/** A single slow command should not wake an operator. */
 const BUSY_ALERT_AFTER_MS = 2_000;
 const END_SCRIPT_AGAIN_MS = 2_000;
 const MOVE_AGAIN_MS = 10_000;
@@ -46,7 +46,7 @@ type Subject = {
 const TROUBLES = ['masterBusy', 'scriptRuns', 'cannotPersist'] as const;
 type Trouble = { readonly cause: (typeof TROUBLES)[number]; readonly message: string };
 
-/** Runs in every phase, so that the alert ends with the epoch. */
+/** Runs in every phase, so that the alert is cleared when a failover begins. */
 export function superviseUnableMaster(context: Context, group: BrokerGroup, run: GroupRun, now: Instant): void {
   const master = group.phase.kind === 'active' ? masterOf(group) : null;
   const trouble = master === null ? null : handleTrouble({ context, group, run, master, now });
@@ -73,19 +73,19 @@ function handleTrouble(subject: Subject): Trouble | null {
 
 const nameOf = ({ id, endpoints }: Replica): string => `Master ${id} (${endpoints.client})`;
 
-/** What pollux is going to do, or who keeps it from that. */
+/** Says what pollux is going to do, or whose stop of automatic action prevents it. */
 function outlook({ context, group }: Subject, remedy: string, afterMs: number): string {
   const stop = isAutomaticStopped(context.state(), group);
   return stop === null
     ? `Once that has lasted ${afterMs / 1_000} s, pollux ${remedy}.`
-    : `Automatic action is stopped by ${authorOf(stop)}; ${lifting(stop, group)} lifts that.`;
+    : `Automatic action is stopped by ${authorOf(stop)}. Lift that with ${lifting(stop, group)}.`;
 }
 
 function busyTrouble(subject: Subject, observer: ObserverInput): Trouble | null {
   const { context, group, master, now } = subject;
   if (!isBusy(observer) || context.freshReport(group, master.id, now) !== null) return null;
   const message =
-    `${nameOf(master)} is busy or frozen: its host is there, and the server does not answer. ` +
+    `${nameOf(master)} is busy or frozen: its host is reachable, but the server does not answer. ` +
     `${outlook(subject, 'replaces it', busyTimeoutOf(group).busyMs)} Wait, and read its SLOWLOG afterwards.`;
   return { cause: 'masterBusy', message };
 }
@@ -100,7 +100,7 @@ function handleScript(subject: Subject, isDue: boolean): Trouble {
   const message =
     `${nameOf(master)} runs a script and answers BUSY to everybody. ` +
     `${outlook(subject, 'ends the script or replaces the master', busyTimeoutOf(group).unableMs)} ` +
-    'SCRIPT KILL or FUNCTION KILL ends it now, unless it has written.';
+    'Unless the script has written data, you can end it now with SCRIPT KILL or FUNCTION KILL.';
   return { cause: 'scriptRuns', message };
 }
 

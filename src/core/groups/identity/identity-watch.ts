@@ -1,7 +1,8 @@
 /**
- * The leader asks who answers at an address whenever probes or actions give a reason for doubt. It takes back a server that
- * proves to be the group's. It leaves any other alone, names it in an alert, and hides it from clients. This runs in every
- * phase and under every brake, because a server with a file put back takes writes until it is fenced.
+ * Checks which server answers at an address whenever a probe or an action raises doubt. A server that proves to be the
+ * group's is taken back. Any other server is left alone, named in an alert, and hidden from clients. This runs in every
+ * phase and under every brake, because a server whose old configuration file was restored takes writes until it is
+ * fenced.
  */
 import { statePerReplica } from '../../context/feature-state.ts';
 import { aboutServer } from '../../alerts/subject.ts';
@@ -19,20 +20,20 @@ import type { BrokerGroup, Replica } from '../../state/state.ts';
 import { holdingsText, lockedOutText, planAdvice, unknownServerAdvice, unknownServerText } from './unknown-server-texts.ts';
 import { lockedOutPeer, refOf, type Subject, controlSubject, takeServer } from './taking.ts';
 
-/** Pauses between two questions while a doubt lasts. The longest is below the default time fence. */
+/** The backoff between identity checks while the doubt lasts. The longest pause is below the default time fence. */
 const ASK_AGAIN_MS = { first: 100, longest: 2_000 } as const;
 /** A note that was proposed and is not applied by then is proposed again. */
 const PROPOSE_AGAIN_MS = 1_000;
 
-/** What a leader remembers of asking who answers at one address. */
+/** State of the identity check for one address. */
 type IdentityWatch = {
   dueMs: number;
-  /** Since the doubt began. */
+  /** Identity checks since the doubt began. The backoff grows with this count. */
   questions: number;
   proposeDueMs: number;
-  /** The process that was last found to be in order. */
+  /** The process that was last confirmed to be this group's managed server. */
   managed: Incarnation | null;
-  /** It has refused an action for the mark of another tier. */
+  /** The server has refused an action because it carries the mark of another tier. */
   isDisputed: boolean;
 };
 
@@ -62,7 +63,7 @@ export function watchIdentities(
   for (const replica of group.replicas) watchReplica({ context, group, replica, now, newest }, run);
 }
 
-/** A server that refuses an action for the mark of another tier still answers probes. */
+/** Records that a server refused an action because it carries another tier's mark. Probes do not show that. */
 export function noteDispute(run: GroupRun, { ref, outcome }: ControlDone): void {
   if (outcome.kind === 'failed' && outcome.detail.startsWith('otherTier:'))
     watchOf(run, ref.replica).isDisputed = true;
@@ -96,7 +97,10 @@ function watchReplica(subject: Subject, run: GroupRun): void {
   if (answers) noteStranger(subject, watch, null);
 }
 
-/** The server takes the probe's login, but another tier may control it, or it may have booted without its fence. */
+/**
+ * Whether a server that accepts the probe's login still needs an identity check: another tier may control it, or it may
+ * have booted unfenced.
+ */
 function answersOddly({ group, replica }: Subject, run: GroupRun, { newest }: ReplicaEvidence): boolean {
   if (newest.outcome.kind !== 'answered' || isBeingRestored(group)) return false;
   const watch = watchOf(run, replica.id);
@@ -122,7 +126,10 @@ function heed(subject: Subject, watch: IdentityWatch, outcome: ControlOutcome): 
   if (isCutOffFromItsGroup(subject)) noteStranger(subject, watch, 'otherServer');
 }
 
-/** A wrong steering secret locks a node out, too. That must not hide a server which goes on working. */
+/**
+ * Whether the rest of the group has lost this server too. A wrong `steeringSecret` also locks a node out, and that must
+ * not hide a working server from clients.
+ */
 function isCutOffFromItsGroup(subject: Subject): boolean {
   const { context, group, replica, now } = subject;
   if (context.nodesThatReach(refOf(subject), now).length > 0) return false;
@@ -138,7 +145,7 @@ function isCutOffFromItsGroup(subject: Subject): boolean {
 function applyIdentity(subject: Subject, watch: IdentityWatch, identity: ServerIdentity): void {
   const { context, group, replica } = subject;
   const { incarnation } = identity.report;
-  // The committed process was controlled by pollux, even if CONFIG RESETSTAT has erased the trace.
+  // pollux has controlled the committed process, even if CONFIG RESETSTAT has erased the statistics that show it.
   const wasSteered = identity.wasSteered || incarnation === replica.incarnation;
   const verdict = judgeIdentity(group, { ...identity, wasSteered }, context.state().groups.values());
   const leftAlone = `${holdingsText(identity)} answers there and is left alone`;
@@ -165,7 +172,7 @@ function takeBack(subject: Subject, identity: ServerIdentity, why: string): void
   takeServer(subject, { identity, why, request: null }, (outcome, after) => {
     if (outcome.kind === 'done') setAlert(after, null);
     if (outcome.kind !== 'failed' || outcome.reason !== 'refused') return;
-    const text = `its file was put back, and it could not be prepared anew (${outcome.detail}). It takes writes after each start until its file has the lines of 'pollux server config'`;
+    const text = `its file was put back to an older version, and pollux could not prepare it again (${outcome.detail}). It takes writes after each start until its file has the lines of 'pollux server config'`;
     setAlert(after, { name: 'notTaken', text });
   });
 }
@@ -203,13 +210,16 @@ function setAlert(
     );
 }
 
-/** A failover does not wait for this command, because it decides nothing by it. */
+/**
+ * Commits why the server is not the group's (`stranger` in the state), or null once it is. No failover waits for this
+ * command.
+ */
 function noteStranger(
   { context, group, replica, now }: Subject,
   watch: IdentityWatch,
   stranger: NonNullable<Replica['stranger']> | null,
 ): void {
-  // What another tier has taken stays that tier's, also after it has released the server.
+  // A server that another tier has taken stays marked as such, even after that tier has released it.
   const isNoted =
     stranger === 'otherServer' ? replica.stranger !== undefined : (replica.stranger ?? null) === stranger;
   if (isNoted || now.monotonicMs < watch.proposeDueMs) return;

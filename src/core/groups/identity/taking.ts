@@ -1,4 +1,7 @@
-/** Identifies and takes the server at a replica's address: the steps that the leader's watch and `server take` share. */
+/**
+ * Identifies and takes over the server at a replica's address. The leader's identity checks and `pollux server take`
+ * share these steps.
+ */
 import type { Context } from '../../context/context.ts';
 import type { Requester } from '../../context/effects.ts';
 import type { ClientReply, ClientRequest } from '../../context/requests.ts';
@@ -15,7 +18,7 @@ import { findGroup, findReplica } from '../../state/queries.ts';
 import type { BrokerGroup, Replica } from '../../state/state.ts';
 import { holdingsText, unknownServerAdvice, unknownServerText } from './unknown-server-texts.ts';
 
-/** A replica as the state has it at `now`. `newest` tells the time when an outcome arrives. */
+/** A replica as the state has it at `now`. Callbacks get the current time from `newest`. */
 export type Subject = {
   readonly context: Context;
   readonly group: BrokerGroup;
@@ -26,10 +29,10 @@ export type Subject = {
 
 export const refOf = ({ group, replica }: Subject): ReplicaRef => ({ group: group.key, replica: replica.id });
 
-/** Nodes tell each other twice a second what they see. */
+/** Nodes share their probe results twice a second. An older result is ignored. */
 const PEER_REPORT_MS = 1_500;
 
-/** Another node that the server locks out, where this node gets no answer at all. */
+/** If the server is silent towards this node, returns another node that reaches it but whose login it refuses. */
 export function lockedOutPeer(subject: Subject): NodeName | null {
   const { context, now } = subject;
   const ref = refOf(subject);
@@ -55,7 +58,7 @@ export function controlSubject(subject: Subject, action: ControlAction, onOutcom
   };
   const effect = context.leads(now) ? context.dispatcher.issue(where, action, at, finish) : null;
   if (effect !== null) context.emit(effect);
-  else onOutcome(notDone('another action on it is under way, or the leader changes; try again'), subject);
+  else onOutcome(notDone('another action on it is under way, or the leader is changing; try again'), subject);
 }
 
 function findManaged(context: Context, ref: ReplicaRef): Result<Pick<Subject, 'group' | 'replica'>> {
@@ -73,7 +76,10 @@ function findManaged(context: Context, ref: ReplicaRef): Result<Pick<Subject, 'g
     : accepted({ group, replica });
 }
 
-/** Only a committed fencing ends an epoch. So this process gets its users back, and keeps its role. */
+/**
+ * Whether this process is the current master. Only a committed fence may end an epoch, so taking it restores its users
+ * but keeps its role.
+ */
 function isCurrentMaster({ phase, reigns }: BrokerGroup, process: Incarnation): boolean {
   if (phase.kind === 'fencing') return false;
   return process === (phase.kind === 'promoting' ? phase : reigns.at(-1))?.incarnation;
@@ -82,7 +88,7 @@ function isCurrentMaster({ phase, reigns }: BrokerGroup, process: Incarnation): 
 type TakeOrder = {
   readonly identity: ServerIdentity;
   readonly why: string;
-  /** Null where nobody asked. */
+  /** Null if the leader acts by itself, without an operator's request. */
   readonly request: { readonly by: string; readonly formerNames: readonly ReplicaRef[] } | null;
 };
 
@@ -129,7 +135,7 @@ export function takeServer(
 type TakeReplica = Extract<ClientRequest, { type: 'takeReplica' }>;
 type Reply = (reply: ClientReply) => void;
 
-/** An operator's request, so the operator's login may go to the address. */
+/** `pollux server take`. Because an operator asked for it, the operator's Redis login may be sent to the address. */
 export function takeReplica(
   context: Context,
   requester: Requester,
@@ -163,7 +169,7 @@ function findingOf(verdict: IdentityVerdict): string {
   return verdict.kind === 'managed' ? 'pollux manages it already' : 'it is loading its data';
 }
 
-/** The replicas whose keeper the server may know. */
+/** The replica names under which the server may still have pollux's admin user (the keeper). */
 function formerNamesOf({ context, group }: Subject, verdict: IdentityVerdict): ReplicaRef[] {
   const isElsewhere = verdict.kind === 'stranger' && verdict.cause === 'otherGroup';
   const { key, replicas } = (isElsewhere ? findGroup(context.state(), verdict.group) : null) ?? group;
@@ -197,7 +203,7 @@ function takeIdentified(
   else if (plan.needsUnsafe && !request.unsafe) {
     const force = commandFor(group, 'server take', replica.id, { unsafe: true });
     reply(
-      refused('unprovable', `${notTaken} It is ${holdingsText(identity)}. This accepts their loss: ${force}`),
+      refused('unprovable', `${notTaken} It is ${holdingsText(identity)}. To take it and lose those keys, run: ${force}`),
     );
   } else {
     const order = {

@@ -1,4 +1,4 @@
-/** What operators are told of a server that pollux leaves alone: what it is, and the safest next step. */
+/** The wording of alerts about an unknown server that pollux leaves alone: what it is, and the safest next step. */
 import { LOCKED_OUT } from '../../detection/evidence.ts';
 import { unreachable } from '../../primitives/assert.ts';
 import { commandFor } from '../../primitives/command-line.ts';
@@ -30,7 +30,7 @@ export function unknownServerText(stranger: ForeignProtocol): string {
 }
 
 export const planAdvice = (group: BrokerGroup, { id }: Replica): string =>
-  `See what taking it would cost: ${commandFor(group, 'server take', id, { plan: true })}`;
+  `See what taking it over would lose: ${commandFor(group, 'server take', id, { plan: true })}`;
 
 export function unknownServerAdvice(group: BrokerGroup, replica: Replica, { cause }: ForeignProtocol): string {
   switch (cause) {
@@ -39,7 +39,7 @@ export function unknownServerAdvice(group: BrokerGroup, replica: Replica, { caus
     case 'otherTier':
       return `If that tier has replaced this one, stop this one. If that tier is gone: ${commandFor(group, 'server take', replica.id, { plan: true })}`;
     case 'severalServers':
-      return 'Let the address lead to one server, without a load balancer or a round-robin name';
+      return 'Make the address point to one server, without a load balancer or a round-robin name';
     case 'steeredByHand':
       return `To keep those writes, follow "Back to pollux" in docs/guides/break-glass.md. ${planAdvice(group, replica)}`;
     default:
@@ -48,5 +48,5 @@ export function unknownServerAdvice(group: BrokerGroup, replica: Replica, { caus
 }
 
 export const lockedOutText = (group: BrokerGroup, replica: Replica): string =>
-  `${LOCKED_OUT}. Another server listens there, or its file was put back and it may take writes. ` +
-  `This logs in with your account, and takes the server only if it is the group's: ${commandFor(group, 'server take', replica.id)}`;
+  `${LOCKED_OUT}. Another server listens there, or its file was put back to an older version and it may take writes. ` +
+  `This command logs in with your account, and takes the server over only if it is the group's: ${commandFor(group, 'server take', replica.id)}`;

@@ -11,7 +11,10 @@ import type { LinkEnd } from '../../promotion/maintenance.ts';
 import type { BrokerGroup, Replica } from '../../state/state.ts';
 import { isFullError } from './link-repair.ts';
 
-/** Each cause, with the words that follow the server's name. Operators may match on the keys. */
+/**
+ * The phrase that follows the server's name in the alert, for each cause. The keys are alert names that operators may
+ * match on.
+ */
 export const ABSENCE_SUMMARIES = {
   noAnswer: 'does not answer',
   answersError: 'answers with an error',
@@ -37,9 +40,11 @@ export type Diagnosis = { readonly cause: keyof typeof ABSENCE_SUMMARIES; readon
 type Group = Pick<BrokerGroup, 'name' | 'cluster'>;
 
 const MEGABYTE = 1024 * 1024;
-/** A value is advised that is this many times what was too small. */
+/** The advice is to raise a limit to this multiple of the value that was too small. */
 const HEADROOM = 4;
-/** Redis's default. An attempt that was cut short does not show what a whole one needs, so no less is advised. */
+/**
+ * Redis's default. An aborted resync does not show how much a complete one needs, so the advice is never below this.
+ */
 const DEFAULT_OUTPUT_LIMIT_BYTES = 256 * MEGABYTE;
 const JOINS_BY_ITSELF = 'It joins by itself afterwards';
 
@@ -58,7 +63,7 @@ export function diagnoseProbe(outcome: ProbeOutcome | null): Diagnosis {
     return { cause: 'answersError', advice: `It says: ${outcome.error}. ${remedy}` };
   }
   if (outcome?.kind === 'refused' && !outcome.error.includes('ECONNREFUSED')) {
-    const advice = `Something listens there, and ends new connections (${outcome.error}). Check its log, its TLS settings and any proxy before it`;
+    const advice = `Something listens there, and ends new connections (${outcome.error}). Check its log, its TLS settings and any proxy in front of it`;
     return { cause: 'noAnswer', advice };
   }
   const seen =
@@ -68,7 +73,7 @@ export function diagnoseProbe(outcome: ProbeOutcome | null): Diagnosis {
   return { cause: 'noAnswer', advice: `${seen}. ${JOINS_BY_ITSELF}` };
 }
 
-/** For a server that answers, and follows nobody of its group. */
+/** For a server that answers, but replicates from no server of its group. */
 export function diagnoseDetached(report: ServerReport, isQueued: boolean): Diagnosis {
   if (report.loading) return { cause: 'loading', advice: JOINS_BY_ITSELF };
   return isQueued
@@ -76,7 +81,7 @@ export function diagnoseDetached(report: ServerReport, isQueued: boolean): Diagn
     : { cause: 'notAttached', advice: 'pollux keeps trying. The log of the leading node says what fails' };
 }
 
-/** The number of waiting bytes at which an upstream gives a replica up; infinite without a limit. */
+/** The size of the output buffer at which an upstream disconnects a replica. Infinite if there is no limit. */
 function outputLimitBytes({ outputLimit, backlogBytes }: LinkEnd, seconds: number): number {
   const { hardBytes, softBytes, softSeconds } = outputLimit;
   // Redis treats a hard limit below the size of the backlog as that size.
@@ -135,14 +140,14 @@ function diagnoseResyncs(
 function diagnoseFull(group: Group, { id }: Replica, { upstream, upstreamError }: LinkFindings): Diagnosis {
   const command = setCommand(group, `maxclients=${upstream === null ? 'NUMBER' : 2 * upstream.maxClients}`);
   const tried =
-    upstreamError === null ? 'pollux tries to make room' : `pollux could make no room (${upstreamError})`;
+    upstreamError === null ? 'pollux tries to make room by raising maxclients briefly' : `pollux could make no room (${upstreamError})`;
   return {
     cause: 'upstreamFull',
     advice: `${tried}. Move clients away from ${id}, or raise its limit of open files and then: ${command}`,
   };
 }
 
-/** For a slave that follows a server which has a stream to pass on. */
+/** For a slave whose upstream is a master, or a slave that is receiving. */
 export function diagnoseLink(
   group: Group,
   report: ServerReport,

@@ -6,7 +6,7 @@ import type { Incarnation, ReplicaId } from '../../primitives/identifiers.ts';
 
 export type LinkReading = LinkEnd & { readonly atMs: number };
 
-/** What was found on the link between one process and one upstream. */
+/** The readings of the link between one slave process and its upstream. */
 export type LinkFindings = {
   readonly slave: LinkEnd | null;
   readonly upstream: LinkReading | null;
@@ -14,7 +14,7 @@ export type LinkFindings = {
   readonly upstreamError: string | null;
   /** The upstream has no place for a further connection. */
   readonly isFull: boolean;
-  /** The full resyncs that this slave began, and the upstream's readings at the first and the last of them. */
+  /** The full resyncs that this slave has begun, with the upstream's readings at the first and the last of them. */
   readonly resyncs: {
     readonly count: number;
     readonly first: LinkReading;
@@ -28,11 +28,11 @@ export type LinkRepair = {
   readonly incarnation: Incarnation;
   readonly upstream: ReplicaId;
   findings: LinkFindings;
-  /** Null: the next round begins. */
+  /** The next step of the current repair round. Null if a new round begins next. */
   step: 'readUpstream' | 'makeRoom' | 'dropLink' | 'reconnect' | null;
   dueMs: number;
   rounds: number;
-  /** When the link was last seen to work, or was begun anew. */
+  /** When the link was last seen to work, or was last reconnected. */
   progressMs: number;
   /** Snapshots that were given up because they stalled. */
   stalls: number;
@@ -40,16 +40,16 @@ export type LinkRepair = {
   sawSnapshot: boolean;
 };
 
-/** A slave that does not acknowledge: it is outside of the sync set, or its link brings nothing. */
+/** A slave that acknowledges no writes, because it is outside the sync set or receives nothing on its link. */
 export type Absence = {
   /** When it was last seen to be absent. */
   seenMs: number;
-  /** Of a link that said `up` and brought nothing: its last byte, and when that was noticed. */
+  /** For a link that reports `up` but delivers nothing: when its last byte arrived, and when the leader noticed. */
   silence: { readonly sinceMs: number; readonly noticedMs: number } | null;
   repair: LinkRepair | null;
   /** When it last had to wait, because too many servers of the tier resync. */
   queuedMs: number | null;
-  /** The alert that stands, and when it is worded next. */
+  /** The alert that is currently raised. Its text is next updated at `alertDueMs`. */
   shown: { readonly cause: AlertName; readonly summary: string } | null;
   alertDueMs: number;
 };

@@ -1,6 +1,6 @@
 /**
- * Names each slave that does not acknowledge, in an alert of its own. That also holds while the policy is met, because
- * the group then survives less than its plan said.
+ * Raises an alert for each slave that acknowledges no writes. It does so even while the policy is met, because the
+ * group then survives fewer failures than its plan said.
  */
 
 import { isNamed } from '../../alerts/board.ts';
@@ -39,7 +39,7 @@ const acknowledges = (group: BrokerGroup, replica: ReplicaId, report: ServerRepo
   upstreamOf(group, report)?.id === group.master &&
   isMember(group, { replica, incarnation: report.incarnation });
 
-/** A drained server that goes on copying is where its operator wants it. */
+/** A drained server that keeps replicating is outside the sync set on purpose, so it is not absent. */
 const isDrained = (group: BrokerGroup, replica: ReplicaId, report: ServerReport | null): boolean =>
   report !== null && isReceiving(report) && isSetAside(group, { replica, incarnation: report.incarnation });
 
@@ -52,7 +52,7 @@ const newAbsence = (nowMs: number): Absence => ({
   alertDueMs: nowMs + ALERT_AFTER_MS,
 });
 
-/** Begins and ends the absences of an active group, and keeps their alerts true. */
+/** Tracks which slaves of an active group are absent, and updates their alerts. */
 export function alertOnAbsentSlaves(context: Context, group: BrokerGroup, run: GroupRun, now: Instant): void {
   const absences = absencesOf(run);
   const nowMs = now.monotonicMs;
@@ -109,7 +109,7 @@ function diagnose(
   return diagnoseLink(group, report, upstream, findings);
 }
 
-/** Whether another alert says what keeps the server out of the sync set. */
+/** Whether another alert already explains why the server is outside the sync set. */
 const isExplained = (context: Context, { key }: BrokerGroup, id: ReplicaId): boolean =>
   context.alerts
     .about(aboutServer(key, id))
@@ -139,14 +139,14 @@ function clearAlert(context: Context, group: BrokerGroup, replica: ReplicaId, ab
   absence.shown = null;
 }
 
-/** Between two epochs no slave has a link, and the alerts of the failover say who is missing. */
+/** During a failover no slave has a link, and the failover's own alerts say which servers are missing. */
 export function forgetAbsences(context: Context, group: BrokerGroup, run: GroupRun): void {
   for (const [id, absence] of absencesOf(run)) clearAlert(context, group, id, absence);
   absencesOf(run).clear();
   context.alerts.clear(['degraded', 'shortage', 'masterFull'], aboutGroup(group.key));
 }
 
-/** Who is missing and why, for the alerts about the whole group. */
+/** Lists the absent slaves with their causes, for alerts about the whole group. */
 export function absencesText(run: GroupRun, now: Instant): string {
   const lines = [...absencesOf(run)]
     .filter(([, { seenMs }]) => seenMs === now.monotonicMs)
@@ -154,7 +154,7 @@ export function absencesText(run: GroupRun, now: Instant): string {
   return lines.length > 0 ? lines.join('; ') : 'No server of the group is missing';
 }
 
-/** The same where writes wait, with the way to let them go on. */
+/** Lists the absent slaves for a group whose writes are blocked, with the command that unblocks them. */
 export function shortageText(group: BrokerGroup, run: GroupRun, now: Instant): string {
   if (group.onShortage !== 'block') return absencesText(run, now);
   const degrade = commandFor(group, 'group set', { 'on-shortage': 'degrade' });

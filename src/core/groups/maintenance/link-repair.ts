@@ -1,9 +1,10 @@
 /**
- * Repairs links that bring nothing. Left alone, Redis notices a dead connection after `repl-timeout`, a minute by default,
- * and never gets into a full server. A round reads the slave, reads its upstream, and applies at most one remedy.
+ * Repairs replication links that deliver nothing. By itself, Redis notices a dead connection only after `repl-timeout`
+ * (a minute by default), and a slave never gets into an upstream that is at `maxclients`. Each round reads the slave,
+ * reads its upstream, and applies at most one remedy.
  *
- * Invariant: the upstream drops its end of a link before the slave connects again. A master counts connections, not
- * servers. With the dead connection still there, one slave would acknowledge a write twice.
+ * Invariant: the upstream drops its end of a link before the slave reconnects. `WAIT` counts connections, not servers,
+ * so with the dead connection still open one slave could count twice.
  */
 
 import type { Context } from '../../context/context.ts';
@@ -19,15 +20,18 @@ import type { ControlOutcome } from '../../promotion/control.ts';
 import type { BrokerGroup, Replica } from '../../state/state.ts';
 import { hasMaintenance, issueMaintenance, pacedMs, type MaintenanceOrder } from './tasks.ts';
 
-/** A slave that follows a new master is linked sooner than this, and costs no round. */
+/** A healthy slave connects to a new master sooner than this, so it needs no repair round. */
 const FIRST_ROUND_AFTER_MS = 400;
 const NEXT_ROUND_MS = { first: 1_000, longest: 3_000 } as const;
-/** A handshake that takes longer is begun anew. */
+/** A handshake that takes longer is restarted. */
 const HANDSHAKE_MS = 5_000;
-/** A snapshot that brings no byte for this long is begun anew. The time doubles, so that a slow one gets through. */
+/**
+ * A snapshot transfer that delivers nothing for this long is restarted. The time doubles, so that a slow transfer
+ * eventually succeeds.
+ */
 const SNAPSHOT_STALL_MS = { first: 10_000, longest: 3_600_000 } as const;
 
-/** A slave that cannot create the file for a snapshot stands still for 5 s at each attempt. */
+/** A slave that cannot create the file for a snapshot blocks for 5 s at each attempt. */
 const STALL_MS = 8_000;
 
 export const NO_FINDINGS: LinkFindings = {
@@ -45,7 +49,7 @@ export const isFullError = (error: string): boolean => error.includes('max numbe
 export const upstreamOf = (group: BrokerGroup, report: ServerReport | null): Replica | null =>
   group.replicas.find(({ endpoints }) => endpoints.replication === report?.follows?.address) ?? null;
 
-/** Whether the server has a stream to pass on. */
+/** Whether a slave can replicate from this server: it is a master, or is receiving from one. */
 export const canFeed = (report: ServerReport | null): boolean =>
   report !== null && (report.role === 'master' || isReceiving(report));
 
@@ -55,7 +59,9 @@ function isGranted(group: BrokerGroup, run: GroupRun, slave: ReplicaId, upstream
   return grant?.inbound.includes(slave) === true;
 }
 
-/** A server that stood still sent and read no pings. Its links recover by themselves with the next one. */
+/**
+ * A server that was just stalled has neither sent nor read pings. Its links recover by themselves with the next ping.
+ */
 function wasJustSilent(context: Context, group: BrokerGroup, replica: ReplicaId, now: Instant): boolean {
   if (context.viaFor(group, replica, now) !== null) return false;
   const silentAtMs = context.evidenceStore.of({ group: group.key, replica })?.silentAtMs ?? null;
@@ -81,7 +87,7 @@ type Link = {
   readonly report: ServerReport;
   readonly upstream: Replica;
   readonly repair: LinkRepair;
-  /** The slave stands still, or did a moment ago. Only its upstream is read then, and nothing is repaired. */
+  /** The slave is stalled, or was a moment ago. Only its upstream is read then, and nothing is repaired. */
   readonly isStalled: boolean;
 };
 
@@ -107,7 +113,7 @@ export function repairLinks(context: Context, group: BrokerGroup, run: GroupRun,
   }
 }
 
-/** Notes what a probe shows. Findings about another process or another upstream are void. */
+/** Updates the repair state from a probe. It starts afresh if the slave has restarted or has another upstream. */
 function trackLink(absence: Absence, report: ServerReport, upstream: ReplicaId, nowMs: number): LinkRepair {
   if (absence.repair?.incarnation !== report.incarnation || absence.repair.upstream !== upstream) {
     absence.repair = {
@@ -152,13 +158,13 @@ function takeStep(context: Context, link: Link, now: Instant): void {
       upstream: repair.upstream,
     });
   if (repair.step === null) repair.rounds += 1;
-  // Without an outcome, the round begins anew.
+  // If no outcome arrives, the next round starts from the beginning.
   repair.step = null;
   repair.dueMs = now.monotonicMs + pacedMs(context, pauseMs(NEXT_ROUND_MS, repair.rounds));
 }
 
 type Step = LinkRepair['step'];
-/** `next` takes the outcome in, and names the step that follows in this round. */
+/** `next` records the outcome, and returns the next step of this round. */
 type Order = Pick<MaintenanceOrder, 'server' | 'task'> & { readonly next: (outcome: ControlOutcome) => Step };
 
 function orderFor(step: NonNullable<Step> | 'readSlave', link: Link, nowMs: number): Order {
@@ -219,7 +225,10 @@ function slaveRead(repair: LinkRepair, outcome: ControlOutcome): Step {
   return 'readUpstream';
 }
 
-/** A server counts the full resyncs of all its replicas together. `mayBeOurs`: something points to this slave. */
+/**
+ * Adds a reading of the upstream. Redis counts the full resyncs of all replicas together, so `mayBeOurs` says whether a
+ * new one can be this slave's.
+ */
 export function withReading(findings: LinkFindings, reading: LinkReading, mayBeOurs: boolean): LinkFindings {
   const { upstream: before, resyncs } = findings;
   const isConnected = reading.connectionId !== null;
@@ -258,7 +267,8 @@ function upstreamRead(link: Link, outcome: ControlOutcome, nowMs: number): Step 
 
 function remedyFor({ group, run, repair }: Link, upstream: LinkReading, nowMs: number): Step {
   if (upstream.login !== 'valid') {
-    // A grant that the leader forgets is made again. The slow look restores and reports a master's missing users.
+    // Forgetting a grant makes the leader issue it again. A user that is missing on the master is restored and reported
+    // by the periodic check.
     if (repair.upstream !== group.master) run.chainGrants.delete(repair.upstream);
     else if (upstream.login === 'changed') run.granted = null;
     return null;

@@ -1,6 +1,6 @@
 /**
- * Names what keeps a node from connecting to a server, and makes room for a node that a full server turns away. Standing
- * connections hide such trouble until a failover needs a new one.
+ * Raises an alert when a node cannot open a connection to a server, and briefly raises `maxclients` on a server that is
+ * full. Established connections hide such problems until a failover needs a new one.
  */
 import { featureState } from '../../context/feature-state.ts';
 import { aboutServer } from '../../alerts/subject.ts';
@@ -13,7 +13,7 @@ import type { BrokerGroup, Replica } from '../../state/state.ts';
 import { hasMaintenance, issueMaintenance, pacedMs } from './tasks.ts';
 
 const LOOK_EVERY_MS = 500;
-/** A first lookup, or the making of room, is over by then. */
+/** A first DNS lookup, or making room on a full server, takes less than this. */
 const ALERT_AFTER_MS = 2_500;
 const ROOM_EVERY_MS = 10_000;
 
@@ -23,7 +23,7 @@ const alertNameOf = (cause: string) =>
     (name) => name === cause,
   ) ?? 'cannotConnect';
 
-/** What keeps some node from connecting to a server. */
+/** The reason why some node cannot connect to a server, and since when. */
 type ObstacleWatch = { readonly cause: string; readonly sinceMs: number; roomDueMs: number };
 
 const obstaclesOf = featureState({
@@ -82,7 +82,7 @@ export function watchObstacles(context: Context, group: BrokerGroup, run: GroupR
       context.alerts.clear(alertNameOf(cause), aboutServer(group.key, replica));
 }
 
-/** Room takes a second of the server's queue of actions, so a failover and a move go first. */
+/** Making room blocks other actions on the server for a second, so it is skipped during a failover or a move. */
 function makeRoom(
   context: Context,
   group: BrokerGroup,
@@ -98,7 +98,8 @@ function makeRoom(
   )
     return false;
   if (run.round !== null || context.freshReport(group, group.master, now) === null) return false;
-  // No server is its own slave, so the room stays open for its whole time.
+  // The task ends early once the named slave connects. No server is its own slave, so `maxclients` stays raised for the
+  // full time.
   const task = { kind: 'makeRoom', slave: server.id } as const;
   return issueMaintenance(context, group, { server, task, onOutcome: () => undefined }, now);
 }

@@ -1,4 +1,7 @@
-/** Finds who reads from a group's servers without being a member, and says in the plan what an adoption does to them. */
+/**
+ * Finds the readers of a group's servers (replicas, backups and exporters that are not members), and says in the plan
+ * how an adoption affects them.
+ */
 
 import type { GroupDeclaration, GroupPlan, PlanFinding } from '../../context/requests.ts';
 import { splitAddress } from '../../primitives/address.ts';
@@ -36,14 +39,15 @@ function outsidersOf({ replicas }: Declared, { servers }: GroupPlan): readonly F
     if (take(isIt)) take(isIt);
     else if (follows?.linkUp === true || follows?.syncing === true) unlisted.push(own);
   }
-  // Behind NAT a declared slave is listed under another host. Where its port does not single it out, nobody is left out.
+  // Behind NAT a declared slave is listed under another host. It is recognised by its port, and if that is ambiguous,
+  // all candidates are reported.
   return followers.filter(({ address }) => {
     const hasPort = (other: string): boolean => portOf(other) === portOf(address);
     return followers.filter((one) => hasPort(one.address)).length > unlisted.filter(hasPort).length;
   });
 }
 
-/** A program that takes the stream and listens nowhere announces port 0. */
+/** A program that reads the replication stream but has no listener of its own announces port 0. */
 function readerAt(address: string): Reader {
   const name = address
     .replace(/[^\w.]+/g, '-')
@@ -130,7 +134,7 @@ function visitorWarnings(declaration: Declared, { servers }: GroupPlan): readonl
   ];
 }
 
-/** Adds the warnings about readers. A slave may have replicas of its own, if all of them go on as readers. */
+/** Adds the warnings about readers to a plan. A slave may have replicas of its own if all of them become readers. */
 export function withReaders(state: MetadataState, declaration: Declared, plan: GroupPlan): GroupPlan {
   const outsiders = outsidersOf(declaration, plan);
   const feedsOnlyReaders = (id: ReplicaId | null): boolean =>
@@ -157,7 +161,10 @@ export function withReaders(state: MetadataState, declaration: Declared, plan: G
   return { ...plan, fit: problems.length === 0, problems, warnings };
 }
 
-/** The commands that follow a group's declaration, so that nobody who replicates from it is cut off silently. */
+/**
+ * The commands that register the readers found in preflight. They follow the group's declaration, so that no reader is
+ * cut off silently.
+ */
 export const readerCommands = (
   state: MetadataState,
   declaration: Declared,

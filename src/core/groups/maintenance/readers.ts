@@ -1,6 +1,7 @@
 /**
- * Keeps the readers of an active group going. Their users are in memory, so each process gets them anew. Readers
- * replicate from members of the sync set, never from the master, and an outside replica is pointed to such a member.
+ * Serves the readers of an active group. Their ACL users exist only in memory, so each new process needs them again.
+ * Readers replicate from members of the sync set and never from the master, where `WAIT` would count them as copies. An
+ * outside replica is pointed to such a member.
  */
 
 import { featureState, statePerReplica } from '../../context/feature-state.ts';
@@ -20,15 +21,18 @@ import type { BrokerGroup, Reader, Replica } from '../../state/state.ts';
 import { readerAddCommand } from './reader-plan.ts';
 import { hasMaintenance, issueMaintenance, pacedMs } from './tasks.ts';
 
-/** Users are set again this often, because `ACL LOAD` and the writing of a file delete them. Replicas are read as often. */
+/**
+ * Users are set again this often, because `ACL LOAD` and a rewrite of the file delete them. Outside replicas are
+ * checked equally often.
+ */
 const REPEAT_MS = 5_000;
 const RETRY_MS = 1_000;
-/** A failover raises no alert about a reader. */
+/** Longer than a failover, so that a failover raises no alert about a reader. */
 const ALERT_AFTER_MS = 5_000;
 /** A replica that gets no link to one slave within this time is pointed to another. */
 const NEXT_SOURCE_AFTER_MS = 15_000;
 
-/** The last order to one server to set the users of readers. */
+/** The last attempt to set the readers' ACL users on one server. */
 type Admission = {
   /** The epoch, the process and its membership at that time. */
   readonly key: string;
@@ -39,13 +43,13 @@ type Admission = {
 
 type ReaderWatch = {
   readonly reader: Reader;
-  /** When nothing was last known to be wrong with it. */
+  /** When the reader was last seen without any problem. */
   wellMs: number;
-  /** Of an outside replica: its next look is due then, or as soon as the slaves that can feed it change. */
+  /** When an outside replica is next checked. It is checked at once if the slaves that can feed it change. */
   dueMs: number;
   sourcesKey: string;
   outcome: ControlOutcome | null;
-  /** The upstream to which it gets no link. */
+  /** The upstream to which the reader fails to connect, and since when. */
   stuck: { readonly address: string; readonly sinceMs: number } | null;
 };
 
@@ -109,7 +113,7 @@ function admitReaders(
   const incarnation = context.freshReport(group, id, now)?.incarnation;
   if (incarnation === undefined) return;
   const isSource = isMember(group, { replica: id, incarnation });
-  // Any other process may be a stranger at this address.
+  // Any other process may be an unknown server at this address.
   if (!isSource && incarnation !== server.incarnation && incarnation !== run.fenced.get(id)) return;
   const { readers = [] } = group;
   const key = `${group.epoch} ${incarnation} ${isSource}`;
@@ -143,7 +147,7 @@ function pointingTask(
   const offered = sources.map(({ id, endpoints }) => ({ replica: id, address: endpoints.replication }));
   const hasWaited = stuck !== null && now.monotonicMs - stuck.sinceMs >= NEXT_SOURCE_AFTER_MS;
   const next = (offered.findIndex(({ address }) => address === stuck?.address) + 1) % offered.length;
-  // The lineage from before the adoption is in no epoch.
+  // The lineage from before the adoption is in no epoch record, so take it from the master's second replication id.
   const earlier = group.master === null ? null : context.freshReport(group, group.master, now)?.secondLineage;
   return {
     kind: 'pointReader',
@@ -211,7 +215,7 @@ function troubleOf(
   if (reader.role !== 'replica' && reader.sealedPassword === null)
     return `was cut off when the group was adopted. Give it an account: ${readerAddCommand(group, reader)}. ${removalText(group, reader)}`;
   if (reader.role !== 'exporter' && sources.length === 0)
-    return 'receives nothing until a slave is in the sync set. At the master it would count as a copy of acknowledged writes';
+    return 'receives nothing until a slave is in the sync set. It may not replicate from the master, where WAIT would count it as a copy of acknowledged writes';
   for (const [id, { refusal }] of admissionsOf(run))
     if (refusal !== null) return `may lack its user on ${id}: ${refusal}`;
   if (outcome?.kind === 'failed')
@@ -238,7 +242,7 @@ function failureText(
   return `does not answer (${detail}), so it cannot be pointed to a slave. If it is no Redis server: ${asStream}`;
 }
 
-/** The users of readers go with a released group. Each outside replica gets one order to follow the master again. */
+/** Releasing a group deletes its readers' users. So each outside replica is told once to follow the master again. */
 export function releaseReaders(context: Context, group: BrokerGroup, now: Instant): void {
   const server = masterOf(group);
   if (server === null || !hasMaintenance(context, group) || !context.leadership.leading) return;

@@ -1,4 +1,4 @@
-/** How a task of maintenance is issued, and how often. */
+/** Issues maintenance tasks, and limits their rate. */
 
 import type { Context } from '../../context/context.ts';
 import type { Instant } from '../../primitives/instant.ts';
@@ -20,11 +20,11 @@ export type MaintenanceOrder = {
   /** The task goes to this outside replica instead, through a node that reaches `server`. */
   readonly outside?: { readonly id: Replica['id']; readonly address: string };
   readonly task: MaintenanceTask;
-  /** It is never called if a more urgent action takes the task's place. */
+  /** Not called if a more urgent action overtakes the task. */
   readonly onOutcome: (outcome: ControlOutcome) => void;
 };
 
-/** False if nothing was issued: the leader has no lease, or another action is out for that server. */
+/** Returns false if nothing was issued: the leader has no lease, or another action is in flight for that server. */
 export function issueMaintenance(context: Context, group: BrokerGroup, order: MaintenanceOrder, now: Instant): boolean {
   if (!context.leads(now)) return false;
   const { server, task, onOutcome } = order;

@@ -1,6 +1,6 @@
 /**
- * What speaks against going on with a rotation, as this leader sees it. A node that is down is no such thing: the tier is made
- * to do without one, and a drill may well kill it.
+ * The guards that pause a rotation, evaluated from this leader's evidence. A node that is down is no reason to pause:
+ * the tier is built to work without one, and a drill may well stop it.
  */
 
 import { isNamed } from '../../alerts/board.ts';
@@ -25,15 +25,15 @@ import { isLinkedTo } from '../site-moves/return-watch.ts';
 /** Slaves reconnect, and catch up after a burst, within this time. */
 const PASSING_MS = 3_000;
 const BLIP_MS = 1_000;
-/** What has happened once, such as a failover, counts for this long. */
+/** A one-off event, such as a failover, counts as a finding for this long. */
 const REMEMBERED_MS = 1_000;
 
 export type Finding = {
   readonly cause: Exclude<PauseCause, 'operator'>;
-  /** Names what it is about, so that it is known again. */
+  /** Identifies the finding from one evaluation to the next. */
   readonly subject: string;
   readonly detail: string;
-  /** It pauses a rotation once it has lasted so long. */
+  /** The finding pauses a rotation once it has lasted this long. */
   readonly patienceMs: number;
 };
 
@@ -41,7 +41,10 @@ type Look = {
   readonly context: Context;
   readonly elections: PlannedElections;
   readonly limits: RotationTerms['guards'];
-  /** An evacuated IDC may be switched off, and its return waits for its servers group by group. */
+  /**
+   * The IDC whose servers are ignored. An evacuated IDC may be switched off, and the return waits for each group's
+   * servers by itself.
+   */
   readonly excused: SiteName | null;
   readonly now: Instant;
 };
@@ -127,7 +130,7 @@ function* ofSet(look: Look, set: BrokerSet): Generator<Finding> {
 
 function* findingsOf(look: Look): Generator<Finding> {
   const { groups, brokerSets, stops } = look.context.state();
-  // A return waits for a stop to be lifted, so nothing is taken out under one.
+  // A stop would block the return, so no evacuation begins under one.
   for (const stop of stops.slice(0, 1))
     yield finding('stopped', '', `automatic action is stopped by ${authorOf(stop)}`);
   for (const alert of look.context.alerts.list()) {
@@ -141,18 +144,21 @@ function* findingsOf(look: Look): Generator<Finding> {
 }
 
 export type Verdict = {
-  /** Anything at all, however young. */
+  /** The first finding, however recent. */
   readonly first: Finding | null;
-  /** What pauses a rotation. */
+  /** The first finding that has lasted long enough to pause a rotation. */
   readonly lasting: Finding | null;
-  /** Nothing was found but a late answer or the like. A large tier always has some, and has to count as well all the same. */
+  /**
+   * There are only momentary findings, such as a late answer. A large tier always has some, and must still count as
+   * healthy.
+   */
   readonly isWell: boolean;
 };
 
 export class Guards {
   readonly #context: Context;
   readonly #elections: PlannedElections;
-  /** Since when each finding of the last look has lasted. */
+  /** When each finding of the last evaluation first appeared. */
   #sinceMs = new Map<string, number>();
   #event: { readonly finding: Finding; readonly atMs: number } | null = null;
 
@@ -166,7 +172,7 @@ export class Guards {
     this.#event = null;
   }
 
-  /** All that speaks against a rotation at this moment. Asking changes nothing. */
+  /** The current findings. Calling this changes nothing. */
   findings(limits: Look['limits'], excused: SiteName | null, now: Instant): Generator<Finding> {
     return findingsOf({ context: this.#context, elections: this.#elections, limits, excused, now });
   }
@@ -184,7 +190,10 @@ export class Guards {
     return { first: found[0] ?? null, lasting, isWell };
   }
 
-  /** A failover may be over between two looks. True where the command speaks against going on. */
+  /**
+   * Takes findings from applied commands, because a failover may begin and end between two evaluations. Returns true if
+   * there is one.
+   */
   applied(command: Command, { stallMs }: Look['limits'], now: Instant): boolean {
     const found = findingIn(command, stallMs);
     if (found !== null) this.#event = { finding: found, atMs: now.monotonicMs };
@@ -213,7 +222,7 @@ function findingIn(command: Command, stallMs: number): Finding | null {
       `broker set ${name} failed over (${commandLine('broker-set election', [recordId])})`,
     );
   }
-  // A broker set takes seconds for every move, which the plan has said.
+  // Broker sets are exempt, because each of their moves takes seconds, as the plan has said.
   if (command.type === 'drill.note' && command.isBrokerSet !== true && (command.heldMs ?? 0) > stallMs)
     return stall(command.group, command.heldMs ?? 0);
   return null;

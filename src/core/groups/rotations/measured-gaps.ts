@@ -1,4 +1,7 @@
-/** Brings what producers measure into the newest report: the longest gap of each group and IDC, a few commands a second. */
+/**
+ * Adds the producers' measurements to the newest report: the longest gap between acknowledgements for each group and
+ * IDC. Its commands are rate-limited.
+ */
 import type { Context } from '../../context/context.ts';
 import { type GroupKey, type SiteName, siteName } from '../../primitives/identifiers.ts';
 import type { Instant } from '../../primitives/instant.ts';
@@ -8,7 +11,7 @@ import type { Report } from '../../state/rotations/report-state.ts';
 
 const NOTE_EVERY_MS = 250;
 const COMMANDS_AT_ONCE = 8;
-/** An evacuation or a return ends with its last move. Producers have told of that move within this time. */
+/** An evacuation or a return ends with its last move. Producers report that move's gap within this time. */
 const LATE_MS = 6_000;
 
 export type HeardGap = {
@@ -29,7 +32,7 @@ export const stepsEndedWallMs = (report: Report): number | null =>
 export class MeasuredGaps {
   readonly #context: Context;
   #reportId = '';
-  /** Longer than what the report has: at most one for each of its rows and each IDC. */
+  /** Gaps that are longer than those in the report. There is at most one for each row and IDC. */
   readonly #unnoted = new Map<string, Longest>();
   #notedMs = Number.NEGATIVE_INFINITY;
 
@@ -64,7 +67,7 @@ export class MeasuredGaps {
     }
   }
 
-  /** Proposes what the report lacks, until it has it. True where it lacks nothing. */
+  /** Proposes the gaps that the report lacks. Returns true once it lacks none. */
   note(now: Instant): boolean {
     if (this.#context.state().reports.at(-1)?.id !== this.#reportId) this.clear();
     if (this.#unnoted.size === 0) return true;

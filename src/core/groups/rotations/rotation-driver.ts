@@ -1,6 +1,6 @@
 /**
- * Leads a rotation from step to step. It compares what is committed with what is seen, and proposes the one next thing; so a new
- * leader needs no hand-over. The moves themselves are those of `../site-moves`.
+ * Drives a rotation from step to step. It compares the committed state with the evidence and proposes the next command,
+ * so a new leader needs no hand-over. The moves themselves are made by `../site-moves`.
  */
 import type { Context } from '../../context/context.ts';
 import type { PlannedElections } from '../../context/planned-elections.ts';
@@ -22,11 +22,11 @@ import { type HeardGap, MeasuredGaps, stepsEndedWallMs } from './measured-gaps.t
 import { Scheduler } from './scheduler.ts';
 
 const LOOK_EVERY_MS = 40;
-/** A look of the guards goes through every server of the tier. */
+/** Longer than the driver's own interval, because the guards scan every server of the tier. */
 const GUARD_EVERY_MS = 250;
 /** A command that was not seen applied within this time is proposed again. */
 const PROPOSAL_TIMEOUT_MS = 2_000;
-/** Producers repeat their gaps. One that ended longer ago than this has had its say. */
+/** Producers report a gap repeatedly. One that ended longer ago than this has already been handled. */
 const STALL_IS_NEWS_MS = 2_000;
 /** A gap that never ends must not keep the report open. */
 const GAPS_TIMEOUT_MS = 10_000;
@@ -50,9 +50,9 @@ export class RotationDriver {
   #lookedMs = Number.NEGATIVE_INFINITY;
   #verdict = NOTHING_FOUND;
   #guardedMs = Number.NEGATIVE_INFINITY;
-  /** Since when the guards call all well. */
+  /** Since when the guards have found the tier healthy. */
   #wellSinceMs: number | null = null;
-  /** When this leader first saw the rotation as it is now: in this step, and paused or not. */
+  /** When this leader first saw the rotation in its current step and pause state. */
   #seen = { phase: '', sinceMs: 0 };
   #wantsGaps = false;
 
@@ -132,7 +132,7 @@ export class RotationDriver {
     const turn = this.#reasonToTurn(rotation, index, pause, now);
     if (turn !== null)
       return { type: 'rotation.abort', ...named, ...turn, by: AUTOMATIC_BY, isAutomatic: true };
-    // On the way back no guard looks on: a return waits for the health of each group by itself.
+    // An aborted rotation returns without guards, because a return waits for the health of each group by itself.
     const { first, lasting } = rotation.abort === null ? this.#guard(rotation, step, now) : NOTHING_FOUND;
     if (pause !== null) {
       const goesOn = first === null && this.#mayResume(rotation, pause, now);
@@ -165,7 +165,10 @@ export class RotationDriver {
     return now.monotonicMs - this.#seen.sinceMs;
   }
 
-  /** By the wall clock, or by what this leader has watched itself: a clock that is set back prolongs nothing. */
+  /**
+   * The longer of the wall time and this leader's monotonic time, so that a clock that is set back cannot prolong the
+   * hold.
+   */
   #heldForMs({ startedWallMs, pausedMs }: Step, now: Instant): number {
     return Math.max(now.wallMs - (startedWallMs ?? now.wallMs) - pausedMs, this.#seenForMs(now));
   }
@@ -197,13 +200,13 @@ export class RotationDriver {
   }
 }
 
-/** The part of its window that a rotation in this step needs to have its masters back in time. */
+/** How much of its window a rotation needs at this step to bring its masters back in time. */
 function reservedMs({ steps }: Rotation, index: number, pause: Pause | null): number {
   const first = index - (index % STEPS_PER_IDC);
   const ofIdc = steps.slice(first, first + STEPS_PER_IDC);
   const step = steps[index];
   if (step?.kind === 'evacuation' && step.state === 'waiting') return neededMs(ofIdc);
-  // A return is the way back already, unless a guard holds it up.
+  // A running return needs no reserve, since it is already bringing the masters back. A paused one does.
   return step?.kind === 'return' && pause === null ? 0 : neededMs(ofIdc.slice(-1));
 }
 

@@ -1,6 +1,7 @@
 /**
- * Begins scheduled rotations. A window is due until the state says that it was used or missed, so a new leader takes it up where
- * the last one left it. Within the window a run waits for whatever speaks against it, as long as it would still fit.
+ * Begins scheduled rotations. A window is due until the state records it as used or missed, so a new leader continues
+ * where the last one stopped. Within the window, a run waits for guards and other obstacles as long as it would still
+ * fit.
  */
 import type { Context } from '../../context/context.ts';
 import { durationText } from '../../primitives/figure-text.ts';
@@ -18,7 +19,7 @@ const LOOK_EVERY_MS = 1_000;
 export class Scheduler {
   readonly #context: Context;
   readonly #guards: Guards;
-  /** What each schedule with a due window waited for at the last look. */
+  /** What each schedule with a due window was waiting for at the last check. */
   #waitedFor = new Map<string, string>();
   #lookedMs = Number.NEGATIVE_INFINITY;
 
@@ -31,7 +32,7 @@ export class Scheduler {
     this.#waitedFor.clear();
   }
 
-  /** What is to be committed now. */
+  /** The command to propose now, if any. */
   next(now: Instant): Command | null {
     if (now.monotonicMs - this.#lookedMs < LOOK_EVERY_MS) return null;
     this.#lookedMs = now.monotonicMs;

@@ -1,6 +1,7 @@
 /**
- * Works on servers that are no replicas: it prepares those that are being added, and gives removed ones back. Each task is
- * a list of idempotent actions, so a new leader begins it again. Nobody probes these servers, so the nodes take turns.
+ * Handles pending servers, which are not replicas of the group: it prepares those that are being added, and releases
+ * removed ones. Each task is a list of idempotent actions, so a new leader simply restarts it. Nobody probes these
+ * servers, so retries go through each node in turn.
  */
 import { statePerReplica } from '../../context/feature-state.ts';
 import { aboutServer } from '../../alerts/subject.ts';
@@ -19,10 +20,10 @@ import type { BrokerGroup, PendingServer } from '../../state/state.ts';
 const RETRY_MS = { first: 50, longest: 10_000 } as const;
 /** Between two proposals of one result. */
 const NOTE_AGAIN_MS = 1_000;
-/** The operator is told after this many failures, and not before every node had its turn. */
+/** An alert is raised after this many failures, but not before the path through every node was tried. */
 const TRIES = 3;
 
-/** How far this leader is with the task of a pending server. */
+/** This leader's progress with the task of a pending server. */
 type PendingRun = {
   readonly pending: PendingServer;
   actionsDone: number;
@@ -46,10 +47,11 @@ const FENCE: ControlAction = { kind: 'revoke', killClients: true, prepare: false
 
 function actionsOf(group: BrokerGroup, { server, task }: PendingServer): readonly ControlAction[] {
   if (task.kind === 'giveBack') {
-    // The heartbeats of a broker that is no replica are refused, so no order reaches it.
+    // A broker that is no longer a replica has its heartbeats refused, so no instruction can reach it.
     if (group.kind === 'http') return [];
     if (!task.isAway) return [FENCE, { kind: 'release', order: task.order }];
-    // A deposed master may only be cut off, and still have clients. Any other process boots fenced.
+    // A former master may merely be cut off and still have clients, so it needs a fence. Any other process boots
+    // fenced.
     return group.reigns.some(({ incarnation }) => incarnation === server.incarnation) ? [FENCE] : [];
   }
   const { incarnation: expectedIncarnation, carry } = task;
@@ -61,7 +63,8 @@ function actionsOf(group: BrokerGroup, { server, task }: PendingServer): readonl
     isRequested: true,
     formerNames: [],
   } as const;
-  // The master's users may lack the rights that the first login needs. So they come second, and the file is written again.
+  // Copy the master's users only after the first `take`, because they may lack the rights that its login needs. The
+  // second `take` writes them to the file.
   return carry === null ? [take] : [take, { kind: 'align', expectedIncarnation, carry, names: [] }, take];
 }
 
@@ -72,7 +75,7 @@ function setAlert({ context, group, task: { pending }, now }: Scope, why: string
     pending.task.kind === 'prepare'
       ? [
           'notAdded',
-          `was not added: ${why}. Repair that, and run the same command again. To give it up, run: ${remove}`,
+          `was not added: ${why}. Fix that, and run the same command again. To give it up, run: ${remove}`,
         ]
       : [
           'notGivenBack',
@@ -130,7 +133,9 @@ function control({ context, group, task, now }: Scope, action: ControlAction): v
   if (effect !== null) context.emit(effect);
 }
 
-/** Why no further action is tried; null while one is. The operator's login goes out only shortly after a request. */
+/**
+ * Why no further action is tried, or null. The operator's Redis login is sent only for a short time after the request.
+ */
 function whyStopped({ context, task: { pending, outcome, failures, refusal }, now }: Scope): string | null {
   if (outcome?.kind === 'failed' && failures >= Math.max(TRIES, context.options.voters.length))
     return refusal ?? outcome.detail;
@@ -148,7 +153,7 @@ function giveBack(scope: Scope, action: ControlAction | undefined, isAway: boole
   const { actionsDone, refusal } = scope.task;
   const why = isAway ? null : whyStopped(scope);
   if (refusal?.startsWith('notPrepared') === true)
-    note(scope, 'givenBack', 'takes no login of pollux, and is left as it is');
+    note(scope, 'givenBack', 'accepts no login of pollux, and is left as it is');
   else if (action === undefined && isAway)
     giveUp(scope, actionsDone > 0 ? 'it was away. Now it answers, and is fenced' : null);
   else if (action === undefined) note(scope, 'givenBack', 'is given back, and follows nobody');

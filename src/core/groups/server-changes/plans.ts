@@ -1,4 +1,7 @@
-/** What operators ask for: add, replace, remove, drain or resume a server. Each request has a plan, and refusals come first. */
+/**
+ * Handles operators' requests to add, replace, remove, drain or resume a server. Each has a plan, and is refused before
+ * anything changes.
+ */
 import type { Context } from '../../context/context.ts';
 import type { Requester } from '../../context/effects.ts';
 import type {
@@ -59,7 +62,7 @@ const degradedWarning = (
     `${policy} will not be met: writes are acknowledged by the master ${slaves.length === 0 ? 'alone, and no failover is automatic' : `and ${slaves.map(({ replica }) => replica).join(', ')}`}`,
   );
 
-/** What the group promises once it consists of `replicas`. Only the loss of `removed` can stand against that. */
+/** What the group can promise once it consists of `replicas`. The plan is unfit only if `removed` is still needed. */
 function planLayout(
   context: Context,
   group: BrokerGroup,
@@ -151,7 +154,10 @@ export function orderReplica(context: Context, requester: Requester, request: Or
 const inspectionOf = ({ servers }: GroupPlan, id: ReplicaId): Inspection | null =>
   servers.find(({ replica }) => replica === id)?.inspection ?? null;
 
-/** A slave of the group holds nothing of its own, also where it was cut off some reigns ago. */
+/**
+ * Whether the server is a former slave of this group, and so holds no data of its own. It may have been cut off several
+ * epochs ago.
+ */
 function isCopyOf({ replicas, reigns }: BrokerGroup, inspection: Inspection | null): boolean {
   const followed = inspection?.report.follows?.address.toLowerCase();
   if (followed === undefined) return false;
@@ -161,7 +167,10 @@ function isCopyOf({ replicas, reigns }: BrokerGroup, inspection: Inspection | nu
   );
 }
 
-/** `pair` is the preflight of an adoption of the master and the new server. Of the master, only its silence matters here. */
+/**
+ * `pair` is the preflight of the master together with the new server. Problems of the master count only if it could not
+ * be read.
+ */
 function planAdd(
   context: Context,
   group: BrokerGroup,
@@ -211,17 +220,17 @@ function checkAdd(context: Context, command: ReplicaAdd, now: Instant): Result<B
   if (!found.ok) return found;
   for (const checked of [checkCommand(command), afterAdd(context.state(), found.value, command)])
     if (!checked.ok) return checked;
-  // A look at the master would hold up the grant that writers wait for.
+  // Inspecting the master now would delay a grant that writers are waiting for.
   const { key } = command;
   const isControlled =
     context.dispatcher.isBusy({ group: key, replica: masterIn(found.value).id }) ||
     context.awaitsProposal(context.run(key, now), now);
   return isControlled
-    ? refused('busy', `The master of ${key} is being controlled; nothing was changed. Try again.`)
+    ? refused('busy', `The master of ${key} is being reconfigured by pollux; nothing was changed. Try again.`)
     : found;
 }
 
-/** Preflight looks at the new server and the master, then proves that the new server can write its file. */
+/** Preflight inspects the new server and the master, and then tests that the new server can write its file. */
 export function addReplica(context: Context, requester: Requester, request: AddReplica, newest: () => Instant): void {
   const reply = (answer: ClientReply): void => context.emit({ kind: 'reply', requester, reply: answer });
   const began = newest();

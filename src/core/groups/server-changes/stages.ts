@@ -1,4 +1,7 @@
-/** Brings replicas that join, leave or are drained to their next stage, and leadership out of an evacuated IDC. */
+/**
+ * Advances replicas that are joining, leaving or drained to their next stage, and moves leadership out of an evacuated
+ * IDC.
+ */
 import { aboutGroup } from '../../alerts/subject.ts';
 import type { Context } from '../../context/context.ts';
 import { type GroupRun, forgetReplica } from '../../context/group-run.ts';
@@ -19,7 +22,7 @@ function nextStage(context: Context, group: BrokerGroup, replica: Replica): keyo
   return isRemovable(context.state(), group, replica) ? 'removed' : null;
 }
 
-/** True where a command was proposed. */
+/** Returns true if a command was proposed. */
 export function proposeNextStage(context: Context, group: BrokerGroup, run: GroupRun, now: Instant): boolean {
   for (const replica of group.replicas) {
     const stage = nextStage(context, group, replica);
@@ -43,10 +46,10 @@ function setAsideText(group: BrokerGroup, replica: Replica): string | null {
     return `${id} is not ${leaving ? 'removed' : 'drained'} yet: ${need.message}`;
   return need !== null || leaving
     ? null
-    : `${id} is drained, so the group survives less. Restart it, or run: ${commandFor(group, 'server resume', id)}`;
+    : `${id} is drained, so the group survives fewer failures. Restart it, or run: ${commandFor(group, 'server resume', id)}`;
 }
 
-/** A drain that somebody forgot, or a removal that cannot go on, must not stay unseen. */
+/** Raises an alert for drained servers and for blocked removals, so that neither is forgotten. */
 export function alertOnDrainedServers(context: Context, group: BrokerGroup, now: Instant): void {
   const lines = group.replicas.flatMap((replica) => setAsideText(group, replica) ?? []);
   context.alerts.set(
@@ -57,7 +60,7 @@ export function alertOnDrainedServers(context: Context, group: BrokerGroup, now:
   );
 }
 
-/** What was seen of a removed replica says nothing of the next server with its id. */
+/** Drops the alerts and state of a removed replica, because another server may later get its id. */
 export function forgetRemoved(context: Context, group: BrokerGroup, id: ReplicaId): void {
   if (findReplica(group, id) !== null) return;
   context.alerts.clearWhere(({ subject }) => subject.group === group.key && subject.server === id);
@@ -70,7 +73,8 @@ export function successorOutsideDrainedIdc(context: Context, now: Instant): Node
   const state = context.state();
   const { site, voters } = context.options;
   if (stateOfIdc(state, site) !== 'drained') return null;
-  // Nothing is committed during a transfer, and writers wait for the commit that follows a cut-off.
+  // Do not transfer while a member is leaving a sync set. Writers are waiting for that commit, and nothing commits
+  // during a transfer.
   if (
     [...state.groups.values()].some(
       ({ phase, syncSets }) => phase.kind === 'active' && syncSets.at(-1)?.leaving !== undefined,

@@ -1,4 +1,6 @@
-/** The rows of the running drill as its leader writes them, and what that leader knows of each beyond the state. */
+/**
+ * Proposes changes to the running drill's rows (one for each group), and keeps the leader's in-memory progress of each.
+ */
 import type { Context } from '../../context/context.ts';
 import type { PlannedMove } from '../../context/group-run.ts';
 import type { Instant } from '../../primitives/instant.ts';
@@ -10,27 +12,27 @@ import { ROTATIONS_LEVEL } from '../../state/state-parts.ts';
 const FIRST_RETRY_MS = 1_000;
 /** A note that was not seen applied within this time is made again. */
 const NOTE_TIMEOUT_MS = 2_000;
-/** A row says what it waits for once that has lasted this long, and is brought up to date no more often. */
+/** A row shows what it waits for once the wait has lasted this long, and is updated at most this often. */
 const TELL_EVERY_MS = 1_000;
 
-/** A new leader does without. */
+/** In-memory progress of one row. A new leader starts without it. */
 type Progress = {
   /** When a note was proposed that is not applied yet. */
   notedMs: number;
-  /** The try whose row this leader has proposed, and the try for which it has begun the move. */
+  /** The attempt whose row this leader has proposed, and the attempt whose move it has begun. */
   proposedAttempt: number;
   begunAttempt: number;
   /** Not to be tried again before then. */
   notBeforeMs: number;
-  /** Since when the master stands where it should. */
+  /** Since when the master has been at its destination. */
   arrivedMs: number | null;
   /** Since when a return waits for the group's servers. */
   waitsSinceMs: number | null;
   /** When the row was last noted, or first seen to wait. */
   toldMs: number | null;
-  /** The move of a group, until its writes go on. */
+  /** The group's planned move, kept until its writes resume. */
   planned: PlannedMove | null;
-  /** Since when the move keeps writes from being acknowledged, and the longest such time that has ended. */
+  /** Since when the move has been blocking acknowledgements, and the longest such period that has ended. */
   heldSinceMs: number | null;
   heldMs: number | null;
 };
@@ -38,7 +40,7 @@ type Progress = {
 type Change = Pick<DrillMove, 'state' | 'detail'> &
   Partial<Pick<DrillMove, 'from' | 'to' | 'attempts' | 'epoch'>>;
 
-/** Who has asked for a move, as the history of failovers and elections says it. */
+/** The requester of a drill's moves, as the history of failovers and elections shows it. */
 export const requesterOf = ({ by, kind, idc, id }: Drill): string =>
   `${by}, ${kind} of ${idc} (${id})`.slice(0, LIMITS.textCharacters);
 
@@ -84,7 +86,7 @@ export class DrillRows {
     progress.heldSinceMs = null;
   }
 
-  /** Says in a row what its group waits for. */
+  /** Shows in the row what its group is waiting for. */
   tell(drill: Drill, move: DrillMove, detail: string, now: Instant): void {
     const progress = this.of(move);
     progress.toldMs ??= now.monotonicMs;
@@ -93,7 +95,7 @@ export class DrillRows {
       this.note(drill, move, { state: move.state, detail }, now);
   }
 
-  /** `kept`: tries that the row has, where one more is counted by this note. */
+  /** `kept`: the row's committed number of attempts, if `move` already counts one more. */
   noteFailure(drill: Drill, move: DrillMove, why: string, now: Instant, kept = move.attempts): void {
     const isLast = move.attempts >= LIMITS.drillAttempts;
     const pauseMs = FIRST_RETRY_MS * 2 ** Math.max(0, move.attempts - 1);
@@ -109,7 +111,7 @@ export class DrillRows {
     progress.notedMs = now.monotonicMs;
     progress.toldMs = now.monotonicMs;
     if (state === 'waiting' && change.state === 'moving') progress.proposedAttempt = attempts + 1;
-    // Another leader has begun this try, and may have held writes for nobody knows how long.
+    // Another leader began this attempt, so it is unknown how long writes were held.
     if (state === 'moving' && progress.proposedAttempt !== attempts) progress.heldMs = null;
     const isReported = this.#context.state().featureLevel >= ROTATIONS_LEVEL;
     this.#context.emit({

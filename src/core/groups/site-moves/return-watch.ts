@@ -1,7 +1,7 @@
 /**
- * How long the servers of each group have been well in the IDC that its master belongs into, as this leader sees it, and
- * what follows: whether a return may move the group yet, and which groups are brought back by themselves. A new leader
- * begins to count anew: that costs time, and never moves a master into an IDC that was well for less than asked.
+ * Tracks how long each group's servers have been healthy in its home IDC. From that follows whether a return may move
+ * the group yet, and which groups return automatically. A new leader starts counting from zero. That costs time, but
+ * never moves a master into an IDC that was healthy for less time than required.
  */
 
 import { isNamed } from '../../alerts/board.ts';
@@ -16,20 +16,20 @@ import { homeOf, hostsReplica, returnRuleOf, stateOfIdc } from '../../state/site
 import type { AutomaticStop, BrokerGroup } from '../../state/state.ts';
 
 /**
- * Whether a group's servers in the IDC that it belongs into are well, so that its master may stand there again: they are
- * members of the sync set that have everything and follow the master, and a majority of the nodes reaches each of them.
+ * The input of `whyNotWell`. A group's servers in its home IDC are healthy if they are members of the sync set, have
+ * caught up, follow the master, and are each reached by a majority of the nodes.
  */
 export type HomeView = {
   readonly group: BrokerGroup;
   readonly idc: SiteName;
-  /** It follows the master as the committed process, link up, no resync under way. */
+  /** Whether the replica follows the master, with its link up and no resync running. */
   readonly isLinked: (replica: ReplicaId) => boolean;
-  /** How many nodes reach it at this moment. */
+  /** How many nodes reach the replica now. */
   readonly observerReports: (replica: ReplicaId) => number;
   readonly voters: number;
 };
 
-/** One sentence; null where all is well. */
+/** The group's first health problem, as one sentence. Null if it is healthy. */
 export function whyNotWell({ group, idc, isLinked, observerReports, voters }: HomeView): string | null {
   if (group.phase.kind !== 'active') return `${group.key} is ${group.phase.kind}`;
   const syncSet = activeSyncSet(group);
@@ -47,14 +47,14 @@ export function whyNotWell({ group, idc, isLinked, observerReports, voters }: Ho
 }
 
 const SAMPLE_EVERY_MS = 250;
-/** A health that was not looked at for longer than this is not known to have lasted. */
+/** After a longer gap between two samples, the healthy time starts again from zero. */
 const SAMPLE_GAP_MS = 1_500;
 /** A drill that was proposed and not seen to begin is proposed again after this time. */
 const BEGIN_TIMEOUT_MS = 5_000;
-/** The limits of a return that nobody asked for. */
+/** The concurrency limits of an automatic return. */
 const AUTOMATIC = { parallel: 1, resyncs: 1 } as const;
 
-/** It follows the group's master at this moment, with its link up and no full resync under way. */
+/** Whether the replica follows the group's master now, with its link up and no full resync running. */
 export function isLinkedTo(context: Context, group: BrokerGroup, replica: ReplicaId, now: Instant): boolean {
   const report = context.freshReport(group, replica, now);
   return (
@@ -72,7 +72,7 @@ export function isSyncing(context: Context, group: GroupKey, replica: ReplicaId)
 
 export class ReturnWatch {
   readonly #context: Context;
-  /** Since when each group is well at home, and when that was last looked at. */
+  /** Since when each group has been healthy in its home IDC, and when it was last sampled. */
   readonly #well = new Map<GroupKey, { readonly idc: SiteName; readonly sinceMs: number; seenMs: number }>();
   #lastSampleMs = Number.NEGATIVE_INFINITY;
   #proposedMs = Number.NEGATIVE_INFINITY;
@@ -86,7 +86,7 @@ export class ReturnWatch {
     this.#proposedMs = Number.NEGATIVE_INFINITY;
   }
 
-  /** It was removed: what is declared under its name later begins to be well anew. */
+  /** Forgets a removed group, so that a later group of the same name starts from zero. */
   forget(group: GroupKey): void {
     this.#well.delete(group);
   }
@@ -96,14 +96,14 @@ export class ReturnWatch {
     this.#proposedMs = Number.NEGATIVE_INFINITY;
   }
 
-  /** True when it is time to look again at all groups that concern a return. */
+  /** Whether the next sample of the groups is due. If so, the interval starts again. */
   isDue(now: Instant): boolean {
     if (now.monotonicMs - this.#lastSampleMs < SAMPLE_EVERY_MS) return false;
     this.#lastSampleMs = now.monotonicMs;
     return true;
   }
 
-  /** Looks at a group; what is not well, or null. */
+  /** Samples a group's health in that IDC. Returns the problem, or null. */
   sample(group: BrokerGroup, idc: SiteName, now: Instant): string | null {
     const context = this.#context;
     const why = whyNotWell({
@@ -129,20 +129,23 @@ export class ReturnWatch {
     return stop === null ? null : `automatic action is stopped by ${stop.by} (${stop.reason})`;
   }
 
-  /** What keeps the group from being moved home now; null where nothing does. */
+  /** Why the group cannot be moved to its home IDC now, or null. */
   whyNotYet(group: BrokerGroup, idc: SiteName, healthyMs: number, now: Instant): string | null {
     const context = this.#context;
     const stopped = this.stopOf(group, idc);
     if (stopped !== null) return stopped;
     const cooldownMs = cooldownLeftMs(group, context.run(group.key, now), now);
-    if (cooldownMs > 0) return `it failed over and is left alone for another ${Math.ceil(cooldownMs)} ms`;
+    if (cooldownMs > 0) return `it failed over, and its cool-down lasts another ${Math.ceil(cooldownMs)} ms`;
     const why = this.sample(group, idc, now);
     if (why !== null) return why;
     const wellMs = now.monotonicMs - (this.#well.get(group.key)?.sinceMs ?? now.monotonicMs);
     return wellMs >= healthyMs ? null : `well for ${Math.floor(wellMs)} of ${healthyMs} ms`;
   }
 
-  /** Where a rule says so, groups that have been well at home for long enough are brought back. */
+  /**
+   * Proposes an automatic return of the groups that have a return rule and have been healthy in their home IDC for long
+   * enough.
+   */
   proposeReturns(now: Instant): void {
     if (!this.isDue(now) || now.monotonicMs - this.#proposedMs < BEGIN_TIMEOUT_MS) return;
     const state = this.#context.state();
@@ -167,7 +170,7 @@ export class ReturnWatch {
     if (rule === null || rule.returnAfterMs === null || master === null || group.watchOnly) return null;
     const home = rule.preferredIdc;
     if (master.site === home || !hostsReplica(group, home)) return null;
-    // Taken out by an operator: it stays out for as long as that IDC is not opened again.
+    // A group that an operator has evacuated stays away until that IDC is opened again.
     if (stateOfIdc(state, home) !== 'active' || homeOf(state, group.key) !== home) return null;
     return this.whyNotYet(group, home, rule.returnAfterMs, now) === null ? home : null;
   }
@@ -175,7 +178,7 @@ export class ReturnWatch {
   #begin(idc: SiteName, groups: readonly BrokerGroup[], now: Instant): void {
     const context = this.#context;
     this.#proposedMs = now.monotonicMs;
-    // A group that does not get home has to be well for as long again before it is tried anew.
+    // If the return fails, the group has to be healthy for the full time again before the next attempt.
     for (const { key } of groups) this.#well.delete(key);
     context.log('info', 'drill.returning', { idc, groups: groups.map(({ key }) => key) });
     context.emit({

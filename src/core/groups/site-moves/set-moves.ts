@@ -23,10 +23,10 @@ import { GOVERNANCE_LEVEL } from '../../state/state-parts.ts';
 import { requesterOf, type DrillRows } from './drill-rows.ts';
 import { hasTopicElsewhere } from './set-redirects.ts';
 
-/** The brokers of a set follow its new master by then, or it is left to itself. They try every five seconds. */
+/** How long a row waits for the other brokers to follow the new master. They retry every five seconds. */
 const SETTLE_MS = 30_000;
 
-/** A set that has to wait for the move of another one is looked at again after this time. */
+/** A set that has to wait for another set's move is checked again after this time. */
 const TURN_MS = 1_000;
 
 type Direction = Pick<Drill, 'kind' | 'idc'>;
@@ -35,10 +35,13 @@ export class SetMoves {
   readonly #context: Context;
   readonly #rows: DrillRows;
   readonly #elections: PlannedElections;
-  /** Since when each set of a return is well in its IDC. */
+  /** Since when each returning set has been healthy in its home IDC. */
   readonly #wellSinceMs = new Map<GroupKey, number>();
 
-  /** When the producers of each moving set have left it, and for which try. A new leader waits anew. */
+  /**
+   * For each moving set, when its producers will have left it, and for which attempt. A new leader waits the full time
+   * again.
+   */
   readonly #drains = new Map<GroupKey, { readonly attempt: number; readonly untilMs: number }>();
 
   constructor(context: Context, rows: DrillRows, elections: PlannedElections) {
@@ -63,17 +66,17 @@ export class SetMoves {
     else if (set.masterEpoch > move.epoch) this.#rows.of(move).heldSinceMs ??= now.monotonicMs;
   }
 
-  /** Takes a row one step on, short of beginning it. */
+  /** Advances a row by one step, but never begins its move. */
   look(drill: Drill, move: DrillMove, now: Instant): void {
     if (move.state !== 'waiting' && move.state !== 'moving') return;
     const set = movableSet(this.#context.state(), move.group);
-    if (set === null) this.#rows.note(drill, move, { state: 'failed', detail: 'it was cleaned away' }, now);
+    if (set === null) this.#rows.note(drill, move, { state: 'failed', detail: 'the broker set was removed' }, now);
     else if (this.#hasArrived(drill, move, set)) this.#arrived(drill, move, set, now);
     else if (move.state === 'moving') this.#carryOn(drill, move, set, now);
     else if (drill.kind === 'return') this.whyNotYet(set, drill.idc, drill.healthyMs, now);
   }
 
-  /** What keeps the set from being moved home now; null where nothing does. */
+  /** Why the set cannot be moved to its home IDC now, or null. */
   whyNotYet(set: BrokerSet, idc: SiteName, healthyMs: number, now: Instant): string | null {
     const concerns = (site: SiteName): boolean => site === idc || site === masterBrokerOf(set)?.site;
     const stop = widestStop(this.#context.state(), set.key, concerns);
@@ -102,12 +105,12 @@ export class SetMoves {
       const next = { from, to, attempts, epoch: epoch(set.masterEpoch), detail: plan.value.why };
       this.#rows.note(drill, move, { ...next, state: 'moving' }, now);
     } else if (plan.refusal.code === 'notPlaced') {
-      // No further try would find it otherwise.
+      // A retry would fail in the same way.
       this.#rows.note(drill, move, { state: 'failed', detail: plan.refusal.message }, now);
     } else this.#rows.noteFailure(drill, { ...move, attempts }, plan.refusal.message, now, move.attempts);
   }
 
-  /** A line of the preview, made by the rules that the run itself asks. */
+  /** One row of the preview. It uses the same rules as the real run. */
   planRow(direction: Direction, set: BrokerSet, now: Instant): DrillPlanRow {
     const { master: from } = must(standingOfSet(set), 'a drill moves sets that have a master');
     const waitsFor = direction.kind === 'return' ? this.whyNotYet(set, direction.idc, 0, now) : null;
@@ -144,7 +147,7 @@ export class SetMoves {
   #carryOn(drill: Drill, move: DrillMove, set: BrokerSet, now: Instant): void {
     const progress = this.#rows.of(move);
     if (drill.abort !== null) this.#elections.cancel(set, now);
-    // An election that is on its way decides first what there is to take back.
+    // Wait for a running election, because its result decides whether there is a move to take back.
     if (this.#elections.isUnderWay(set, now)) {
       if (progress.begunAttempt === move.attempts)
         this.#rows.tell(
@@ -199,7 +202,7 @@ export class SetMoves {
     progress.arrivedMs ??= now.monotonicMs;
     const late = this.#elections.whyNotWell(set, ({ address }) => address !== '', now);
     const detail = `broker ${set.master} is the master in epoch ${set.masterEpoch}${late === null ? '' : `; ${late}`}`;
-    // A set that had arrived before its turn came is not waited for.
+    // A set that was already at its destination before its move began is not waited for.
     if (late !== null && move.state === 'moving' && now.monotonicMs - progress.arrivedMs <= SETTLE_MS) {
       this.#rows.tell(drill, move, detail, now);
       return;

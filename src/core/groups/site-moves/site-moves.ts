@@ -1,8 +1,8 @@
 /**
- * Evacuations and returns (`drill` in commands): many planned moves, some at a time. The row of a group is committed before
- * the group is touched, and what became of a move is read off the group's committed phase, so that any new leader goes on
- * from the rows. A try that fails is made again after a pause, LIMITS.drillAttempts times; one group that cannot be moved
- * holds up no other. Errors of programs that begin with a move pause the drill: its other groups are not begun.
+ * Evacuations and returns (`drill` in commands): many planned moves, a few at a time. A group's row is committed before
+ * the group is touched, and the outcome of its move is read from the group's committed phase, so any new leader can
+ * continue. A failed move is retried with a backoff, up to `LIMITS.drillAttempts` times, and delays no other group. If
+ * programs get errors after a move, the drill pauses and begins no further groups.
  */
 
 import type { Context } from '../../context/context.ts';
@@ -30,21 +30,21 @@ import { requesterOf, DrillRows } from './drill-rows.ts';
 import { isLinkedTo, isSyncing, type ReturnWatch } from './return-watch.ts';
 import { SetMoves } from './set-moves.ts';
 
-/** Which groups of a drill are begun next: in the order of the plan, no more than its limits allow. */
+/** The input of `nextToBegin`, which chooses the next groups in the plan's order and within the drill's limits. */
 type DrillView = {
   readonly drill: Drill;
   readonly moves: Iterable<DrillMove>;
-  /** Rows whose next state is on its way through consensus. */
+  /** Rows with a proposed change that is not applied yet. */
   readonly pending: ReadonlySet<string>;
-  /** Servers in a full resync that moves of this drill may have set off. */
+  /** The number of servers in a full resync that this drill's moves may have caused. */
   readonly syncing: number;
-  /** Not to be tried again before its pause is over, or its IDC is well. */
+  /** Whether the row has to wait, for its retry backoff or for its IDC to be healthy. */
   readonly isHeldUp: (move: DrillMove) => boolean;
 };
 
 export function nextToBegin({ drill, moves, pending, syncing, isHeldUp }: DrillView): DrillMove[] {
   if (drill.outcome !== 'running' || drill.abort !== null || syncing >= drill.resyncs) return [];
-  // Whoever is on its way into a move counts as in it.
+  // A row with a pending change may be about to move, so it counts as moving.
   let room = drill.parallel - drill.counts.moving - pending.size;
   const chosen: DrillMove[] = [];
   for (const move of moves) {
@@ -57,11 +57,11 @@ export function nextToBegin({ drill, moves, pending, syncing, isHeldUp }: DrillV
 }
 
 const LOOK_EVERY_MS = 40;
-/** The servers of a moved group follow its new master by then, or it is left to itself. */
+/** How long a row waits for the group's other servers to follow the new master. */
 const SETTLE_MS = 10_000;
-/** A return waits so long for a group's servers to be well. */
+/** How long a return waits for a group's servers to be healthy. */
 const RETURN_TIMEOUT_MS = 600_000;
-/** Rows of a paused drill that are being ended at once. */
+/** How many rows of a paused drill are ended in one pass. */
 const PAUSED_AT_ONCE = 64;
 
 export class DrillDriver {
@@ -142,7 +142,8 @@ export class DrillDriver {
     for (const move of drillMoves.values())
       if (!this.#rows.isNoted(move, now)) this.#look(drill, move, samples, now);
     const waiting = [...drillMoves.values()].filter(({ state }) => state === 'waiting');
-    // The guards of a rotation pause it for errors of programs, and its way back is what ends them.
+    // Errors of programs pause a rotation through its guards. An aborted rotation ignores them, because moving back is
+    // the remedy.
     const detail = rotation?.abort == null ? this.#reasonToPause(drill) : null;
     if (rotation !== null && (detail ?? whyHeld(rotation, now.wallMs)) !== null) {
       for (const move of waiting) this.#rows.of(move).waitsSinceMs = null;
@@ -155,7 +156,7 @@ export class DrillDriver {
     }
   }
 
-  /** Takes a row one step on, short of beginning it. */
+  /** Advances a row by one step, but never begins its move. */
   #look(drill: Drill, move: DrillMove, samples: boolean, now: Instant): void {
     if (move.isBrokerSet) this.#sets.look(drill, move, now);
     const group = this.#groupOf(move);
@@ -174,7 +175,10 @@ export class DrillDriver {
     return isBrokerSet ? movableSet(this.#context.state(), group) : null;
   }
 
-  /** Writes stand still from the master's hold until the next epoch is active, or until the move lets them go. */
+  /**
+   * Measures how long writes are blocked: from the master's pause until the next epoch is active, or until the move
+   * resumes them.
+   */
   #measureHold(key: GroupKey, now: Instant): void {
     const move = this.#context.state().drillMoves.get(key);
     const [group, run] = [findGroup(this.#context.state(), key), this.#context.runs.get(key)];
@@ -190,7 +194,7 @@ export class DrillDriver {
     if (!isOpen) progress.planned = null;
   }
 
-  /** The first row that is not begun carries the pause to the next leader. */
+  /** Why the drill is paused, or null. A row in the state `notBegun` tells the next leader of the pause. */
   #reasonToPause(drill: Drill): string | null {
     if (drill.abort !== null) return null;
     const state = this.#context.state();
@@ -217,7 +221,7 @@ export class DrillDriver {
     if (why !== null) this.#rows.tell(drill, move, why, now);
   }
 
-  /** A rotation brings back the very server that was the master, as long as the group has it. */
+  /** A rotation returns the master role to the same server that had it, if that server is still in the group. */
   #formerMaster(drill: Drill, move: DrillMove, group: BrokerGroup): ReplicaId | null {
     const former = formerMasterOf(this.#context.state(), drill, move);
     const replica = former && findReplica(group, former.replica);
@@ -283,7 +287,7 @@ export class DrillDriver {
         : planMove(this.#context, group, { to: null, into }, now);
     const attempts = move.attempts + 1;
     if (!plan.ok && plan.refusal.code === 'watchOnly') {
-      // No further try would find it otherwise.
+      // A retry would fail in the same way.
       this.#rows.note(drill, move, { state: 'failed', detail: plan.refusal.message }, now);
       return;
     }
@@ -318,7 +322,7 @@ export class DrillDriver {
         const why = `the ${drill.kind} of ${drill.idc} was aborted by ${drill.abort.by}`;
         abortMove(this.#context, group, run, { code: 'busy', why }, now);
       }
-      // A fence that is on its way decides first what there is to take back.
+      // Wait for a proposed fence, because its result decides whether there is a move to take back.
       if (!this.#context.awaitsProposal(run, now))
         this.#rows.note(drill, move, { state: 'takenBack', detail: `aborted by ${drill.abort.by}` }, now);
       return;
@@ -343,13 +347,13 @@ export class DrillDriver {
 
   #openMove(drill: Drill, move: DrillMove, group: BrokerGroup, now: Instant): void {
     const run = this.#context.run(group.key, now);
-    // Nobody asked for an automatic return: a stop that came after its row was committed holds it, too.
+    // An automatic return also obeys a stop that was committed after its row.
     const stop = drill.by === AUTOMATIC_BY ? this.#watch.stopOf(group, drill.idc) : null;
     if (stop !== null) {
       this.#rows.noteFailure(drill, move, stop, now);
       return;
     }
-    // Who had the best place when the row was committed need not have it any more, after a change of leaders.
+    // Check the target again, because it may no longer be fit, for example after a change of leader.
     const plan = planMove(this.#context, group, { to: move.to, into: null }, now);
     if (!plan.ok) {
       this.#rows.noteFailure(drill, move, plan.refusal.message, now);
@@ -362,7 +366,7 @@ export class DrillDriver {
     progress.planned = run.move;
   }
 
-  /** The master stands where it should: the move is over once the others follow it, which may take full resyncs. */
+  /** The master is at its destination. The move ends once the other servers follow it, which may need full resyncs. */
   #arrived(drill: Drill, move: DrillMove, group: BrokerGroup, now: Instant): void {
     const progress = this.#rows.of(move);
     const run = this.#context.run(group.key, now);
@@ -375,7 +379,7 @@ export class DrillDriver {
     const rest = late.length === 0 ? '' : `; ${late.map(({ id }) => id).join(', ')} not following yet`;
     const errors = errorsSinceMove(group, run);
     const detail = `${group.master} is the master in epoch ${group.epoch}${rest}${errors === null ? '' : `; ${errors}`}`;
-    // A group that had arrived before its turn came is not waited for.
+    // A group that was already at its destination before its move began is not waited for.
     const mayWait = move.state === 'moving' && now.monotonicMs - progress.arrivedMs <= SETTLE_MS;
     if (mayWait && late.length > 0) this.#rows.tell(drill, move, detail, now);
     else if (mayWait && errors === null && isOnTrial(group, run, now))
@@ -384,7 +388,7 @@ export class DrillDriver {
   }
 }
 
-/** A line of the preview of an evacuation or a return, made by the rules that the run itself asks. */
+/** One row of the preview of an evacuation or a return. It uses the same rules as the real run. */
 export function planRow(
   group: BrokerGroup,
   target: Result<MoveTarget>,

@@ -1,6 +1,6 @@
 /**
- * What pollux would have done about the death of a watch-only group's master: whom it would have chosen by the very rules
- * that choose elsewhere, and what that might have cost. Nothing follows from it but words.
+ * Computes what pollux would have done about the dead master of a watch-only group: which server the ordinary rules
+ * would have promoted, and the predicted loss. The only results are an alert and a history record.
  */
 
 import type { Noted } from '../detection/records.ts';
@@ -22,7 +22,7 @@ export type ShadowFailover = Pick<Noted, 'candidates' | 'predictedLossBytes'> & 
   readonly message: string;
 };
 
-/** What would have been done about a confirmed death, had it been ours to do. */
+/** Describes the failover that would have followed this confirmed death in a managed group. */
 export function shadowFailover(
   context: Context,
   group: BrokerGroup,
@@ -51,7 +51,7 @@ export function shadowFailover(
   const best = choice.kind === 'promote' ? choice.cut : choice.bestOffset;
   const predictedLossBytes = worstCaseBytes(context, group, run, best);
   const loss =
-    predictedLossBytes === null ? 'not known' : `${predictedLossBytes} bytes by what was seen last`;
+    predictedLossBytes === null ? 'not known' : `${predictedLossBytes} bytes as of the last probe`;
   const deed =
     choice.kind === 'promote'
       ? `pollux would have promoted ${choice.candidate} at offset ${choice.cut} (${choice.detail})`

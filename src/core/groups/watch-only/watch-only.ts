@@ -1,7 +1,7 @@
 /**
- * A group that somebody else controls, Sentinels as a rule. It is judged as any other, and followed: whoever is seen to
- * epoch is taken over by a committed observation, with those that hold its data as the sync set that the judgement goes
- * by. Nothing is ever asked of its servers but what probes ask.
+ * Supervises a watch-only group, which something else controls, usually Sentinels. Failures are detected as in any
+ * other group. Whichever server is seen as the master is committed as such, with the slaves that hold its data as the
+ * sync set for predictions. The servers receive nothing but probes.
  */
 
 import { suspicionHistoryOf } from '../detection/records.ts';
@@ -18,7 +18,7 @@ import { proposeLineage } from '../active.ts';
 import type { ServerConfirmations } from '../detection/confirmation.ts';
 import { recordFloor, reachableReads, suspectMaster } from '../detection/suspicion.ts';
 
-/** A member that is away for shorter than this is still one: a link that flaps is not written down each time. */
+/** A member stays in the sync set through an absence shorter than this, so that a flapping link causes no commits. */
 const MEMBER_KEPT_MS = 10_000;
 
 export function superviseWatched(
@@ -31,7 +31,7 @@ export function superviseWatched(
   if (context.awaitsProposal(run, now)) return;
   const reads = reachableReads(context, group, run, now, null);
   if (group.phase.kind !== 'active') {
-    // Every node gets the time to hear all of them: two that call themselves master are no master.
+    // Wait until all servers have had time to answer, because a second server may also claim to be the master.
     if (now.monotonicMs - run.phaseSinceMs < group.detectionMs) return;
     const first = soleMaster(reads.filter(isMaster));
     if (first !== null) observe(context, group, run, first, reads, now);
@@ -53,13 +53,13 @@ export function superviseWatched(
 
 const isMaster = ({ report }: ServerRead): boolean => report.role === 'master' && !report.loading;
 
-/** The process whose epoch is known, still a master. */
+/** Whether this is the committed master's process, and it still is a master. */
 const reigns = (group: BrokerGroup, read: ServerRead): boolean => {
   const epochRecord = group.reigns.at(-1);
   return isMaster(read) && read.replica === epochRecord?.master && read.report.incarnation === epochRecord.incarnation;
 };
 
-/** The only one; of several, the only one that others follow. */
+/** The only master, or else the only one that has slaves. */
 function soleMaster(masters: readonly ServerRead[]): ServerRead | null {
   const followed = masters.filter(({ report }) => report.connectedSlaves > 0);
   const [only, second] = followed.length > 0 ? followed : masters;
@@ -67,8 +67,9 @@ function soleMaster(masters: readonly ServerRead[]): ServerRead | null {
 }
 
 /**
- * Who reigns instead. As long as the known master does, nobody: whoever else calls itself one has been forgotten, or is
- * about to be turned round. Its own restart is a new epoch once it was judged as what it is, a death.
+ * The server that has replaced the committed master, or null. While the committed master is still a master, any other
+ * one is either stale or about to be reconfigured. A restart of the master counts as a new epoch, but only after its
+ * death has been judged and recorded.
  */
 function successorIn(group: BrokerGroup, run: GroupRun, reads: readonly ServerRead[]): ServerRead | null {
   if (reads.some((read) => reigns(group, read))) return null;
@@ -86,7 +87,10 @@ function successorIn(group: BrokerGroup, run: GroupRun, reads: readonly ServerRe
   return isJudged ? (masters.find(({ replica }) => replica === group.master) ?? null) : null;
 }
 
-/** Who holds the master's data: attached and in step, or not away for long. */
+/**
+ * The slaves that hold the master's data: those that are linked and on its lineage, and members that are only briefly
+ * absent.
+ */
 function membersOf(
   context: Context,
   group: BrokerGroup,
@@ -166,7 +170,7 @@ function observe(
       master: replica,
       incarnation: report.incarnation,
       lineage: report.lineage,
-      // Where its history began to be another one than its predecessor's; of the first that is seen all is its own.
+      // The offset at which the master's lineage branched from its predecessor's, or 0 if it has no predecessor.
       cut: report.secondLineage === null ? 0n : report.secondOffset,
       members,
       rule,

@@ -141,7 +141,7 @@ describe('failover record', () => {
 /** What operators are told where no promotion can be proven: everywhere the same, with a command to copy. */
 describe('unprovable', () => {
   const SAYS =
-    /sync set 1 of epoch 1 takes 1 of 2.*a2: does not answer.*Missing: m, a2; worst case 30 bytes .*pollux group failover orders --unsafe --reason ".*" --cluster main$/;
+    /sync set 1 of epoch 1 takes 1 of 2.*a2: does not answer.*Missing: m, a2\. Worst-case loss: 30 bytes .*pollux group failover orders --unsafe --reason ".*" --cluster main$/;
 
   /** m dies with 30 bytes that b1, which lags, does not have; a2, which has them, is gone too. */
   function stranded(): GroupTier {
@@ -227,7 +227,7 @@ describe('unprovable', () => {
     const refused = force(tier, false);
     assert.ok(!refused.ok);
     assert.equal(refused.refusal.code, 'unprovable');
-    assert.match(refused.refusal.message, /Missing: a2, m; worst case 0 bytes/);
+    assert.match(refused.refusal.message, /Missing: a2, m\. Worst-case loss: 0 bytes/);
   });
 
   test('after a proven failover the tail of the old master is none that was acknowledged', () => {
@@ -244,14 +244,14 @@ describe('unprovable', () => {
     assert.match(fenced?.detail ?? '', /none of it acknowledged under the policy/);
   });
 
-  test('an old master under another stream id cannot be measured, and nothing is claimed of it', () => {
+  test('an old master under another replication id cannot be measured, and nothing is claimed of it', () => {
     const tier = adoptedGroup();
     tier.servers.kill(M);
     tier.until(() => tier.phase() === 'active 2', 'a new epoch', 5_000);
     tier.servers.restart(M);
     const line = () => tier.lastRecord.steps.find(({ step }) => step === 'oldMasterFenced');
     tier.until(() => line() !== undefined, 'the old master is fenced', 5_000);
-    assert.match(line()?.detail ?? '', /another stream id.*cannot be measured/);
+    assert.match(line()?.detail ?? '', /another replication id.*cannot be measured/);
     assert.equal(tier.lastRecord.loss.measuredBytes, null);
   });
 });
