@@ -1,159 +1,211 @@
-/** What coordinators of different nodes ask of each other; none of it is replicated. */
+/** The messages that the coordinators of different nodes exchange. None of them goes through the replicated log. */
 
-import type { Severity } from '../alerts/catalogue.ts';
-import type { ReleasedName } from '../alerts/released.ts';
+import { z } from 'zod';
+import { SEVERITIES } from '../alerts/catalogue.ts';
+import { ALERT_CODES } from '../alerts/released.ts';
 import type { AlertSubject } from '../alerts/subject.ts';
-import type { Observation, ReplicaRef, ProbeResult } from '../detection/evidence.ts';
-import type {
-  ClusterName,
-  GroupKey,
-  GroupName,
-  Incarnation,
-  NodeName,
-  ReplicaId,
-  Term,
-} from '../primitives/identifiers.ts';
-import type { ControlRequest, ControlResult } from '../promotion/control.ts';
-import type { BrokerKind } from '../state/state.ts';
+import { observationSchema, probeResultSchema, replicaRefSchema } from '../detection/evidence.ts';
+import {
+  anyAddressSchema,
+  type Message,
+  millisecondsSchema,
+  termSchema,
+} from '../detection/message-parts.ts';
+import { LIMITS } from '../primitives/limits.ts';
+import { controlRequestSchema, controlResultSchema } from '../promotion/control.ts';
+import { brokerKindSchema } from '../state/state.ts';
+import {
+  clusterNameSchema,
+  countSchema,
+  groupKeySchema,
+  groupNameSchema,
+  incarnationSchema,
+  nodeNameSchema,
+  replicaIdSchema,
+} from '../state/state-parts.ts';
 import type { BrokerAnswer, BrokerAsk } from './rocketmq-port.ts';
 
+const ofGroup = { group: groupKeySchema };
+const alertSubjectSchema: z.ZodType<AlertSubject> = z.discriminatedUnion('kind', [
+  z.object({ kind: z.literal('group'), ...ofGroup }),
+  z.object({ kind: z.literal('brokerSet'), ...ofGroup }),
+  z.object({ kind: z.literal('server'), ...ofGroup, server: replicaIdSchema }),
+  z.object({ kind: z.literal('topic'), ...ofGroup, topic: z.string() }),
+  z.object({ kind: z.literal('consumerGroup'), ...ofGroup, topic: z.string(), consumerGroup: z.string() }),
+  z.object({ kind: z.literal('application'), application: z.string() }),
+]);
+
 /** An alert in the form that released nodes read. They neither read nor send `severity` and `subject`. */
-export type SharedAlert = ReleasedName & {
-  readonly group: GroupKey;
-  readonly replica: ReplicaId | null;
-  readonly severity?: Severity | undefined;
-  readonly subject?: AlertSubject | undefined;
-  readonly message: string;
-  readonly sinceWallMs: number;
-};
+const sharedAlertSchema = z.object({
+  ...ofGroup,
+  code: z.enum(ALERT_CODES),
+  cause: z.string().optional(),
+  replica: replicaIdSchema.nullable(),
+  // A severity or a kind of subject from a later release must not close the connection.
+  severity: z.enum(SEVERITIES).optional().catch(undefined),
+  subject: alertSubjectSchema.optional().catch(undefined),
+  message: z.string(),
+  sinceWallMs: z.number(),
+});
+export type SharedAlert = Message<typeof sharedAlertSchema>;
 
-export type AlertsMessage = {
-  readonly type: 'alerts';
-  readonly term: Term;
+const sharedAlertsSchema = z.array(sharedAlertSchema).max(LIMITS.alertsShared);
+
+const alertsMessageSchema = z.object({
+  type: z.literal('alerts'),
+  term: termSchema,
   /** The leader's alerts, or the most severe `LIMITS.alertsShared` of them. */
-  readonly alerts: readonly SharedAlert[];
-  /** Only where there are more: all with an id above `after`, up to `upTo` or to the end. Messages take the pages in turn. */
-  readonly page?:
-    | { readonly after: string; readonly upTo: string | null; readonly alerts: readonly SharedAlert[] }
-    | undefined;
-};
+  alerts: sharedAlertsSchema,
+  /**
+   * Only if there are more alerts than that: all with an id above `after`, up to `upTo` or to the end. Successive messages
+   * carry successive pages.
+   */
+  page: z.object({ after: z.string(), upTo: z.string().nullable(), alerts: sharedAlertsSchema }).optional(),
+});
+export type AlertsMessage = Message<typeof alertsMessageSchema>;
 
-/** One broker by name and address: ids change with the role where no controller gives them. */
-export type BrokerRef = {
-  readonly cluster: ClusterName;
-  readonly name: GroupName;
-  readonly address: string;
-};
+/** Identifies a broker by name and address, because without a controller its id changes with its role. */
+const brokerRefSchema = z.object({
+  cluster: clusterNameSchema,
+  name: groupNameSchema,
+  address: anyAddressSchema,
+});
+export type BrokerRef = Message<typeof brokerRefSchema>;
 
-/** The periods of a broker as a node has measured them; null until it has. */
-export type BrokerPeriods = {
-  readonly heartbeatMs: number | null;
-  /** Between two of its questions for its role. */
-  readonly rolePollMs: number | null;
-  /** Not measured: the silence after which the broker itself asks to be considered dead. */
-  readonly timeoutMs: number;
-};
+/** A broker's intervals as one node has measured them; null until measured. */
+const brokerPeriodsSchema = z.object({
+  heartbeatMs: millisecondsSchema.nullable(),
+  /** The interval at which the broker polls for its role. */
+  rolePollMs: millisecondsSchema.nullable(),
+  /** Not measured, but sent by the broker: the silence after which it wants to be considered dead. */
+  timeoutMs: millisecondsSchema,
+});
+export type BrokerPeriods = Message<typeof brokerPeriodsSchema>;
 
-/** The newest heartbeat of a broker at one node, and what that node makes of those before it. */
-export type HeartbeatSeen = BrokerPeriods & {
-  readonly epoch: number;
-  readonly maxOffset: bigint;
-  /** How far a master's whole sync state set has confirmed. Nodes of an earlier version leave it out. */
-  readonly confirmOffset?: bigint | undefined;
-  readonly priority: number;
-  /** It has a role. A broker that waits for one sends heartbeats too. */
-  readonly serves: boolean;
-  /** Its offset is above that of the heartbeat before. */
-  readonly grows: boolean;
-  readonly ageMs: number;
-};
+/** A broker's newest heartbeat at one node, and what that node derives from the earlier ones. */
+const heartbeatSeenSchema = brokerPeriodsSchema.extend({
+  epoch: z.int(),
+  maxOffset: z.bigint(),
+  /** The offset that a master's whole sync state set has confirmed. Nodes of an earlier version leave it out. */
+  confirmOffset: z.bigint().optional(),
+  priority: z.int(),
+  /** The broker has a role. A broker that still waits for one sends heartbeats too. */
+  serves: z.boolean(),
+  /** The offset is higher than in the previous heartbeat. */
+  grows: z.boolean(),
+  ageMs: millisecondsSchema,
+});
+export type HeartbeatSeen = Message<typeof heartbeatSeenSchema>;
 
-/** When a node heard a broker last. */
-export type BrokerSeen = BrokerRef & {
-  readonly ageMs: number;
-  /** The connection over which it was heard has ended since. */
-  readonly closed: boolean;
+/** A node's last contact with a broker. */
+const brokerSeenSchema = brokerRefSchema.extend({
+  ageMs: millisecondsSchema,
+  /** The connection of that contact has closed since. */
+  closed: z.boolean(),
   /** From feature level 6 on. */
-  readonly heartbeat?: HeartbeatSeen | undefined;
-};
+  heartbeat: heartbeatSeenSchema.optional(),
+});
+export type BrokerSeen = Message<typeof brokerSeenSchema>;
 
-export type BrokerSetMessage =
-  /** Leader asks: probe this broker afresh and say what you make of it. */
-  | {
-      readonly type: 'confirmBroker';
-      readonly term: Term;
-      readonly confirmId: number;
-      readonly broker: BrokerRef;
-    }
-  | {
-      readonly type: 'confirmBrokerReply';
-      readonly term: Term;
-      readonly confirmId: number;
-      readonly broker: BrokerRef;
-      readonly testimony: ProbeResult;
-    }
-  /** The leader cannot reach a broker itself: this node is asked to try. */
-  | {
-      readonly type: 'askBroker';
-      readonly term: Term;
-      readonly askId: number;
-      readonly address: string;
-      readonly ask: BrokerAsk;
-      readonly timeoutMs: number;
-    }
-  | {
-      readonly type: 'brokerAnswered';
-      readonly term: Term;
-      readonly askId: number;
-      readonly answer: BrokerAnswer;
-    }
-  /** Which brokers this node heard, a bounded part of them at a time. */
-  | { readonly type: 'brokersSeen'; readonly brokers: readonly BrokerSeen[] };
+/** The requests of the RocketMQ port that one node relays for another. */
+const askSchema: z.ZodType<BrokerAsk> = z.discriminatedUnion('kind', [
+  z.object({ kind: z.literal('probe') }),
+  z.object({
+    kind: z.literal('changeRole'),
+    masterAddress: anyAddressSchema.nullable(),
+    masterBrokerId: countSchema.nullable(),
+    masterEpoch: countSchema,
+    syncStateSet: z.array(countSchema).max(LIMITS.brokersPerSet),
+    syncStateSetEpoch: countSchema,
+  }),
+]);
+
+const brokerEpochSchema = z.object({
+  epoch: z.number(),
+  startOffset: z.bigint(),
+  endOffset: z.bigint(),
+});
+
+const answerSchema: z.ZodType<BrokerAnswer> = z.discriminatedUnion('kind', [
+  z.object({
+    kind: z.literal('answered'),
+    answerMs: millisecondsSchema,
+    epochs: z.array(brokerEpochSchema).max(LIMITS.brokerEpochs).nullable(),
+    maxOffset: z.bigint().nullable(),
+    brokerId: z.number().nullable(),
+    brokerName: z.string().nullable(),
+  }),
+  z.object({ kind: z.literal('acknowledged') }),
+  z.object({ kind: z.literal('answeredError'), code: z.number(), remark: z.string() }),
+  z.object({ kind: z.literal('refused'), error: z.string() }),
+  z.object({ kind: z.literal('disconnected'), error: z.string() }),
+  z.object({ kind: z.literal('silent'), waitedMs: millisecondsSchema }),
+]);
+
+const confirmShape = { term: termSchema, confirmId: countSchema };
+const askShape = { term: termSchema, askId: countSchema };
+/** `testimony` is the released name of the probe result. */
+const confirmReplyShape = { ...confirmShape, testimony: probeResultSchema };
+
+const BROKER_SET_MESSAGE_SCHEMAS = [
+  /** The leader asks a node to probe this broker now, and to send its verdict. */
+  z.object({ type: z.literal('confirmBroker'), ...confirmShape, broker: brokerRefSchema }),
+  z.object({ type: z.literal('confirmBrokerReply'), ...confirmReplyShape, broker: brokerRefSchema }),
+  /** The leader cannot reach a broker, and asks another node to relay a request. */
+  z.object({
+    type: z.literal('askBroker'),
+    ...askShape,
+    address: anyAddressSchema,
+    ask: askSchema,
+    timeoutMs: millisecondsSchema,
+  }),
+  z.object({ type: z.literal('brokerAnswered'), ...askShape, answer: answerSchema }),
+  /** The brokers that have contacted the sender. Each message carries a bounded part of them. */
+  z.object({
+    type: z.literal('brokersSeen'),
+    brokers: z.array(brokerSeenSchema).max(LIMITS.brokersSeenAtOnce),
+  }),
+] as const;
+export type BrokerSetMessage = Message<(typeof BROKER_SET_MESSAGE_SCHEMAS)[number]>;
+
+const BROKER_SET_MESSAGES: ReadonlySet<string> = new Set(
+  BROKER_SET_MESSAGE_SCHEMAS.map(({ shape }) => shape.type.value),
+);
 
 export const isBrokerSetMessage = (message: { readonly type: string }): message is BrokerSetMessage =>
   BROKER_SET_MESSAGES.has(message.type);
 
-const TYPES: Readonly<Record<BrokerSetMessage['type'], true>> = {
-  confirmBroker: true,
-  confirmBrokerReply: true,
-  askBroker: true,
-  brokerAnswered: true,
-  brokersSeen: true,
-};
-const BROKER_SET_MESSAGES: ReadonlySet<string> = new Set(Object.keys(TYPES));
+/** A node's own state, which the other nodes show in their status. */
+const nodeReportSchema = z.object({
+  appliedIndex: countSchema,
+  restartedMsAgo: millisecondsSchema.nullable(),
+  heard: z.array(z.object({ node: nodeNameSchema, ageMs: millisecondsSchema })),
+});
+export type NodeReport = Message<typeof nodeReportSchema>;
 
-/** What a node says of itself, for the status of the others. */
-export type NodeReport = {
-  readonly appliedIndex: number;
-  readonly restartedMsAgo: number | null;
-  readonly heard: readonly { readonly node: NodeName; readonly ageMs: number }[];
-};
-
-export type CoordinatorMessage =
-  | BrokerSetMessage
-  /** Leader asks: probe this master afresh and say what you make of it. */
-  | {
-      readonly type: 'confirm';
-      readonly term: Term;
-      readonly confirmId: number;
-      readonly ref: ReplicaRef;
-      readonly incarnation: Incarnation;
-    }
-  | {
-      readonly type: 'confirmReply';
-      readonly term: Term;
-      readonly confirmId: number;
-      readonly ref: ReplicaRef;
-      readonly testimony: ProbeResult;
-    }
-  /** Newest observations of a follower, for the leader's page of observers. */
-  | {
-      readonly type: 'evidence';
-      /** Earlier releases send none, and ignore it. */
-      readonly sender?: NodeReport | undefined;
-      readonly observations: readonly { readonly observation: Observation; readonly ageMs: number }[];
-    }
-  | AlertsMessage
-  /** The leader cannot reach a server itself: this node, which can, is asked to act for it. */
-  | { readonly type: 'steer'; readonly broker: BrokerKind; readonly request: ControlRequest }
-  | { readonly type: 'steered'; readonly result: ControlResult };
+export const coordinatorMessageSchema = z.discriminatedUnion('type', [
+  /** The leader asks a node to probe this master now, and to send its verdict. */
+  z.object({
+    type: z.literal('confirm'),
+    ...confirmShape,
+    ref: replicaRefSchema,
+    incarnation: incarnationSchema,
+  }),
+  z.object({ type: z.literal('confirmReply'), ...confirmReplyShape, ref: replicaRefSchema }),
+  /** The sender's newest observations, for the table of evidence by observer. */
+  z.object({
+    type: z.literal('evidence'),
+    /** Earlier releases send none, and ignore it. */
+    sender: nodeReportSchema.optional(),
+    observations: z
+      .array(z.object({ observation: observationSchema, ageMs: millisecondsSchema }))
+      .max(LIMITS.groups * LIMITS.replicasPerGroup),
+  }),
+  alertsMessageSchema,
+  /** The leader cannot reach a server, and asks a node that can to perform a control action for it. */
+  z.object({ type: z.literal('steer'), broker: brokerKindSchema, request: controlRequestSchema }),
+  /** The result of that control action. */
+  z.object({ type: z.literal('steered'), result: controlResultSchema }),
+  ...BROKER_SET_MESSAGE_SCHEMAS,
+]);
+export type CoordinatorMessage = Message<typeof coordinatorMessageSchema>;

@@ -1,61 +1,69 @@
 /**
- * What listeners ask of a node. A listener validates and translates; the answer is a value, a refusal included.
- * Reads that any node answers from its applied state do not pass here: a listener reads them from NodeApi.state().
+ * The requests that listeners make of a node, and their replies. A refusal is a reply like any other. Reads that any node
+ * can answer from its applied state are not requests: a listener reads them from `NodeApi.state()`.
  */
 
-import type { ServerReport } from '../detection/evidence.ts';
-import type {
-  ClusterName,
-  Epoch,
-  GroupKey,
-  GroupName,
-  ReplicaId,
-  SiteName,
-} from '../primitives/identifiers.ts';
+import { z } from 'zod';
+import { replicaRefSchema, type ServerReport, serverReportSchema } from '../detection/evidence.ts';
+import { type Message, millisecondsSchema, unchecked } from '../detection/message-parts.ts';
+import type { Epoch, GroupKey, ReplicaId, SiteName } from '../primitives/identifiers.ts';
 import { LIMITS } from '../primitives/limits.ts';
 import { accepted, type RefusalCode, type Result, refused } from '../primitives/refusal.ts';
-import type { SurvivalRow } from '../promotion/predict.ts';
 import type { Inspection } from '../promotion/control.ts';
+import type { SurvivalRow } from '../promotion/predict.ts';
 import type { Command } from '../state/command.ts';
-import type { TakeoverTerms } from '../state/groups/from-sentinels.ts';
-import type { ReplicaAdd, ReplicaOrder } from '../state/groups/server-changes.ts';
-import { SERVER_NOTES_LEVEL, type SettingValues } from '../state/groups/server-notes-state.ts';
-import type { RotationTerms } from '../state/rotations/report-state.ts';
-import type { DrillKind } from '../state/site-moves/drill-state.ts';
-import type { SessionReply, SessionRequest, MaintenanceRequest } from './session-requests.ts';
+import { checkCommand } from '../state/command-codec.ts';
+import { takeoverTermsSchema } from '../state/groups/from-sentinels.ts';
+import { replicaOrderSchema } from '../state/groups/server-changes.ts';
+import { SERVER_NOTES_LEVEL, settingValuesSchema } from '../state/groups/server-notes-state.ts';
+import { rotationTermsSchema } from '../state/rotations/report-state.ts';
+import { drillKindSchema } from '../state/site-moves/drill-state.ts';
+import { declaredReplicaSchema, groupDeclarationShape } from '../state/state.ts';
+import {
+  clusterNameSchema,
+  countSchema,
+  groupKeySchema,
+  groupNameSchema,
+  replicaIdSchema,
+  siteNameSchema,
+  textSchema,
+} from '../state/state-parts.ts';
+import { type MaintenanceRequest, SESSION_REQUEST_SCHEMAS, type SessionReply } from './session-requests.ts';
+
+const brokerSetShape = { cluster: clusterNameSchema, name: groupNameSchema };
 
 /**
- * What brokers and operators ask of a broker set that only a leader can judge, because it takes evidence. Answered with
- * `applied` once the state of the node that was asked shows the outcome.
+ * Requests of brokers and operators about a broker set. Only the leader can decide them, because they depend on its evidence.
+ * The reply is `applied`, once the state of the node that was asked shows the outcome.
  */
-export type BrokerSetRequest =
-  | {
-      readonly kind: 'electMaster';
-      readonly cluster: ClusterName;
-      readonly name: GroupName;
-      /** Who asks, or who is wanted (`designated`); null: whoever is fit. */
-      readonly brokerId: number | null;
-      /** Wanted by an operator; else a broker asks for itself. */
-      readonly designated: boolean;
-      /** Accepts the loss of messages that only members of the sync state set hold. */
-      readonly unsafe: boolean;
-      readonly by: string;
-    }
-  /** By the master, which is the author of its sync state set. */
-  | {
-      readonly kind: 'alterSyncStateSet';
-      readonly cluster: ClusterName;
-      readonly name: GroupName;
-      readonly masterBrokerId: number;
-      readonly masterEpoch: number;
-      readonly syncStateSet: readonly number[];
-      /** The one that it goes on from. */
-      readonly syncStateSetEpoch: number;
-    };
+const brokerSetRequestSchema = z.discriminatedUnion('kind', [
+  z.object({
+    kind: z.literal('electMaster'),
+    ...brokerSetShape,
+    /** The requesting broker, or the `designated` one. Null: any eligible broker. */
+    brokerId: countSchema.nullable(),
+    /** True if an operator chose the broker; false if a broker asks for itself. */
+    designated: z.boolean(),
+    /** Accepts the loss of messages that only members of the sync state set hold. */
+    unsafe: z.boolean(),
+    by: textSchema,
+  }),
+  /** Sent by the master, which decides its own sync state set. */
+  z.object({
+    kind: z.literal('alterSyncStateSet'),
+    ...brokerSetShape,
+    masterBrokerId: countSchema,
+    masterEpoch: countSchema,
+    syncStateSet: z.array(countSchema).max(LIMITS.brokersPerSet),
+    /** The epoch of the set that this one replaces. */
+    syncStateSetEpoch: countSchema,
+  }),
+]);
+export type BrokerSetRequest = Message<typeof brokerSetRequestSchema>;
 
 const isCount = (value: number): boolean => Number.isSafeInteger(value) && value >= 0;
 
-/** What no other node could read is not asked of one: numbers and lists are those that brokers wrote. */
+/** Brokers supply these numbers and lists. Checked before forwarding, as the leader would close the connection over them. */
 export function checkBrokerSetRequest(request: BrokerSetRequest): Result<null> {
   const { kind } = request;
   const numbers =
@@ -69,11 +77,16 @@ export function checkBrokerSetRequest(request: BrokerSetRequest): Result<null> {
   return accepted(null);
 }
 
-/** What is declared of a group: all of its command but what the leader adds. */
+/** The operator's part of the command `group.add`. The leader adds the other fields. */
 export type GroupDeclaration = Omit<
   Extract<Command, { type: 'group.add' }>,
   'type' | 'key' | 'capabilities' | 'users' | 'recordId' | 'by' | 'wallMs'
 >;
+
+const declarationSchema: z.ZodType<GroupDeclaration> = z.object({
+  ...groupDeclarationShape,
+  replicas: z.array(declaredReplicaSchema).max(LIMITS.replicasPerGroup),
+});
 
 /** A line of a plan, with a stable code. `replica` is null where it is about the whole group. */
 export type PlanFinding = {
@@ -94,7 +107,7 @@ export type GroupPlan = {
     readonly error: string | null;
   }[];
   readonly problems: readonly PlanFinding[];
-  /** What an operator should know, and what refuses nothing. A leader of an older release sends none. */
+  /** Findings that do not prevent the adoption. A leader of an older release sends none. */
   readonly warnings?: readonly PlanFinding[];
   readonly survives: readonly SurvivalRow[];
   readonly waitCount: number;
@@ -112,15 +125,14 @@ export type AlignmentPlan = {
   }[];
 };
 
-/** What a self-registering broker says of itself. The reply may be held open up to `holdMs`. */
-export type Heartbeat = {
-  readonly group: GroupKey;
-  readonly replica: ReplicaId;
-  readonly report: ServerReport;
-  /** Newest order that the broker has carried out; the reply is held while there is nothing newer. */
-  readonly ordersSeen: string | null;
-  readonly holdMs: number;
-};
+/** The report of a self-registering broker. The reply may be held open for up to `holdMs`. */
+const heartbeatSchema = replicaRefSchema.extend({
+  report: serverReportSchema,
+  /** The newest orders that the broker has carried out. The reply is held until there are newer ones. */
+  ordersSeen: z.string().nullable(),
+  holdMs: millisecondsSchema,
+});
+export type Heartbeat = Message<typeof heartbeatSchema>;
 
 export type HeartbeatOrders = {
   /** Opaque; the broker repeats it as `ordersSeen` once it acts accordingly. */
@@ -183,118 +195,111 @@ export type FailoverPlan = {
   })[];
 };
 
-export type ClientRequest =
-  /** One command, judged by its own rule when it is applied. `untilApplied`: answered once it is applied here, too. */
-  | { readonly type: 'propose'; readonly command: Command; readonly untilApplied?: boolean | undefined }
+/** An invalid command would crash the leader that proposes it. */
+const commandSchema = z.custom<Command>((value) => checkCommand(value as Command).ok, 'expected a command');
+const moveShape = { group: groupKeySchema, to: replicaIdSchema.nullable() };
+
+/** The requests that a follower forwards to the leader. */
+export const forwardedRequestSchema = z.discriminatedUnion('type', [
+  /** One command, which its rule checks when it is applied. `untilApplied` delays the reply until this node has applied it. */
+  z.object({ type: z.literal('propose'), command: commandSchema, untilApplied: z.boolean().optional() }),
   /**
-   * Answered once this node's state is at least as new as the moment of asking. `isLeaseEnough`: a follower asks how old its
-   * own state is, and a leader within its lease answers without asking a majority. Leaders that do not know the field ask one.
+   * Answered once this node has applied everything that was committed before the request. With `isLeaseEnough`, a leader that
+   * holds its lease answers without asking a majority; followers use that to learn how stale they are. Older leaders ignore it.
    */
-  | { readonly type: 'readBarrier'; readonly isLeaseEnough?: true }
-  /** Preflight, then (unless planOnly) commit; answered when committed, adoption goes on by itself. */
-  | {
-      readonly type: 'addGroup';
-      readonly declaration: GroupDeclaration;
-      readonly planOnly: boolean;
-      /** Of a plan: files are proven writable too, where nothing but a Sentinel stands against the group. */
-      readonly proveWritable?: boolean | undefined;
-      readonly alignSettings?: boolean | undefined;
-      readonly by: string;
-    }
-  /** Forced move. `unsafe` accepts the loss of what cannot be proven to be held. */
-  | {
-      readonly type: 'failover';
-      readonly group: GroupKey;
-      readonly to: ReplicaId | null;
-      readonly unsafe: boolean;
-      readonly by: string;
-      /** Why; kept in the history. */
-      readonly note?: string | undefined;
-    }
-  | {
-      readonly type: 'failoverPlan';
-      readonly group: GroupKey;
-      readonly to: ReplicaId | null;
-      readonly unsafe: boolean;
-    }
-  /** Planned zero-loss move; `planOnly` says what would happen. */
-  | {
-      readonly type: 'switchover';
-      readonly group: GroupKey;
-      readonly to: ReplicaId | null;
-      readonly planOnly: boolean;
-      readonly by: string;
-    }
+  z.object({ type: z.literal('readBarrier'), isLeaseEnough: unchecked<true>().exactOptional() }),
+  /** Runs preflight, then commits unless `planOnly`. The reply follows the commit; the adoption continues after it. */
+  z.object({
+    type: z.literal('addGroup'),
+    declaration: declarationSchema,
+    planOnly: z.boolean(),
+    /** For a plan: also prove that the configuration files are writable, if a Sentinel is the group's only problem. */
+    proveWritable: z.boolean().optional(),
+    alignSettings: z.boolean().optional(),
+    by: z.string(),
+  }),
+  /** A forced failover. `unsafe` accepts the loss of writes that the new master cannot be proven to hold. */
+  z.object({
+    type: z.literal('failover'),
+    ...moveShape,
+    by: z.string(),
+    unsafe: z.boolean(),
+    /** The operator's reason, kept in the history. */
+    note: textSchema.optional(),
+  }),
+  z.object({ type: z.literal('failoverPlan'), ...moveShape, unsafe: z.boolean() }),
+  /** A planned move without loss. `planOnly` only reports what would happen. */
+  z.object({ type: z.literal('switchover'), ...moveShape, by: z.string(), planOnly: z.boolean() }),
   /** Takes the server at a replica's address. `unsafe` accepts the loss of keys that are not proven to be the group's. */
-  | {
-      readonly type: 'takeReplica';
-      readonly group: GroupKey;
-      readonly replica: ReplicaId;
-      readonly planOnly: boolean;
-      readonly unsafe: boolean;
-      readonly by: string;
-    }
-  /** Preflight, then (unless planOnly) commit; the change goes on by itself. */
-  | {
-      readonly type: 'addReplica';
-      readonly group: GroupKey;
-      readonly server: ReplicaAdd['server'];
-      readonly replaces: ReplicaId | null;
-      readonly alignSettings: boolean;
-      readonly planOnly: boolean;
-      readonly by: string;
-    }
-  | {
-      readonly type: 'orderReplica';
-      readonly group: GroupKey;
-      readonly replica: ReplicaId;
-      readonly order: ReplicaOrder['order'];
-      readonly planOnly: boolean;
-      readonly by: string;
-    }
-  /** What an evacuation or a return would do; begun by the command drill.begin. */
-  | {
-      readonly type: 'drillPlan';
-      readonly kind: DrillKind;
-      readonly idc: SiteName;
-      readonly groups: readonly GroupKey[] | null;
-    }
-  /** What only a leader knows of the plan of a rotation. */
-  | { readonly type: 'rotationPlan'; readonly terms: RotationTerms }
-  /** Ends watch-only by the ordinary adoption: preflight, then (unless planOnly) commit. */
-  | {
-      readonly type: 'takeGroup';
-      readonly group: GroupKey;
-      readonly terms?: TakeoverTerms | undefined;
-      /** Null: the master that is seen to epoch. */
-      readonly preferredMaster: ReplicaId | null;
-      readonly planOnly: boolean;
-      readonly proveWritable?: boolean | undefined;
-      readonly alignSettings?: boolean | undefined;
-      readonly by: string;
-    }
-  /** Sets `set` on all servers, or on `replica` alone, and gives them what the master has. */
-  | {
-      readonly type: 'alignGroup';
-      readonly group: GroupKey;
-      readonly set: SettingValues;
-      readonly replica: ReplicaId | null;
-      readonly unsafe: boolean;
-      readonly planOnly: boolean;
-      readonly by: string;
-    }
-  | { readonly type: 'removeGroup'; readonly group: GroupKey; readonly by: string }
-  /** Whether a promotion could be proven lossless if the master died now. */
-  | { readonly type: 'assess'; readonly group: GroupKey }
-  | { readonly type: 'heartbeat'; readonly heartbeat: Heartbeat }
-  | { readonly type: 'brokerSet'; readonly request: BrokerSetRequest }
-  | SessionRequest
-  | MaintenanceRequest;
+  z.object({
+    type: z.literal('takeReplica'),
+    ...replicaRefSchema.shape,
+    planOnly: z.boolean(),
+    unsafe: z.boolean(),
+    by: textSchema,
+  }),
+  /** Runs preflight, then commits unless `planOnly`. The change continues after the reply. */
+  z.object({
+    type: z.literal('addReplica'),
+    group: groupKeySchema,
+    server: declaredReplicaSchema,
+    replaces: replicaIdSchema.nullable(),
+    alignSettings: z.boolean(),
+    planOnly: z.boolean(),
+    by: textSchema,
+  }),
+  z.object({
+    type: z.literal('orderReplica'),
+    ...replicaRefSchema.shape,
+    order: replicaOrderSchema,
+    planOnly: z.boolean(),
+    by: textSchema,
+  }),
+  /** Previews an evacuation or a return. The command `drill.begin` starts it. */
+  z.object({
+    type: z.literal('drillPlan'),
+    kind: drillKindSchema,
+    idc: siteNameSchema,
+    groups: z.array(groupKeySchema).max(LIMITS.groupsPerNamedDrill).nullable(),
+  }),
+  /** The part of a rotation's plan that needs the leader's evidence. */
+  z.object({ type: z.literal('rotationPlan'), terms: rotationTermsSchema }),
+  /** Adopts a watch-only group: runs preflight, then commits unless `planOnly`. */
+  z.object({
+    type: z.literal('takeGroup'),
+    group: groupKeySchema,
+    terms: takeoverTermsSchema.optional(),
+    /** Null: the server that is observed to be the master. */
+    preferredMaster: replicaIdSchema.nullable(),
+    planOnly: z.boolean(),
+    proveWritable: z.boolean().optional(),
+    alignSettings: z.boolean().optional(),
+    by: z.string(),
+  }),
+  /** Applies `set` to all servers, or to `replica` alone, and aligns them with the master. */
+  z.object({
+    type: z.literal('alignGroup'),
+    group: groupKeySchema,
+    set: settingValuesSchema,
+    replica: replicaIdSchema.nullable(),
+    unsafe: z.boolean(),
+    planOnly: z.boolean(),
+    by: z.string(),
+  }),
+  z.object({ type: z.literal('removeGroup'), group: groupKeySchema, by: z.string() }),
+  /** Asks whether a promotion could be proven lossless if the master died now. */
+  z.object({ type: z.literal('assess'), group: groupKeySchema }),
+  z.object({ type: z.literal('heartbeat'), heartbeat: heartbeatSchema }),
+  z.object({ type: z.literal('brokerSet'), request: brokerSetRequestSchema }),
+  ...SESSION_REQUEST_SCHEMAS,
+]);
+
+export type ClientRequest = Message<typeof forwardedRequestSchema> | MaintenanceRequest;
 
 export type ReplyValue =
   | { readonly kind: 'committed'; readonly index: number }
   | { readonly kind: 'current'; readonly index: number }
-  /** The state of the node that was asked shows it. `changed` false: everything was as asked already. */
+  /** The node that was asked has applied the outcome. `changed` is false if the request had nothing to change. */
   | { readonly kind: 'applied'; readonly index: number; readonly changed: boolean }
   | { readonly kind: 'plan'; readonly plan: GroupPlan }
   | { readonly kind: 'alignmentPlan'; readonly plan: AlignmentPlan }
@@ -319,7 +324,7 @@ export type ReplyValue =
     }
   | FailoverPlan
   | ({ readonly kind: 'drillPlan' } & DrillPreview)
-  /** The rows of all its evacuations, and what its guards would find now. */
+  /** The rows of all evacuations of the rotation, and what its guards would report now. */
   | ({ readonly kind: 'rotationPlan'; readonly findings: readonly string[] } & DrillPreview)
   /** `detail` says what is missing; it means nothing where the promotion is provable. */
   | { readonly kind: 'assessment'; readonly provable: boolean; readonly detail: string }

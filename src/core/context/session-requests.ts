@@ -1,29 +1,82 @@
-/** What a node is asked about producers, consumers and their Streams. `core/sessions` answers at the leader. */
+/** Requests about producers, consumers and their Streams. `core/sessions` answers them at the leader. */
+import { z } from 'zod';
 import type { AlertFinding } from '../alerts/board.ts';
-import type { ClusterName, GroupKey } from '../primitives/identifiers.ts';
+import type { Message } from '../detection/message-parts.ts';
+import type { GroupKey } from '../primitives/identifiers.ts';
 import type { Refusal } from '../primitives/refusal.ts';
+import { clusterNameSchema, countSchema } from '../state/state-parts.ts';
 import type { Measures, QueueSet, SessionAssignment, SessionReport } from '../streams/session-messages.ts';
 
-export type ListedMember = { readonly member: string; readonly idc: string | null };
+const countsSchema = z.array(countSchema);
+const queuesSchema = z.array(z.object({ topic: z.string(), group: z.string(), queues: countsSchema }));
+
+/**
+ * The type is written by hand, because the SDK shares it and must not depend on zod. The listener that received the report
+ * has already bounded its size.
+ */
+const reportSchema: z.ZodType<SessionReport> = z.object({
+  session: z.string(),
+  sequence: countSchema,
+  application: z.string(),
+  version: z.string(),
+  idc: z.string().nullable(),
+  topics: z.array(z.string()),
+  consumer: z
+    .object({
+      consumerGroup: z.string(),
+      member: z.string(),
+      allocationRule: countSchema,
+      assigned: queuesSchema,
+      held: queuesSchema,
+      runningHandlers: countSchema,
+    })
+    .nullable(),
+  measures: z.object({
+    succeeded: countSchema,
+    failed: countSchema,
+    retried: countSchema,
+    deadLetters: countSchema,
+    durationMs: countsSchema,
+    sizeBytes: countsSchema,
+  }),
+  gaps: z
+    .array(
+      z.object({
+        group: z.string(),
+        ended: z.array(z.object({ durationMs: countSchema, endedMsAgo: countSchema })),
+        openMs: countSchema.nullable(),
+      }),
+    )
+    .optional(),
+  ordersSeen: z.string().nullable(),
+  holdMs: countSchema,
+  isLeaving: z.boolean(),
+});
+
+const listedMemberSchema = z.object({ member: z.string(), idc: z.string().nullable() });
+export type ListedMember = Message<typeof listedMemberSchema>;
 
 /** `POST /v1/allocation/:topic` with a consumer group: a preview, or a consumer without a session. */
-export type AllocationPoll = {
-  readonly type: 'allocationPoll';
-  readonly cluster: ClusterName;
-  readonly consumerGroup: string;
-  readonly topic: string;
-  readonly members: readonly ListedMember[];
-};
+const allocationPollSchema = z.object({
+  type: z.literal('allocationPoll'),
+  cluster: clusterNameSchema,
+  consumerGroup: z.string(),
+  topic: z.string(),
+  members: z.array(listedMemberSchema),
+});
+export type AllocationPoll = Message<typeof allocationPollSchema>;
 
-/** Anybody may send these, so they have places of their own on the way to the leader. */
-export type SessionRequest =
-  | { readonly type: 'clientSession'; readonly cluster: ClusterName; readonly report: SessionReport }
-  | AllocationPoll
-  | {
-      readonly type: 'clientList';
-      readonly cluster: ClusterName | null;
-      readonly consumerGroup: string | null;
-    };
+/** Any client may send these, so forwarding them to the leader has its own quota, apart from operators' requests. */
+export const SESSION_REQUEST_SCHEMAS = [
+  z.object({ type: z.literal('clientSession'), cluster: clusterNameSchema, report: reportSchema }),
+  allocationPollSchema,
+  z.object({
+    type: z.literal('clientList'),
+    cluster: clusterNameSchema.nullable(),
+    consumerGroup: z.string().nullable(),
+  }),
+] as const;
+export type SessionRequest = Message<(typeof SESSION_REQUEST_SCHEMAS)[number]>;
 
 export const isSessionRequest = (request: { readonly type: string }): request is SessionRequest =>
   request.type === 'clientSession' || request.type === 'allocationPoll' || request.type === 'clientList';
@@ -66,7 +119,7 @@ export const SAMPLED_ALERTS = [
 
 export type SampledAlert = Extract<AlertFinding, { name: (typeof SAMPLED_ALERTS)[number] }>;
 
-/** What the maintenance of Streams and the governance worker tell their own node. A node that does not lead refuses it. */
+/** Reports of Stream maintenance and the governance worker to their own node. A follower refuses them, and never forwards them. */
 export type MaintenanceRequest =
   /** All alerts about the Streams of a broker group. */
   | {

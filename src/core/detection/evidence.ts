@@ -1,27 +1,35 @@
 /**
- * What one observer (this node, or another node whose observations were passed on) has seen of each replica.
- * Newest of each kind is kept, nothing is judged here, and nothing here is ever replicated.
+ * Probe results, and the evidence that one observer has collected from them about each replica. The observer is this
+ * node, or another node that sent its observations. The newest result of each kind is kept. Nothing is judged here, and
+ * evidence is never replicated.
  *
- * Invariant: every moment is a `monotonicMs` of the clock of the node that keeps the evidence; observations that
- * arrive out of order never take an entry back.
+ * Invariant: every time is a `monotonicMs` of the node that keeps the evidence, and an observation that arrives out of
+ * order never replaces a newer one.
  */
-import type {
-  GroupKey,
-  Incarnation,
-  Lineage,
-  NodeName,
-  ReplicaId,
-  SiteName,
-} from '../primitives/identifiers.ts';
+import { z } from 'zod';
+import type { GroupKey, NodeName, ReplicaId } from '../primitives/identifiers.ts';
 import type { Instant } from '../primitives/instant.ts';
 import { LIMITS } from '../primitives/limits.ts';
+import {
+  countSchema,
+  groupKeySchema,
+  incarnationSchema,
+  lineageSchema,
+  replicaIdSchema,
+  siteNameSchema,
+} from '../state/state-parts.ts';
+import { anyAddressSchema, type Message, millisecondsSchema, unchecked } from './message-parts.ts';
 
-/** A replica is addressed by its group and id; its address is looked up at the moment of use. */
-export type ReplicaRef = { readonly group: GroupKey; readonly replica: ReplicaId };
+/** A replica is identified by its group and id. Its address is looked up each time it is needed. */
+export const replicaRefSchema = z.object({ group: groupKeySchema, replica: replicaIdSchema });
+export type ReplicaRef = Message<typeof replicaRefSchema>;
 
 export const replicaKey = ({ group, replica }: ReplicaRef): string => `${group}#${replica}`;
 
-/** Values by replica, in the order of their first entry. Every probe looks up dozens, so no key is put together for that. */
+/**
+ * A map by replica, in insertion order. It is nested to avoid building a string key, as every probe causes dozens of
+ * lookups.
+ */
 export class ReplicaMap<Value extends { readonly ref: ReplicaRef }> {
   readonly #byGroup = new Map<GroupKey, Map<ReplicaId, Value>>();
   readonly #values = new Set<Value>();
@@ -55,128 +63,155 @@ export class ReplicaMap<Value extends { readonly ref: ReplicaRef }> {
   }
 }
 
-/** What bears on a server's promotion beside its data. Every probe carries it, so default values are left out. */
-export type ServerTraits = {
-  readonly version: string;
-  /** Its time of day. */
-  readonly clockMs: number;
-  readonly hasExpiringKeys?: true | undefined;
-  /** Slave only: `replica-priority`, and `replica-announced no`. */
-  readonly priority?: number | undefined;
-  readonly isHidden?: true | undefined;
-};
+/** Facts besides its data that affect a server's promotion. Every probe carries them, so defaults are left out. */
+const serverTraitsSchema = z.object({
+  version: z.string(),
+  /** The server's wall clock. */
+  clockMs: z.int(),
+  hasExpiringKeys: z.literal(true).optional(),
+  /** Slave only: `replica-priority`. */
+  priority: z.int().optional(),
+  /** Slave only: `replica-announced no`. */
+  isHidden: z.literal(true).optional(),
+});
+export type ServerTraits = Message<typeof serverTraitsSchema>;
 
-/** What a server said of itself when it answered. */
-export type ServerReport = {
-  readonly incarnation: Incarnation;
-  readonly role: 'master' | 'slave';
-  /** Loading its data set: not alive for its old role. */
-  readonly loading: boolean;
-  readonly lineage: Lineage;
-  /** The lineage before its last promotion and the offset up to which it shares it; null when it has none. */
-  readonly secondLineage: Lineage | null;
-  readonly secondOffset: bigint;
+const diskFailureSchema = z.enum(['snapshot', 'appendOnlyFile']);
+export type DiskFailure = Message<typeof diskFailureSchema>;
+
+const appendOnlyFileSchema = z.object({
+  bytes: countSchema,
+  baseBytes: countSchema,
+  isRewriting: z.boolean(),
+});
+export type AppendOnlyFile = Message<typeof appendOnlyFileSchema>;
+
+const diskSchema = z.object({
+  keys: countSchema,
+  /** Changes since the last snapshot. */
+  unsavedChanges: countSchema,
+  appendOnlyFile: appendOnlyFileSchema.nullable(),
+});
+
+/** Must not contain a bigint, because nodes of an earlier release print it as plain JSON. */
+const holdingsSchema = z.object({
+  keys: z.number(),
+  /** In ISO 8601. Null if the server has not saved since it started. */
+  lastSave: z.string().nullable(),
+  /** The bytes in its replication backlog. Left out if there are none. */
+  backlogBytes: countSchema.optional(),
+});
+
+/** The state that a server reported when it answered. */
+export const serverReportSchema = z.object({
+  incarnation: incarnationSchema,
+  role: z.enum(['master', 'slave']),
+  /** The server is loading its data set, so it does not count as alive in its old role. */
+  loading: z.boolean(),
+  lineage: lineageSchema,
+  /** The lineage before its last promotion (Redis: `master_replid2`), or null. It is shared up to `secondOffset`. */
+  secondLineage: lineageSchema.nullable(),
+  secondOffset: z.bigint(),
   /** Master: bytes written to its stream. Slave: bytes of its master's stream that it has processed. */
-  readonly offset: bigint;
-  /** Slave only: `host:port` it follows, whether that link is up, full resync under way, age of the last byte. */
-  readonly follows: {
-    readonly address: string;
-    readonly linkUp: boolean;
-    readonly syncing: boolean;
-    readonly lastReceivedSecondsAgo: number;
-  } | null;
-  readonly connectedSlaves: number;
+  offset: z.bigint(),
+  /** Slave only: the `host:port` that it follows, and the state of that link. `syncing`: a full resync is running. */
+  follows: z
+    .object({
+      address: anyAddressSchema,
+      linkUp: z.boolean(),
+      syncing: z.boolean(),
+      lastReceivedSecondsAgo: z.number(),
+    })
+    .nullable(),
+  connectedSlaves: countSchema,
   /** Master with a time fence: the slaves that count towards it. Older nodes send none. */
-  readonly goodSlaves?: number | undefined;
-  /** Of Redis servers only. Nodes of 793f217 send none. */
-  readonly traits?: ServerTraits | undefined;
-  /** Epoch the server itself claims, for kinds of broker that carry one (HTTP); null for Redis. */
-  readonly epoch: number | null;
-  /** A slave without a link to a master, where it says so and is not loading: for people who choose between servers. */
-  readonly holds?: Holdings | undefined;
-  /** Redis only: what its disk is measured by after a restart. */
-  readonly disk?: Disk | undefined;
-  /** It refuses writes, because it cannot write this file. Only probes ask for it. */
-  readonly diskFailure?: DiskFailure | undefined;
-};
+  goodSlaves: countSchema.optional(),
+  /** Redis only. Nodes of 793f217 send none. */
+  traits: serverTraitsSchema.optional(),
+  /** The epoch that the server itself claims, for kinds of broker that know one (HTTP). Null for Redis. */
+  epoch: z.number().nullable(),
+  /**
+   * Only from a slave that has no link to a master and is not loading. It helps an operator choose between servers.
+   * Nodes of 793f217 send none.
+   */
+  holds: holdingsSchema.optional(),
+  /** Redis only: the figures that are compared with the checkpoint after a restart. */
+  disk: diskSchema.optional(),
+  /** The server refuses writes because it cannot write this file. Only probes read it. */
+  diskFailure: diskFailureSchema.optional(),
+});
+export type ServerReport = Message<typeof serverReportSchema>;
 
-export type DiskFailure = 'snapshot' | 'appendOnlyFile';
-
-/** The host of a server that does not answer: its kernel responds, or nothing does. */
+/** The host of a server that does not answer: `there` if its kernel responds, `gone` if nothing does. */
 export type HostState = 'there' | 'gone';
 
-export type AppendOnlyFile = {
-  readonly bytes: number;
-  readonly baseBytes: number;
-  readonly isRewriting: boolean;
-};
+/** The reason why a node cannot open a connection to a server that may be healthy. */
+const obstacleSchema = z.object({
+  /** The name of its alert: `nameNotResolved`, `certificate`, `noDescriptor` or `serverFull`. More may be added. */
+  cause: z.string(),
+  detail: z.string(),
+  /** The node has no standing connection to the server either, so it cannot control it. */
+  cannotControl: unchecked<boolean>().optional(),
+});
+export type Obstacle = Message<typeof obstacleSchema>;
 
-type Disk = {
-  readonly keys: number;
-  /** Changes since the last snapshot. */
-  readonly unsavedChanges: number;
-  readonly appendOnlyFile: AppendOnlyFile | null;
-};
+const withObstacle = { obstacle: obstacleSchema.optional() };
 
-/** No bigint among them: nodes of an earlier release show them as plain JSON. */
-type Holdings = {
-  readonly keys: number;
-  /** In ISO 8601; null: not since the server was started. */
-  readonly lastSave: string | null;
-  /** How much of its stream it still keeps; left out where that is nothing. */
-  readonly backlogBytes?: number | undefined;
-};
+const probeOutcomeSchema = z.discriminatedUnion('kind', [
+  /** The server answered within the probe timeout. */
+  z.object({
+    kind: z.literal('answered'),
+    answerMs: millisecondsSchema,
+    report: serverReportSchema,
+    ...withObstacle,
+  }),
+  /** The server answered with an error (wrong password, too many connections). It is alive, but its state is unknown. */
+  z.object({
+    kind: z.literal('answeredError'),
+    answerMs: millisecondsSchema,
+    error: z.string(),
+    ...withObstacle,
+  }),
+  /** The established probe connection was closed or reset by the other side. */
+  z.object({ kind: z.literal('disconnected'), error: z.string(), ...withObstacle }),
+  /** A new connection was refused. */
+  z.object({ kind: z.literal('refused'), error: z.string(), ...withObstacle }),
+  /** The probe timed out. With `host`, this is the result of a check of the host, and the probe itself is still open. */
+  z.object({
+    kind: z.literal('silent'),
+    waitedMs: millisecondsSchema,
+    host: unchecked<HostState>().exactOptional(),
+    ...withObstacle,
+  }),
+]);
+export type ProbeOutcome = Message<typeof probeOutcomeSchema>;
 
-/**
- * What keeps a node from opening a connection to a server that may be well. `cause` is that of its alert: `nameNotResolved`,
- * `certificate`, `noDescriptor` or `serverFull`. Later releases may send others.
- */
-export type Obstacle = {
-  readonly cause: string;
-  readonly detail: string;
-  /** The node has no standing connection either. */
-  readonly cannotControl?: boolean | undefined;
-};
-
-export type ProbeOutcome = ProbeAnswer & { readonly obstacle?: Obstacle | undefined };
-
-/** A silence with an obstacle is no evidence. */
+/** A timeout with an obstacle says nothing about the server: the probe never reached it. */
 export const wasNotAsked = (
   outcome: ProbeOutcome | null | undefined,
 ): outcome is ProbeOutcome & { readonly kind: 'silent'; readonly obstacle: Obstacle } =>
   outcome?.kind === 'silent' && outcome.obstacle !== undefined;
 
-type ProbeAnswer =
-  /** Answered within the probe timeout; `report` is null where only liveness was asked. */
-  | { readonly kind: 'answered'; readonly answerMs: number; readonly report: ServerReport }
-  /** It answered with an error (wrong password, too many connections): alive, but no evidence of its state. */
-  | { readonly kind: 'answeredError'; readonly answerMs: number; readonly error: string }
-  /** The established probe connection was closed or reset by the other side. */
-  | { readonly kind: 'disconnected'; readonly error: string }
-  /** A new connection was refused. */
-  | { readonly kind: 'refused'; readonly error: string }
-  /** Neither answered nor refused in time. With `host` it is the check of the host, and the probe is still open. */
-  | { readonly kind: 'silent'; readonly waitedMs: number; readonly host?: HostState };
-
-/** `fresh` when the probe opened a new connection instead of using the established one. */
-export type Observation = {
-  readonly ref: ReplicaRef;
-  readonly fresh: boolean;
-  /** Only of a probe with `readsGrant`: the sync set that the server grants; null if none was read. */
-  readonly grantedVersion?: number | null | undefined;
-  readonly outcome: ProbeOutcome;
-};
+export const observationSchema = z.object({
+  ref: replicaRefSchema,
+  /** The probe opened a new connection instead of using the established one. */
+  fresh: z.boolean(),
+  /** Only for a probe with `readsGrant`: the version of the sync set that the server grants. Null if none was read. */
+  grantedVersion: unchecked<number | null>().optional(),
+  outcome: probeOutcomeSchema,
+});
+export type Observation = Message<typeof observationSchema>;
 
 /** Replicas that one store keeps; observations of further ones are dropped. */
 const EVIDENCE_ENTRIES = LIMITS.groups * LIMITS.replicasPerGroup;
 
-/** Weight of the newest answer in the smoothed answer time, as TCP weighs its round trips. */
+/** The weight of the newest answer in the smoothed answer time, as in TCP's smoothed round-trip time. */
 const SMOOTHING = 1 / 8;
 
 /** Proof that a slave received bytes of its master's stream later than `afterMs`. */
 type Receipt = { readonly afterMs: number; readonly fromAddress: string };
 
-/** Why a server that answers serves no writer. `readOnly`: it is a slave without a link. */
+/** Why a server that answers cannot take writes. `readOnly`: it is a slave without a link. */
 type Inability = { readonly cause: DiskFailure | 'script' | 'readOnly'; readonly sinceMs: number };
 
 /** The last sample of a server's offset, and how many samples in a row were higher than the one before. */
@@ -209,15 +244,15 @@ export type ReplicaEvidence = {
   readonly receipt: Receipt | null;
   /** Slave: newest answer that showed its replication link up with no full resync under way. */
   readonly linkedAtMs: number | null;
-  /** What is known of its host since the last sign of life. */
+  /** The result of the host check since the last sign of life. */
   readonly host: HostState | null;
-  /** When it last gave a report after it was busy. */
+  /** When the server last resumed answering after it had been busy. */
   readonly resumedAtMs: number | null;
-  /** When it last answered after its host was found gone. */
+  /** When the server last resumed answering after its host had been found gone. */
   readonly returnedAtMs: number | null;
   readonly unable: Inability | null;
   readonly flow: Flow | null;
-  /** The first answer that showed its present offset. */
+  /** The time of the first answer that showed the current offset. */
   readonly offsetSinceMs: number | null;
 };
 
@@ -243,9 +278,10 @@ const NOTHING_SEEN: Omit<ReplicaEvidence, 'newest'> = {
 const later = (one: number | null, other: number): number => (one === null ? other : Math.max(one, other));
 
 /**
- * The latest moment after which this answer proves that bytes of the master arrived. An answer speaks of a moment
- * no earlier than its request was sent, and `lastReceivedSecondsAgo` is rounded down, so both bounds are the
- * pessimistic ends. A higher offset than in the answer before proves receipt after that answer was asked for.
+ * The latest time after which this answer proves that the slave received data from its master. The bound is
+ * pessimistic: it assumes that the answer describes the moment when the probe was sent, and that
+ * `lastReceivedSecondsAgo` was rounded down by a full second. An offset higher than in the previous answer proves a
+ * receipt after that previous probe was sent.
  */
 function receiptShown(
   previous: ReplicaEvidence['answered'],
@@ -293,7 +329,7 @@ function inabilityAfter(kept: Inability | null, outcome: ProbeOutcome, atMs: num
   return cause === kept?.cause ? kept : { cause, sinceMs: atMs };
 }
 
-/** A shorter standstill makes no link look silent. */
+/** A shorter stall of a master cannot make its slaves' links appear silent. */
 const STALL_MS = 1_000;
 
 const wasStalled = ({ host, unable, answered }: ReplicaEvidence, atMs: number): boolean =>
@@ -345,7 +381,7 @@ export function absorb(
   atMs: number,
 ): ReplicaEvidence {
   const outcome = observation.outcome;
-  // A host that was there stays so for this silence: a busy server's listen backlog fills up, and then it looks gone.
+  // Keep `there` until the server answers again: a busy server's listen backlog fills up, and its host then appears gone.
   if (kept !== null && outcome.kind === 'silent' && outcome.host !== undefined)
     return kept.host === 'there' ? kept : { ...kept, host: outcome.host };
   const newest = kept === null || kept.newest.atMs <= atMs ? { outcome, atMs } : kept.newest;
@@ -363,7 +399,7 @@ export function absorb(
     }
     case 'refused': {
       const refused = { ...evidence, refusedAtMs: later(evidence.refusedAtMs, atMs) };
-      // A driver that had to open its established connection anew has lost the one before.
+      // If the driver had to reopen its established connection, the previous one is lost.
       if (
         observation.fresh ||
         evidence.link !== 'up' ||
@@ -386,8 +422,8 @@ export class EvidenceStore {
   readonly #entries = new ReplicaMap<{ readonly ref: ReplicaRef; evidence: ReplicaEvidence }>();
 
   /**
-   * Records one observation, seen at `seenAt` (for one that another node passed on: now less its age). False when the
-   * store is full and the replica is new to it.
+   * Records one observation, made at `seenAt`. For an observation from another node, that is the current time minus its
+   * age. Returns false if the store is full and the replica is not in it yet.
    */
   record(observation: Observation, seenAt: Instant): boolean {
     const entry = this.#entries.get(observation.ref.group, observation.ref.replica);
@@ -404,7 +440,7 @@ export class EvidenceStore {
     return this.#entries.get(ref.group, ref.replica)?.evidence ?? null;
   }
 
-  /** For a replica that is no longer declared, or whose address changed: what was seen there is void. */
+  /** Discards the evidence about a replica that is no longer declared, or whose address has changed. */
   forget(ref: ReplicaRef): void {
     this.#entries.delete(ref);
   }
@@ -419,31 +455,33 @@ export class EvidenceStore {
   }
 }
 
-/** Longest wait of the fresh probe that a node makes before it testifies. */
+/** The timeout of the fresh probe that a node makes when the leader asks it for a confirmation. */
 export const CONFIRMATION_PROBE_MS = 300;
 
 /**
- * What a word rests on. Alive: it answered, a slave received from it, or its slaves keep their links. Dead: another
- * process answers (or this one loads its data), connections are refused or cut, or nothing was heard.
+ * The ground for a node's verdict. Alive: the server answered, a slave received data from it, or its slaves' links are up.
+ * Dead: another process answers (or this one is loading), connections are refused or reset, or nothing answers.
  */
-export type ProbeResultGround = 'answer' | 'receipt' | 'links' | 'otherProcess' | 'refusal' | 'silence';
+const groundSchema = z.enum(['answer', 'receipt', 'links', 'otherProcess', 'refusal', 'silence']);
+export type ProbeResultGround = Message<typeof groundSchema>;
 
-/** A node's answer to the leader's question whether a server is dead, from a fresh probe of its own. */
-export type ProbeResult = {
-  readonly site: SiteName;
-  readonly verdict: 'dead' | 'alive' | 'abstain' | 'neverReached';
-  /** Absent where the word is neither `dead` nor `alive`. */
-  readonly ground?: ProbeResultGround | undefined;
-  /** One line for the record: what was seen, and when. */
-  readonly detail: string;
+/** A node's answer when the leader asks whether a server is dead. It rests on a fresh probe by that node. */
+export const probeResultSchema = z.object({
+  site: siteNameSchema,
+  verdict: z.enum(['dead', 'alive', 'abstain', 'neverReached']),
+  /** Absent if the verdict is neither `dead` nor `alive`. */
+  ground: groundSchema.optional(),
+  /** One line for the history: what was observed, and when. */
+  detail: z.string(),
   /**
-   * Whether this node hears the nodes of the broker's own site; absent when it cannot say. It is all that a node
-   * which never reached the broker can testify to.
+   * Whether this node is in contact with the nodes at the broker's site; absent if it cannot tell. A node that has never
+   * reached the broker can contribute only this.
    */
-  readonly brokerSiteHeard?: boolean | undefined;
-};
+  brokerSiteHeard: z.boolean().optional(),
+});
+export type ProbeResult = Message<typeof probeResultSchema>;
 
-/** The error of a refused probe begins with this where the server takes none of pollux's logins. */
+/** The prefix of a refused probe's error if the server accepts none of pollux's logins. */
 export const LOCKED_OUT = 'it takes no login of pollux';
 
 export const isLockedOut = (outcome: ProbeOutcome): boolean =>

@@ -1,241 +1,300 @@
 /**
- * What the leader may ask of a driver, and what comes back. Every action is idempotent: a new leader that
- * resumes a phase issues it again. A driver performs actions on one server one after the other, in order, and
- * none of a term, or of a path to the server, older than the newest that the server was controlled by.
+ * The actions that the leader may ask a driver to perform on a server, and their outcomes. Every action is idempotent,
+ * because a new leader that resumes a phase issues it again. A driver performs the actions on one server in order, one at a
+ * time. It rejects an action whose term or path is older than the newest one that has controlled the server.
  *
- * "Done" means that every part of the action was confirmed by the server; anything else is `failed`, and the
- * server may be in any state between.
+ * `done` means that the server confirmed every part of the action. Anything else is `failed`, and the action may then have
+ * been performed in part.
  */
 
-import type { ReplicaRef, ServerReport } from '../detection/evidence.ts';
-import type { Epoch, Incarnation, Lineage, ReplicaId, Term } from '../primitives/identifiers.ts';
+import { z } from 'zod';
+import { replicaRefSchema, serverReportSchema } from '../detection/evidence.ts';
+import {
+  anyAddressSchema,
+  type Message,
+  millisecondsSchema,
+  termSchema,
+  unchecked,
+} from '../detection/message-parts.ts';
+import { LIMITS } from '../primitives/limits.ts';
 import type { ServerAccounts } from '../state/groups/accounts.ts';
-import type { ServerAsFound } from '../state/groups/as-found.ts';
-import type { FileAction, FileOutcome, ReleaseOrder } from '../state/groups/control-by-file.ts';
-import type { MemoryLimit, SettingValues } from '../state/groups/server-notes-state.ts';
-import type { KeptTail } from '../state/state.ts';
-import type { ServerIdentity } from './identity.ts';
-import type { Carry, ServerProfile } from './server-profile.ts';
-import type { Audience, MaintenanceAction, MaintenanceOutcome } from './maintenance.ts';
+import { serverAsFoundSchema, usersInSchema } from '../state/groups/as-found.ts';
+import {
+  FILE_ACTION_SCHEMAS,
+  fileOutcomeSchema,
+  releaseOrderSchema,
+} from '../state/groups/control-by-file.ts';
+import { memoryLimitSchema, settingValuesSchema } from '../state/groups/server-notes-state.ts';
+import { userRecordSchema } from '../state/groups/user-record.ts';
+import { accountsVersionSchema, keptTailSchema } from '../state/state.ts';
+import {
+  countSchema,
+  epochSchema,
+  incarnationSchema,
+  lineageSchema,
+  replicaIdSchema,
+} from '../state/state-parts.ts';
+import { serverIdentitySchema } from './identity.ts';
+import { audienceSchema, MAINTENANCE_OUTCOME_SCHEMAS, maintenanceActionSchema } from './maintenance.ts';
+import { carrySchema, serverProfileSchema } from './server-profile.ts';
 
 /** An address that refuses connections. A fenced Redis server follows it. */
 export const BLACKHOLE = { host: '127.0.0.1', port: 1 } as const;
 
-/** Where an action goes: everything that the driver needs to know of the server. */
-export type ControlTarget = ReplicaRef & {
-  readonly address: string;
-  /** Left out, it means version 1, as a leader of 793f217 does. */
-  readonly accounts?: ServerAccounts | undefined;
-  /** Of a fresh probe: it reads only which sync set the server grants. */
-  readonly readsGrant?: true | undefined;
-};
+const accountsSchema: z.ZodType<ServerAccounts> = z.object({
+  version: accountsVersionSchema,
+  fileVersion: accountsVersionSchema,
+  users: userRecordSchema.optional(),
+  usersIn: usersInSchema.or(z.literal('unknown')).optional(),
+  requestedUntilWallMs: z.number().nullable(),
+  tier: z.object({ id: z.string(), claim: z.enum(['adoption', 'restore']).nullable() }).optional(),
+  upstreams: z
+    .array(z.object({ replica: replicaIdSchema, address: anyAddressSchema }))
+    .max(LIMITS.replicasPerGroup),
+});
 
-/** It refuses writes once fewer slaves than these have confirmed anything for so long, in whole seconds. */
-export type TimeFence = { readonly minimumSlaves: number; readonly maximumLagSeconds: number };
+/** Everything that a driver needs to know about the server that an action is for. */
+const controlTargetSchema = replicaRefSchema.extend({
+  address: anyAddressSchema,
+  /** A leader of 793f217 leaves this out, which means version 1. */
+  accounts: accountsSchema.optional(),
+  /** For a fresh probe: read only which sync set the server grants. */
+  readsGrant: unchecked<true>().optional(),
+});
+export type ControlTarget = Message<typeof controlTargetSchema>;
 
-/**
- * Who may write with a published acknowledgement count: Redis user `w-<version>`; and when the master stops for
- * everybody, those that do not wait included (null: never).
- */
-export type ProducerGrant = { readonly syncSetVersion: number; readonly timeFence: TimeFence | null };
+/** The master refuses writes once too few slaves are within the lag: `min-replicas-to-write`, `min-replicas-max-lag`. */
+const timeFenceSchema = z.object({ minimumSlaves: countSchema, maximumLagSeconds: countSchema });
+export type TimeFence = Message<typeof timeFenceSchema>;
 
-/** What a candidate gets before its promotion: aligned settings that it has missed, and at least the last master's memory. */
-export type Inheritance = { readonly missed: SettingValues; readonly memoryLimit: MemoryLimit | null };
+const producerGrantSchema = z.object({
+  /** Producers that wait for this sync set's acknowledgement count write as the Redis user `w-<version>`. */
+  syncSetVersion: countSchema,
+  /** When the master stops all writers, including those that do not wait for acknowledgements. Null: never. */
+  timeFence: timeFenceSchema.nullable(),
+});
+export type ProducerGrant = Message<typeof producerGrantSchema>;
 
-export type DeclaredServer = {
-  readonly replica: ReplicaId;
-  readonly client: string;
-  readonly replication: string;
-};
+/** Applied to a candidate before its promotion: aligned settings that it missed, and at least the old master's memory limit. */
+const inheritanceSchema = z.object({
+  missed: settingValuesSchema,
+  memoryLimit: memoryLimitSchema.nullable(),
+});
+export type Inheritance = Message<typeof inheritanceSchema>;
 
-export type ControlAction =
-  | MaintenanceAction
-  /**
-   * Stops every acknowledgement that this server could give or help to give: inbound replication users deleted,
-   * producers' users deleted, it follows nobody (Redis: the blackhole), clients that wrote are cut off when
-   * `killClients`. Makes the server's file safe first where it is not yet (`prepare`: adoption only). The report
-   * is read after revoking.
-   */
-  | { readonly kind: 'revoke'; readonly killClients: boolean; readonly prepare: boolean }
-  /**
-   * Makes the server a master. Inbound users become exactly those of `members`; `expected` is verified before
-   * and the role, incarnation and offset after. The report carries the new lineage.
-   */
-  | {
-      readonly kind: 'promote';
-      readonly epoch: Epoch;
-      readonly expectedIncarnation: Incarnation;
-      readonly minimumOffset: bigint;
-      readonly inheritance?: Inheritance | undefined;
-      readonly members: readonly ReplicaId[];
-      readonly producer: ProducerGrant;
-    }
-  /**
-   * On a running master (or a member that an observer is chained below): inbound users become exactly those of
-   * `members`, the producers' users become exactly `producer`, and its time fence holds (null: none, and the fence stays).
-   * Refused when the server is another incarnation.
-   */
-  | {
-      readonly kind: 'grant';
-      readonly expectedIncarnation: Incarnation;
-      readonly members: readonly ReplicaId[];
-      readonly producer: ProducerGrant | null;
-      /** The master sets the time fence by itself, once enough slaves are attached or a moment has passed. */
-      readonly awaitsJoiner?: true | undefined;
-    }
-  /** Follow `master`, as this replica's own inbound user there. Refused when the server is another incarnation. */
-  | { readonly kind: 'attach'; readonly expectedIncarnation: Incarnation; readonly masterAddress: string }
-  /** Look only: whose server is this? With `isRequested` an operator asks, whose login may then be sent. */
-  | { readonly kind: 'identify'; readonly isRequested: boolean }
-  /**
-   * Gives the identified process this replica's users. Unless it `keepsRole`, it is also fenced and prepared. On request the
-   * keepers of `formerNames` are tried, too.
-   */
-  | {
-      readonly kind: 'take';
-      readonly expectedIncarnation: Incarnation;
-      readonly keepsRole: boolean;
-      readonly isRequested: boolean;
-      readonly formerNames: readonly ReplicaRef[];
-    }
-  /** Hold back writes for at most `forMs` (planned moves); `resume` ends that. */
-  | { readonly kind: 'pauseWrites'; readonly forMs: number }
-  | { readonly kind: 'resumeWrites' }
-  /**
-   * Look only: is this server fit to be adopted? With `proveWritable` its file, unless it is prepared, is written as
-   * the server runs, because nothing else tells whether it can be; nothing else is changed. With `readGrant` a
-   * managed Redis server is only asked for its report, and for the version of the sync set whose producers it lets in.
-   * With `carry` the server is aligned in memory first, because an operator has asked for that.
-   */
-  | {
-      readonly kind: 'inspect';
-      readonly proveWritable?: boolean;
-      readonly readGrant?: true | undefined;
-      /** The servers of its group, which it has to be able to follow. Older nodes ignore them. */
-      readonly servers?: readonly DeclaredServer[] | undefined;
-      readonly carry?: Carry | undefined;
-    }
-  /** Gives a managed server `carry` in memory, and reads its profile, with the settings `names` in it. */
-  | {
-      readonly kind: 'align';
-      readonly expectedIncarnation: Incarnation;
-      readonly carry: Carry | null;
-      readonly names: readonly string[];
-    }
-  /**
-   * Has the server of a running group the settings that its promise relies on? Wrong ones in memory are corrected. `master`:
-   * what the master confirmed last; null for any other server. With `writeFile` a slave's file is written as it was when the
-   * server was adopted. Refused when the server is another incarnation.
-   */
-  | {
-      readonly kind: 'check';
-      readonly expectedIncarnation: Incarnation;
-      readonly master: { readonly members: readonly ReplicaId[]; readonly producer: ProducerGrant } | null;
-      readonly writeFile: boolean;
-      /** The alignment that its file lacks, and the settings of it that its memory lacks too. */
-      readonly alignment?: { readonly id: string; readonly missed: SettingValues } | undefined;
-    }
-  /**
-   * Put aside what an old master wrote on `lineage` beyond `cut`, where the epoch of `epoch` began, in a file of the node
-   * that acts. It takes no write from then on. Bounded in bytes and time; refused when the server is another incarnation.
-   */
-  | {
-      readonly kind: 'keepTail';
-      readonly expectedIncarnation: Incarnation;
-      readonly lineage: Lineage;
-      readonly cut: bigint;
-      readonly epoch: Epoch;
-    }
-  /** Give the server back as an ordinary one (group removed): grants gone, users of pollux gone. */
-  | { readonly kind: 'release'; readonly order?: ReleaseOrder | undefined }
-  | FileAction;
+const declaredServerSchema = z.object({
+  replica: replicaIdSchema,
+  client: z.string(),
+  replication: z.string(),
+});
+export type DeclaredServer = Message<typeof declaredServerSchema>;
 
-/** What preflight found on one server. */
-export type Inspection = {
-  readonly report: ServerReport;
-  readonly version: string;
-  readonly profile?: ServerProfile | undefined;
+const membersSchema = z.array(replicaIdSchema).max(LIMITS.replicasPerGroup);
+
+/** An action with `expectedIncarnation` is refused if another process runs at the address. */
+const controlActionSchema = z.discriminatedUnion('kind', [
+  maintenanceActionSchema,
+  /**
+   * Stops the server from acknowledging any write, as master or as slave. It deletes the users of slaves and producers, and
+   * makes the server follow nobody (Redis: the blackhole). `killClients` also disconnects the clients that wrote. `prepare`
+   * (adoption only) first makes the configuration file boot the server fenced. The report is read after all of that.
+   */
+  z.object({ kind: z.literal('revoke'), killClients: z.boolean(), prepare: z.boolean() }),
+  /**
+   * Makes the server a master from which exactly `members` may replicate. Incarnation and offset are verified before and
+   * after, and the role after. The report carries the new lineage.
+   */
+  z.object({
+    kind: z.literal('promote'),
+    epoch: epochSchema,
+    expectedIncarnation: incarnationSchema,
+    minimumOffset: z.bigint(),
+    inheritance: inheritanceSchema.optional(),
+    members: membersSchema,
+    producer: producerGrantSchema,
+  }),
+  /**
+   * On a running master, or on a member with a chained slave: exactly `members` may replicate from it, and exactly
+   * `producer` may write, under its time fence. With null no producer may write, and the time fence is left as it is.
+   */
+  z.object({
+    kind: z.literal('grant'),
+    expectedIncarnation: incarnationSchema,
+    members: membersSchema,
+    producer: producerGrantSchema.nullable(),
+    /** Set the time fence only once enough slaves are attached, or after a short wait. Older nodes set it at once. */
+    awaitsJoiner: z.literal(true).optional(),
+  }),
+  /** Makes the server follow `masterAddress`, logging in there as this replica's own replication user. */
+  z.object({
+    kind: z.literal('attach'),
+    expectedIncarnation: incarnationSchema,
+    masterAddress: anyAddressSchema,
+  }),
+  /** Reads the server's identity, and changes nothing. `isRequested`: an operator asked, so the operator's login may be sent. */
+  z.object({ kind: z.literal('identify'), isRequested: z.boolean() }),
+  /**
+   * Gives the identified process this replica's users. Unless it `keepsRole`, it is also fenced and prepared. If an operator
+   * asked, the logins of `formerNames` are tried too.
+   */
+  z.object({
+    kind: z.literal('take'),
+    expectedIncarnation: incarnationSchema,
+    keepsRole: z.boolean(),
+    isRequested: z.boolean(),
+    formerNames: z.array(replicaRefSchema).max(LIMITS.replicasPerGroup),
+  }),
+  /** Pauses writes for a planned move, until `resumeWrites` or for at most `forMs`. */
+  z.object({ kind: z.literal('pauseWrites'), forMs: millisecondsSchema }),
+  z.object({ kind: z.literal('resumeWrites') }),
+  /** Checks whether the server can be adopted. It changes nothing, except as `proveWritable` and `carry` say. */
+  z.object({
+    kind: z.literal('inspect'),
+    /** Rewrite an unprepared configuration file with the running settings. Nothing else shows whether it is writable. */
+    proveWritable: z.boolean().exactOptional(),
+    /** On a managed Redis server: read only its report, and the version of the sync set whose producers it admits. */
+    readGrant: z.literal(true).optional(),
+    /** The servers of its group, which it must be able to follow. Older nodes ignore them. */
+    servers: z.array(declaredServerSchema).max(LIMITS.replicasPerGroup).optional(),
+    /** Align the server in memory first, because an operator asked for that. */
+    carry: carrySchema.optional(),
+  }),
+  /** Applies `carry` to a managed server in memory, then reads its profile, including the settings `names`. */
+  z.object({
+    kind: z.literal('align'),
+    expectedIncarnation: incarnationSchema,
+    carry: carrySchema.nullable(),
+    names: z.array(z.string()).max(LIMITS.serverSettingsAtOnce),
+  }),
+  /** Checks the settings that the group's guarantees rely on, and corrects wrong ones in memory. */
+  z.object({
+    kind: z.literal('check'),
+    expectedIncarnation: incarnationSchema,
+    /** The grant that the master last confirmed; null for any other server. */
+    master: z.object({ members: membersSchema, producer: producerGrantSchema }).nullable(),
+    /** Rewrite a slave's configuration file, in the same way as at its adoption. */
+    writeFile: z.boolean(),
+    /** An alignment that the file lacks, with those of its settings that the running server lacks too. */
+    alignment: z.object({ id: z.string(), missed: settingValuesSchema }).optional(),
+  }),
+  /**
+   * Saves an old master's unreplicated writes to a file on the acting node: everything on `lineage` beyond `cut`, the offset
+   * at which `epoch` began. The server takes no writes from then on. The action is bounded in bytes and time.
+   */
+  z.object({
+    kind: z.literal('keepTail'),
+    expectedIncarnation: incarnationSchema,
+    lineage: lineageSchema,
+    cut: z.bigint(),
+    epoch: epochSchema,
+  }),
+  /** Returns the server to its operator as an ordinary one, without pollux's grants and users. */
+  z.object({ kind: z.literal('release'), order: releaseOrderSchema.optional() }),
+  ...FILE_ACTION_SCHEMAS,
+]);
+export type ControlAction = Message<typeof controlActionSchema>;
+
+/** Each has a stable code and a sentence. */
+const remarksSchema = z.array(z.object({ code: z.string(), message: z.string() }));
+
+/** The result of preflight on one server. */
+const inspectionSchema = z.object({
+  report: serverReportSchema,
+  version: z.string(),
+  profile: serverProfileSchema.optional(),
   /** Path of the server's configuration file; null when it was started without one. */
-  readonly configFile: string | null;
-  /** The file already boots it fenced and holds the standing users. */
-  readonly prepared: boolean;
-  /** For its release; only of a server that pollux has not changed yet. */
-  readonly asFound?: ServerAsFound | undefined;
-  readonly keys: bigint;
-  readonly audience?: Audience | undefined;
-  readonly persistence: 'none' | 'rdb' | 'aof' | 'both';
-  readonly watchedBySentinel: boolean;
-  /** Stable codes with a sentence each: why it can't be adopted. Empty when it is fit. */
-  readonly problems: readonly { readonly code: string; readonly message: string }[];
-  /** The same for what its operator should know, and what refuses nothing. */
-  readonly warnings?: readonly { readonly code: string; readonly message: string }[] | undefined;
-  /** What adopting it would change, a line each, in order. */
-  readonly changes: readonly string[];
-};
+  configFile: z.string().nullable(),
+  /** The file already boots the server fenced, and declares pollux's permanent users. */
+  prepared: z.boolean(),
+  /** The original configuration, which a release restores. Only for a server that pollux has not changed yet. */
+  asFound: serverAsFoundSchema.optional(),
+  keys: z.bigint(),
+  audience: audienceSchema.optional(),
+  persistence: z.enum(['none', 'rdb', 'aof', 'both']),
+  watchedBySentinel: z.boolean(),
+  /** The reasons why the server cannot be adopted. Empty if it can. */
+  problems: remarksSchema,
+  /** Facts that the operator should know, but that do not prevent the adoption. */
+  warnings: remarksSchema.optional(),
+  /** The changes that an adoption would make, one a line, in order. */
+  changes: z.array(z.string()),
+});
+export type Inspection = Message<typeof inspectionSchema>;
 
-/** Something about a server that is not as it should be. */
-export type Finding = {
-  readonly what: string;
-  readonly expected: string;
-  readonly found: string;
-  /** It is right again, in memory. */
-  readonly mended: boolean;
-  readonly advice: string;
-};
+/** A setting or user of a server that differs from what pollux expects. */
+const findingSchema = z.object({
+  what: z.string(),
+  expected: z.string(),
+  found: z.string(),
+  /** The check has repaired it, in memory. */
+  mended: z.boolean(),
+  advice: z.string(),
+});
+export type Finding = Message<typeof findingSchema>;
 
-export type ServerCheck = {
-  readonly profile?: ServerProfile | undefined;
-  readonly findings: readonly Finding[];
-  /** Users outside the tier that may administrate: whether one of them is new is for the leader to say. */
-  readonly administrators: readonly string[];
-  /** The revision of the group's users that it was given before it was read; left out where that failed. */
-  readonly usersRevision?: number | undefined;
+const serverCheckSchema = z.object({
+  profile: serverProfileSchema.optional(),
+  findings: z.array(findingSchema).max(LIMITS.findingsPerCheck),
+  /** Users with administrative rights, other than the tier's own. The leader decides whether one of them is new. */
+  administrators: z.array(z.string()).max(LIMITS.administratorsPerCheck),
+  /** The revision of the group's users that was applied before the server was read. Left out if applying it failed. */
+  usersRevision: countSchema.optional(),
   /** How many commands this process has refused with OOM. Nodes before 0.2.0 send none. */
-  readonly outOfMemoryErrors?: number | undefined;
-  /** How often this process was told to write its file. */
-  readonly fileWrites: number;
-  /** It was written by this look. */
-  readonly fileWritten: boolean;
-};
+  outOfMemoryErrors: countSchema.optional(),
+  /** How often this process was asked to rewrite its configuration file. */
+  fileWrites: countSchema,
+  /** This check rewrote the file. */
+  fileWritten: z.boolean(),
+});
+export type ServerCheck = Message<typeof serverCheckSchema>;
 
-export type ControlOutcome =
-  | MaintenanceOutcome
-  | (FileOutcome & {
-      readonly kind: 'done';
-      readonly report: ServerReport | null;
-      readonly syncSetVersion?: number | undefined;
-      /** The settings that a promotion has changed. */
-      readonly inherited?: SettingValues | undefined;
-    })
-  | { readonly kind: 'identified'; readonly identity: ServerIdentity }
-  | { readonly kind: 'inspected'; readonly inspection: Inspection }
-  | { readonly kind: 'profiled'; readonly profile: ServerProfile }
-  | { readonly kind: 'checked'; readonly check: ServerCheck }
-  | { readonly kind: 'tailKept'; readonly tail: KeptTail }
-  /** `unreachable`: perhaps not even sent. `mismatch`: the server is not what was expected. `refused`: it answered with an error. */
-  | {
-      readonly kind: 'failed';
-      /** The process that refused an inspection, where it said which it is. */
-      readonly incarnation?: Incarnation | undefined;
-      readonly reason: 'unreachable' | 'mismatch' | 'refused' | 'superseded';
-      readonly detail: string;
-    };
+const controlOutcomeSchema = z.discriminatedUnion('kind', [
+  ...MAINTENANCE_OUTCOME_SCHEMAS,
+  z.object({
+    kind: z.literal('done'),
+    ...fileOutcomeSchema.shape,
+    report: serverReportSchema.nullable(),
+    syncSetVersion: countSchema.optional(),
+    /** The settings that a promotion has changed. */
+    inherited: settingValuesSchema.optional(),
+  }),
+  z.object({ kind: z.literal('identified'), identity: serverIdentitySchema }),
+  z.object({ kind: z.literal('inspected'), inspection: inspectionSchema }),
+  z.object({ kind: z.literal('profiled'), profile: serverProfileSchema }),
+  z.object({ kind: z.literal('checked'), check: serverCheckSchema }),
+  z.object({ kind: z.literal('tailKept'), tail: keptTailSchema }),
+  z.object({
+    kind: z.literal('failed'),
+    /** The process that refused an inspection, if it identified itself. */
+    incarnation: incarnationSchema.optional(),
+    /**
+     * `unreachable`: the action may or may not have been sent. `mismatch`: the server is not the expected one. `refused`: it
+     * answered with an error. `superseded`: a newer term or path controls the server.
+     */
+    reason: z.enum(['unreachable', 'mismatch', 'refused', 'superseded']),
+    detail: z.string(),
+  }),
+]);
+export type ControlOutcome = Message<typeof controlOutcomeSchema>;
 
-export type ControlRequest = {
-  readonly steerId: number;
-  readonly term: Term;
+export const controlRequestSchema = z.object({
+  /** The id of this request, which its result repeats. */
+  steerId: countSchema,
+  term: termSchema,
   /**
-   * Number of the path to the server that the leader uses, counted in its term. A greater number cancels what is still under way
-   * on earlier paths, however long a node or a network delays that.
+   * Numbers the paths by which the leader has reached the server in its term, directly or through another node. A higher
+   * number cancels the actions still in flight on earlier paths, however long a node or the network delays them.
    */
-  readonly path: number;
-  readonly target: ControlTarget;
-  readonly action: ControlAction;
-};
+  path: countSchema,
+  target: controlTargetSchema,
+  action: controlActionSchema,
+});
+export type ControlRequest = Message<typeof controlRequestSchema>;
 
-export type ControlResult = {
-  readonly steerId: number;
-  readonly term: Term;
-  readonly ref: ReplicaRef;
-  readonly outcome: ControlOutcome;
-};
+export const controlResultSchema = z.object({
+  steerId: countSchema,
+  term: termSchema,
+  ref: replicaRefSchema,
+  outcome: controlOutcomeSchema,
+});
+export type ControlResult = Message<typeof controlResultSchema>;

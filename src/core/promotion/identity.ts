@@ -1,34 +1,39 @@
 /**
- * Whose server answers at a declared address. Addresses are given out again and files are put back, so an address proves
- * nothing. A proof here only allows pollux to fence and attach the server. It never makes the server count in a promotion.
+ * Decides whether the server at a declared address belongs to the group. Addresses get reused and files get restored, so
+ * an address proves nothing. A proof of identity only allows pollux to fence and attach the server. It never makes the
+ * server count in a promotion.
  */
-import type { ServerReport } from '../detection/evidence.ts';
+import { z } from 'zod';
+import { serverReportSchema } from '../detection/evidence.ts';
+import type { Message } from '../detection/message-parts.ts';
 import type { GroupKey, Lineage } from '../primitives/identifiers.ts';
 import type { BrokerGroup } from '../state/state.ts';
+import { countSchema } from '../state/state-parts.ts';
 
-/** What a driver has read at one address. */
-export type ServerIdentity = {
-  readonly report: ServerReport;
-  readonly keys: number;
+/** The facts that a driver has read from the server at one address. */
+export const serverIdentitySchema = z.object({
+  report: serverReportSchema,
+  keys: countSchema,
   /** Changes of its data since it started, or last saved. */
-  readonly unsavedChanges: number;
+  unsavedChanges: countSchema,
   /**
-   * `own`: it knows the keeper of this replica. `none`: it has no keeper. `other`: it has another keeper, or does not show
-   * its users.
+   * The keeper is pollux's ACL admin user. `own`: the server has this replica's keeper. `none`: it has no keeper.
+   * `other`: it has a different keeper, or does not list its users.
    */
-  readonly keeper: 'own' | 'none' | 'other';
-  /** The mark of another tier, and whether that tier has controlled this process. If not, the mark came from the file. */
-  readonly otherTier: { readonly id: string; readonly hasSteered: boolean } | null;
-  /** The group of this tier that the mark in its data names. */
-  readonly dataOf: string | null;
-  readonly isFenced: boolean;
-  /** Somebody has sent this process `REPLICAOF`, so its role does not come from its file. */
-  readonly wasSteered: boolean;
-  /** It started a moment ago, without data, from the same path of a file as the replica's last process. */
-  readonly hasJustStartedEmpty: boolean;
+  keeper: z.enum(['own', 'none', 'other']),
+  /** The mark of another tier. `hasSteered`: that tier has controlled this process; otherwise the mark came from the file. */
+  otherTier: z.object({ id: z.string(), hasSteered: z.boolean() }).nullable(),
+  /** The group of this tier that is named by the mark in the server's data. */
+  dataOf: z.string().nullable(),
+  isFenced: z.boolean(),
+  /** This process has received `REPLICAOF`, so its role does not come from its configuration file. */
+  wasSteered: z.boolean(),
+  /** The server just started without data, from the same configuration path as the replica's previous process. */
+  hasJustStartedEmpty: z.boolean(),
   /** Connections to the address reach different processes. */
-  readonly isOneOfSeveral: boolean;
-};
+  isOneOfSeveral: z.boolean(),
+});
+export type ServerIdentity = Message<typeof serverIdentitySchema>;
 
 /** Why a server is left alone. It is also the cause of the alert. */
 export type ForeignProtocol =
@@ -37,11 +42,12 @@ export type ForeignProtocol =
   | { readonly cause: 'otherReplica' | 'otherLogin' | 'unknownData' | 'steeredByHand' | 'severalServers' };
 
 export type IdentityVerdict =
-  /** The ordinary rules deal with it. */
+  /** The server is already under pollux's control, so the ordinary rules apply. */
   | { readonly kind: 'managed' }
-  /** It cannot show its data yet, and takes no writes. */
+  /** The server is loading, so its data cannot be checked yet. It takes no writes meanwhile. */
   | { readonly kind: 'loading' }
   | { readonly kind: 'proven'; readonly proof: string }
+  /** An unknown server, which pollux leaves alone. */
   | ({ readonly kind: 'stranger' } & ForeignProtocol);
 
 type GroupHistory = Pick<BrokerGroup, 'key' | 'reigns' | 'givenUp' | 'restored'>;
@@ -51,7 +57,10 @@ const knows = ({ reigns, givenUp, restored }: GroupHistory, lineage: Lineage | n
   ([...reigns, ...givenUp].some((one) => one.lineage === lineage) ||
     restored?.lineages.includes(lineage) === true);
 
-/** A server that boots as a master from a snapshot has the snapshot's id as its second one. An AOF holds no id. */
+/**
+ * A server that boots as a master from a snapshot has the snapshot's replication id as its second one. An AOF holds no
+ * id.
+ */
 function proofByData(group: GroupHistory, { report, dataOf }: ServerIdentity): string | null {
   if (dataOf !== null) return dataOf === group.key ? "its data carries the group's mark" : null;
   return knows(group, report.lineage) || knows(group, report.secondLineage)
@@ -59,13 +68,16 @@ function proofByData(group: GroupHistory, { report, dataOf }: ServerIdentity): s
     : null;
 }
 
-/** A client that kept the address writes sooner than any probe arrives. That must not keep the server writable. */
+/**
+ * A server that started empty counts as empty even if a client wrote before the first probe. Otherwise it would stay
+ * writable.
+ */
 function proofByEmptiness({ keys, hasJustStartedEmpty }: ServerIdentity): string | null {
   if (keys === 0) return 'it is empty';
   return hasJustStartedEmpty ? 'it has just started empty' : null;
 }
 
-const stranger = (why: ForeignProtocol): IdentityVerdict => ({ kind: 'stranger', ...why });
+const unknownServer = (why: ForeignProtocol): IdentityVerdict => ({ kind: 'stranger', ...why });
 
 /** `groups` are all groups of the tier. */
 export function judgeIdentity(
@@ -74,8 +86,8 @@ export function judgeIdentity(
   groups: Iterable<GroupHistory>,
 ): IdentityVerdict {
   const { report, keeper, otherTier, wasSteered } = identity;
-  if (identity.isOneOfSeveral) return stranger({ cause: 'severalServers' });
-  if (otherTier?.hasSteered === true) return stranger({ cause: 'otherTier', tier: otherTier.id });
+  if (identity.isOneOfSeveral) return unknownServer({ cause: 'severalServers' });
+  if (otherTier?.hasSteered === true) return unknownServer({ cause: 'otherTier', tier: otherTier.id });
   if (report.loading) return { kind: 'loading' };
   if (keeper === 'own' && otherTier === null) {
     if (identity.isFenced || wasSteered) return { kind: 'managed' };
@@ -83,14 +95,15 @@ export function judgeIdentity(
   }
   const byData = proofByData(group, identity);
   const owner = byData === null ? [...groups].find((one) => proofByData(one, identity) !== null) : undefined;
-  if (owner !== undefined) return stranger({ cause: 'otherGroup', group: owner.key });
+  if (owner !== undefined) return unknownServer({ cause: 'otherGroup', group: owner.key });
   const proof = byData ?? proofByEmptiness(identity);
   if (proof === null)
-    return stranger(
+    return unknownServer(
       otherTier === null ? { cause: 'unknownData' } : { cause: 'otherTier', tier: otherTier.id },
     );
-  // A master that was made by hand holds the group's data, and newer writes that exist nowhere else.
-  if (wasSteered && !knows(group, report.lineage)) return stranger({ cause: 'steeredByHand' });
-  if (keeper === 'other') return stranger({ cause: byData === null ? 'otherLogin' : 'otherReplica' });
+  // A server that was promoted by hand holds the group's data, but also newer writes that exist nowhere else.
+  if (wasSteered && !knows(group, report.lineage)) return unknownServer({ cause: 'steeredByHand' });
+  if (keeper === 'other')
+    return unknownServer({ cause: byData === null ? 'otherLogin' : 'otherReplica' });
   return { kind: 'proven', proof };
 }

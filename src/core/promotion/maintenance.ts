@@ -1,91 +1,100 @@
 /**
  * Maintenance: work on Redis servers that no proof depends on, such as repairing a link or serving a reader. It changes
- * nobody's right to acknowledge, so the leader drops its result when a failover needs the server.
+ * no server's right to acknowledge writes, so the leader drops its result when a failover needs the server.
  */
-import type { Incarnation, Lineage, ReplicaId } from '../primitives/identifiers.ts';
-import type { Reader } from '../state/state.ts';
-import type { ProgramsRead } from './programs.ts';
+import { z } from 'zod';
+import type { Message } from '../detection/message-parts.ts';
+import { readerSchema } from '../state/state.ts';
+import {
+  addressSchema,
+  countSchema,
+  incarnationSchema,
+  lineageSchema,
+  replicaIdSchema,
+} from '../state/state-parts.ts';
+import { programsReadSchema } from './programs.ts';
 
 /** Nodes of lower feature levels do not know the action. */
 export const MAINTENANCE_LEVEL = 3;
 
-type Task =
-  /** Reads one end of the link of `slave`: the slave itself, or the server that it follows. */
-  | { readonly kind: 'readLink'; readonly slave: ReplicaId }
-  /** On an upstream: ends the connections of `slave`. */
-  | { readonly kind: 'dropLink'; readonly slave: ReplicaId }
-  /** On an upstream at `maxclients`: lets `slave` in. */
-  | { readonly kind: 'makeRoom'; readonly slave: ReplicaId }
-  /** On a slave: connects again, if it still follows that address and receives nothing. */
-  | {
-      readonly kind: 'reconnect';
-      readonly expectedIncarnation: Incarnation;
-      readonly upstreamAddress: string;
-    }
-  /** On a master, around a planned move. Listing its connections costs more than the rest. */
-  | { readonly kind: 'readPrograms'; readonly withReceivers: boolean }
-  /** On a master that answers BUSY: ends its script or function, unless that has written. From feature level 4. */
-  | { readonly kind: 'endScript' }
-  /** The users of readers become exactly these. A master takes only exporters. */
-  | { readonly kind: 'admitReaders'; readonly readers: readonly Reader[] }
-  /** On an outside replica: follows one of `sources`, if its upstream or its lineage shows that it is the group's. */
-  | {
-      readonly kind: 'pointReader';
-      readonly reader: Reader;
-      readonly sources: readonly { readonly replica: ReplicaId; readonly address: string }[];
-      readonly groupAddresses: readonly string[];
-      readonly lineages: readonly Lineage[];
-    }
+const taskSchema = z.discriminatedUnion('kind', [
+  /** Reads one end of the replication link of `slave`: the slave itself, or the server that it follows. */
+  z.object({ kind: z.literal('readLink'), slave: replicaIdSchema }),
+  /** On an upstream: closes the connections of `slave`. */
+  z.object({ kind: z.literal('dropLink'), slave: replicaIdSchema }),
+  /** On an upstream that has reached `maxclients`: makes room for `slave` to connect. */
+  z.object({ kind: z.literal('makeRoom'), slave: replicaIdSchema }),
+  /** On a slave: reconnects, if it still follows that address and receives nothing. */
+  z.object({
+    kind: z.literal('reconnect'),
+    expectedIncarnation: incarnationSchema,
+    upstreamAddress: addressSchema,
+  }),
+  /** On a master, before and after a planned move. `withReceivers` also lists its connections, which is expensive. */
+  z.object({ kind: z.literal('readPrograms'), withReceivers: z.boolean() }),
+  /** On a master that answers BUSY: kills its script or function, unless that has written. From feature level 4. */
+  z.object({ kind: z.literal('endScript') }),
+  /** Leaves the server with ACL users for exactly these readers. A master admits only exporters. */
+  z.object({ kind: z.literal('admitReaders'), readers: z.array(readerSchema) }),
+  /** On an outside replica: follows one of `sources`, if its upstream or lineage shows that it belongs to the group. */
+  z.object({
+    kind: z.literal('pointReader'),
+    reader: readerSchema,
+    sources: z.array(z.object({ replica: replicaIdSchema, address: addressSchema })),
+    groupAddresses: z.array(addressSchema),
+    lineages: z.array(lineageSchema),
+  }),
   /** On an outside replica: follows the master with its former login. */
-  | { readonly kind: 'releaseReader'; readonly reader: Reader; readonly masterAddress: string };
+  z.object({ kind: z.literal('releaseReader'), reader: readerSchema, masterAddress: addressSchema }),
+]);
+export type MaintenanceTask<Kind = string> = Extract<Message<typeof taskSchema>, { readonly kind: Kind }>;
 
-export type MaintenanceTask<Kind = string> = Extract<Task, { readonly kind: Kind }>;
-export type MaintenanceAction = { readonly kind: 'upkeep'; readonly task: Task };
+/** `upkeep` is the released name for maintenance. */
+export const maintenanceActionSchema = z.object({ kind: z.literal('upkeep'), task: taskSchema });
 
-export type MaintenanceOutcome =
-  | ProgramsRead
-  | { readonly kind: 'linkRead'; readonly end: LinkEnd }
-  /** An outside replica was met for the first time, and is unchanged. */
-  | { readonly kind: 'originRead'; readonly sealedOrigin: string };
-
-/** What a server tells about its end of one slave's link. Probes leave this out, to stay cheap. */
-export type LinkEnd = {
-  readonly timeoutSeconds: number;
-  /** Its last attempt to save a snapshot failed. */
-  readonly cannotSave: boolean;
+/** The state of one end of a slave's replication link. Probes leave this out, to stay cheap. */
+const linkEndSchema = z.object({
+  timeoutSeconds: countSchema,
+  /** The server's last attempt to save a snapshot failed. */
+  cannotSave: z.boolean(),
 
   // As a slave.
-  readonly receivedBytes: number;
-  /** Since the last byte of a snapshot that is under way; 0 without one. */
-  readonly snapshotIdleSeconds: number;
+  receivedBytes: countSchema,
+  /** Time since the last byte of a snapshot that is being transferred; 0 if there is no transfer. */
+  snapshotIdleSeconds: countSchema,
 
   // As an upstream.
-  /** The slave's user. `changed`: it is off, or has another password. */
-  readonly login: 'valid' | 'missing' | 'changed';
-  /** Of the slave's newest connection; null if it has none. */
-  readonly connectionId: number | null;
-  /** Some replica waits for a snapshot, or gets one. */
-  readonly servesSnapshot: boolean;
-  readonly fullResyncs: number;
-  readonly offset: bigint;
-  readonly clients: number;
-  readonly maxClients: number;
-  readonly rejectedConnections: number;
-  readonly backlogBytes: number;
+  /** The slave's ACL user. `changed`: the user is disabled, or has another password. */
+  login: z.enum(['valid', 'missing', 'changed']),
+  /** The id of the slave's newest connection; null if it has none. */
+  connectionId: countSchema.nullable(),
+  /** Some replica is waiting for a snapshot, or receiving one. */
+  servesSnapshot: z.boolean(),
+  fullResyncs: countSchema,
+  offset: z.bigint(),
+  clients: countSchema,
+  maxClients: countSchema,
+  rejectedConnections: countSchema,
+  backlogBytes: countSchema,
   /** `client-output-buffer-limit replica`; 0 bytes mean no limit. */
-  readonly outputLimit: {
-    readonly hardBytes: number;
-    readonly softBytes: number;
-    readonly softSeconds: number;
-  };
-};
+  outputLimit: z.object({ hardBytes: countSchema, softBytes: countSchema, softSeconds: countSchema }),
+});
+export type LinkEnd = Message<typeof linkEndSchema>;
 
-/** Who reads from a server, as far as preflight can tell. */
-export type Audience = {
-  /** The address under which its own upstream lists it; null if that is unknown. */
-  readonly announcedAs: string | null;
-  /** Its replicas, as they announce themselves. */
-  readonly followers: readonly string[];
-  readonly isBackedUp: boolean;
-  readonly isMonitored: boolean;
-};
+export const MAINTENANCE_OUTCOME_SCHEMAS = [
+  programsReadSchema,
+  z.object({ kind: z.literal('linkRead'), end: linkEndSchema }),
+  /** The first contact with an outside replica: its original settings were read, and nothing was changed. */
+  z.object({ kind: z.literal('originRead'), sealedOrigin: readerSchema.shape.sealedOrigin.unwrap() }),
+] as const;
+
+/** The programs that read from a server, as far as preflight can tell. */
+export const audienceSchema = z.object({
+  /** The address under which the server's own upstream lists it; null if that is unknown. */
+  announcedAs: addressSchema.nullable(),
+  /** The server's replicas, by the addresses that they announce. */
+  followers: z.array(addressSchema),
+  isBackedUp: z.boolean(),
+  isMonitored: z.boolean(),
+});
+export type Audience = Message<typeof audienceSchema>;

@@ -1,4 +1,8 @@
-/** What a master tells of the programs that use it. A planned move reads it before its fence, and afterwards. */
+/** A master's statistics about its client programs. A planned move reads them before its fence, and again afterwards. */
+import { z } from 'zod';
+import type { Message } from '../detection/message-parts.ts';
+import { LIMITS } from '../primitives/limits.ts';
+import { countSchema } from '../state/state-parts.ts';
 
 /** Nodes of lower feature levels do not know the task. */
 export const PROGRAMS_LEVEL = 4;
@@ -10,19 +14,21 @@ export type ProgramError = (typeof PROGRAM_ERRORS)[number];
 /** Steps in the history record of a move: errors that began with it, and errors that the old master answered too. */
 export const PROGRAM_STEPS = { after: 'programErrors', before: 'errorsBeforeMove' } as const;
 
-/** A connection whose replies do not fit into its socket yet. */
-export type Receiver = {
-  readonly id: number;
-  readonly address: string;
-  /** Its reply may be the only copy of something, such as a job that was taken off a list. */
-  readonly takesData: boolean;
-};
+/** A client connection with replies that are still in the server's output buffer. */
+const receiverSchema = z.object({
+  id: countSchema,
+  address: z.string(),
+  /** The reply may be the only copy of something, such as a job that was popped from a list. */
+  takesData: z.boolean(),
+});
+export type Receiver = Message<typeof receiverSchema>;
 
-export type ProgramsRead = {
-  readonly kind: 'programsRead';
-  /** Since the server's start, by code. */
-  readonly errors: Readonly<Record<string, number>>;
-  readonly cachedScripts: number;
-  readonly isNearlyFull: boolean;
-  readonly receivers: readonly Receiver[];
-};
+export const programsReadSchema = z.object({
+  kind: z.literal('programsRead'),
+  /** Error replies since the server started, by error code. */
+  errors: z.record(z.string(), countSchema),
+  cachedScripts: countSchema,
+  isNearlyFull: z.boolean(),
+  receivers: z.array(receiverSchema).max(LIMITS.receiversPerMove),
+});
+export type ProgramsRead = Message<typeof programsReadSchema>;

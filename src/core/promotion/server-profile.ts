@@ -1,30 +1,36 @@
-/** What a Redis server has beside its data, and which releases can follow each other. */
-import type { SettingValues } from '../state/groups/server-notes-state.ts';
-import type { ServerUser } from '../state/groups/user-record.ts';
+/** A Redis server's version, settings, users and modules, and which Redis releases can replicate from which. */
+import { z } from 'zod';
+import type { Message } from '../detection/message-parts.ts';
+import { LIMITS } from '../primitives/limits.ts';
+import { settingValuesSchema } from '../state/groups/server-notes-state.ts';
+import { serverUsersSchema } from '../state/groups/user-record.ts';
+import { countSchema } from '../state/state-parts.ts';
 
-/** Read in preflight, by the ten-second look, and by `group align`. It is never replicated, and no answer shows it. */
-export type ServerProfile = {
+/** Read in preflight, by the check every ten seconds, and by `group align`. It is never replicated or sent to clients. */
+export const serverProfileSchema = z.object({
   /** `7.0.15` for Redis, `Valkey 8.0.1` for Valkey. */
-  readonly version: string;
-  /** The compared and the obeyed settings, as far as this release has them. */
-  readonly settings: SettingValues;
-  /** The operator's ACL users; null if they are too many. */
-  readonly users?: readonly ServerUser[] | null | undefined;
-  readonly modules: readonly { readonly name: string; readonly version: string }[];
-  /** Commands that write, and that it does not know by their standard names. Left out where it does not say. */
-  readonly renamedWrites?: readonly string[] | undefined;
+  version: z.string(),
+  /** The settings that pollux compares or obeys, as far as the server's release has them. */
+  settings: settingValuesSchema,
+  modules: z.array(z.object({ name: z.string(), version: z.string() })).max(LIMITS.modulesPerServer),
+  /** The operator's ACL users; null if there are too many. */
+  users: serverUsersSchema.nullish(),
+  /** Write commands that the server does not know by their standard names. Left out if that could not be read. */
+  renamedWrites: z.array(z.string()).max(LIMITS.comparedCommands).optional(),
   /** The memory that counts against `maxmemory`, without the buffers of clients. */
-  readonly dataBytes: number;
+  dataBytes: z.number(),
   /** The highest database with a key; 0 without keys. */
-  readonly highestDatabase: number;
-  /** It evicts as a slave, and has evicted keys. */
-  readonly hasEvictedAlone: boolean;
-  /** Commands of its master that failed here. Its offset counts them all the same. */
-  readonly failedCommands: number;
-};
+  highestDatabase: countSchema,
+  /** The server evicts keys by itself while it is a slave, and has done so. */
+  hasEvictedAlone: z.boolean(),
+  /** Replicated commands that failed on this server. Its offset counts them all the same. */
+  failedCommands: z.number(),
+});
+export type ServerProfile = Message<typeof serverProfileSchema>;
 
-/** What one server is given, in memory. */
-export type Carry = { readonly settings: SettingValues; readonly users?: readonly ServerUser[] | undefined };
+/** The settings and users that an alignment applies to one server, in memory only. */
+export const carrySchema = z.object({ settings: settingValuesSchema, users: serverUsersSchema.optional() });
+export type Carry = Message<typeof carrySchema>;
 
 export const VALKEY = 'Valkey ';
 const isValkey = (version: string): boolean => version.startsWith(VALKEY);
