@@ -1,10 +1,11 @@
 /**
- * Tells brokers with `enableSlaveActingMaster` which of their set has the smallest id (905). That one takes over delayed
- * messages, transaction checks and the retries of POP consumers while the master is away.
+ * Notifies brokers with `enableSlaveActingMaster` which broker of their set has the smallest id
+ * (NOTIFY_MIN_BROKER_ID_CHANGE, 905). That broker takes over delayed messages, transaction checks and POP retries while
+ * the master is down.
  *
- * The leader says it once, after the change is committed. Brokers also ask every `syncBrokerMemberGroupPeriod`, which repairs a
- * notice that was lost or late. Sets in controller mode are left to `tell-roles.ts`: a late notice could part a slave from
- * the master that was just elected.
+ * The leader sends the notice once, after the change is committed. Brokers also poll every
+ * `syncBrokerMemberGroupPeriod`, which repairs a lost or late notice. Sets in controller mode are left to
+ * `tell-roles.ts`, because a late notice could disconnect a slave from a newly elected master.
  */
 
 import type { GroupName } from '../primitives/identifiers.ts';
@@ -17,7 +18,10 @@ const NOTICE_TIMEOUT_MS = 3_000;
 
 export class ActingMasters {
   readonly #sets: SetContext;
-  /** Of each registered set whose slaves act as masters. Every node keeps it, because any may lead next. */
+  /**
+   * For each registered set with `enableSlaveActingMaster`. Every node tracks this, because any node may become the
+   * leader.
+   */
   readonly #smallestIds = new Map<GroupName, number>();
 
   constructor(sets: SetContext) {
@@ -47,7 +51,7 @@ export class ActingMasters {
       offlineAddress: hasLeft ? command.address : null,
       haAddress: context.state().registrations.get(minBrokerAddress)?.haAddress || null,
     } as const;
-    // A broker that has just registered knows its own place.
+    // Skip the broker that has just registered: it already knows its role.
     const told = [...set.addresses.values()].filter((address) => hasLeft || address !== command.address);
     if (told.length > 0)
       context.log('info', 'registration.actingMaster', { set: name, brokerId: minBrokerId });

@@ -1,7 +1,7 @@
 /**
- * Finds brokers that send heartbeats and cannot be asked: they refuse the question, or no node reaches them. Their sets fail
- * over all the same, by heartbeats, but more slowly. So the leader asks every broker now and then, and an alert says it
- * before a failover does. No election depends on what is found here.
+ * Finds brokers that send heartbeats but cannot be probed, because they refuse the request or no node reaches them.
+ * Their sets still fail over, based on heartbeats, but more slowly. The leader probes every broker periodically, so
+ * that an alert reveals the problem before a failover does. No election depends on these checks.
  */
 
 import { aboutBrokerSet } from '../alerts/subject.ts';
@@ -13,30 +13,30 @@ import type { Instant } from '../primitives/instant.ts';
 import type { Broker, BrokerSet } from '../state/rocketmq/broker-set-state.ts';
 import type { Access, Obstacle, SetContext, SetRun } from './set-context.ts';
 
-/** Generous, because nothing waits for it and a busy broker is no reason for an alert. */
+/** The probe timeout. It is generous, because nothing waits for the probe and a busy broker should not raise an alert. */
 const ANSWER_MS = 2_000;
 /** Pauses between two checks of one broker. Each check leaves a line in the broker's log. */
 const PAUSE_MS = { answers: 60_000, doubted: 2_000, hindered: 10_000 } as const;
 /** Checks in a row that have to fail for an alert. */
 const FAILURES_FOR_ALERT = 2;
-/** Checks wait while so many questions of any kind are out. */
+/** No check starts while this many requests to brokers, of any kind, are in flight. */
 const MOST_QUESTIONS_OUT = 32;
 /** Brokers that an alert names. */
 const BROKERS_NAMED = 3;
 
 const ACCESS_CAUSES = ['brokerRefuses', 'brokerUnreachable'] as const;
 
-/** Every node knows it, by the leader's alerts. */
+/** Works on every node, because the leader shares its alerts. */
 export const hasUnaskableBrokers = ({ alerts }: Context, set: GroupKey): boolean =>
   ACCESS_CAUSES.some((cause) => alerts.find(cause, aboutBrokerSet(set)) !== null);
 
-/** What an alert says of this broker; null where it can be asked, as far as the leader knows. */
+/** The obstacle for which this broker is named in an alert; null if the leader knows of none. */
 export function knownObstacle({ access }: SetRun, id: number): Obstacle | null {
   const { failures = 0, obstacle = null } = access.get(id) ?? {};
   return failures >= FAILURES_FOR_ALERT ? obstacle : null;
 }
 
-/** Null where the broker of that set answered. */
+/** Null if a broker of this set answered. */
 function obstacleOf(set: BrokerSet, answer: BrokerAnswer): Obstacle | null {
   const unreachable = (detail: string): Obstacle => ({ cause: 'brokerUnreachable', detail });
   switch (answer.kind) {
@@ -51,7 +51,7 @@ function obstacleOf(set: BrokerSet, answer: BrokerAnswer): Obstacle | null {
     case 'disconnected':
       return {
         cause: 'brokerRefuses',
-        detail: 'it ends the connection, as it does where only one side speaks TLS',
+        detail: 'it ends the connection, which happens when only one side speaks TLS',
       };
     case 'refused':
       return unreachable('connections are refused');
@@ -64,7 +64,7 @@ function obstacleOf(set: BrokerSet, answer: BrokerAnswer): Obstacle | null {
   }
 }
 
-/** Begins the checks that are due, and raises or lowers the set's alerts by those that have ended. */
+/** Starts the checks that are due, and raises or clears the set's alerts according to the finished ones. */
 export function watchAccess(sets: SetContext, set: BrokerSet, run: SetRun, now: Instant): void {
   for (const [id, { address }] of run.access)
     if (set.brokers.get(id)?.address !== address) run.access.delete(id);
@@ -83,7 +83,7 @@ export function watchAccess(sets: SetContext, set: BrokerSet, run: SetRun, now: 
   }
 }
 
-/** Only a broker that keeps sending heartbeats is asked: anybody may register an address once. */
+/** Probes only brokers that keep sending heartbeats, because anyone can register an arbitrary address once. */
 function beginCheck(sets: SetContext, set: BrokerSet, run: SetRun, broker: Broker, now: Instant): void {
   const ref = sets.refOf(set, broker);
   if (sets.periodsOf(ref)?.heartbeatMs == null || !sets.isHeard(set, ref, now)) return;
@@ -109,7 +109,7 @@ function beginCheck(sets: SetContext, set: BrokerSet, run: SetRun, broker: Broke
         Object.assign(access, { failures: 0, obstacle, nextMs: then.monotonicMs + PAUSE_MS.answers });
         return;
       }
-      // A refusal says more than the silence of a node that has no route.
+      // Prefer a refusal as the reason: it says more than a timeout at a node that has no route to the broker.
       const telling = found === null || obstacle.cause === 'brokerRefuses' ? obstacle : found;
       if (others.length > 0) tryPaths(others, telling, then);
       else access.failed = { obstacle: telling, atMs: then.monotonicMs };
@@ -119,7 +119,7 @@ function beginCheck(sets: SetContext, set: BrokerSet, run: SetRun, broker: Broke
   tryPaths([null, ...sets.pathsTo(ref, now)], null, now);
 }
 
-/** A failed check counts once a heartbeat has followed it. A broker that is dead or stands still answers nobody either. */
+/** A failed check counts only once a heartbeat has followed it, because a dead or stalled broker fails the check too. */
 function heedFailure(sets: SetContext, set: BrokerSet, broker: Broker, access: Access, now: Instant): void {
   const ref = sets.refOf(set, broker);
   const { failed } = access;

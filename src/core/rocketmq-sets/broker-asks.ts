@@ -1,7 +1,7 @@
 /**
- * Questions to brokers that are out: the leader's own, asked from here or through another node, and those that this node
- * asks for its leader. Every question gets an answer, if only that nothing came in time; nothing asked in one term is
- * answered in another.
+ * Tracks requests to brokers that are in flight: the leader's own, sent directly or through another node, and those
+ * that this node relays for its leader. Every request gets an answer, if only a timeout. A request made in one term is
+ * never answered in another.
  */
 
 import type { Context } from '../context/context.ts';
@@ -12,7 +12,7 @@ import type { NodeName } from '../primitives/identifiers.ts';
 import type { Instant } from '../primitives/instant.ts';
 import { LIMITS } from '../primitives/limits.ts';
 
-/** For the path to another node and back, and for a driver's own scheduling. */
+/** Added to the timeout, for the round trip to a relaying node and for the driver's scheduling. */
 const ANSWER_SLACK_MS = 500;
 
 export type Question = { readonly address: string; readonly ask: BrokerAsk; readonly timeoutMs: number };
@@ -21,12 +21,12 @@ export type OnAnswer = (answer: BrokerAnswer, now: Instant) => void;
 
 export class BrokerAsks {
   readonly #context: Context;
-  /** Own questions by id. */
+  /** This node's own requests, by id. */
   readonly #out = new Map<
     number,
     { readonly deadlineMs: number; readonly askedMs: number; onAnswer: OnAnswer }
   >();
-  /** Questions asked for another node, by own id. */
+  /** Requests relayed for another node, by this node's id for them. */
   readonly #relay: Relay<number, RelayedQuestion>;
 
   constructor(context: Context) {
@@ -34,12 +34,15 @@ export class BrokerAsks {
     this.#relay = new Relay(context);
   }
 
-  /** Own questions that are out. */
+  /** The number of this node's own requests in flight. */
   get size(): number {
     return this.#out.size;
   }
 
-  /** `via` null: from here. False, and nothing is asked, while too many questions are out. */
+  /**
+   * Sends a request through the node `via`, or directly if that is null. Returns false, without sending, if too many
+   * are in flight.
+   */
   ask(
     { address, ask, timeoutMs }: Question,
     via: NodeName | null,
@@ -62,13 +65,13 @@ export class BrokerAsks {
     return true;
   }
 
-  /** Who asked this node for the question with that id, and about which address; null for one of its own. */
+  /** The node for which this request is relayed, and the broker's address. Null for this node's own requests. */
   relayedFor(askId: number): { readonly from: NodeName; readonly address: string } | null {
     const relayed = this.#relay.find(askId);
     return relayed === null ? null : { from: relayed.from, address: relayed.order.address };
   }
 
-  /** The port's answer to a question of this node, whoever had asked for it. */
+  /** Takes the port's answer to a request that this node sent, for itself or as a relay. */
   answered(askId: number, answer: BrokerAnswer, now: Instant): void {
     const relayed = this.#relay.finish(askId);
     if (relayed === null) {
@@ -83,7 +86,7 @@ export class BrokerAsks {
     });
   }
 
-  /** The leader asks this node to try. Without an answer it takes the broker for silent, and asks again. */
+  /** Relays a request for the leader. If it is not accepted, the leader gets no answer, counts a timeout and retries. */
   relay(from: NodeName, question: RelayedQuestion): void {
     const context = this.#context;
     const askId = context.takeId();
@@ -104,7 +107,7 @@ export class BrokerAsks {
     }
   }
 
-  /** The term is over: what still comes back belongs to nobody. */
+  /** Called when the term ends. Answers that arrive later are dropped. */
   clear(): void {
     this.#out.clear();
     this.#relay.clear();

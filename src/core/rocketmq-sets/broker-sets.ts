@@ -1,7 +1,7 @@
 /**
- * Judges RocketMQ broker sets: signs of brokers come in from the listeners, what is decided is committed, and brokers are
- * told. Like the coordinator, every entry point runs to completion and nothing is awaited. On a node that does not lead it
- * keeps evidence, tells the others of it, testifies, and asks brokers for its leader.
+ * The entry point for RocketMQ broker sets. It collects brokers' heartbeats and registrations from the listeners,
+ * commits decisions, and notifies the brokers. As in the coordinator, every method runs to completion and nothing is
+ * awaited. A follower only keeps evidence, shares it, answers confirmations, and relays requests for its leader.
  */
 
 import { isNamed } from '../alerts/board.ts';
@@ -40,7 +40,7 @@ import { type JudgeParts, judgeSet } from './judge-set.ts';
 import { KnownFaults } from './known-faults.ts';
 import { missedHeartbeatsMs } from './periods.ts';
 import { plannedElections } from './planned-elections.ts';
-import { heedRefusal, logApplied, lowerAlerts, noteElection } from './records.ts';
+import { heedRefusal, logApplied, clearExpiredAlerts, noteElection } from './records.ts';
 import { RegistrationExpiry, RegistrationsUnderWay } from './registrations.ts';
 import { noteBlockedSets, setRouteAlerts } from './route-alerts.ts';
 import { RoutesOnlyBrokers } from './routes-only.ts';
@@ -49,20 +49,23 @@ import { brokerSetRequest, expireRequesters } from './set-requests.ts';
 import { dropStuckMembers } from './stuck-members.ts';
 import { MasterReach } from './tell-roles.ts';
 
-/** How often sets are looked at in turns, beside the moments at which something about one is heard. */
+/** The interval of the sweep over the sets. A set is also judged at once when an event concerns it. */
 const SWEEP_INTERVAL_MS = 20;
 /**
- * Turns in which each registration is looked at once, where there are not too many: what ends one is silence for seconds
- * at least, and the end of a connection is heard of at once.
+ * The number of sweeps over which all registrations are checked once, unless there are too many. That is often enough:
+ * a registration times out only after seconds, and a closed connection is handled at once.
  */
 const TURNS_OF_REGISTRATIONS = 12;
-/** How often a node tells the others which brokers it hears. */
+/** How often a node sends the other nodes its last contacts with brokers. */
 const SHARE_INTERVAL_MS = 500;
-/** Of a broker that heartbeats, and whose set is not known here. */
+/** The detection time for a broker that sends heartbeats but belongs to no known set. */
 const SILENCE_MS = 3_000;
-/** Of one that only registers: RocketMQ's own default. */
+/** The detection time for a broker that only registers: RocketMQ's own default. */
 const REGISTRATION_MS = 120_000;
-/** A leader that hears no broker for this long and for three heartbeats, while another node does, gives its place to that node. */
+/**
+ * A leader hands its leadership to another node if no broker has contacted it for this long and for three heartbeat
+ * intervals, while brokers do contact that node.
+ */
 const NO_ACCESS_MS = 3_000;
 
 export class BrokerSets {
@@ -81,7 +84,7 @@ export class BrokerSets {
   readonly #registrationSweep = new GroupSweep<string, Registration>();
   #lastSweepMs = Number.NEGATIVE_INFINITY;
   #lastShareMs = Number.NEGATIVE_INFINITY;
-  /** Until when this node counts as one that hears brokers itself. */
+  /** Until when this node counts as being in direct contact with brokers. */
   #hearsUntilMs = Number.NEGATIVE_INFINITY;
 
   constructor(context: Context) {
@@ -115,7 +118,7 @@ export class BrokerSets {
       this.#hearsUntilMs = Math.max(this.#hearsUntilMs, now.monotonicMs + forMs);
     }
     if (evidence !== null) this.#routesOnly.heard(before, evidence, now);
-    // The end of a connection, or a sign after one, may change a verdict at once; the rest is looked at in turns.
+    // A connection that closes or opens may change a verdict, so judge the broker now. Everything else waits for the sweep.
     if (evidence === null || !this.#context.leads(now)) return;
     const isNews = evidence.closedAtMs !== null || before === null || before.closedAtMs !== null;
     if (isNews) this.#lookAtBroker(heard, now);
@@ -187,7 +190,7 @@ export class BrokerSets {
       judgeSet(this.#parts, set, now);
       const run = sets.run(set, now);
       expireRequesters(sets, run, now);
-      lowerAlerts(sets, set, run, now);
+      clearExpiredAlerts(sets, set, run, now);
       watchAccess(sets, set, run, now);
       dropStuckMembers(sets, set, run, now);
     }
@@ -198,7 +201,7 @@ export class BrokerSets {
     }
   }
 
-  /** After a command of any kind; those about broker sets end what waited for them. */
+  /** Called after every command. A command about a broker set answers the requests that waited for it. */
   applied(command: Command, result: Result<null>, index: number, now: Instant): void {
     const sets = this.#sets;
     logApplied(sets, command, result, now);
@@ -236,13 +239,13 @@ export class BrokerSets {
     judgeSet(this.#parts, set, now);
   }
 
-  /** The batch of commands was refused: what was proposed is proposed again by whoever leads. */
+  /** Raft refused the batch of proposals. The rules of the current leader will propose them again. */
   proposalsRefused(): void {
     this.registrations.clear();
     for (const run of this.#sets.runs.values()) run.proposedAtMs = null;
   }
 
-  /** Another term: what was asked for in the one before is void, and whoever waits is told. */
+  /** Called when the term changes. Forgets the work of the previous term, and refuses the waiting requests. */
   clear(): void {
     const reply = refused('notLeader', 'Leadership moved; ask again.');
     for (const run of this.#sets.runs.values()) this.#sets.answerAll(run, reply);
@@ -260,12 +263,12 @@ export class BrokerSets {
     return brokerEvidenceRows(this.#sets, this.#context.options.self, refs, now);
   }
 
-  /** Whether this node hears brokers itself. */
+  /** Whether any broker has contacted this node recently. */
   hearsBrokers(now: Instant): boolean {
     return now.monotonicMs < this.#hearsUntilMs;
   }
 
-  /** A node that hears brokers; null where none is known to. */
+  /** Another node that a broker has contacted recently; null if none is known. */
   nodeThatHears(now: Instant): NodeName | null {
     const newest = this.#sets.observerReports.newest();
     return newest !== null && now.monotonicMs - newest.seenMs < NO_ACCESS_MS ? newest.node : null;
@@ -277,7 +280,7 @@ export class BrokerSets {
     if (run === undefined || sets.setOf(name) !== null) return;
     sets.answerAll(run, refused('unknownBrokerSet', `Broker set ${name} was cleaned away.`));
     sets.runs.delete(name);
-    // A known fault belongs to the registrations, which outlast the set.
+    // Keep `knownFault`: that alert is about the registrations, which outlast the set.
     this.#context.alerts.clearWhere(
       (alert) =>
         alert.subject.kind === 'brokerSet' &&
@@ -305,7 +308,7 @@ export class BrokerSets {
     if (registration !== undefined && registration.name === name) this.#expiry.look(registration, now);
   }
 
-  /** A broker that only registers every 30 s has not fallen silent because it said nothing for a while. */
+  /** The detection time for this broker. It is much longer for one that sends no heartbeats and only registers every 30 s. */
   #silenceMs(set: BrokerSet | null, registration: Registration | null, broker: BrokerRef): number {
     if (this.#sets.evidenceStore.of(broker)?.heartbeat == null)
       return registration?.timeoutMs ?? REGISTRATION_MS;

@@ -1,8 +1,10 @@
 /**
- * Which of the brokers that were asked afresh, or heard afresh where they cannot be asked, becomes master: the one with
- * the highest last epoch, of these the one with the highest offset. Preference only breaks ties: RocketMQ's own election priority (lower is preferred), then the lower
- * id. The IDC is no tie-breaker: where a master was lost with its IDC its own IDC is not to be had, and an IDC that
- * masters are to stay out of is a matter of stops, which are looked at before.
+ * Chooses a master from the brokers that answered a fresh probe, or sent a fresh heartbeat if they cannot be probed.
+ * The highest last epoch wins, then the highest offset. Ties go to the lower RocketMQ election priority, then to the
+ * lower id.
+ *
+ * The IDC breaks no ties. If a master was lost with its IDC, no candidate is in that IDC. And IDCs in which automatic
+ * action is stopped were excluded before.
  */
 
 import type { BrokerSetRequest } from '../context/requests.ts';
@@ -20,10 +22,10 @@ export type AskedBroker = {
   readonly id: number;
   readonly site: SiteName | null;
   readonly priority: number;
-  /** It has a role, by its heartbeats. */
+  /** The broker's heartbeats show that it has a role. */
   readonly serves: boolean;
   readonly answer: BrokerAnswer | null;
-  /** A heartbeat that may stand in for its answer. `reigns`: it is registered as the master. */
+  /** A heartbeat that may replace the broker's answer. `reigns`: the broker is registered as the master. */
   readonly heard?: Pick<KnownHeartbeat, 'epoch' | 'maxOffset' | 'grows'> & {
     readonly ageMs: number;
     readonly reigns: boolean;
@@ -36,9 +38,9 @@ export type ReadBroker = {
   readonly priority: number;
   readonly epoch: number;
   readonly maxOffset: bigint;
-  /** It believes to be the master. */
+  /** The broker considers itself the master. */
   readonly reigns: boolean;
-  /** Only where its heartbeat was read, for want of an answer. */
+  /** Present only if the broker gave no usable answer, and its heartbeat was used instead. */
   readonly byHeartbeat?: { readonly why: string; readonly ageMs: number; readonly grows: boolean };
 };
 
@@ -48,18 +50,19 @@ type ChosenSet = Pick<BrokerSet, 'name' | 'masterEpoch'>;
 const MOST_BYTES = 2n ** 63n - 1n;
 
 /**
- * A tier that lost its state is behind by as many elections as its brokers have seen. Whoever is further ahead than any
- * set ever gets talks nonsense; to go above it would use up the epochs that there are, and then nobody can be elected.
+ * A tier that lost its state is behind by as many epochs as its brokers have seen elections. An epoch further ahead
+ * than this is implausible and is ignored: electing above it could exhaust the range of epochs, and then no election
+ * would be possible.
  */
 const MOST_EPOCHS_AHEAD = 1_000_000;
 
 const isEpoch = (epoch: number): boolean => Number.isInteger(epoch) && epoch >= 0 && epoch < MAX_EPOCH;
 
-/** Whether a broker of that set may be in that epoch. */
+/** Whether this epoch is plausible for a broker of the set. */
 export const isEpochOf = ({ masterEpoch }: Pick<BrokerSet, 'masterEpoch'>, epoch: number): boolean =>
   isEpoch(epoch) && epoch <= masterEpoch + MOST_EPOCHS_AHEAD;
 
-/** The highest epoch that any broker of the set was heard in, reachable now or not. */
+/** The highest plausible epoch in the heartbeats of the set's brokers, whether they are reachable now or not. */
 export const highestHeard = (
   set: Pick<BrokerSet, 'masterEpoch'>,
   heartbeats: readonly (Pick<BrokerHeartbeat, 'epoch'> | null)[],
@@ -70,7 +73,7 @@ export const highestHeard = (
     0,
   );
 
-/** What a broker's answer proves of its data; a reason where it proves nothing. */
+/** The epoch and offset in a broker's answer, or the reason why the answer is unusable. */
 function readAnswer(
   { name, masterEpoch }: ChosenSet,
   { id, site, priority, serves, answer }: AskedBroker,
@@ -83,10 +86,10 @@ function readAnswer(
         return `a broker of ${brokerName} answered in its place`;
       if (epochs === null || maxOffset === null) return 'its answer has no epochs';
       const epoch = epochs.reduce((highest, line) => Math.max(highest, line.epoch), 0);
-      // What it says goes into the log: a word that is no epoch or offset must not end the node that repeats it.
+      // These values go into a command, so an invalid epoch or offset must be rejected here, before it can crash a node.
       if (!isEpochOf({ masterEpoch }, epoch) || maxOffset < 0n || maxOffset > MOST_BYTES)
-        return 'its answer has no epoch or offset that there could be';
-      // One that waits for its role after a start answers with the id of its configuration, which may be the master's.
+        return 'its answer has an impossible epoch or offset';
+      // A restarted broker that still waits for its role answers with the id from its configuration, which may be 0.
       return { id, site, priority, epoch, maxOffset, reigns: serves && answer.brokerId === 0 };
     }
     case 'answeredError':
@@ -102,13 +105,13 @@ function readAnswer(
   }
 }
 
-/** By its answer, else by its heartbeat. A broker may hold more than its heartbeat said, and never less. */
+/** Reads a broker from its answer, or else from its heartbeat. It may hold more than its heartbeat said, but never less. */
 function readBroker(set: ChosenSet, asked: AskedBroker): ReadBroker | string {
   const why = readAnswer(set, asked);
   const { id, site, priority, serves, heard } = asked;
   if (typeof why !== 'string' || heard === undefined) return why;
   const { maxOffset, ageMs, grows } = heard;
-  // A broker that has never had a role names -1.
+  // A broker that has never had a role reports epoch -1.
   const epoch = Math.max(0, heard.epoch);
   if (!isEpochOf(set, epoch) || maxOffset < 0n || maxOffset > MOST_BYTES) return why;
   const reigns = serves && heard.reigns;
@@ -116,17 +119,17 @@ function readBroker(set: ChosenSet, asked: AskedBroker): ReadBroker | string {
 }
 
 function detailOf({ reigns, byHeartbeat }: ReadBroker): string {
-  if (byHeartbeat === undefined) return reigns ? 'it reigns' : '';
+  if (byHeartbeat === undefined) return reigns ? 'it is the master' : '';
   const role = reigns ? 'it is registered as the master; ' : '';
   const detail = `${role}by its heartbeat of ${Math.round(byHeartbeat.ageMs)} ms before, because ${byHeartbeat.why}`;
   return detail.slice(0, LIMITS.textCharacters);
 }
 
-/** Sorts the better one to the front. `heedEpoch`: of the highest epoch, a broker that reigns goes before all others. */
-function byWhatTheyHold(heedEpoch: boolean): (one: ReadBroker, other: ReadBroker) => number {
+/** Sorts the better candidate first. With `prefersMaster`, a running master beats the other brokers of its epoch. */
+function byWhatTheyHold(prefersMaster: boolean): (one: ReadBroker, other: ReadBroker) => number {
   return (one, other) => {
     if (one.epoch !== other.epoch) return other.epoch - one.epoch;
-    if (heedEpoch && one.reigns !== other.reigns) return one.reigns ? -1 : 1;
+    if (prefersMaster && one.reigns !== other.reigns) return one.reigns ? -1 : 1;
     if (one.maxOffset !== other.maxOffset) return one.maxOffset > other.maxOffset ? -1 : 1;
     if (one.priority !== other.priority) return one.priority - other.priority;
     return one.id - other.id;
@@ -135,24 +138,24 @@ function byWhatTheyHold(heedEpoch: boolean): (one: ReadBroker, other: ReadBroker
 
 export type Choice = {
   readonly chosen: ReadBroker | null;
-  /** Everybody who was asked, with what was read, for the history. */
+  /** Every broker that was probed, with its result, for the history. */
   readonly candidates: readonly BrokerCandidate[];
-  /** Of all who answered, candidates or not. */
+  /** Among all brokers that were read, eligible or not. */
   readonly highestEpoch: number;
   readonly read: ReadonlyMap<number, ReadBroker>;
 };
 
-/** `eligible`: who may be chosen; the others were asked for what they know. */
+/** Only `eligible` brokers may be chosen. The others were probed for their epochs and offsets. */
 export function chooseMaster(
   set: ChosenSet,
   asked: readonly AskedBroker[],
   eligible: (broker: ReadBroker) => boolean,
-  heedEpoch: boolean,
+  prefersMaster: boolean,
 ): Choice {
   const results = asked.map((broker) => ({ broker, result: readBroker(set, broker) }));
   const read = new Map<number, ReadBroker>();
   for (const { result } of results) if (typeof result !== 'string') read.set(result.id, result);
-  const [chosen] = [...read.values()].filter(eligible).sort(byWhatTheyHold(heedEpoch));
+  const [chosen] = [...read.values()].filter(eligible).sort(byWhatTheyHold(prefersMaster));
   const candidates = results.map(({ broker, result }): BrokerCandidate => {
     const { id, site } = broker;
     if (typeof result === 'string')
@@ -178,13 +181,13 @@ export function chooseMaster(
   return { chosen: chosen ?? null, candidates, highestEpoch, read };
 }
 
-/**
- * The first master of a set that never had one: whoever asks. Nothing was acknowledged by this set yet, but its brokers may
- * have had a life without a controller: one that lives and holds more goes first, and asks as well.
- */
 type Asked = Pick<Extract<BrokerSetRequest, { kind: 'electMaster' }>, 'brokerId' | 'designated' | 'by'>;
 
-/** Null where it is proposed. */
+/**
+ * Proposes the requesting broker as the first master of a set that never had one, and returns null; or returns a
+ * refusal. The set has acknowledged nothing yet, but its brokers may have run without a controller before. So the
+ * request is refused if a live broker holds more data. That broker will ask too.
+ */
 export function firstMaster(
   sets: SetContext,
   set: BrokerSet,
@@ -194,18 +197,18 @@ export function firstMaster(
 ): ReturnType<typeof refused> | null {
   const broker = brokerId === null ? undefined : set.brokers.get(brokerId);
   if (broker === undefined)
-    return refused('notActive', `Broker set ${set.name} has never had a master; none asks.`);
+    return refused('notActive', `Broker set ${set.name} has never had a master, and no broker has asked to become it.`);
   if (broker.address === '') return refused('brokerNotAlive', `Broker ${broker.id} has not registered yet.`);
   const { id, site } = broker;
   if (!designated) {
     if (site !== null && closedIdcs(sets.context.state()).has(site))
       return refused(
         'automaticStopped',
-        `Automatic action is stopped in ${site}, where broker ${id} stands.`,
+        `Automatic action is stopped in ${site}, the IDC of broker ${id}.`,
       );
     const fuller = whoHoldsMore(sets, set, id, now);
     if (fuller !== null)
-      return refused('notActive', `Broker ${fuller} of ${set.name} holds more than ${id}, and lives.`);
+      return refused('notActive', `Broker ${fuller} of ${set.name} holds more than broker ${id}, and is alive.`);
   }
   sets.propose(
     run,
@@ -230,7 +233,7 @@ export function firstMaster(
   return null;
 }
 
-/** By what they last said themselves; who never said anything holds nothing. */
+/** A live broker that holds more than the requesting one, by their last heartbeats. A broker without any counts as empty. */
 function whoHoldsMore(sets: SetContext, set: BrokerSet, asking: number, now: Instant): number | null {
   const heldBy = (id: number): { readonly epoch: number; readonly maxOffset: bigint } => {
     const broker = set.brokers.get(id);

@@ -1,6 +1,6 @@
 /**
- * Confirming the death of a RocketMQ broker: how it is named to the other nodes, how this node probes it afresh, and what
- * its probe result rests on. The rounds themselves are those of `core/detection`.
+ * Confirms that a RocketMQ broker is dead: the messages to the other nodes, this node's fresh probe, and its verdict.
+ * The confirmation rounds themselves are in `core/detection`.
  */
 
 import type { Context } from '../context/context.ts';
@@ -23,7 +23,7 @@ type BrokerConfirmationParts = {
   readonly context: Context;
   readonly evidenceStore: BrokerEvidenceStore;
   readonly asks: BrokerAsks;
-  /** A node's probe result on the answer to a fresh probe. */
+  /** Turns the answer to a fresh probe into this node's probe result. */
   readonly reportProbe: (broker: BrokerRef, answer: BrokerAnswer, now: Instant) => ProbeResult;
   readonly onProbeResult: ConfirmationPorts<BrokerRef>['onProbeResult'];
 };
@@ -59,12 +59,12 @@ export const confirmBrokers = ({
   });
 
 /**
- * One node's word on a suspected broker, on a probe made for this question. A connection that ended proves nothing by
- * itself (a broker closes it after any slow answer), and a refused one nothing while heartbeats arrive; so a node says
- * `dead` only where nothing is heard any more and a new connection is refused, or after a whole time of silence.
+ * The input for one node's verdict on a suspected broker. A closed connection alone proves nothing, because a broker
+ * closes it after any slow answer. A refused connection proves nothing while heartbeats arrive. So a node says `dead`
+ * only if heartbeats have stopped and a new connection is refused, or after a full detection time of silence.
  */
 type BrokerProbeResultInput = Witness & {
-  /** As it was before the fresh probe; null: this node has never heard it. */
+  /** The evidence from before the fresh probe; null if this node has never had contact with the broker. */
   readonly own: BrokerEvidence | null;
   readonly name: GroupName;
   readonly answer: BrokerAnswer;
@@ -78,13 +78,14 @@ const alive = (detail: string): Word => ({ verdict: 'alive', ground: 'answer', d
 function wordOnRefusal({ silenceMs, now }: BrokerProbeResultInput, own: BrokerEvidence, said: string): Word {
   const silentMs = now.monotonicMs - own.heardAtMs;
   if (own.closedAtMs === null && own.channel !== null && silentMs < silenceMs)
-    return alive(`${said}, but it was heard ${Math.round(silentMs)} ms ago on a connection that stands`);
+    return alive(`${said}, but it was heard ${Math.round(silentMs)} ms ago on an open connection`);
   return { verdict: 'dead', ground: 'refusal', detail: `${said}, nothing heard since` };
 }
 
 /**
- * It was never asked: this node may not dial it, has no connection to ask on, or too many questions out. Then heartbeats
- * alone decide, as at a stock controller. While their connection stands, that takes the broker's own time-out.
+ * The probe was never sent: this node may not dial the address, has no connection available, or has too many requests
+ * in flight. Then heartbeats alone decide, as in a stock controller. While their connection is open, the broker's own
+ * timeout applies.
  */
 function wordOnHeartbeats(
   silenceMs: number,
@@ -110,7 +111,7 @@ function wordOnSilence(
   if (waitedMs <= 0) return wordOnHeartbeats(silenceMs, own, silentMs);
   const said = `silent for ${Math.round(waitedMs)} ms`;
   if (silentMs < waitedMs) return alive(`${said}, but heard meanwhile`);
-  // A process that stands still for a moment answers nothing either, and may have closed its connections before.
+  // A process that stalls briefly does not answer either, and may have closed its connections before the stall.
   if (silentMs < silenceMs)
     return { verdict: 'abstain', detail: `${said}, but heard ${Math.round(silentMs)} ms ago` };
   return {

@@ -1,6 +1,7 @@
 /**
- * What this node itself has seen of each RocketMQ broker: signs at its listeners, and answers to its own questions. Bounded:
- * the broker that was heard longest ago goes first. Nothing is judged here, and nothing here is ever replicated.
+ * This node's own evidence about each RocketMQ broker: its requests at the listeners, and its answers to probes. The
+ * store is bounded, and evicts the broker with the oldest contact. Nothing is judged here, and evidence is never
+ * replicated.
  */
 
 import type { BrokerPeriods, BrokerRef, BrokerSeen, HeartbeatSeen } from '../context/messages.ts';
@@ -11,22 +12,22 @@ import type { Instant } from '../primitives/instant.ts';
 import { LIMITS } from '../primitives/limits.ts';
 import { mergedPeriods, periodOf, type Rhythm, withBeat } from './periods.ts';
 
-/** What a broker says of itself, by default once a second (BROKER_HEARTBEAT to a controller). */
+/** The content of BROKER_HEARTBEAT, which a broker sends to its controllers once a second by default. */
 export type BrokerHeartbeat = {
-  /** Controller id. */
+  /** The id that the controller assigned to the broker. */
   readonly brokerId: number;
   /** Last epoch in its epoch file. */
   readonly epoch: number;
   readonly maxOffset: bigint;
   readonly confirmOffset: bigint;
-  /** Silence after which the broker itself asks to be considered dead. */
+  /** The silence after which the broker wants to be considered dead. */
   readonly timeoutMs: number;
-  /** A lower one is preferred. */
+  /** The election priority. A lower one is preferred. */
   readonly priority: number;
   readonly zone: string | null;
 };
 
-/** `channel`: the connection of this node that it came over; no number is given to two connections. */
+/** A contact with a broker at a listener. `channel` numbers the connection; numbers are never reused. */
 export type BrokerHeard = {
   readonly cluster: ClusterName;
   readonly name: GroupName;
@@ -37,9 +38,12 @@ export type BrokerHeard = {
   | ({ readonly what: 'heartbeat' } & BrokerHeartbeat)
   /** Any other sign of life: a registration, changed or not, and the name server's own heartbeats. */
   | { readonly what: 'registered'; readonly brokerId: number }
-  /** It asked for its role (GET_REPLICA_INFO), which only a broker does that has one. It counts for its periods only. */
+  /**
+   * The broker polled for its role (GET_REPLICA_INFO), which only a broker with a role does. Used only to measure the
+   * interval.
+   */
   | { readonly what: 'polled' }
-  /** The connection over which it was heard has ended. */
+  /** The broker's connection has closed. */
   | { readonly what: 'closed' }
 );
 
@@ -47,17 +51,17 @@ export type BrokerEvidence = {
   readonly ref: BrokerRef;
   /** Newest sign of life of any kind. */
   readonly heardAtMs: number;
-  /** The newest one. `grows`: its offset is above that of the one before. */
+  /** The newest heartbeat. `grows`: its offset is higher than in the previous one. */
   readonly heartbeat:
     | (BrokerHeartbeat & Rhythm & { readonly channel: number; readonly grows: boolean })
     | null;
-  /** Its questions for its role, over the connection of that heartbeat. */
+  /** The broker's polls for its role, on the connection of that heartbeat. */
   readonly polls: Rhythm | null;
-  /** Newest sign other than a heartbeat and an answer. */
+  /** The newest sign of life that was neither a heartbeat nor an answer to a probe. */
   readonly registeredAtMs: number | null;
-  /** The connection over which it was heard last; null where it only ever answered. */
+  /** The connection of the last contact; null if the broker has only ever answered probes. */
   readonly channel: number | null;
-  /** When that connection ended; null as soon as anything is heard after it. */
+  /** When that connection closed. Any later contact resets this to null. */
   readonly closedAtMs: number | null;
 };
 
@@ -80,12 +84,12 @@ export class BrokerEvidenceStore {
     this.#most = most;
   }
 
-  /** The evidence after this sign; null where it changes no verdict. */
+  /** Records a contact and returns the new evidence, or null if the contact cannot change a verdict. */
   heard(heard: BrokerHeard, { monotonicMs: atMs }: Instant): BrokerEvidence | null {
     const ref: BrokerRef = { cluster: heard.cluster, name: heard.name, address: heard.address };
     const before = this.#entries.get(brokerKey(ref));
     if (heard.what === 'closed') {
-      // The end of an older connection says nothing of one over which it was heard since.
+      // Ignore the close of an old connection if the broker has used a newer one since.
       if (before === undefined || before.channel !== heard.channel || before.closedAtMs !== null) return null;
       const closed = { ...before, closedAtMs: atMs };
       this.#entries.set(brokerKey(ref), closed);
@@ -101,14 +105,14 @@ export class BrokerEvidenceStore {
     if (heard.what === 'registered') return this.#put({ ...known, channel, registeredAtMs: atMs });
     const { brokerId, epoch, maxOffset, confirmOffset, timeoutMs, priority, zone } = heard;
     const said = { brokerId, epoch, maxOffset, confirmOffset, timeoutMs, priority, zone };
-    // Another connection may be that of another process, with other settings: its periods are measured anew.
+    // A new connection may come from a new process with other settings, so measure the intervals again.
     const last = known.heartbeat?.channel === channel ? known.heartbeat : null;
     const grows = last !== null && maxOffset > last.maxOffset;
     const heartbeat = { ...said, ...withBeat(last, atMs), channel, grows };
     return this.#put({ ...known, channel, heartbeat, polls: last === null ? null : known.polls });
   }
 
-  /** It answered a question of this node, over a connection made for it. */
+  /** Records that the broker answered a probe of this node, on a new connection. */
   answered(ref: BrokerRef, { monotonicMs: atMs }: Instant): void {
     const before = this.#entries.get(brokerKey(ref)) ?? nothingBefore(ref);
     this.#put({ ...before, heardAtMs: atMs, closedAtMs: null });
@@ -118,7 +122,7 @@ export class BrokerEvidenceStore {
     return this.#entries.get(brokerKey(ref)) ?? null;
   }
 
-  /** The one heard longest ago first. */
+  /** Ordered by last contact, oldest first. */
   entries(): IterableIterator<BrokerEvidence> {
     return this.#entries.values();
   }
@@ -137,10 +141,10 @@ export class BrokerEvidenceStore {
   }
 }
 
-/** A heartbeat as any node had it. `atMs` is by this node's clock. */
+/** A heartbeat that this or another node received. `atMs` is by this node's clock. */
 export type KnownHeartbeat = Omit<HeartbeatSeen, 'ageMs'> & { readonly atMs: number };
 
-/** A broker that waits for its role sends a heartbeat with every try, and tries every five seconds. */
+/** Heartbeats closer together than this show that a broker has a role. One that still waits for it sends one every 5 s. */
 const STEADY_MS = 3_000;
 
 export function knownHeartbeat({ heartbeat, polls }: BrokerEvidence): KnownHeartbeat | null {
@@ -163,8 +167,8 @@ export function knownHeartbeat({ heartbeat, polls }: BrokerEvidence): KnownHeart
 }
 
 /**
- * When the other nodes heard each broker. One that reaches only a follower is alive all the same, and a leader that cannot
- * reach one asks through a node that can. `closed`: its connection there has ended since.
+ * The other nodes' last contact with each broker. A broker that reaches only a follower is still alive, and the leader
+ * can relay requests through that follower. `closed`: the broker's connection to that node has closed since.
  */
 export type BrokerObserverReports = ObserverReports<
   BrokerRef,
@@ -178,7 +182,7 @@ export const brokerObserverReports = (): BrokerObserverReports =>
     serversKept: LIMITS.brokersTracked,
   });
 
-/** What this node tells the others of a broker. */
+/** The part of the evidence that this node sends to the other nodes. */
 export function seenOf(
   evidence: BrokerEvidence,
   { monotonicMs }: Instant,
@@ -192,7 +196,7 @@ export function seenOf(
   return { ...seen, heartbeat: { ...said, ageMs: Math.max(0, monotonicMs - atMs) } };
 }
 
-/** What another node told, as it is kept. */
+/** Converts another node's report into the stored form, with times by this node's clock. */
 export function toldOf({ ageMs, closed, heartbeat, ...ref }: BrokerSeen, { monotonicMs }: Instant) {
   if (heartbeat === undefined) return { ref, said: { closed }, ageMs };
   const { ageMs: heartbeatAgeMs, ...said } = heartbeat;
@@ -200,8 +204,8 @@ export function toldOf({ ageMs, closed, heartbeat, ...ref }: BrokerSeen, { monot
 }
 
 /**
- * Does a broker look dead from this node? Suspicion costs a question to the other nodes and nothing else; still, a node
- * that stalled, or has not watched for long, abstains rather than accuse.
+ * Whether a broker appears dead from this node. A suspicion only starts a confirmation round. Even so, a node that has
+ * stalled or has just started abstains.
  */
 export type BrokerSuspicion =
   | { readonly kind: 'alive' }
@@ -210,24 +214,24 @@ export type BrokerSuspicion =
       readonly path: 'closed' | 'silence' | 'neverHeard';
       readonly detail: string;
     }
-  /** This node hears nothing of it, another one does: it lives, and cannot be reached from here. */
+  /** Only another node has contact with the broker. It is alive, but cannot be reached from here. */
   | { readonly kind: 'heardElsewhere'; readonly detail: string }
   | { readonly kind: 'abstain'; readonly detail: string };
 
 type SuspectInput = {
-  /** Null: this node has never heard it. */
+  /** Null if this node has never had contact with the broker. */
   readonly own: BrokerEvidence | null;
-  /** When another node heard it last. */
+  /** The newest contact with the broker at any other node. */
   readonly elsewhereAtMs: number | null;
-  /** Silence after which it is suspected. */
+  /** The silence after which the broker is suspected. */
   readonly silenceMs: number;
   readonly now: Instant;
-  /** Since when this node listens to brokers. */
+  /** Since when this node has been listening for brokers. */
   readonly watchingSinceMs: number;
   readonly stalledUntilMs: number | null;
 };
 
-/** A node that has just started, or stood still, accuses nobody for so long; one that only registers is not waited for. */
+/** After a start or a stall, a node suspects no broker for at most this long, even one with a longer detection time. */
 const GRACE_MS = 3_000;
 export const graceOf = (silenceMs: number): number => Math.min(silenceMs, GRACE_MS);
 
@@ -239,7 +243,7 @@ export function suspectBroker(input: SuspectInput): BrokerSuspicion {
   const watchedMs = now.monotonicMs - input.watchingSinceMs;
   if (watchedMs < graceMs)
     return { kind: 'abstain', detail: `listening for ${Math.round(watchedMs)} ms only` };
-  // The end of a connection is worth a question at once, whatever others heard before it.
+  // A closed connection justifies a confirmation at once, even if other nodes had contact just before.
   if (own !== null && own.closedAtMs !== null) {
     const silentMs = Math.round(now.monotonicMs - own.heardAtMs);
     return {
@@ -257,15 +261,15 @@ export function suspectBroker(input: SuspectInput): BrokerSuspicion {
   return { kind: 'suspect', path: own === null ? 'neverHeard' : 'silence', detail };
 }
 
-/** What the nodes have seen of brokers, for operators: this node's own evidence first, then what the others told it. */
+/** One node's evidence about a broker, for operators. This node's own row comes first, then those of the other nodes. */
 export type BrokerEvidenceRow = {
   readonly ref: BrokerRef;
   readonly observer: NodeName;
   /** Since the newest sign of any kind. */
   readonly ageMs: number;
-  /** The connection over which it was heard last has ended. */
+  /** The connection of the last contact has closed. */
   readonly isClosed: boolean;
-  /** What its newest heartbeat said; null where there was none, and in what other nodes told. */
+  /** The newest heartbeat. Null if there was none, and always null in the rows of other nodes. */
   readonly heartbeat: {
     readonly epoch: number;
     readonly maxOffset: bigint;

@@ -1,6 +1,7 @@
 /**
- * From suspicion to the search for a successor. The leader suspects from its own evidence, every node is asked, and only
- * what a quorum found dead is acted on; a set without a master gets one as soon as somebody who holds everything is seen.
+ * Takes a broker set from suspicion to the search for a new master. The leader suspects the master from its own
+ * evidence, asks all nodes to confirm, and acts only if a quorum finds it dead. A set without a master gets one as soon
+ * as a broker with all acknowledged messages is back.
  */
 
 import { aboutBrokerSet } from '../alerts/subject.ts';
@@ -17,26 +18,29 @@ import { beginSearch, driveSearch, searchForSuccessor } from './search-master.ts
 import type { SetContext, SetRun } from './set-context.ts';
 import { tellRoles } from './tell-roles.ts';
 
-/** Pauses between rounds that find nobody dead: twice as long each time, so that a broken line costs little. */
+/** Pauses between confirmation rounds that do not find the master dead. They double, so that a broken link costs little. */
 const NEXT_ROUND_MS = { first: 500, longest: 4_000 } as const;
-/** Pauses between searches that find nobody; a member that is heard again is asked at once. */
+/** Pauses between searches that find no candidate. A search starts only while some candidate is in contact. */
 const NEXT_SEARCH_MS = { first: 1_000, longest: 10_000 } as const;
 /**
- * A set whose brokers had ids before we knew of them is given this time after each that comes, to show the others, and at
- * least three heartbeats: a running broker becomes known by its next one, and one that starts tries every 5 s.
+ * When a set with existing brokers is adopted, the election waits this long, and at least three heartbeats, after each
+ * new broker appears. A running broker appears with its next heartbeat, and a starting one retries every 5 s.
  */
 const ADOPTION_MS = 12_000;
-/** How often a broker that is ahead of our epoch is looked at. */
+/** How often to react to a broker whose epoch is above the committed one. */
 const AHEAD_MS = 5_000;
 
 export type JudgeParts = { readonly sets: SetContext; readonly rounds: BrokerConfirmations };
 
-/** Calling it again changes nothing: it compares what is committed with what is seen, and asks for the one next thing. */
+/**
+ * Compares the committed state with the evidence, and takes the next step. It is idempotent, so it can be called at any
+ * time.
+ */
 export function judgeSet(parts: JudgeParts, set: BrokerSet, now: Instant): void {
   const { sets } = parts;
   if (!sets.context.leads(now)) return;
   const run = sets.run(set, now);
-  showStanding(sets, set, now);
+  updateAlerts(sets, set, now);
   tellRoles(sets, set, run, now);
   if (sets.awaitsProposal(run, now)) return;
   if (run.search !== null) {
@@ -48,23 +52,23 @@ export function judgeSet(parts: JudgeParts, set: BrokerSet, now: Instant): void 
   if (run.search === null) heedAhead(parts, set, run, now);
 }
 
-function showStanding(sets: SetContext, set: BrokerSet, now: Instant): void {
+function updateAlerts(sets: SetContext, set: BrokerSet, now: Instant): void {
   if (set.degraded) {
     const members = set.syncStateSet.join(', ');
-    const message = `Broker set ${set.name} has no member of its sync state set (${members}) outside its master's IDC: if that IDC is lost, so is what was written since. 'pollux status' shows its other brokers: start those that are down, and they join by themselves.`;
+    const message = `Broker set ${set.name} has no member of its sync state set (${members}) outside its master's IDC. If that IDC is lost, the messages written in the meantime are lost too. Start the brokers that are down, and they will rejoin by themselves. To find them, run 'pollux status'.`;
     sets.context.alerts.raise('degraded', aboutBrokerSet(set.key), message, now);
   } else sets.context.alerts.clear('degraded', aboutBrokerSet(set.key));
   if (set.master === null) return;
   sets.context.alerts.clear(['masterless', 'unprovable'], aboutBrokerSet(set.key));
 }
 
-/** Step 1: does the master look dead from here? */
+/** Step 1: checks whether the master appears dead from this node. */
 function suspectMaster(parts: JudgeParts, set: BrokerSet, run: SetRun, now: Instant): void {
   const { sets } = parts;
   const master = set.master === null ? undefined : set.brokers.get(set.master);
   if (master === undefined) return;
   if (master.address === '') {
-    const message = `Master ${master.id} of broker set ${set.name} is nowhere: another broker came to its address. Start it at an address of its own, or elect another one with ${commandLine('broker-set elect', [set.name], { to: 'ID' })}.`;
+    const message = `Master ${master.id} of broker set ${set.name} is unreachable: another broker now uses its address. Start it at an address of its own, or elect another one with ${commandLine('broker-set elect', [set.name], { to: 'ID' })}.`;
     sets.context.alerts.raise('held', aboutBrokerSet(set.key), message, now);
     return;
   }
@@ -111,7 +115,7 @@ function dropRound({ rounds }: JudgeParts, run: SetRun): void {
   run.round = null;
 }
 
-/** Step 2: every node was asked whether the master is dead; takes in what they made of it, once that is clear. */
+/** Step 2: acts on the verdict of the confirmation round, once there is one. */
 function heedVerdict(
   parts: JudgeParts,
   set: BrokerSet,
@@ -129,13 +133,13 @@ function heedVerdict(
   if (conclusion.verdict !== 'dead') {
     run.emptyRounds += 1;
     run.nextRoundMs = now.monotonicMs + pauseMs(NEXT_ROUND_MS, run.emptyRounds);
-    // A broker that no node reaches is dead only after a whole silence, so the next round waits no longer than that.
+    // A broker that cannot be probed is found dead only after a full detection time, so start the next round by then.
     const ref = sets.refOf(set, master);
     const silentAtMs = sets.heardAtMs(ref) + sets.masterSilenceMs(set, ref);
     if (silentAtMs > now.monotonicMs) run.nextRoundMs = Math.min(run.nextRoundMs, silentAtMs);
     const { outcome, detail } = conclusion;
     if (outcome === 'undecided' && silentAtMs <= now.monotonicMs) {
-      const message = `Master ${master.id} of broker set ${set.name} is left alone: ${detail}. Check the network from the nodes to it. If its clients fail too, move it with ${commandLine('broker-set elect', [set.name], { to: 'ID' })}.`;
+      const message = `Master ${master.id} of broker set ${set.name} is suspected, but is left alone: ${detail}. Check the network between the nodes and that broker. If its clients fail too, move it with ${commandLine('broker-set elect', [set.name], { to: 'ID' })}.`;
       sets.context.alerts.raise('held', aboutBrokerSet(set.key), message, now);
     }
     noteSuspicion(sets, set, run, { outcome, detail }, now);
@@ -146,7 +150,7 @@ function heedVerdict(
   replaceMaster(parts, set, run, now);
 }
 
-/** Step 3: a successor is searched for, unless a brake holds that back. What follows is in `search-master.ts`. */
+/** Step 3: starts the search for a successor (`search-master.ts`), unless a stop or a cool-down forbids it. */
 function replaceMaster(parts: JudgeParts, set: BrokerSet, run: SetRun, now: Instant): void {
   const { sets } = parts;
   const { death } = run;
@@ -170,10 +174,13 @@ function replaceMaster(parts: JudgeParts, set: BrokerSet, run: SetRun, now: Inst
   );
 }
 
-/** A set without a master: whoever provably holds everything, as soon as one of them is seen. */
+/**
+ * For a set without a master: starts a search as soon as a broker that provably holds all acknowledged messages is in
+ * contact.
+ */
 function seekMaster(parts: JudgeParts, set: BrokerSet, run: SetRun, now: Instant): void {
   const { sets } = parts;
-  // The first one that asks becomes the first master.
+  // In a new set, the first broker that asks becomes the master (`firstMaster`).
   if (wasNeverMastered(set)) return;
   sets.context.alerts.raise('masterless', aboutBrokerSet(set.key), masterlessMessage(set), now);
   const stop = stopOfBrokerSet(sets.context.state(), set);
@@ -192,7 +199,8 @@ function seekMaster(parts: JudgeParts, set: BrokerSet, run: SetRun, now: Instant
     .flatMap((id) => set.brokers.get(id) ?? [])
     .map((broker) => sets.refOf(set, broker));
   const newestMs = Math.max(Number.NEGATIVE_INFINITY, ...refs.map((ref) => sets.heardAtMs(ref)));
-  // A restored set is known before any broker has come. Those that joined after the backup need their time too.
+  // A restored set is known before any of its brokers has appeared. Start the wait with the first contact, so that brokers
+  // that joined after the backup have time to appear too.
   if (newestMs === Number.NEGATIVE_INFINITY) run.shown = { ...run.shown, sinceMs: now.monotonicMs };
   if (set.unproven) {
     const showsMs = Math.max(
@@ -221,13 +229,16 @@ const searchForAdoption = ({ brokers }: BrokerSet) =>
 const masterlessMessage = (set: BrokerSet): string =>
   `Broker set ${set.name} has no master. ` +
   (set.unproven
-    ? `Nobody can tell which of its brokers holds what was acknowledged: it gets one once all of ${[...set.brokers.keys()].join(', ')} answer. `
+    ? `It is not known which broker holds all acknowledged messages, so the election waits until all of ${[...set.brokers.keys()].join(', ')} answer. `
     : `It gets one as soon as one of ${set.syncStateSet.join(', ')} is back; each of them holds everything that was acknowledged. `) +
   (set.uncleanElection === true && !set.unproven
     ? 'Unclean election is on: while none of them is heard, any other broker that is back becomes the master.'
     : acceptLoss(set));
 
-/** A broker whose epoch is above ours takes no word of ours: epochs are adopted upwards, and never contradicted. */
+/**
+ * Handles a broker whose epoch is above the committed one. It ignores role changes with lower epochs, so the tier
+ * raises its own epoch, or holds an election above the broker's.
+ */
 function heedAhead(parts: JudgeParts, set: BrokerSet, run: SetRun, now: Instant): void {
   const { sets } = parts;
   if (now.monotonicMs - run.aheadAskedMs < AHEAD_MS) return;

@@ -1,6 +1,6 @@
 /**
- * Releases of RocketMQ with faults that look like those of a controller. An alert names the fault for as long as such a
- * broker is registered. It changes nothing else: these brokers are served, elected and moved like all others.
+ * RocketMQ releases with bugs that look like a controller's fault. An alert names the bug for as long as such a broker
+ * is registered. Apart from that, these brokers are served, elected and moved like all others.
  */
 
 import { isNamed } from '../alerts/board.ts';
@@ -14,7 +14,7 @@ const LOSES_TOPICS =
   'Its slaves stop copying topics once one has attributes, such as message.type. After a failover the new master lacks ' +
   'them, under any controller. Upgrade to 5.3.4 or newer. Until then create those topics again after each failover.';
 
-/** By the ordinal that a registration names. */
+/** By the version number in a broker's registration. */
 const FAULTS: ReadonlyMap<number, { readonly release: string; readonly fault: string }> = new Map([
   [
     437,
@@ -66,7 +66,7 @@ export class KnownFaults {
     this.#context.alerts.setAll((alert) => isNamed(alert, 'knownFault'), findings, now);
   }
 
-  /** The term is over. A new leader has to confirm the alerts that it inherits. */
+  /** Called when the term ends, so that this node checks the inherited alerts again when it next leads. */
   clear(): void {
     this.#lookedAtIndex = null;
   }

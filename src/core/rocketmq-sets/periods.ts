@@ -1,6 +1,6 @@
 /**
- * The periods of a broker that its `broker.conf` may change, and that it tells nobody: `brokerHeartbeatInterval` and
- * `syncBrokerMetadataPeriod`. Nodes measure them, and every time-out that depends on one follows from here.
+ * Measures two settings that `broker.conf` may change, but that a broker does not report: `brokerHeartbeatInterval` and
+ * `syncBrokerMetadataPeriod`. Every timeout that depends on them is derived here.
  */
 
 import type { BrokerPeriods } from '../context/messages.ts';
@@ -12,12 +12,12 @@ export const DEFAULT_ROLE_POLL_MS = 5_000;
 
 /** A broker is suspected for silence only after so many heartbeats are missing. */
 const HEARTBEATS_MISSED = 3;
-/** Their median is the period, so two pauses among them change nothing. */
+/** The period is the median of this many gaps, so two outliers do not change it. */
 const GAPS_KEPT = 5;
-/** What was held up by a pause arrives in a burst, with gaps below this. Periods are rounded to it too. */
+/** Shorter gaps are ignored: they come from a burst of requests after a stall. Periods are also rounded to this. */
 const RESOLUTION_MS = 100;
 
-/** When a recurring request came last, and the newest gaps between two of them. */
+/** The last arrival of a recurring request, and the most recent gaps between arrivals. */
 export type Rhythm = { readonly atMs: number; readonly gapsMs: readonly number[] };
 
 export function withBeat(before: Rhythm | null, atMs: number): Rhythm {
@@ -37,7 +37,7 @@ export function periodOf(rhythm: Rhythm | null): number | null {
   return Math.min(LIMITS.longestDetectionMs, Math.round(medianMs / RESOLUTION_MS) * RESOLUTION_MS);
 }
 
-/** The time of three heartbeats. Until their interval is measured, the broker's own time-out stands for it. */
+/** The duration of three heartbeats. Until their interval is measured, the broker's own timeout is used instead. */
 export const missedHeartbeatsMs = ({ heartbeatMs, timeoutMs }: BrokerPeriods): number =>
   heartbeatMs === null ? Math.min(timeoutMs, LIMITS.longestDetectionMs) : HEARTBEATS_MISSED * heartbeatMs;
 
@@ -55,7 +55,7 @@ export function detectionTimeMs(detectionMs: number, periods: BrokerPeriods | nu
   return Math.max(LIMITS.shortestDetectionMs, wantedMs, missedHeartbeatsMs(periods));
 }
 
-/** Of what several nodes know of one broker, each period by the first that has measured it. */
+/** Merges several nodes' measurements of one broker. Each period comes from the first node that has measured it. */
 export function mergedPeriods(all: readonly BrokerPeriods[]): BrokerPeriods | null {
   const [first] = all;
   if (first === undefined) return null;

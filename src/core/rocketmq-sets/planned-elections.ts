@@ -1,6 +1,6 @@
 /**
- * Elections that a drill asks for. They are an operator's election without `unsafe`, with one more demand: the running master has
- * to answer too, because a drill never replaces a master that may be in trouble.
+ * Elections for drills. They follow the rules of an operator's election without `unsafe`, and the running master must
+ * answer too, because a drill never replaces a master that may be in trouble.
  */
 
 import type { ElectionTarget, ElectionWish, PlannedElections } from '../context/planned-elections.ts';
@@ -14,7 +14,7 @@ import { type JudgeParts, judgeSet } from './judge-set.ts';
 import { beginSearch } from './search-master.ts';
 import type { SetContext } from './set-context.ts';
 
-/** However short the detection time is. */
+/** A broker counts as in contact for at least this long, even if the detection time is shorter. */
 const HEARD_WITHIN_MS = 3_000;
 
 function isHeard(sets: SetContext, set: BrokerSet, broker: Broker, now: Instant): boolean {
@@ -63,7 +63,7 @@ function plan(sets: SetContext, set: BrokerSet, wish: ElectionWish, now: Instant
   for (const { id } of [master, best]) {
     const obstacle = knownObstacle(sets.run(set, now), id);
     if (obstacle === null) continue;
-    const why = `The nodes cannot ask broker ${id} of broker set ${set.name} (${obstacle.detail}), so a move could not be told in time. See its alert.`;
+    const why = `The nodes cannot ask broker ${id} of broker set ${set.name} (${obstacle.detail}), so the broker would learn of its new role too late. See the set's alert.`;
     return refused('brokerUnreachable', why);
   }
   const why =
@@ -73,7 +73,10 @@ function plan(sets: SetContext, set: BrokerSet, wish: ElectionWish, now: Instant
   return accepted({ to: best, lagBytes: lagBytes(sets, set, best), why });
 }
 
-/** Slaves copy topics, groups and offsets apart from messages, so the sync state set says nothing about them. */
+/**
+ * Waits until the slave has copied its master's topics, groups and offsets, then starts the search. Slaves copy those
+ * separately from messages, so being in the sync state set does not prove that they have them.
+ */
 function begin(
   parts: JudgeParts,
   set: BrokerSet,
@@ -90,7 +93,7 @@ function begin(
     if (current === null || sets.run(current, at).copyWait !== copyWait) return;
     run.copyWait = null;
     if (answer.kind === 'answeredError') run.abortedMove = answer.remark;
-    // A failover that has begun meanwhile goes first.
+    // A failover that has started in the meantime takes precedence.
     if (run.abortedMove !== null || run.search !== null || sets.awaitsProposal(run, at)) return;
     const search = { reason: 'drill', candidates: [to], wanted: to, unsafe: false, evidence: [] } as const;
     const unchecked =

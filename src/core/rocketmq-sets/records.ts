@@ -1,7 +1,7 @@
 /**
- * What operators are told of broker sets: the record of the running epoch, the log of the leader, and alerts. A record has
- * lines about acknowledged role changes, and about suspicions that moved nothing. The latter become rarer the longer a
- * doubt lasts, and leave enough lines for the former.
+ * The history, logs and alerts of broker sets, and their cool-down. The history record of an epoch has lines for
+ * acknowledged role changes, and for suspicions that led to no election. A lasting suspicion is recorded less and less
+ * often, and always leaves room for the role changes.
  */
 
 import { aboutBrokerSet } from '../alerts/subject.ts';
@@ -18,7 +18,7 @@ import type { BrokerSet, BrokerSetRecord } from '../state/rocketmq/broker-set-st
 import type { AutomaticStop, MetadataState } from '../state/state.ts';
 import type { SetContext, SetDoubt, SetRun } from './set-context.ts';
 
-/** The record of the election, or of the loss, that the running master epoch began with. */
+/** The history record of the election, or the loss of a master, with which the current master epoch began. */
 export function recordOf(sets: SetContext, { name, masterEpoch }: BrokerSet): BrokerSetRecord | null {
   const { brokerSetHistory } = sets.context.state();
   return brokerSetHistory.findLast((kept) => kept.name === name && kept.masterEpoch === masterEpoch) ?? null;
@@ -55,7 +55,7 @@ export function noteSuspicion(
   addLine(sets, record, outcome, lineText(doubt, detail).slice(0, LIMITS.textCharacters), now);
 }
 
-/** Said once, whoever leads by then. */
+/** Records that a broker has taken its role, unless this or an earlier leader has already recorded it. */
 export function noteRoleTaken(sets: SetContext, set: BrokerSet, detail: string, now: Instant): void {
   const record = recordOf(sets, set);
   if (record === null || record.steps.length >= LIMITS.stepsPerRecord) return;
@@ -64,8 +64,8 @@ export function noteRoleTaken(sets: SetContext, set: BrokerSet, detail: string, 
 }
 
 /**
- * What was committed of broker sets, in the log of the node that leads at that moment. Operators read it there, and what
- * the node counts for `/metrics` is counted from these lines, so that a sum over the nodes is right.
+ * Logs applied commands about broker sets, on the leader only. The counters in `/metrics` are derived from these lines,
+ * so their sum over all nodes counts each command once.
  */
 export function logApplied(sets: SetContext, command: Command, result: Result<null>, now: Instant): void {
   const { context } = sets;
@@ -111,7 +111,7 @@ export function logApplied(sets: SetContext, command: Command, result: Result<nu
   }
 }
 
-/** A master asks again every few seconds, so this is no warning: an alert says what has to be looked at. */
+/** Logged as info, because a master repeats its request every few seconds. An alert covers the cases that need attention. */
 export function logAlterRefused(sets: SetContext, set: GroupName, broker: number, refusal: Refusal): void {
   sets.context.log('info', 'brokerSet.alterRefused', { set, broker, ...whyOf(refusal) });
 }
@@ -119,8 +119,8 @@ export function logAlterRefused(sets: SetContext, set: GroupName, broker: number
 const whyOf = ({ code, message }: Refusal) => ({ code, why: message });
 
 /*
- * Alerts about what somebody else asks for: a second cluster that claims a broker name, a master that would let its last
- * remote member go. They are renewed as often as it is asked again, and lowered when it is not any more.
+ * Alerts that are caused by refused requests: another cluster claims a broker name, or a master wants to drop its last
+ * remote member. Each repeated request renews the alert, and the alert is cleared when the requests stop.
  */
 
 type Renewed = 'duplicateName' | 'shortage';
@@ -140,7 +140,7 @@ export function heedRefusal(sets: SetContext, command: Command, { code }: Refusa
         sets,
         set,
         'shortage',
-        `Master ${set.master} of broker set ${set.name} has lost every member of its sync state set outside its IDC, which the policy does not let it drop: writes wait. They go on once one has caught up; 'pollux status' shows whether it runs. If they cannot wait, accept fewer copies with ${commandLine('broker-set set', [set.name], { 'on-shortage': 'degrade' })}.`,
+        `Master ${set.master} of broker set ${set.name} has lost every member of its sync state set outside its IDC, so writes wait. The write policy does not let it drop the last of them. Writes resume once one of these slaves has caught up; 'pollux status' shows whether they are running. If writes cannot wait, accept fewer copies with ${commandLine('broker-set set', [set.name], { 'on-shortage': 'degrade' })}.`,
         now,
       );
     return;
@@ -167,7 +167,7 @@ export function renew(sets: SetContext, set: BrokerSet, code: Renewed, message: 
   sets.context.alerts.raise(code, aboutBrokerSet(set.key), message, now);
 }
 
-/** Whether the operator has done what the alert says. */
+/** Whether the operator has applied the remedy that the alert names. */
 function isRepaired(
   sets: SetContext,
   set: BrokerSet,
@@ -178,7 +178,7 @@ function isRepaired(
   return (sets.context.state().registrations.get(claimant)?.name ?? set.name) !== set.name;
 }
 
-export function lowerAlerts(sets: SetContext, set: BrokerSet, run: SetRun, now: Instant): void {
+export function clearExpiredAlerts(sets: SetContext, set: BrokerSet, run: SetRun, now: Instant): void {
   for (const [code, keptMs] of KEPT_MS) {
     const atMs = run.alertedMs.get(code);
     if (atMs === undefined || (now.monotonicMs - atMs < keptMs && !isRepaired(sets, set, run, code))) continue;
@@ -188,14 +188,14 @@ export function lowerAlerts(sets: SetContext, set: BrokerSet, run: SetRun, now: 
 }
 
 /*
- * What keeps automatic action off a broker set: an operator's stop, or that it has just got other masters again and again.
- * Neither stops evidence. Whoever is silent and was found dead by a quorum is followed at once, also right after an
- * election: an election loses nothing, and clients of RocketMQ wait for it. What has to be slowed down is a network that
- * flaps, or a load that every master dies of: each election leaves a set alone in sync. Only silence is waited with: a
- * process that ended, or an IDC that nobody hears, is none of that.
+ * Two things hold back automatic elections: an operator's stop, and a cool-down after repeated elections. Evidence is
+ * collected regardless. A master that a quorum found dead is normally replaced at once, even right after an election,
+ * because an election loses nothing and RocketMQ's clients wait for it. But each election leaves the new master alone
+ * in sync, so a flapping network, or a load that stalls every master, must be slowed down. The cool-down therefore
+ * applies only to silence, and not to a process that exited or an IDC that was lost.
  */
 
-/** So many elections after silence follow one another at once; the next waits until the first of them is so long ago. */
+/** At most this many elections may follow a silent master within the time. The next one waits. */
 const SILENT_ELECTIONS = { most: 2, withinMs: 60_000 } as const;
 
 /** IDCs that automatic action keeps masters out of. */
@@ -212,7 +212,7 @@ export function cooldownLeftMs(
   return Math.max(0, first + SILENT_ELECTIONS.withinMs - monotonicMs);
 }
 
-/** An election that this leader saw applied, after a death of that kind. */
+/** Counts an applied election towards the cool-down, if it replaced a silent master. */
 export function noteElection(run: SetRun, kind: DeathKind | null, { monotonicMs }: Instant): void {
   if (kind === 'silence')
     run.silentElectionsMs = [...run.silentElectionsMs, monotonicMs].slice(-SILENT_ELECTIONS.most);
@@ -223,9 +223,9 @@ export const stopMessage = (set: BrokerSet, stop: AutomaticStop): string =>
   `Lift that with ${lifting(stop, set)}, or move by hand with ${commandLine('broker-set elect', [set.name], { to: 'ID' })}.`;
 
 export const cooldownMessage = (set: BrokerSet, leftMs: number): string =>
-  `Master ${set.master} of broker set ${set.name} is silent, as those before it were: ${SILENT_ELECTIONS.most} others were ` +
-  `elected within a minute, so it is left alone for another ${Math.ceil(leftMs / 1_000)} s. Check the network and the load, then wait, or move it with ${commandLine('broker-set elect', [set.name], { to: 'ID' })}.`;
+  `Master ${set.master} of broker set ${set.name} is silent, but is not replaced yet. ${SILENT_ELECTIONS.most} silent masters were already ` +
+  `replaced within a minute, so it is left alone for another ${Math.ceil(leftMs / 1_000)} s. Check the network and the load, then wait, or move it with ${commandLine('broker-set elect', [set.name], { to: 'ID' })}.`;
 
-/** What an operator may do who cannot wait. */
+/** The last resort that alerts offer to an operator who cannot wait. */
 export const acceptLoss = ({ name }: Pick<BrokerSet, 'name'>): string =>
-  `Only if it cannot wait: ${commandLine('broker-set elect', [name], { to: 'ID', unsafe: true })} makes any of its brokers the master, and accepts the loss of what that one lacks.`;
+  `Only if it cannot wait: ${commandLine('broker-set elect', [name], { to: 'ID', unsafe: true })} makes any of its brokers the master, and accepts the loss of the messages that this broker lacks.`;

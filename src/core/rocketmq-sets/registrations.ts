@@ -1,7 +1,7 @@
 /**
- * Takes brokers that died out of the routes: masters without a set of ours, slaves, brokers of releases that only know of
- * name servers. One whose connection ended, or whose heartbeats stopped, goes once a quorum has found it dead; one that
- * no node has heard for its own time goes unless it answers somebody.
+ * Removes dead brokers from the routes: slaves, masters that the tier does not elect, and brokers of releases without
+ * controller mode. A broker whose connection closed or whose heartbeats stopped is removed once a quorum finds it dead.
+ * A broker that has contacted no node within its own timeout is removed unless it answers a probe.
  */
 
 import type { Context } from '../context/context.ts';
@@ -20,7 +20,7 @@ import type { BrokerSuspicion } from './evidence.ts';
 import { decidingNodes, lastSignMs } from './routes-only.ts';
 import { HEARTBEAT_TIMEOUT_MS, type SetContext } from './set-context.ts';
 
-/** Between two rounds about one broker. */
+/** Pauses between two confirmation rounds about one broker. */
 const AGAIN_MS = { first: 1_000, longest: 30_000 } as const;
 /** A removal that is not seen applied within this time is proposed again. */
 const WAIT_LIMIT_MS = 2_000;
@@ -30,7 +30,7 @@ type Watch = { round: BrokerRound | null; failed: number; nextMs: number };
 export class RegistrationExpiry {
   readonly #sets: SetContext;
   readonly #rounds: BrokerConfirmations;
-  /** By address; of brokers that are in doubt. */
+  /** The suspected brokers, by address. */
   readonly #watches = new Map<string, Watch>();
 
   constructor(sets: SetContext, rounds: BrokerConfirmations) {
@@ -41,7 +41,7 @@ export class RegistrationExpiry {
   look(registration: Registration, now: Instant): void {
     const sets = this.#sets;
     const { address } = registration;
-    // The master of a set of ours is judged with its set; an election takes it out of the routes at commit.
+    // A master that the tier elected is judged with its set. The election of its successor removes it from the routes.
     if (isMaster(sets, registration)) return;
     const suspicion = sets.suspicion(registration, this.#silenceMs(registration), now);
     const watch = this.#watches.get(address);
@@ -63,7 +63,7 @@ export class RegistrationExpiry {
     this.#watches.delete(address);
   }
 
-  /** A broker that also heartbeats to a controller is missed sooner than one that registers every 30 s. */
+  /** The detection time. It is shorter for a broker that sends heartbeats than for one that only registers every 30 s. */
   #silenceMs(registration: Registration): number {
     const heartbeat = this.#sets.evidenceStore.of(registration)?.heartbeat ?? null;
     if (heartbeat === null) return registration.timeoutMs;
@@ -111,7 +111,7 @@ export class RegistrationExpiry {
   }
 }
 
-/** `RoutesOnlyBrokers` checks it, for as long as its own time is not over. */
+/** Whether `RoutesOnlyBrokers` decides about this broker. It does so until the broker's own timeout has passed. */
 const isLeftToHearers = (sets: SetContext, registration: Registration, now: Instant): boolean =>
   now.monotonicMs - lastSignMs(sets, registration) < registration.timeoutMs &&
   decidingNodes(sets, registration).length > 0;
@@ -123,26 +123,26 @@ function isMaster(sets: SetContext, { name, address }: Registration): boolean {
 }
 
 /**
- * Registrations that a leader has proposed, until they are applied. A broker sends the same one to every node at the same
- * moment, and each of them may ask for it: it is committed once, and whoever asks meanwhile, or later, is told when it is
- * there. Of a registration in several parts each is proposed by itself, for two nodes may have cut it differently.
+ * A registration that the leader has proposed and not yet applied. A broker sends the same registration to every node
+ * at once, and each node may forward it. It is committed once, and all requesters are answered when it is applied. A
+ * registration in several parts is not deduplicated, because two nodes may have split it differently.
  */
 type UnderWay = { readonly command: RegistrationSet; readonly requesters: Requester[] };
 
-/** Topics count too: two bodies of one broker may carry one data version. */
+/** Compares the topics too, because two different registrations of one broker may carry the same data version. */
 const isSameRegistration = (one: RegistrationSet, other: RegistrationSet): boolean =>
   canonicalJson(one) === canonicalJson(other);
 
 export class RegistrationsUnderWay {
   readonly #context: Context;
-  /** By the broker's address; at most as many as there are commands that wait to be applied. */
+  /** By the broker's address. Bounded by the number of commands that wait to be applied. */
   readonly #underWay = new Map<string, UnderWay>();
 
   constructor(context: Context) {
     this.#context = context;
   }
 
-  /** Whether the requester need not be helped any further: it is told now, or with those who asked before. */
+  /** Returns true if the command need not be proposed: the requester is answered now, or when an equal command is applied. */
   answers(requester: Requester, command: Command): boolean {
     if (isDoneAlready(this.#context.state(), command)) {
       const { appliedIndex: index } = this.#context.state();
@@ -156,24 +156,24 @@ export class RegistrationsUnderWay {
     return true;
   }
 
-  /** It was proposed. */
+  /** Notes that the command was proposed. */
   begin(command: Command): void {
     if (command.type !== 'registration.set' || !command.complete) return;
-    // Whoever waits for the one before it is told when that is applied.
+    // Keep the entry of an earlier registration, so that its requesters are answered when it is applied.
     if (!this.#underWay.has(command.address)) this.#underWay.set(command.address, { command, requesters: [] });
   }
 
   applied(command: RegistrationSet, result: Result<null>, index: number): void {
     const underWay = this.#underWay.get(command.address);
     if (underWay === undefined) return;
-    // Mostly nobody waits, and the comparison is spared. At worst a later requester has the command committed once more.
+    // Usually no requester waits, so the comparison is skipped. At worst, the same registration is committed once more.
     if (underWay.requesters.length > 0 && !isSameRegistration(underWay.command, command)) return;
     this.#underWay.delete(command.address);
     const value = { kind: 'applied', index, changed: false } as const;
     this.#reply(underWay.requesters, result.ok ? accepted(value) : result);
   }
 
-  /** What was proposed may never be applied. */
+  /** Refuses all waiting requesters, because the proposals may never be applied. */
   clear(): void {
     const reply = refused('notLeader', 'Leadership moved; ask again.');
     for (const { requesters } of this.#underWay.values()) this.#reply(requesters, reply);

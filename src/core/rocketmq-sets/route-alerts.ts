@@ -1,6 +1,6 @@
 /**
- * Alerts about what the routes of a broker set withhold: topics that could not be taken, a write permission that an operator
- * has wiped, and a master that refuses writes. All follow from the replicated state.
+ * Alerts about what is missing from a broker set's routes: topics that could not be registered, a write permission that
+ * an operator has wiped, and a master that refuses writes. All are derived from the replicated state.
  */
 
 import { type AlertFinding, isNamed } from '../alerts/board.ts';
@@ -50,7 +50,10 @@ function findingsOf(set: NamedSet): AlertFinding[] {
   return findings;
 }
 
-/** Every election leaves the master alone in sync for some seconds. A drill reports those seconds itself. */
+/**
+ * Not raised during a drill: every election leaves the master alone in sync for some seconds, which the drill reports
+ * itself.
+ */
 function refusalFindings(state: MetadataState, set: BrokerSet): AlertFinding[] {
   if (!hasTooFewInSync(set) || isBeingMoved(state, set)) return [];
   const message =
@@ -59,7 +62,7 @@ function refusalFindings(state: MetadataState, set: BrokerSet): AlertFinding[] {
   return [{ name: 'tooFewInSync', subject: aboutBrokerSet(set.key), message }];
 }
 
-/** For the leader. */
+/** Called on the leader only. */
 export function setRouteAlerts(context: Context, now: Instant): void {
   const state = context.state();
   const findings = [
@@ -73,7 +76,10 @@ export function setRouteAlerts(context: Context, now: Instant): void {
   );
 }
 
-/** Only the leader knows that a set's writes wait for a lost slave, and the routes of every node have to know it. */
+/**
+ * Commits whether a set's writes are waiting for a lost slave. Only the leader knows that, but every node needs it for
+ * its routes.
+ */
 export function noteBlockedSets(context: Context): void {
   if (context.state().featureLevel < GOVERNANCE_LEVEL) return;
   for (const { key, name, isBlocked = false } of context.state().brokerSets.values()) {

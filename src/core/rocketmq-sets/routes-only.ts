@@ -1,10 +1,12 @@
 /**
- * Brokers that only have routes here: no set of ours elects their masters. Such a broker may know one address of the tier,
- * as a virtual IP or a Kubernetes service is. Only one node hears it then, and no quorum can find it dead. So the node that
- * heard it decides: its connection there has ended, a new one from there is refused, and no other node gets an answer.
+ * Detects the death of routes-only brokers, whose masters the tier does not elect. Such a broker may know only one
+ * address of the tier, such as a virtual IP or a Kubernetes service. Then only one node has contact with it, and no
+ * quorum can find it dead. So that node's evidence decides: its connection from the broker has closed, its own new
+ * connection is refused, and no other node gets an answer.
  *
- * A node that dies reports no end of a connection, and a broker that moved to another node answers. Silence decides nothing
- * here; `RegistrationExpiry` waits for the broker's own time then. A wrong removal lasts until the next registration.
+ * This is safe when a node dies, as it reports no closed connection, and when a broker moves to another node, as it
+ * still answers. Silence is left to `RegistrationExpiry`, which waits for the broker's own timeout. A wrong removal
+ * lasts until the next registration.
  */
 
 import type { BrokerRef } from '../context/messages.ts';
@@ -18,9 +20,12 @@ import { ActingMasters } from './acting-masters.ts';
 import { type BrokerEvidence, seenOf } from './evidence.ts';
 import type { SetContext } from './set-context.ts';
 
-/** A broker speaks to all nodes that it knows at once. A node whose last sign is older by this much is none of them. */
+/**
+ * A broker contacts all nodes that it knows at once. A node whose last contact is this much older than the newest is
+ * not among them.
+ */
 const SAME_SIGN_MS = 3_000;
-/** Pauses between checks of a broker whose connection has ended, until it is heard again; twice as long each time. */
+/** Pauses between probes of a broker whose connection has closed. They double until the broker is back. */
 const AGAIN_MS = { first: 250, longest: 8_000 } as const;
 
 type Sign = { readonly node: NodeName; readonly atMs: number; readonly isClosed: boolean };
@@ -37,13 +42,14 @@ function signsOf(sets: SetContext, ref: BrokerRef): readonly Sign[] {
   ];
 }
 
-/** When any node heard the broker last, also on a connection that has ended since. */
+/** The newest contact with the broker at any node, even on a connection that has closed since. */
 export const lastSignMs = (sets: SetContext, ref: BrokerRef): number =>
   Math.max(...signsOf(sets, ref).map(({ atMs }) => atMs));
 
 /**
- * The nodes that heard the broker last, if its connections to all of them have ended. None where the leader and a majority
- * heard it, or where it belongs to a set of ours: a quorum decides then, in `RegistrationExpiry`.
+ * The nodes that had the last contact with the broker, if its connections to all of them have closed. Empty if they are
+ * a majority that includes the leader, or if the tier elects the broker's master: then a quorum decides, in
+ * `RegistrationExpiry`.
  */
 export function decidingNodes(sets: SetContext, ref: BrokerRef): readonly NodeName[] {
   if (sets.setOf(ref.name) !== null) return [];
@@ -64,7 +70,7 @@ type Check = { open: number; tries: number; nextMs: number };
 export class RoutesOnlyBrokers {
   readonly #sets: SetContext;
   readonly #actingMasters: ActingMasters;
-  /** By address; of registered brokers whose connections have ended. */
+  /** Registered brokers whose connections have closed, by address. */
   readonly #checks = new Map<string, Check>();
 
   constructor(sets: SetContext) {
@@ -72,7 +78,7 @@ export class RoutesOnlyBrokers {
     this.#actingMasters = new ActingMasters(sets);
   }
 
-  /** The leader is told at once that a connection has begun or ended. Other signs wait for the next round of shared evidence. */
+  /** Tells the leader at once when a broker's connection opens or closes. Other contacts are shared periodically. */
   heard(before: BrokerEvidence | null, evidence: BrokerEvidence, now: Instant): void {
     const { context } = this.#sets;
     const { leader } = context.leadership;
@@ -85,7 +91,10 @@ export class RoutesOnlyBrokers {
       this.tellLastSign(leader, evidence.ref.address, now);
   }
 
-  /** Also goes ahead of the answer to the leader's probe, so that no verdict overlooks a sign that was not shared yet. */
+  /**
+   * Sends the last contact to the leader. It also precedes the answer to a relayed probe, so that the verdict takes it
+   * into account.
+   */
   tellLastSign(leader: NodeName, address: string, now: Instant): void {
     const { context, evidenceStore } = this.#sets;
     const ref = context.state().registrations.get(address);
@@ -108,7 +117,7 @@ export class RoutesOnlyBrokers {
     if (command.type === 'registration.remove') this.#checks.delete(command.address);
   }
 
-  /** The term is over, and with it every probe that was out. */
+  /** Called when the term ends, which cancels all probes in flight. */
   clear(): void {
     this.#checks.clear();
   }
@@ -118,7 +127,7 @@ export class RoutesOnlyBrokers {
     return sets.setOf(name) === null && sets.context.state().registrations.get(address)?.name === name;
   }
 
-  /** On every path at once. */
+  /** Probes the broker directly and through every other node, all at once. */
   #probe(ref: BrokerRef, check: Check, now: Instant): void {
     const sets = this.#sets;
     if (!this.#checks.has(ref.address) && this.#checks.size >= LIMITS.registrations) return;
@@ -145,7 +154,7 @@ export class RoutesOnlyBrokers {
   #conclude(ref: BrokerRef, answers: ReadonlyMap<NodeName, BrokerAnswer>, now: Instant): void {
     const { context } = this.#sets;
     if (!context.leads(now) || !this.#isRoutesOnly(ref) || [...answers.values()].some(hasAnswered)) return;
-    // Asked anew: the broker may have been heard again while the probes were out.
+    // Compute the deciding nodes again: the broker may have reconnected while the probes were in flight.
     const node = decidingNodes(this.#sets, ref).find((deciding) => isRefusal(answers.get(deciding)));
     if (node === undefined) return;
     const { name, address } = ref;

@@ -1,7 +1,7 @@
 /**
- * From the search for a master to its election. Everybody who may be chosen is asked afresh; whoever holds most is
- * committed as master of the next epoch, above every epoch that any broker of the set was seen in. Nobody outside of the
- * committed sync state set is ever chosen but where an operator accepts the loss, once or by `uncleanElection`.
+ * Searches for a master and elects it. All candidates are probed, and the one with the most data is committed as the
+ * master of a new epoch, above every epoch seen at any broker of the set. A broker outside the committed sync state set
+ * is chosen only if an operator accepts the loss, either once or through `uncleanElection`.
  */
 
 import { aboutBrokerSet } from '../alerts/subject.ts';
@@ -23,14 +23,13 @@ import { acceptLoss, closedIdcs, noteSuspicion } from './records.ts';
 import type { Collection, Search, SetContext, SetRun } from './set-context.ts';
 
 /*
- * Asks brokers afresh for their epochs and offsets before one of them is chosen, on all paths at once: directly, and
- * through every node that is heard. A broker that refuses the question, or that no node reaches, is read from its next
- * heartbeat instead.
+ * A collection probes brokers for their epochs and offsets on all paths at once: directly, and through every reachable
+ * node. If a broker refuses the probe or no node reaches it, its next heartbeat is used instead.
  */
 
 /** How long a broker may take to answer. */
 const ANSWER_MS = 400;
-/** A collection ends then, with whoever has answered. */
+/** After this time a collection ends with the answers that it has. */
 const COLLECTION_MS = 1_000;
 
 function startCollection(
@@ -64,7 +63,7 @@ function startCollection(
 function note({ paths, answers }: Collection, id: number, answer: BrokerAnswer): void {
   paths.set(id, (paths.get(id) ?? 1) - 1);
   const before = answers.get(id);
-  // A path on which it cannot be reached says nothing against one on which it answered.
+  // A failure on one path must not replace an answer from another path.
   if (before?.kind === 'answered') return;
   if (before === undefined || answer.kind === 'answered' || answer.kind === 'answeredError')
     answers.set(id, answer);
@@ -75,25 +74,26 @@ function isCollected({ startedMs, paths, answers }: Collection, now: Instant): b
   return [...paths].every(([id, out]) => out <= 0 || answers.get(id)?.kind === 'answered');
 }
 
-/** For a heartbeat's jitter, and for its way through another node. */
+/** Allows for a heartbeat's jitter, and for the delay when another node passes it on. */
 const HEARTBEAT_SLACK_MS = 700;
-/** One heartbeat of a broker with default settings: so long the others are waited for where somebody could be elected. */
+/** One heartbeat interval at default settings. Once a candidate has answered, the others are awaited only this long. */
 const ONE_HEARTBEAT_MS = DEFAULT_HEARTBEAT_MS + HEARTBEAT_SLACK_MS;
 
 /**
- * From when on a heartbeat may stand in for an answer. A member may have died with its master, and to elect it would take
- * the living members out of the sync state set. So it has to be heard after the search began. A broker that asks for a
- * master has sent its heartbeat just before. A drill takes answers only, since it has to tell the running master at once.
+ * The earliest time from which a heartbeat may replace an answer. A member may have died together with its master, and
+ * electing it would remove the live members from the sync state set. So its heartbeat must be newer than the start of
+ * the search. In a set without a master, one interval earlier is enough, because a broker sends a heartbeat just before
+ * it asks for an election. A drill accepts only answers, because it must be able to notify the running master at once.
  */
 function heartbeatsCountFromMs(set: BrokerSet, { reason, unsafe, sinceMs }: Search): number {
   if (reason === 'drill') return Number.POSITIVE_INFINITY;
-  // Brokers that wait for a role are heard rarely, and here no member loses its place to them.
+  // Any heartbeat counts here: brokers that wait for a role send them rarely, and no live member can be displaced.
   const isForced = reason === 'operator' && unsafe && set.master === null;
   if (reason === 'adoption' || isForced) return Number.NEGATIVE_INFINITY;
   return set.master === null ? sinceMs - ONE_HEARTBEAT_MS : sinceMs;
 }
 
-/** `isAwaited`: it has not answered, and a heartbeat that would count is still due. */
+/** `isAwaited`: the broker has not answered, but a heartbeat that would count is still expected. */
 type Asked = AskedBroker & { readonly isAwaited: boolean };
 
 export function askedOf(
@@ -117,19 +117,22 @@ export function askedOf(
   const fromMs = heartbeatsCountFromMs(set, search);
   if (answer?.kind === 'answered' && answer.epochs !== null && (answer.brokerName ?? set.name) === set.name)
     return { ...asked, serves };
-  // The other nodes tell a little later that its connections have ended.
+  // Distrust a heartbeat from around the time when the connection closed here: other nodes report the close a little later.
   const closedAtMs = sets.evidenceStore.of(ref)?.closedAtMs ?? Number.NEGATIVE_INFINITY;
   if (fromMs === Number.POSITIVE_INFINITY || atMs < closedAtMs + HEARTBEAT_SLACK_MS)
     return { ...asked, serves };
   const isDue = ageMs < heartbeatIntervalMs(periods) + HEARTBEAT_SLACK_MS;
-  // A refusal shows that it lives. Its next heartbeat would only say more exactly what it holds.
+  // An error answer proves that the broker is alive. Its next heartbeat would only give a more exact offset.
   const refuses = answer?.kind === 'answeredError' && now.monotonicMs - search.sinceMs >= ONE_HEARTBEAT_MS;
   if (atMs < fromMs && !(refuses && isDue)) return { ...asked, serves, isAwaited: isDue };
   const reigns = sets.context.state().registrations.get(broker.address)?.brokerId === 0;
   return { ...asked, serves, heard: { epoch, maxOffset, grows, ageMs, reigns } };
 }
 
-/** Whoever is still to be heard may hold more. A broker that has answered is not kept waiting for a slow one. */
+/**
+ * Whether to wait for an expected heartbeat, whose broker may hold more. If the best candidate has answered, the wait
+ * is short.
+ */
 function waitsForHeartbeats(
   search: Search,
   asked: readonly Asked[],
@@ -141,15 +144,15 @@ function waitsForHeartbeats(
   return asked.some(({ id, isAwaited }) => isAwaited && (search.candidates.includes(id) || !hasAnswer));
 }
 
-/** How long a confirmed death is searched a successor for before the set is without a master. */
+/** How long to search for a dead master's successor before committing that the set has no master. */
 const LOSE_AFTER_MS = 3_000;
 /** Between two collections of one search. */
 const AGAIN_MS = 300;
-/** A leader that had no lease for a while must not decide by what was answered before. */
+/** Older answers are discarded. This matters when the leader was without its lease for a while. */
 const ANSWERS_KEPT_MS = 3_000;
-/** While heartbeats are waited for, answers are renewed before they are too old. */
+/** While a search waits for heartbeats, it repeats its probes before their answers expire. */
 const ANSWERS_RENEWED_MS = 2_000;
-/** A planned move is refused where the one that is wanted lags further behind the running master. */
+/** A planned move is refused if its target lags the running master by more than this. */
 const PLANNED_LAG_BYTES = 1_048_576n;
 
 type JudgeAgain = (set: BrokerSet, now: Instant) => void;
@@ -176,7 +179,7 @@ export function beginSearch(
   driveSearch(sets, set, run, now, judgeAgain);
 }
 
-/** A living master is asked as well: how far it is says what a planned move would cost. */
+/** Also probes a live master, because its offset shows what a planned move would lose. */
 function collect(
   sets: SetContext,
   set: BrokerSet,
@@ -226,8 +229,8 @@ export function driveSearch(
   const unasked = search.candidates.filter((id) => !search.collection.paths.has(id));
   const brokers = [...ids, ...unasked].flatMap((id) => set.brokers.get(id) ?? []);
   const asked = brokers.map((broker) => askedOf(sets, set, search, broker, now));
-  const heedEpoch = search.reason === 'adoption' || search.reason === 'epochAhead';
-  const choice = chooseMaster(set, asked, eligibility(sets, set, search, now), heedEpoch);
+  const prefersMaster = search.reason === 'adoption' || search.reason === 'epochAhead';
+  const choice = chooseMaster(set, asked, eligibility(sets, set, search, now), prefersMaster);
   if (waitsForHeartbeats(search, asked, choice, now)) {
     if (now.monotonicMs - search.collection.startedMs >= ANSWERS_RENEWED_MS)
       run.search = { ...search, collection: collect(sets, set, search, now, judgeAgain) };
@@ -241,7 +244,7 @@ export function driveSearch(
   giveUp(sets, set, run, search, choice, problem, now, judgeAgain);
 }
 
-/** A death that was confirmed is void as soon as anything speaks for the master again. */
+/** Whether the master has shown a sign of life again, which cancels its confirmed death. */
 function answersAgain(sets: SetContext, set: BrokerSet, now: Instant): boolean {
   const master = set.master === null ? undefined : set.brokers.get(set.master);
   if (master === undefined) return false;
@@ -249,7 +252,7 @@ function answersAgain(sets: SetContext, set: BrokerSet, now: Instant): boolean {
   return sets.suspicion(ref, sets.masterSilenceMs(set, ref), now).kind === 'alive';
 }
 
-/** The set lets a broker outside of its sync state set be elected, and no member is heard. */
+/** Whether the set allows unclean elections, and no member of its sync state set is in contact. */
 const electsUncleanly = (sets: SetContext, set: BrokerSet, now: Instant): boolean =>
   set.uncleanElection === true &&
   !set.syncStateSet.some((id) => {
@@ -257,7 +260,7 @@ const electsUncleanly = (sets: SetContext, set: BrokerSet, now: Instant): boolea
     return member !== undefined && sets.isHeard(set, sets.refOf(set, member), now);
   });
 
-/** The search of a set that has lost its master, and knows who holds what was acknowledged. */
+/** The search for a set that has lost its master, and whose sync state set is known. */
 export function searchForSuccessor(
   sets: SetContext,
   set: BrokerSet,
@@ -280,7 +283,7 @@ function eligibility(
 ): (broker: ReadBroker) => boolean {
   const { wanted, candidates, unsafe, reason } = search;
   const closed = reason === 'operator' || reason === 'drill' ? new Set() : closedIdcs(sets.context.state());
-  // Checked against what is committed now: the master may have shrunk its sync state set since the search began.
+  // Check against the current state: the master may have shrunk its sync state set since the search began.
   const takesAnybody = unsafe && (reason === 'operator' || electsUncleanly(sets, set, now));
   const members = set.unproven || takesAnybody ? candidates : set.syncStateSet;
   return ({ id, site }) => {
@@ -290,8 +293,8 @@ function eligibility(
 }
 
 /**
- * Ids are given one after the other: where brokers come that we gave none, those below theirs are somewhere too, unless
- * they were cleaned away by somebody who knew; only an operator can tell.
+ * Ids that may belong to brokers that have not appeared yet. Ids are assigned consecutively. So if a broker has an id
+ * from another controller, the lower ids exist too, unless they were removed there. Only an operator can know that.
  */
 function idsNotSeen({ brokers, nextBrokerId }: BrokerSet): number[] {
   if ([...brokers.values()].every(({ registerCheckCode }) => registerCheckCode !== null)) return [];
@@ -299,7 +302,7 @@ function idsNotSeen({ brokers, nextBrokerId }: BrokerSet): number[] {
   return Array.from({ length: most }, (_, index) => index + 1).filter((id) => !brokers.has(id));
 }
 
-/** Why nobody may be elected although somebody could be; null where nothing speaks against it. */
+/** The reason why the best candidate must not be elected; null if there is none. */
 function objection(set: BrokerSet, search: Search, { chosen, read, highestEpoch }: Choice): string | null {
   if (chosen === null) return null;
   switch (search.reason) {
@@ -307,7 +310,7 @@ function objection(set: BrokerSet, search: Search, { chosen, read, highestEpoch 
       const missing = [...set.brokers.values()].filter(({ id, address }) => address !== '' && !read.has(id));
       if (missing.length > 0)
         return `${missing.map(({ id }) => `broker ${id}`).join(', ')} did not answer, and may hold more`;
-      // Heartbeats are of different moments, so a slave may seem to be ahead of its running master.
+      // Heartbeats are sent at different times, so a slave may seem to be ahead of its running master.
       const growing = [...read.values()].find(({ byHeartbeat }) => byHeartbeat?.grows === true);
       if (!chosen.reigns && growing !== undefined && read.size > 1)
         return `broker ${growing.id} takes messages, and cannot be asked whether it is the master`;
@@ -319,13 +322,13 @@ function objection(set: BrokerSet, search: Search, { chosen, read, highestEpoch 
       if (highestEpoch <= set.masterEpoch) return 'no broker is ahead any more';
       return chosen.epoch === highestEpoch || set.syncStateSet.includes(chosen.id)
         ? null
-        : 'whoever is ahead is not in the sync state set';
+        : 'the broker with the higher epoch is not in the sync state set';
     case 'drill':
     case 'operator': {
       const master = set.master === null ? undefined : read.get(set.master);
       if (master === undefined && search.reason === 'drill') return `master ${set.master} did not answer`;
       if (search.unsafe || master === undefined || master.id === chosen.id) return null;
-      // Offsets of different moments show no lag. The sync state set vouches for the one that is wanted.
+      // Offsets from different times cannot measure the lag. Rely on the target's membership in the sync state set instead.
       const isComparable = master.byHeartbeat === undefined && chosen.byHeartbeat === undefined;
       if (!isComparable && chosen.epoch >= master.epoch) return null;
       if (chosen.epoch >= master.epoch && master.maxOffset - chosen.maxOffset <= PLANNED_LAG_BYTES)
@@ -384,8 +387,8 @@ function elect(
 }
 
 /**
- * What the old master was last known to have beyond the chosen one: at most so much is lost, and of what all of the sync
- * state set acknowledged nothing is. Null where nobody knows how far it was.
+ * An upper bound on the loss: how far the old master's last known offset is beyond the chosen broker's. Messages that
+ * the whole sync state set acknowledged are never part of it. Null if the old master's offset is unknown.
  */
 function predictedLossBytes(
   sets: SetContext,
@@ -398,9 +401,9 @@ function predictedLossBytes(
   const furthest = candidates.flatMap(({ maxOffset }) => (maxOffset === null ? [] : [maxOffset]));
   const master = set.master === null ? undefined : set.brokers.get(set.master);
   const isOutsider = !set.syncStateSet.includes(chosen.id) && reason !== 'adoption';
-  // What an outsider lacks is known only from somebody who holds everything.
+  // For a broker outside the sync state set, the loss can be measured only against a member.
   if (isOutsider && !set.syncStateSet.some((id) => read.has(id))) return null;
-  // A running master that cannot be told takes writes until it asks for its role.
+  // A running master that cannot be notified takes writes until it polls for its role, so the loss has no bound.
   const untold = [...read.values()].find(
     ({ id, reigns, byHeartbeat }) => byHeartbeat !== undefined && (reigns || id === set.master),
   );
@@ -440,12 +443,12 @@ function giveUp(
     );
     if (waits.length > 0) {
       const message =
-        `Master ${set.master} of broker set ${set.name} is dead, and whoever could follow it ` +
-        `(${waits.map(({ id, site }) => `${id} in ${site}`).join(', ')}) stands where automatic action is stopped. 'pollux automation list' says by whom: lift that stop.`;
+        `Master ${set.master} of broker set ${set.name} is dead, and every broker that could replace it ` +
+        `(${waits.map(({ id, site }) => `${id} in ${site}`).join(', ')}) is in an IDC where automatic action is stopped. Lift that stop; to see who set it, run 'pollux automation list'.`;
       sets.context.alerts.raise('automaticStopped', aboutBrokerSet(set.key), message, now);
       noteSuspicion(sets, set, run, { outcome: 'automaticStopped', detail: message }, now);
       run.search = null;
-      // It has to be confirmed again, and not at once: every answer would begin the next search.
+      // Require a new confirmation, after a pause. Otherwise every answer would start another search.
       run.death = null;
       run.nextRoundMs = now.monotonicMs + set.detectionMs;
       return;

@@ -1,4 +1,7 @@
-/** What the rules of broker sets work with: evidence, questions, and what a leader knows of each set. */
+/**
+ * The context that the rules for broker sets share: evidence, requests to brokers, and the leader's working state for
+ * each set.
+ */
 
 import type { Context } from '../context/context.ts';
 import type { Requester } from '../context/effects.ts';
@@ -25,62 +28,62 @@ import {
 } from './evidence.ts';
 import { DEFAULT_ROLE_POLL_MS, detectionTimeMs, mergedPeriods, missedHeartbeatsMs } from './periods.ts';
 
-/** Brokers asked afresh before one of them is chosen. */
+/** One round of probes to the candidates of an election. */
 export type Collection = {
   readonly startedMs: number;
-  /** Paths on which each is still being asked. */
+  /** By broker id: the number of paths on which its probe is still in flight. */
   readonly paths: Map<number, number>;
-  /** The best answer of each so far. */
+  /** By broker id: the best answer so far. */
   readonly answers: Map<number, BrokerAnswer>;
 };
 
-/** Why a master is being looked for, and on what grounds. */
+/** A search for a master, with its reason and evidence. */
 export type Search = {
   readonly reason: ElectionReason;
-  /** Who may be chosen. */
+  /** The ids of the brokers that may be chosen. */
   readonly candidates: readonly number[];
-  /** The only one that will do; null: the best. */
+  /** The only acceptable broker; null to take the best one. */
   readonly wanted: number | null;
   readonly unsafe: boolean;
   readonly by: string;
   readonly detail: string;
   readonly evidence: readonly HistoryEvidence[];
-  /** When it began: a collection that finds nobody is repeated for a while. */
+  /** When the search began. A collection that finds no candidate is repeated for a while. */
   readonly sinceMs: number;
   readonly collection: Collection;
 };
 
-/** A role change on its way to one broker. */
+/** The state of notifying one broker of its role. */
 export type Telling = {
-  /** It was gone when its successor was elected: it is looked at before it is told. */
+  /** The broker may be an old master that missed the election, so probe it before sending its role. */
   looks: boolean;
-  /** Not told before, whatever is heard of it. */
+  /** Do not send the role before this time, even if the broker reconnects. */
   notBeforeMs: number;
   done: boolean;
   out: boolean;
   /** Attempts that failed, over all paths. */
   failures: number;
-  /** It was heard when the last of them failed, so its next heartbeat is no reason to try again. */
+  /** The broker was in contact when the last attempt failed, so its next heartbeat is no reason to retry. */
   wasHeard: boolean;
   triedAtMs: number;
   nextMs: number;
 };
 
-/** Why a broker that sends heartbeats cannot be asked. */
+/** Why a broker that sends heartbeats cannot be probed. */
 export type Obstacle = { readonly cause: 'brokerRefuses' | 'brokerUnreachable'; readonly detail: string };
 
-/** Whether one broker can be asked; see `broker-access.ts`. */
+/** The state of the periodic check whether one broker can be probed; see `broker-access.ts`. */
 export type Access = {
   readonly address: string;
   nextMs: number;
-  /** The last check failed, and no heartbeat has shown yet that the broker lives. */
+  /** The last check failed, and no heartbeat has shown since that the broker is alive. */
   failed: { readonly obstacle: Obstacle; readonly atMs: number } | null;
-  /** Checks in a row that failed while it lived, and why the last of them did. */
+  /** Consecutive checks that failed while the broker was alive. `obstacle` is the reason for the last failure. */
   failures: number;
   obstacle: Obstacle | null;
 };
 
-/** The first heartbeat of a master in which it waited for its slaves at this offset. */
+/** The first heartbeat that showed a master waiting for its slaves at this `confirmOffset`. */
 type Stall = {
   readonly confirmOffset: bigint;
   readonly maxOffset: bigint;
@@ -88,20 +91,20 @@ type Stall = {
   readonly atMs: number;
 };
 
-/** What came of a suspicion that moved nothing. */
+/** The outcome of a suspicion that led to no election. */
 export type SetDoubt = 'refuted' | 'held' | 'undecided' | 'automaticStopped' | 'coolingDown';
 
 type WaitingRequester = { readonly requester: Requester; readonly sinceMs: number };
 
 /**
- * What a leader knows of one broker set beyond the replicated state: what it has asked for, and what came back. It is
- * forgotten with the term, and with the master epoch that it belongs to; a new leader starts from what is committed and
- * from evidence, and asks again.
+ * The leader's working state for one broker set: its proposals, probes and their results. It is not replicated. It is
+ * discarded when the term ends, and in part when the master epoch changes. A new leader starts from the committed state
+ * and its own evidence.
  */
 export type SetRun = {
   /** Master epoch that the fields down to `isFresh` belong to. */
   masterEpoch: number;
-  /** How many brokers it has, and since when it has no other number of them. */
+  /** The number of known brokers, and since when it has been unchanged. */
   shown: { readonly brokers: number; readonly sinceMs: number };
   proposedAtMs: number | null;
   round: BrokerRound | null;
@@ -114,29 +117,32 @@ export type SetRun = {
   emptySearches: number;
   readonly tellings: Map<number, Telling>;
   stall: Stall | null;
-  /** None of the master's slaves confirms its writes, and the nodes may not drop them all. */
+  /** No slave confirms the master's writes, and the tier must not drop them all from the sync state set. */
   waitsForAllSlaves: boolean;
-  /** It was elected just now, before the eyes of this leader. */
+  /** This leader has just applied the election that began the epoch. */
   isFresh: boolean;
-  /** Of what death the election followed that is proposed. */
+  /** The kind of death that led to the proposed election. */
   electingAfter: DeathKind | null;
-  /** When this leader last saw it get another master because the one before was silent; the newest few. */
+  /** The times of the most recent elections under this leader that replaced a silent master. */
   silentElectionsMs: readonly number[];
-  /** When a broker that was ahead of our epoch was last looked at. */
+  /** When the leader last reacted to a broker whose epoch is above the committed one. */
   aheadAskedMs: number;
-  /** A drill's election waits until the slave has copied topics, groups and offsets. The answer counts for this object only. */
+  /**
+   * Set while a drill waits for the slave to copy topics, groups and offsets. The object's identity marks the current
+   * wait.
+   */
   copyWait: object | null;
-  /** Why the last election that a drill asked for elected nobody. */
+  /** Why the last election for a drill elected no broker. */
   abortedMove: string | null;
   /** By broker id. */
   readonly access: Map<number, Access>;
-  /** Who waits for a master. */
+  /** The requests that wait for an election. */
   requesters: WaitingRequester[];
-  /** When an alert that somebody else's refused word caused was last renewed, by name. */
+  /** When each alert that is caused by refused requests was last renewed. */
   readonly alertedMs: Map<'duplicateName' | 'shortage', number>;
-  /** Address of the broker of another cluster that claimed the set's name last. */
+  /** The address of the last broker from another cluster that claimed the set's name. */
   claimant?: string;
-  /** What the record of this epoch says of suspicions that moved nothing. */
+  /** Limits how often suspicions without an election are written to this epoch's history record. */
   doubt: Doubt<SetDoubt> | null;
 };
 
@@ -186,13 +192,13 @@ function enterEpoch(run: SetRun, masterEpoch: number): void {
   run.doubt = null;
 }
 
-/** A quorum has confirmed the master's death, and its successor is looked for. */
+/** Whether a quorum has confirmed the master's death, and no successor has been proposed yet. */
 export const isFoundDead = ({ death, search }: SetRun): boolean =>
   death !== null || search?.reason === 'masterLost';
 
 /** A command that was proposed and not seen applied within this time is proposed again by its rule. */
 const PROPOSAL_TIMEOUT_MS = 2_000;
-/** Silence after which a broker counts as gone where its heartbeats name no time: RocketMQ's own default. */
+/** The silence after which a broker counts as dead if its heartbeats name no timeout: RocketMQ's own default. */
 export const HEARTBEAT_TIMEOUT_MS = 10_000;
 
 type SetContextParts = {
@@ -208,7 +214,7 @@ export class SetContext {
   readonly observerReports: BrokerObserverReports;
   readonly asks: BrokerAsks;
   readonly runs = new Map<GroupName, SetRun>();
-  /** Since when this node listens to brokers; set at its first tick. */
+  /** Since when this node has been listening for brokers; set at its first tick. */
   watchingSinceMs = Number.POSITIVE_INFINITY;
 
   constructor({ context, evidenceStore, observerReports, asks }: SetContextParts) {
@@ -222,7 +228,7 @@ export class SetContext {
     return this.context.state().brokerSets.get(name) ?? null;
   }
 
-  /** Of the master epoch that is committed; what belonged to an earlier one is forgotten. */
+  /** The set's working state. Anything that belonged to an earlier master epoch is reset first. */
   run(set: BrokerSet, now: Instant): SetRun {
     let run = this.runs.get(set.name);
     if (run === undefined) {
@@ -233,10 +239,10 @@ export class SetContext {
     return run;
   }
 
-  /** Proposes a command of a set; its rules rest until it is applied, or must be taken for lost. */
+  /** Proposes a command for a set. The set's rules pause until the command is applied, or has timed out. */
   propose(run: SetRun, command: BrokerSetCommand, now: Instant): void {
     run.proposedAtMs = now.monotonicMs;
-    // It repeats what brokers and operators said: one that is not fit for the log must not end this node.
+    // The command contains values from brokers and operators. An invalid one must be refused here, not crash the node.
     const checked = checkCommand(command);
     if (!checked.ok) {
       this.context.log('error', 'brokerSet.unfit', { command: command.type, why: checked.refusal.message });
@@ -261,17 +267,17 @@ export class SetContext {
     return { cluster, name, address };
   }
 
-  /** What each broker of the set said last. */
+  /** The newest heartbeat of each broker of the set. */
   heartbeatsOf(set: BrokerSet): (KnownHeartbeat | null)[] {
     return [...set.brokers.values()].map((broker) => this.heartbeatOf(this.refOf(set, broker)));
   }
 
-  /** Its newest heartbeat at any node. */
+  /** The broker's newest heartbeat at any node. */
   heartbeatOf(ref: BrokerRef): KnownHeartbeat | null {
     return this.#heartbeats(ref).sort((one, other) => other.atMs - one.atMs)[0] ?? null;
   }
 
-  /** Null where no node has had a heartbeat of it. */
+  /** Null if no node has received a heartbeat from the broker. */
   periodsOf(ref: BrokerRef): BrokerPeriods | null {
     return mergedPeriods(this.#heartbeats(ref));
   }
@@ -285,7 +291,7 @@ export class SetContext {
     return detectionTimeMs(set.detectionMs, this.periodsOf(ref));
   }
 
-  /** Whether any node heard it within the detection time, on a connection that stands. */
+  /** Whether the broker has contacted any node within the detection time, on a connection that is still open. */
   isHeard(set: BrokerSet, ref: BrokerRef, now: Instant): boolean {
     return now.monotonicMs - this.#connectedAtMs(ref) < this.masterSilenceMs(set, ref);
   }
@@ -301,7 +307,7 @@ export class SetContext {
     });
   }
 
-  /** Whether any node heard it within its own time: what a Controller calls alive. */
+  /** Whether the broker has contacted any node within its own timeout. This is what a stock controller calls alive. */
   isAlive(ref: BrokerRef, now: Instant): boolean {
     const periods = this.periodsOf(ref);
     const withinMs =
@@ -309,13 +315,13 @@ export class SetContext {
     return now.monotonicMs - this.#connectedAtMs(ref) < withinMs;
   }
 
-  /** Newest sign of it at any node. */
+  /** The newest contact with the broker at any node. */
   heardAtMs(ref: BrokerRef): number {
     const own = this.evidenceStore.of(ref)?.heardAtMs ?? Number.NEGATIVE_INFINITY;
     return Math.max(own, this.#heardElsewhereAtMs(ref) ?? Number.NEGATIVE_INFINITY);
   }
 
-  /** Paths to a broker beside the direct one: those that heard it first, and only nodes that are heard themselves. */
+  /** The reachable nodes that can relay a request to the broker. Those in contact with the broker come first. */
   pathsTo(ref: BrokerRef, now: Instant): NodeName[] {
     const { self, voters } = this.context.options;
     const others = voters.map(({ node }) => node).filter((node) => node !== self);
@@ -324,14 +330,14 @@ export class SetContext {
     return ordered.filter((node) => others.includes(node) && this.context.hears(node, now));
   }
 
-  /** The newest one at each node, this node's first. */
+  /** The broker's newest heartbeat at each node, this node's first. */
   #heartbeats(ref: BrokerRef): KnownHeartbeat[] {
     const own = this.evidenceStore.of(ref);
     const told = this.observerReports.of(ref).map(({ said }) => said.heartbeat);
     return [own && knownHeartbeat(own), ...told].flatMap((heartbeat) => heartbeat ?? []);
   }
 
-  /** Its newest sign at any node where its connection has not ended since. */
+  /** The newest contact with the broker at any node whose connection from it is still open. */
   #connectedAtMs(ref: BrokerRef): number {
     const own = this.evidenceStore.of(ref);
     const ownAtMs = own === null || own.closedAtMs !== null ? Number.NEGATIVE_INFINITY : own.heardAtMs;
@@ -339,7 +345,7 @@ export class SetContext {
     return Math.max(ownAtMs, elsewhereAtMs);
   }
 
-  /** When another node heard it last; null where none did, or where its connection there has ended since. */
+  /** The newest contact at another node whose connection from the broker is still open; null if there is none. */
   #heardElsewhereAtMs(ref: BrokerRef): number | null {
     return this.observerReports.reaching(ref).at(0)?.seenMs ?? null;
   }

@@ -1,4 +1,7 @@
-/** What brokers and operators ask of a broker set that takes evidence to answer. */
+/**
+ * Answers the requests about a broker set that depend on the leader's evidence: elections, and changes of the sync
+ * state set.
+ */
 
 import type { Requester } from '../context/effects.ts';
 import type { BrokerSetRequest } from '../context/requests.ts';
@@ -13,7 +16,7 @@ import { logAlterRefused } from './records.ts';
 import { beginSearch, searchForSuccessor } from './search-master.ts';
 import { isFoundDead, type SetContext, type SetRun } from './set-context.ts';
 
-/** Who waits for a master longer than this is told to ask again; a broker waits 3 s itself. */
+/** A request that waits longer than this for an election is refused, and can be repeated. A broker's own timeout is 3 s. */
 const REQUESTER_MS = 2_500;
 
 type ElectMaster = Extract<BrokerSetRequest, { kind: 'electMaster' }>;
@@ -28,7 +31,7 @@ export function brokerSetRequest(
   judgeAgain: JudgeAgain,
 ): void {
   const { context } = sets;
-  // Without a lease another node may have elected somebody else: what is known here is no answer to anybody.
+  // Without the lease, another leader may already have elected a different master, so this node's state may be stale.
   if (!context.leads(now)) {
     const why = 'This node cannot confirm that it still leads; nothing was changed. Try again shortly.';
     context.emit({ kind: 'reply', requester, reply: refused('noLeader', why) });
@@ -48,9 +51,10 @@ export function brokerSetRequest(
 }
 
 /**
- * Brokers that catch up at the same moment are reported one by one, each as an addition to what the master knew then. The
- * second of these reports goes out with the epoch that the first one led to, and would take its broker out again, while
- * the master goes on acknowledging what that one alone has confirmed. No master adds and drops in one report otherwise.
+ * Detects a race in the master's reports. When two slaves catch up together, the master reports each as an addition to
+ * the set that it knew then. The second report carries the epoch that the first one produced, and would remove the
+ * first slave again, although the master keeps acknowledging messages that only this slave has confirmed. In no other
+ * case does a master add and drop members in one report.
  */
 function dropsByMistake(
   sets: SetContext,
@@ -71,8 +75,9 @@ function dropsByMistake(
 }
 
 /**
- * All of its members have to be alive; the rest is checked when it is applied. The master shows that it is by asking,
- * unless a quorum has just found it dead: then it asked before it died, and what it asked for would take away who follows.
+ * Checks that all members of the new set are alive; the command's rule checks the rest. The request itself shows that
+ * the master is alive, unless a quorum has just found it dead. Then the request predates its death, and could remove
+ * its successor from the set.
  */
 function alterSyncStateSet(
   sets: SetContext,
@@ -134,7 +139,7 @@ function electMaster(
     return;
   }
   if (run.requesters.length >= LIMITS.brokerSetRequesters) {
-    reply(refused('overloaded', `Too many wait for a master of ${set.name}; try again shortly.`));
+    reply(refused('overloaded', `Too many requests are waiting for a master of ${set.name}; try again shortly.`));
     return;
   }
   const waiting = { requester, sinceMs: now.monotonicMs };
@@ -148,7 +153,7 @@ function electMaster(
   judgeAgain(set, now);
 }
 
-/** An operator wants this one; that the running master is alive does not matter. */
+/** An operator has chosen this broker. The election takes place even if the current master is alive. */
 function designate(
   sets: SetContext,
   set: BrokerSet,
@@ -178,7 +183,7 @@ function designate(
   return null;
 }
 
-/** A broker asks for itself, or somebody for anybody; the set has no master. */
+/** The set has no master, and the request either comes from a broker that offers itself or names no broker. */
 function volunteer(
   sets: SetContext,
   set: BrokerSet,
@@ -196,13 +201,13 @@ function volunteer(
   const search = searchForSuccessor(sets, set, by, detail, now);
   if (!set.unproven && brokerId !== null && !search.candidates.includes(brokerId))
     return refused('notInSyncStateSet', `Broker ${brokerId} of ${set.name} is not in its sync state set.`);
-  // A set whose brokers came with epochs of their own waits until all of them are known.
+  // An adopted set waits until all of its brokers are known.
   if (set.unproven) return refused('notActive', `Broker set ${set.name} has no master yet; see its alerts.`);
   beginSearch(sets, set, run, search, now, judgeAgain);
   return null;
 }
 
-/** Whoever has waited too long is told; brokers ask again by themselves. */
+/** Refuses the requests that have waited too long. Brokers retry by themselves. */
 export function expireRequesters(sets: SetContext, run: SetRun, { monotonicMs }: Instant): void {
   const overdue = run.requesters.filter(({ sinceMs }) => monotonicMs - sinceMs >= REQUESTER_MS);
   if (overdue.length === 0) return;

@@ -1,10 +1,10 @@
 /**
- * Takes a member out of a sync state set when it keeps its master waiting. Masters do not notice a slave whose machine or
- * link falls silent: they count it as caught up for as long as their socket takes what they send. Only the end of the
- * connection frees them, and brokers newer than 5.3.3 have to be set to keep it (`haHousekeepingInterval`).
+ * Removes a member from a sync state set when it keeps its master waiting. A master does not notice a slave whose
+ * machine or link goes silent: it counts the slave as caught up for as long as the socket accepts data. Only closing
+ * the connection ends that, and brokers newer than 5.3.3 must be configured to keep it open (`haHousekeepingInterval`).
  *
- * The master takes the smaller set with its next question for its role. Until then it waits for more brokers than the
- * committed set names, so every member still holds all that is acknowledged.
+ * The master adopts the smaller set when it next polls for its role. Until then it waits for more brokers than the
+ * committed set names, so every member still holds all acknowledged messages.
  */
 
 import type { Instant } from '../primitives/instant.ts';
@@ -32,25 +32,26 @@ export function dropStuckMembers(sets: SetContext, set: BrokerSet, run: SetRun, 
     return;
   }
   const members = set.syncStateSet.flatMap((id) => set.brokers.get(id) ?? []);
-  const patienceMs = Math.max(...members.map((one) => sets.masterSilenceMs(set, sets.refOf(set, one))));
-  // Time counts by the master's heartbeats, so a master that has died meanwhile keeps all its successors.
-  if (atMs - stall.atMs < patienceMs || sets.awaitsProposal(run, now)) return;
+  const timeoutMs = Math.max(...members.map((one) => sets.masterSilenceMs(set, sets.refOf(set, one))));
+  // Measure the wait by the master's heartbeats, so that no candidate is dropped after the master has died.
+  if (atMs - stall.atMs < timeoutMs || sets.awaitsProposal(run, now)) return;
   run.stall = seen;
   const staying = members.filter(
     (one) => one === master || (sets.heartbeatOf(sets.refOf(set, one))?.maxOffset ?? 0n) >= stall.maxOffset,
   );
   if (staying.length === members.length) return;
-  // A master alone could not fail over, and with `minInSyncReplicas=2` it would take no messages either.
+  // Never drop all slaves: a lone master cannot fail over, and with `minInSyncReplicas=2` it takes no messages either.
   run.waitsForAllSlaves = staying.length === 1;
   if (run.waitsForAllSlaves) {
     const message =
       `No slave of broker set ${set.name} confirms the messages of master ${master.id}, so its writes time out. ` +
-      'The nodes do not drop all slaves, because none could follow the master then. Bring a slave back.';
+      'The nodes do not drop all slaves, because none could replace the master then. Bring a slave back.';
     renew(sets, set, 'shortage', message, now);
     return;
   }
   const syncStateSet = staying.map(({ id }) => id);
-  // A set that blocks on shortage refuses the command. The refusal keeps up an alert, so no warning is repeated beside it.
+  // A set that blocks on shortage refuses this command again and again. That raises an alert, so do not log a warning each
+  // time.
   if (!losesLastRemoteMember(set, syncStateSet))
     sets.context.log('warn', 'brokerSet.membersStuck', {
       set: set.name,
@@ -65,6 +66,6 @@ export function dropStuckMembers(sets: SetContext, set: BrokerSet, run: SetRun, 
     syncStateSet,
     syncStateSetEpoch,
   } as const;
-  // Not `sets.propose`: the watch over the master must not rest meanwhile.
+  // Not `sets.propose`, which would pause the failure detection for the master until the command is applied.
   sets.context.emit({ kind: 'propose', command, requester: null });
 }

@@ -1,11 +1,13 @@
 /**
- * Tells every broker of a set who its master is, the old master too: as a request that it acknowledges, through whichever
- * node reaches it, again and again with growing pauses until it has or another epoch is committed. A new leader begins
- * anew; a broker acts only on an epoch above its own, so what arrives twice changes nothing.
+ * Notifies every broker of a set of its master, including the old master (NOTIFY_BROKER_ROLE_CHANGED, 1008). The notice
+ * is a request, sent through any node that reaches the broker. It is retried with growing pauses until the broker
+ * acknowledges it or another epoch is committed. A new leader sends it again, which is harmless: a broker acts only on
+ * an epoch above its own.
  *
- * An old master that was gone and comes back as it was is left to its own question first (1004, at its own period), whose
- * answer at the listener stops it from acknowledging. Told at once, it parts from its slaves, and one newer than 5.3.3 then
- * takes whatever waits for them for acknowledged by all.
+ * An old master that returns and still considers itself the master is first left to poll for its role
+ * (GET_REPLICA_INFO, 1004). The listener answers with a sync state set that can never be complete, which stops it from
+ * acknowledging. If it were notified at once, it would disconnect its slaves, and brokers newer than 5.3.3 then treat
+ * all messages that wait for slaves as fully acknowledged.
  */
 
 import type { BrokerAnswer, BrokerAsk } from '../context/rocketmq-port.ts';
@@ -19,20 +21,23 @@ import { brokerKey } from './evidence.ts';
 import { noteRoleTaken, recordOf } from './records.ts';
 import type { SetContext, SetRun, Telling } from './set-context.ts';
 
-/** A broker answers once it has changed its role, and a master waits until its consume queues have caught up. */
+/**
+ * The timeout of a notice. A broker answers only after its role change, for which a master waits until its consume
+ * queues catch up.
+ */
 const ROLE_CHANGE_MS = 10_000;
-/** One that was not heard lately is not waited for as long. */
+/** The shorter timeout for a broker that has not been in contact lately. */
 const UNHEARD_MS = 2_000;
-/** Pauses once all paths were tried; twice as long each time. */
+/** Pauses after all paths have been tried. They double each time. */
 const PAUSE_MS = { first: 500, longest: 10_000 } as const;
 
 const pauseAfter = (doublings: number): number =>
   Math.min(PAUSE_MS.longest, PAUSE_MS.first * 2 ** Math.min(doublings, 10));
 
-const LOOK: BrokerAsk = { kind: 'probe' };
-/** What a broker calls itself that reigns. */
-const EPOCHS = 0;
-/** Beyond the period at which a broker asks for its role. */
+const PROBE: BrokerAsk = { kind: 'probe' };
+/** The broker id that a master reports. */
+const MASTER_BROKER_ID = 0;
+/** How much longer than a broker's polling interval to wait for it to fetch its role. */
 const ASKS_ITSELF_SLACK_MS = 1_000;
 
 const newTelling = (looks: boolean): Telling => ({
@@ -69,7 +74,7 @@ export function tellRoles(sets: SetContext, set: BrokerSet, run: SetRun, now: In
   }
 }
 
-/** An old master, as far as anybody knows, but for one that reigned and was there when its successor was elected. */
+/** Whether the broker may be an old master that missed the election. A master that was replaced while in contact is not. */
 function mayBeBack(
   sets: SetContext,
   set: BrokerSet,
@@ -83,7 +88,7 @@ function mayBeBack(
   return !isReplaced && claimsToBeMaster(sets.context.state(), set, broker);
 }
 
-/** An epoch file takes no new epoch while nothing is written. A broker that changes its role registers in it all the same. */
+/** A broker adds no epoch to its epoch file while nothing is written, but its registration still shows the new epoch. */
 function hasRegisteredInEpoch(
   sets: SetContext,
   { name, masterEpoch }: BrokerSet,
@@ -96,7 +101,7 @@ function hasRegisteredInEpoch(
 function isDue(sets: SetContext, set: BrokerSet, broker: Broker, telling: Telling, now: Instant): boolean {
   const ref = sets.refOf(set, broker);
   const evidence = sets.evidenceStore.of(ref);
-  // Its epoch file has this epoch: it follows, or reigns, already.
+  // If the broker's epoch file has this epoch, it has already taken its role.
   const isOfAnother = (evidence?.heartbeat?.brokerId ?? broker.id) !== broker.id;
   const isInEpoch = !isOfAnother && (sets.heartbeatOf(ref)?.epoch ?? 0) >= set.masterEpoch;
   if (isInEpoch || (telling.failures > 0 && hasRegisteredInEpoch(sets, set, broker))) {
@@ -107,7 +112,7 @@ function isDue(sets: SetContext, set: BrokerSet, broker: Broker, telling: Tellin
   }
   if (now.monotonicMs < telling.notBeforeMs) return false;
   if (now.monotonicMs >= telling.nextMs) return true;
-  // It is back: what could not be said before is said at once.
+  // Retry at once when the broker has just come back.
   const isBack = evidence !== null && evidence.closedAtMs === null && evidence.heardAtMs > telling.triedAtMs;
   return isBack && !telling.wasHeard && now.monotonicMs - telling.triedAtMs >= PAUSE_MS.first;
 }
@@ -127,7 +132,7 @@ function tell(
   const isHeard = now.monotonicMs - sets.heardAtMs(ref) < sets.masterSilenceMs(set, ref);
   const timeoutMs = isHeard && !telling.looks ? ROLE_CHANGE_MS : UNHEARD_MS;
   const { masterEpoch } = set;
-  const question = { address: broker.address, ask: telling.looks ? LOOK : ask, timeoutMs };
+  const question = { address: broker.address, ask: telling.looks ? PROBE : ask, timeoutMs };
   const isAsked = sets.asks.ask(question, via, now, (answer, at) => {
     telling.out = false;
     const current = sets.setOf(set.name);
@@ -151,7 +156,7 @@ function heedAnswer(
   if (telling.looks && answer.kind === 'answered') {
     telling.looks = false;
     const asksItselfMs = sets.rolePollMs(sets.refOf(set, broker)) + ASKS_ITSELF_SLACK_MS;
-    telling.notBeforeMs = now.monotonicMs + (answer.brokerId === EPOCHS ? asksItselfMs : 0);
+    telling.notBeforeMs = now.monotonicMs + (answer.brokerId === MASTER_BROKER_ID ? asksItselfMs : 0);
     telling.nextMs = telling.notBeforeMs;
     return;
   }
@@ -168,7 +173,7 @@ function heedAnswer(
   }
   telling.failures += 1;
   telling.wasHeard = sets.isHeard(set, sets.refOf(set, broker), now);
-  // Whatever becomes of it meanwhile: it is not told at once when it is reached the next time.
+  // If the broker may still act as master, probe it first when it becomes reachable again.
   telling.looks ||= claimsToBeMaster(sets.context.state(), set, broker);
   const rounds = Math.floor(telling.failures / paths);
   const pauseMs = telling.failures % paths === 0 ? pauseAfter(rounds - 1) : 0;
@@ -182,19 +187,22 @@ function heedAnswer(
     });
 }
 
-/** A master that was never heard is asked so often without a pause. Anybody may have registered its address. */
+/**
+ * A master without any contact is probed this many times before pauses begin. Pauses are needed because anyone can
+ * register an address.
+ */
 const PROMPT_TRIES = 6;
 
 type Unanswered = { readonly key: string; readonly tries: number; readonly nextMs: number };
 
 /**
- * A node that was just started has heard no broker yet, and a master may die before it calls: what a node never reached it
- * cannot testify of, and with another node gone nobody would ever be sure. So every node asks masters that it has not
- * heard until they have answered it once, with growing pauses. Nothing is judged here.
+ * Makes first contact with masters. A node cannot confirm the death of a broker that it has never reached, and a master
+ * may die before it contacts a restarted node. With one more node down, no quorum could then form. So every node probes
+ * the masters that it has had no contact with until they answer once, with growing pauses. Nothing is judged here.
  */
 export class MasterReach {
   readonly #sets: SetContext;
-  /** Masters with a question of this kind out. */
+  /** The masters for which such a probe is in flight. */
   readonly #asking = new Set<string>();
   /** At most one master for each set of the state. */
   readonly #unanswered = new Map<GroupName, Unanswered>();
@@ -234,7 +242,7 @@ export class MasterReach {
     }
   }
 
-  /** The term is over, and with it every question that was out. */
+  /** Called when the term ends, which cancels all probes in flight. */
   clear(): void {
     this.#asking.clear();
     this.#unanswered.clear();

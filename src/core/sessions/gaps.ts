@@ -1,6 +1,7 @@
 /**
- * What producers measure for drills: the times in which they waited for a broker group without an acknowledgement. They
- * report gaps only while their orders ask for them, because nodes of earlier releases refuse the field.
+ * Collects the write gaps that producers measure for drills: the times in which they waited for a broker group without
+ * an acknowledgement. Producers report gaps only while the leader asks for them, because nodes of earlier releases
+ * refuse the field.
  */
 import { type ClusterName, type GroupKey, groupKey, groupName } from '../primitives/identifiers.ts';
 import type { Instant } from '../primitives/instant.ts';
@@ -11,25 +12,25 @@ import { SESSION_LIMITS } from './limits.ts';
 
 export type MeasuredGap = {
   readonly group: GroupKey;
-  /** Of the producer; null where nobody knows it. */
+  /** The producer's IDC; null if it is unknown. */
   readonly idc: string | null;
   readonly durationMs: number;
-  /** By the leader's clock; the moment of the report while the gap is open. */
+  /** By the leader's clock. For a gap that is still open, this is the time of the report. */
   readonly endedWallMs: number;
   readonly isOpen: boolean;
 };
 
 export type GapListener = {
-  /** May be true only at a feature level whose nodes all take gaps. */
+  /** May be true only at a feature level at which all nodes accept reports with gaps. */
   wantsGaps(): boolean;
-  /** Reports repeat their gaps, so that a new leader hears them too. */
+  /** The same gap may be passed several times: reports repeat their gaps, so that an election loses none. */
   heardGaps(gaps: readonly MeasuredGap[], now: Instant): void;
 };
 
 export class ProducerGaps {
   readonly #state: () => MetadataState;
   #listener: GapListener | null = null;
-  /** When each session last reported gaps. It ends with the session. */
+  /** When each session last reported gaps. An entry is removed when its session ends. */
   readonly #heardWallMs = new Map<string, number>();
   /** Null while no gaps are asked for. */
   #askedSinceMs: number | null = null;
@@ -46,7 +47,7 @@ export class ProducerGaps {
     return this.#askedSinceMs !== null;
   }
 
-  /** Asks the listener. True where the orders of producers change by it. */
+  /** Asks the listener whether it wants gaps. Returns true if that has changed, so that producers must be notified. */
   refresh(nowMs: number): boolean {
     const areWanted = this.#listener?.wantsGaps() ?? false;
     if (areWanted === this.areWanted) return false;
@@ -55,10 +56,10 @@ export class ProducerGaps {
     return true;
   }
 
-  /** Whether every producer that measures has reported after this moment, or has been waited for long enough. */
+  /** Whether every measuring producer has reported after `wallMs`, or has been waited for long enough. */
   areHeardUpTo(wallMs: number, now: Instant): boolean {
     if (this.#askedSinceMs === null) return true;
-    // A new leader does not know yet who is missing.
+    // Just after it starts asking, the leader does not know all producers yet, so it cannot tell which are missing.
     if (now.monotonicMs - this.#askedSinceMs < SESSION_LIMITS.silenceMs) return false;
     if (now.wallMs - wallMs >= SESSION_LIMITS.silenceMs) return true;
     return [...this.#heardWallMs.values()].every((heardWallMs) => heardWallMs > wallMs);

@@ -1,4 +1,7 @@
-/** What would come of members joining or leaving a consumer group. It runs the leader's own deal on the list of clients. */
+/**
+ * Previews what happens when members join or leave a consumer group, by running the leader's rebalance on the list of
+ * clients.
+ */
 import type { ClientRow, ListedMember } from '../context/session-requests.ts';
 import { accepted, type Result, refused } from '../primitives/refusal.ts';
 import { type Steps, VALUE_WORK_BYTES } from '../primitives/steps.ts';
@@ -31,7 +34,7 @@ type StreamPlan = {
 
 type Named = Member & ListedMember;
 
-/** `clients`: those of the consumer group. It reads `state` only before its first pause. */
+/** `clients` are those of the consumer group. The generator reads `state` only before its first yield. */
 export function* planStreams(
   state: MetadataState,
   topic: Topic,
@@ -106,7 +109,7 @@ function* ownersOf(shares: ReadonlyMap<Named, readonly Queue[]>): Steps<Readonly
   return owners;
 }
 
-/** A newcomer runs this release, and subscribes to the same topics as a present reader of the topic. */
+/** Assumes that a joining member runs this release, and subscribes to the same topics as a current reader of the topic. */
 function changedMembers(before: readonly Named[], topic: string, change: Change): Result<readonly Named[]> {
   const topics = before.find((one) => one.hasSession && one.topics.includes(topic))?.topics ?? [topic];
   const members =

@@ -1,7 +1,8 @@
 /**
- * The consumers without a session that read one topic for one consumer group. Each polls with a list of members, and reads
- * what the answer gives its own name. It says neither which of them it is, nor what it reads, and it claims nothing.
- * So the leader remembers what it has answered, and time alone frees a queue.
+ * The consumers without a session that read one topic for one consumer group. Each polls with a list of members, and
+ * reads the queues that the answer assigns to its own name. A poll says neither which member sent it nor what that
+ * member reads, and such consumers claim no queues on the server. So the leader remembers its answers, and a queue
+ * becomes free only by timeout.
  */
 import type { Requester } from '../context/effects.ts';
 import type { ListedMember, PolledShare, QueueSeen } from '../context/session-requests.ts';
@@ -14,10 +15,10 @@ import { POLL_LIMITS } from './limits.ts';
 export type PolledList = {
   readonly members: readonly ListedMember[];
   readonly bytes: number;
-  /** Polls that are still needed before it counts as that of running consumers. */
+  /** Polls that are still needed before the list counts as one of running consumers, and not as a preview. */
   pollsMissing: number;
   heardMs: number;
-  /** Waits since `heardMs`, and may be a preview. */
+  /** A poll that has been held since `heardMs`, because it may be a preview. */
   waiting: Requester | null;
 };
 
@@ -28,7 +29,7 @@ type Progress = {
   readonly behindSinceMs: number | null;
 };
 
-/** A member was told to read a queue, and may do so until `untilMs`. */
+/** An answer assigned the queue to this member, which may be reading it until `untilMs`. */
 type Grant = {
   readonly queue: Queue;
   readonly member: string;
@@ -43,7 +44,7 @@ export const listKey = (members: readonly ListedMember[]): string =>
     .sort()
     .join();
 
-/** No session has this id, because names have no slash. */
+/** Cannot collide with the id of a session, because those contain no slash. */
 export const pollerId = (topic: string, member: string): string => `${topic}/${member}`;
 
 export class Pollers {
@@ -79,13 +80,13 @@ export class Pollers {
     };
   }
 
-  /** Takes over what a deal gives the members of these lists. */
+  /** Stores the queues that a rebalance assigned to the members of these lists. */
   want(lists: readonly PolledList[], shares: ReadonlyMap<string, readonly Queue[]>): void {
     for (const { member } of lists.flatMap(({ members }) => members))
       this.#wanted.set(member, shares.get(pollerId(this.topic, member)) ?? []);
   }
 
-  /** What these members may read from now on: their wanted queues that nobody else may still be reading. */
+  /** Grants each member those of its assigned queues that no other consumer may still be reading. */
   grant(
     members: readonly ListedMember[],
     isOfSession: (key: string) => boolean,
@@ -105,13 +106,13 @@ export class Pollers {
     });
   }
 
-  /** Withholds all granted queues from everybody, until their unknown readers have stopped. */
+  /** Withholds all granted queues from every member for a while, because it is not known which consumers are reading them. */
   recall(nowMs: number): void {
     for (const [key, grant] of this.#grants)
       this.#grants.set(key, { ...grant, member: '', untilMs: nowMs + POLL_LIMITS.recallMs });
   }
 
-  /** Null where none of these consumers may be reading the queue. */
+  /** Until when one of these consumers may be reading the queue; null if none is. */
   readUntilMs(queue: Queue, nowMs: number): number | null {
     return this.#grantOf(queueKey(queue), nowMs)?.untilMs ?? null;
   }
@@ -134,7 +135,7 @@ export class Pollers {
       for (const member of byMember.keys()) if (!listed.has(member)) byMember.delete(member);
   }
 
-  /** Somebody sends the list, so where all of its members seem absent, none counts as such. */
+  /** The members that are not absent. If all seem absent, all are returned: at least one of them is sending the polls. */
   present(members: readonly ListedMember[]): readonly ListedMember[] {
     const present = members.filter(({ member }) => this.#absences.get(member)?.untilMs == null);
     return present.length > 0 ? present : members;
@@ -147,7 +148,7 @@ export class Pollers {
     return ended.length > 0;
   }
 
-  /** Judges by the Streams of a broker group which members do not run. True if that has changed. */
+  /** Infers from the progress of a broker group's Streams which members are not running. Returns true if that has changed. */
   noteProgress(consumerGroup: string, group: string, queues: readonly QueueSeen[], nowMs: number): boolean {
     let hasChanged = false;
     const behindMs = new Map<string, number>();
@@ -165,9 +166,9 @@ export class Pollers {
       const isBusy = grants.some(({ progress }) => progress?.hasPending === true);
       const quietMs =
         nowMs - Math.max(...grants.map(({ progress }) => progress?.changedMs ?? Number.NEGATIVE_INFINITY));
-      const patienceMs = isBusy ? POLL_LIMITS.unreadWithPendingMs : POLL_LIMITS.unreadMs;
+      const timeoutMs = isBusy ? POLL_LIMITS.unreadWithPendingMs : POLL_LIMITS.unreadMs;
       const absence = this.#absences.get(member);
-      if (Math.min(quietMs, behindMs.get(member) ?? 0) < patienceMs || absence?.untilMs != null) continue;
+      if (Math.min(quietMs, behindMs.get(member) ?? 0) < timeoutMs || absence?.untilMs != null) continue;
       const times = (absence?.times ?? 0) + 1;
       this.#absences.set(member, { times, untilMs: nowMs + pauseMs(POLL_LIMITS.absenceMs, times) });
       hasChanged = true;

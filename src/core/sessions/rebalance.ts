@@ -1,6 +1,6 @@
 /**
- * Deals the queues of a consumer group's topics to its members. A queue goes to a subscriber of its own IDC, or to any
- * subscriber where that IDC has none. It stays with its owner unless nearness or evenness needs it elsewhere.
+ * Assigns the queues of a consumer group's topics to its members. A queue goes to a subscriber in its own IDC, or to
+ * any subscriber if that IDC has none. A queue stays with its owner unless nearness or an even load requires a move.
  */
 import { must } from '../primitives/assert.ts';
 import { type ClusterName, memberId, siteName, topicName } from '../primitives/identifiers.ts';
@@ -23,40 +23,44 @@ export type Member = {
   readonly topics: readonly string[];
   readonly allocationRule: number;
   readonly hasSession: boolean;
-  /** A queue that two members name here is that of the earlier one. */
+  /** The member's queues before this rebalance. If two members list the same queue, it counts for the earlier one. */
   readonly previous: readonly QueueSet[];
 };
 
-type Seat = { readonly member: Member; readonly position: number; load: number };
+type Assignee = { readonly member: Member; readonly position: number; load: number };
 
-type Card = AllocatableQueue & { readonly topic: string; readonly previous: Seat | null; owner: Seat | null };
+type QueueSlot = AllocatableQueue & {
+  readonly topic: string;
+  readonly previous: Assignee | null;
+  owner: Assignee | null;
+};
 
-/** Queues, and the members that take part in their deal. */
-type Lot = { readonly cards: Card[]; readonly seats: readonly Seat[] };
+/** Queues, and the members among which they are shared. */
+type Pool = { readonly slots: QueueSlot[]; readonly assignees: readonly Assignee[] };
 
 export type Rebalance = {
   readonly allocationRule: number;
-  /** By id. A member without queues has no entry. */
+  /** By member id. A member without queues has no entry. */
   readonly shares: ReadonlyMap<string, readonly Queue[]>;
   /** Queues that were taken from a member that is still there. */
   readonly moved: number;
   /** Queues of strict topics whose IDC has no subscriber. */
   readonly unread: number;
   readonly topicsOverLimit: ReadonlySet<string>;
-  /** Queues and subscriptions that were looked at. */
+  /** The number of queues and subscriptions processed, by which the registry paces rebalances. */
   readonly work: number;
 };
 
-/** Uses the newest rule that all members know. `excluded`: keys of queues that stay out of the deal. */
+/** Uses the newest allocation rule that all members know. `excluded` holds the keys of queues that are not to be assigned. */
 export function rebalance(
   state: MetadataState,
   cluster: ClusterName,
   members: readonly Member[],
   excluded: ReadonlySet<string> = new Set(),
 ): Rebalance {
-  const { subscribers, previous, subscriptions } = seat(members);
-  const all: Card[] = [];
-  const lots: Lot[] = [];
+  const { subscribers, previous, subscriptions } = indexMembers(members);
+  const all: QueueSlot[] = [];
+  const pools: Pool[] = [];
   const topicsOverLimit = new Set<string>();
   for (const name of [...subscribers.keys()].sort()) {
     const topic = findTopic(state, cluster, topicName(name));
@@ -65,85 +69,86 @@ export function rebalance(
       topicsOverLimit.add(name);
       continue;
     }
-    const lot: Lot = { cards: [], seats: subscribers.get(name) ?? [] };
+    const pool: Pool = { slots: [], assignees: subscribers.get(name) ?? [] };
     for (const { group, queue, idc } of queuesToAllocate(state, topic)) {
       const key = queueKey({ topic: name, group, queue });
       if (!excluded.has(key))
-        lot.cards.push({ topic: name, group, queue, idc, previous: previous.get(key) ?? null, owner: null });
+        pool.slots.push({ topic: name, group, queue, idc, previous: previous.get(key) ?? null, owner: null });
     }
-    all.push(...lot.cards);
-    // The route of a strict topic shows another IDC's queues only to a client whose IDC nobody knows.
-    if (topic.near === 'strict') lots.push(...splitByIdc(lot, standingIn(lot.seats, null)));
-    else lots.push(lot);
+    all.push(...pool.slots);
+    // A strict topic's route shows another IDC's queues only to clients with an unknown IDC, so only those can take them.
+    if (topic.near === 'strict') pools.push(...splitByIdc(pool, inIdc(pool.assignees, null)));
+    else pools.push(pool);
   }
   const allocationRule = members.reduce(
     (rule, member) => Math.min(rule, member.allocationRule),
     ALLOCATION_RULE,
   );
-  if (allocationRule === 1) for (const lot of lots) assignOneTopic(lot);
-  else assignAllTopics(lots);
+  if (allocationRule === 1) for (const pool of pools) assignOneTopic(pool);
+  else assignAllTopics(pools);
 
   const shares = new Map<string, Queue[]>();
-  for (const card of all) if (card.owner !== null) pushTo(shares, card.owner.member.id, card);
+  for (const slot of all) if (slot.owner !== null) pushTo(shares, slot.owner.member.id, slot);
   return {
     allocationRule,
     shares,
-    moved: all.filter((card) => card.previous !== null && card.previous !== card.owner).length,
+    moved: all.filter((slot) => slot.previous !== null && slot.previous !== slot.owner).length,
     unread: all.filter(({ owner }) => owner === null).length,
     topicsOverLimit,
     work: Math.max(all.length, previous.size) + subscriptions,
   };
 }
 
-function seat(members: readonly Member[]) {
-  const seats = members.map((member, position): Seat => ({ member, position, load: 0 }));
-  const previous = new Map<string, Seat>();
-  for (const one of seats) {
+function indexMembers(members: readonly Member[]) {
+  const assignees = members.map((member, position): Assignee => ({ member, position, load: 0 }));
+  const previous = new Map<string, Assignee>();
+  for (const one of assignees) {
     for (const queue of queuesIn(one.member.previous)) {
       const key = queueKey(queue);
       if (!previous.has(key)) previous.set(key, one);
     }
   }
-  const subscribers = new Map<string, Seat[]>();
+  const subscribers = new Map<string, Assignee[]>();
   let subscriptions = 0;
-  for (const one of seats.sort((left, right) => (left.member.id < right.member.id ? -1 : 1))) {
+  for (const one of assignees.sort((left, right) => (left.member.id < right.member.id ? -1 : 1))) {
     for (const topic of one.member.topics) pushTo(subscribers, topic, one);
     subscriptions += one.member.topics.length;
   }
   return { subscribers, previous, subscriptions };
 }
 
-const standingIn = (seats: readonly Seat[], idc: string | null): Seat[] =>
-  seats.filter(({ member }) => member.idc === idc);
+const inIdc = (assignees: readonly Assignee[], idc: string | null): Assignee[] =>
+  assignees.filter(({ member }) => member.idc === idc);
 
-/** `others` get the queues of an IDC without members. */
-function splitByIdc({ cards, seats }: Lot, others: readonly Seat[]): Lot[] {
-  const byIdc = new Map<string | null, Card[]>();
-  for (const card of cards) pushTo(byIdc, card.idc, card);
+/** Splits a pool by the queues' IDC. `others` get the queues of an IDC that has no members. */
+function splitByIdc({ slots, assignees }: Pool, others: readonly Assignee[]): Pool[] {
+  const byIdc = new Map<string | null, QueueSlot[]>();
+  for (const slot of slots) pushTo(byIdc, slot.idc, slot);
   return [...byIdc]
     .map(([idc, own]) => {
-      const near = idc === null ? [] : standingIn(seats, idc);
-      return { cards: own, seats: near.length > 0 ? near : others };
+      const near = idc === null ? [] : inIdc(assignees, idc);
+      return { slots: own, assignees: near.length > 0 ? near : others };
     })
-    .filter((lot) => lot.seats.length > 0);
+    .filter((pool) => pool.assignees.length > 0);
 }
 
 /**
- * Rule 1. Members without a session cannot tell a new leader what they read. So their queues are dealt among them once
- * more without regard to the past, which every leader does alike.
+ * Rule 1: each topic is assigned separately. Members without a session cannot tell a new leader what they read. So
+ * their queues are assigned among them a second time, ignoring previous owners, which gives the same result on every
+ * leader.
  */
-function assignOneTopic(lot: Lot): void {
-  const owned = new Map<string, Card[]>();
-  for (const card of lot.cards) if (card.previous !== null) pushTo(owned, card.previous.member.id, card);
-  allocate(lot, owned);
-  const cards = lot.cards.filter(({ owner }) => owner?.member.hasSession === false);
-  allocate({ cards, seats: lot.seats.filter(({ member }) => !member.hasSession) }, new Map());
+function assignOneTopic(pool: Pool): void {
+  const owned = new Map<string, QueueSlot[]>();
+  for (const slot of pool.slots) if (slot.previous !== null) pushTo(owned, slot.previous.member.id, slot);
+  allocate(pool, owned);
+  const slots = pool.slots.filter(({ owner }) => owner?.member.hasSession === false);
+  allocate({ slots, assignees: pool.assignees.filter(({ member }) => !member.hasSession) }, new Map());
 }
 
-function allocate({ cards, seats }: Lot, owned: ReadonlyMap<string, readonly Card[]>): void {
+function allocate({ slots, assignees }: Pool, owned: ReadonlyMap<string, readonly QueueSlot[]>): void {
   const { assignments } = allocateByIdc({
-    queues: cards,
-    members: seats.map(({ member: { id, idc } }) => ({
+    queues: slots,
+    members: assignees.map(({ member: { id, idc } }) => ({
       member: memberId(id),
       idc: idc === null ? null : siteName(idc),
     })),
@@ -152,103 +157,105 @@ function allocate({ cards, seats }: Lot, owned: ReadonlyMap<string, readonly Car
       unowned: [],
     },
   });
-  const seatOf = new Map(seats.map((one) => [one.member.id, one]));
-  const cardOf = new Map(cards.map((card) => [`${card.group}/${card.queue}`, card]));
+  const assigneeOf = new Map(assignees.map((one) => [one.member.id, one]));
+  const slotOf = new Map(slots.map((slot) => [`${slot.group}/${slot.queue}`, slot]));
   for (const { member, queues } of assignments) {
     for (const { group, queue } of queues)
-      must(cardOf.get(`${group}/${queue}`), 'only these queues are dealt').owner = seatOf.get(member) ?? null;
+      must(slotOf.get(`${group}/${queue}`), 'only these queues are assigned').owner = assigneeOf.get(member) ?? null;
   }
 }
 
-/** One pass is enough unless lots share members, as they do with different subscriptions. */
+/** One pass is enough unless pools share members, which happens when subscriptions differ. */
 const EVENING_PASSES = 16;
 
 /** Rule 2. Members that may read the same queues differ by at most one queue, over all topics together. */
-function assignAllTopics(topics: readonly Lot[]): void {
-  const bySeats = new Map<string, Lot>();
-  for (const lot of topics.flatMap((topic) => splitByIdc(topic, topic.seats))) {
-    const key = lot.seats.map(({ position }) => position).join();
-    const same = bySeats.get(key);
-    if (same === undefined) bySeats.set(key, lot);
-    else same.cards.push(...lot.cards);
+function assignAllTopics(topics: readonly Pool[]): void {
+  const byAssignees = new Map<string, Pool>();
+  for (const pool of topics.flatMap((topic) => splitByIdc(topic, topic.assignees))) {
+    const key = pool.assignees.map(({ position }) => position).join();
+    const same = byAssignees.get(key);
+    if (same === undefined) byAssignees.set(key, pool);
+    else same.slots.push(...pool.slots);
   }
-  // Queues with the least choice go first.
-  const lots = [...bySeats.values()].sort((left, right) => left.seats.length - right.seats.length);
-  for (const { cards, seats } of lots) {
-    const present = new Set(seats);
-    for (const card of cards)
-      if (card.previous !== null && present.has(card.previous)) give(card, card.previous);
+  // Assign the pools with the fewest members first.
+  const pools = [...byAssignees.values()].sort(
+    (left, right) => left.assignees.length - right.assignees.length,
+  );
+  for (const { slots, assignees } of pools) {
+    const present = new Set(assignees);
+    for (const slot of slots)
+      if (slot.previous !== null && present.has(slot.previous)) give(slot, slot.previous);
   }
-  for (const { cards, seats } of lots) {
-    const takers = inTurn(seats, ({ load }) => load);
-    for (const card of cards) if (card.owner === null) give(card, takers.next().value.seat);
+  for (const { slots, assignees } of pools) {
+    const takers = inTurn(assignees, ({ load }) => load);
+    for (const slot of slots) if (slot.owner === null) give(slot, takers.next().value.assignee);
   }
-  for (let pass = 0; pass < EVENING_PASSES; pass += 1) if (!lots.map(evenOut).includes(true)) return;
+  for (let pass = 0; pass < EVENING_PASSES; pass += 1) if (!pools.map(evenOut).includes(true)) return;
 }
 
-function give(card: Card, taker: Seat): void {
-  if (card.owner !== null) card.owner.load -= 1;
-  card.owner = taker;
+function give(slot: QueueSlot, taker: Assignee): void {
+  if (slot.owner !== null) slot.owner.load -= 1;
+  slot.owner = taker;
   taker.load += 1;
 }
 
-/** Yields the seat with the lowest level for ever. Each turn raises that seat's level by one. */
+/** Endlessly yields the assignee with the lowest level. Each turn raises that assignee's level by one. */
 function* inTurn(
-  seats: readonly Seat[],
-  levelOf: (seat: Seat) => number,
-): Generator<{ readonly seat: Seat; readonly level: number }, never> {
-  const sorted = seats
+  assignees: readonly Assignee[],
+  levelOf: (assignee: Assignee) => number,
+): Generator<{ readonly assignee: Assignee; readonly level: number }, never> {
+  const sorted = assignees
     .map((one) => ({ one, from: levelOf(one) }))
     .sort((left, right) => left.from - right.from);
-  for (let level = must(sorted[0], 'a lot has members').from; ; level += 1) {
+  for (let level = must(sorted[0], 'a pool has members').from; ; level += 1) {
     for (const { one, from } of sorted) {
       if (from > level) break;
-      yield { seat: one, level };
+      yield { assignee: one, level };
     }
   }
 }
 
-/** What a member has of a lot, by topic. */
-type Holding = Map<string, Card[]>;
+/** A member's queues in one pool, by topic. */
+type Holding = Map<string, QueueSlot[]>;
 
-/** Moves queues from the members with most to those with least. True if any moved. */
-function evenOut({ cards, seats }: Lot): boolean {
-  const holdings = new Map(seats.map((one): [Seat | null, Holding] => [one, new Map()]));
-  const holdingOf = (one: Seat | null): Holding =>
-    must(holdings.get(one), 'a member of its lot owns each queue');
-  for (const card of cards) pushTo(holdingOf(card.owner), card.topic, card);
-  const takers = inTurn(seats, ({ load }) => load);
+/** Moves queues from the members with the most to those with the fewest. Returns true if any moved. */
+function evenOut({ slots, assignees }: Pool): boolean {
+  const holdings = new Map(assignees.map((one): [Assignee | null, Holding] => [one, new Map()]));
+  const holdingOf = (one: Assignee | null): Holding =>
+    must(holdings.get(one), 'a member of its pool owns each queue');
+  for (const slot of slots) pushTo(holdingOf(slot.owner), slot.topic, slot);
+  const takers = inTurn(assignees, ({ load }) => load);
   let taker = takers.next().value;
   let moved = 0;
-  const owners = seats.filter((one) => holdingOf(one).size > 0);
+  const owners = assignees.filter((one) => holdingOf(one).size > 0);
   for (const giver of inTurn(owners, ({ load }) => -load)) {
-    if (-giver.level - taker.level < 2 || moved === cards.length) break;
-    const card = takeSurplus(holdingOf(giver.seat), holdingOf(taker.seat));
-    if (card === undefined) continue;
-    give(card, taker.seat);
-    pushTo(holdingOf(taker.seat), card.topic, card);
+    if (-giver.level - taker.level < 2 || moved === slots.length) break;
+    const slot = takeSurplus(holdingOf(giver.assignee), holdingOf(taker.assignee));
+    if (slot === undefined) continue;
+    give(slot, taker.assignee);
+    pushTo(holdingOf(taker.assignee), slot.topic, slot);
     taker = takers.next().value;
     moved += 1;
   }
   return moved > 0;
 }
 
-/** Topics that are compared for one move. The others have their turn with the next ones. */
+/** Topics that are compared for one move. Later moves compare the remaining topics. */
 const TOPICS_COMPARED = 16;
 
-/** Takes from the topic in which the giver is furthest ahead, so that a busy topic is spread too. */
-function takeSurplus(giver: Holding, taker: Holding): Card | undefined {
-  let best: { readonly cards: Card[]; readonly lead: number } | undefined;
+/** Takes a queue of the topic in which the giver has the largest lead over the taker, so that each topic gets spread too. */
+function takeSurplus(giver: Holding, taker: Holding): QueueSlot | undefined {
+  let best: { readonly slots: QueueSlot[]; readonly lead: number } | undefined;
   let compared = 0;
-  for (const [topic, cards] of giver) {
-    const lead = cards.length - (taker.get(topic)?.length ?? 0);
-    if (best === undefined || lead > best.lead) best = { cards, lead };
+  for (const [topic, slots] of giver) {
+    const lead = slots.length - (taker.get(topic)?.length ?? 0);
+    if (best === undefined || lead > best.lead) best = { slots, lead };
     compared += 1;
     if (compared === TOPICS_COMPARED) break;
   }
-  const card = best?.cards.pop();
-  if (best === undefined || card === undefined) return undefined;
-  giver.delete(card.topic);
-  if (best.cards.length > 0) giver.set(card.topic, best.cards);
-  return card;
+  const slot = best?.slots.pop();
+  if (best === undefined || slot === undefined) return undefined;
+  giver.delete(slot.topic);
+  if (best.slots.length > 0) giver.set(slot.topic, best.slots);
+  return slot;
 }

@@ -1,7 +1,7 @@
 /**
- * The producers and consumers that the leader hears from. Nothing here is replicated: each report is complete, and a new
- * leader collects them before it deals. A request costs time for its own client only. Deals and the answers that they cause
- * wait for a tick, which does a bounded amount of both.
+ * The leader's registry of producers and consumers. Nothing here is replicated: each report is complete, and a new
+ * leader collects reports before its first rebalance. Handling a request does work for that one client only.
+ * Rebalances, and the answers that they cause, wait for a tick, which does a bounded amount of both.
  */
 import type { Context } from '../context/context.ts';
 import type { Requester } from '../context/effects.ts';
@@ -36,7 +36,7 @@ type Session = {
   place: { readonly roster: Roster; readonly member: Enrolled } | null;
   bytes: number;
   heardMs: number;
-  /** Waits since `heardMs`. */
+  /** The request that has been held since `heardMs`. */
   waiting: Requester | null;
   rate: { readonly sinceMs: number; readonly succeeded: number; readonly perSecond: number | null };
 };
@@ -111,7 +111,7 @@ export class SessionRegistry {
     }
   }
 
-  /** A command was accepted. */
+  /** Called for each command that was applied successfully. */
   applied(command: Command, index: number): void {
     if (this.#news.applied(command, index) || command.type.startsWith('consumerGroup.'))
       this.#hasStateChanged = true;
@@ -136,7 +136,7 @@ export class SessionRegistry {
     }
   }
 
-  /** Leadership has changed. Whoever waits is sent on at once. */
+  /** Called when leadership changes. Held requests are refused at once, so that their clients go to the new leader. */
   clear(): void {
     for (const { waiting } of this.#sessions.values()) this.#reply(waiting, LEADER_CHANGED);
     for (const { pollers } of this.#rosters.values())
@@ -168,12 +168,12 @@ export class SessionRegistry {
   #report(requester: Requester, cluster: ClusterName, report: SessionReport, now: Instant): void {
     const key = sessionKey(cluster, report.consumer?.consumerGroup ?? '', report.session);
     const known = this.#sessions.get(key);
-    // A session that has left is kept for its time of silence, so that an overtaken report does not bring it back.
+    // Ignore a report that was overtaken. An ended session is kept for `silenceMs`, so that a late report cannot revive it.
     if (known !== undefined && report.sequence < known.report.sequence) {
-      this.#send(requester, known, this.#ordersOf(known, now));
+      this.#send(requester, known, this.#assignmentOf(known, now));
       return;
     }
-    // Gaps are passed on, and take no room here.
+    // Gaps go to the listener and are not stored, so they do not count against the byte limit.
     const taken = this.#take(known, cluster, { ...report, gaps: undefined }, now.monotonicMs);
     if (!taken.ok) {
       this.#reply(requester, taken);
@@ -182,7 +182,7 @@ export class SessionRegistry {
     const session = taken.value;
     this.#sessions.set(key, session);
     this.gaps.take(key, cluster, report, now);
-    if (session.waiting !== null) this.#send(session.waiting, session, this.#ordersOf(session, now));
+    if (session.waiting !== null) this.#send(session.waiting, session, this.#assignmentOf(session, now));
     session.waiting = requester;
     this.#answerIfDue(session, now);
   }
@@ -229,7 +229,7 @@ export class SessionRegistry {
     return accepted(session);
   }
 
-  /** Only growth between two reports counts, because an earlier leader has counted the rest. */
+  /** Adds only the growth between two reports, because an earlier leader has counted what came before the first one. */
   #count(session: Session, { measures, consumer }: SessionReport, nowMs: number): void {
     const totals = this.#totals[consumer === null ? 'producer' : 'consumer'];
     for (const outcome of OUTCOMES)
@@ -266,7 +266,7 @@ export class SessionRegistry {
     return roster;
   }
 
-  /** Without topics nobody has queues, so a new tier does not wait. */
+  /** Whether a new leader is still collecting reports. Without topics no consumer has queues, so a new tier does not wait. */
   #isCollecting(nowMs: number): boolean {
     this.#collectsUntilMs ??=
       nowMs + (this.#context.state().topics.size === 0 ? 0 : SESSION_LIMITS.silenceMs);
@@ -274,8 +274,8 @@ export class SessionRegistry {
   }
 
   /**
-   * A preview and a consumer's first poll are the same request. Where their answers would differ, the answer is held: a
-   * preview waits for it, and a consumer gives up and asks again.
+   * A preview and a consumer's first poll are the same request. If they would get different answers, the answer is held
+   * to tell them apart: a preview waits for it, while a consumer times out and polls again.
    */
   #poll(requester: Requester, { cluster, consumerGroup, topic, members }: AllocationPoll, nowMs: number): void {
     const key = listKey(members);
@@ -310,7 +310,7 @@ export class SessionRegistry {
     } else list.waiting = requester;
   }
 
-  /** A short poll makes the leader remember up to all queues of its topic. */
+  /** Even a small poll makes the leader store a grant for every queue of its topic, so those are charged to it. */
   #grantBytes(cluster: ClusterName, topic: string): number {
     const queues = findTopic(this.#context.state(), cluster, topicName(topic))?.queues ?? [];
     return queues.reduce((bytes, { readQueues }) => bytes + readQueues * POLL_LIMITS.bytesPerQueue, 0);
@@ -363,7 +363,10 @@ export class SessionRegistry {
     return nowMs - Math.max(heardMs, this.#listensSinceMs);
   }
 
-  /** A pause follows each deal, as long as the deal was large. Joins during that pause share the next one. */
+  /**
+   * Each rebalance is followed by a pause in proportion to its size. Members that join during the pause share the next
+   * one.
+   */
   #rebalanceSome(nowMs: number): void {
     this.#nextRebalanceMs = Math.max(this.#nextRebalanceMs, nowMs - SESSION_LIMITS.rebalanceBurstMs);
     for (const roster of this.#toRebalance) {
@@ -381,7 +384,10 @@ export class SessionRegistry {
     }
   }
 
-  /** While a crowd joins a large group, each deal would move most queues again. So its pauses grow until the crowd is in. */
+  /**
+   * While many members join a large group, every rebalance would move most queues again. So the group's pause doubles
+   * for as long as rebalances follow each other.
+   */
   #rest(roster: Roster, rebalanceMs: number, nowMs: number): void {
     if (rebalanceMs <= SESSION_LIMITS.rebalanceBurstMs) return;
     const last = this.#rests.get(roster);
@@ -393,15 +399,15 @@ export class SessionRegistry {
   #answerIfDue(session: Session, now: Instant): void {
     const { waiting, heardMs, report } = session;
     if (waiting === null) return;
-    const orders = this.#ordersOf(session, now);
-    const isKnown = orders.ok && orders.value.orders === report.ordersSeen;
+    const assignment = this.#assignmentOf(session, now);
+    const isKnown = assignment.ok && assignment.value.orders === report.ordersSeen;
     if (isKnown && !report.isLeaving && now.monotonicMs < heardMs + report.holdMs) return;
     session.waiting = null;
-    this.#send(waiting, session, orders);
+    this.#send(waiting, session, assignment);
   }
 
-  #ordersOf({ cluster, report, place }: Session, { wallMs }: Instant): Result<SessionAssignment> {
-    const consumer = place?.roster.ordersOf(place.member) ?? accepted(null);
+  #assignmentOf({ cluster, report, place }: Session, { wallMs }: Instant): Result<SessionAssignment> {
+    const consumer = place?.roster.assignmentOf(place.member) ?? accepted(null);
     if (!consumer.ok) return consumer;
     const { routesIndex, problems } = this.#news.of(cluster, report);
     const all = [...(place?.roster.problemsOf(place.member) ?? []), ...problems];
@@ -414,9 +420,12 @@ export class SessionRegistry {
     return accepted({ orders: fingerprint(JSON.stringify(content)), ...content, wallMs });
   }
 
-  #send(requester: Requester, { place }: Session, orders: Result<SessionAssignment>): void {
-    if (place !== null && orders.ok) place.member.sent = orders.value.consumer?.queues ?? [];
-    this.#reply(requester, orders.ok ? accepted({ kind: 'sessionOrders', orders: orders.value }) : orders);
+  #send(requester: Requester, { place }: Session, assignment: Result<SessionAssignment>): void {
+    if (place !== null && assignment.ok) place.member.sent = assignment.value.consumer?.queues ?? [];
+    this.#reply(
+      requester,
+      assignment.ok ? accepted({ kind: 'sessionOrders', orders: assignment.value }) : assignment,
+    );
   }
 
   #reply(requester: Requester | null, reply: ClientReply): void {
@@ -456,7 +465,7 @@ export class SessionRegistry {
   #rowOf(kept: Session, now: Instant): ClientRow {
     const { cluster, place, heardMs, rate } = kept;
     const { session, application, version, idc, topics, measures, ordersSeen } = kept.report;
-    const orders = this.#ordersOf(kept, now);
+    const assignment = this.#assignmentOf(kept, now);
     return {
       cluster,
       session,
@@ -467,13 +476,14 @@ export class SessionRegistry {
       heardMsAgo: now.monotonicMs - heardMs,
       measures,
       perSecond: rate.perSecond,
-      problems: orders.ok ? orders.value.problems : [orders.refusal],
-      consumer: place?.roster.viewOf(place.member, orders.ok && orders.value.orders === ordersSeen) ?? null,
+      problems: assignment.ok ? assignment.value.problems : [assignment.refusal],
+      consumer:
+        place?.roster.viewOf(place.member, assignment.ok && assignment.value.orders === ordersSeen) ?? null,
     };
   }
 }
 
-/** FNV-1a and the length. A collision only delays new orders until the hold ends. */
+/** FNV-1a, plus the length. A collision only delays a new assignment until the hold ends. */
 function fingerprint(text: string): string {
   let hash = 0x811c9dc5;
   for (let at = 0; at < text.length; at += 1) hash = Math.imul(hash ^ text.charCodeAt(at), 0x01000193);

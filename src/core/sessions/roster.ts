@@ -1,6 +1,7 @@
 /**
- * The members of one consumer group, and what each should read. Between two sessions the claim on the server decides when a
- * queue changes hands. A consumer without a session claims nothing, so here the roster withholds the queue until it is free.
+ * The members of one consumer group, and the queues that each should read. Between two members with sessions, the claim
+ * on the Redis server decides when a queue changes hands. A consumer without a session claims nothing, so for a
+ * handover to or from one, the roster withholds the queue until it is free.
  */
 import type { ClientReply } from '../context/requests.ts';
 import type { ClientRow, ListedMember } from '../context/session-requests.ts';
@@ -29,17 +30,17 @@ import type { PolledList, Pollers } from './pollers.ts';
 export type Enrolled = {
   report: ConsumerReport & Pick<SessionReport, 'idc' | 'topics' | 'isLeaving'>;
   wanted: readonly QueueSet[];
-  /** The part of `wanted` that it may read now; null before its first deal. */
-  ordered: readonly QueueSet[] | null;
-  /** The queues of the last answer, which it may claim before it reports again. */
+  /** The part of `wanted` that the member may read now; null before its first rebalance. */
+  claimable: readonly QueueSet[] | null;
+  /** The queues in the last answer. The member may claim them before it reports again. */
   sent: readonly QueueSet[];
   isShareCut: boolean;
-  /** Since when it has had orders and held nothing. */
+  /** Since when the member has had queues assigned without holding any. */
   unclaimedSinceMs: number | null;
   passedOverUntilMs: number | null;
 };
 
-const COLLECTING = 'A new leader collects the members of the consumer group; try again shortly.';
+const COLLECTING = 'A new leader is still collecting the members of the consumer group; try again shortly.';
 
 export class Roster {
   readonly cluster: ClusterName;
@@ -48,10 +49,10 @@ export class Roster {
   readonly enrolled = new Map<string, Enrolled>();
   /** By topic. */
   readonly pollers = new Map<string, Pollers>();
-  /** When the first withheld queue is free. */
+  /** When the first withheld queue becomes free. */
   rebalanceAgainMs = Number.POSITIVE_INFINITY;
   readonly #state: () => MetadataState;
-  /** The members may have queues from an earlier leader, and there was no deal since. */
+  /** The members may still read queues that an earlier leader assigned, and this leader has not rebalanced yet. */
   #isInherited: boolean;
   #last: Pick<Rebalance, 'unread' | 'topicsOverLimit'> = { unread: 0, topicsOverLimit: new Set() };
   /** A topic that only some of the sessions subscribe to. */
@@ -72,7 +73,7 @@ export class Roster {
     return this.#last.unread;
   }
 
-  /** Whether a session may subscribe to so many more topics. */
+  /** Whether the group's limit on subscriptions allows this many more. */
   hasRoomFor(topics: number): boolean {
     if (topics <= 0) return true;
     let subscriptions = topics;
@@ -80,7 +81,10 @@ export class Roster {
     return subscriptions <= SESSION_LIMITS.subscriptionsPerGroup;
   }
 
-  /** `needsRebalance`: the report changes who takes part. */
+  /**
+   * Records a member's report. `needsRebalance` is true if the member is new, or if an input of the rebalance has
+   * changed.
+   */
   enrol(
     session: string,
     report: Enrolled['report'],
@@ -89,13 +93,13 @@ export class Roster {
     const member = known ?? {
       report,
       wanted: report.assigned,
-      ordered: null,
+      claimable: null,
       sent: [],
       isShareCut: false,
       unclaimedSinceMs: null,
       passedOverUntilMs: null,
     };
-    const needsRebalance = known === undefined || standingOf(known.report) !== standingOf(report);
+    const needsRebalance = known === undefined || rebalanceInputOf(known.report) !== rebalanceInputOf(report);
     member.report = report;
     this.enrolled.set(session, member);
     return { member, needsRebalance };
@@ -114,15 +118,16 @@ export class Roster {
     const assigned = rebalance(this.#state(), this.cluster, members);
     for (const pollers of this.pollers.values()) pollers.want(pollers.running(), assigned.shares);
     this.rebalanceAgainMs = Number.POSITIVE_INFINITY;
-    for (const [id, member] of this.enrolled) this.#order(member, assigned.shares.get(id) ?? [], nowMs);
+    for (const [id, member] of this.enrolled) this.#assign(member, assigned.shares.get(id) ?? [], nowMs);
     this.#last = { unread: assigned.unread, topicsOverLimit: assigned.topicsOverLimit };
     this.#unsharedTopic = unsharedTopic(members.filter(({ hasSession }) => hasSession));
     return assigned;
   }
 
   /**
-   * A member may reach the tier and no broker, with a wrong Redis password say. Its queues would lie unread, so others get
-   * them for a while. True if that needs a deal.
+   * Leaves members out of the rebalance for a while if they claim none of their queues. A member may reach the tier but
+   * no broker, for example with a wrong Redis password, and its queues would stay unread. Returns true if a rebalance
+   * is needed.
    */
   passOverUnable(nowMs: number): boolean {
     let needsRebalance = false;
@@ -132,7 +137,7 @@ export class Roster {
         member.passedOverUntilMs = null;
         needsRebalance = true;
       }
-      const isUnclaimed = member.report.held.length === 0 && (member.ordered?.length ?? 0) > 0;
+      const isUnclaimed = member.report.held.length === 0 && (member.claimable?.length ?? 0) > 0;
       member.unclaimedSinceMs = isUnclaimed ? (member.unclaimedSinceMs ?? nowMs) : null;
       if (nowMs - (member.unclaimedSinceMs ?? nowMs) >= SESSION_LIMITS.unclaimedMs) overdue.push(member);
     }
@@ -144,8 +149,9 @@ export class Roster {
       findGroup(this.#state(), groupKey(this.cluster, groupName(group)))?.phase.kind === 'active';
     for (const member of overdue) {
       member.unclaimedSinceMs = null;
-      // It is not at fault while a former owner still has the queue, or while nobody else could read it.
-      const isAtFault = [...queuesIn(member.ordered ?? [])].some(
+      // The member is not at fault while a former owner still holds the queue, or while no other member could read it
+      // either.
+      const isAtFault = [...queuesIn(member.claimable ?? [])].some(
         (queue) => !heldQueues.has(queueKey(queue)) && readable.has(queue.topic) && hasMaster(queue),
       );
       if (isAtFault) member.passedOverUntilMs = nowMs + SESSION_LIMITS.passedOverMs;
@@ -154,11 +160,11 @@ export class Roster {
     return needsRebalance;
   }
 
-  /** Null: go on as before. A pause does not wait for a deal. */
-  ordersOf({ report, ordered }: Enrolled): Result<ConsumerAssignment | null> {
+  /** Null means that the member keeps its current queues. A pause takes effect at once, without a rebalance. */
+  assignmentOf({ report, claimable }: Enrolled): Result<ConsumerAssignment | null> {
     const terms = this.#termsOf(report);
     if (!terms.ok) return terms;
-    const queues = terms.value.isPaused || report.isLeaving ? [] : ordered;
+    const queues = terms.value.isPaused || report.isLeaving ? [] : claimable;
     return accepted(queues === null ? null : { ...terms.value, queues });
   }
 
@@ -186,7 +192,10 @@ export class Roster {
     return problems;
   }
 
-  /** Gives a new list the whole topic where nobody else reads it. A preview and a consumer then get the same answer. */
+  /**
+   * Gives a new member list the whole topic if no other consumer reads it. A preview and a consumer get the same answer
+   * then, so it need not be held.
+   */
   admitAlone(pollers: Pollers, list: PolledList, nowMs: number): boolean {
     if (this.#isInherited || !pollers.isUnused(nowMs) || !list.members.every((one) => this.#mayRead(one)))
       return false;
@@ -195,11 +204,11 @@ export class Roster {
     return true;
   }
 
-  /** The answer for consumers without a session. After a refusal they go on with the queues that they have. */
+  /** The answer for consumers without a session. After a refusal they keep reading the queues that they have. */
   sharesOf(pollers: Pollers, list: PolledList, nowMs: number): ClientReply {
     if (this.#isInherited) return refused('noLeader', COLLECTING);
     const terms = this.#termsOf({ member: '', idc: null });
-    // They do not know the code `unknownConsumerGroup`.
+    // Consumers without a session do not know the refusal code `unknownConsumerGroup`.
     if (!terms.ok && pollers.granted(nowMs).size === 0)
       return refused('invalidRequest', terms.refusal.message, { field: 'consumerGroup' });
     let ofSessions: ReadonlySet<string> | undefined;
@@ -213,14 +222,14 @@ export class Roster {
     });
   }
 
-  viewOf({ report, wanted }: Enrolled, hasSeenOrders: boolean): ClientRow['consumer'] {
+  viewOf({ report, wanted }: Enrolled, hasSeenAssignment: boolean): ClientRow['consumer'] {
     const { allocationRule, held, runningHandlers, isLeaving } = report;
     const common = this.#commonView(report);
     return {
       ...common,
       allocationRule,
       isActive: !isLeaving && this.#mayRead(report),
-      isDrained: common.isPaused && hasSeenOrders && queueCount(held) === 0 && runningHandlers === 0,
+      isDrained: common.isPaused && hasSeenAssignment && queueCount(held) === 0 && runningHandlers === 0,
       assigned: wanted,
       held,
       runningHandlers,
@@ -272,7 +281,7 @@ export class Roster {
     };
   }
 
-  #order(member: Enrolled, share: readonly Queue[], nowMs: number): void {
+  #assign(member: Enrolled, share: readonly Queue[], nowMs: number): void {
     const free = share.filter((queue) => {
       const untilMs = this.pollers.get(queue.topic)?.readUntilMs(queue, nowMs) ?? null;
       if (untilMs !== null) this.rebalanceAgainMs = Math.min(this.rebalanceAgainMs, untilMs);
@@ -280,13 +289,15 @@ export class Roster {
     });
     member.wanted = setsOf(share);
     const sets = free.length === share.length ? member.wanted : setsOf(free);
-    member.ordered = withinShareBytes(sets);
-    member.isShareCut = member.ordered.length < sets.length;
+    member.claimable = withinShareBytes(sets);
+    member.isShareCut = member.claimable.length < sets.length;
   }
 
   /**
-   * Consumers without a session read what no session has. How they share it is in doubt, because members may have gone with
-   * the last leader. A lone list is left alone: it is answered as by a tier without sessions.
+   * The first rebalance of a new leader assumes that consumers without a session read every queue that no session
+   * holds. Which of them reads which is unknown, because the previous leader may have known other members, so their
+   * queues are recalled. A single list is not recalled, unless it has several names and the group has sessions: its
+   * answer is the same on every leader.
    */
   #inherit(nowMs: number): void {
     this.#isInherited = false;
@@ -299,7 +310,7 @@ export class Roster {
     }
   }
 
-  /** Notes that these lists read all queues of their topic but the excluded ones. */
+  /** Records the assumption that the members of these lists read all queues of their topic except the excluded ones. */
   #presume(
     pollers: Pollers,
     lists: readonly PolledList[],
@@ -312,7 +323,10 @@ export class Roster {
     pollers.grant(active, () => false, nowMs);
   }
 
-  /** Each name once. A listed colleague that has a session now was upgraded, and polls no more. */
+  /**
+   * The listed members that take part in a rebalance, each name once. A listed name that now has a session was upgraded
+   * and no longer polls, so it is left out.
+   */
   #active(pollers: Pollers, lists: readonly PolledList[]): ListedMember[] {
     const active = new Map<string, ListedMember>();
     const upgraded = new Set<string>();
@@ -327,13 +341,13 @@ export class Roster {
     return [...active.values()];
   }
 
-  /** What sessions read, or may be about to claim. */
+  /** The queues that members with a session hold, or may be about to claim. */
   #queuesOfSessions(): ReadonlySet<string> {
     const keys = new Set<string>();
-    for (const { report, ordered, sent } of this.enrolled.values()) {
+    for (const { report, claimable, sent } of this.enrolled.values()) {
       const sets = report.isLeaving
         ? report.held
-        : [...report.held, ...report.assigned, ...sent, ...(ordered ?? [])];
+        : [...report.held, ...report.assigned, ...sent, ...(claimable ?? [])];
       for (const queue of queuesIn(sets.filter(({ topic }) => this.pollers.has(topic))))
         keys.add(queueKey(queue));
     }
@@ -350,7 +364,10 @@ export class Roster {
   }
 }
 
-/** Orders for a consumer as if it were alone. The claims on the servers leave it only the queues that nobody reads. */
+/**
+ * Assigns queues to a consumer as if it were the only member. The claims on the servers keep it off queues that others
+ * read.
+ */
 export function assignmentWithoutLeader(
   state: MetadataState,
   cluster: ClusterName,
@@ -359,13 +376,13 @@ export function assignmentWithoutLeader(
   const roster = new Roster(() => state, cluster, report.consumerGroup, false);
   const { member } = roster.enrol(report.member, report);
   roster.rebalance(0);
-  return roster.ordersOf(member);
+  return roster.assignmentOf(member);
 }
 
 const UNREPORTED = { session: null, application: null, version: null, measures: null, perSecond: null };
 
-/** All of a report that a deal depends on. */
-const standingOf = ({ member, idc, allocationRule, isLeaving, topics }: Enrolled['report']): string =>
+/** The fields of a report that a rebalance depends on. */
+const rebalanceInputOf = ({ member, idc, allocationRule, isLeaving, topics }: Enrolled['report']): string =>
   `${member} ${idc} ${allocationRule} ${isLeaving} ${topics.join()}`;
 
 function unsharedTopic(members: readonly Member[]): string | undefined {

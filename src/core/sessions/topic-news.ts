@@ -1,6 +1,7 @@
 /**
- * What a session is told about its topics. The index of their routes moves only with their own broker groups: otherwise
- * every client of the tier would ask for all of its routes at each step of any failover.
+ * Tells a session whether the routes of its topics have changed, and what is wrong with those topics. The routes' index
+ * advances only when the topic or one of its own broker groups changes. Otherwise every client of the tier would fetch
+ * all its routes at each step of any failover.
  */
 import { commandFor } from '../primitives/command-line.ts';
 import { type ClusterName, type GroupKey, topicName } from '../primitives/identifiers.ts';
@@ -12,7 +13,7 @@ import type { SessionAssignment, SessionReport } from '../streams/session-messag
 
 export class TopicNews {
   readonly #state: () => MetadataState;
-  /** Log indexes. A topic that changes is another object. */
+  /** The log index at which each topic object was first seen. A changed topic is a new object. */
   readonly #topicSeenAt = new WeakMap<Topic, number>();
   readonly #groupChangedAt = new Map<GroupKey, number>();
   #newest: number;
@@ -32,7 +33,7 @@ export class TopicNews {
     return true;
   }
 
-  /** A producer learns of a wrong topic by its sends, so only consumers have problems here. */
+  /** Only consumers get `problems`. A producer learns of a wrong topic when it sends. */
   of(
     cluster: ClusterName,
     { topics, consumer }: SessionReport,

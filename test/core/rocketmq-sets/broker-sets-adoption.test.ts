@@ -24,7 +24,7 @@ function register(
   assert.ok(tier.ask(leader, { type: 'propose', command }).ok);
 }
 
-/** Brokers that ran before this tier knew of them: the first reigns in epoch 5, the third is behind. */
+/** Brokers that ran before this tier knew of them: the first is the master in epoch 5, the third is behind. */
 function taken(come: readonly number[] = [1, 2, 3]): BrokerTier {
   const world = new BrokerTier(SITES);
   for (const broker of world.brokers) {

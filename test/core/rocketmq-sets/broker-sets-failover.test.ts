@@ -146,7 +146,7 @@ test('a broken line between the leader’s IDC and the master’s, with the witn
 
 test('whoever lags is not elected, though it is preferred; whoever left the sync state set is no candidate', () => {
   const world = running();
-  // Broker 2 stands still for longer than its master waits: it is out, and behind.
+  // Broker 2 is stalled for longer than its master waits: it is out, and behind.
   world.broker(2).state = 'silent';
   world.until(() => !world.set.syncStateSet.includes(2), 'dropped');
   world.broker(2).state = 'up';

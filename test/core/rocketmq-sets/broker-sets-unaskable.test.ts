@@ -33,7 +33,7 @@ for (const [name, obstacle] of Object.entries(OBSTACLES))
     world.with({ obstacle: null }).until(() => world.alertOf(cause) === undefined, 'lowered', 15_000);
   });
 
-test('a broker that is dead, stands still, or answers one node raises no alert about access', () => {
+test('a broker that is dead, is stalled, or answers one node raises no alert about access', () => {
   const world = new BrokerTier(SITES).upgraded();
   world.broker(1).unreachableFrom.add(world.leader);
   world.begin();

@@ -35,8 +35,8 @@ describe('choose master', () => {
     answer: answered(epoch, maxOffset, { brokerId: more.reigns === true ? 0 : id }),
   });
   const SET = { name: NAME, masterEpoch: 1 };
-  const chosen = (brokers: readonly AskedBroker[], heedEpoch = false): number | null =>
-    chooseMaster(SET, brokers, () => true, heedEpoch).chosen?.id ?? null;
+  const chosen = (brokers: readonly AskedBroker[], prefersMaster = false): number | null =>
+    chooseMaster(SET, brokers, () => true, prefersMaster).chosen?.id ?? null;
 
   test('the highest epoch, then the highest offset, exactly: a gap above 2^53 is a gap', () => {
     assert.equal(chosen([asked(1, 3, 999n), asked(2, 4, 1n)]), 2);
@@ -50,7 +50,7 @@ describe('choose master', () => {
     assert.equal(chosen([asked(2, 3, 5n), asked(1, 3, 5n)]), 1);
   });
 
-  test('a broker that reigns goes first only where that is asked for, and only in the highest epoch', () => {
+  test('a running master goes first only where that is asked for, and only in the highest epoch', () => {
     const brokers = [asked(1, 3, 5n, { reigns: true }), asked(2, 3, 6n)];
     assert.equal(chosen(brokers), 2);
     assert.equal(chosen(brokers, true), 1);

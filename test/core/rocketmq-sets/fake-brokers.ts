@@ -53,7 +53,7 @@ export class FakeBroker {
   noticesSilence = true;
   /** As a master: how many messages all of its sync state set hold. */
   confirmed = 0;
-  /** How long it has reigned beside its successor. */
+  /** How long it has acted as master beside its successor. */
   ghostSteps = 0;
   /** What it took for acknowledged by all when its slaves and it parted. */
   readonly acknowledgedAlone: string[] = [];

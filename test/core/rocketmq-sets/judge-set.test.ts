@@ -11,7 +11,7 @@ import { alterSyncStateSet, applyId, BROKER_A, CLUSTER, elect } from '../state/b
 import { bootstrap, Ledger } from '../state/ledger.ts';
 import { at, closed, heartbeat } from './broker-signs.ts';
 
-/** Broker 1 reigns with broker 2 in sync; its connection to this leader has ended at 0. */
+/** Broker 1 is the master, with broker 2 in sync; its connection to this leader has ended at 0. */
 function scenery() {
   const ledger = new Ledger().accept(
     bootstrap,

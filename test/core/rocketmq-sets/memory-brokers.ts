@@ -32,7 +32,7 @@ export class MemoryBrokers {
     return model;
   }
 
-  /** What waits at a broker that stood still is answered when it goes on. */
+  /** Requests that wait at a stalled broker are answered when it resumes. */
   set(address: string, condition: Condition): void {
     const broker = this.#brokers.get(address);
     if (broker === undefined) throw new Error(`no broker at ${address}`);

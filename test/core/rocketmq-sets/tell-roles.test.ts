@@ -15,7 +15,7 @@ function uncalled(): BrokerTier {
   return world;
 }
 
-test('a node that was just started can testify of a master that dies before it calls, which is all that is left to do', () => {
+test('a node that was just started can confirm the death of a master that dies before it calls, which is all that is left to do', () => {
   const world = uncalled();
   world.run(1_500);
   world.tier.crash(W);

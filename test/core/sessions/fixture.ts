@@ -90,7 +90,7 @@ export class World {
   readonly #waiting = new Map<number, (reply: ClientReply) => void>();
   #requests = 0;
 
-  /** Has topic `orders` with four queues in each IDC, and a leader that is ready to deal. */
+  /** Has topic `orders` with four queues in each IDC, and a leader that is ready to rebalance. */
   constructor() {
     this.node.store.featureLevel = CONSUMERS_LEVEL;
     this.registry = new SessionRegistry({

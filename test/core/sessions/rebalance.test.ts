@@ -59,7 +59,7 @@ test('a join moves only the smallest even share, and a leave moves nothing of th
   fc.assert(property, { seed: 1 });
 });
 
-test('by both rules a queue has one subscriber, a near one if possible, and a second deal moves nothing', () => {
+test('by both rules a queue has one subscriber, a near one if possible, and a second rebalance moves nothing', () => {
   const anyMember = fc.record({
     idc: fc.constantFrom('idc-a', 'idc-b', null),
     skips: fc.array(fc.nat(5)),
