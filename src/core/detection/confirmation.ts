@@ -1,7 +1,7 @@
 /**
- * Confirms a death. The leader opens a round, every voter (the leader too) probes the server afresh and testifies, and
- * the quorum's verdict ends the round. Masters of Redis groups and RocketMQ brokers go through the same rounds; ports
- * say how a server is named in messages, how it is probed, and what a probe result rests on. Nothing here acts on a server.
+ * Confirms that a server is dead. The leader opens a round, every voter (including the leader) probes the server and
+ * reports its result, and the quorum's verdict ends the round. Redis masters and RocketMQ brokers use the same rounds.
+ * Their ports define how a server is named in messages and how it is probed. Nothing here changes a server.
  */
 import { type NodeName, type SiteName, siteName, type Term } from '../primitives/identifiers.ts';
 import type { Instant } from '../primitives/instant.ts';
@@ -12,14 +12,14 @@ import type { ProbeResult } from './evidence.ts';
 type Verdict = 'dead' | 'notDead' | 'undecided';
 export type Voter = { readonly node: NodeName; readonly site: SiteName };
 
-/** A round ends then, with whoever has answered. */
+/** After this time a round ends with the results that it has. */
 const ROUND_TIMEOUT_MS = 800;
-/** A round that its opener forgot is dropped after this time. */
+/** A round that its caller never concluded is dropped after this time. */
 const FORGOTTEN_MS = 4 * ROUND_TIMEOUT_MS;
 /** A confirmed death is acted on within this time; later it has to be confirmed again. */
 const CONFIRMATION_KEPT_MS = 2_000;
 
-/** Of a server that stands nobody knows where: no voter stands there. */
+/** The site of a server whose site is unknown. It matches no voter's site. */
 const NOWHERE = siteName('');
 
 export type Round<Subject> = {
@@ -29,7 +29,7 @@ export type Round<Subject> = {
   readonly startedMs: number;
   readonly startedWallMs: number;
   readonly suspicion: string;
-  /** Each with the time at which it came. */
+  /** Each node's result, with the time at which it arrived. */
   readonly probeResults: Map<NodeName, { readonly word: ProbeResult; readonly wallMs: number }>;
 };
 
@@ -50,13 +50,16 @@ export type Conclusion =
   | { readonly verdict: 'dead'; readonly death: ConfirmedDeath }
   | {
       readonly verdict: 'notDead';
-      /** Somebody reached it; only its slaves speak for it; or nobody speaks for it, and no quorum against it. */
+      /**
+       * `refuted`: a node reached the server. `held`: only indirect signs, such as its slaves, show that it is alive.
+       * `undecided`: no node found it alive, but no quorum found it dead.
+       */
       readonly outcome: 'refuted' | 'held' | 'undecided';
       readonly detail: string;
       readonly evidence: readonly HistoryEvidence[];
     };
 
-/** What a round needs of the node that it runs on. */
+/** The parts of the local node that a round needs. */
 type ConfirmingNode = {
   readonly options: { readonly self: NodeName; readonly site: SiteName; readonly voters: readonly Voter[] };
   readonly leadership: { readonly term: Term };
@@ -65,17 +68,17 @@ type ConfirmingNode = {
 
 export type ConfirmationPorts<Subject> = {
   readonly node: ConfirmingNode;
-  /** Rounds that are open at once; further suspicions wait for their turn. */
+  /** The maximum number of open rounds. Further suspicions wait. */
   readonly roundsAtOnce: number;
   readonly ask: (to: NodeName, question: Question<Subject>) => void;
   readonly reply: (to: NodeName, question: Question<Subject>, testimony: ProbeResult) => void;
-  /** Probes the server afresh, and says what this node makes of it. A probe that is dropped says nothing. */
+  /** Probes the server, and passes this node's result to `say`. If the probe is dropped, `say` is never called. */
   readonly reportProbe: (
     subject: Subject,
     now: Instant,
     say: (testimony: ProbeResult, now: Instant) => void,
   ) => void;
-  /** A probe result came in, and the round may be over. */
+  /** Called when a probe result arrives, which may decide the round. */
   readonly onProbeResult: (round: Round<Subject>, now: Instant) => void;
 };
 
@@ -111,10 +114,10 @@ export class Confirmations<Subject> {
     return round;
   }
 
-  /** Another node leads, and asks. */
+  /** Answers the leader's request for a confirmation. */
   asked(from: NodeName, question: Question<Subject>, now: Instant): void {
     const { node, reportProbe, reply } = this.#ports;
-    // A question of an older term comes from somebody who may not act on the answer any more.
+    // Ignore a request from an older term: that leader may no longer act on the answer.
     if (question.term < node.leadership.term) return;
     reportProbe(question.subject, now, (testimony) => reply(from, question, testimony));
   }
@@ -127,7 +130,7 @@ export class Confirmations<Subject> {
     if (term === this.#ports.node.leadership.term) this.#note(from, confirmId, testimony, now);
   }
 
-  /** Ends the round if its verdict is clear or its time is over; null while it goes on. */
+  /** Ends the round if its verdict is clear or it has timed out. Returns null while the round is still open. */
   conclude(round: Round<Subject>, now: Instant): Conclusion | null {
     const { options } = this.#ports.node;
     const verdict = verdictOf(round, options.voters, now);
@@ -140,7 +143,7 @@ export class Confirmations<Subject> {
     return { verdict: 'dead', death: { kind, suspicion, evidence, atMs: now.monotonicMs } };
   }
 
-  /** What is still said about it is heeded no more. */
+  /** Later results for this round are ignored. */
   close(round: Round<Subject> | null): void {
     if (round !== null) this.#open.delete(round.confirmId);
   }
@@ -151,7 +154,7 @@ export class Confirmations<Subject> {
 
   #note(from: NodeName, confirmId: number, testimony: ProbeResult, now: Instant): void {
     const round = this.#open.get(confirmId);
-    // The site of a voter is the tier's knowledge, not the voter's claim.
+    // Take the voter's site from the tier's configuration, not from the voter's message.
     const voter = this.#ports.node.options.voters.find(({ node }) => node === from);
     if (round === undefined || voter === undefined) return;
     const detail = testimony.detail.slice(0, LIMITS.textCharacters);
@@ -183,14 +186,14 @@ export const isOutdated = ({ atMs }: Pick<ConfirmedDeath, 'atMs'>, now: Instant)
 const wordsOf = ({ probeResults }: Round<unknown>): ReadonlyMap<NodeName, ProbeResult> =>
   new Map([...probeResults].map(([node, { word }]) => [node, word]));
 
-/** A round whose time is over without a verdict found nobody dead. */
+/** A round that times out without a verdict counts as `notDead`. */
 function verdictOf(round: Round<unknown>, voters: readonly Voter[], now: Instant): Verdict {
   const verdict = judge(wordsOf(round), voters, round.site);
   const isOver = now.monotonicMs - round.startedMs > ROUND_TIMEOUT_MS;
   return verdict === 'undecided' && isOver ? 'notDead' : verdict;
 }
 
-/** Why the others did not find it dead, by what spoke for it. */
+/** Why the round did not find the server dead, from the results that found it alive. */
 function outcomeOf(
   round: Round<unknown>,
 ): Pick<Extract<Conclusion, { outcome: string }>, 'outcome' | 'detail'> {
@@ -203,7 +206,7 @@ function outcomeOf(
   return { outcome: isHeld ? 'held' : 'refuted', detail: `${suspected}; ${said}` };
 }
 
-/** What the round heard, for the history; the leader's own suspicion first. */
+/** The round's results for the history, with the leader's own suspicion first. */
 function evidenceOf(round: Round<unknown>, { self, site }: ConfirmingNode['options']): HistoryEvidence[] {
   const suspected: HistoryEvidence = {
     node: self,
@@ -232,16 +235,16 @@ const suffices = (count: Count, allVoters: number): boolean =>
   new Set(count.voters.map((voter) => voter.site)).size >= 2;
 
 /**
- * What a quorum makes of the probe results. Dead needs a majority of all voters, at least two sites, and at least one
- * node that had reached the server and now finds it dead.
+ * The quorum's verdict on the probe results. `dead` needs a majority of all voters, at least two sites, and at least
+ * one node that had reached the server before and now finds it dead.
  *
- * A node that never reached the server may only add that the server's whole site is gone: its word counts when it
- * does not hear that site's nodes and none of them has testified in this round. So an IDC that is cut off is given
- * up by the other IDC and a witness without a route to broker ports. A broken line between the two IDCs, with the
- * witness still hearing both, condemns nobody.
+ * A node that has never reached the server can only confirm that the server's whole site is down. Its result counts if
+ * it has no contact with that site's nodes, and none of them has answered in this round. So the other IDC and a witness
+ * without a route to the brokers can together give up an IDC that is cut off. If only the link between the two IDCs is
+ * broken, the witness still reaches both, and no server is found dead.
  *
- * Judges what has come in so far; probe results of nodes that are no voters are ignored. `undecided` while the voters
- * that have not answered could still tip it; the caller ends the round when its time is over.
+ * Results from nodes that are not voters are ignored. The verdict is `undecided` while the missing voters could still
+ * change it. The caller ends the round when it times out.
  */
 export function judge(
   probeResults: ReadonlyMap<NodeName, ProbeResult>,
@@ -266,15 +269,16 @@ export function judge(
 }
 
 /**
- * What kind of death a quorum has confirmed. A network that flaps looks like silence: again and again, and nothing
- * shows that the process ended. Another process in its place, connections that are refused, or a whole site that
- * nobody hears are no flapping: the epoch is over, whatever the network does.
+ * The kind of death that a quorum has confirmed. A flapping network appears as repeated `silence`, with no sign that
+ * the process ended, so the cool-down applies to that kind. Another process at the address, refused connections, or the
+ * loss of a whole site are not flapping.
  */
 export type DeathKind = 'processEnded' | 'siteLost' | 'silence';
 
 /**
- * Asked once the verdict is `dead`. `processEnded`: somebody met another process, or all who found it dead were refused
- * or cut off. `siteLost`: nobody at that site testified, and everybody elsewhere who did says that it hears no node there.
+ * Call only after the verdict `dead`. `processEnded`: some node met another process, or all nodes that found the server
+ * dead had their connections refused or reset. `siteLost`: no node at the server's site answered, and all nodes that
+ * did answer have no contact with that site.
  */
 export function kindOfDeath(
   probeResults: ReadonlyMap<NodeName, ProbeResult>,

@@ -1,19 +1,19 @@
 /**
- * How often the history gets a line about a doubt that moved nothing. Lines become rarer the longer a doubt lasts, so
- * that a network that flaps does not flood the log. The next line counts the rounds that got none, and the node's own
- * log has every round.
+ * Limits how often the history records a doubt: a suspicion that led to no failover. The longer the doubt lasts, the
+ * rarer its lines become, so that a flapping network does not flood the replicated log. Each line counts the rounds
+ * that were skipped before it. The node's own log has every round.
  */
 import type { Instant } from '../primitives/instant.ts';
 
-/** Before the second line about the same outcome, and about another one; each further line waits twice as long. */
+/** The wait before the second line, for the same outcome and for a different one. It doubles with each further line. */
 const NEXT_LINE_MS = { same: 10_000, other: 1_000 } as const;
 /** The longest wait; a doubt whose last line is older than this is over. */
 export const LONGEST_WAIT_MS = 600_000;
 
-/** What the history says of a doubt so far. */
+/** The lines that the history has about a doubt so far. */
 export type Doubt<Outcome extends string> = {
   readonly outcome: Outcome;
-  /** Outcomes that have a line: the first of a kind never waits. */
+  /** The outcomes that already have a line. The first line for an outcome is never delayed. */
   readonly named: ReadonlySet<Outcome>;
   readonly atMs: number;
   readonly lines: number;
@@ -32,7 +32,7 @@ export function isTurn<Outcome extends string>(
   return now.monotonicMs - doubt.atMs >= waitMs;
 }
 
-/** The doubt once a round with this outcome has its line; null: it is the first one. */
+/** The doubt after a line for this outcome was written. Pass null for the first line. */
 export const withLine = <Outcome extends string>(
   doubt: Doubt<Outcome> | null,
   outcome: Outcome,

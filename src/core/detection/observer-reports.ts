@@ -1,6 +1,7 @@
 /**
- * What the other nodes see, as they tell one another, and what they do for a leader that does not reach a server
- * itself. Redis servers and RocketMQ brokers differ in how they are named and in what shows that a node reaches them.
+ * The evidence that nodes share with each other, and the relaying of actions for a leader that cannot reach a server.
+ * The classes are generic, because Redis servers and RocketMQ brokers are named differently and give different signs of
+ * life.
  */
 import type { NodeName, Term } from '../primitives/identifiers.ts';
 import type { Instant } from '../primitives/instant.ts';
@@ -10,15 +11,15 @@ type Seen<Ref, Said> = {
   readonly node: NodeName;
   readonly ref: Ref;
   readonly said: Said;
-  /** By the clock of the node that keeps it. */
+  /** By this node's clock. */
   readonly seenMs: number;
 };
 
 type ObserverRules<Ref, Said> = {
   readonly keyOf: (ref: Ref) => string;
-  /** Whether what a node said shows that it reaches the server. */
+  /** Whether a node's report shows that it reaches the server. */
   readonly reaches: (said: Said) => boolean;
-  /** Servers that are kept of each node; the one that it spoke of longest ago is dropped for a new one. */
+  /** The maximum number of servers kept per node. The one with the oldest report is evicted. */
   readonly serversKept: number;
 };
 
@@ -46,27 +47,27 @@ export class ObserverReports<Ref, Said> {
     }
   }
 
-  /** What each node told of this server last. */
+  /** Each node's latest report on this server. */
   of(ref: Ref): Seen<Ref, Said>[] {
     const key = this.#rules.keyOf(ref);
     return [...this.#seen.values()].flatMap((rows) => rows.get(key) ?? []);
   }
 
-  /** Those of them that reached it later than `sinceMs`, the newest first. */
+  /** The reports of the nodes that reached the server after `sinceMs`, newest first. */
   reaching(ref: Ref, sinceMs = Number.NEGATIVE_INFINITY): Seen<Ref, Said>[] {
     return this.of(ref)
       .filter(({ said, seenMs }) => seenMs > sinceMs && this.#rules.reaches(said))
       .sort((one, other) => other.seenMs - one.seenMs);
   }
 
-  /** Of what each node told last, the newest that shows that it reaches a server. */
+  /** Among the last report of each node, the newest one that shows a server as reached. */
   newest(): Seen<Ref, Said> | null {
     const last = [...this.#seen.values()].flatMap((rows) => [...rows.values()].at(-1) ?? []);
     const reaching = last.filter(({ said }) => this.#rules.reaches(said));
     return reaching.sort((one, other) => other.seenMs - one.seenMs).at(0) ?? null;
   }
 
-  /** Whether any node reached any server when it last told of it. */
+  /** Whether any node's latest report on any server shows it as reached. */
   reachAny(): boolean {
     for (const rows of this.#seen.values())
       for (const { said } of rows.values()) if (this.#rules.reaches(said)) return true;
@@ -83,7 +84,7 @@ export class ObserverReports<Ref, Said> {
   }
 }
 
-/** A node tells the others all of its evidence in portions that take turns, so that no message is too large. */
+/** Splits a node's evidence into portions that are sent in rotation, so that no message is too large. */
 export class Portions {
   #cursor = 0;
 
@@ -99,8 +100,8 @@ export class Portions {
 type Leadership = { readonly term: Term; readonly leader: NodeName | null };
 
 /**
- * What this node does for the leader, until it is done and the leader is told. The leader takes an order without a
- * result for failed and gives it again, so an order that is not accepted needs no answer.
+ * Tracks the actions that this node is performing for the leader, until their results are sent back. The leader retries
+ * an action that gets no result, so one that is not accepted needs no answer.
  */
 export class Relay<Key, Order extends { readonly term: Term }> {
   readonly #node: { readonly leadership: Leadership };
@@ -110,7 +111,7 @@ export class Relay<Key, Order extends { readonly term: Term }> {
     this.#node = node;
   }
 
-  /** False where it does not come from the leader, or too many others are under way. */
+  /** Returns false if the action is not from the current leader, or too many are in flight. */
   accept(from: NodeName, key: Key, order: Order): boolean {
     const { term, leader } = this.#node.leadership;
     if (order.term < term || from !== leader || this.#orders.size >= LIMITS.actionsRelayed) return false;
@@ -118,12 +119,12 @@ export class Relay<Key, Order extends { readonly term: Term }> {
     return true;
   }
 
-  /** Whom the result belongs to; null where it is this node's own. */
+  /** The node that asked for this action; null if it is this node's own. */
   find(key: Key): { readonly from: NodeName; readonly order: Order } | null {
     return this.#orders.get(key) ?? null;
   }
 
-  /** The same, and it is no longer under way. */
+  /** Like `find`, and removes the entry. */
   finish(key: Key): { readonly from: NodeName; readonly order: Order } | null {
     const relayed = this.find(key);
     this.#orders.delete(key);

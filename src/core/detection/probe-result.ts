@@ -1,6 +1,7 @@
 /**
- * One node's word on a suspected master. It says `dead` only for what it would suspect itself, on a probe made for
- * this question: refused or reset alone proves nothing, and slaves that still receive speak for their master.
+ * One node's verdict on a suspected Redis master, based on a fresh probe. A node says `dead` only on evidence that
+ * would make it suspect the master itself. A refused or reset connection alone proves nothing, and a slave that still
+ * receives data proves that the master is alive.
  */
 import type { Incarnation, SiteName } from '../primitives/identifiers.ts';
 import {
@@ -26,20 +27,20 @@ import {
 
 export type ProbeReportInput = Evidenced &
   Witness & {
-    /** Made for this question. */
+    /** The probe that was made for this confirmation. */
     readonly freshProbe: Observation;
   };
 
-/** What a node makes of a server; `abstain` and `neverReached` never count as an accusation of the server itself. */
+/** One node's verdict on a server. `abstain` and `neverReached` never count as evidence against the server itself. */
 export type Word =
   | { readonly verdict: 'dead' | 'alive'; readonly ground: ProbeResultGround; readonly detail: string }
   | { readonly verdict: 'abstain' | 'neverReached'; readonly detail: string };
 
-/** Who testifies. */
+/** The probing node. */
 export type Witness = {
-  /** Where this node stands. */
+  /** This node's site. */
   readonly site: SiteName;
-  /** Whether this node hears the nodes of the server's site; null when it cannot say. */
+  /** Whether this node is in contact with the nodes at the server's site; null if it cannot tell. */
   readonly brokerSiteHeard: boolean | null;
 };
 
@@ -49,7 +50,7 @@ export const probeResultOf = ({ site, brokerSiteHeard }: Witness, word: Word): P
   ...(brokerSiteHeard === null ? {} : { brokerSiteHeard }),
 });
 
-/** A node that never reached the server speaks of the server's site only. */
+/** A node that has never reached the server reports only whether it reaches the server's site. */
 export function neverReached(said: string, { brokerSiteHeard: heard }: Witness): Word {
   const site = heard === null ? '' : heard ? '; its site answers' : '; its site does not answer either';
   return { verdict: 'neverReached', detail: `${said}; never reached from here${site}` };
@@ -70,8 +71,16 @@ function wordOnAnswer(report: ServerReport, suspected: Incarnation): Word {
   return { verdict: 'alive', ground: 'answer', detail: `answers as ${report.role}` };
 }
 
-/** A new connection was refused or cut: the end of the process only when its slaves lost it too, or time tells. */
-function wordOnRefusal(input: ProbeReportInput, master: ReplicaEvidence, heardAtMs: number, said: string): Word {
+/**
+ * A new connection was refused or reset. That means `dead` only if the slaves lost their links too, or the receipt
+ * window is over.
+ */
+function wordOnRefusal(
+  input: ProbeReportInput,
+  master: ReplicaEvidence,
+  heardAtMs: number,
+  said: string,
+): Word {
   const nowMs = input.now.monotonicMs;
   if (master.link === 'up' && nowMs - heardAtMs < input.detectionMs) {
     const detail = `${said}, but its established connection still answers`;
@@ -102,7 +111,7 @@ function wordWithoutAnswer(input: ProbeReportInput, said: string, waitedMs: numb
   if (master === null || heardAtMs === null) return neverReached(said, input);
   const nowMs = input.now.monotonicMs;
   if (waitedMs !== null && isGone(input)) return { verdict: 'dead', ground: 'silence', detail: GONE };
-  // Bytes that arrived before the connection died prove nothing of the time after.
+  // Data that arrived before the connection died does not prove that the master is still alive.
   const sinceMs =
     master.link === 'down' ? Math.max(heardAtMs, master.disconnectedAtMs ?? heardAtMs) : heardAtMs;
   const receiving = stillReceiving(input.followers, input.masterAddress, sinceMs, nowMs, input);
@@ -122,7 +131,8 @@ function wordWithoutAnswer(input: ProbeReportInput, said: string, waitedMs: numb
     const detail = `${said}; ${up.join(', ')} still linked, and its next ping may be on the way`;
     return { verdict: 'abstain', detail };
   }
-  // The leader may ask early, for a host that is gone from where it stands.
+  // The leader asks before the detection time is over if it finds the host gone. This node has not found that, so it
+  // abstains.
   if (input.timeLimit?.hurriesWhenGone === true && silentMs < input.detectionMs)
     return { verdict: 'abstain', detail: `${said}; last heard only ${Math.round(silentMs)} ms ago` };
   return {
@@ -132,7 +142,10 @@ function wordWithoutAnswer(input: ProbeReportInput, said: string, waitedMs: numb
   };
 }
 
-/** This node could not ask. That proves nothing, but a broken connection and slaves that all lost their links still do. */
+/**
+ * This node could not send its probe. That proves nothing, but a broken connection plus slaves that all lost their
+ * links does.
+ */
 function wordOnObstacle({ master, followers, masterAddress }: ProbeReportInput, why: string): Word {
   const diedMs = master?.link === 'down' ? master.disconnectedAtMs : null;
   const links = linksSince(followers, masterAddress, diedMs ?? Infinity);
@@ -148,7 +161,7 @@ function word(input: ProbeReportInput): Word {
   const outcome = input.freshProbe.outcome;
   const unable =
     outcome.kind === 'answered' || outcome.kind === 'answeredError' ? judgeInability(input) : null;
-  // Released nodes know no other ground for a process that is still there.
+  // The ground is `silence`, because released nodes know no other ground for a process that is still running.
   if (unable !== null) return { verdict: 'dead', ground: 'silence', detail: unable.detail };
   if (wasNotAsked(outcome))
     return (input.master?.heardAtMs ?? null) === null

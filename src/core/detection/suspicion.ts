@@ -1,6 +1,6 @@
 /**
- * Does a master look dead from one observer? Suspicion costs nothing but a question to the other nodes; still, it
- * abstains rather than accuse when this node's own clock or event loop is the likelier culprit.
+ * Decides whether a master appears dead to one observer. A suspicion only starts a confirmation round. Even so, the
+ * observer abstains when its own clock or event loop is the more likely cause.
  */
 import type { Incarnation, ReplicaId } from '../primitives/identifiers.ts';
 import type { Instant } from '../primitives/instant.ts';
@@ -8,36 +8,37 @@ import type { BusyTimeout } from '../state/groups/settings.ts';
 import { CONFIRMATION_PROBE_MS, isHostGone, type ReplicaEvidence, type ServerReport } from './evidence.ts';
 
 /*
- * What slaves testify of their master. A link that says `up` proves nothing: with the master stopped it stays up until
- * the replication timeout. Bytes received after the master last answered this observer do.
+ * Slaves as evidence for their master. A link that is `up` proves nothing, because it stays up until the replication
+ * timeout when the master is stopped. Only data received after the master last answered this observer proves that it is
+ * alive.
  */
 
-/** A master that lives sends its slaves at least a ping in this time; preflight sees to that setting. */
+/** A live master pings its slaves at least this often (`repl-ping-replica-period`). Preflight ensures that setting. */
 const PING_PERIOD_MS = 1_000;
 /** For scheduling, and for the time that a ping and a probe travel. */
 const PING_SLACK_MS = 100;
 
 /**
- * The time within which a live master on an idle stream shows itself through its slaves: a ping is due, and it takes
- * two probes of a slave to tell that it came after a given moment.
+ * The time within which the slaves of a live but idle master must show a receipt. A ping is due, and it takes two
+ * probes of a slave to prove that the ping came after a given moment.
  */
 export const pingShowsMs = (probeIntervalMs: number): number =>
   PING_PERIOD_MS + 2 * probeIntervalMs + PING_SLACK_MS;
 
-/** Two pings in a row that were late leave a slave less behind than this. */
+/** The threshold for a silent link. Even after two late pings in a row, the last receipt is more recent than this. */
 const SILENT_LINK_SECONDS = 3;
 
 /**
- * How long a slave's link has certainly brought nothing, although it says `up`: a network that drops packets leaves it
- * up for a minute. Zero while its master may just have had nothing to say. Servers count whole seconds of their clock, so
- * one less is certain.
+ * For how long a slave's link has certainly delivered nothing, although it is `up`. A network that drops packets leaves
+ * a link up for a minute. Returns zero while the master may just be idle. Servers count whole seconds, so one second is
+ * subtracted.
  */
 export function silentLinkForMs({ follows }: ServerReport): number {
   if (follows === null || !follows.linkUp || follows.lastReceivedSecondsAgo < SILENT_LINK_SECONDS) return 0;
   return (follows.lastReceivedSecondsAgo - 1) * 1_000;
 }
 
-/** Whether a slave gets the stream of its upstream. A link that brings nothing is down, whatever it says. */
+/** Whether a slave receives its upstream's stream. A silent link counts as down, even if the slave reports it as up. */
 export const isReceiving = (report: ServerReport): boolean =>
   report.follows?.linkUp === true &&
   !report.follows.syncing &&
@@ -46,16 +47,16 @@ export const isReceiving = (report: ServerReport): boolean =>
 
 type FollowerEvidence = { readonly replica: ReplicaId; readonly evidence: ReplicaEvidence | null };
 
-/** What the window of a receipt follows from. */
+/** The times from which the receipt window is computed. */
 type Pace = { readonly detectionMs: number; readonly probeIntervalMs: number };
 
-/** How long a slave's newest receipt speaks for its master, in milliseconds. */
+/** For how long a slave's newest receipt counts as proof that its master is alive. */
 export const receiptWindowMs = ({ detectionMs, probeIntervalMs }: Pace): number =>
   Math.max(detectionMs, pingShowsMs(probeIntervalMs));
 
 /**
- * The slave that gives the newest proof of receipt from `masterAddress` later than `sinceMs`, within the window
- * before `nowMs`; null when none does. A slave that meanwhile says its link is down takes its word back.
+ * The slave with the newest proof of receipt from `masterAddress`, later than `sinceMs` and within the window before
+ * `nowMs`; null if there is none. A receipt no longer counts once the slave reports its link as down.
  */
 export function stillReceiving(
   followers: readonly FollowerEvidence[],
@@ -88,7 +89,7 @@ export function linksSince(
     const answered = evidence?.answered ?? null;
     const follows = answered?.report.follows ?? null;
     if (answered === null || follows === null || follows.address !== masterAddress) continue;
-    // The answer speaks of a moment no earlier than its request was sent.
+    // Assume that the answer describes the moment when the probe was sent.
     if (answered.atMs - answered.answerMs < sinceMs) continue;
     (follows.linkUp ? up : down).push(replica);
   }
@@ -102,36 +103,36 @@ export type Suspicion =
       readonly path: 'silence' | 'fast' | 'gone' | 'restarted' | 'loading' | 'script' | 'readOnly';
       readonly detail: string;
     }
-  /** Something speaks for the master: nothing may be done. `alert` once that is worth an operator's look. */
+  /** There is a sign that the master is alive, so no failover may start. `alert`: an operator should look into it. */
   | { readonly kind: 'held'; readonly alert: boolean; readonly detail: string }
-  /** `alert` once that has lasted: nobody but an operator may know better. */
+  /** This observer cannot judge. `alert`: that has lasted so long that an operator should look into it. */
   | { readonly kind: 'abstain'; readonly alert: boolean; readonly detail: string };
 
 export type ObserverInput = {
   /** This observer's evidence of the master; null when it never observed it. */
   readonly master: ReplicaEvidence | null;
-  /** The process that reigns by the committed state. */
+  /** The master's process, according to the committed state. */
   readonly incarnation: Incarnation;
   /** Address that the slaves were told to follow. */
   readonly masterAddress: string;
   /** The group's other replicas. */
   readonly followers: readonly FollowerEvidence[];
   readonly detectionMs: number;
-  /** Only a current Redis master has it. Any other server is judged by `detectionMs` alone. */
+  /** Only for a current Redis master. Any other server is judged by `detectionMs` alone. */
   readonly timeLimit?: BusyTimeout;
   /** How often every replica is probed here. */
   readonly probeIntervalMs: number;
   readonly now: Instant;
-  /** Monotonic moment since which this observer watches the group without a gap. */
+  /** Since when this observer has been watching the group without a gap, in monotonic time. */
   readonly watchingSinceMs: number;
   /** Monotonic end of the last stall of the event loop or jump of the clock; null when there was none. */
   readonly stalledUntilMs: number | null;
 };
 
-/** What both a suspicion and a probe result rest on. */
+/** The input that a suspicion and a probe result have in common. */
 export type Evidenced = Omit<ObserverInput, 'watchingSinceMs'>;
 
-/** A tier that starts, and its servers, are given this time to find each other. */
+/** After a node starts, it has this long to reach a master before an alert is raised. */
 const NEVER_REACHED_MS = 5_000;
 
 /** Why this observer must not judge at the moment, or null. */
@@ -180,29 +181,30 @@ function judgeFast(input: ObserverInput, master: ReplicaEvidence): Suspicion | n
   };
 }
 
-/** The master's host is there, and the group's patience lasts. */
+/** Whether the silent master is probably just busy: its host responds, and the group's busy timeout has not passed. */
 export function isBusy({ master, timeLimit, followers, masterAddress, now }: Evidenced): boolean {
   if (timeLimit === undefined || master?.host !== 'there' || master.heardAtMs === null) return false;
   if (now.monotonicMs - master.heardAtMs >= timeLimit.busyMs) return false;
-  // A proxy accepts connections for a dead server too. That one has ended connections, also those of its slaves.
+  // A proxy accepts connections even for a dead server. But a dead server has closed its connections, including its
+  // slaves'.
   const endedMs = Math.max(master.refusedAtMs ?? -Infinity, master.disconnectedAtMs ?? -Infinity);
   return endedMs < master.heardAtMs || linksSince(followers, masterAddress, master.heardAtMs).up.length > 0;
 }
 
 /** Writes flow when so many samples in a row show a higher offset. Sparser writes may pause by chance. */
 const FLOWING_RISES = 8;
-/** Slaves have stopped receiving once their offsets stand still for this long, and over three probes. */
+/** Slaves have stopped receiving once their offsets are unchanged for this long, and over three probes. */
 const STOPPED_MS = 150;
-/** The time that the last bytes of a lost host are under way. */
+/** How long the last bytes from a lost host may still be in flight. */
 const LAST_BYTES_MS = 50;
 
-/** A master that missed its next probe was lost by then. What happens later tells of the time without it. */
+/** The time by which a master that missed its next probe must have been lost. Later receipts would prove it alive. */
 export const lostByMs = ({ master, probeIntervalMs }: Evidenced): number =>
   (master?.heardAtMs ?? 0) + probeIntervalMs + LAST_BYTES_MS;
 
 /**
- * The master's host answers nothing, and its steady stream of writes ended at that same moment at every slave in sight.
- * A firewall that shuts out only the nodes does not end the stream.
+ * Whether the master's host answers nothing, and its steady stream of writes ended at the same moment at every slave
+ * that this node can probe. A firewall that blocks only the nodes would not end the stream.
  */
 export function isGone(input: Evidenced): boolean {
   const { master, followers, masterAddress } = input;
@@ -221,7 +223,7 @@ export function isGone(input: Evidenced): boolean {
 
 export const GONE = 'its host accepts no connection, and the flow of writes to its slaves has stopped';
 
-/** When the patience with a master that answers and cannot serve is over; never for one that serves. */
+/** When the busy timeout ends for a master that answers but cannot take writes. Infinity for a healthy master. */
 export function busyTimeoutEndsMs({ master, timeLimit }: Evidenced): number {
   if (timeLimit === undefined || master === null || master.unable === null) return Infinity;
   const { cause, sinceMs } = master.unable;
@@ -230,10 +232,13 @@ export function busyTimeoutEndsMs({ master, timeLimit }: Evidenced): number {
   return Math.max(sinceMs, beganMs + timeLimit.unableMs);
 }
 
-/** The leader gets this long to end a script, before the master is given up. */
+/** The leader has this long to kill a script before the master is suspected. */
 const END_SCRIPT_MS = 1_000;
 
-/** A master that answers, and that only a failover can replace. One whose disk fails is moved without a verdict. */
+/**
+ * Suspects a master that answers, but needs a failover to take writes again. One with a failing disk is moved without a
+ * verdict.
+ */
 export function judgeInability(input: Evidenced): Extract<Suspicion, { kind: 'suspect' }> | null {
   const path = input.master?.unable?.cause;
   if ((input.master?.answered?.report.incarnation ?? input.incarnation) !== input.incarnation) return null;
@@ -241,16 +246,20 @@ export function judgeInability(input: Evidenced): Extract<Suspicion, { kind: 'su
   if (path === 'script' && overMs >= END_SCRIPT_MS)
     return { kind: 'suspect', path, detail: 'it runs a script that does not end' };
   if (path !== 'readOnly' || overMs < 0) return null;
-  // A resync holds the failover back, but does not renew the patience: a refused one shows for a moment, again and again.
+  // A resync delays the failover, but does not restart the busy timeout, because a refused resync reappears briefly on each
+  // retry.
   if (input.master?.answered?.report.follows?.syncing === true) return null;
-  // Somebody may have made another server the master on purpose. A failover would discard what that one has taken.
+  // An operator may have promoted another server on purpose. A failover would discard the writes that it has taken.
   const hasRival = input.followers.some(({ evidence }) => evidence?.answered?.report.role !== 'slave');
   return hasRival ? null : { kind: 'suspect', path, detail: CONTROLLED };
 }
 
-const CONTROLLED = 'it answers, but as a slave: somebody else has controlled it';
+const CONTROLLED = 'it answers, but as a slave: somebody else has reconfigured it';
 
-/** The links of a master that stood still look silent until its next ping. They must not cost the slaves their place. */
+/**
+ * After a master has stalled, its slaves' links appear silent until its next ping. That must not remove them from the
+ * sync set.
+ */
 function awaitsPing(
   { followers, probeIntervalMs, now }: ObserverInput,
   { resumedAtMs }: ReplicaEvidence,
@@ -266,11 +275,11 @@ function judgeSilence(input: ObserverInput, heardAtMs: number): Suspicion {
   const silentMs = now.monotonicMs - heardAtMs;
   if (silentMs < input.detectionMs) return { kind: 'alive' };
   const heard = `nothing heard for ${Math.round(silentMs)} ms`;
-  // The others are asked so early that their answers are due when slaves that hear the master must have shown it.
+  // Start the confirmation early, so that its probes end just when a live master's slaves must have shown a receipt.
   const aheadMs = Math.max(0, CONFIRMATION_PROBE_MS - probeIntervalMs);
   const receiving = stillReceiving(followers, masterAddress, heardAtMs, now.monotonicMs, input);
   if (receiving !== null) {
-    // A slave's last bytes from just after the last answer only mean that its next ping is waited for.
+    // A receipt from just after the master's last answer raises no alert. It only means waiting for the next ping.
     const alert = receiving.afterMs - heardAtMs >= input.detectionMs;
     const isOver = now.monotonicMs - receiving.afterMs >= receiptWindowMs(input) - aheadMs;
     if (alert || !isOver)
@@ -285,8 +294,8 @@ function judgeSilence(input: ObserverInput, heardAtMs: number): Suspicion {
 }
 
 /**
- * Judges a master of an active epoch by the evidence of one observer. `epochSinceMs`: when this observer saw the epoch begin; an
- * answer that was asked for before may show the master as the slave that it was.
+ * Judges the master of an active epoch by the evidence of one observer. `epochSinceMs` is when this observer saw the
+ * epoch begin. The answer to an earlier probe may still show the master as a slave.
  */
 export function suspect(input: ObserverInput, epochSinceMs: number): Suspicion {
   const stall = reasonToAbstain(input);

@@ -1,6 +1,6 @@
 /**
- * How fast each group is written to, by the offsets that its master shows in probes or heartbeats. Every node measures for
- * itself; one without a route to a Redis server uses what the others tell it. Nothing here is replicated.
+ * Measures each group's write rate from the offsets in its master's probes or heartbeats. Every node measures for
+ * itself. A node without a route to a Redis server uses the observations of other nodes. Nothing here is replicated.
  */
 import type { GroupKey, SiteName } from '../primitives/identifiers.ts';
 import { LIMITS } from '../primitives/limits.ts';
@@ -15,7 +15,7 @@ export type OffsetSample = { readonly offset: bigint; readonly atMs: number };
 export type Lag = { readonly bytes: bigint; readonly ms: number };
 
 const RATE_LIMITS = {
-  /** Old samples that are kept of one group. They lie further apart the older they are. */
+  /** The number of old samples kept per group. The older they are, the further apart they lie. */
   marks: 16,
   markEveryMs: 500,
   /** Older marks are dropped. */
@@ -27,7 +27,7 @@ const RATE_LIMITS = {
 } as const;
 
 type Series = {
-  /** Offsets compare only within one stream: a lineage of Redis, or the address of a RocketMQ master. */
+  /** Offsets are comparable only within one stream: a Redis lineage, or the address of a RocketMQ master. */
   readonly stream: string;
   newest: OffsetSample;
   previous: OffsetSample;
@@ -35,7 +35,7 @@ type Series = {
   readonly marks: OffsetSample[];
 };
 
-/** Drops the mark whose neighbours are closest for their age. */
+/** Drops the mark whose neighbours are closest together, relative to their age. */
 function thinOut(marks: OffsetSample[], nowMs: number): void {
   let dropped = 0;
   let closest = nowMs - (marks[1]?.atMs ?? nowMs) > RATE_LIMITS.longestSpanMs ? 0 : Infinity;
@@ -60,7 +60,7 @@ export class WriteRates {
       return;
     }
     if (sample.offset < series.newest.offset) {
-      // For a moment that is the late word of another node. If it lasts, the master has cut its stream back.
+      // A lower offset is usually a late report from another node. If it persists, the master has truncated its stream.
       if (sample.atMs - series.newest.atMs > RATE_LIMITS.freshMs) this.#series.delete(group);
       return;
     }
@@ -91,8 +91,8 @@ export class WriteRates {
   }
 
   /**
-   * How far a slave is behind at least. Master and slave are read at different moments, so only what the master held
-   * before the slave was read counts. Null: the slave is on another stream, or the master is not seen.
+   * A lower bound on a slave's lag. Master and slave are read at different times, so only what the master held before
+   * the slave was read counts. Null if the slave is on another stream, or the master has not been seen.
    */
   lagOf(group: GroupKey, stream: string, slave: OffsetSample): Lag | null {
     const series = this.#fresh(group, slave.atMs);
@@ -112,13 +112,13 @@ export class WriteRates {
   #fresh(group: GroupKey, nowMs: number): Series | null {
     const series = this.#series.get(group);
     if (series === undefined) return null;
-    // In a large tier, another node tells of each server only every few seconds.
+    // In a large tier, other nodes report on each server only every few seconds, so allow for the sampling interval.
     const limitMs = RATE_LIMITS.freshMs + 2 * (series.newest.atMs - series.previous.atMs);
     return nowMs - series.newest.atMs <= limitMs ? series : null;
   }
 }
 
-/** The masters of groups and of RocketMQ broker sets, each with its IDC; null where nobody knows that. */
+/** The masters of groups and of RocketMQ broker sets, each with its IDC, or null if that is unknown. */
 function* mastersOf(state: MetadataState): Generator<readonly [GroupKey, SiteName | null]> {
   for (const group of state.groups.values()) {
     const master = masterOf(group);
@@ -134,13 +134,13 @@ export type IdcTraffic = {
   readonly masters: number;
   /** Masters that the rate leaves out. */
   readonly unmeasuredMasters: number;
-  /** Null where it has masters, and none of them is measured. */
+  /** Null if the IDC has masters, but none of them is measured. */
   readonly bytesPerSecond: number | null;
 };
 
 type RateOf = (group: GroupKey) => number | null;
 
-/** What is written to the masters of each IDC. */
+/** The total write rate of the masters in each IDC. */
 export const trafficOfIdcs = (state: MetadataState, rateOf: RateOf): ReadonlyMap<SiteName, IdcTraffic> =>
   finish(sumTraffic(state, rateOf));
 

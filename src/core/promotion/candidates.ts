@@ -1,10 +1,10 @@
 /**
- * Chooses who becomes master: of the servers that were revoked and then read, the one with the best place in the committed
- * history. The place comes before any preference, because only the best place is sure to hold every acknowledged write.
- * IDC, priority and id break ties, and an IDC that is being emptied comes last.
+ * Chooses the new master: among the servers that were revoked and then read, the one with the best place in the
+ * committed history. The place outranks every preference, because only the best place is sure to hold every
+ * acknowledged write. IDC, priority and id break ties, and an IDC that is being evacuated comes last.
  *
- * A master that is still the same process, and answers before a promotion was committed, holds everything. It is
- * reinstated, unless it is to be moved away from and another server holds as much.
+ * If the old master answers as the same process before a promotion is committed, it holds everything. It is reinstated,
+ * unless the move is meant to replace it and another server holds as much.
  */
 
 import { assert, must } from '../primitives/assert.ts';
@@ -34,7 +34,7 @@ import {
 } from './holdings.ts';
 import { judgeRestart } from './restart.ts';
 
-/** Whether `other` may hold what `furthest` lacks, for all that its offset says. */
+/** Whether `other` may hold data that `furthest` lacks, although its offset is not higher. */
 function mayHoldMore({ report: other }: ServerRead, { report: furthest }: ServerRead): boolean {
   if (other.loading) return true;
   if (other.offset === furthest.offset) return other.offset === 0n || other.lineage !== furthest.lineage;
@@ -42,12 +42,12 @@ function mayHoldMore({ report: other }: ServerRead, { report: furthest }: Server
 }
 
 /**
- * The servers between which a person has to choose, where none of them counts any more and offsets do not tell which holds
- * most. None where one server is ahead, or where there is no choice.
+ * The servers among which an operator must choose, because none counts for a proof and their offsets do not show which
+ * holds the most. Empty if one server is clearly ahead.
  *
- * A server that boots from its append-only file begins a stream of its own at offset 0, however much it holds. So after a
- * power cut the server that has everything may look like the one that has nothing. A tier that cannot retain servers
- * empties all but the chosen one, so only a person may choose there.
+ * A server that boots from its append-only file starts a new stream at offset 0, however much it holds. So after a
+ * power cut, a server that has everything may look like one that has nothing. A tier that cannot retain servers
+ * overwrites all but the chosen one, so it must not choose by itself.
  */
 export function notToldApart(reads: readonly ServerRead[]): readonly ServerRead[] {
   const [furthest, ...others] = reads
@@ -78,13 +78,14 @@ function pick(group: BrokerGroup, fits: readonly Fit[], phase: Fencing): Pick {
   if (phase.preferred !== null) {
     const named = fits.find((fit) => fit.replica.id === phase.preferred) ?? null;
     if (named === null) return { fit: null, shortfall: `${phase.preferred}, the first master, was not read` };
-    // A promotion that was tried before has committed the process; another one may have started without the data.
+    // An earlier attempt has committed the server's process. A different process may have started without the data.
     const committed = named.replica.incarnation;
     if (committed !== null && committed !== named.read.report.incarnation) {
       return { fit: named, shortfall: `${phase.preferred} was restarted while it was being adopted` };
     }
     if (!isComplete(named)) return { fit: null, shortfall: `${phase.preferred} was in a full resync` };
-    // Preflight refuses this, so the first master has lost its data since, or the other server has taken writes.
+    // Preflight refuses this case, so either the first master has lost its data since, or the other server has taken
+    // writes.
     const other = fits.find(
       ({ read }) => read.report.lineage !== named.read.report.lineage && (keysOf(read) ?? 0) > 0,
     );
@@ -108,13 +109,13 @@ function pick(group: BrokerGroup, fits: readonly Fit[], phase: Fencing): Pick {
 }
 
 /**
- * Chooses the first master of a group, in its first fencing phase. There is no committed history to place a server in, so
- * every declared replica has to be read. The master is the replica that preflight found to hold the data, or that the
- * operator named.
+ * Chooses the first master of a group, in its first fencing phase. There is no committed history yet, so every declared
+ * replica must be read. The master is the replica on which preflight found the data, or the one that the operator
+ * named.
  *
- * Where neither says so, the highest offset wins among replicas that share one stream. Different streams decide nothing: an
- * offset does not say which of them holds data, and the others would be overwritten. A replica that was revoked in a full
- * resync holds partial data. That matters only for the first master, and where the offset has to choose.
+ * Failing both, the highest offset wins, provided that all replicas share one stream. Offsets of different streams do
+ * not show which server holds the data, and the others would be overwritten. A replica that was revoked during a full
+ * resync holds partial data. That blocks the choice only if it is the named master, or if the offsets must decide.
  */
 function chooseFirstMaster(input: CandidateInput, phase: Fencing): Choice {
   const { group, reads, collectionOver } = input;
@@ -127,7 +128,7 @@ function chooseFirstMaster(input: CandidateInput, phase: Fencing): Choice {
   const missing = group.replicas
     .filter((replica) => !fits.some((fit) => fit.replica.id === replica.id))
     .map((replica) => replica.id);
-  // Nothing proves the choice of an operator who names a master for servers with different histories.
+  // If an operator names a master among servers with different histories, that choice is not proven.
   const overruled =
     phase.unsafe && input.canRetain === true && picked.fit !== null
       ? mayHoldMoreThan(group, picked.fit.read, reads)
@@ -169,8 +170,8 @@ function chooseFirstMaster(input: CandidateInput, phase: Fencing): Choice {
 }
 
 /**
- * The newest epoch whose rules this server speaks for: it may have acknowledged writes under them, or it holds all that
- * was acknowledged under them.
+ * The newest epoch whose rules this server speaks for. It speaks for a rule if it may have acknowledged writes under
+ * it, or holds all writes that were acknowledged under it.
  */
 function speaksFor(read: CountedRead, { branches, history }: Coverage): number {
   const { replica, incarnation, report, place } = read;
@@ -188,7 +189,7 @@ function speaksFor(read: CountedRead, { branches, history }: Coverage): number {
 
 type Beginning = { readonly epoch: number; readonly place: Place };
 
-/** What each epoch and each aborted promotion is known to have begun with. */
+/** The place at which each epoch and each aborted promotion is known to have begun. */
 const beginningsOf = ({ history: { reigns, givenUp } }: Coverage): readonly Beginning[] => [
   ...reigns.map(({ epoch, cut }) => ({ epoch, place: { epoch, offset: cut } })),
   ...givenUp.flatMap(({ epoch, cutEpoch, cut }) =>
@@ -231,13 +232,13 @@ const siteOfMaster = (group: BrokerGroup): SiteName | null =>
 const movesAway = (phase: Fencing): boolean =>
   phase.reason === 'switchover' || phase.reason === 'operatorFailover';
 
-/** The master of the epoch that ends, still the same process. */
+/** Whether this is the master of the ending epoch, and still the same process. */
 const goesOn = (group: BrokerGroup, read: ServerRead): boolean =>
   read.replica === group.master &&
   group.reigns.at(-1)?.master === read.replica &&
   group.reigns.at(-1)?.incarnation === read.report.incarnation;
 
-/** Better first. Everything after the place only breaks ties. */
+/** Sorts the better candidate first. Everything but the place only breaks ties. */
 function byMerit(input: CandidateInput, phase: Fencing, counted: readonly CountedRead[]) {
   const { group, closedSites, avoided } = input;
   const site = siteOfMaster(group);
@@ -270,9 +271,9 @@ function byMerit(input: CandidateInput, phase: Fencing, counted: readonly Counte
 }
 
 /**
- * The floor that a proof must reach. Beyond the cut of the newest epoch, an acknowledging set was seen to hold it. A floor at
- * the cut only says where that epoch began, and nothing up to there need be acknowledged. Where the epoch's lineage changed, the
- * cut is that of its first lineage.
+ * The offset that a candidate must reach. A floor beyond the newest epoch's cut was seen on an acknowledging set, so it
+ * counts. A floor at the cut only marks where that epoch began, and the data before it need not have been acknowledged,
+ * so it counts as 0. If the epoch's lineage has changed, the cut is that of its first lineage.
  */
 const provenFloor = (group: BrokerGroup): bigint => {
   const newest = group.reigns.at(-1)?.epoch;
@@ -308,7 +309,10 @@ function judgeReads(input: CandidateInput, phase: Fencing, coverage: Coverage): 
   return { best, coverage: judged, shortfall };
 }
 
-/** The other servers alone may satisfy the proof: then an operator's move does not fall back on the old master. */
+/**
+ * For an operator's failover, first tries the proof without the old master, so that it is reinstated only if there is
+ * no other way.
+ */
 function judge(input: CandidateInput, phase: Fencing): Judged {
   const { group, reads } = input;
   const all = judgeReads(input, phase, coverageOf(group, reads));
@@ -321,7 +325,7 @@ function judge(input: CandidateInput, phase: Fencing): Judged {
 const unreadOf = (group: BrokerGroup, reads: readonly ServerRead[]): Replica[] =>
   group.replicas.filter(({ id }) => !reads.some(({ replica }) => replica === id));
 
-/** Every replica: how far it got, and why it was not chosen. */
+/** One history row for each replica: its offset, and why it was not chosen. */
 export function candidateRows(
   group: BrokerGroup,
   reads: readonly ServerRead[],
@@ -357,8 +361,9 @@ const notRead = (replica: ReplicaId, site: SiteName): HistoryCandidate => ({
 });
 
 /**
- * The server to promote once an operator has accepted the loss: the one that was named, else the least loss. A tier that
- * cannot retain the others takes one that counts first, and none where offsets do not tell which holds most.
+ * The server to promote once an operator has accepted the loss: the named one, or else the one that loses least. A tier
+ * that cannot retain the other servers prefers one that counts for the proof, and chooses none if the offsets do not
+ * show which holds the most.
  */
 function bestUnproven(
   { group, reads, canRetain = false }: CandidateInput,
@@ -373,7 +378,10 @@ function bestUnproven(
   return best === null || reasonToName(group, best, reads) !== null ? null : best;
 }
 
-/** A retained server stays so while it may hold more than the master. An accepted loss retains every such server. */
+/**
+ * A retained server stays retained while it may hold more than the master. After an accepted loss, every such server is
+ * retained.
+ */
 function retainedAfter(
   { group, reads, canRetain }: CandidateInput,
   chosen: ServerRead,
@@ -410,14 +418,14 @@ function decline(input: CandidateInput, judged: Judged): Choice {
   };
 }
 
-/** Whoever holds everything stands in an IDC that an operator keeps automatic promotion out of. */
+/** The only server that holds everything is in an IDC where an operator has stopped automatic action. */
 function keepOut({ group, reads }: CandidateInput, { coverage }: Judged, best: ServerRead): Choice {
   const { site } = replicaOf(group, best.replica);
   return {
     kind: 'closed',
     missing: [],
     bestOffset: best.report.offset,
-    detail: `${best.replica} holds everything and stands in ${site}, where automatic action is stopped`,
+    detail: `${best.replica} holds everything and is in ${site}, where automatic action is stopped`,
     candidates: candidateRows(group, reads, coverage, null),
   };
 }
@@ -460,33 +468,36 @@ function promote(
   };
 }
 
-/** The promotion that the disks of restarted servers allow; null where they allow none, or an operator named another server. */
+/**
+ * The promotion that the disks of restarted servers justify. Null if there is none, or if an operator named another
+ * server.
+ */
 function resume(input: CandidateInput, phase: Fencing, judged: Judged): Choice | null {
   const { group, reads } = input;
   const restart = judgeRestart(group, reads);
   if (restart?.kind !== 'resume') return null;
   const { read, retained } = restart;
   if (phase.unsafe && (phase.preferred ?? read.replica) !== read.replica) return null;
-  // Under `async` a running slave would do. It gives way only to a restarted server that holds more.
+  // Under `async`, a running slave is good enough. A restarted server is preferred to it only if that holds more.
   if (judged.best !== null && judged.shortfall === null) {
     if (goesOn(group, read) || (leadOf(group, read, judged.best)?.bytes ?? 0) <= 0) return null;
   }
   return promote(input, judged, read, 'restarted', retained);
 }
 
-/** Where nothing else allows a promotion, only an operator who accepts the loss does. */
+/** Without a proof, promotes only if an operator has accepted the loss. */
 function force(input: CandidateInput, phase: Fencing, judged: Judged): Choice {
   const read = phase.unsafe && input.collectionOver ? bestUnproven(input, phase, judged.best) : null;
   return read === null ? decline(input, judged) : promote(input, judged, read, 'unsafe');
 }
 
-/** A proof is no reason to hurry past the servers that a better choice hangs on. */
+/** Whether to wait, despite a proof, for unread servers that could lead to a better choice. */
 function waitsForMore(input: CandidateInput, phase: Fencing, best: CountedRead, ground: Ground): boolean {
   const { group, avoided, collectionOver } = input;
   if (collectionOver) return false;
   const unread = (replica: ReplicaId | null): boolean =>
     replica !== null && !input.reads.some((read) => read.replica === replica);
-  // Where nothing was promised, only patience makes a good choice.
+  // Under `async`, any unread server may hold more, so wait for all of them.
   if (ground === 'async') return group.replicas.some((replica) => unread(replica.id));
   if (movesAway(phase) && (unread(phase.preferred) || unread(group.master))) return true;
   const isAvoided = (replica: Replica): boolean => avoided?.has(replica.site) === true;
@@ -495,18 +506,18 @@ function waitsForMore(input: CandidateInput, phase: Fencing, best: CountedRead, 
 }
 
 /**
- * Chooses, waits, or says what is missing. Call it again with every further read; a group in phase `fencing` only.
- * Before the first epoch all declared replicas must have been read.
+ * Chooses a candidate, waits, or reports what is missing. Call it only for a group in phase `fencing`, and again after
+ * every further read. Before the first epoch, all declared replicas must have been read.
  */
 export function chooseCandidate(given: CandidateInput): Choice {
   const { group } = given;
   const phase = group.phase;
   assert(phase.kind === 'fencing', `${group.key} is ${phase.kind}: candidates are chosen while fencing`);
-  // One that still answers as a master was not revoked.
+  // A server that still answers as a master has not been revoked, so its read does not count.
   const input = { ...given, reads: given.reads.filter((read) => read.report.role === 'slave') };
   if (group.reigns.length === 0) return chooseFirstMaster(input, phase);
   const judged = judge(input, phase);
-  // An operator takes an earlier choice back. No proof may put the present master in the place of the named server.
+  // Naming a retained server reverses an earlier choice. The proof must not substitute the current master for it.
   if (phase.unsafe && phase.preferred !== null && retainedOf(group).includes(phase.preferred)) {
     const overruled = {
       ...judged,

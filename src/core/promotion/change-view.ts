@@ -1,4 +1,4 @@
-/** A running group as the rules of its sync set's changes look at it: who is linked, who is away, who may be removed. */
+/** The view of a running group that the rules for sync set changes use: which members are linked, away, or may be removed. */
 
 import type { ServerReport } from '../detection/evidence.ts';
 import type { Incarnation, ReplicaId } from '../primitives/identifiers.ts';
@@ -13,22 +13,25 @@ export type ReplicaState = {
   /** Newest report of any observer; null when there is none. */
   readonly report: ServerReport | null;
   /**
-   * When the leader itself asked for that report: it says nothing of an earlier moment. Null for what another node told,
-   * because nobody knows how long that was on its way.
+   * When the leader itself sent the probe for that report, which describes no earlier moment. Null for a report from
+   * another node, because its delay is unknown.
    */
   readonly askedMs: number | null;
   /** It answered some node within the detection time. */
   readonly reachable: boolean;
   /**
-   * How long ago it was last seen to follow the master with its link up, as the committed process; 0 while it does.
-   * Counted from the beginning of this leader's watching at most.
+   * How long ago the committed process was last seen following the master with its link up; 0 while it does. It is
+   * never longer than this leader has been watching.
    */
   readonly awayForMs: number;
-  /** Its process or its host is known to be gone, so nobody waits for it. */
+  /** The process or its host is known to be gone, so it is removed without the usual wait. */
   readonly isDead?: boolean;
 };
 
-/** What this leader itself has controlled in its term. A new leader starts with nothing, and does it again. */
+/**
+ * The control actions that servers have confirmed to this leader in its term. A new leader starts with none, and
+ * repeats them.
+ */
 export type ControlProgress = {
   /** The newest grant (or promotion) that the master confirmed, with what it reported after that. */
   readonly granted: {
@@ -39,14 +42,14 @@ export type ControlProgress = {
     readonly connectedSlaves: number;
     /** Monotonic moment at which the master first confirmed this version to this leader. */
     readonly versionSinceMs: number;
-    /** The master was told to raise its time fence by itself, and has not confirmed that yet. */
+    /** The master was asked to raise its time fence once the joiner attaches, and has not confirmed that yet. */
     readonly awaitsJoiner?: boolean;
   } | null;
-  /** Replicas revoked and read, with the process that was. */
+  /** The replicas that were revoked and read, each with its process at that time. */
   readonly fenced: ReadonlyMap<ReplicaId, Incarnation>;
-  /** Inbound users that members confirmed, as the processes that answer now, for those that catch up below them. */
+  /** For each member, the catching-up replicas whose replication users its current process has confirmed. */
   readonly chained: ReadonlyMap<ReplicaId, readonly ReplicaId[]>;
-  /** Servers that an action is under way on, or failed on a moment ago: no step asks for another one. */
+  /** Servers with an action in flight, or one that just failed. No step may start another action on them. */
   readonly notNow: ReadonlySet<ReplicaId>;
 };
 
@@ -56,15 +59,16 @@ export type ChangeInput = {
   readonly replicas: ReadonlyMap<ReplicaId, ReplicaState>;
   readonly progress: ControlProgress;
   readonly nowMs: number;
-  /** A member that is away for longer is removed; nobody is away for longer than its version is granted. */
+  /** A member that is away for longer is removed. The time counts from the grant of the current version at the earliest. */
   readonly removeAfterMs: number;
 };
 
 export type ChangeStep =
   | { readonly kind: 'none'; readonly detail: string }
   /**
-   * The policy forbids what would help; an operator should know. `reattach`: a member that follows the master but is not
-   * let in, as when somebody attached it by hand without its user. Attached once more, it may get through.
+   * The write policy forbids removing a missing member, and an operator should be alerted. `reattach` names a member
+   * that follows the master but cannot log in, for example because it was attached by hand without its user. Attaching
+   * it again may repair that.
    */
   | {
       readonly kind: 'hold';
@@ -73,8 +77,8 @@ export type ChangeStep =
       readonly reattach: { readonly replica: ReplicaId; readonly incarnation: Incarnation } | null;
     }
   /**
-   * On the master: inbound users become exactly `inbound`, producers' users those of `version`, and the time fence that
-   * of its rule. A member is cut off in the same way before it is removed.
+   * On the master: admit exactly the slaves `inbound` and the producers of `version`, and set the time fence of its
+   * rule. The same step cuts a member off before it is removed.
    */
   | {
       readonly kind: 'grant';
@@ -92,11 +96,11 @@ export type ChangeStep =
     }
   | { readonly kind: 'markCaughtUp'; readonly version: number; readonly replicas: readonly ReplicaId[] }
   | { readonly kind: 'settle'; readonly keepFrom: number }
-  /** Tell it to follow the master, which has its inbound user. */
+  /** Make the replica follow the master, which already has its replication user. */
   | { readonly kind: 'attach'; readonly replica: ReplicaId; readonly incarnation: Incarnation }
-  /** Revoke and read a server that came back; a former master's tail is put aside first. */
+  /** Revoke and read a server that has come back. A former master's unreplicated writes are saved first. */
   | { readonly kind: 'fence'; readonly replica: ReplicaId }
-  /** Inbound users of the member `below` become exactly `inbound`, then `replica` follows it until it has caught up. */
+  /** The member `below` admits exactly the slaves `inbound`. Then `replica` follows that member until it has caught up. */
   | {
       readonly kind: 'chain';
       readonly replica: ReplicaId;
@@ -116,9 +120,12 @@ export type ChangeStep =
       readonly detail: string;
     };
 
-/** Rules that changes leave free, so that the limit never stops a promotion. */
+/** Changes leave this many of the rules in force unused, so that the limit never stops a promotion. */
 const RULES_LEFT_FOR_PROMOTIONS = 4;
-/** Of those, a replacement may use this many: rules that wait for a dead member settle only once it is gone. */
+/**
+ * Replacing a server may use this many of the reserve, because rules that wait for a dead member settle only once it is
+ * removed.
+ */
 const RULES_FOR_REPLACEMENT = 2;
 
 export type ChangeView = {
@@ -156,8 +163,8 @@ export const restarted = (input: ChangeInput, member: SyncSetMember): boolean =>
 };
 
 /**
- * Whether the member's process has ended for good. A report that was asked for before the process became a member may name
- * the one before it.
+ * Whether the member's process has ended for good. Only a probe sent after the grant proves that: an earlier report may
+ * show the process that ran before the member's.
  */
 export const isGone = ({ input, last }: ChangeView, member: SyncSetMember): boolean => {
   const { granted } = input.progress;
@@ -172,7 +179,10 @@ export const isLinked = (input: ChangeInput, member: SyncSetMember): boolean => 
   return state.reachable && state.awayForMs === 0 && !restarted(input, member);
 };
 
-/** In a full resync from the master, as the committed process: on its way, and counted by nobody until it is there. */
+/**
+ * Whether the committed process is in a full resync from the master. It is coming back, but acknowledges nothing until
+ * then.
+ */
 const isResyncing = (input: ChangeInput, master: Replica, member: SyncSetMember): boolean => {
   const { report, reachable } = stateOf(input, member.replica);
   if (!reachable || report === null || report.incarnation !== member.incarnation) return false;
@@ -188,8 +198,8 @@ const isAway = (input: ChangeInput, last: SyncSet, member: SyncSetMember): boole
 };
 
 /**
- * Members that have been away for too long. One in a full resync is interrupted only if the policy can then be
- * acknowledged again by those who are linked.
+ * The members that have been away for too long. A member in a full resync is included, which interrupts the resync,
+ * only if its removal lets the linked members acknowledge writes again.
  */
 function awayMembers(input: ChangeInput, master: Replica, last: SyncSet): SyncSetMember[] {
   const away = last.members.filter((member) => isAway(input, last, member));
@@ -228,9 +238,9 @@ function splitAway(
 }
 
 /**
- * Whether another rule may come into force without stopping a later promotion at the limit. Where the newest rule asks for more
- * members than it has, nothing is acknowledged and nothing settles until members join. Then a change may use even
- * the last place.
+ * Whether another rule may come into force without making a later promotion hit the limit. If the newest rule needs
+ * more members than it has, nothing is acknowledged and no rule settles until members join. Then a change may use the
+ * reserve too.
  */
 function hasRoomForChange(group: BrokerGroup): boolean {
   const stay = rulesThatStay(group);
@@ -241,7 +251,10 @@ function hasRoomForChange(group: BrokerGroup): boolean {
   return stay.length <= most + (isReplacing ? RULES_FOR_REPLACEMENT : 0);
 }
 
-/** Null where nothing may be changed: the group does not epoch, or its master does not answer as itself. */
+/**
+ * Null if nothing may be changed: the group is not active, or its master does not answer as the committed process and
+ * role.
+ */
 export function viewOf(input: ChangeInput): ChangeView | null {
   const { group } = input;
   const epochRecord = group.reigns.at(-1);

@@ -1,6 +1,7 @@
 /**
- * Makes checkpoints of running servers, and measures a restarted server against one. A snapshot names its place in the
- * stream. An append-only file does not, but between two rewrites it only grows, by the same bytes on every server.
+ * Takes checkpoints of running servers, and compares a restarted server's disk with one. A snapshot records its place
+ * in the replication stream. An append-only file does not, but between two rewrites it only grows, and by the same
+ * bytes on every server.
  */
 import type { AppendOnlyFile, ServerReport } from '../detection/evidence.ts';
 import { LIMITS } from '../primitives/limits.ts';
@@ -18,8 +19,9 @@ export const seenFileOf = (
 ): SeenFile | undefined => checkpoint?.files.find((file) => file.replica === replica);
 
 /**
- * A running server counts the writes that came during a rewrite as part of the base; a restarted one does not. Where
- * nobody watched the rewrite, they are taken to be half of it at most.
+ * The range of base sizes that the file may show after a restart. A running server counts the writes that arrived
+ * during a rewrite as part of the base, but a restarted one does not. If the rewrite was not observed, they are assumed
+ * to be at most half of it.
  */
 function baseOf(before: SeenFile | undefined, { baseBytes }: AppendOnlyFile, offset: bigint): ByteRange {
   if (before?.base.most === baseBytes) return before.base;
@@ -29,8 +31,9 @@ function baseOf(before: SeenFile | undefined, { baseBytes }: AppendOnlyFile, off
 }
 
 /**
- * Two servers are seldom seen at the same offset, and any part of the stream between them may be pings. So one look gives
- * a range, and further looks narrow it.
+ * By how many bytes this server's file is longer than the master's for the same data. The two are rarely probed at the
+ * same offset, and any part of the difference may be pings, which add nothing to a file. So one probe gives a range,
+ * and further probes narrow it.
  */
 function surplusOf(
   known: ByteRange | null,
@@ -91,11 +94,14 @@ function seeFiles(
       master,
     ),
   );
-  // Some of those that are away may have been removed.
+  // Bound the list, because some of the absent servers may have been removed from the group.
   return [...seen, ...away].slice(0, LIMITS.replicasPerGroup);
 }
 
-/** The checkpoint after one more look at the servers. Undefined where the master is not among them, or tells nothing of its disk. */
+/**
+ * The checkpoint after one more round of reports. Undefined if the master is not among them, or reports nothing about
+ * its disk.
+ */
 export function nextCheckpoint(
   before: Checkpoint | undefined,
   epochRecord: Pick<Checkpoint, 'epoch' | 'syncSetVersion' | 'master'>,

@@ -1,4 +1,4 @@
-/** The choice of a master: what it is made from, and what it may come to. */
+/** The input and the possible outcomes of choosing a master. */
 
 import type { Epoch, Incarnation, Lineage, ReplicaId, SiteName } from '../primitives/identifiers.ts';
 import type { BrokerGroup, GroupPhase, HistoryCandidate } from '../state/state.ts';
@@ -12,21 +12,21 @@ export type Eligibility = {
   readonly priority: number;
 };
 
-/** Why a server has given no report, as the rest of a sentence about it. */
+/** Why a server has given no report, as the predicate of a sentence about it. */
 export type WhyUnread = (replica: ReplicaId) => string;
 export const isSilent: WhyUnread = () => 'does not answer';
 
 export type CandidateInput = {
-  /** In phase `fencing`; its reason, preference and unsafe flag control the choice. */
+  /** In phase `fencing`. The phase's reason, preferred server and unsafe flag affect the choice. */
   readonly group: BrokerGroup;
   /** Reports taken after revoking, in this phase. */
   readonly reads: readonly ServerRead[];
   readonly eligibility?: ReadonlyMap<ReplicaId, Eligibility>;
-  /** IDCs that are being emptied: a master stands there only where nobody elsewhere is as far; none where left out. */
+  /** IDCs that are being evacuated. A server there is chosen only if no server elsewhere holds as much. */
   readonly avoided?: ReadonlySet<SiteName>;
-  /** IDCs that an operator keeps automatic promotion out of; none where it is left out. */
+  /** IDCs in which an operator has stopped automatic action. */
   readonly closedSites?: ReadonlySet<SiteName>;
-  /** Every server that can be reached was read, or the time for that is over: wait for no better choice. */
+  /** Every reachable server was read, or the time for that is over, so do not wait for a better choice. */
   readonly collectionOver: boolean;
   /** The tier can retain servers. Until an upgrade is finished, all but the chosen one are overwritten. */
   readonly canRetain?: boolean;
@@ -51,7 +51,7 @@ export type Choice =
       readonly cutEpoch: Epoch | null;
       /** Lineages that earlier aborted promotions were found to have begun. */
       readonly branches: readonly { readonly epoch: Epoch; readonly lineage: Lineage }[];
-      /** The old master itself goes on. */
+      /** The old master itself is promoted again. */
       readonly reinstated: boolean;
       readonly ground: Ground;
       /** Servers that must not follow it, because they may hold what it lacks. */
@@ -60,8 +60,8 @@ export type Choice =
       readonly candidates: readonly HistoryCandidate[];
     }
   /**
-   * `wait`: servers that are still being asked may complete it. `unprovable`: only servers that come back can. `closed`: it
-   * is proven, but whoever holds everything stands where automatic promotion must not go.
+   * `wait`: servers that are still being read may complete the proof. `unprovable`: only the return of other servers
+   * can. `closed`: the proof holds, but the candidate is in an IDC where automatic action is stopped.
    */
   | {
       readonly kind: 'wait' | 'unprovable' | 'closed';

@@ -1,11 +1,15 @@
 /**
- * Which of the servers read count, and which rules in force they satisfy. Prediction and choice both ask here, so
- * that a group is never fenced for a proof that the choice would then reject.
+ * Decides which of the servers that were read count for a proof, and which sync sets in force they satisfy. Both the
+ * prediction and the choice use this code, so that a group is never fenced for a proof that the choice would then
+ * reject.
  *
- * A set is satisfied when its read members meet every acknowledging set; or when its master was read as the same
- * process, which holds everything; or when somebody was read that holds all that a later epoch began with, because
- * that epoch's candidate was chosen by a proof over this very set. An aborted promotion counts as an epoch here, and its
- * candidate as that epoch's master.
+ * A set is satisfied in any of three cases:
+ * - The members that were read intersect every acknowledging set.
+ * - Its master was read as the same process, and so holds everything.
+ * - A server was read that holds all the data that a later epoch began with. That epoch's candidate was proven over
+ *   this set.
+ *
+ * An aborted promotion counts as an epoch here, and its candidate as that epoch's master.
  */
 
 import type { ServerReport } from '../detection/evidence.ts';
@@ -24,18 +28,19 @@ import {
   placeInHistory,
 } from './history-place.ts';
 
-/** A server that was read, by the process that answered. */
+/** A server that was read, with the process that answered. */
 type ReadMember = { readonly replica: ReplicaId; readonly incarnation: Incarnation };
 
 type Rules = Pick<SyncSet, 'members' | 'rule' | 'leaving'>;
 
 /**
- * How many members must be read so that they meet every acknowledging set: n - k + 1. The quorum arithmetic is here and
- * nowhere else. A write is acknowledged once the master and k of the set's n members hold it, and WAIT says how many, never
- * who. Any n - k + 1 members include one that holds the write; fewer may not. The master is no member of the set.
+ * How many members must be read so that they intersect every acknowledging set: n - k + 1. This is the only place with
+ * the quorum arithmetic. A write is acknowledged once the master and k of the set's n members hold it, and Redis' WAIT
+ * reports how many do, but not which. Any n - k + 1 members include one that holds the write; fewer may not. The master
+ * is not a member of the set.
  *
- * With k = 0 the result is more than there are members, for the master alone acknowledges. With k > n it is zero or less,
- * for nothing is acknowledged.
+ * With k = 0 the result exceeds the number of members, because the master alone acknowledges. With k > n it is zero or
+ * less, because nothing is acknowledged.
  */
 export const neededReads = (set: Rules): number => set.members.length - acknowledgingCount(set) + 1;
 
@@ -46,7 +51,7 @@ export function countedMembers(set: Pick<SyncSet, 'members'>, read: readonly Rea
   );
 }
 
-/** Whether too few members are left for a master whose time fence no longer counts on those that leave. */
+/** While members are leaving, the master's time fence relies on the staying ones only. So their rule must be covered too. */
 function coversStaying({ members, leaving }: Rules, read: readonly ReadMember[]): boolean {
   if (leaving === undefined) return true;
   const staying = members.filter(({ replica }) => !leaving.replicas.includes(replica));
@@ -58,12 +63,13 @@ export const covers = (set: Rules, read: readonly ReadMember[]): boolean =>
   countedMembers(set, read).length >= neededReads(set) && coversStaying(set, read);
 
 /**
- * Whether this set's acknowledgements never promised that a slave holds the write (policy `async`). A set that was
- * degraded to nothing is no such set: what it acknowledged is on its master alone, and that must be said.
+ * Whether this set never promised that a slave holds an acknowledged write (policy `async`). A set that was degraded to
+ * no members does not qualify: its acknowledged writes are on the master alone, and losing them needs an operator's
+ * consent.
  */
 export const promisesNothing = (set: SyncSet): boolean => !set.degraded && acknowledgingCount(set) === 0;
 
-/** A server as it was read, after it was revoked where this is about a choice. */
+/** A server's report. For a choice, but not for a prediction, it must have been read after the server was revoked. */
 export type ServerRead = {
   readonly replica: ReplicaId;
   readonly report: ServerReport;
@@ -82,7 +88,10 @@ export type CountedRead = {
   readonly place: Place;
   /** It is the master of an epoch, still the same process: it holds all that was written in it. */
   readonly masterOfEpoch: EpochRecord | null;
-  /** The newest aborted promotion whose candidate it was, still the same process: it holds all that was written in that. */
+  /**
+   * The newest aborted promotion whose candidate was this same process. It holds all that was written under that
+   * promotion.
+   */
   readonly tried: AbortedPromotion | null;
 };
 
@@ -94,7 +103,7 @@ export type Coverage = {
   readonly uncovered: readonly SyncSet[];
   /** Lineages that aborted promotions have begun, as far as is known. */
   readonly branches: Branches;
-  /** The history that the places are of. */
+  /** The history to which the places refer. */
   readonly history: GroupHistory;
 };
 
@@ -158,8 +167,8 @@ function holdsAllOf(set: SyncSet, read: CountedRead, group: GroupHistory): boole
 }
 
 /**
- * Adds the lineage under which the master goes on, where the master was read before that was committed. Nothing is added where a
- * promotion has let the master in since, because it may have its lineage from there.
+ * Adds the master's new lineage to the history, if the master shows one that is not committed yet. Nothing is added if
+ * an aborted promotion has involved the master since, because the lineage may come from that promotion.
  */
 function withContinuation(group: GroupHistory, reads: readonly ServerRead[]): GroupHistory {
   const epochRecord = group.reigns.at(-1);
@@ -190,14 +199,14 @@ export function coverageOf(committed: GroupHistory, reads: readonly ServerRead[]
   return { counted, excluded, uncovered, branches, history: group };
 }
 
-/** One line for people: what the set asks for, and which members are still to be read. */
+/** One line for operators: what the set requires, and which members have not been read. */
 export function describeUncovered(set: SyncSet, coverage: Coverage): string {
   const missing = missingOf(set, coverage);
   const names = missing.length === 0 ? 'none is left to read' : `not read: ${missing.join(', ')}`;
   const k = acknowledgingCount(set);
   const asks =
     k === 0
-      ? 'was acknowledged by the master alone'
+      ? 'was acknowledged by the master alone, so no slave is proven to hold its last writes'
       : `takes ${k} of ${set.members.length} to acknowledge, so ${neededReads(set)} must be read`;
   return `sync set ${set.version} of epoch ${set.epoch} ${asks}; ${names}`;
 }

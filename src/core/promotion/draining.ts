@@ -8,7 +8,10 @@ import { activeSyncSet, findReplica, isNamedByRules, masterOf } from '../state/q
 import type { BrokerGroup, MetadataState, Replica, SyncSetMember } from '../state/state.ts';
 import { ruleOfMembers } from './write-rule.ts';
 
-/** `needsOperator` is false for what ends by itself. */
+/**
+ * A reason why a server or an IDC cannot be switched off yet. `needsOperator` is false if the reason will go away by
+ * itself.
+ */
 type Need = { readonly message: string; readonly needsOperator: boolean };
 
 export const passingNeed = (message: string): Need => ({ message, needsOperator: false });
@@ -27,7 +30,7 @@ export function isSetAside(
   );
 }
 
-/** Why these members are not enough once `replica` has left them, with what helps; null if they are. */
+/** Why the members `rest` are not enough without `replica`, with the remedy; null if they are enough. */
 export function whyNeeded(
   group: BrokerGroup,
   replica: Replica,
@@ -43,7 +46,7 @@ export function whyNeeded(
   return `reader ${reader.name} has no other slave than ${replica.id}. Add a replica, or run: ${commandFor(group, 'group reader remove', reader.name)}`;
 }
 
-/** What needs a replica that is drained or leaving; null if it can be stopped. `report` is null if it does not answer. */
+/** Why a drained or leaving replica is still needed; null if it can be stopped. `report` is null if it does not answer. */
 export function needOfReplica(
   group: BrokerGroup,
   replica: Replica,
@@ -61,7 +64,7 @@ export function needOfReplica(
   return (report?.connectedSlaves ?? 0) > 0 ? passingNeed(`${id} still feeds a replica`) : null;
 }
 
-/** What the node that is asked sees beside the replicated state. */
+/** The live view of the node that is asked, in addition to the replicated state. */
 type Seen = {
   readonly leader: NodeName | null;
   readonly isConnected: (node: NodeName) => boolean;
@@ -100,7 +103,10 @@ function needInIdc(
   );
 }
 
-/** Everything that would notice if an evacuated IDC were switched off now. A null after each group lets its caller pause. */
+/**
+ * Every reason why an evacuated IDC cannot be switched off yet. Yields null after each group, so that the caller can
+ * pause.
+ */
 export function* needsOfIdc(state: MetadataState, idc: SiteName, seen: Seen): Generator<Need | null> {
   yield* needsOfNodes(state, idc, seen);
   for (const group of state.groups.values()) {

@@ -1,9 +1,9 @@
 /**
- * Which servers may be promoted, apart from how much they hold, and which is preferred among equals.
+ * Decides which servers may be promoted, apart from how much they hold, and which is preferred among equals.
  *
- * A barred server still counts for the proof while an eligible one is as far. Where the barred one is ahead, the others have to
- * prove by themselves that they hold every acknowledged write. Otherwise the group waits: Redis lets nobody catch up from a
- * slave without a master.
+ * A barred server still counts for the proof if an eligible one holds as much. If the barred one is ahead, the others
+ * must prove without it that they hold every acknowledged write. Otherwise the group waits, because Redis lets no
+ * server catch up from a slave that has no master.
  */
 import type { ServerReport } from '../detection/evidence.ts';
 import { commandFor } from '../primitives/command-line.ts';
@@ -14,9 +14,9 @@ import { chooseCandidate } from './candidates.ts';
 import type { CandidateInput, Choice, Eligibility } from './choice.ts';
 import { releaseOrder } from './server-profile.ts';
 
-/** A clock that differs by this much from the master's is named, and loses ties. */
+/** A server whose clock differs this much from the master's is reported, and loses ties. */
 export const CLOCK_NAMED_MS = 1_000;
-/** A clock that is ahead by this much would expire keys too early to be promoted. */
+/** A server whose clock is this far ahead is not promoted, because it would expire keys too early. */
 export const CLOCK_BARRED_MS = 5_000;
 export const DEFAULT_PRIORITY = 100;
 
@@ -27,8 +27,9 @@ export function clockText(aheadMs: number): string {
 }
 
 /**
- * A dead master's clock cannot be read again. So the node's wall clock shows whether somebody has set this server's clock
- * back since the note. It can lift a bar and never raises one.
+ * How far the server's clock is ahead of the master's. A dead master's clock cannot be read again, so the node's wall
+ * clock is used to detect whether the server's clock was set back since the difference was noted. That can lift a bar,
+ * but never cause one.
  */
 function clockAheadMs({ notes }: Replica, { traits }: ServerReport, wallMs: number): number {
   if (notes?.clock === undefined || traits === undefined) return 0;
@@ -45,7 +46,7 @@ function barOf(replica: Replica, report: ServerReport, wallMs: number): Eligibil
   return report.traits?.priority === 0 ? { why: 'it has replica-priority 0', losesData: false } : null;
 }
 
-/** `wallMs`: this node's time of day when the server gave the report. The last master may always go on. */
+/** `wallMs` is this node's wall clock at the time of the report. The last master is never barred. */
 export function eligibilityOf(
   group: BrokerGroup,
   replica: Replica,
@@ -77,7 +78,7 @@ export const barredText = (group: BrokerGroup, id: ReplicaId, bar: Bar): string 
   `No eligible slave is proven to hold every acknowledged write. ${id} (${findReplica(group, id)?.endpoints.client}) ` +
   `is not promoted, because ${bar.why}. Change that, or ${overrulingText(group, id, bar)}`;
 
-/** An operator who names a server overrules its priority. A bar that protects data takes `--unsafe` as well. */
+/** An operator who names a server overrules its priority. Overruling a bar that protects data also needs `--unsafe`. */
 function withOperatorsWord(input: CandidateInput): CandidateInput {
   const { phase } = input.group;
   if (phase.kind !== 'fencing' || phase.reason !== 'operatorFailover' || phase.preferred === null)
@@ -102,7 +103,7 @@ export function chooseEligible(given: CandidateInput): Choice | Barred {
     });
   const bar = barOn(first.candidate);
   if (bar === null) return { ...first, candidates: rowsWith(first.candidate) };
-  // A proof that leaves a read out is the proof for a server that did not answer.
+  // Try the proof without the barred server, just as if it had not answered.
   const next = chooseEligible({
     ...input,
     reads: input.reads.filter(({ replica }) => replica !== first.candidate),

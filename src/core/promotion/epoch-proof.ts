@@ -1,9 +1,11 @@
 /**
- * What the servers of a group prove about their master to a node that may have missed any number of commits.
+ * Proves from the servers' own reports who the current master is, for a node that may have missed any number of
+ * commits.
  *
- * A master's own word proves nothing: one that is cut off calls itself master long after another was promoted. Its time fence
- * proves nothing either, because a failover is faster. But a promotion revokes slaves first, and a revoked slave has no link.
- * So a master reigns while too many slaves follow it for any promotion to have happened.
+ * A server's claim to be the master proves nothing, because one that is cut off keeps claiming it long after a
+ * failover. Its time fence proves nothing either, because a failover is faster. But a promotion revokes slaves first,
+ * and a revoked slave has no link. So a master is current as long as too many slaves follow it for any promotion to
+ * have happened.
  */
 
 import type { ServerReport } from '../detection/evidence.ts';
@@ -15,11 +17,15 @@ import { timeFenceOf } from './write-rule.ts';
 
 export type EpochProof =
   | { readonly kind: 'none' }
-  /** Every other server follows it. That holds under any policy, and for a master that the node's state does not name. */
+  /**
+   * Every other server follows the master. This proof holds under any policy, even if the node's state names another
+   * master.
+   */
   | { readonly kind: 'allFollow'; readonly master: ReplicaId }
   /**
-   * Too few members are missing for a promotion under these sync sets. That is a proof only while the master grants one of
-   * them, because the other nodes may have replaced them. They drop a set only after the master has granted a later one.
+   * Too few members are missing for a promotion under these sync sets. The other nodes may have replaced the sets, so
+   * this is a proof only while the master still grants one of them. A set is dropped only after the master has granted
+   * a later one.
    */
   | { readonly kind: 'enoughFollow'; readonly master: ReplicaId; readonly versions: readonly number[] };
 
@@ -32,7 +38,7 @@ const isOfEndedEpoch = ({ reigns }: BrokerGroup, { lineage }: ServerReport): boo
 const isFollowing = (slave: ServerReport | undefined, master: ServerReport): boolean =>
   slave?.follows?.linkUp === true && slave.lineage === master.lineage;
 
-/** `reports` holds what servers have answered just now. The proof is as old as the oldest of them. */
+/** `reports` are the servers' current answers. The proof is only as recent as the oldest of them. */
 export function proveEpoch(group: BrokerGroup, reports: ReadonlyMap<ReplicaId, ServerReport>): EpochProof {
   const [claim, rival] = [...reports].filter(
     ([, report]) => report.role === 'master' && !isOfEndedEpoch(group, report),
@@ -41,7 +47,7 @@ export function proveEpoch(group: BrokerGroup, reports: ReadonlyMap<ReplicaId, S
   const [master, report] = claim;
   if (report.loading || group.watchOnly || isMasterHidden({ ...group, master })) return NONE;
   const others = group.replicas.filter(({ id }) => id !== master);
-  // The group has a server that this node has not heard of.
+  // The master has a slave that this node's state does not know.
   if (report.connectedSlaves > others.length) return NONE;
   if (others.every(({ id }) => isFollowing(reports.get(id), report))) return { kind: 'allFollow', master };
 
@@ -57,8 +63,8 @@ export function proveEpoch(group: BrokerGroup, reports: ReadonlyMap<ReplicaId, S
 }
 
 /**
- * Whether the master of a new epoch still answers writes with NOREPLICAS, and will stop that once its members have attached.
- * `reports` holds what any node has heard of it.
+ * Whether the master of a new epoch still answers writes with NOREPLICAS, and will stop doing so once its members have
+ * attached. `reports` are the master's reports at all nodes.
  */
 export function awaitsSlaves(group: BrokerGroup, reports: readonly ServerReport[]): boolean {
   const set = activeSyncSet(group);

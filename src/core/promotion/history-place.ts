@@ -1,16 +1,16 @@
 /**
- * Where a server's data stands in the committed history of its group.
+ * Places a server's data in the committed history of its group.
  *
- * The epochs form one chain: each began at its `cut` of the stream before it, and offsets go on counting over a
- * promotion. A server on that chain holds exactly the chain's bytes up to its offset, whichever lineage it names (a
- * slave that has just attached to a new master names the new lineage while it still lacks bytes of the old one), so
- * offsets on the chain compare. A tail beyond a later cut has left the chain: such a server holds something that the
- * group's history does not, and counts for nothing until it has been resynchronised.
+ * The epochs form one chain. Each began at its `cut` of the previous stream, and offsets keep counting across a
+ * promotion. A server on the chain holds exactly the chain's bytes up to its offset, so offsets on the chain are
+ * comparable. That is true whichever lineage it reports: a slave that has just attached to a new master reports the new
+ * lineage while it still lacks bytes of the old one. A server with data beyond a later epoch's cut has left the chain,
+ * and counts for nothing until it is resynchronised.
  *
- * A master that goes on under another replication id continues its epoch: that is a further one of the same epoch.
+ * If a master continues under a new replication id, `reigns` gets a further record with the same epoch.
  *
  * Promotions that were aborted since the newest epoch may have begun branches, each off the chain or off an earlier
- * branch. Beyond its cut a branch outranks whatever came before, because its candidate held everything acknowledged
+ * branch. Beyond its cut, a branch outranks everything earlier, because its candidate held all writes acknowledged
  * until then.
  */
 import type { ServerReport } from '../detection/evidence.ts';
@@ -30,7 +30,7 @@ const isSame = (one: Process, other: Process): boolean =>
 export const isCandidateOf = ({ candidate, incarnation }: AbortedPromotion, process: Process): boolean =>
   isSame({ replica: candidate, incarnation }, process);
 
-/** The newest aborted promotion that this process was to be the master of, or was let in by. */
+/** The newest aborted promotion in which this process was the candidate or a member. */
 export const lastTakenInBy = (
   givenUp: readonly AbortedPromotion[],
   process: Process,
@@ -40,7 +40,10 @@ export const lastTakenInBy = (
       isCandidateOf(promotion, process) || promotion.members.some((member) => isSame(member, process)),
   ) ?? null;
 
-/** The bound is the first byte that is not shared for some servers and the last that is for others. */
+/**
+ * Whether the server's lineage began at this promotion's cut. `secondOffset` is the first byte that is not shared on
+ * some servers, and the last shared byte on others, so both are accepted.
+ */
 function branchedOff({ replica, report }: Named, from: AbortedPromotion): boolean {
   const { incarnation, secondLineage, secondOffset, offset } = report;
   const began = offset === from.cut ? offset : offset - BigInt(report.holds?.backlogBytes ?? 0);
@@ -48,26 +51,27 @@ function branchedOff({ replica, report }: Named, from: AbortedPromotion): boolea
   return secondLineage === from.cutLineage && secondOffset <= from.cut + 1n;
 }
 
-/** Lineages that are known to be none that the servers read could have begun. */
+/** The lineages that are already on record, and so cannot be new branches. */
 function lineagesBefore({ reigns, givenUp }: GroupHistory): ReadonlySet<Lineage> {
   const recorded = givenUp.flatMap(({ lineage, cutLineage }) => [lineage ?? cutLineage, cutLineage]);
   return new Set([...reigns.map(({ lineage }) => lineage), ...recorded]);
 }
 
 /**
- * Which lineage each aborted promotion began, by what is committed and by what these servers report. Possibly nobody saw the
- * lineage begin, because the candidate died or did not answer. Then the servers that are on it tell.
+ * Finds the lineage that each aborted promotion began, from the committed state and from these servers' reports. A
+ * lineage may not be on record, because the candidate died or did not answer. Then it is inferred from the servers that
+ * are on it.
  *
- * A promotion's candidate and members were revoked and read on one lineage, `cutLineage`, none beyond the cut. Until the
- * next epoch is active, a revoked process can get onto another lineage in two ways only. Made a master by a promotion, it
- * begins one. Let in as a member of a promotion, it takes the one that the candidate began. So a process that is not on the
- * `cutLineage` of the last promotion that took it in names the lineage which that promotion began.
+ * A promotion's candidate and members were revoked and read on one lineage, `cutLineage`, and none beyond the cut.
+ * Until the next epoch is active, a revoked process can change its lineage in only two ways. As the candidate of a
+ * promotion, it begins a new one. As a member, it takes the one that the candidate began. So a process that is no
+ * longer on the `cutLineage` of its last promotion reports the lineage which that promotion began.
  *
- * Its second lineage has to agree. A candidate without a backlog has no second lineage, as Redis forgets it when the stream
- * of the new master begins; such a candidate has to stand exactly at the cut, or its backlog has to begin there.
+ * Its second lineage must agree. A candidate without a backlog has no second lineage, because Redis forgets it when the
+ * new master's stream begins. Such a candidate must be exactly at the cut, or its backlog must begin there.
  *
- * A lineage counts for nothing where two promotions would have begun it, or where one promotion would have begun several:
- * then somebody has controlled a server by hand.
+ * A lineage is ignored if two promotions seem to have begun it, or if its promotion seems to have begun several. That
+ * happens only if a server was reconfigured by hand.
  */
 export function branchesOf(history: GroupHistory, reads: readonly Named[]): Branches {
   const branches = new Map<Lineage, Epoch>();
@@ -92,7 +96,7 @@ export function branchesOf(history: GroupHistory, reads: readonly Named[]): Bran
   return branches;
 }
 
-/** Epoch of the epoch (or aborted promotion) that wrote the last byte held, and the offset of that byte. */
+/** The epoch (or aborted promotion) that wrote the last byte that a server holds, and the offset of that byte. */
 export type Place = { readonly epoch: Epoch; readonly offset: bigint };
 
 type Placed = { readonly place: Place } | { readonly place: null; readonly why: string };
@@ -107,7 +111,7 @@ export const comparePlaces = (one: Place, other: Place): number => {
 
 const outside = (why: string): Placed => ({ place: null, why });
 
-/** A place on the chain for bytes up to `offset`, named by the epoch at `index`. */
+/** The place of a server at `offset` that reports the lineage of the epoch record at `index`. */
 function onChain({ reigns }: History, index: number, offset: bigint): Placed {
   const named = reigns[index];
   if (named === undefined) return outside('the group has no epoch yet');
@@ -124,7 +128,7 @@ function onChain({ reigns }: History, index: number, offset: bigint): Placed {
 const promotionOf = ({ givenUp }: History, epoch: Epoch | null): AbortedPromotion | null =>
   givenUp.find((promotion) => promotion.epoch === epoch) ?? null;
 
-/** A place for bytes up to `offset` of the stream that `epoch` wrote, or of what that one went on from. */
+/** The place of `offset` on the stream of `epoch`, or on the earlier stream from which that one branched. */
 function onStream(history: History, epoch: Epoch | null, offset: bigint): Placed {
   const promotion = promotionOf(history, epoch);
   if (promotion === null) {
@@ -136,14 +140,14 @@ function onStream(history: History, epoch: Epoch | null, offset: bigint): Placed
   const place = { epoch: promotion.epoch, offset };
   if (offset > promotion.cut) return { place };
   const before = onStream(history, promotion.cutEpoch, offset);
-  // Wherever it began, this is all of what it began with.
+  // The branch's origin may be unknown, but a server exactly at the cut holds all that the branch began with.
   return before.place === null && offset === promotion.cut ? { place } : before;
 }
 
 const epochRecordOf = (reigns: readonly EpochRecord[], lineage: Lineage | null): number =>
   lineage === null ? -1 : reigns.findLastIndex((epochRecord) => epochRecord.lineage === lineage);
 
-/** On the lineage of an epoch or of a known branch; null where it is neither. */
+/** The place on the lineage of an epoch or of a known branch; null if the lineage is neither. */
 function onLineage(
   history: History,
   branches: Branches,
@@ -155,7 +159,7 @@ function onLineage(
   if (named >= 0) return onChain(history, named, offset);
   const branch = branches.get(lineage);
   if (branch !== undefined) return onStream(history, branch, offset);
-  // A candidate was read on this very lineage, at least as far.
+  // An aborted promotion's candidate was read on this lineage, at this offset or beyond.
   const read = history.givenUp.find(({ cutLineage, cut }) => cutLineage === lineage && offset <= cut);
   return read === undefined ? null : onStream(history, read.epoch, offset);
 }
@@ -165,17 +169,16 @@ export function placeInHistory(report: ServerReport, history: History, branches:
   const { lineage, secondLineage, secondOffset, offset } = report;
   const named = onLineage(history, branches, lineage, offset);
   if (named !== null && named.place !== null) return named;
-  // Promoted, but nothing written since: all that it holds is of the lineage before. The bound is the first byte
-  // that is not shared for some servers and the last that is for others; no command is one byte long.
+  // The server was promoted but has written nothing since, so all its data is from its second lineage. Servers differ by
+  // one byte in the meaning of `secondOffset`, which is harmless because no command is one byte long.
   const before = offset <= secondOffset ? onLineage(history, branches, secondLineage, offset) : null;
   if (before !== null) return before;
   return named ?? outside(`its history (${lineage}) is not one of this group, as far as is known`);
 }
 
 /**
- * The running epoch under the replication id that its own process answers with, where that is a new one: it went on from
- * the epoch's lineage without another process in between. Null where there is nothing to add, or the process had a
- * lineage in between that nobody knows.
+ * The record that continues the running epoch, if its master's process now reports a new replication id that directly
+ * follows the epoch's lineage. Null if the id is unchanged, or if the process had an unknown lineage in between.
  */
 export function continuationOf(epochRecord: EpochRecord, replica: ReplicaId, report: ServerReport): EpochRecord | null {
   const { incarnation, lineage, secondLineage, secondOffset } = report;
@@ -185,7 +188,7 @@ export function continuationOf(epochRecord: EpochRecord, replica: ReplicaId, rep
   return cut < epochRecord.cut || cut > report.offset ? null : { ...epochRecord, lineage, cut };
 }
 
-/** What somebody at a place holds: up to which offset of the chain (null), and of each branch on the way there. */
+/** One part of the data at a place: a branch, or the chain if `branch` is null, up to an offset. */
 type Stretch = { readonly branch: AbortedPromotion | null; readonly upTo: bigint };
 
 function stretchesTo(place: Place, history: History): Stretch[] {
@@ -201,7 +204,7 @@ function stretchesTo(place: Place, history: History): Stretch[] {
   return stretches;
 }
 
-/** Up to which offset what leads to the one place and what leads to the other are the same bytes. */
+/** The offset up to which servers at these two places hold the same bytes. */
 export function sharedUpTo(one: Place, other: Place, history: History): bigint {
   const others = stretchesTo(other, history);
   let shared = 0n;
@@ -215,7 +218,7 @@ export function sharedUpTo(one: Place, other: Place, history: History): bigint {
   return shared;
 }
 
-/** Whether a server at this place holds all that the epoch, or the aborted promotion, of `epoch` began with. */
+/** Whether a server at this place holds all the data that this epoch, or aborted promotion, began with. */
 export function holdsBeginning(place: Place, epoch: Epoch, history: History): boolean {
   const stretches = stretchesTo(place, history);
   const promotion = promotionOf(history, epoch);

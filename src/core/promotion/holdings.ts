@@ -1,6 +1,7 @@
 /**
- * Compares what servers hold where they no longer count for a proof: by their places in the stream, else by their
- * append-only files. It chooses the least loss for an operator who accepts one, and says whose data has to be retained.
+ * Compares the data of servers that no longer count for a proof: by their places in the stream, or else by their
+ * append-only files. It finds the server that loses least when an operator accepts a loss, and the servers whose data
+ * must be retained.
  */
 import type { ReplicaId } from '../primitives/identifiers.ts';
 import type { Checkpoint } from '../state/groups/restart-state.ts';
@@ -13,7 +14,7 @@ import { branchesOf, placeInHistory, sharedUpTo } from './history-place.ts';
 
 /** No command adds or deletes a key with fewer bytes, but for those that flush a database. */
 const BYTES_PER_KEY = 7;
-/** An idle master may take this much in its last moment without any slave getting it. */
+/** An idle master may have written this many bytes just before it died, without any slave receiving them. */
 const LAST_WRITES_BYTES = 1_024;
 
 export const keysOf = ({ report }: ServerRead): number | null =>
@@ -26,7 +27,7 @@ export const isEmpty = ({ kind }: BrokerGroup, read: ServerRead): boolean =>
 export const isAtRest = ({ report }: ServerRead): boolean =>
   !report.loading && report.follows?.syncing !== true;
 
-/** A checkpoint says nothing of a master that was promoted after it. */
+/** The checkpoint of the current epoch. An older one says nothing about a master that was promoted after it. */
 export const checkpointOf = (group: BrokerGroup): Checkpoint | undefined =>
   group.checkpoint?.epoch === activeSyncSet(group)?.epoch ? group.checkpoint : undefined;
 
@@ -91,7 +92,7 @@ function wasAway(group: BrokerGroup, { replica }: ServerRead): boolean {
   return membership === 'retained' || membership === 'not in the last sync set';
 }
 
-/** Why the disk is not the one that was last seen, as the rest of a sentence about the server. Null where it fits. */
+/** Why the disk does not match the checkpoint, as the predicate of a sentence about the server. Null if it matches. */
 export function doubtAboutDisk(
   group: BrokerGroup,
   read: ServerRead,
@@ -124,9 +125,9 @@ export function doubtAboutDisk(
 }
 
 /**
- * The server whose promotion loses least, by all that is known. A server that is measured to be behind another one is
- * out. Of the rest, membership decides before the disk does, because a server that was away may have more keys and still
- * be older. Names come last.
+ * The server whose promotion loses least, as far as is known. Servers that are measurably behind another one rank last.
+ * Among the rest, membership counts before the disk, because a server that was away may have more keys and still be
+ * older. Names break ties.
  */
 export function leastLoss(group: BrokerGroup, reads: readonly ServerRead[]): ServerRead | null {
   const usable = reads.filter(isAtRest);
@@ -175,8 +176,8 @@ export function reasonToName(
 }
 
 /**
- * The servers that may hold what `chosen` lacks. A shorter file is among them: the longer one could be another disk, and
- * then the shorter one is the only copy.
+ * The servers that may hold data that `chosen` lacks. That includes a server with a shorter append-only file: the
+ * longer file could come from a different disk, and then the shorter one is the only copy.
  */
 export function mayHoldMoreThan(
   group: BrokerGroup,

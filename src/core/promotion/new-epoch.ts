@@ -1,4 +1,4 @@
-/** What an epoch promises: the sync set that it begins with, and the floor that its acknowledgements raise. */
+/** The sync set that a new epoch begins with, and the floor: the highest offset that is known to be acknowledged. */
 
 import type { ServerReport } from '../detection/evidence.ts';
 import { must } from '../primitives/assert.ts';

@@ -32,17 +32,18 @@ type Prediction =
       readonly provable: false;
       readonly missing: readonly ReplicaId[];
       readonly detail: string;
-      /** Of the best server that could be promoted all the same; null where none counts. */
+      /** The offset of the best server that a forced failover could promote; null if none counts. */
       readonly bestOffset: bigint | null;
       readonly candidates: readonly HistoryCandidate[];
     };
 
 /**
- * Whether a promotion could be proven with the servers that answer now. A group whose promotion could not be proven is left
- * alone, because its master may come back by itself, and a fenced one would not.
+ * Whether a promotion could be proven with the servers that answer now. If not, the group is left alone: its master may
+ * come back by itself, but could no longer take writes once it is fenced.
  *
- * `reachable`: the newest report of every server that answered some node within the detection time; without the
- * suspected master, unless it answers as another process. Offsets may still grow, so the floor is not asked for.
+ * `reachable` has the newest report of every server that answered some node within the detection time. It leaves out
+ * the suspected master, unless that answers as another process. The floor is not checked, because offsets may still
+ * grow.
  */
 export function predictSet(
   group: BrokerGroup,
@@ -98,7 +99,10 @@ export function predictSet(
 export type SurvivalRow = {
   /** `master`, `master and one slave`, `IDC idc-a`, `IDC idc-b`, ... */
   readonly failure: string;
-  /** zeroLoss: a promotion can be proven lossless; stop: it cannot, operator decides; loss: acknowledged writes may go. */
+  /**
+   * `zeroLoss`: a promotion can be proven lossless. `stop`: it cannot, so an operator decides. `loss`: acknowledged
+   * writes may be lost.
+   */
   readonly outcome: 'zeroLoss' | 'writesGoOn' | 'shortage' | 'stop' | 'loss';
   /** One sentence: why, and what then happens under `onShortage`. */
   readonly detail: string;
@@ -107,9 +111,9 @@ export type SurvivalRow = {
 type Layout = {
   readonly replicas: readonly PlacedReplica[];
   readonly master: ReplicaId;
-  /** Slaves that acknowledge and are not promoted. */
+  /** Slaves that acknowledge writes, but may not be promoted. */
   readonly barred?: ReadonlySet<ReplicaId>;
-  /** The site of each node of the tier. Without it the tier is taken to survive every failure. */
+  /** The site of each node of the tier. If it is left out, the tier is assumed to survive every failure. */
   readonly nodeSites?: readonly SiteName[];
 };
 
@@ -156,7 +160,7 @@ function judgePromotion(
   if (!covers(set, read)) {
     return { outcome: 'stop', detail: `${needed}, ${names(left)} can be: unprovable, an operator decides` };
   }
-  // The best case for the policy: the candidate that leaves the members that can meet it, where there is one.
+  // Assume the best case: a candidate with which the remaining members meet the policy, if there is one.
   const rules = left.map((next) => {
     const members = left.filter((one) => one.replica !== next.replica);
     return { members, rule: ruleUnder(given, next.site, members) };
@@ -166,7 +170,7 @@ function judgePromotion(
   return { outcome: 'zeroLoss', detail: `${needed}, ${names(left)} can be: one of them is promoted${next}` };
 }
 
-/** A barred slave may be ahead of all others, so they have to make the proof without it. */
+/** A barred slave may be ahead of all others, so the proof must hold without it. */
 function judgeWithBars(
   given: Case,
   set: SyncSet,
@@ -222,7 +226,10 @@ function worst(cases: readonly Judged[]): Judged | undefined {
   return [...cases].sort((one, other) => severity(other) - severity(one))[0];
 }
 
-/** Servers that could go on still need a tier that can act: a majority of its nodes, and two sites to confirm a death. */
+/**
+ * Even if enough servers survive, the tier must be able to act: it needs a majority of its nodes, and two sites to
+ * confirm a death.
+ */
 function withTier({ nodeSites }: Layout, judged: Judged, lostSite: SiteName | null = null): Judged {
   if (nodeSites === undefined || judged.outcome === 'stop' || judged.outcome === 'loss') return judged;
   const left = nodeSites.filter((site) => site !== lostSite);

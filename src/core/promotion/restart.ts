@@ -1,7 +1,8 @@
 /**
- * Whether a group goes on by itself after its servers restarted. It does where an operator could choose nothing better:
- * every server that may have acknowledged a write is back, and the master's disk holds all that it was seen to hold.
- * The README has the argument. It proves nothing of writes that reached no disk, so the loss is recorded as unknown.
+ * Decides whether a group resumes automatically after its servers restarted. It does if an operator could choose
+ * nothing better: every server that may have acknowledged a write is back, and the master's disk holds all that it was
+ * seen to hold. `proofs.md` has the argument. It proves nothing about writes that reached no disk, so the loss is
+ * recorded as unknown.
  */
 import type { ReplicaId } from '../primitives/identifiers.ts';
 import type { Checkpoint } from '../state/groups/restart-state.ts';
@@ -19,7 +20,7 @@ type Restart =
 /** The slaves that may have acknowledged a write since the checkpoint. */
 function slavesSince({ syncSets, replicas }: BrokerGroup, checkpoint: Checkpoint): ReplicaId[] {
   const sets = syncSets.filter(({ epoch }) => epoch === checkpoint.epoch);
-  // A set that was settled since then is gone from the state, and anybody may have been its member.
+  // A set that has settled since then is no longer in the state, and any replica may have been its member.
   const isAnyForgotten = sets.every(({ version }) => version > checkpoint.syncSetVersion);
   const members = sets.flatMap((set) => set.members.map(({ replica }) => replica));
   return replicas
@@ -28,7 +29,7 @@ function slavesSince({ syncSets, replicas }: BrokerGroup, checkpoint: Checkpoint
 }
 
 function resumeWith(group: BrokerGroup, master: ServerRead, slaves: readonly ServerRead[]): Restart {
-  // Snapshots are taken at different times, and each names its exact place.
+  // Snapshots are taken at different times, so a slave's may be the newest. Each records its exact place in the stream.
   const read = slaves.filter(isAtRest).reduce((best, slave) => {
     const lead = leadOf(group, slave, best);
     return lead?.by === 'stream' && lead.bytes > 0 ? slave : best;

@@ -1,7 +1,8 @@
 /**
- * Finds the master of a group that was restored from a backup. The epochs since the backup are unknown, and offsets do not
- * order them: a deposed master may have written more than its successor. But each running master knows its rank, which
- * grows from epoch to epoch. The master with the highest rank is chosen, if no other server may hold a later epoch.
+ * Finds the master of a group that was restored from a backup. The epochs since the backup are unknown, and offsets do
+ * not order them, because a deposed master may have written more than its successor. But each running master knows its
+ * rank, which grows with every epoch. The master with the highest rank is chosen, provided that no other server may
+ * hold a later epoch.
  */
 import type { ServerReport } from '../detection/evidence.ts';
 import type { ReplicaId } from '../primitives/identifiers.ts';
@@ -34,13 +35,16 @@ function isCovered(
   const rival = rivals.find((one) => one.report.lineage === report.lineage);
   if (rival !== undefined) return rival.rank !== null && master.rank !== null && rival.rank < master.rank;
   if (report.lineage === master.report.lineage) return true;
-  // A promotion by hand proved nothing about what lies beyond its cut.
+  // A promotion by hand (no rank) does not prove that the data beyond its cut was unacknowledged.
   if (report.lineage === master.report.secondLineage)
     return master.rank !== null || report.offset <= master.report.secondOffset;
   return master.rank !== null && master.rank >= known.rank && known.lineages.includes(report.lineage);
 }
 
-/** The group may have been declared anew since the backup, with further servers. */
+/**
+ * Whether the server replicates with one that the backup does not know. The group may have gained servers since the
+ * backup.
+ */
 function isLinkedToUnknownServer(
   { replicas }: Pick<BrokerGroup, 'replicas'>,
   { replica, report: { follows, connectedSlaves } }: RankedServer,

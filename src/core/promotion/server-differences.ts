@@ -1,6 +1,6 @@
 /**
- * What differs between a master and another server of its group, and what that costs once the other one is promoted.
- * Plans, alerts and `group align` all ask here, so they name the same differences in the same words.
+ * Compares a master with another server of its group, and says what each difference would cost if that server were
+ * promoted. Plans, alerts and `group align` all use this code, so they report the same differences in the same words.
  */
 import { type Carry, canLoad, releaseOrder, type ServerProfile, versionText } from './server-profile.ts';
 import {
@@ -18,16 +18,16 @@ export type Difference = {
   /** The name of the setting or module. */
   readonly what: string;
   readonly message: string;
-  /** `data`: acknowledged data is lost. `behaviour`: applications notice it. `none`: only plans name it. */
+  /** `data`: acknowledged data would be lost. `behaviour`: applications would notice. `none`: it is only listed in plans. */
   readonly cost: 'data' | 'behaviour' | 'none';
-  /** Applications could not work after a failover. That refuses a plan, as a loss of data does. */
+  /** Applications could not work after a failover. Like a loss of data, that makes a plan fail. */
   readonly locksOut?: boolean;
   /** What an operator has to do on the server's host; null where aligning repairs it. */
   readonly remedy: string | null;
 };
 
 const NOTHING_TO_DO = 'it stays as it is';
-/** Its offset equals the master's, so nothing but an empty start gets it a full resync. */
+/** The slave's offset equals the master's, so only a start without data triggers a full resync. */
 export const START_EMPTY = 'restart it without its data files, so that it copies the master anew';
 
 function settingDifference(
@@ -97,7 +97,7 @@ const commandDifferences = (master: ServerProfile, other: ServerProfile): Differ
     remedy: `give it the master's rename-command lines, and ${START_EMPTY}`,
   }));
 
-/** Releases differ during every rolling upgrade, so they refuse nothing and raise no alert by themselves. */
+/** Versions differ during every rolling upgrade, so that alone neither fails a plan nor raises an alert. */
 function versionDifferences({ version: master }: ServerProfile, { version }: ServerProfile): Difference[] {
   if (version === master) return [];
   const consequences = [
@@ -124,7 +124,7 @@ export const isCarried = ({ remedy }: Difference): boolean => remedy === null;
 export const worstCost = (differences: readonly Difference[]) =>
   (['data', 'behaviour'] as const).find((worst) => differences.some(({ cost }) => cost === worst));
 
-/** What repairs every difference without a remedy of its own. */
+/** The settings and users that repair every difference that needs no manual remedy. */
 export function carryFor(master: ServerProfile, other: ServerProfile): Carry {
   const names = settingDifferences(master, other)
     .filter(isCarried)
@@ -136,13 +136,13 @@ export function carryFor(master: ServerProfile, other: ServerProfile): Carry {
   };
 }
 
-/** Why a slave may lack data although its offset says that it has all; null where nothing speaks for that. */
+/** Why a slave may lack data although its offset is complete; null if there is no sign of that. */
 export function gapOf(master: ServerProfile, slave: ServerProfile): string | null {
   if (slave.hasEvictedAlone) return 'it has evicted keys by itself (replica-ignore-maxmemory no)';
   if (Number(slave.settings['databases']) <= master.highestDatabase)
     return `it lacks database ${master.highestDatabase}, in which the master has keys`;
   if (slave.failedCommands === 0) return null;
-  // The count never falls, so it is evidence only together with a cause.
+  // The counter is never reset, so it counts as evidence only together with a cause that still exists.
   const dropped = 'it has dropped commands of the master';
   const [module] = missingModules(master, slave);
   if (module !== undefined) return `${dropped}, whose module ${module} it lacks`;

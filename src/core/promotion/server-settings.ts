@@ -1,15 +1,15 @@
 /**
  * Every parameter of `CONFIG GET *` on Redis 7.0 to 8.8 and Valkey 8.0 to 9.1, and what pollux does about it.
- * `src/redis/README.md` shows the same table, and a test compares the two.
+ * `docs/reference/redis-servers.md` shows the same table, and a test compares the two.
  */
 import type { MemoryLimit, SettingValues } from '../state/groups/server-notes-state.ts';
 
-/** A setting that applications feel once its server is the master. */
+/** A setting that affects applications once its server is the master. */
 export type ComparedSetting = {
   readonly names: readonly string[];
   /** Completes "after a failover to it, ...". */
   readonly effect: string;
-  /** Orders values where more is never worse. A slave may keep more than its master has. */
+  /** Ranks the values of a setting for which more is never worse. A slave may keep a higher value than its master. */
   readonly strength?: (value: string) => number;
   /** The part of a value that is compared. */
   readonly essence?: (value: string) => string;
@@ -108,7 +108,7 @@ export const OTHER_SETTINGS = {
 
 export type Treatment = 'compared' | keyof typeof OTHER_SETTINGS;
 
-/** Null for a setting that nobody has weighed. */
+/** Null for a setting that is in none of the lists. */
 export function treatmentOf(name: string): Treatment | null {
   if (COMPARED_NAMES.includes(name)) return 'compared';
   const matches = (pattern: string): boolean =>
@@ -131,11 +131,11 @@ export function limitBytes({ maxmemory }: MemoryLimit): number {
   return Number(digits) * factor || Number.POSITIVE_INFINITY;
 }
 
-/** Which keys a policy gives up: 0 for none, 1 for those that expire, 2 for all. */
+/** Which keys an eviction policy may evict: 0 for none, 1 for keys with an expiry, 2 for all. */
 export const evictionReach = ({ 'maxmemory-policy': policy }: MemoryLimit): number =>
   policy === 'noeviction' ? 0 : policy.startsWith('volatile-') ? 1 : 2;
 
-/** The values of `model` that a server with `own` needs, so that it keeps every key that `model` keeps. */
+/** The settings that a server with `own` must take from `model`, so that it keeps every key that `model` would keep. */
 export function memoryShortfall(model: MemoryLimit, own: MemoryLimit): SettingValues {
   const evictsMore = Number.isFinite(limitBytes(own)) && evictionReach(own) > evictionReach(model);
   return {

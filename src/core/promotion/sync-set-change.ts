@@ -1,11 +1,13 @@
 /**
- * What a running group's sync set needs next, one step at a time. Every step is derived from the committed state,
- * evidence and what this leader's own control has confirmed, so a new leader goes on where the last one stopped.
+ * Plans the next change of a running group's sync set, one step at a time. Every step is derived from the committed
+ * state, the evidence, and the actions that servers have confirmed to this leader. So a new leader can continue where
+ * the last one stopped.
  *
- * Two orders keep the promise. A member is removed by deleting its inbound user on the master before the commit, so
- * that it cannot go on counting toward a k that no longer means it; without the master nobody is removed. A change
- * of k is committed before any producer uses it, and while producers of the older version may still be acknowledged,
- * both rules are in force.
+ * Two orderings keep acknowledged writes safe:
+ * - A member's replication user is deleted on the master before its removal is committed. Otherwise it could keep
+ *   counting towards k without being a member. So no member is removed while the master is down.
+ * - A new k is committed before any producer uses it. Both rules stay in force while producers of the older version may
+ *   still get acknowledgements.
  */
 
 import type { ServerReport } from '../detection/evidence.ts';
@@ -27,7 +29,10 @@ import {
 import { isSetAside, whyNeeded } from './draining.ts';
 import { ruleOfMembers, sameTimeFence, timeFenceOf } from './write-rule.ts';
 
-/** A follower this close is committed: the last bytes arrive within the grant and the attachment that follow. */
+/**
+ * A slave within this lag may join the sync set. It receives the last bytes during the grant and the attachment that
+ * follow.
+ */
 export const CATCH_UP_LAG_BYTES = 1024n * 1024n;
 
 type Outsider = { readonly id: ReplicaId; readonly report: ServerReport };
@@ -36,8 +41,8 @@ const addressOf = (view: ChangeView, id: ReplicaId): string | null =>
   replicaById(view.group, id)?.endpoints.replication ?? null;
 
 /**
- * Whether no write waits for slaves, neither under the rule in force nor under the one that the policy asks for. Before slaves
- * begin to acknowledge, every replica that is no member has to be detached from the master.
+ * Whether no write waits for slaves, either under the current rule or under the one that the policy requires. Before
+ * slaves begin to acknowledge, every replica that is not a member must be detached from the master.
  */
 function nobodyWaits({ group, last, master }: ChangeView): boolean {
   if (acknowledgingCount(last) > 0) return false;
@@ -45,7 +50,10 @@ function nobodyWaits({ group, last, master }: ChangeView): boolean {
   return acknowledgingCount({ members: last.members, rule }) === 0;
 }
 
-/** Reachable replicas that are no members, or members by a process that is gone and that stay for the policy's sake. */
+/**
+ * Reachable replicas that are not members. That includes a restarted replica whose old process stays a member because
+ * of the policy.
+ */
 function outsiders(view: ChangeView): Outsider[] {
   const { group, input, last, leaving } = view;
   const found: Outsider[] = [];
@@ -61,7 +69,7 @@ function outsiders(view: ChangeView): Outsider[] {
   return found;
 }
 
-/** Members that a returning replica may catch up below, those of its own site first. */
+/** The members from which a returning replica may catch up, those at its own site first. */
 function upstreams(view: ChangeView, outsider: Outsider): ReplicaId[] {
   const site = replicaById(view.group, outsider.id)?.site;
   return view.last.members
@@ -76,11 +84,14 @@ function upstreams(view: ChangeView, outsider: Outsider): ReplicaId[] {
 const followsAddress = (report: ServerReport, address: string | null): boolean =>
   address !== null && report.follows?.address === address;
 
-/** Only a grant of this tier lets a server's link come up, so one that receives from a member is fenced. */
+/**
+ * A server that replicates from the master or a member counts as fenced, because only a grant of this tier lets that
+ * link come up.
+ */
 function isFenced(view: ChangeView, { id, report }: Outsider): boolean {
   if (report.role === 'master') return false;
   if (view.input.progress.fenced.get(id) === report.incarnation) return true;
-  // Its fence also sends its clients and readers away.
+  // A server that is set aside is fenced explicitly, because fencing also disconnects its clients and readers.
   if (isSetAside(view.group, { replica: id, incarnation: report.incarnation })) return false;
   const known = [view.master.id, ...view.last.members.map((member) => member.replica)];
   return (
@@ -126,7 +137,10 @@ function staysOut({ group, last, kept }: ChangeView, { id, report }: Outsider): 
   return !isBlocked && isSetAside(group, { replica: id, incarnation: report.incarnation });
 }
 
-/** Who is attached to the master already, as nobody waits, joins together: the next grant cuts off all others. */
+/**
+ * The replicas that join together. If no write waits for slaves, all caught-up ones do, as the next grant cuts off
+ * non-members.
+ */
 function joiningWith(view: ChangeView, outsider: Outsider): Outsider[] {
   if (!nobodyWaits(view)) return [outsider];
   return outsiders(view).filter(
@@ -134,7 +148,7 @@ function joiningWith(view: ChangeView, outsider: Outsider): Outsider[] {
   );
 }
 
-/** Who else catches up below this member and must keep its inbound user. */
+/** The replicas that catch up from this member, including `joining`. They must all keep their replication users there. */
 function chainedBelow(view: ChangeView, upstream: ReplicaId, joining: ReplicaId): ReplicaId[] {
   const address = addressOf(view, upstream);
   const others = outsiders(view)
@@ -146,15 +160,15 @@ function chainedBelow(view: ChangeView, upstream: ReplicaId, joining: ReplicaId)
 const isWaiting = ({ follows }: ServerReport): boolean => follows?.linkUp === false && !follows.syncing;
 
 /**
- * Whether its link to the master has been down for long, as when somebody attached it by hand without its user on the
- * master. Attached once more by pollux, it gets through.
+ * Whether the replica's link to the master has been down for long, for example because it was attached by hand without
+ * its user. Attaching it again repairs that.
  */
 const isWaitingLong = (view: ChangeView, { id, report }: Outsider): boolean =>
   isWaiting(report) && stateOf(view.input, id).awayForMs >= view.input.removeAfterMs;
 
 /**
- * Whether the member does not let it in: another replica was granted there before this one was seen to follow, and a
- * grant replaces the list of those that may follow.
+ * Whether the upstream member does not admit this replica. Each grant replaces the list of admitted slaves, so a grant
+ * for another replica may have dropped this one before it was seen to follow.
  */
 function isShutOut(view: ChangeView, upstream: ReplicaId, { id, report }: Outsider): boolean {
   return isWaiting(report) && view.input.progress.chained.get(upstream)?.includes(id) !== true;
@@ -166,7 +180,7 @@ function stepFor(view: ChangeView, outsider: Outsider): ChangeStep | null {
   const { notNow } = view.input.progress;
   if (notNow.has(id)) return null;
   if (!isFenced(view, outsider)) return { kind: 'fence', replica: id };
-  // A drained server goes on copying, so that it needs no full resync afterwards.
+  // A leaving server stays detached. A drained one keeps replicating, so that it needs no full resync when it resumes.
   if (staysOut(view, outsider) && replicaById(view.group, id)?.leaving === true) return null;
   const mayJoin = view.roomForChange && !staysOut(view, outsider);
   if (nobodyWaits(view)) {
@@ -187,7 +201,7 @@ function stepFor(view: ChangeView, outsider: Outsider): ChangeStep | null {
   return commitWith(view, joiningWith(view, outsider));
 }
 
-/** Outsiders that may be attached to the master before they are members: none, unless nobody waits for slaves. */
+/** Non-members that may be attached to the master. There are none unless no write waits for slaves. */
 function attachedOutsiders(view: ChangeView): ReplicaId[] {
   if (!nobodyWaits(view)) return [];
   return outsiders(view)
@@ -255,7 +269,10 @@ const sameRule = (one: SyncRule, other: SyncRule): boolean =>
 const staying = (view: ChangeView): SyncSetMember[] =>
   view.last.members.filter((member) => !view.leaving.some((other) => other.replica === member.replica));
 
-/** The master's inbound users and producers as they should be now: those who leave are cut off first. */
+/**
+ * Brings the master's replication users, producers and time fence up to date. This cuts off leaving members before
+ * their removal.
+ */
 function grantStep(view: ChangeView): ChangeStep | null {
   const { granted } = view.input.progress;
   const inbound = [...staying(view).map((member) => member.replica), ...attachedOutsiders(view)].filter(
@@ -275,7 +292,10 @@ function grantStep(view: ChangeView): ChangeStep | null {
   return raisesFenceForJoiner(view, step) ? { ...step, awaitsJoiner: true } : step;
 }
 
-/** A joiner may attach only after the grant. A higher time fence would refuse every write until it has. */
+/**
+ * Whether this grant raises the time fence for a joining slave. The joiner can attach only after the grant, and until
+ * then the higher fence would refuse every write. So the master raises it itself, behind a `WAIT` of at most 300 ms.
+ */
 function raisesFenceForJoiner(
   { input }: ChangeView,
   { inbound, timeFence }: Extract<ChangeStep, { kind: 'grant' }>,
@@ -288,7 +308,7 @@ function raisesFenceForJoiner(
   );
 }
 
-/** Once the joiner was told to attach, the same grant is made again, and confirmed in all its parts. */
+/** After the joiner was told to attach, repeats the grant, so that the master also confirms the raised time fence. */
 function confirmFenceStep({ input }: ChangeView): ChangeStep | null {
   const { granted } = input.progress;
   if (granted?.awaitsJoiner !== true) return null;
@@ -304,7 +324,10 @@ function markOf(view: ChangeView): bigint | null {
   return granted !== null && granted.version === view.last.version ? granted.offset : null;
 }
 
-/** Also where no older rule waits for it: whoever reads from slaves is told of those that have caught up. */
+/**
+ * Marks members that have caught up. That is done even if no older rule needs it, because clients that read from slaves
+ * use the mark.
+ */
 function markStep(view: ChangeView): ChangeStep | null {
   const mark = markOf(view);
   if (mark === null) return null;
@@ -335,7 +358,7 @@ function attachStep(view: ChangeView): ChangeStep | null {
   return null;
 }
 
-/** It is the committed process and follows the master, but its link is down and no resync is on its way. */
+/** Whether the committed process follows the master, but has its link down and no resync running. */
 function followsWithoutEffect(view: ChangeView, member: SyncSetMember): boolean {
   const { report, reachable } = stateOf(view.input, member.replica);
   const follows = report?.follows ?? null;
@@ -370,7 +393,10 @@ function removeStep(view: ChangeView): ChangeStep | null {
   return commitOf(view, 'remove', staying(view), `${ids} removed: ${why}`);
 }
 
-/** Members that are set aside leave as far as the others can acknowledge at once, and only while no older rule is in force. */
+/**
+ * Members that are set aside may leave if the remaining ones can acknowledge at once, and only while no older rule is
+ * in force.
+ */
 function markLeavingStep({ group, input, last, master }: ChangeView): ChangeStep | null {
   if (group.syncSets.length > 1) return null;
   let rest = last.members;
@@ -402,14 +428,14 @@ function ruleStep(view: ChangeView): ChangeStep | null {
   return commitOf(view, 'rule', last.members, `policy ${group.policy}, on shortage ${group.onShortage}`);
 }
 
-/** The step that a running group needs next. Asked again after each; `none` when all is as it should be. */
+/** The next step for a running group. Call it again after each step, until it returns `none`. */
 export function planChange(input: ChangeInput): ChangeStep {
   const view = viewOf(input);
   if (view === null)
     return { kind: 'none', detail: 'no epoch, or its master does not answer: nothing is changed' };
   const step =
     grantStep(view) ??
-    // Writers wait for the members' links, and each of the next two steps takes a commit.
+    // Attach first: writers are waiting for the members' links, and each of the next two steps needs a commit.
     attachStep(view) ??
     markStep(view) ??
     settleStep(view) ??
@@ -422,8 +448,8 @@ export function planChange(input: ChangeInput): ChangeStep {
   if (view.kept.length > 0) {
     const ids = view.kept.map((member) => member.replica).join(', ');
     const why = view.roomForChange
-      ? `without, ${view.group.policy} cannot be met, and on shortage this group blocks`
-      : 'the rules in force leave no room for one without, until members have caught up';
+      ? `without them, ${view.group.policy} cannot be met, and on shortage this group blocks`
+      : 'the rules in force leave no room for their removal, until members have caught up';
     return {
       kind: 'hold',
       code: 'shortage',

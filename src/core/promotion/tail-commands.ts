@@ -1,15 +1,15 @@
 /**
- * What is in a piece of a Redis replication stream: commands as arrays of bulk strings, one behind the other. The piece
- * may end in the middle of one.
+ * Parses the unreplicated writes of an old master, for operators. They are a piece of a Redis replication stream:
+ * consecutive commands, each an array of bulk strings. The piece may end in the middle of a command.
  */
 import type { TailCounts } from '../state/state.ts';
 
 export type TailCommand = readonly string[];
 
 export type ParsedTail = {
-  /** The first of them, as far as the bounds go. */
+  /** The first commands, up to the bounds. */
   readonly commands: readonly TailCommand[];
-  /** How many follow that are only counted. */
+  /** The number of further commands, which are counted but not decoded. */
   readonly commandsLeft: number;
   /** Of all commands. */
   readonly counts: TailCounts;
@@ -17,10 +17,10 @@ export type ParsedTail = {
   readonly leftBytes: number;
 };
 
-/** Commands that are decoded, and their bytes together. */
+/** The maximum number of commands to decode, and their total size. */
 export type TailBounds = { readonly commands: number; readonly bytes: number };
 
-/** Keep a stream going, or frame what follows; none of them changes data. */
+/** Commands that only keep the stream alive, frame other commands or publish. None of them changes data. */
 const HOUSEKEEPING = new Set([
   'PING',
   'REPLCONF',
@@ -37,7 +37,7 @@ const DOLLAR = 0x24;
 const LINE_FEED = 0x0a;
 const decoder = new TextDecoder('utf-8');
 
-/** A line that ends with CR LF, as a number behind its first character; null where it is not whole, or not one. */
+/** Parses a RESP length line that starts with `mark`. Null if the line is incomplete or malformed. */
 function readCount(bytes: Uint8Array, at: number, mark: number): { count: number; next: number } | null {
   if (bytes[at] !== mark) return null;
   const end = bytes.indexOf(LINE_FEED, at);
@@ -46,7 +46,7 @@ function readCount(bytes: Uint8Array, at: number, mark: number): { count: number
   return /^\d{1,10}$/.test(text) ? { count: Number(text), next: end + 1 } : null;
 }
 
-/** Where its words lie: each from its first byte to the one behind its last. */
+/** The byte range of each word of a command, with an exclusive end. */
 type Located = { readonly words: readonly (readonly [number, number])[]; readonly next: number };
 
 function locateCommand(bytes: Uint8Array, at: number): Located | null {
@@ -63,13 +63,13 @@ function locateCommand(bytes: Uint8Array, at: number): Located | null {
   return { words, next };
 }
 
-/** A master deletes expired and evicted keys by these commands. Nothing tells them from a client's own. */
+/** A master replicates the deletion of expired and evicted keys as these commands, which look just like a client's. */
 const PERHAPS_EXPIRIES = new Set(['DEL', 'UNLINK']);
 
-/** No name that is looked for is longer. */
+/** Long enough for every command name that is classified here. */
 const NAME_BYTES = 16;
 
-/** Goes through a tail in as many turns as its caller likes, so that a long one holds up nothing else. */
+/** Parses incrementally, so that a long tail does not block the event loop. */
 export class TailParser {
   readonly #bytes: Uint8Array;
   readonly #bounds: TailBounds;
@@ -84,7 +84,7 @@ export class TailParser {
     this.#bounds = bounds;
   }
 
-  /** Goes on for about so many bytes; true at the end of what can be read. */
+  /** Parses about this many more bytes. Returns true when no complete command is left. */
   advance(bytes: number): boolean {
     const until = this.#at + bytes;
     while (this.#at < until) {
@@ -109,7 +109,7 @@ export class TailParser {
     this.#count(words);
     const size = next - this.#at;
     const { commands, bytes } = this.#bounds;
-    // Nothing behind one that is left out is shown, or a gap would look like none.
+    // After the first skipped command, skip all the rest, so that the list has no hidden gaps.
     const isShown =
       this.#commandsLeft === 0 && this.#commands.length < commands && this.#decodedBytes + size <= bytes;
     if (!isShown) {

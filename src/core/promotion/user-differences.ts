@@ -19,7 +19,7 @@ const SHOWN_RULES_CHARACTERS = 120;
 const LOCKED_OUT = 'after a failover to it, applications of that user cannot log in';
 
 const wordsOf = ({ rules }: ServerUser): readonly string[] => rules.split(' ');
-/** Slaves log in as users of pollux, so nobody misses a user that could only replicate. */
+/** Slaves log in as pollux's own users, so a user that can only replicate is not needed after a failover. */
 function onlyReplicates(user: ServerUser): boolean {
   const allowed = wordsOf(user).filter((word) => word.includes('+'));
   return allowed.length > 0 && allowed.every((word) => /^\+(psync|sync|replconf|ping)$/.test(word));
@@ -100,6 +100,6 @@ export function userDifferences(master: Users, other: Users) {
   return [...names].flatMap((name) => differencesOfUser(userNamed(master, name), userNamed(other, name)));
 }
 
-/** Aligning deletes no user: the one that the master lacks may be the one that applications need. */
+/** Aligning never deletes a user, because applications may need exactly the one that the master lacks. */
 export const usersToCarry = (master: Users, other: Users): readonly ServerUser[] =>
   master && other ? master.filter((user) => !isSameUser(user, userNamed(other, user.name))) : [];

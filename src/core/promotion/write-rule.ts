@@ -1,10 +1,11 @@
 /**
- * How many acknowledgements a write needs: from a group's write policy to the rule of a sync set, to the WAIT count of its
- * clients, and to the time fence that stops a master without enough slaves.
+ * How many acknowledgements a write needs. A group's write policy determines the rule of its sync set, the WAIT count
+ * of its clients, and the time fence that stops a master with too few slaves.
  *
- * `majority` and `all` count the declared slaves, not the current members. Otherwise every lost member would quietly weaken
- * what an acknowledgement means: a group of three with one member left would call one copy a majority. `cross-idc` counts
- * members: one more than stand in the master's IDC includes one from another IDC.
+ * `majority` and `all` count the declared slaves, not the current members. Otherwise every lost member would silently
+ * weaken an acknowledgement: a group of three with one member left would call one copy a majority. `cross-idc` counts
+ * members. It needs one more acknowledgement than there are members in the master's IDC, so at least one comes from
+ * another IDC.
  */
 import { unreachable } from '../primitives/assert.ts';
 import type { ReplicaId, SiteName } from '../primitives/identifiers.ts';
@@ -68,8 +69,8 @@ export function ruleFor(input: WriteRuleInput): WriteRule {
 }
 
 /**
- * The slaves that `majority` and `all` count. A new replica counts from its first sync set on, and one that an operator
- * removes until its last. `present` are the master and the members.
+ * The number of slaves that `majority` and `all` count. A new replica counts once it has joined a sync set, and a
+ * replica that is being removed counts until it has left the set. `present` are the master and the members.
  */
 export function declaredSlavesOf({ replicas }: BrokerGroup, present: readonly (ReplicaId | null)[]): number {
   const counted = replicas.filter(
@@ -120,9 +121,10 @@ export function waitCountForAnyMaster(group: {
 }
 
 /**
- * The WAIT count to publish for a declared group. A new policy counts only once its rule is committed, because until then a
- * promotion is proven by the rule before. Writes with fewer acknowledgements than that rule asks for could be lost. Where it asks
- * for none, any server that follows the master may acknowledge, which proves nothing.
+ * The WAIT count to publish for a declared group. A new policy takes effect only once its rule is committed. Until then
+ * promotions are proven by the previous rule, so writes with fewer acknowledgements than that rule needs could be lost.
+ * If that rule needs none, the count is 0: any server that follows the master could acknowledge, which would prove
+ * nothing.
  */
 export function publishedWaitCount(group: BrokerGroup): number {
   const set = group.syncSets.at(-1);
@@ -132,15 +134,15 @@ export function publishedWaitCount(group: BrokerGroup): number {
 }
 
 /**
- * What stops a master for clients that do not wait. The master refuses writes once fewer than k of its slaves have
- * confirmed anything for so many seconds; k is the number of acknowledgements that its rule asks for. Null where nothing
- * stops the master: the rule asks for no acknowledgement, or the group is declared without a time fence.
+ * The time fence, which stops a master even for clients that do not WAIT. The master refuses writes once fewer than k
+ * slaves have acknowledged anything within the lag, where k is that of its rule. Null if k is 0, or if the group has no
+ * time fence.
  *
- * The intersection that proves a promotion also makes k sufficient. A promotion needs n - k + 1 revoked members, so at most
- * k - 1 are left that could confirm anything to the old master. Wherever another server may be promoted, the old master
- * therefore stops by itself. A smaller number would leave a cut-off IDC writable through a slave in the same IDC. A larger
- * one would stop a master that nobody can replace. So the number follows the rule. It changes at the grant of the
- * rule's version, or at the cut-off of members whose leaving is committed.
+ * The quorum intersection that proves a promotion also makes k sufficient. A promotion needs n - k + 1 revoked members,
+ * so at most k - 1 are left to acknowledge to the old master. Whenever another server may be promoted, the old master
+ * therefore stops by itself. A smaller number would leave a cut-off IDC writable through a slave in the same IDC. A
+ * larger one would stop a master that cannot be replaced. So the number follows the rule. It changes when the rule's
+ * version is granted, or when members whose leaving is committed are cut off.
  */
 export function timeFenceOf(
   group: Pick<BrokerGroup, 'timeFenceSeconds'>,

@@ -1,7 +1,8 @@
 /**
- * What of the log, the term and the vote is on disk, and the batch that is on its way there. Everything changed since
- * the last batch goes into the next one, so that a vote or a term and the entries that depend on it are one write
- * (invariant 4). What a node counts, grants or answers, it does by `persistedIndex`, never by what it only holds.
+ * Tracks which part of the log, the term and the vote is on disk, and the batch that is being written (thesis §3.8).
+ * All changes since the last batch go into the next one, so that a vote or a term and the entries that depend on it are
+ * one write (invariant 4). A node counts, grants and answers only by `persistedIndex`, never by what it has in memory
+ * alone.
  */
 import { assert } from '../primitives/assert.ts';
 import type { NodeName } from '../primitives/identifiers.ts';
@@ -13,7 +14,7 @@ const NO_ENTRIES: readonly RaftEntry[] = [];
 export class Durability {
   readonly #log: RaftLog;
   #persistedIndex: number;
-  /** Highest index stored, replaced tails included: they go with the batch that replaces them. */
+  /** The highest index on disk, including a truncated tail. The batch that replaces such a tail also deletes it. */
   #storedIndex: number;
   #written: HardState;
   #snapshot: { readonly snapshot: RaftSnapshot; readonly fromLeader: boolean } | null = null;
@@ -41,7 +42,7 @@ export class Durability {
     return this.#written;
   }
 
-  /** A commit index alone is no reason to write: it travels with the next batch, and a leader tells it again. */
+  /** A new commit index alone needs no write. It is saved with the next batch, and a leader would send it again. */
   needsWrite(term: number, votedFor: NodeName | null): boolean {
     return (
       this.#snapshot !== null ||
@@ -60,18 +61,18 @@ export class Durability {
     this.#snapshot = { snapshot, fromLeader: false };
   }
 
-  /** The log was reset to `snapshot`; of the old one only the committed part still means anything. */
+  /** The log was reset to the leader's `snapshot`. Only the committed part of the old log on disk is still valid. */
   leadersSnapshot(snapshot: RaftSnapshot, committedBefore: number): void {
     this.#snapshot = { snapshot, fromLeader: true };
     this.#persistedIndex = Math.min(this.#persistedIndex, committedBefore);
   }
 
-  /** At most `mostEntries` of the entries; the rest goes with the next batches, in order. */
+  /** The next batch, with at most `mostEntries` entries. The rest follows in later batches, in order. */
   take(hardState: HardState, mostEntries: number): PersistBatch | null {
     assert(this.#batchOut === null, 'one batch at a time');
     if (!this.needsWrite(hardState.term, hardState.votedFor)) return null;
     const snapshot = this.#snapshot?.snapshot ?? null;
-    // No entries travel beside a leader's snapshot: nothing is appended until it is on disk.
+    // A batch with the leader's snapshot has no entries, because nothing is appended until the snapshot is on disk.
     const from = this.isReplacingLog ? this.#log.baseIndex + 1 : this.#persistedIndex + 1;
     const lastIndex = Math.min(this.#log.lastIndex, from - 1 + mostEntries);
     this.#batchOut = { hardState, lastIndex };

@@ -1,7 +1,10 @@
 /**
- * How a node comes to lead: it asks whether it could win (pre-vote), which changes nothing anywhere; then it takes a
- * new term, votes for itself, and asks for votes once its own is on disk. A voter gives one vote a term, only to a
- * log that covers its own, and none while it stands by a leader, unless that leader itself asked for the change.
+ * Leader election (paper §5.2), with pre-vote (thesis §9.6). A node first asks whether it could win, which changes no
+ * state on any node. Then it starts a new term and votes for itself, and requests votes once its own is on disk.
+ *
+ * A voter grants one vote per term, and only to a candidate whose log is at least as up to date as its own (paper
+ * §5.4.1). It grants none while it has a live leader (thesis §4.2.3), unless that leader is transferring its leadership
+ * (thesis §3.10).
  */
 import type { NodeName } from '../primitives/identifiers.ts';
 import type { NodeState } from './node-state.ts';
@@ -13,14 +16,17 @@ export class Election {
   readonly #state: NodeState;
   #granted = new Set<NodeName>();
   #retryMs = 0;
-  /** This campaign was asked for by the leader, which has ended its lease. */
+  /** The leader asked for this campaign, and has given up its lease. */
   #isTransfer = false;
 
   constructor(state: NodeState) {
     this.#state = state;
   }
 
-  /** Starts a pre-vote when the leader is overdue, and repeats requests that may be lost. True when alone: won. */
+  /**
+   * Starts a pre-vote after the election timeout, and repeats requests that may be lost. Returns true if a single voter
+   * has won.
+   */
   tick(): boolean {
     const state = this.#state;
     if (state.nowMs >= state.electionDeadlineMs) return this.startPreVote();
@@ -41,7 +47,7 @@ export class Election {
     return false;
   }
 
-  /** Takes a new term and votes for itself; the vote counts, and the requests leave, once it is on disk. */
+  /** Starts a new term and votes for itself. The vote counts, and the requests are sent, only once it is on disk. */
   campaign(isTransfer: boolean): void {
     const state = this.#state;
     state.enterTerm(state.term + 1);
@@ -59,7 +65,7 @@ export class Election {
       !state.standsByLeader &&
       message.term > state.term &&
       state.log.isCoveredBy(message.lastIndex, message.lastTerm);
-    // A refusal tells this node's own term, so that one that fell behind asks for a term that can be had.
+    // A refusal carries this node's own term, so that a candidate that has fallen behind can retry with a higher one.
     const term = granted ? message.term : state.term;
     state.outbox.sendNow(from, { type: 'preVoteReply', term, granted });
   }
@@ -72,12 +78,12 @@ export class Election {
     return this.#isWon;
   }
 
-  /** Such a request is not even looked at: its term must not depose a leader that is alive. */
+  /** Whether to drop a vote request without adopting its term, so that it cannot depose a live leader (thesis §4.2.3). */
   ignores(message: Message<'vote'>): boolean {
     return this.#state.standsByLeader && !message.transfer;
   }
 
-  /** The message's term has been taken by the caller where it was later. */
+  /** The caller has already adopted the message's term if it was higher. */
   answerVote(from: NodeName, message: Message<'vote'>): void {
     const state = this.#state;
     const granted =
@@ -99,7 +105,7 @@ export class Election {
     return this.#isWon;
   }
 
-  /** Counts the own vote if it is on disk; true when the election is won with it. */
+  /** Counts this node's own vote if it is on disk. Returns true if that wins the election. */
   countOwnVote(): boolean {
     const state = this.#state;
     const { written } = state.durability;

@@ -1,4 +1,7 @@
-/** What a node does with its leader's entries and snapshots. The caller has made the sender its leader. */
+/**
+ * The follower's side of log replication (paper §5.3) and of snapshots (paper §7). The caller has accepted the sender
+ * as leader.
+ */
 import { assert } from '../primitives/assert.ts';
 import type { NodeName } from '../primitives/identifiers.ts';
 import type { NodeState } from './node-state.ts';
@@ -21,7 +24,7 @@ export class Follower {
 
   onAppend(from: NodeName, message: Append): void {
     const state = this.#state;
-    // Until the snapshot is on disk nothing follows it; the leader sends again.
+    // Append nothing until the snapshot is on disk. The leader will retry.
     if (state.durability.isReplacingLog) return;
     const outcome = this.#judge(message);
     if (message.round !== NO_ROUND) this.#answer(from, message.round, outcome);
@@ -32,7 +35,7 @@ export class Follower {
     if (state.durability.isReplacingLog) return;
     const { index, term } = message.snapshot;
     if (state.log.termAt(index) === term) state.learnCommit(index);
-    // A snapshot of what this node has already is refused by saying how far it is.
+    // The snapshot holds nothing new for this node, so answer with its commit index instead.
     if (index <= state.commitIndex) {
       this.#assembly.drop();
       this.#answer(from, message.round, { accepted: true, matchIndex: state.commitIndex });
@@ -50,7 +53,10 @@ export class Follower {
     });
   }
 
-  /** Tells a leader of an earlier term that it is deposed. */
+  /**
+   * Rejects a message from a leader of an earlier term. The reply carries the newer term, which makes it step down
+   * (paper §5.1).
+   */
   answerDeposed(from: NodeName, message: Append | Chunk): void {
     const { lastIndex, lastTerm } = this.#state.log;
     const rejectedIndex = message.type === 'append' ? message.previousIndex : message.snapshot.index;
@@ -60,7 +66,7 @@ export class Follower {
 
   #judge({ previousIndex, previousTerm, entries, commitIndex }: Append): Outcome {
     const { log } = this.#state;
-    // Committed entries are the same everywhere, so however old this message is, the leader has them too.
+    // Committed entries are the same on all nodes, so the logs match up to the commit index, however old this message is.
     if (previousIndex < this.#state.commitIndex)
       return { accepted: true, matchIndex: this.#state.commitIndex };
     if (log.termAt(previousIndex) !== previousTerm) {
@@ -78,7 +84,7 @@ export class Follower {
     return { accepted: true, matchIndex };
   }
 
-  /** Skips what is held already, cuts what contradicts, appends the rest. */
+  /** Skips entries that the log already has, truncates it at the first conflict, and appends the rest (paper §5.3). */
   #take(entries: readonly RaftEntry[]): void {
     const { log, durability, commitIndex } = this.#state;
     for (const entry of entries) {
@@ -106,7 +112,7 @@ export class Follower {
   }
 }
 
-/** Whether the entries follow what the message says they follow, without a gap, in terms that its sender may have. */
+/** Whether the entries follow `previousIndex` without a gap, and their terms neither fall nor exceed the sender's. */
 export function isWellFormed({ term, previousIndex, previousTerm, entries }: Append): boolean {
   let index = previousIndex;
   let lowestTerm = previousTerm;

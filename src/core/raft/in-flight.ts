@@ -1,4 +1,4 @@
-/** The appends on the way to one follower, oldest first, bounded in number and in bytes. */
+/** The appends in flight to one follower, oldest first. Their number and bytes bound the pipelining (thesis §10.2.2). */
 
 export type InFlightLimits = { readonly appendsInFlight: number; readonly appendBytesInFlight: number };
 

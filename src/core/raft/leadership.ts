@@ -1,6 +1,6 @@
 /**
- * One node's leadership in one term: which commands it takes, what counts as committed, whether it still leads, what it may
- * act on, and how it transfers leadership. It ends when a later term is heard of, or when a majority is not.
+ * The leader's role for one term: proposals, commits, reads, the lease and leadership transfer. It ends when the node
+ * sees a higher term, or loses contact with a majority for an election timeout (check-quorum, thesis §6.2).
  */
 import type { NodeName } from '../primitives/identifiers.ts';
 import type { NodeState } from './node-state.ts';
@@ -11,14 +11,14 @@ import type { RaftMessage, RaftSnapshot } from './types.ts';
 
 const NO_DATA = new Uint8Array(0);
 
-/** What a tick may ask of `RaftCore`: nothing, to follow, or to take the next term itself. */
+/** The outcome of a tick for `RaftCore`: keep leading, step down, or campaign for the next term. */
 type LeaderTick = 'leads' | 'stepsDown' | 'leadsAnew';
 
 export class Leadership {
   readonly #state: NodeState;
   readonly #replication: Replication;
   readonly #reads: ReadQueue;
-  /** The first entry of its own term: once that is committed, so is all before it. */
+  /** The index of the empty entry that begins this term (paper §8). Committing it commits all earlier entries. */
   readonly #firstIndex: number;
   #uncommittedBytes = 0;
   #nextHeartbeatMs: number;
@@ -26,7 +26,10 @@ export class Leadership {
   #isSendDue = true;
   #leaseUntilMs = 0;
   #transfer: { readonly to: NodeName; readonly deadlineMs: number } | null = null;
-  /** From the moment it leaves, another node may be elected at once, however late the message arrives. */
+  /**
+   * Once `timeoutNow` is sent, another node may be elected at any moment, however late the message arrives (thesis
+   * §3.10).
+   */
   #timeoutNowSent = false;
 
   constructor(state: NodeState) {
@@ -72,7 +75,7 @@ export class Leadership {
     const { nowMs } = this.#state;
     if (!this.#replication.isHeardByMajority()) return 'stepsDown';
     if (this.#transfer !== null && nowMs >= this.#transfer.deadlineMs) {
-      // The lease of this term is gone for good, so this node takes a new term rather than lead on without one.
+      // The transfer failed, but this term can never have a lease again. So campaign for a new term.
       if (this.#timeoutNowSent) return 'leadsAnew';
       this.#transfer = null;
     }
@@ -81,7 +84,7 @@ export class Leadership {
     return 'leads';
   }
 
-  /** Index of each command; null while leadership is being handed over or too much waits for a majority. */
+  /** Returns the index of each command. Null during a leadership transfer, or while too many bytes are uncommitted. */
   propose(commands: readonly Uint8Array[]): readonly number[] | null {
     const { log, term, limits } = this.#state;
     if (this.#transfer !== null || this.#uncommittedBytes >= limits.uncommittedBytes) return null;
@@ -93,11 +96,12 @@ export class Leadership {
       this.#uncommittedBytes += data.byteLength;
     }
     this.#isSendDue = true;
-    // These appends can stand for a heartbeat that would follow them soon.
+    // If a heartbeat is due soon, these appends replace it.
     this.#beatIfDueWithin(this.#state.options.heartbeatIntervalMs / 2);
     return indexes;
   }
 
+  /** A read waits for the current commit index, once a later round has confirmed the leadership (thesis §6.4). */
   requestRead(readId: number): boolean {
     if (!this.hasCommittedInTerm) return false;
     if (!this.#reads.add(readId, this.#state.commitIndex, this.#replication.currentRound)) return false;
@@ -125,8 +129,9 @@ export class Leadership {
   }
 
   /**
-   * An entry of this term that a majority holds is committed, and all before it; entries of earlier terms are never
-   * counted by themselves (section 5.4.2). Never past this node's own disk (invariant 3).
+   * Commits the highest entry of this term that a majority holds, and with it all earlier ones. Entries of earlier
+   * terms are never committed by counting replicas (paper §5.4.2). The commit index never passes this node's own disk
+   * (invariant 3).
    */
   advanceCommit(): void {
     const state = this.#state;
@@ -140,9 +145,9 @@ export class Leadership {
   }
 
   /**
-   * Entries that one message, and one batch of this node's own, should hold at most. That is half of what is under way: while
-   * one half is on the disks, the other keeps the processors busy. There is a lower bound, so that the cost of a write is
-   * shared by enough entries.
+   * The maximum number of entries in one message or one write of the leader: half of the uncommitted entries. While one
+   * half is being written, the processors work on the other. A lower bound spreads the cost of a write over enough
+   * entries.
    */
   get entriesPerWrite(): number {
     const { log, commitIndex, limits, isAlone } = this.#state;
@@ -164,14 +169,15 @@ export class Leadership {
     return this.#reads.isEmpty ? [] : this.#reads.confirmedBy(this.#replication.answeredByMajority());
   }
 
-  /** Ids of reads that this leader will not confirm any more. */
+  /** Ends the leadership, and returns the ids of the reads that it can no longer confirm. */
   end(): number[] {
     return this.#reads.takeAll().map(({ readId }) => readId);
   }
 
   /**
-   * Each of the majority that answered round r has promised to stand by this leader for one election timeout from a
-   * time after r began; two majorities share a voter, so nobody else is elected before that is over.
+   * Extends the lease (thesis §6.4.1). Each voter that answered round r refuses other candidates for one election
+   * timeout, from some time after r began. Any two majorities share a voter, so no other leader is elected before that
+   * time is over.
    */
   #renewLease(): void {
     const { electionTimeoutMs, clockDriftRatio } = this.#state.options;

@@ -1,6 +1,6 @@
 /**
- * What every part of consensus on this node shares: who it is, its term and vote, its log, and the time as last heard.
- * Only `RaftCore` moves it from one role to another.
+ * The state that all parts of Raft on this node share: its identity, term, vote and log, and the time of the latest
+ * input. `RaftCore` drives all changes of role.
  */
 import { assert } from '../primitives/assert.ts';
 import type { NodeName } from '../primitives/identifiers.ts';
@@ -33,7 +33,7 @@ export class NodeState {
   readonly log: RaftLog;
   readonly durability: Durability;
   readonly outbox = new Outbox();
-  /** Of all terms that this node leads. */
+  /** Shared by all terms in which this node leads, so that no round number is reused. */
   readonly rounds: Rounds;
   nowMs: number;
   term: number;
@@ -42,13 +42,13 @@ export class NodeState {
   leader: NodeName | null = null;
   /** Known to be committed; a follower may know it before its own disk holds those entries. */
   commitIndex: number;
-  /** Newest snapshot of this node, for followers that need entries which are gone. */
+  /** This node's newest snapshot, for followers that need compacted entries. */
   snapshot: RaftSnapshot | null;
   electionDeadlineMs = 0;
   /**
-   * When a leader of any term was last heard. Never taken back by a new term: what was promised to an old leader's
-   * lease holds for one election timeout. A node that starts with a term may have promised just before it went
-   * down, so it counts its start as such a moment; one without a term has never answered anybody.
+   * When this node last heard from a leader of any term. A new term does not reset it, because an old leader's lease
+   * relies on it for one election timeout. A node that starts with a term may have answered a leader just before it
+   * went down, so its start counts as such a contact. A node without a term has never answered any leader.
    */
   #heardLeaderMs: number;
 
@@ -77,7 +77,7 @@ export class NodeState {
     this.#heardLeaderMs = hardState.term > 0 && !this.isAlone ? nowMs : Number.NEGATIVE_INFINITY;
     assert(this.commitIndex <= this.log.lastIndex, 'committed entries are on the disk that says so');
     assert(this.log.lastTerm <= this.term, 'no entry is of a later term than its node');
-    // Nobody else can have been promised anything, so a single voter need not wait.
+    // No other node can hold a lease, so a single voter need not wait.
     if (this.isAlone) this.electionDeadlineMs = nowMs;
     else this.resetElectionTimer();
   }
@@ -96,8 +96,9 @@ export class NodeState {
   }
 
   /**
-   * Leader stickiness: a leader may act on a lease that rests on this node's silence towards others. Every voter
-   * keeps it for a whole election timeout by its own clock; the leader's lease is shorter by the drift.
+   * Leader stickiness (thesis §4.2.3): whether this node refuses other candidates, which a leader's lease relies on. A
+   * voter refuses them for a full election timeout by its own clock. The lease is shorter than that by the allowed
+   * clock drift.
    */
   get standsByLeader(): boolean {
     return this.role === 'leader' || this.nowMs - this.#heardLeaderMs < this.options.electionTimeoutMs;
@@ -113,7 +114,7 @@ export class NodeState {
     this.electionDeadlineMs = this.nowMs + electionTimeoutMs * (1 + this.random.next());
   }
 
-  /** Takes a later term, in which nothing has been voted yet. */
+  /** Enters a higher term, in which this node has not voted yet. */
   enterTerm(term: number): void {
     assert(term > this.term, `term ${term} is not past ${this.term}`);
     this.term = term;

@@ -1,6 +1,6 @@
 /**
- * Messages that wait to leave, in two queues: those that promise nothing leave at once; votes, vote requests and
- * answers to appends leave once the batch is on disk that they were decided beside.
+ * Outgoing messages, in two queues. Messages that depend on no persisted state are sent at once. Votes, vote requests
+ * and replies to appends are sent only after the current batch is on disk.
  */
 import type { NodeName } from '../primitives/identifiers.ts';
 import type { RaftEnvelope, RaftMessage } from './types.ts';
@@ -17,7 +17,7 @@ export class Outbox {
     this.#now.push({ to, message });
   }
 
-  /** An append answer takes the place of the one before it where it says everything that one said. */
+  /** A reply to an append replaces the previous reply in the queue if it acknowledges at least as much. */
   sendAfterPersist(to: NodeName, message: RaftMessage): void {
     const last = this.#afterPersist.at(-1);
     if (last !== undefined && last.to === to && supersedes(message, last.message))

@@ -1,9 +1,9 @@
 /**
- * What a leader knows of one follower. Invariant: matchIndex < nextIndex.
+ * The leader's view of one follower (`nextIndex` and `matchIndex`, paper §5.3). Invariant: matchIndex < nextIndex.
  *
- *  - probe: where the logs agree is a guess; one append at a time until one is taken;
- *  - replicate: they agree up to matchIndex, and appends are sent ahead of their answers;
- *  - snapshot: the entries that the follower needs are gone here; chunks of a snapshot go out one by one.
+ * - probe: the point up to which the logs match is unknown, so one append is sent at a time until one is accepted.
+ * - replicate: the logs match up to matchIndex, and appends are pipelined.
+ * - snapshot: the entries that the follower needs are compacted, so a snapshot is sent, one chunk at a time.
  */
 import { assert } from '../primitives/assert.ts';
 import { InFlight, type InFlightLimits } from './in-flight.ts';
@@ -13,7 +13,10 @@ export type SnapshotTransfer = {
   readonly snapshot: RaftSnapshot;
   /** Bytes that the follower is known to hold. */
   offset: number;
-  /** Round and time of the chunk that is under way; round 0 when none is. Only its own answer moves the offset. */
+  /**
+   * The round and send time of the chunk in flight; round 0 if there is none. Only the reply to that chunk moves the
+   * offset.
+   */
   chunkRound: number;
   chunkSentMs: number;
 };
@@ -21,13 +24,13 @@ export type SnapshotTransfer = {
 export class Progress {
   readonly inFlight: InFlight;
   matchIndex = 0;
-  /** The leader's round at the moment at which it learned that: later rounds are sent to a follower that holds it. */
+  /** The leader's round when it learned `matchIndex`. In any later round the follower must still hold those entries. */
   matchedInRound = 0;
   nextIndex: number;
   /** Highest round that the follower has answered. */
   answeredRound = 0;
   heardMs: number;
-  /** Highest commit index that an append has carried to it. */
+  /** The highest commit index that was sent to the follower. */
   sentCommitIndex = 0;
   /** A probe is under way. */
   probeSent = false;
@@ -64,7 +67,7 @@ export class Progress {
     this.#transfer = { snapshot, offset: 0, chunkRound: 0, chunkSentMs: 0 };
   }
 
-  /** True when this is news; `round` is the leader's newest. */
+  /** Returns true if `matchIndex` has advanced. `round` is the leader's current round. */
   matched(index: number, round: number): boolean {
     if (index <= this.matchIndex) return false;
     this.matchIndex = index;

@@ -1,7 +1,10 @@
 /**
- * Consensus on one node: messages, proposals and the time go in; batches come out that say what must be on disk
- * before what may be sent. This file has the changes of role and the life of a batch; what a role does is
- * in `election`, `follower` and `leadership`.
+ * Raft on one node. Messages, proposals and the time go in. Batches come out, which say what must be on disk before
+ * which messages may be sent. This file has the changes of role and the handling of batches. The roles themselves are
+ * in `election.ts`, `follower.ts` and `leadership.ts`.
+ *
+ * In this folder, "paper" is the extended version of "In Search of an Understandable Consensus Algorithm" by Ongaro and
+ * Ousterhout. "Thesis" is Ongaro's "Consensus: Bridging Theory and Practice".
  */
 import { assert, must, unreachable } from '../primitives/assert.ts';
 import type { NodeName } from '../primitives/identifiers.ts';
@@ -24,66 +27,78 @@ import type {
 } from './types.ts';
 
 /**
- * The caller restores its state machine from `restored.snapshot` itself; the committed entries after that come out
- * of the first batch. Times are monotonic milliseconds of one clock; one that is earlier than the last counts as the last.
+ * The caller restores its state machine from `restored.snapshot` itself. The committed entries after the snapshot come
+ * out of the first batches. Times are monotonic milliseconds of one clock. A time earlier than the previous one is
+ * treated as equal to it.
  */
 export type RaftCore = {
-  /** Time passed: elections, heartbeats, check-quorum, lost snapshot answers. */
+  /** Advances the time, which drives elections, heartbeats, check-quorum and the retry of snapshot chunks. */
   tick(nowMs: number): void;
-  /** Enters that term if it is later, as if a peer had named it. A leader steps down, and the next is elected above it. */
+  /**
+   * Enters this term if it is higher, as if a peer had sent it. A leader steps down, and the next leader has a higher
+   * term.
+   */
   raiseTerm(term: number, nowMs: number): void;
-  /** A message of a peer. Messages that claim to come from this node itself, or from no voter, are ignored. */
+  /** Handles a peer's message. Messages from this node itself, or from a node that is not a voter, are ignored. */
   step(from: NodeName, message: RaftMessage, nowMs: number): void;
   /**
-   * Appends commands when leader; returns the index of each. Null, and nothing was taken, when not leader, while
-   * leadership is being transferred, or while `uncommittedBytes` wait for a majority.
+   * Appends commands on the leader, and returns the index of each. Returns null and appends nothing on a follower,
+   * during a leadership transfer, or while the limit `uncommittedBytes` is reached.
    */
   propose(
     commands: readonly Uint8Array[],
     nowMs: number,
   ): { readonly term: number; readonly indexes: readonly number[] } | null;
   /**
-   * Asks for a linearizable read. Its answer appears in `Acknowledged`. False when not leader, before the leader has
-   * committed in its term, or when `readsWaiting` wait. A `readId` may be used again only after its answer.
+   * Requests a linearizable read (thesis §6.4), whose answer appears in `Acknowledged`. Returns false on a follower,
+   * before the leader has committed an entry in its term, or at the limit `readsWaiting`. A `readId` may be reused only
+   * after its answer.
    */
   requestRead(readId: number, nowMs: number): boolean;
   /**
-   * Transfers leadership to a voter that keeps up, the furthest when `to` is null; false when not leader or none is fit.
-   * The transfer is aborted after one election timeout.
+   * Transfers leadership to a voter that is keeping up (thesis §3.10), or to the most up-to-date one if `to` is null.
+   * Returns false on a follower, or if no voter qualifies. The transfer is aborted after one election timeout.
    */
   transferLeadership(to: NodeName | null, nowMs: number): boolean;
   /**
-   * A voter has lost its log and was let in again: where it stands is found out anew. Until it has acknowledged anew,
-   * it counts for nothing that its former log did not hold.
+   * Resets the progress of a voter that lost its log and was readmitted. The leader probes its log again, and counts it
+   * only for entries that it acknowledges from now on.
    */
   forget(peer: NodeName): void;
   /**
-   * Followers that lack what they have acknowledged to this leader: each came back with an older copy of its disk. They
-   * get no further until {@link RaftCore.forget} is called.
+   * Followers that lack entries which they had acknowledged to this leader, because they restarted from an older copy
+   * of their disk. Replication to them is stuck until {@link RaftCore.forget} is called.
    */
   regressed(): ReadonlySet<NodeName>;
-  /** The state up to `index`, which was handed out, is in `data`; older entries may go. Written with the next batch. */
+  /**
+   * Takes a snapshot of the state up to the applied `index`, so that older entries can be dropped (paper §7). The next
+   * batch writes it.
+   */
   compact(index: number, data: Uint8Array): void;
   /**
-   * Gives up the bytes of the snapshot while a newer one is being made, so that a node does not hold two. A follower that needs
-   * a snapshot waits for the next {@link RaftCore.compact}. Returns the bytes, unless a transfer under way still reads them.
+   * Releases the snapshot's bytes while a newer one is being made, so that a node does not hold two. A follower that
+   * needs a snapshot waits for the next {@link RaftCore.compact}. Returns the released snapshot, unless a running
+   * transfer still reads it.
    */
   releaseSnapshot(): RaftSnapshot | null;
   hasReady(): boolean;
-  /** With `sendsLater` a leader's messages stay for {@link RaftCore.takeAhead}, which has to be called soon. */
+  /** With `sendsLater`, a leader's messages are left for {@link RaftCore.takeAhead}, which must be called soon. */
   takeReady(sendsLater?: boolean): Ready;
   acknowledge(): Acknowledged;
   /**
-   * Whether this message may be stepped while a batch is out: the answer of a follower to the leader of this term. It
-   * changes neither the log nor the term nor the vote, and nothing is promised because of it, so the batch on its way
-   * to the disk stays what it was. With `propose` and `requestRead`, which only add, these are all inputs of a leader
-   * under load; everything else waits for `acknowledge`.
+   * Whether this message may be stepped while a batch is being written. Only a follower's reply to the current leader
+   * may. It changes neither the log, the term nor the vote, so the batch stays valid. Together with `propose` and
+   * `requestRead`, which only add, that covers all inputs of a leader under load. Everything else waits for
+   * `acknowledge`.
    */
   mayStepAhead(message: RaftMessage): boolean;
   hasAhead(): boolean;
-  /** So many of a leader's entries wait for its own disk that the next batch could not hold more. */
+  /** Whether enough of a leader's entries wait for its own disk to fill the next batch. */
   isWriteDue(): boolean;
-  /** What those inputs led to, while a batch is out: entries for followers, and commits that the own disk holds. */
+  /**
+   * The results of those inputs while a batch is being written: appends for followers, and commits that are on this
+   * node's disk.
+   */
   takeAhead(): Ahead;
   /** `matchIndex` is a live view. */
   status(): RaftStatus;
@@ -94,7 +109,7 @@ export type CreateRaftCore = (
   restored: RestoredLog,
   random: SeededRandom,
   nowMs: number,
-  /** Drawn anew for each process of a node, so that answers to a former one are told from answers to this one. */
+  /** Random for each process of a node, so that replies to an earlier process are not mistaken for replies to this one. */
   roundsBefore?: number,
 ) => RaftCore;
 
@@ -146,7 +161,7 @@ class Consensus implements RaftCore {
   }
 
   step(from: NodeName, message: RaftMessage, nowMs: number): void {
-    if (this.mayStepAhead(message)) this.#hear(nowMs);
+    if (this.mayStepAhead(message)) this.#advanceTime(nowMs);
     else this.#takeInput(nowMs);
     if (!this.#state.peers.includes(from)) return;
     switch (message.type) {
@@ -189,13 +204,13 @@ class Consensus implements RaftCore {
     commands: readonly Uint8Array[],
     nowMs: number,
   ): { readonly term: number; readonly indexes: readonly number[] } | null {
-    this.#hear(nowMs);
+    this.#advanceTime(nowMs);
     const indexes = this.#leadership?.propose(commands) ?? null;
     return indexes === null ? null : { term: this.#state.term, indexes };
   }
 
   requestRead(readId: number, nowMs: number): boolean {
-    this.#hear(nowMs);
+    this.#advanceTime(nowMs);
     return this.#leadership?.requestRead(readId) ?? false;
   }
 
@@ -221,7 +236,7 @@ class Consensus implements RaftCore {
     const state = this.#state;
     assert(!this.#isBatchOut, 'nothing is stepped while a batch is out');
     assert(data.byteLength <= state.limits.snapshotBytes, 'a snapshot is within its limit');
-    // A leader's snapshot that came meanwhile is newer.
+    // A snapshot that has arrived from the leader in the meantime is newer.
     if (index <= (state.snapshot?.index ?? 0)) return;
     assert(index <= this.#appliedIndex, 'only what was applied can be in a snapshot');
     const term = state.log.termAt(index);
@@ -275,7 +290,7 @@ class Consensus implements RaftCore {
   }
 
   hasAhead(): boolean {
-    // A follower's batch may hold a snapshot that took the place of what it has not applied yet.
+    // Only a leader works ahead. A follower's batch may hold a snapshot that replaces entries which it has not applied yet.
     if (this.#leadership === null) return false;
     return this.#leadership.isSendDue || this.#appliedIndex < this.#state.durableCommitIndex;
   }
@@ -328,10 +343,10 @@ class Consensus implements RaftCore {
 
   #takeInput(nowMs: number): void {
     assert(!this.#isBatchOut, 'nothing else is stepped while a batch is out');
-    this.#hear(nowMs);
+    this.#advanceTime(nowMs);
   }
 
-  #hear(nowMs: number): void {
+  #advanceTime(nowMs: number): void {
     this.#state.nowMs = Math.max(this.#state.nowMs, nowMs);
   }
 
@@ -344,7 +359,7 @@ class Consensus implements RaftCore {
     return log.slice(first, last);
   }
 
-  /** A refusal may tell a later term: the question is asked again at once, for a term that can be had. */
+  /** If a refusal carries a higher term, the pre-vote is restarted at once, above that term. */
   #onPreVoteReply(from: NodeName, message: Extract<RaftMessage, { type: 'preVoteReply' }>): void {
     if (message.granted) {
       if (this.#election.countPreVote(from, message)) this.#election.campaign(false);
@@ -354,14 +369,14 @@ class Consensus implements RaftCore {
     if (this.#learnTerm(message.term) && isAsking) this.#election.startPreVote();
   }
 
-  /** True when the term was later than this node's, which then follows nobody in it. */
+  /** Steps down if the term is higher than this node's (paper §5.1), and returns whether it was. */
   #learnTerm(term: number): boolean {
     if (term <= this.#state.term) return false;
     this.#follow(term, null);
     return true;
   }
 
-  /** False for a leader of an earlier term, which is told. */
+  /** Accepts the sender as leader. Returns false, and sends a rejection, if its term is lower than this node's. */
   #followSender(from: NodeName, message: LeaderMessage): boolean {
     const state = this.#state;
     if (message.term < state.term) {

@@ -1,12 +1,12 @@
 /**
- * The entries that a node holds in memory, after the one its log starts behind. Keeps invariants 1 and 2: entries
- * are consecutive and terms never fall. What of it is on disk is the business of `durability.ts`.
+ * The log entries that a node holds in memory. It keeps invariants 1 and 2: entries are consecutive, and terms never
+ * fall. `durability.ts` tracks which of them are on disk.
  */
 import { assert, must } from '../primitives/assert.ts';
 import type { RaftEntry, SnapshotMeta } from './types.ts';
 
 export class RaftLog {
-  /** The entry before the first one held: a snapshot's last, an older one, or 0 of term 0. */
+  /** The entry just before the first one in memory: the last one of a snapshot, an older one, or index 0 of term 0. */
   #base: SnapshotMeta;
   #entries: RaftEntry[] = [];
 
@@ -32,7 +32,7 @@ export class RaftLog {
     return this.#entries[index - this.#base.index - 1]?.term ?? null;
   }
 
-  /** Whether a log that ends so holds everything that this one may have committed (section 5.4.1 of the paper). */
+  /** Whether a log with this last entry is at least as up to date as this one (the election restriction, paper §5.4.1). */
   isCoveredBy(lastIndex: number, lastTerm: number): boolean {
     return lastTerm > this.lastTerm || (lastTerm === this.lastTerm && lastIndex >= this.lastIndex);
   }
@@ -58,7 +58,7 @@ export class RaftLog {
     return this.#entries.slice(from - this.#base.index - 1, to - this.#base.index);
   }
 
-  /** Index of the last entry of a message that starts at `from`: the first always goes, however large. */
+  /** The index of the last entry that fits into a message starting at `from`. The first entry always fits, however large. */
   lastThatFits(from: number, limits: { readonly entries: number; readonly bytes: number }): number {
     const end = Math.min(this.lastIndex, from + limits.entries - 1);
     let bytes = this.entryAt(from).data.byteLength;
@@ -69,14 +69,17 @@ export class RaftLog {
     return end;
   }
 
-  /** Last index up to `index` whose term is at most `term`: where two logs may still agree. */
+  /**
+   * The last index up to `index` whose term is at most `term`. Backtracking uses it to skip whole terms at a time
+   * (paper §5.3).
+   */
   lastOfTermAtMost(index: number, term: number): number {
     let candidate = Math.min(index, this.lastIndex);
     while (candidate > this.#base.index && (this.termAt(candidate) ?? 0) > term) candidate -= 1;
     return candidate;
   }
 
-  /** The last index that may go so that, up to `index`, at most so many entries and bytes stay. */
+  /** The last index to drop, so that at most `kept` entries and bytes remain up to `index`. */
   lastToSpare(index: number, kept: { readonly entries: number; readonly bytes: number }): number {
     let spared = index;
     let bytes = 0;
@@ -96,7 +99,7 @@ export class RaftLog {
     this.#base = { index, term };
   }
 
-  /** Starts over behind a snapshot that nothing held here leads up to. */
+  /** Discards the whole log, and restarts it after a snapshot from the leader (paper §7). */
   resetTo(base: SnapshotMeta): void {
     this.#base = { index: base.index, term: base.term };
     this.#entries = [];

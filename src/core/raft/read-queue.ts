@@ -1,6 +1,7 @@
 /**
- * Linearizable reads that wait until a round that began after them is answered by a majority: only then is it certain
- * that no other leader had committed more when the read was asked for. An id is never used twice at a time.
+ * Linearizable reads (read index, thesis §6.4). A read waits until a majority has answered a round that began after the
+ * request. Only that proves that no other leader had committed more at the time of the request. Waiting reads have
+ * distinct ids.
  */
 import { assert } from '../primitives/assert.ts';
 
@@ -19,7 +20,7 @@ export class ReadQueue {
     return this.#reads.length === 0;
   }
 
-  /** False when too many wait already. `index` is the commit index at this moment. */
+  /** Returns false if the queue is full. `index` is the current commit index. */
   add(readId: number, index: number, askedInRound: number): boolean {
     assert(!this.#waitingIds.has(readId), `read ${readId} is waiting already`);
     if (this.#reads.length >= this.#limit) return false;

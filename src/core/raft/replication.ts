@@ -1,7 +1,7 @@
 /**
- * What a leader sends to its followers: appends ahead of their answers, probes where the logs may differ, snapshots where
- * the entries are gone, and a heartbeat. Nothing here promises anything, so everything leaves
- * without waiting for this node's disk.
+ * The leader's side of log replication (paper §5.3): pipelined appends (thesis §10.2.2), probes where the logs may
+ * differ, snapshots where entries are compacted, and heartbeats. All are sent without waiting for the leader's own disk
+ * (thesis §10.2.1).
  */
 import type { NodeName } from '../primitives/identifiers.ts';
 import type { NodeState } from './node-state.ts';
@@ -15,7 +15,7 @@ type SnapshotReply = Extract<RaftMessage, { type: 'snapshotReply' }>;
 type Rejection = Extract<AppendReply['outcome'], { accepted: false }>;
 
 const NO_ENTRIES: readonly RaftEntry[] = [];
-/** Stands for the bytes of a snapshot that were freed. */
+/** The placeholder for the bytes of a released snapshot. */
 export const RELEASED_BYTES = new Uint8Array(0);
 
 export class Replication {
@@ -23,12 +23,12 @@ export class Replication {
   readonly #progress = new Map<NodeName, Progress>();
   readonly #matchIndex = new Map<NodeName, number>();
   readonly #regressed = new Set<NodeName>();
-  /** Answers up to this round are answers to an earlier term. */
+  /** Rounds up to this number belong to earlier terms, so replies to them are ignored. */
   readonly #roundsBefore: number;
   readonly #scratch: number[] = [];
   #roundOfBatch = 0;
   #entriesPerAppend = 1;
-  /** The entries last cut from the log: followers that are equally far share them. */
+  /** Caches the last slice of the log, which followers at the same index share. */
   #cut: { readonly from: number; readonly entries: readonly RaftEntry[]; readonly bytes: number } | null =
     null;
 
@@ -55,7 +55,7 @@ export class Replication {
     return this.#regressed;
   }
 
-  /** What a follower held is gone; when it was heard is not. */
+  /** Resets what the follower is known to hold, but keeps the time of its last reply. */
   forget(peer: NodeName): void {
     const known = this.#progress.get(peer);
     if (known === undefined) return;
@@ -70,8 +70,8 @@ export class Replication {
   }
 
   /**
-   * Queues what every follower should be sent now, at most `entriesPerAppend` in one message; with `isBroadcast` each
-   * is sent something, in a new round.
+   * Queues the next messages for every follower, each with at most `entriesPerAppend` entries. With `isBroadcast` a new
+   * round begins, and every follower gets at least a heartbeat.
    */
   collect(isBroadcast: boolean, entriesPerAppend: number): void {
     this.#entriesPerAppend = entriesPerAppend;
@@ -105,7 +105,7 @@ export class Replication {
     const progress = this.#heard(from, round);
     const transfer = progress?.transfer ?? null;
     if (progress === undefined || transfer === null) return;
-    // Only the answer to the chunk under way moves the offset; late ones would make chunks multiply.
+    // Only the reply to the chunk in flight moves the offset. Acting on late replies would multiply the chunks in flight.
     if (round !== transfer.chunkRound || snapshot.index !== transfer.snapshot.index) return;
     if (receivedBytes >= transfer.snapshot.data.byteLength) this.#accepted(from, progress, snapshot.index);
     else {
@@ -134,7 +134,7 @@ export class Replication {
     return this.#state.rounds.begunMs(round);
   }
 
-  /** Whether a majority, this node included, was heard within the election timeout. */
+  /** Whether a majority, including this node, has replied within the election timeout (check-quorum, thesis §6.2). */
   isHeardByMajority(): boolean {
     let heard = 1;
     for (const progress of this.#progress.values()) {
@@ -167,7 +167,7 @@ export class Replication {
 
   #accepted(from: NodeName, progress: Progress, matchIndex: number): void {
     const { log } = this.#state;
-    // More than was ever sent: not an answer of this log.
+    // Ignore an index beyond this log: it cannot be a reply to this leader's appends.
     if (matchIndex > log.lastIndex) return;
     const { phase } = progress;
     const guess = progress.nextIndex - 1;
@@ -176,16 +176,17 @@ export class Replication {
     else if (phase === 'snapshot' && matchIndex >= this.#snapshotSpares(progress)) progress.replicate();
   }
 
-  /** From this index on the follower can be served from the log again. */
+  /** The index that the follower must reach before it can be served from the log again. */
   #snapshotSpares(progress: Progress): number {
     const sent = progress.transfer?.snapshot.index ?? 0;
     return Math.min(sent, this.#state.log.baseIndex);
   }
 
   /**
-   * Whether the refusal shows that the follower lacks an entry that it has acknowledged. It proves that only where the
-   * refused message left after the acknowledgement had arrived, because messages overtake each other. The hint is the
-   * follower's last index whose term is at most the refused one, so with all acknowledged entries it is never below them.
+   * Whether a rejection proves that the follower has lost an entry that it had acknowledged. Messages can be reordered,
+   * so the rejected append must have been sent after the acknowledgement arrived. The hint is the follower's last index
+   * whose term is at most the rejected one. On a follower that still has all acknowledged entries, it is never below
+   * them.
    */
   #isRegression(
     { matchIndex, matchedInRound }: Progress,
@@ -214,7 +215,7 @@ export class Replication {
       this.#append(peer, progress, previousTerm, entries);
       progress.probeSent = true;
     } else if (isBroadcast) {
-      // The guess is repeated without its entries: a follower that is down should not be sent them again and again.
+      // Repeat the probe without its entries, so that they are not sent again and again to a follower that is down.
       this.#append(peer, progress, previousTerm, NO_ENTRIES);
     }
   }
@@ -234,7 +235,8 @@ export class Replication {
       isSent = true;
     }
     if (isSent) return;
-    // A follower that is throttled gets heartbeats only: it would be sent the same news with every batch.
+    // A follower with a full pipeline gets only heartbeats. Otherwise it would be sent the same commit index with every
+    // batch.
     const hasNews = progress.sentCommitIndex < commitIndex && !progress.inFlight.isFull;
     if (!isBroadcast && !hasNews) return;
     const round = isBroadcast ? this.#round() : NO_ROUND;
@@ -243,7 +245,7 @@ export class Replication {
 
   #beginSnapshot(peer: NodeName, progress: Progress, isBroadcast: boolean): void {
     const { snapshot } = this.#state;
-    // What is behind the log is in the snapshot; it is not sent towards a node that does not answer.
+    // The follower needs compacted entries, so send the snapshot, but only if the follower is answering.
     if (snapshot !== null && snapshot.data !== RELEASED_BYTES && this.isHeard(progress))
       progress.sendSnapshot(snapshot);
     this.#sendChunk(peer, progress, isBroadcast);
@@ -261,7 +263,7 @@ export class Replication {
         snapshot: { index, term },
         offset: transfer.offset,
         totalBytes: data.byteLength,
-        // A copy: it may still wait in a socket when the snapshot is freed.
+        // Copy the bytes, because the chunk may still be waiting in a socket when the snapshot is released.
         data: new Uint8Array(
           data.subarray(transfer.offset, transfer.offset + this.#state.limits.snapshotChunkBytes),
         ),
@@ -276,7 +278,7 @@ export class Replication {
     return this.isHeard(progress) && this.#state.nowMs - transfer.chunkSentMs >= electionTimeoutMs;
   }
 
-  /** An append behind nothing, which every log agrees with. */
+  /** A heartbeat that every log accepts: an empty append after index 0. */
   #signOfLife(peer: NodeName): void {
     this.#state.outbox.sendNow(peer, {
       type: 'append',
@@ -322,7 +324,7 @@ export class Replication {
     return this.#cut;
   }
 
-  /** Everything that one batch sends is of one round. */
+  /** All messages of one batch belong to the same round. */
   #round(): number {
     if (this.#roundOfBatch === 0) this.#roundOfBatch = this.#state.rounds.begin(this.#state.nowMs);
     return this.#roundOfBatch;

@@ -1,14 +1,18 @@
 /**
- * A leader's rounds: each batch of messages carries the number of its round, and every answer repeats it. An answer
- * to round r proves that its sender followed this leader at some time after r began; leases and reads rest on that.
- * The time of a round is taken before its messages leave, which errs on the safe side.
+ * Numbers a leader's rounds of messages. Every reply repeats its round's number. A reply to round r proves that its
+ * sender followed this leader at some time after r began, which leases and reads rely on (thesis §6.4). A round's time
+ * is taken before its messages are sent, which errs on the safe side.
  *
- * A number is never used twice, neither in another term nor by another process of this node. A follower that has learned
- * of a later term refuses an append of the former one, and its refusal names the later term and the old round. If that
- * number meant a round of the later term too, somebody who promised nothing would renew a lease.
+ * A number is never reused, neither in another term nor by another process of this node. A follower that knows a higher
+ * term rejects an append of an older one, and its rejection carries the higher term with the old round number. If that
+ * number also named a round of the higher term, the rejection would renew a lease, although the follower has promised
+ * nothing.
  */
 
-/** Of an append that only tells of a commit. It gets no answer, and a leader ignores the answer of an older release. */
+/**
+ * Marks an append that only announces a commit. It gets no reply; an older release does reply, and the leader ignores
+ * that.
+ */
 export const NO_ROUND = 0;
 
 export class Rounds {
@@ -16,7 +20,7 @@ export class Rounds {
   readonly #before: number;
   #current: number;
 
-  /** Remembers the begin of the newest `remembered` rounds; their numbers follow `before`. */
+  /** Remembers the start times of the last `remembered` rounds. The first round has the number `before` + 1. */
   constructor(remembered: number, before = 0) {
     this.#begunMs = new Float64Array(remembered);
     this.#before = before;

@@ -1,4 +1,7 @@
-/** Puts a leader's snapshot together from its chunks, in order; one at a time, the newest wins. */
+/**
+ * Assembles a leader's snapshot from its chunks, in order (paper §7). A chunk of a different snapshot restarts the
+ * assembly.
+ */
 import type { NodeName } from '../primitives/identifiers.ts';
 import type { RaftMessage, RaftSnapshot, SnapshotMeta } from './types.ts';
 
@@ -9,7 +12,10 @@ type Partial = {
   readonly leaderTerm: number;
   readonly meta: SnapshotMeta;
   readonly totalBytes: number;
-  /** Filled chunk by chunk: joining all of them at the end would hold the loop, and take twice the memory. */
+  /**
+   * Allocated once and filled chunk by chunk. Joining all chunks at the end would block the event loop and double the
+   * memory.
+   */
   readonly data: Uint8Array;
   receivedBytes: number;
 };
@@ -23,8 +29,8 @@ export class SnapshotAssembly {
   }
 
   /**
-   * Takes a chunk if it is the next one. Returns how many bytes are held, and the snapshot once that is all; null
-   * for a snapshot that is too large or contradicts itself, which is not answered.
+   * Adds a chunk if it is the next one. Returns the number of bytes received so far, and the snapshot once it is
+   * complete. Returns null for a chunk whose sizes are too large or inconsistent; it gets no reply.
    */
   take(
     from: NodeName,
@@ -47,7 +53,7 @@ export class SnapshotAssembly {
     this.#partial = null;
   }
 
-  /** Bytes of two leaders are never mixed: the same state may be encoded differently by each. */
+  /** Chunks from two leaders are never mixed, because each may encode the same state differently. */
   #partialFor(from: NodeName, chunk: Chunk): Partial {
     const held = this.#partial;
     if (

@@ -13,7 +13,7 @@ import type { NodeName } from '../primitives/identifiers.ts';
 export type RaftEntry = {
   readonly index: number;
   readonly term: number;
-  /** `empty` is the entry that a new leader appends so that earlier terms become committable. */
+  /** `empty` is the no-op that a new leader appends, so that entries of earlier terms get committed (paper §5.4.2 and §8). */
   readonly kind: 'empty' | 'command';
   readonly data: Uint8Array;
 };
@@ -52,7 +52,7 @@ export type RaftMessage =
       readonly previousTerm: number;
       readonly commitIndex: number;
       readonly entries: readonly RaftEntry[];
-      /** Leader's count of rounds, or `NO_ROUND`; the answer repeats it, which is what leases and reads are counted by. */
+      /** The number of the leader's round, or `NO_ROUND`. The reply repeats it, which renews the lease and confirms reads. */
       readonly round: number;
     }
   | {
@@ -101,19 +101,19 @@ export type PersistBatch = {
 };
 
 /**
- * The order of work that a batch demands: send `messagesNow`; persist; then `acknowledge` it, which yields
- * what may be sent and applied because of it. At most one Ready is out at a time. Between `takeReady` and
- * `acknowledge` nothing is stepped but what `RaftCore.mayStepAhead` and `propose` allow a leader.
+ * One batch of work. The caller sends `messagesNow`, writes `persist`, and then calls `acknowledge`, which returns what
+ * may now be sent and applied. At most one Ready is outstanding. Until it is acknowledged, only a leader takes inputs:
+ * see `RaftCore.mayStepAhead`.
  */
 export type Ready = {
-  /** May leave before the disk has answered (a leader's own appends: its disk works beside its followers'). */
+  /** May be sent before the write ends. A leader writes in parallel with its followers (thesis §10.2.1). */
   readonly messagesNow: readonly RaftEnvelope[];
   /** Null when there is nothing to write; acknowledge at once then. */
   readonly persist: PersistBatch | null;
 };
 
 export type Acknowledged = {
-  /** Votes and append answers: promises that hold only because they are on disk. */
+  /** Votes and replies to appends, which may be sent only now that the batch is on disk. */
   readonly messages: readonly RaftEnvelope[];
   /** To be restored before `committed` is applied. */
   readonly snapshotToRestore: RaftSnapshot | null;
@@ -125,9 +125,9 @@ export type Acknowledged = {
   readonly refusedReads: readonly number[];
 };
 
-/** What follows from a leader's inputs while its own batch is on its way to the disk; see `RaftCore.takeAhead`. */
+/** The results of a leader's inputs while its own batch is being written; see `RaftCore.takeAhead`. */
 export type Ahead = Pick<Acknowledged, 'committed' | 'confirmedReads'> & {
-  /** Promises nothing, and leaves at once. */
+  /** These depend on no persisted state, and are sent at once. */
   readonly messagesNow: readonly RaftEnvelope[];
 };
 
@@ -151,7 +151,7 @@ export type RaftStatus = {
   readonly matchIndex: ReadonlyMap<NodeName, number>;
 };
 
-/** The bounds of primitives/limits.ts that consensus keeps. */
+/** The limits of `primitives/limits.ts` that apply to Raft. */
 export type RaftLimits = {
   readonly entriesPerAppend: number;
   readonly entriesWorthAWrite: number;
@@ -177,6 +177,6 @@ export type RaftOptions = {
   readonly heartbeatIntervalMs: number;
   /** Share of electionTimeoutMs by which two clocks may differ over one timeout; shortens the lease. */
   readonly clockDriftRatio: number;
-  /** Lower bounds, so that a test or a simulation reaches the rare paths with small logs. */
+  /** Smaller limits, so that a test or a simulation reaches the rare paths with short logs. */
   readonly limits?: Partial<RaftLimits>;
 };

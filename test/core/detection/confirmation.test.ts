@@ -24,7 +24,7 @@ const say = (verdict: ProbeResult['verdict'], ground?: ProbeResultGround, detail
   detail,
 });
 
-/** This node is A. What it testifies itself is said by `own`, once for each question. */
+/** This node is A. `own` gives its own probe result, once for each round. */
 function scenery(roundsAtOnce = 2) {
   const asked: [NodeName, Question<string>][] = [];
   const replies: [NodeName, Question<string>, ProbeResult][] = [];
@@ -107,7 +107,7 @@ test('a round that finds nobody dead says what spoke for the server', () => {
   }
 });
 
-test('words of strangers, of another term, and about a round that is closed count for nothing', () => {
+test('results from unknown nodes, of another term, and about a round that is closed count for nothing', () => {
   const { confirmations, heard, open, reply } = scenery();
   const round = open();
   reply(nodeName('stranger'), round.confirmId, say('dead', 'silence'));
@@ -119,7 +119,7 @@ test('words of strangers, of another term, and about a round that is closed coun
   assert.deepEqual(heard, []);
 });
 
-test('a node testifies to whoever leads, and answers no question of an older term', () => {
+test('a node reports to the leader, and answers no question of an older term', () => {
   const { confirmations, own, replies } = scenery();
   const question = { term: term(4), confirmId: 77, subject: 'm' };
   confirmations.asked(B, { ...question, term: term(2) }, at(0));
@@ -237,7 +237,7 @@ describe('verdict', () => {
     );
   });
 
-  test('strangers are not counted', () => {
+  test('unknown nodes are not counted', () => {
     const probeResults = new Map([
       [a, probeResultOf(IN_A, 'dead')],
       [nodeName('stranger'), probeResultOf(IN_B, 'dead')],
@@ -284,7 +284,7 @@ describe('death', () => {
     assert.equal(kind({ 'node-a': refused, 'node-b': silent }), 'silence');
   });
 
-  test('a site is lost when nobody there testifies and nobody elsewhere hears it', () => {
+  test('a site is lost when no node there answers and nobody elsewhere hears it', () => {
     const deaf = { ...silent, brokerSiteHeard: false };
     const witness = { verdict: 'neverReached', brokerSiteHeard: false } as const;
     assert.equal(kind({ 'node-b': deaf, 'node-w': witness }), 'siteLost');

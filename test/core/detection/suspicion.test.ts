@@ -61,7 +61,7 @@ describe('suspicion', () => {
   const timeLimit = busyTimeoutOf({ detectionMs: 1_000 });
   const hostIs = (host: 'there' | 'gone'): Seen => [10_350, { kind: 'silent', waitedMs: 0, host }, true];
 
-  test('a busy master gets the patience, or the detection time that somebody has chosen', () => {
+  test('a busy master gets the busy timeout, or the detection time that somebody has chosen', () => {
     const master = evidenceOf(lost[0], hostIs('there'));
     for (const [settings, waitedMs] of [
       [{ detectionMs: 1_000 }, 5_000],
@@ -74,7 +74,7 @@ describe('suspicion', () => {
     }
   });
 
-  test('a proxy that accepts connections gains a dead server no patience', () => {
+  test('a proxy that accepts connections gains a dead server no busy timeout', () => {
     const master = evidenceOf(lost[0], lost[1], hostIs('there'));
     assert.equal(judge(11_500, { master, timeLimit, followers: [linkDown(A2, 11_400)] }), 'suspect silence');
     assert.equal(judge(11_500, { master, timeLimit, followers: [linkUp(A2, 11_400)] }), 'held');
@@ -94,7 +94,7 @@ describe('suspicion', () => {
     assert.equal(judge(10_350, { master, followers, timeLimit: busyTimeoutOf({ detectionMs: 1_001 }) }), 'alive');
   });
 
-  test('a read-only master is suspected after the patience, unless somebody has set up another master', () => {
+  test('a read-only master is suspected after the busy timeout, unless somebody has set up another master', () => {
     const asSlave = (linkUp: boolean) => {
       const outcome = answered(slaveReport(1n, { linkUp, lastReceivedSecondsAgo: 0 }, { incarnation: LIFE }));
       return { timeLimit, master: evidenceOf([10_000, outcome], [14_900, outcome]) };

@@ -309,7 +309,7 @@ describe('candidates', () => {
     const ahead = [read(B1, 121n), read(A2, 120n)];
     const closed = closedTo(ahead, 'idc-b');
     assert.equal(closed.kind, 'closed', 'no preference beats an offset');
-    assert.match(closed.detail, /b1 holds everything and stands in idc-b/);
+    assert.match(closed.detail, /b1 holds everything and is in idc-b/);
     assert.equal(short(closedTo([read(M, 130n), read(B1, 121n)], 'idc-a')), 'm@130 reinstated');
   });
 });

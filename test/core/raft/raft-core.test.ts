@@ -44,7 +44,7 @@ test('nothing that could change a batch is stepped between taking it and finishi
   assert.throws(() => core.acknowledge(), InvariantError);
 });
 
-test('messages from this node itself and from strangers are ignored', () => {
+test('messages from this node itself and from unknown nodes are ignored', () => {
   const core = newCore();
   for (const from of [A, nodeName('stranger')]) core.step(from, append(9, [0, 0], [entry(1, 9)]), NOW_MS);
   assert.equal(core.hasReady(), false);
