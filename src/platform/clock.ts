@@ -1,4 +1,4 @@
-/** The real clock and timers, and the watch that notices when this process stood still. */
+/** The system's clock and timers, and a watchdog that detects stalls of this process. */
 import { uptime } from 'node:os';
 import type { ClockPort, TimerPort } from '../core/node/ports.ts';
 import type { Instant } from '../core/primitives/instant.ts';
@@ -7,23 +7,24 @@ const NANOSECONDS_PER_MILLISECOND = 1e6;
 
 /** The clocks of an operating system. */
 export type RawClocks = {
-  /** Stands still while the machine is suspended, as Linux's CLOCK_MONOTONIC does. */
+  /** Stops while the machine is suspended, as Linux's CLOCK_MONOTONIC does. */
   monotonicMs(): number;
   wallMs(): number;
-  /** Since the machine booted, suspensions included; it moves in steps of {@link UPTIME_STEP_MS}, and reading it takes longer. */
+  /** Time since boot, including suspensions. It moves in steps of {@link UPTIME_STEP_MS}, and is slower to read. */
   uptimeMs(): number;
 };
 
 const UPTIME_STEP_MS = 10;
-/** Clocks that have moved apart by more since the uptime was last read may have been suspended. */
+/** If the wall clock and the monotonic clock drift apart by more than this, the machine may have been suspended. */
 const APART_MS = 2 * UPTIME_STEP_MS;
 /** A suspension that the wall clock does not show is noticed after this long. */
 const UPTIME_READ_EVERY_MS = 1_000;
 
 /**
- * Monotonic time that goes on while the machine is suspended. Other nodes go on meanwhile, and a leader that woke up must
- * not take its lease for valid. The uptime tells how long a suspension was. It is read where the wall clock and the
- * monotonic clock have moved apart, which is also so after somebody has set the wall clock; then nothing is added.
+ * A monotonic clock that keeps counting while the machine is suspended. Other nodes keep running meanwhile, so a leader
+ * that wakes up must not consider its lease valid. The length of a suspension is taken from the uptime, which is read
+ * when the wall clock and the monotonic clock have drifted apart. They also do so when the wall clock is set; then
+ * nothing is added.
  */
 export function steadyClock(raw: RawClocks): ClockPort {
   const startedMs = raw.uptimeMs() - raw.monotonicMs();
@@ -65,16 +66,16 @@ export const systemTimers: TimerPort = {
 type StallLimits = {
   /** How often the clocks are read. */
   readonly intervalMs: number;
-  /** Lateness of a reading from which on the process counts as stalled. */
+  /** A reading that is later than this counts as a stall. */
   readonly stallMs: number;
-  /** Distance that wall and monotonic time may move apart between two readings. */
+  /** How far the wall clock and the monotonic clock may drift apart between two readings. */
   readonly jumpMs: number;
 };
 
 /** Well below the shortest silence that makes a replica suspect, well above the pauses of a busy machine. */
 export const STALL_LIMITS: StallLimits = { intervalMs: 50, stallMs: 300, jumpMs: 500 };
 
-/** Fed with one reading after the other; answers for how long time was lost since the last, 0 when none was. */
+/** Returns a function that takes successive clock readings, and returns the time lost since the previous one, or 0. */
 export function createStallDetector(limits: StallLimits): (now: Instant) => number {
   let last: Instant | null = null;
   return (now) => {
@@ -95,10 +96,10 @@ type StallWatchOptions = {
 };
 
 /**
- * Calls `onStall` right after this process stood still (a stopped virtual machine, a long garbage collection, a blocked
- * event loop), or after its clocks came apart (somebody set the time, the machine slept). What this node seems to have
- * heard too late it may only have read too late, so it has to abstain instead of accusing. The watch does not keep the
- * process alive.
+ * Calls `onStall` right after this process has stalled (a paused virtual machine, a long garbage collection, a blocked
+ * event loop), or after its clock has jumped (the time was set, the machine slept). Answers that seem late may then
+ * only have been read late, so the node must abstain from suspecting servers. The watchdog does not keep the process
+ * alive.
  */
 export function startStallWatch(options: StallWatchOptions): { stop(): void } {
   const { onStall, clock = systemClock(), limits = STALL_LIMITS } = options;

@@ -4,7 +4,7 @@
  */
 import { setFlagsFromString } from 'node:v8';
 
-/** Add a version once nodes have run on it under load, and it has taken every flag. */
+/** Add a version once nodes have run on it under load, and it has accepted every flag. */
 const TRIED_NODE_MAJORS: readonly number[] = [20, 22, 24];
 
 export function setEngineFlag(flag: string): void {

@@ -1,6 +1,6 @@
 /**
- * Garbage-collection tuning: by how much the heap may outgrow its live part before all of it is marked again. The engine reads
- * the flag after each collection. Nodes that read little and hold little keep the engine's default.
+ * Tunes V8's garbage collection: by how much the heap may outgrow its live data before the next major collection. V8
+ * reads the flag after each collection. Nodes with little traffic and a small state keep the default.
  */
 import { getHeapStatistics } from 'node:v8';
 import { Worker } from 'node:worker_threads';
@@ -30,9 +30,9 @@ function tune(): void {
 }
 
 /**
- * For nodes that read much and keep little of it. What sockets read lies outside of the heap, but counts towards its limit.
- * With a heap of 30 MB, every ten megabytes of repeated registrations had the whole heap marked again, which cost a node more
- * than the registrations themselves. Calling this again changes nothing.
+ * For nodes that read a lot and keep little of it. Socket buffers lie outside the heap, but count towards its limit.
+ * With a small heap, brokers' repeated registrations would trigger a major collection every few megabytes, which costs
+ * more than handling them. Calling this again changes nothing.
  */
 export function tuneForMuchReading(): void {
   if (readsMuch) return;
@@ -49,8 +49,8 @@ export function keepLargeHeapTight(): void {
 }
 
 /**
- * Frees a large array that nobody reads any more. The engine may keep it for seconds, beside its successor. Giving 200 MB back
- * to the system takes 20 ms, so a thread does it that takes the array and ends.
+ * Frees a large array that is no longer used. V8 might keep it for seconds, next to its successor. Returning that much
+ * memory to the system would block the event loop, so the array is transferred to a worker thread that exits at once.
  */
 export function freeSoon({ buffer, length }: Uint8Array): void {
   if (length < WORTH_A_THREAD_BYTES || !(buffer instanceof ArrayBuffer)) return;

@@ -1,8 +1,9 @@
 /**
- * Lines to a file, a pipe or a terminal, written aside from the thread of consensus. A full disk, a reader that stands still and
- * a reader that left neither stop the node nor end it. Lines wait up to a limit, and further ones are dropped and counted.
+ * Writes lines to a file, a pipe or a terminal without blocking the event loop. A full disk, a stalled reader or a
+ * closed pipe neither stalls the node nor ends it. Lines are buffered up to a limit, and further ones are dropped and
+ * counted.
  *
- * Pino's own destination does not do: at the end of a process it waits for a full pipe for ever.
+ * Pino's own destination is not used, because at exit it waits forever for a full pipe.
  */
 import { close, constants, openSync, statSync, write, writeSync } from 'node:fs';
 import { LIMITS } from '../core/primitives/limits.ts';
@@ -16,7 +17,7 @@ const { O_APPEND, O_CREAT, O_NOCTTY, O_NONBLOCK, O_RDWR, O_WRONLY } = constants;
 export type OutputFigures = { readonly waitingBytes: number; readonly droppedLines: number };
 
 export class LineOutput {
-  /** Called at the first failure, and not again until all that waited was written. */
+  /** Called at the first failure, and not again until the buffer has been written out. */
   onFailure: (error: Error) => void = () => undefined;
   /** Called once the output has caught up, if lines were dropped. */
   onGap: (droppedLines: number) => void = () => undefined;
@@ -82,7 +83,7 @@ export class LineOutput {
     });
   }
 
-  /** The rest of a line that was cut stays first, so the line is whole in the end. */
+  /** The unwritten rest of a partly written line stays first in the buffer, so that the line ends up whole. */
   #retry(bytes: Buffer, error: NodeJS.ErrnoException): void {
     const isFullPipe = error.code === 'EAGAIN';
     this.#waiting.unshift(bytes);
@@ -109,7 +110,7 @@ export class LineOutput {
     try {
       if (this.#waiting.length > 0) writeSync(this.#descriptor, this.#takeAll());
     } catch {
-      // Nobody is left to be told.
+      // There is nowhere left to report this.
     }
   }
 }
@@ -138,7 +139,7 @@ function nonBlockingDescriptor(name: StandardStream): number {
   try {
     return isTTY ? openSync(`/dev/fd/${fd}`, O_WRONLY | O_NONBLOCK | O_NOCTTY) : fd;
   } catch {
-    // The terminal is another user's. While it is paused it holds one thread of the pool, and the node goes on.
+    // The terminal belongs to another user. While it is paused, a write blocks one pool thread, but not the node.
     return fd;
   }
 }

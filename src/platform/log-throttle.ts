@@ -1,7 +1,7 @@
-/** Thins out log lines that others can cause many times a second, as a client that is refused again and again. */
+/** Throttles log lines that outsiders can cause many times a second, such as a client that is refused again and again. */
 import type { ClockPort } from '../core/node/ports.ts';
 
-/** Of all keys together, so that somebody with many addresses or names cannot fill the log either. */
+/** The limit for all keys together, so that a client with many addresses or names cannot fill the log either. */
 export const LINES_PER_INTERVAL = 32;
 
 /** The function returns true where `key` was not let through within the last `intervalMs`, and there is room for a line. */
@@ -26,7 +26,10 @@ type BugLogPorts = {
   readonly clock: ClockPort;
 };
 
-/** Logs the bugs that requests meet. A client can repeat its request at will, so the same error is logged once per interval. */
+/**
+ * Logs unexpected errors in request handlers. A client can repeat its request at will, so each error is logged once per
+ * interval.
+ */
 export function bugLog(
   { logger, clock }: BugLogPorts,
   message: string,

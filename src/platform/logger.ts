@@ -1,6 +1,6 @@
 /**
- * One JSON object a line, to standard error or to a file. Anything that is called like a secret is blanked, however
- * it got into a line: a log is copied into tickets. Control characters are escaped: a log is read at a terminal.
+ * Logs one JSON object a line, to standard error or to a file. Fields that are named like secrets are redacted, because
+ * logs get copied into tickets. Control characters are escaped, because logs are read in terminals.
  */
 import { type DestinationStream, pino } from 'pino';
 import { visibleLines } from '../core/primitives/visible-text.ts';
@@ -31,7 +31,7 @@ const redactedPaths = DEPTHS.flatMap((depth) => SECRET_FIELDS.map((field) => `${
 
 export type NodeLogger = Logger & {
   figures(): OutputFigures;
-  /** After a rotation. Never throws: where the file cannot be opened, the former one stays in use. */
+  /** Reopens the file after log rotation. Never throws: if the file cannot be opened, the previous one stays in use. */
   reopen(): void;
 };
 
@@ -66,7 +66,7 @@ export function createLogger(options: LoggerOptions): NodeLogger {
   return Object.assign(logger, { figures: () => output.figures(), reopen });
 }
 
-/** The same on any stream. */
+/** The same logger on any stream. */
 export function createLoggerOn(
   stream: DestinationStream,
   options: Pick<LoggerOptions, 'level' | 'node'>,

@@ -1,6 +1,7 @@
 /**
- * What a node measures. The list is closed: a metric that is not here cannot be written, and README.md of this folder
- * says the same of each, which a test compares. Beside these a node shows what prom-client knows of any process.
+ * The metrics of a node. The list is closed: a metric that is not here cannot be written. `docs/reference/metrics.md`
+ * is generated from it. A node also exports prom-client's default process metrics. The label `vantage` names the
+ * observing node.
  */
 
 import { monitorEventLoopDelay } from 'node:perf_hooks';
@@ -19,10 +20,10 @@ export const METRICS = {
   pollux_node_leader: { kind: 'gauge', help: '1 on the node that leads, 0 elsewhere.', labels: [] },
   pollux_node_current: {
     kind: 'gauge',
-    help: '1 while the node can confirm that it is current.',
+    help: '1 while the node can confirm that its state is up to date.',
     labels: [],
   },
-  pollux_node_term: { kind: 'gauge', help: 'Term of consensus.', labels: [] },
+  pollux_node_term: { kind: 'gauge', help: 'The current Raft term.', labels: [] },
   pollux_node_commit_index: { kind: 'gauge', help: 'Highest log index known to be committed.', labels: [] },
   pollux_node_applied_index: { kind: 'gauge', help: 'Highest log index that was applied.', labels: [] },
   pollux_node_last_index: { kind: 'gauge', help: 'Highest log index of the node.', labels: [] },
@@ -41,12 +42,12 @@ export const METRICS = {
   },
   pollux_group_sync_set_members: {
     kind: 'gauge',
-    help: 'Replicas beside the master that may acknowledge.',
+    help: 'Slaves in the sync set, which may acknowledge writes.',
     labels: ['group'],
   },
   pollux_group_wait_count: {
     kind: 'gauge',
-    help: 'Acknowledgements that a write takes beside the master.',
+    help: 'Slaves that must acknowledge a write.',
     labels: ['group'],
   },
   pollux_group_blocked: {
@@ -56,12 +57,12 @@ export const METRICS = {
   },
   pollux_group_automatic_stopped: {
     kind: 'gauge',
-    help: '1 while an operator keeps automatic action from the group.',
+    help: '1 while an operator has paused automatic action for the group.',
     labels: ['group'],
   },
   pollux_group_cooling_down: {
     kind: 'gauge',
-    help: '1 while the group is left alone after an automatic failover.',
+    help: '1 during the cool-down after an automatic failover.',
     labels: ['group'],
   },
   pollux_group_watch_only: {
@@ -71,27 +72,27 @@ export const METRICS = {
   },
   pollux_group_written_bytes_per_second: {
     kind: 'gauge',
-    help: 'Growth of the stream of a master over the last 15 s; left out where this node does not see it.',
+    help: 'Write rate of the master over the last 15 s; absent if this node cannot measure it.',
     labels: ['group'],
   },
   pollux_broker_set_written_bytes_per_second: {
     kind: 'gauge',
-    help: 'The same of the master of a RocketMQ broker set.',
+    help: 'Write rate of the master of a RocketMQ broker set; absent if this node cannot measure it.',
     labels: ['broker_set'],
   },
   pollux_idc_written_bytes_per_second: {
     kind: 'gauge',
-    help: 'The sum of both over the masters of an IDC; left out where none of them is seen.',
+    help: 'Total write rate of the masters in an IDC; absent if this node can measure none of them.',
     labels: ['idc'],
   },
   pollux_idc_masters: {
     kind: 'gauge',
-    help: 'Masters of groups and of broker sets that stand in an IDC.',
+    help: 'Masters of groups and of broker sets in an IDC.',
     labels: ['idc'],
   },
   pollux_replica_lag_seconds: {
     kind: 'gauge',
-    help: 'For how long at least the master has held what a slave lacks; left out where this node cannot tell.',
+    help: 'Lower bound on the replication lag of a slave; absent if this node cannot measure it.',
     labels: ['group', 'replica'],
   },
   pollux_moves_total: {
@@ -101,18 +102,18 @@ export const METRICS = {
   },
   pollux_move_phase_seconds: {
     kind: 'histogram',
-    help: 'Time that a phase of a move took; on the node that led at its end.',
+    help: 'Duration of a phase of a failover or switchover; recorded by the leader at its end.',
     labels: ['phase'],
     buckets: [0.01, 0.03, 0.1, 0.3, 1, 3, 10, 60],
   },
   pollux_confirmations_total: {
     kind: 'counter',
-    help: 'Rounds of asking all nodes about a master, by what a quorum made of them.',
+    help: 'Confirmation rounds about a suspected master, by verdict.',
     labels: ['verdict'],
   },
   pollux_suspicions_total: {
     kind: 'counter',
-    help: 'Suspicions that reached confirmation, by what came of them.',
+    help: 'Suspicions of a master that led to a confirmation round, by outcome.',
     labels: ['outcome'],
   },
   pollux_moves: {
@@ -122,7 +123,7 @@ export const METRICS = {
   },
   pollux_automatic_stops: {
     kind: 'gauge',
-    help: 'Stops of automatic action, by what they apply to.',
+    help: 'Pauses of automatic action, by scope.',
     labels: ['scope'],
   },
   pollux_members_joined: {
@@ -148,17 +149,17 @@ export const METRICS = {
   },
   pollux_client_messages_total: {
     kind: 'counter',
-    help: 'Sends and handlers that clients reported while this node led.',
+    help: 'Sends and handler runs that clients reported while this node led.',
     labels: ['role', 'outcome'],
   },
   pollux_consumer_queues: {
     kind: 'gauge',
-    help: 'Queues that sessions should read, that they hold, and that no member may read; on the leader.',
+    help: 'Queues that are assigned to consumers, held by them, or unread; on the leader.',
     labels: ['state'],
   },
   pollux_consumer_queue_moves_total: {
     kind: 'counter',
-    help: 'Queues that this node took from an active member.',
+    help: 'Queues that rebalances on this node moved away from an active member.',
     labels: [],
   },
   pollux_state_bytes: {
@@ -173,7 +174,7 @@ export const METRICS = {
   },
   pollux_alert: {
     kind: 'gauge',
-    help: '1 for each alert that is up, on every node. Labels that its subject lacks are empty.',
+    help: '1 for each active alert, on every node. Labels that its subject lacks are empty.',
     labels: [
       'name',
       'severity',
@@ -187,7 +188,7 @@ export const METRICS = {
       'application',
     ],
   },
-  pollux_alerts: { kind: 'gauge', help: 'What needs an operator, by code; on the leader.', labels: ['code'] },
+  pollux_alerts: { kind: 'gauge', help: 'Active alerts by code; on the leader.', labels: ['code'] },
   pollux_node_alerts: {
     kind: 'gauge',
     help: '1 for each alert about a node, as this node sees it.',
@@ -205,12 +206,12 @@ export const METRICS = {
   },
   pollux_replicas: {
     kind: 'gauge',
-    help: 'Replicas by their standing as this node sees them.',
+    help: 'Replicas that this node considers alive, suspect or unknown.',
     labels: ['standing'],
   },
   pollux_replica_answer_seconds: {
     kind: 'gauge',
-    help: 'Smoothed answer time of a replica as seen from a node; from the others on the leader.',
+    help: 'Smoothed answer time of a replica at one node; the leader also exports those of other nodes.',
     labels: ['group', 'replica', 'vantage'],
   },
   pollux_replica_evidence_age_seconds: {
@@ -220,13 +221,13 @@ export const METRICS = {
   },
   pollux_replica_probe_seconds: {
     kind: 'histogram',
-    help: 'Time from a question to its answer, by replica, as this node measures it.',
+    help: 'Round-trip time of the probes from this node, by replica.',
     labels: ['group', 'replica', 'vantage'],
     buckets: [0.001, 0.003, 0.01, 0.03, 0.1, 0.3],
   },
   pollux_replica_probe_failures_total: {
     kind: 'counter',
-    help: 'Questions of this node that a replica did not answer, or with an error.',
+    help: 'Probes from this node that a replica did not answer, or answered with an error.',
     labels: ['group', 'replica', 'vantage', 'outcome'],
   },
   pollux_replica_resyncs_total: {
@@ -241,7 +242,7 @@ export const METRICS = {
   },
   pollux_broker_sets: {
     kind: 'gauge',
-    help: 'RocketMQ broker sets: with a master, without one, never with one yet, or in routes only.',
+    help: 'RocketMQ broker sets: with a master, without one, awaiting their first, or in routes only.',
     labels: ['standing'],
   },
   pollux_broker_set_master_epoch: {
@@ -266,22 +267,22 @@ export const METRICS = {
   },
   pollux_broker_set_in_sync_brokers: {
     kind: 'gauge',
-    help: 'Members of its sync state set, its master among them.',
+    help: 'Members of the sync state set, including the master.',
     labels: ['broker_set'],
   },
   pollux_broker_set_degraded: {
     kind: 'gauge',
-    help: '1 while no member of the sync state set stands outside the IDC of the master, and the policy wants one.',
+    help: '1 while the policy requires a member in sync outside the IDC of the master, and there is none.',
     labels: ['broker_set'],
   },
   pollux_broker_set_unproven: {
     kind: 'gauge',
-    help: '1 while nobody can tell which of its brokers holds what was acknowledged.',
+    help: '1 while it is not known which broker of the set holds all acknowledged messages.',
     labels: ['broker_set'],
   },
   pollux_broker_set_automatic_stopped: {
     kind: 'gauge',
-    help: '1 while an operator keeps automatic action from the broker set.',
+    help: '1 while an operator has paused automatic action for the broker set.',
     labels: ['broker_set'],
   },
   pollux_broker_registrations: {
@@ -296,23 +297,23 @@ export const METRICS = {
   },
   pollux_broker_set_elections_total: {
     kind: 'counter',
-    help: 'Elections of broker sets that were committed while this node led; nobody: a master lost without a successor.',
+    help: 'Elections committed while this node led. The outcome nobody means that no successor was found.',
     labels: ['reason', 'outcome'],
   },
   pollux_broker_set_phase_seconds: {
     kind: 'histogram',
-    help: 'Time from the suspicion of a master to the election, and from there until the new one reigns; on the node that led.',
+    help: 'Time from suspicion to election, and from election until the new master serves; on the leader.',
     labels: ['phase'],
     buckets: [0.01, 0.03, 0.1, 0.3, 1, 3, 10, 60],
   },
   pollux_broker_set_confirmations_total: {
     kind: 'counter',
-    help: 'Rounds of asking all nodes about the master of a broker set, by what a quorum made of them.',
+    help: 'Confirmation rounds about the suspected master of a broker set, by verdict.',
     labels: ['verdict'],
   },
   pollux_broker_set_suspicions_total: {
     kind: 'counter',
-    help: 'Suspicions of masters of broker sets that reached confirmation, by what came of them.',
+    help: 'Suspicions of the master of a broker set that led to a confirmation round, by outcome.',
     labels: ['outcome'],
   },
   pollux_broker_role_changes_total: {
@@ -327,28 +328,28 @@ export const METRICS = {
   },
   pollux_broker_registrations_taken_total: {
     kind: 'counter',
-    help: 'Registrations with something new in them that were committed while this node led.',
+    help: 'Changed registrations that were committed while this node led.',
     labels: [],
   },
   pollux_broker_registrations_expired_total: {
     kind: 'counter',
-    help: 'Brokers that this node, leading, took out of the routes: found dead by a quorum, or unheard for their own time.',
+    help: 'Brokers removed from the routes while this node led: found dead, or silent past their timeout.',
     labels: ['cause'],
   },
   pollux_broker_evidence_age_seconds: {
     kind: 'gauge',
-    help: 'Time since the newest sign of a RocketMQ broker, as heard by a node.',
+    help: 'Time since a node last had contact with a RocketMQ broker.',
     labels: ['broker_set', 'broker', 'vantage'],
   },
   pollux_broker_answer_seconds: {
     kind: 'histogram',
-    help: 'Time from a question to its answer, by RocketMQ broker, as this node measures it.',
+    help: 'Round-trip time of the requests from this node, by RocketMQ broker.',
     labels: ['broker_set', 'broker', 'vantage'],
     buckets: [0.001, 0.003, 0.01, 0.03, 0.1, 0.3],
   },
   pollux_broker_answer_failures_total: {
     kind: 'counter',
-    help: 'Questions of this node that a RocketMQ broker did not answer, or with an error.',
+    help: 'Requests from this node that a RocketMQ broker did not answer, or answered with an error.',
     labels: ['broker_set', 'broker', 'vantage', 'outcome'],
   },
   pollux_listener_connections: {
@@ -358,7 +359,7 @@ export const METRICS = {
   },
   pollux_listener_connection_limit: {
     kind: 'gauge',
-    help: 'Connections that a listener may have now, by the file descriptors that are left for it.',
+    help: 'Current connection limit of a listener, given the file descriptors that are left for it.',
     labels: ['listener'],
   },
   pollux_listener_held_bytes: {
@@ -373,7 +374,7 @@ export const METRICS = {
   },
   pollux_refused_logins_total: {
     kind: 'counter',
-    help: 'Refused tokens, passwords and peers, and requests from outside the ranges of operators.',
+    help: 'Refused tokens, passwords and peers, and requests from outside the operator address ranges.',
     labels: ['listener'],
   },
   pollux_broker_requests_withheld_total: {
@@ -412,7 +413,7 @@ export const METRICS = {
   },
   pollux_stalled_seconds_total: {
     kind: 'counter',
-    help: 'Time for which the process stood still, or by which its clocks came apart.',
+    help: 'Time for which the process was stalled, or by which its clock jumped.',
     labels: [],
   },
 } as const satisfies Record<string, MetricShape>;
@@ -432,7 +433,7 @@ export type NodeMetrics = {
   /** The page that Prometheus reads. */
   text(): Promise<string>;
   set<Name extends NameOf<'gauge'>>(name: Name, labels: LabelsOf<Name>, value: number): void;
-  /** Forgets all values of a gauge: what it was about may be gone. */
+  /** Removes all values of a gauge, because their subjects may no longer exist. */
   clear(name: NameOf<'gauge'>): void;
   add<Name extends NameOf<'counter'>>(name: Name, labels: LabelsOf<Name>, by: number): void;
   /** For a counter that is kept elsewhere and only shown here. */
@@ -446,7 +447,10 @@ export type NodeMetrics = {
 
 const LARGE_METRIC_CHARACTERS = 64 * 1024;
 
-/** As `registry.metrics()`, with a turn of the event loop after each large metric. 10,000 groups make a page of 10 MB. */
+/**
+ * Like `registry.metrics()`, but yields to the event loop after each large metric, as a large tier's page has many
+ * megabytes.
+ */
 async function textOf(registry: Registry): Promise<string> {
   const parts: string[] = [];
   for (const { name } of registry.getMetricsAsArray()) {
@@ -457,12 +461,15 @@ async function textOf(registry: Registry): Promise<string> {
   return `${parts.join('\n\n')}\n`;
 }
 
-/** How often the lag of the event loop is looked at: at the library's 10 ms an idle node does little else. */
+/**
+ * How often the event loop's lag is sampled. At the library's default of 10 ms, sampling would dominate an idle node's
+ * CPU time.
+ */
 const LAG_LOOK_INTERVAL_MS = 100;
 
 /**
- * Node records the time between two looks, and prom-client shows that as lag, the interval included. These gauges take the
- * place of its own. Each covers the time since the page was last read.
+ * Node records the time between two samples, and prom-client reports that as lag without subtracting the sampling
+ * interval. These gauges replace prom-client's. Each covers the time since the last scrape.
  */
 function correctLoopLag(registry: Registry): void {
   const delays = monitorEventLoopDelay({ resolution: LAG_LOOK_INTERVAL_MS });

@@ -1,11 +1,11 @@
 /**
- * Secrets come from files or from the environment, never from a configuration file or a command line. What they
- * hold appears in no message.
+ * Reads secrets from files or from the environment, never from a configuration file or a command line. Their values
+ * appear in no message.
  */
 import { closeSync, constants, fstatSync, openSync, readSync } from 'node:fs';
 import { decodeKey, decodePassword } from '../core/primitives/saved-text.ts';
 
-/** Files beyond this hold something else than a secret. */
+/** A longer file cannot be meant as a secret. */
 const LONGEST_BYTES = 4_096;
 const OTHERS_MAY_READ = 0o004;
 
@@ -14,18 +14,18 @@ export type SecretSource =
   /** Name of the variable and what it holds; the environment itself is read by the caller. */
   | { readonly environment: string; readonly value: string | undefined };
 
-/** A password has to be the text that others know. A key only has to be the same on all nodes. */
+/** A password must be exactly the text that other programs know. A key only has to be the same on all nodes. */
 type SecretKind = 'password' | 'key';
 
 export type SecretReading =
-  /** `flaw`: why the secret is hardly the one that was meant. */
+  /** `flaw`: why the secret is probably not the intended one. */
   | { readonly ok: true; readonly secret: string; readonly warning: string | null; readonly flaw?: string }
   /** For people: what is wrong with the source, and what to do. */
   | { readonly ok: false; readonly message: string };
 
 /**
- * The secret without the white space around it. A file that everybody on the machine may read still works (mounted
- * secrets often look so), with a warning that the caller shows.
+ * Returns the secret without surrounding white space. A world-readable file is accepted, because orchestrators often
+ * mount secrets that way, but with a warning for the caller to show.
  */
 export function readSecret(source: SecretSource, kind: SecretKind = 'password'): SecretReading {
   if ('file' in source) return readSecretFile(source.file, kind);

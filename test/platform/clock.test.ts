@@ -62,7 +62,7 @@ describe('steady clock', () => {
     assert.ok(clock.now().monotonicMs - before >= 470);
   });
 
-  it('notices a suspension within a second where the wall clock stood still as well', () => {
+  it('notices a suspension within a second where the wall clock stopped as well', () => {
     const { clock, pass, suspend } = machine();
     const before = clock.now().monotonicMs;
     suspend(30_000, false);

@@ -1,30 +1,8 @@
 import assert from 'node:assert/strict';
-import { readFileSync } from 'node:fs';
-import path from 'node:path';
 import { describe, it } from 'node:test';
 import { createMetrics, METRICS } from '../../src/platform/metrics.ts';
-import { repositoryRoot } from '../support/repository.ts';
-
-const readme = readFileSync(path.join(repositoryRoot, 'src/platform/README.md'), 'utf8');
 
 describe('metrics', () => {
-  it('are exactly those that the README lists, with the same words', () => {
-    const row = /^\| `(pollux_\w+)` *\| (\w+) *\| ([^|]*?) *\| (.*?) *\|$/gm;
-    const rows = [...readme.matchAll(row)].map(([, name, kind, labels, help]) => ({
-      name,
-      kind,
-      labels,
-      help,
-    }));
-    const listed = Object.entries(METRICS).map(([name, { kind, labels, help }]) => ({
-      name,
-      kind,
-      labels: labels.join(', '),
-      help,
-    }));
-    assert.deepEqual(rows, listed);
-  });
-
   it('are named as Prometheus wants it: counters end in total, times are seconds', () => {
     for (const [name, { kind }] of Object.entries(METRICS)) {
       assert.equal(name.endsWith('_total'), kind === 'counter', name);

@@ -1,9 +1,12 @@
 /**
- * LogPort on LevelDB. One `persist` is one synced batch. Every batch also writes the head, which states what the log has
- * to contain, so that reading back compares that claim with what is there.
+ * The Raft log on LevelDB. One `persist` is one synced batch. Every batch also writes the head record, which states
+ * what the log must contain, so that loading can verify it.
  *
- * Nothing is ever repaired here: a log that does not match its claims ends in a {@link DamagedLogError}. Layout of a data
- * directory: `log/` (LevelDB, with the records of records.ts) and `acknowledged` (see {@link openMarker}).
+ * Nothing is ever repaired: a log that does not match its head causes a {@link DamagedLogError}. A data directory holds
+ * `log/` (LevelDB, with the records of records.ts) and `acknowledged` (see {@link openMarker}).
+ *
+ * LevelDB maps its tables into memory, so a disk that fails under one of them ends the process with SIGBUS and no
+ * message.
  */
 
 import { randomUUID } from 'node:crypto';
@@ -50,13 +53,13 @@ const MARKER_BYTES = 16;
 const MAGIC = 0x706c7831;
 
 /**
- * A small file beside the log that says how many batches were acknowledged. LevelDB silently drops a damaged tail of its
- * write-ahead log, as after a torn write. An acknowledged batch was synced, so its loss means that a vote or an entry that
- * others count on is gone. The marker tells the two apart: it is written after the sync, so it can be older than the log,
- * and never newer than an undamaged one.
+ * A small file next to the log that counts the acknowledged batches. LevelDB silently drops a damaged tail of its
+ * write-ahead log, as it would after a torn write. But an acknowledged batch was synced, and other nodes rely on its
+ * votes and entries. The marker tells the two cases apart: it is written after the sync, so it may lag behind the log,
+ * but is never ahead of an undamaged one.
  *
- * The marker is not synced itself: a write into the page cache costs microseconds, a second sync would halve the rate. It
- * catches every loss except that of the last moments before a power cut, where a torn tail is lawful anyway.
+ * The marker itself is not synced, because a second sync would halve the write rate. So it misses only damage to the
+ * last batches before a power cut, where a torn tail is expected anyway.
  */
 type AcknowledgedMarker = {
   /** Records that the batch of this number is on disk. */
@@ -72,7 +75,7 @@ function encode(sequence: number): Buffer {
   return bytes;
 }
 
-/** The sequence in the file; null where there is no such file, `damaged` where its content makes no sense. */
+/** The batch number in the marker file; null if the file is missing, `damaged` if its content is invalid. */
 export function readMarker(path: string): number | 'damaged' | null {
   if (!existsSync(path)) return null;
   const bytes = readFileSync(path);
@@ -83,7 +86,7 @@ export function readMarker(path: string): number | 'damaged' | null {
   return sound ? Number(bytes.readBigUInt64BE(4)) : 'damaged';
 }
 
-/** Opens the marker, or makes it, in a way that survives a power cut: under its name it is never without content. */
+/** Opens the marker, or creates it. A new one is synced before it is renamed, so that a power cut cannot leave it empty. */
 export function openMarker(path: string, sequence: number): AcknowledgedMarker {
   const isNew = !existsSync(path);
   const unfinished = `${path}.new`;
@@ -105,8 +108,9 @@ export function openMarker(path: string, sequence: number): AcknowledgedMarker {
 }
 
 /**
- * Which blocks of entries a disk log holds, by the index that each begins with. A block is never rewritten: where the
- * log was cut inside one, the block that follows begins inside it and takes the place of its tail.
+ * The blocks of entries in a disk log, by their first index. Entries that are written together share one block, which
+ * is cheaper than a record each. A block is never rewritten: if the log is truncated inside one, the next block begins
+ * there and overrides its tail.
  */
 export class LogBlocks {
   readonly #firsts: number[];
@@ -127,7 +131,7 @@ export class LogBlocks {
     return this.#firsts.splice(kept);
   }
 
-  /** Takes out the blocks of which everything is below `index`. The last one stays: where it ends is not known here. */
+  /** Removes the blocks that lie wholly below `index`. The last block always stays, because its end is not known here. */
   dropBelow(index: number): readonly number[] {
     let dropped = 0;
     while ((this.#firsts[dropped + 1] ?? Number.POSITIVE_INFINITY) <= index) dropped += 1;
@@ -157,7 +161,7 @@ export function blocksOf(entries: readonly RaftEntry[], previousTerm: number): r
 }
 
 /**
- * Writes to one disk, one at a time and in the order of the calls. Once a write has failed, all later ones fail too, because the
+ * Runs writes one at a time, in the order of the calls. Once a write has failed, all later ones fail too, because the
  * log must not have a gap.
  */
 export class WriteQueue {
@@ -165,7 +169,7 @@ export class WriteQueue {
   #hasFailed = false;
   #last: Promise<void> = Promise.resolve();
 
-  /** Begun within this call where nothing is before it, so that the disk works while the caller goes on. */
+  /** If the queue is empty, the write starts within this call, so that the disk works in parallel with the caller. */
   add(write: () => Promise<void>): Promise<void> {
     assert(this.#waiting < LIMITS.persistsWaiting, 'too many batches wait for the disk');
     const isNext = this.#waiting === 0 && !this.#hasFailed;
@@ -184,7 +188,7 @@ export class WriteQueue {
     return done;
   }
 
-  /** Settles as the last write that was asked for. */
+  /** Settles when the last queued write does. */
   settled(): Promise<void> {
     return this.#last;
   }
@@ -202,14 +206,13 @@ export type DiskLog = LogPort & {
 };
 
 const databasePath = (directory: string): string => join(directory, 'log');
-/** Where a first start makes the log before it bears its name. */
+/** Where a first start builds the log, before it is renamed. */
 const unfinishedPath = (directory: string): string => join(directory, 'log.new');
 const markerPath = (directory: string): string => join(directory, 'acknowledged');
 
 /**
- * True where no node has ever kept a log in this directory: a first start, or a disk that was lost. Only the peers
- * can tell these two apart: a member of a tier that is already bootstrapped must not start empty under its old
- * name, for it could vote twice.
+ * True if this directory has never held a log: either a first start, or a lost disk. Only the peers can tell which. A
+ * member of a bootstrapped tier must not start empty under its old name, because it could vote twice.
  */
 export function diskLogIsEmpty(directory: string): boolean {
   if (existsSync(markerPath(directory))) return false;
@@ -241,8 +244,9 @@ export async function openDiskLog(options: DiskLogOptions): Promise<DiskLog> {
 }
 
 /**
- * Checks all files before LevelDB may open them, because it cannot undo what it does with damaged ones. It drops what it cannot
- * read of its write-ahead log, writes the rest to a table, and deletes the log. A table with a damaged block ends the process.
+ * Checks all files before LevelDB opens them, because its handling of damage cannot be undone. It drops what it cannot
+ * read of its write-ahead log, writes the rest to a table, and deletes that log. And a table with a damaged block
+ * crashes the process.
  */
 function checkFiles(directory: string): void {
   const path = databasePath(directory);
@@ -270,7 +274,7 @@ function passOver(path: string): void {
   }
 }
 
-/** What the system says where the log itself may be sound. */
+/** System errors that do not mean that the log is damaged. */
 const SYSTEM_REFUSAL =
   /permission denied|too many open files|no space left|read-only file system|input\/output error/i;
 
@@ -304,8 +308,8 @@ async function openDatabase(directory: string, path: string, createIfMissing: bo
 }
 
 /**
- * Makes the log of a first start. A power cut in the middle must leave either nothing or a log that opens, because its remains
- * would look like damage. So the log is made under another name, and gets its own when everything in it is on disk.
+ * Creates the log at a first start. A power cut must leave either nothing or a valid log, because a partial one would
+ * look like damage. So the log is built under another name, and renamed once all of it is on disk.
  */
 async function initialise(directory: string, node: NodeName): Promise<void> {
   const unfinished = unfinishedPath(directory);
@@ -329,7 +333,7 @@ async function initialise(directory: string, node: NodeName): Promise<void> {
   if (!diskLogIsEmpty(directory)) {
     throw new LogInUseError(directory, new Error('another process made its first start here meanwhile'));
   }
-  // LevelDB's first steps, without a record; a directory in the way of the new name.
+  // An interrupted start may have left LevelDB files without records under the final name, which would block the rename.
   rmSync(databasePath(directory), { recursive: true, force: true });
   renameSync(unfinished, databasePath(directory));
   syncDirectory(directory);
@@ -337,7 +341,7 @@ async function initialise(directory: string, node: NodeName): Promise<void> {
   openMarker(markerPath(directory), 0).close();
 }
 
-/** Goes on with the remains of a first start that was interrupted, or without them where they do not open. */
+/** Reopens the remains of an interrupted first start, or starts afresh if they cannot be opened. */
 async function openUnfinished(directory: string, unfinished: string): Promise<LogDatabase> {
   mkdirSync(unfinished, { recursive: true, mode: 0o700 });
   try {
@@ -400,14 +404,17 @@ const headOf = (extent: LogExtent, sequence: number, isBound: boolean) => ({
 
 type Records = ReturnType<LogDatabase['batch']>;
 
-/** Returns where it begins. */
+/** Returns the block's first index. */
 function putBlock(records: Records, block: EntryBlock): number {
   const { key, value } = encodeBlock(block);
   records.put(key, value);
   return must(block.entries[0], 'a block holds an entry').index;
 }
 
-/** LevelDB keeps the tables that it has read mapped into memory. After more chunks than these, it is opened anew to drop them. */
+/**
+ * LevelDB keeps the tables that it has read mapped into memory. After loading more chunks than this, it is reopened to
+ * unmap them.
+ */
 const MAPPED_CHUNKS = 16;
 
 class LevelLog implements DiskLog {
@@ -494,7 +501,7 @@ class LevelLog implements DiskLog {
     if (this.#isClosed) return;
     this.#isClosed = true;
     this.#chunks.stopStaging();
-    // A failed write was reported to whoever asked for it.
+    // A failed write has already been reported to its caller.
     await this.#writes.settled().catch(() => undefined);
     await this.#database.close();
     this.#marker?.close();
@@ -522,7 +529,11 @@ class LevelLog implements DiskLog {
     return this.#durable(this.#database.put(key, value, { sync: true }));
   }
 
-  /** Resolves when the write is on disk, in files that will be found there. */
+  /**
+   * Resolves when the write is on disk, and the names of any new files are too. A failure ends the process. The next
+   * start rewrites the write-ahead log into a synced table, so pages that the system dropped after a failed sync never
+   * count as durable.
+   */
   async #durable(write: Promise<void>): Promise<void> {
     try {
       await write;

@@ -1,12 +1,14 @@
 /**
- * Names of files that outlast a power cut. Syncing a file keeps its content; POSIX promises that its *name* is kept
- * only once its directory was synced, and a file without a name is lost with everything that was synced into it.
- * LevelDB begins a new write-ahead log every few megabytes and does not sync the directory for it.
+ * Makes file names survive a power cut. Syncing a file preserves its content, but POSIX guarantees its name only once
+ * the directory is synced, and a file without a name is lost. LevelDB starts a new write-ahead log every few megabytes,
+ * and does not sync the directory for it.
+ *
+ * Like LevelDB, this assumes that changes of names in one directory persist in order, as on ext4, XFS, btrfs and ZFS.
  */
 import { closeSync, fsyncSync, openSync, statSync } from 'node:fs';
 import { open } from 'node:fs/promises';
 
-/** File systems stamp changes with a clock of ticks this long at most: two changes in one tick look like one. */
+/** The coarsest resolution of file systems' timestamps. Two changes within it may have the same mtime. */
 const CLOCK_TICK_MS = 20;
 
 export function syncDirectory(path: string): void {
@@ -18,7 +20,7 @@ export function syncDirectory(path: string): void {
   }
 }
 
-/** The same beside other work. */
+/** The same, without blocking the event loop. */
 export async function syncDirectoryAside(path: string): Promise<void> {
   const directory = await open(path, 'r');
   try {
@@ -28,7 +30,7 @@ export async function syncDirectoryAside(path: string): Promise<void> {
   }
 }
 
-/** Returns what makes all names in the directory last; it costs microseconds where none has changed since. */
+/** Returns a function that syncs the directory if any name in it has changed. Otherwise it costs only a `stat`. */
 export function nameKeeper(directory: string): () => Promise<void> {
   let settledMs: number | null = null;
   return async () => {

@@ -1,10 +1,10 @@
 /**
- * Which entries a log holds, and what a batch does to that. This file is pure, and decides every corner case:
- * replaced tails, snapshots from a leader, deletions behind a snapshot.
+ * Tracks which entries a log holds, and how a batch changes that. This file is pure, and decides every corner case:
+ * replaced tails, snapshots from a leader, and deletions behind a snapshot.
  *
- * Terms along the log are kept as runs (a few numbers for millions of entries). They give each entry the term of
- * the one before it, which is stored with it: by Raft's log matching a chain of such pairs that holds together
- * from the last entry backwards is the right log, so that a batch lost in the middle shows when it is read back.
+ * Terms are kept as runs, a few numbers for millions of entries. They give each block the term of the entry before it,
+ * which is stored with it. By Raft's log matching property (paper §5.3), a log whose chain of such terms is unbroken
+ * back from the last entry is the right log. So a batch that was lost in the middle is detected at loading.
  */
 import { assert, must } from '../../core/primitives/assert.ts';
 import { LIMITS } from '../../core/primitives/limits.ts';
@@ -19,12 +19,12 @@ export type LogExtent = {
   /** Lowest index that may still be stored; entries below the snapshot are kept until they may be deleted. */
   oldestStored: number;
   lastIndex: number;
-  /** Entries below are no longer wanted, but perhaps not deleted yet. */
+  /** Entries below this index are no longer needed, but may not be deleted yet. */
   compactBelow: number;
   runs: TermRun[];
 };
 
-/** What is to be written for a batch, in this order. What is below `oldestStored` of the extent may go as well. */
+/** The writes for one batch, in order. Entries below the extent's `oldestStored` may be deleted too. */
 export type LogChange = {
   /** Entries from this index on are gone before any is appended; null when none are. */
   readonly cutFrom: number | null;
@@ -61,7 +61,7 @@ export function extend(extent: LogExtent, index: number, term: number): void {
   extent.lastIndex = index;
 }
 
-/** Judges a batch by the invariants of the log and carries it out on `extent`. A broken invariant is a bug of the caller. */
+/** Checks a batch against the log's invariants, and applies it to `extent`. A broken invariant is a bug in the caller. */
 export function advanceExtent(extent: LogExtent, batch: PersistBatch): LogChange {
   const replaced = batch.snapshot !== null && takeSnapshot(extent, batch.snapshot) ? 0 : null;
   const truncated = batch.truncateFrom === null ? null : truncate(extent, batch.truncateFrom);
@@ -95,8 +95,8 @@ export function advanceExtent(extent: LogExtent, batch: PersistBatch): LogChange
 }
 
 /**
- * Where the log does not contain the snapshot's last entry, nothing of it can follow the snapshot, and all of it
- * goes (the receiver's rule of Raft, section 7). Returns whether that is so.
+ * If the log does not contain the snapshot's last entry, none of it can follow the snapshot, so the whole log is
+ * discarded (Raft paper §7). Returns whether that happened.
  */
 function takeSnapshot(extent: LogExtent, snapshot: SnapshotMeta): boolean {
   assert(snapshot.index >= extent.snapshot.index, `a snapshot at ${snapshot.index} would take the log back`);
@@ -120,7 +120,10 @@ function truncate(extent: LogExtent, from: number): number | null {
   return from;
 }
 
-/** Bounded, so that no single batch pays for a whole compaction. */
+/**
+ * Deletes a bounded number of entries, so that no batch pays for a whole compaction. Later batches, or the next start,
+ * do the rest.
+ */
 function compact(extent: LogExtent): void {
   const below = Math.min(
     extent.compactBelow,

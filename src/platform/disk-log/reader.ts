@@ -1,6 +1,6 @@
 /**
- * Reads a disk log back and compares everything with what its head claims. The order of the checks is the order of
- * trust: the marker vouches for the head, the head for the snapshot and the last entry, each entry for the one before.
+ * Loads a disk log, and verifies everything against its head record. The checks form a chain of trust: the marker
+ * vouches for the head, the head for the snapshot and the last entry, and each entry for the one before it.
  */
 import type { ClassicLevel } from 'classic-level';
 import type { RaftEntry, RaftSnapshot, RestoredLog } from '../../core/raft/types.ts';
@@ -65,7 +65,10 @@ export class LogInUseError extends Error {
   }
 }
 
-/** The disk did not take a batch: whatever depended on it was not promised. Or it does not let the log be opened. */
+/**
+ * The disk failed to write a batch, or the log cannot be opened. The log may be intact, and nothing unwritten was
+ * acknowledged.
+ */
 export class UnusableDiskError extends Error {
   override readonly name = 'UnusableDiskError';
 
@@ -127,9 +130,10 @@ export async function readBack(
     };
     const { entries, blocks } = await readEntries(database, head, extent, damage);
     checkHardState(head, damage);
-    // What is behind the snapshot serves nobody after a restart. Lost again in a power cut, it is deleted next time.
+    // Entries before the snapshot are not needed after a restart. If a power cut undoes this deletion, the next start
+    // repeats it.
     await database.clear({ gte: blockKey(0), lt: blockKey(blocks[0] ?? head.lastIndex + 1) });
-    // So does a snapshot that was staged, and whose batch never came.
+    // Also delete the chunks of a snapshot that was staged, but whose batch was never written.
     await database.clear({ gte: chunkKey(head.snapshot.index, chunks), lt: blockKey(0) });
     const restored = { hardState: head.hardState, snapshot, entries };
     return { restored, extent, sequence: head.sequence, snapshotChunks: chunks, blocks };
@@ -201,7 +205,7 @@ async function readSnapshot(
   return { snapshot: { index, term, data }, chunks: found.chunks };
 }
 
-/** Goes through all records behind the snapshot's, so that one of an unknown kind is noticed as well. */
+/** Iterates over all keys after the snapshot's chunks, so that a record of an unknown kind is noticed too. */
 async function readEntries(
   database: Database,
   head: LogHead,
@@ -209,7 +213,7 @@ async function readEntries(
   damage: Damage,
 ): Promise<{ readonly entries: readonly RaftEntry[]; readonly blocks: readonly number[] }> {
   const chain: Chain = { head, extent, damage, entries: [], blocks: [] };
-  /** A block is read when the one behind it is known, which may take the place of its tail. */
+  /** A block is read only once the next one is known, because that one may override its tail. */
   let held: Block | null = null;
   const iterator = database.iterator({ gt: Buffer.from('d') });
   try {
@@ -258,11 +262,11 @@ function firstIndexOf(key: Buffer, damage: Damage): number | null {
   return index;
 }
 
-/** Takes the entries of a block up to `last`: what it holds beyond was cut off later. */
+/** Reads a block's entries up to `last`. Any beyond that were truncated later. */
 function readBlock({ first, key, value }: Block, last: number, chain: Chain): void {
   const { head, extent, damage, entries, blocks } = chain;
   const record = `entry ${first}`;
-  // Wholly behind the snapshot: it waits to be deleted, and nobody reads it any more.
+  // The block lies wholly before the snapshot, and is only waiting to be deleted.
   if (last <= head.snapshot.index) return;
   const next = extent.lastIndex + 1;
   if (first > next) throw damage(`entry ${next}`, 'entries without a gap', `entry ${first} in its place`);
@@ -279,7 +283,7 @@ function readBlock({ first, key, value }: Block, last: number, chain: Chain): vo
   }
 }
 
-/** The entry that is last so far must be of the term that the block says. */
+/** The last entry read so far must have the term that the block records for its predecessor. */
 function checkFollows(record: string, term: number, first: number, { extent, damage }: Chain): void {
   const previous = lastTerm(extent);
   if (term !== previous)

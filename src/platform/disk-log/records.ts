@@ -33,7 +33,7 @@ export const IDENTITY_KEY = Buffer.from('i');
 export const HEAD_KEY = Buffer.from('h');
 export const SNAPSHOT_KEY = Buffer.from('s');
 
-/** First byte of a key, as a letter; anything else than these is of another format. */
+/** The first byte of a key, as a letter. Any letter but those above belongs to another format. */
 export const kindOfKey = (key: Buffer): string => String.fromCharCode(key[0] ?? 0);
 
 export type LogIdentity = {
@@ -41,7 +41,7 @@ export type LogIdentity = {
   /** Null until the first command of the tier has been applied. */
   readonly tierId: string | null;
   readonly node: string;
-  /** Made with the directory: a node that lost its disk and starts afresh has another one. */
+  /** Generated with the directory, so a node that lost its disk and starts afresh has a new one. */
   readonly directoryId: string;
 };
 
@@ -52,7 +52,7 @@ export type LogHead = {
   readonly snapshot: SnapshotMeta;
   readonly lastIndex: number;
   readonly lastTerm: number;
-  /** The identity names a tier. */
+  /** The identity record names a tier. This copy detects an identity record that has lost its binding. */
   readonly isBound: boolean;
 };
 
@@ -82,7 +82,7 @@ function seal(key: Buffer, value: Buffer): KeyValue {
   return { key, value };
 }
 
-/** True when the checksum of a record holds; nothing of a record may be read before. */
+/** True if a record's checksum matches. No part of a record may be read before this check. */
 export const isIntact = (key: Buffer, value: Buffer): boolean =>
   value.length >= CHECKSUM_BYTES &&
   value.readUInt32BE(0) === crc32(value.subarray(CHECKSUM_BYTES), crc32(key));

@@ -1,7 +1,8 @@
 /**
- * The chunks of snapshots in the disk log. One batch with a large snapshot would hold the loop while it is copied, and the disk
- * for longer than an election timeout. So the chunks go ahead, each in a synced write of its own. Their keys have the index of
- * their snapshot, so they do not touch the present one, and mean nothing until a batch names that index.
+ * Writes snapshots to the disk log in chunks. A single batch with a large snapshot would block the event loop while it
+ * is copied, and the disk for longer than an election timeout. So the chunks are written ahead of the batch, each in
+ * its own synced write. Their keys contain their snapshot's index, so they leave the current snapshot intact, and mean
+ * nothing until a batch names that index.
  */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { LIMITS } from '../../core/primitives/limits.ts';
@@ -10,7 +11,7 @@ import { chunkKey, encodeChunk, encodeSnapshotRecord, type KeyValue } from './re
 
 type Batch = { put(key: Buffer, value: Buffer): unknown; del(key: Buffer): unknown };
 
-/** The chunks of one snapshot that the disk holds, or that wait for it. */
+/** The chunks of one snapshot that are on disk, or queued for it. */
 type Written = { readonly index: number; chunks: number };
 
 const countChunks = (data: Uint8Array): number => Math.ceil(data.length / LIMITS.snapshotRecordBytes);
@@ -53,7 +54,10 @@ export class SnapshotChunks {
     this.#staged = null;
   }
 
-  /** Lets `batch` make this snapshot the present one. Returns the chunks that have to be on disk before the batch. */
+  /**
+   * Adds the records to `batch` that make this snapshot the current one. Returns the chunks that must be written before
+   * the batch.
+   */
   replace(batch: Batch, { index, term, data }: RaftSnapshot): Iterable<KeyValue> {
     const chunks = countChunks(data);
     for (const former of this.#written) {
@@ -65,7 +69,8 @@ export class SnapshotChunks {
     batch.put(record.key, record.value);
     const staged = this.#staged?.data === data ? this.#staged.written : null;
     const missing = chunksOf(index, data, staged?.index === index ? staged.chunks : 0);
-    // Chunks of the present index would overwrite the present snapshot before the batch is there.
+    // Chunks with the current snapshot's index must go into the batch. Written ahead, they would overwrite that snapshot
+    // too early.
     const goAhead = chunks > 1 && index !== this.#presentIndex;
     this.#presentIndex = index;
     this.#written = [{ index, chunks }];

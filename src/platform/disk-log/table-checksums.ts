@@ -13,7 +13,7 @@ import { join } from 'node:path';
 const CASTAGNOLI = 0x82f63b78;
 const MASK_DELTA = 0xa282ead8;
 
-/** Four bytes at a time: table n gives what a byte does n bytes further on. */
+/** Slicing-by-4: table n gives the contribution of a byte that is followed by n more bytes. */
 const TABLES = castagnoliTables();
 
 function castagnoliTables(): readonly [Uint32Array, Uint32Array, Uint32Array, Uint32Array] {
@@ -29,7 +29,7 @@ function castagnoliTables(): readonly [Uint32Array, Uint32Array, Uint32Array, Ui
   return [first, second, third, further(third)];
 }
 
-/** LevelDB stores sums turned and shifted, so that a sum over sums does not come out the same. */
+/** LevelDB stores CRCs rotated and offset, because a CRC over data that contains CRCs is otherwise weak. */
 function maskedCrc32c(bytes: Uint8Array, from: number, to: number): number {
   const sum = crc32c(bytes, from, to);
   return (((sum >>> 15) | (sum << 17)) + MASK_DELTA) >>> 0;
@@ -89,7 +89,7 @@ function manifestOf(directory: string): Buffer | null {
     const name = readFileSync(join(directory, 'CURRENT'), 'latin1').trim();
     return /^MANIFEST-\d+$/.test(name) ? readFileSync(join(directory, name)) : null;
   } catch {
-    // LevelDB finds the same, and says so.
+    // LevelDB will meet the same error, and report it.
     return null;
   }
 }
@@ -165,7 +165,7 @@ function applyEdit(edit: Buffer, live: Set<number>): void {
   }
 }
 
-/** LevelDB's numbers: seven bits a byte, the lowest first. Throws a RangeError at the end of the bytes. */
+/** Reads a varint: seven bits a byte, lowest first. Throws a RangeError at the end of the bytes. */
 function readVarint(bytes: Buffer, cursor: { at: number }): number {
   let value = 0;
   for (let factor = 1; factor <= 2 ** 49; factor *= 128) {
@@ -211,7 +211,7 @@ export function tableFault(path: string): string | null {
   }
 }
 
-/** Values of an index block, whose checksum holds. Keys share their beginnings and are passed over. */
+/** The values of an index block whose checksum was verified. The prefix-compressed keys are skipped. */
 function* handlesIn(table: Buffer, { offset, size }: Handle): Generator<Handle> {
   // We write tables uncompressed. One that another program has compressed is not looked into any further.
   if (table.readUInt8(offset + size) !== UNCOMPRESSED) return;

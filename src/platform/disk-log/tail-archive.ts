@@ -1,9 +1,9 @@
 /**
- * Where a node keeps the ends of old masters' streams: the bytes in one file and what they are in another, in `tails/` of
- * its data directory. Both are synced before they get their names, the description last, so that an archive that can be
- * listed is whole. The oldest go when there are too many, or they take too much space.
+ * Archives the unreplicated writes of old masters ("tails") in `tails/` of the data directory: the bytes in one file,
+ * and their description in another. Both are synced before they are renamed, the description last, so that a listed
+ * archive is complete. The oldest are deleted when there are too many, or they take too much space.
  *
- * Consensus runs on the same thread and its log on the same disk: a tail is written piece by piece, one tail after the other.
+ * Raft runs on the same thread, and its log is on the same disk. So tails are written one at a time, in small pieces.
  */
 import { createHash } from 'node:crypto';
 import { mkdir, open, readdir, readFile, rename, rm, stat } from 'node:fs/promises';
@@ -24,7 +24,7 @@ const PIECE_BYTES = 1024 * 1024;
 /** File systems allow 255 bytes, endings included. */
 const STEM_CHARACTERS = 200;
 
-/** Answers the content's SHA-256. */
+/** Returns the content's SHA-256. */
 async function writeSynced(path: string, content: Uint8Array): Promise<string> {
   const unfinished = `${path}.new`;
   const hash = createHash('sha256');
@@ -43,7 +43,7 @@ async function writeSynced(path: string, content: Uint8Array): Promise<string> {
   return hash.digest('hex');
 }
 
-/** Null where it is gone meanwhile, or never was. */
+/** Null if the file does not exist. */
 async function unlessMissing<Value>(asked: Promise<Value>): Promise<Value | null> {
   try {
     return await asked;
@@ -53,11 +53,11 @@ async function unlessMissing<Value>(asked: Promise<Value>): Promise<Value | null
   }
 }
 
-/** Characters that names may have and a file's name should not; no name has a comma or a tilde. */
+/** Escapes characters that are unsafe in a file name. That is unambiguous, because no name contains a comma or a tilde. */
 const inFileName = (text: string): string =>
   text.replaceAll(/[^A-Za-z0-9._-]/g, (character) => `,${character.charCodeAt(0).toString(16)}`);
 
-/** No two tails have the same. Names together may be longer than a file's may be. */
+/** A file name that is unique to this tail. If the names together are too long, the end is replaced by a hash. */
 function stemOf({ group, epoch, replica }: TailNote): string {
   const stem = [...group.split('/'), String(epoch), replica].map(inFileName).join('~');
   if (stem.length <= STEM_CHARACTERS) return stem;

@@ -1,9 +1,10 @@
 /**
- * The side that peers dial. Nothing of a connection is read as a message before its node has proven the secret, and
- * at most one connection per node is kept: a second process of the same name is refused while the first is heard.
+ * Accepts connections from peers. No message is read from a connection until its node has proven that it knows the
+ * secret. At most one connection per node is kept: a second process with the same name is refused while the first is
+ * active.
  *
- * Each address of a configured node has places of its own for handshakes, and all other addresses share some. Where the
- * places are taken, an older handshake gives way. So strangers cannot keep a node out.
+ * Each address of a configured node has its own quota of pending handshakes, and all other addresses share one. When a
+ * quota is full, an older handshake is dropped. So unauthenticated clients cannot lock a node out.
  */
 
 import type { Socket } from 'node:net';
@@ -28,11 +29,11 @@ import {
 } from './handshake.ts';
 
 const REPEATED_LINE_MS = 10_000;
-/** Places for the handshakes from one address of a node. All nodes of a tier may stand behind one address. */
+/** The quota of pending handshakes from one node's address. All nodes of a tier may share one address. */
 export const HANDSHAKES_PER_NODE_ADDRESS = 16;
-/** The name of the places that all other addresses share. */
+/** The key of the quota that all other addresses share. */
 const UNAUTHENTICATED = 'strangers';
-/** A node's connection ends after so many times of silence without a complete frame. */
+/** A node's connection is closed after this many periods of `silenceMs` without a complete frame. */
 const SILENT_CHECKS = 3;
 
 export type PeerGuard = {
@@ -40,7 +41,7 @@ export type PeerGuard = {
   readonly onCut: (reason: 'tooManyConnections' | 'slowRequest') => void;
 };
 
-/** A socket of both families reports an IPv4 address with a prefix. */
+/** A dual-stack socket reports an IPv4 address with a prefix. */
 const hostOf = (socket: Socket): string => (socket.remoteAddress ?? '').replace(/^::ffff:/, '');
 
 type PeerAcceptorOptions = {
@@ -50,9 +51,9 @@ type PeerAcceptorOptions = {
   /** True for an IP address at which this node dials a peer. */
   readonly isPeerHost: (host: string) => boolean;
   readonly guard: PeerGuard | undefined;
-  /** Of this node's own pings. */
+  /** The round-trip times of this node's own pings. */
   readonly answerTimes: () => AnswerTimes;
-  /** One message; a returned string says why it makes no sense. */
+  /** Handles one message. Returns null, or why the message is invalid. */
   readonly onMessage: (from: NodeName, payload: Buffer) => string | null;
   readonly timing: PeerTiming;
   readonly logger: Logger;
@@ -66,21 +67,21 @@ type Stage =
   | { readonly kind: 'awaitingProof'; readonly own: Hello; readonly theirs: Hello; readonly expected: Buffer }
   | { readonly kind: 'ready'; readonly node: NodeName; readonly accepted: Accepted };
 
-/** A connection and how far it has come. */
-type Guest = {
+/** An incoming connection, and its stage in the handshake. */
+type Incoming = {
   readonly connection: PeerConnection;
   readonly socket: Socket;
-  readonly places: string;
+  readonly quota: string;
   stage: Stage;
 };
 
 export class PeerAcceptor {
   readonly #options: PeerAcceptorOptions;
   readonly #mayLog = createLogThrottle(REPEATED_LINE_MS);
-  /** Connections that have proven themselves, by node. */
+  /** Authenticated connections, by node. */
   readonly #ready = new Map<NodeName, Accepted>();
-  readonly #guests = new Set<Guest>();
-  /** Where each node last proved itself from. Behind address translation that is not where it is dialled. */
+  readonly #incoming = new Set<Incoming>();
+  /** The address from which each node last authenticated. Behind NAT it differs from the one at which the node is dialled. */
   readonly #provenHosts = new Map<NodeName, string>();
 
   constructor(options: PeerAcceptorOptions) {
@@ -90,44 +91,45 @@ export class PeerAcceptor {
   accept(socket: Socket): void {
     const host = hostOf(socket);
     const isOfNode = this.#options.isPeerHost(host) || [...this.#provenHosts.values()].includes(host);
-    const places = isOfNode ? host : UNAUTHENTICATED;
-    this.#makeRoom(places);
+    const quota = isOfNode ? host : UNAUTHENTICATED;
+    this.#makeRoom(quota);
     const connection = openPeerConnection(socket, {
-      onFrame: (payload) => this.#receive(guest, payload),
+      onFrame: (payload) => this.#receive(incoming, payload),
       onDrain: () => undefined,
       onEnd: (why) => {
         clearTimeout(timer);
-        this.#ended(guest, why);
+        this.#ended(incoming, why);
       },
     });
-    const guest: Guest = { connection, socket, places, stage: { kind: 'awaitingHello' } };
+    const incoming: Incoming = { connection, socket, quota, stage: { kind: 'awaitingHello' } };
     const timeLimit = (): void => {
-      if (guest.stage.kind === 'ready') return;
+      if (incoming.stage.kind === 'ready') return;
       this.#options.guard?.onCut('slowRequest');
       connection.destroy('it did not prove itself in time');
     };
     const timer = setTimeout(timeLimit, this.#options.timing.handshakeMs);
-    this.#guests.add(guest);
+    this.#incoming.add(incoming);
   }
 
   async close(): Promise<void> {
-    const closing = [...this.#guests].map(({ connection }) => connection);
+    const closing = [...this.#incoming].map(({ connection }) => connection);
     for (const connection of closing) connection.destroy('this node closes');
     await Promise.all(closing.map(({ closed }) => closed));
   }
 
-  #makeRoom(places: string): void {
-    const rivals = [...this.#guests].filter(
-      (guest) => guest.places === places && guest.stage.kind !== 'ready' && !guest.socket.destroyed,
+  #makeRoom(quota: string): void {
+    const rivals = [...this.#incoming].filter(
+      (incoming) => incoming.quota === quota && incoming.stage.kind !== 'ready' && !incoming.socket.destroyed,
     );
-    if (rivals.length < (places === UNAUTHENTICATED ? LIMITS.peerHandshakes : HANDSHAKES_PER_NODE_ADDRESS)) return;
-    // A node says hello at once, so the oldest that has not is the least likely to be one.
+    if (rivals.length < (quota === UNAUTHENTICATED ? LIMITS.peerHandshakes : HANDSHAKES_PER_NODE_ADDRESS))
+      return;
+    // A real node sends its hello at once, so drop the oldest connection that has sent none.
     const oldest = rivals.find(({ stage }) => stage.kind === 'awaitingHello') ?? rivals[0];
     this.#options.guard?.onCut('tooManyConnections');
     oldest?.connection.destroy('too many have not proven yet that they are nodes');
   }
 
-  /** Only complete frames count, so that one which never ends does not keep its memory. */
+  /** Only complete frames count as activity, so that a frame that never ends cannot hold its memory forever. */
   #endWhenSilent(socket: Socket, accepted: Accepted): void {
     let { heardMs } = accepted;
     let silentChecks = 0;
@@ -140,16 +142,16 @@ export class PeerAcceptor {
   }
 
   /** Says what is wrong with a frame; null for one that is in order. */
-  #receive(guest: Guest, payload: Buffer): string | null {
-    const { connection, stage } = guest;
+  #receive(incoming: Incoming, payload: Buffer): string | null {
+    const { connection, stage } = incoming;
     switch (stage.kind) {
       case 'awaitingHello':
-        return this.#greet(guest, payload);
+        return this.#greet(incoming, payload);
       case 'awaitingProof':
-        if (payload[0] === FRAME.refused) return this.#refusedBy(guest, stage.theirs, payload);
+        if (payload[0] === FRAME.refused) return this.#refusedBy(incoming, stage.theirs, payload);
         if (payload[0] !== FRAME.proof) return 'an answer that is no proof';
-        if (isProof(payload, stage.expected)) this.#admit(guest, stage.own, stage.theirs);
-        else this.#refuse(guest, stage.theirs, 'wrongSecret');
+        if (isProof(payload, stage.expected)) this.#admit(incoming, stage.own, stage.theirs);
+        else this.#refuse(incoming, stage.theirs, 'wrongSecret');
         return null;
       case 'ready':
         stage.accepted.heardMs = this.#options.nowMs();
@@ -163,7 +165,7 @@ export class PeerAcceptor {
     }
   }
 
-  #greet(guest: Guest, payload: Buffer): string | null {
+  #greet(incoming: Incoming, payload: Buffer): string | null {
     const { secret, hello } = this.#options;
     const theirs = payload[0] === FRAME.hello ? readHello(payload) : null;
     if (theirs === null) return 'a greeting that is no hello';
@@ -171,15 +173,15 @@ export class PeerAcceptor {
     const frame = jsonFrame(FRAME.hello, own);
     const hellos = { dialler: payload, acceptor: Buffer.concat(frame.parts.slice(1)) };
     const proof = proofOf(secret, 'acceptor', hellos);
-    guest.connection.write([frame, frameOf([Buffer.from([FRAME.proof]), proof])]);
-    guest.stage = { kind: 'awaitingProof', own, theirs, expected: proofOf(secret, 'dialler', hellos) };
+    incoming.connection.write([frame, frameOf([Buffer.from([FRAME.proof]), proof])]);
+    incoming.stage = { kind: 'awaitingProof', own, theirs, expected: proofOf(secret, 'dialler', hellos) };
     return null;
   }
 
-  /** Judges a node that has proven the secret. */
-  #admit(guest: Guest, own: Hello, theirs: Hello): void {
+  /** Admits or refuses a node that has proven the secret. */
+  #admit(incoming: Incoming, own: Hello, theirs: Hello): void {
     const { isPeer, nowMs, timing, logger } = this.#options;
-    const { connection, socket } = guest;
+    const { connection, socket } = incoming;
     const { node, instance } = theirs;
     const former = this.#ready.get(node);
     const isHeard = former !== undefined && nowMs() - former.heardMs < timing.silenceMs;
@@ -188,13 +190,13 @@ export class PeerAcceptor {
     if (objection === null && !isPeer(node)) objection = 'unknownNode';
     if (objection === null && isHeard && former.instance !== instance) objection = 'duplicateName';
     if (objection !== null) {
-      this.#refuse(guest, theirs, objection);
+      this.#refuse(incoming, theirs, objection);
       return;
     }
     former?.connection.destroy('replaced by a newer connection');
     const accepted = { connection, instance, heardMs: nowMs() };
     this.#ready.set(node, accepted);
-    guest.stage = { kind: 'ready', node, accepted };
+    incoming.stage = { kind: 'ready', node, accepted };
     connection.allowLargeFrames();
     connection.write([bareFrame(FRAME.welcome)]);
     this.#provenHosts.set(node, hostOf(socket));
@@ -202,7 +204,7 @@ export class PeerAcceptor {
     logger.info({ peer: node, remote: connection.remote() }, `${node} is connected`);
   }
 
-  #refuse({ connection }: Guest, theirs: Hello, code: PeerRefusal): void {
+  #refuse({ connection }: Incoming, theirs: Hello, code: PeerRefusal): void {
     const remote = connection.remote();
     const { node } = theirs;
     const meaning =
@@ -213,8 +215,8 @@ export class PeerAcceptor {
     connection.refuse(code, toldCode(code, theirs));
   }
 
-  /** The dialler saw first what is wrong. */
-  #refusedBy({ connection }: Guest, theirs: Hello, payload: Buffer): string {
+  /** The dialling node found a problem first, and has refused this node. */
+  #refusedBy({ connection }: Incoming, theirs: Hello, payload: Buffer): string {
     const code = readRefusal(payload);
     const remote = connection.remote();
     const meaning = code === null ? 'no reason that is known here' : PEER_REFUSALS[code];
@@ -224,10 +226,10 @@ export class PeerAcceptor {
     return 'refused by the other side';
   }
 
-  #ended(guest: Guest, why: string): void {
-    const { stage, connection } = guest;
+  #ended(incoming: Incoming, why: string): void {
+    const { stage, connection } = incoming;
     const remote = connection.remote();
-    this.#guests.delete(guest);
+    this.#incoming.delete(incoming);
     if (stage.kind === 'ready') {
       if (this.#ready.get(stage.node) === stage.accepted) this.#ready.delete(stage.node);
       const message = `the connection from ${stage.node} has ended: ${why}`;
@@ -244,7 +246,7 @@ export class PeerAcceptor {
   ): void {
     const { guard, isPeer } = this.#options;
     guard?.onRefusedLogin();
-    // A stranger may give another name each time.
+    // An unauthenticated client may claim a new name each time, so unknown names share one key.
     const key = `${fields.code} ${isPeer(fields.peer) ? fields.peer : ''}`;
     this.#warn(key, { event: 'login.refused', listener: 'peer', ...fields }, message);
   }

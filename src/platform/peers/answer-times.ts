@@ -1,6 +1,6 @@
 /**
- * How long the other nodes take to answer a node's pings. A pong carries these times of its sender, so every node also
- * knows the links that it is no part of. Earlier releases send a bare pong, and ignore what follows its type.
+ * Measures the round-trip times of pings to the other nodes. A pong carries its sender's own measurements, so every
+ * node also knows the links between other nodes. Earlier releases send a bare pong, and ignore any payload.
  */
 import { z } from 'zod';
 import { LIMITS } from '../../core/primitives/limits.ts';
@@ -21,13 +21,13 @@ function readPong(payload: Buffer): AnswerTimes {
   return new Map(parsed.data ?? []);
 }
 
-/** One ping may be under way. With more than that, the last time says nothing of the link any more. */
+/** With more unanswered pings than this, the last round-trip time no longer describes the link. */
 const PINGS_UNDER_WAY = 1;
 
-/** The round trip of the last ping, undefined before the first, and what the peer told of its own links with it. */
+/** The round-trip time of the last ping (undefined before the first), and the peer's own measurements from that pong. */
 export type PingAnswers = { readonly answerMs: number | undefined; readonly told: AnswerTimes };
 
-/** The pings of one connection. Pongs come in their order. */
+/** The pings of one connection. Pongs arrive in the order of their pings. */
 export class PingTimes {
   /** A connection ends after a few pings without an answer, which bounds this. */
   readonly #sentMs: number[] = [];
@@ -44,7 +44,7 @@ export class PingTimes {
     this.#told = readPong(pong);
   }
 
-  /** Null while answers stay out. */
+  /** Null while pings go unanswered. */
   answers(): PingAnswers | null {
     return this.#sentMs.length > PINGS_UNDER_WAY ? null : { answerMs: this.#answerMs, told: this.#told };
   }

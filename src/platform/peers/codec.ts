@@ -1,6 +1,6 @@
 /**
- * Messages between nodes as payloads of frames. The three of consensus that carry the load are binary; entries'
- * bytes go out as they came in and are read as views of the received frame. Everything else is JSON with bigints.
+ * Messages between nodes as payloads of frames. The three Raft messages that carry the load are binary, and the bytes of
+ * entries are not copied: they are read as views of the received frame. Everything else is JSON with bigints.
  *
  * All numbers are 8 bytes big-endian and safe integers. Grammar:
  *
@@ -20,7 +20,7 @@ import { parseTaggedJson, taggedJson } from '../../core/state/tagged-json.ts';
 import { FRAME } from './frames.ts';
 import { checkPeerMessage } from './schemas.ts';
 
-/** Rises whenever two releases could misunderstand each other; nodes of different versions refuse each other. */
+/** Raise this whenever two releases could misunderstand each other. Nodes with different versions refuse each other. */
 export const PROTOCOL_VERSION = 1;
 
 export type Decoded =

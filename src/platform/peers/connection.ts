@@ -1,6 +1,6 @@
 /**
- * One TCP connection between nodes, seen as frames: what both sides share. It ends in exactly one call of `onEnd`,
- * whatever ends it; a frame that makes no sense ends it too.
+ * One TCP connection between nodes, as a stream of frames. The dialling and the accepting side both use it. However it
+ * ends, `onEnd` is called exactly once. An invalid frame ends it too.
  */
 
 import type { Socket } from 'node:net';
@@ -10,7 +10,7 @@ import { createFrameReader, FRAME, type Frame, joinSmallParts, jsonFrame } from 
 import { PEER_REFUSALS, type PeerRefusal } from './handshake.ts';
 
 const KEEP_ALIVE_MS = 10_000;
-/** How long a connection that is closed in good order may take to write out what it holds. */
+/** How long a graceful close may take to flush the pending writes. */
 const CLOSING_MS = 500;
 
 export type PeerConnection = {
@@ -19,13 +19,13 @@ export type PeerConnection = {
   write(frames: readonly Frame[]): void;
   /** Bytes that the system has not taken yet. */
   pendingBytes(): number;
-  /** From now on frames of full size are read: the other side has proven itself. */
+  /** Accepts frames of full size from now on. Called once the other side is authenticated. */
   allowLargeFrames(): void;
-  /** `told` is what the other side gets to read. */
+  /** Refuses the peer for the reason `code`, and sends it the code `told`. */
   refuse(code: PeerRefusal, told: PeerRefusal): void;
   /** Ends it at once; `why` reaches `onEnd`. */
   destroy(why: string): void;
-  /** Writes out what is held, and ends it. */
+  /** Flushes the pending writes, and closes the connection. */
   end(): void;
   readonly closed: Promise<void>;
 };
@@ -109,18 +109,18 @@ export function openPeerConnection(socket: Socket, handlers: PeerConnectionHandl
   };
 }
 
-/** The times and addresses that connections between nodes go by. Tests shorten the times. */
+/** The address of a peer's port. */
 export type PeerAddress = { readonly host: string; readonly port: number };
 
 export type PeerTiming = {
-  /** From the dial to the welcome. */
+  /** The timeout from the dial to the welcome. Tests shorten this and the other times. */
   readonly handshakeMs: number;
   readonly backoffShortestMs: number;
   readonly backoffLongestMs: number;
   readonly pingEveryMs: number;
   /** After so many pings without an answer a connection is dialled afresh. */
   readonly pingsUnanswered: number;
-  /** An accepted connection that said nothing for so long is dead: a node of its name may take its place. */
+  /** An accepted connection that is silent for this long counts as dead, so another process of that name may replace it. */
   readonly silenceMs: number;
 };
 

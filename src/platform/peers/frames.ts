@@ -1,6 +1,6 @@
 /**
- * Frames on a connection between nodes: 4 bytes of length, then the payload, whose first byte is its type. The
- * reader copies nothing that lies in one piece; a frame over several pieces is put together once.
+ * Frames on a connection between nodes: a 4-byte length, then the payload, whose first byte is its type. The reader
+ * does not copy a frame that arrives in one piece. A frame in several pieces is copied once.
  */
 import { assert } from '../../core/primitives/assert.ts';
 import { LIMITS } from '../../core/primitives/limits.ts';

@@ -7,10 +7,9 @@
  *   proof        ------------->
  *                <-------------  welcome (or refused, with a code)
  *
- * A proof is an HMAC-SHA-256 with the tier's secret over the side and both hellos, byte for byte: the nonces make it
- * worthless at any other time, the side makes it worthless in the other direction, and the hellos bind name, tier
- * and version to it. The traffic itself is neither encrypted nor signed: the peer port belongs into a network that
- * the tier trusts.
+ * A proof is an HMAC-SHA-256, keyed with the tier's secret, over the side and the exact bytes of both hellos. The nonces
+ * prevent replay, the side prevents reflection, and the hellos bind the name, tier and version to the proof. The
+ * traffic itself is neither encrypted nor signed, so the peer port belongs in a trusted network.
  */
 import { createHmac, timingSafeEqual } from 'node:crypto';
 import { z } from 'zod';
@@ -29,11 +28,11 @@ export type Hello = {
   readonly tierId: string | null;
   /** Version of the program; null for 793f217, which does not say it. */
   readonly release: string | null;
-  /** What the program knows; 0 for 793f217. */
+  /** The highest feature level that the program knows; 0 for 793f217. */
   readonly featureLevel: number;
-  /** What the tier uses, as far as the node knows. */
+  /** The feature level that the tier uses, as far as the node knows. */
   readonly tierLevel: number;
-  /** Names one run of the process, so that a reconnection is told from another node of the same name. */
+  /** Identifies one run of the process, to tell a reconnection from another node with the same name. */
   readonly instance: string;
   readonly nonce: string;
 };
@@ -85,7 +84,7 @@ export function readRefusal(payload: Buffer): PeerRefusal | null {
   return parsed.success ? parsed.data.code : null;
 }
 
-/** `hellos` are the payloads as they travelled. */
+/** `hellos` are the exact payloads that were sent. */
 export function proofOf(
   secret: string,
   side: 'dialler' | 'acceptor',
@@ -99,11 +98,11 @@ export function proofOf(
 export const isProof = (payload: Buffer, expected: Buffer): boolean =>
   payload.length === 1 + PROOF_BYTES && timingSafeEqual(payload.subarray(1), expected);
 
-/** The code that the other side is told: 793f217 has a meaning for another one only. */
+/** The code to send to the other side. Release 793f217 does not know `featureLevel`, so it gets `protocolVersion`. */
 export const toldCode = (code: PeerRefusal, { featureLevel }: Hello): PeerRefusal =>
   code === 'featureLevel' && featureLevel === 0 ? 'protocolVersion' : code;
 
-/** What either side holds against the other; the secret comes on top. Null where nothing does. */
+/** Why two nodes must not talk to each other, apart from a wrong secret. Null if there is no such reason. */
 export function objectionTo(own: Hello, theirs: Hello): PeerRefusal | null {
   if (theirs.protocolVersion !== own.protocolVersion) return 'protocolVersion';
   if (theirs.node === own.node) return 'duplicateName';

@@ -1,9 +1,9 @@
 /**
- * The connection to one peer: dials, proves itself, sends, and dials again when the connection is gone. Messages travel on
- * the connection that the sender dialled; the other direction has its own.
+ * The outgoing connection to one peer: it dials, authenticates, sends, and redials when the connection is lost.
+ * Messages travel on the connection that their sender dialled, so the other direction has its own.
  *
- * Pings are timed for operators, and find connections that died without a sign, as by a cut cable or a host that lost power. Such a connection is dialled
- * afresh once the peer is back, instead of waiting minutes for TCP's own retries.
+ * Pings measure the round trip for operators. They also detect connections that died silently, as after a cut cable or
+ * a power loss. Such a connection is redialled at once, instead of waiting minutes for TCP's own retries.
  */
 
 import { performance } from 'node:perf_hooks';
@@ -26,9 +26,12 @@ import {
   toldCode,
 } from './handshake.ts';
 
-/** Frames that wait for one peer: bounded in bytes; the oldest go first, because Raft repeats what still matters. */
+/**
+ * The send queue for one peer, bounded in bytes. The oldest frames are dropped first, because Raft resends what still
+ * matters.
+ */
 type PeerQueue = {
-  /** Returns how many older frames had to go. */
+  /** Returns how many older frames were dropped. */
   push(frame: Frame): number;
   /** Takes frames from the front until `bytes` are reached. */
   take(bytes: number): readonly Frame[];
@@ -98,9 +101,9 @@ type PeerLinkOptions = {
 
 export type PeerLinkStatus = {
   readonly connected: boolean;
-  /** What the peer said of its tier at the last handshake; null before the first, or when it belongs to none yet. */
+  /** The peer's tier at the last handshake; null before the first, or if it belongs to no tier yet. */
   readonly tierId: string | null;
-  /** Of the peer's program, in the same way; see {@link Hello}. */
+  /** The peer's release at the last handshake; see {@link Hello}. */
   readonly release: string | null;
   readonly featureLevel: number | null;
   readonly queuedBytes: number;
@@ -126,7 +129,7 @@ export class PeerLink {
   readonly #queue = createPeerQueue();
   #stage: Stage = IDLE;
   #connection: PeerConnection | null = null;
-  /** The next dial, or the end of patience with the dial under way. */
+  /** The timer for the next dial, or the timeout of the current handshake. */
   #timer: NodeJS.Timeout | undefined;
   #pingTimer: NodeJS.Timeout | undefined;
   #unansweredPings = 0;
@@ -150,8 +153,9 @@ export class PeerLink {
   }
 
   /**
-   * Queues the frame, or drops it where there is no connection. What `mayWait` is written once this turn's answers to
-   * clients are, together with whatever is queued by then; all else at the end of this callback.
+   * Queues the frame, or drops it if there is no connection. A frame that `mayWait` is written after this turn's
+   * answers to clients, together with whatever is queued by then. Any other frame is written at the end of the current
+   * callback.
    */
   send(frame: Frame, mayWait: boolean): void {
     if (this.#stage.kind !== 'ready') {
@@ -244,7 +248,7 @@ export class PeerLink {
     this.#stage = IDLE;
     this.#connection = null;
     if (this.#isClosed) return;
-    // Said when it changes, not at every attempt.
+    // Log only when the reason changes, not at every attempt.
     if (wasReady || this.#problem !== why) logger.warn({ peer, why }, `no connection to ${peer}: ${why}`);
     this.#problem = why;
     const backoffMs = Math.min(timing.backoffLongestMs, timing.backoffShortestMs * 2 ** this.#failures);

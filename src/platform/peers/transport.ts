@@ -1,6 +1,7 @@
 /**
- * TransportPort over TCP. Each node dials every peer and sends on the connection it dialled, so that a pair has two
- * connections and neither has to agree with the other who dials. Bad bytes cost a connection, never the process.
+ * The TransportPort over TCP. Each node dials every peer, and sends on the connection that it dialled. So a pair of
+ * nodes has two connections, and they need not agree on who dials. Invalid bytes close a connection, and never end the
+ * process.
  */
 import { randomBytes } from 'node:crypto';
 import { once } from 'node:events';
@@ -19,8 +20,8 @@ import type { Hello } from './handshake.ts';
 import { PeerLink, type PeerLinkStatus } from './link.ts';
 
 /**
- * An append without entries tells how far the log is committed, or asks whether its sender still leads. Followers gain
- * nothing by hearing it before clients have their answers, and the next entries often carry it along.
+ * An append without entries only announces a commit, or is a heartbeat. It can wait until clients have their answers,
+ * and is then often written together with the next entries.
  */
 const isNews = (message: PeerMessage): boolean =>
   message.kind === 'raft' && message.message.type === 'append' && message.message.entries.length === 0;
@@ -30,7 +31,7 @@ const BULK_QUEUED_BYTES = 256 * 1024;
 export type TcpTransportOptions = {
   readonly node: NodeName;
   readonly listen: PeerAddress;
-  /** Who the peers are is read once; where they are, at every dial. An entry for this node itself is ignored. */
+  /** The set of peers is read once, and their addresses at every dial. An entry for this node itself is ignored. */
   readonly peers: ReadonlyMap<NodeName, PeerAddress>;
   /** The same on all nodes of a tier; at least 16 random bytes' worth. */
   readonly secret: string;
@@ -41,19 +42,22 @@ export type TcpTransportOptions = {
   /** The feature level that the tier was raised to: nodes that do not know it are refused. */
   readonly tierLevel: () => number;
   readonly logger: Logger;
-  /** Counts who is refused or cut off at the port. */
+  /** Counts the connections that are refused or cut off at the port. */
   readonly guard?: PeerGuard;
   readonly timing?: Partial<PeerTiming>;
 };
 
 export type TcpTransport = TransportPort & {
-  /** Bytes between governance workers. They are dropped while the link is busy, so that consensus never waits behind them. */
+  /**
+   * Sends bytes between governance workers. They are dropped while the link is busy, so that Raft never waits behind
+   * them.
+   */
   sendBulk(to: NodeName, bytes: Uint8Array): void;
   onBulk(handler: (from: NodeName, bytes: Uint8Array) => void): void;
   /** Where it listens; null before `start` has resolved. */
   address(): PeerAddress | null;
   peers(): ReadonlyMap<NodeName, PeerLinkStatus>;
-  /** By the node that has measured them: this one, and each peer as it told last. */
+  /** Round-trip times by the node that measured them: this one, and each peer as of its last pong. */
   answerTimes(): ReadonlyMap<NodeName, AnswerTimes>;
 };
 
@@ -73,7 +77,6 @@ const allAnswerTimes = (self: NodeName, links: ReadonlyMap<NodeName, PeerLink>):
     ...[...links].map(([peer, link]) => [peer, link.answers()?.told ?? new Map()] as const),
   ]);
 
-/** `start` rejects with the system's error where the port cannot be listened on. */
 type Handlers = {
   message: Parameters<TcpTransport['onMessage']>[0];
   bulk: Parameters<TcpTransport['onBulk']>[0];
@@ -99,6 +102,7 @@ function dispatch(
   return null;
 }
 
+/** `start` rejects with the system's error if the port cannot be listened on. */
 export function tcpTransport(options: TcpTransportOptions): TcpTransport {
   const { node, secret, logger } = options;
   const timing = { ...PEER_TIMING, ...options.timing };
